@@ -302,7 +302,7 @@ fn the_chart_gives_each_role_what_it_can_use() {
     }
     for (values, why) in [
         (vec![], "'authority', 'aggregator'"),
-        (vec!["role=authority", "replicas=2"], "cannot promise twice"),
+        (vec!["role=authority", "replicas=2"], "cannot be replicated"),
         (vec!["role=authority", "database.existingSecret=db"], "are for an aggregator"),
         (vec!["role=aggregator", "replicas=2"], "where they share their state"),
         (vec!["role=aggregator", "database.existingSecret=db"], "go together"),

@@ -1,4 +1,4 @@
-# Rules for Prometheus: `rule_files` of a server, or the chart's `monitoring`.
+# Alert rules for Prometheus. List this file in `rule_files`, or set `monitoring.rules` in the Helm chart.
 # Name the scrape job `quorate`, or label its targets `application: quorate`. QuorateDown then also covers a target that has
 # never answered.
 groups:
@@ -34,13 +34,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot reach the authority {{ $labels.authority }}"
-          remedy: No round ends without it. Run `quorate doctor --store DIR` on the aggregator's machine to see the cause.
+          remedy: No round can finish without this authority. Run `quorate doctor --store DIR` on the aggregator's machine to see the cause.
       - alert: QuorateJobStandsStill
         expr: quorate_job_idle_seconds > 3600
         labels: {severity: warning}
         annotations:
           summary: A running job has made no progress for an hour
-          remedy: Find the job with `quorate job list`. Then `quorate job show JOB` prints whom it waits for.
+          remedy: Find the job with `quorate job list`. Then `quorate job show JOB` prints what the job is waiting for.
       - alert: QuorateJobFailed
         expr: quorate_jobs{state="failed"} > min_over_time(quorate_jobs{state="failed"}[1h])
         labels: {severity: warning}

@@ -1,10 +1,10 @@
-# One release is one service: `authority` or `aggregator`.
+# The service that this release installs: `authority` or `aggregator`.
 role: ""
 
-# What jobs call an authority; the release's name by default.
+# The authority's name in jobs. The default is the name of the release.
 name: ""
 
-# 1, or 3 for an aggregator with `database` and `vectors`. An authority is always alone.
+# The default is 1, or 3 for an aggregator with `database` and `vectors`. An authority must have exactly 1.
 replicas: null
 
 image:
@@ -14,16 +14,16 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Flags of the service that this file has no other place for, such as
+# Any other flags of the service, for example:
 #   min-k: 3
 #   require-privacy: true
 #   data-set: [books, trips]
 settings: {}
 
-# Where others reach the service; by default the ingress, or else the service's name in the cluster.
+# The URL at which clients reach the service. The default is the ingress host, or else the service's name in the cluster.
 publicUrl: ""
 
-# Before an aggregator's first start: its pod runs `quorate join` and waits for lines on its standard input.
+# Set this before an aggregator's first start. Its pod then runs `quorate join` and waits for invitations on standard input.
 joining: false
 
 # The volume of the store. Kubernetes keeps volumes as they were made: say `size`, `storageClass` and whether there is a
@@ -38,26 +38,26 @@ witness:
   size: 64Mi
   storageClass: ""
 
-# Secret with the key that seals the store, as `openssl rand -hex 32` makes it.
+# Secret with the key that encrypts the secrets in the store. Generate the key with `openssl rand -hex 32`.
 storeKey:
   existingSecret: ""
   key: store-key
 
-# PostgreSQL for an aggregator of several replicas: postgres://USER:PASSWORD@HOST/NAME, here or in a Secret.
-# Pods do not notice when it changes: `kubectl rollout restart`.
+# PostgreSQL for an aggregator with several replicas. Give postgres://USER:PASSWORD@HOST/NAME in `url` or in a Secret.
+# After you change the URL, run `kubectl rollout restart`, because the pods do not reload it.
 database:
   url: ""
   existingSecret: ""
   key: url
 
-# Its bucket: s3://BUCKET[/PREFIX]. The Secret has AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+# The S3 bucket for these replicas, as s3://BUCKET[/PREFIX]. The Secret must contain AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
 vectors:
   url: ""
   region: ""
   endpoint: ""
   existingSecret: ""
 
-# Secret of the type kubernetes.io/tls, in place of the service's own certificates.
+# Secret of type kubernetes.io/tls with your own certificate. By default, the service creates its certificates itself.
 tls:
   existingSecret: ""
 
@@ -67,27 +67,29 @@ service:
   port: null
   annotations: {}
 
-# An ingress that ends TLS. It has to take bodies of 4 MiB: for ingress-nginx that is the annotation
+# An ingress that terminates TLS. It must accept request bodies of 4 MiB. For ingress-nginx, set the annotation
 # nginx.ingress.kubernetes.io/proxy-body-size: 4m
 ingress:
   enabled: false
   className: ""
   host: ""
-  # Secret with the certificate of the host; the controller's own by default.
+  # Secret with the certificate for the host. The default is the controller's certificate.
   tlsSecret: ""
-  # Addresses or networks of the controller's pods, which alone may speak plain HTTP to the service.
+  # Addresses or networks of the controller's pods. The service accepts plain HTTP only from these addresses.
   proxies: []
   annotations: {}
 
-# For Prometheus' operator: a Secret with `token`, as `quorate token create NAME --role metrics` prints it, and
-# `root.pem` of the store. The token must not end with a line break, so redirect the command into a file, not through an
-# editor. Only with `rules` it also gets the alerts, which one release of a cluster is enough for.
+# For Prometheus Operator. The Secret must contain two keys:
+#   token     the output of `quorate token create NAME --role metrics`
+#   root.pem  the file of that name in the store
+# The token must not end with a line break, so redirect the output to a file and do not edit the file.
+# `rules: true` also installs the alert rules. Set it in only one release per cluster.
 monitoring:
   existingSecret: ""
   rules: false
   labels: {}
 
-# Only the service's port can be reached, by everybody or by those that `from` lists, as a NetworkPolicy has them.
+# Allows incoming traffic only to the service's port. To restrict the clients too, list them in `from`, in NetworkPolicy syntax.
 networkPolicy:
   enabled: false
   from: []
@@ -105,7 +107,7 @@ nodeSelector: {}
 tolerations: []
 affinity: {}
 
-# More for the container, such as SSL_CERT_FILE with a volume for certificates of your own.
+# Extra variables and volumes for the container, for example SSL_CERT_FILE and a volume with your own root certificates.
 env: []
 volumes: []
 volumeMounts: []

@@ -41,7 +41,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
     {{- fail "an authority has its store on its own volume: `database` and `vectors` are for an aggregator" }}
   {{- end }}
   {{- if gt $replicas 1 }}
-    {{- fail "an authority runs once, since a store that lies in one place cannot promise twice: leave `replicas` at 1" }}
+    {{- fail "an authority cannot be replicated: leave `replicas` at 1" }}
   {{- end }}
   {{- if .Values.joining }}
     {{- fail "`joining` is for an aggregator: an authority joins while it runs, by `quorate join`" }}
