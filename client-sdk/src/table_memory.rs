@@ -25,7 +25,7 @@ use crate::table::{Difference, Table};
 pub(crate) use trained::TableUse;
 
 /// Kind of the records with the versions of a data set, by its name.
-const TABLES: &str = "tables";
+pub(crate) const TABLES: &str = "tables";
 /// Kind of the records with what a job was given, by its id. A job without one runs by the rules of an earlier version.
 pub(crate) const GIVEN: &str = "table-of";
 /// Kind of the records with the number of rows of a copy, by its place. Copies of earlier versions have none.

@@ -319,3 +319,26 @@ async fn a_bank_hears_that_its_earlier_table_is_that_of_the_training() -> Result
     ensure!(notes.iter().any(|note| note.contains("trained with that earlier table")), "{notes:?}");
     Ok(())
 }
+
+/// The aggregator reports its own version, so a party that has used the differencing guard must not drop it on that word.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_party_rejects_an_aggregator_that_turns_old() -> Result<()> {
+    let banks = Consortium::of(3).await?;
+    banks.job("first", &[0, 1, 2], 3, &[]).await?;
+    let claim_old = |bytes: &mut [u8]| {
+        let current = br#""submit_header":2"#;
+        if let Some(at) = bytes.windows(current.len()).position(|window| window == current) {
+            bytes[at + current.len() - 1] = b'1';
+        }
+    };
+    let (url, _) = crate::sight::altered(banks.world.aggregator.addr(), claim_old).await?;
+    let mut config = banks.world.config("bank-0")?;
+    config.aggregator = url;
+    let party = banks.world.connect(config).await?;
+    let spec = JobSpec::of_workload("second", 3, Workload::Stats(banks.spec.clone()));
+    let job = banks.world.create(&spec).await?;
+    let brought = party.bring(job, DataSource::from(Origin::File(banks.file(0)?))).await;
+    let error = brought.err().context("the party takes part")?.to_string();
+    ensure!(error.contains("reports an older version"), "{error}");
+    Ok(())
+}

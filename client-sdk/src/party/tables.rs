@@ -17,7 +17,7 @@ use super::{DEFAULT_DATA_SET, Inner, PartyError, PartyEvent};
 use crate::api::{GivenDataSet, JobCompanions, JobStatus, MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;
 use crate::store::Batch;
-use crate::table_memory::{GIVEN, GivenTable, TableMemory, TableUse};
+use crate::table_memory::{GIVEN, GivenTable, TABLES, TableMemory, TableUse};
 use crate::transport::{Ask, CallError};
 
 impl Inner {
@@ -43,7 +43,25 @@ impl Inner {
         if self.store.has_machine(&job).await? {
             return Ok(self.store.get_record(GIVEN, &job).await?.is_some());
         }
+        if !self.takes_extensions()
+            && self.store.get_record(TABLES, self.data_set.as_str()).await?.is_some()
+        {
+            self.check_downgrade()?;
+        }
         Ok(self.takes_extensions())
+    }
+
+    /// Rejects an aggregator that cannot forward table versions, unless the owner agrees that changes may show.
+    ///
+    /// # Security
+    /// The aggregator reports its own version. Without this check, it could switch the differencing guard off.
+    fn check_downgrade(&self) -> Result<(), PartyError> {
+        if self.is_seen_alone() {
+            return Ok(());
+        }
+        let why = "the aggregator reports an older version than in this party's earlier jobs, so the authorities cannot protect \
+                   changes of the table; ask its operator to upgrade it, or accept the risk with --seen-alone";
+        Err(PartyError::Config(why.to_owned()))
     }
 
     /// The write that marks a job as guarded when this party joins it.
@@ -142,16 +160,20 @@ pub(super) fn ended(job: &str) -> Batch {
 impl Run<'_> {
     /// What this party says beside the headers of its submissions, if the aggregator takes it.
     pub(super) async fn extension(&mut self) -> Result<Option<SubmitExtension>, PartyError> {
-        if !self.party.takes_extensions() {
-            return Ok(None);
-        }
         let seen_alone = self.party.is_seen_alone();
         let is_read = self.given.is_none_or(GivenTable::is_read);
         if !is_read && self.manifest.shows_changes() {
             self.given = self.party.given_table(&self.id).await?;
         }
-        let given = self.given.unwrap_or_default();
-        Ok(Some(given.extension(seen_alone)))
+        let extension = self.given.unwrap_or_default().extension(seen_alone);
+        if self.party.takes_extensions() {
+            return Ok(Some(extension));
+        }
+        // Authorities read a header without an extension as the first version of the default data set.
+        if extension != SubmitExtension::default() {
+            self.party.check_downgrade()?;
+        }
+        Ok(None)
     }
 
     /// Gives the table of before, if too few others have changed ones for this party's change to count.

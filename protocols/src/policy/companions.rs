@@ -177,14 +177,20 @@ impl CompanionLedger {
     /// Returns whether a sum over `tables` changes nothing here, so that it needs neither a check nor a write.
     #[must_use]
     pub fn is_settled(&self, tables: &Tables, agreed: &BTreeSet<DataSet>) -> bool {
-        let is_heard = |data: &DataSet| self.willing.contains(data) == agreed.contains(data);
+        let is_heard = |data: &DataSet| {
+            self.willing.contains(data) == (agreed.contains(data) && !self.has_withdrawn(data))
+        };
         tables.keys().all(is_heard) && self.opened.is_settled(tables)
     }
 
     /// Notes what the owners of these data sets said with their submissions.
+    ///
+    /// A submission has no time, so it may be older than a withdrawal. Only a later [`Consent`] ends a withdrawal.
     pub fn hear(&mut self, tables: &Tables, agreed: &BTreeSet<DataSet>) {
         self.willing.retain(|data| !tables.contains_key(data));
-        self.willing.extend(agreed.iter().cloned());
+        let willing: Vec<_> =
+            agreed.iter().filter(|data| !self.has_withdrawn(data)).cloned().collect();
+        self.willing.extend(willing);
     }
 
     /// Checks that a sum over `tables` singles out no party whose owner has not agreed.
@@ -268,6 +274,10 @@ impl CompanionLedger {
     /// Returns whether the owner of a data set has agreed for all jobs.
     fn has_decided(&self, data: &DataSet) -> bool {
         self.decisions.get(data).is_some_and(|(_, is_agreed)| *is_agreed)
+    }
+
+    fn has_withdrawn(&self, data: &DataSet) -> bool {
+        self.decisions.get(data).is_some_and(|(_, is_agreed)| !*is_agreed)
     }
 
     /// Returns whether a promised sum of this job changes the groups.

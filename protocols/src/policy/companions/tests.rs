@@ -202,6 +202,9 @@ fn a_promised_sum_counts_until_it_is_aborted() {
     assert!(willing.is_settled(&four, &owner) && check(&willing, &second, &three).is_ok());
     willing.hear(&four, &BTreeSet::new());
     assert!(willing.decide(&decided(false, 9)) && check(&willing, &second, &three).is_err());
+    // A submission that was signed before the withdrawal does not undo it.
+    willing.hear(&four, &owner);
+    assert!(willing.is_settled(&four, &owner) && check(&willing, &second, &three).is_err());
     // An old decision that somebody sends again changes nothing.
     assert!(!ledger.decide(&decided(false, 4)) && check(&ledger, &second, &three).is_ok());
     assert!(ledger.decide(&decided(false, 6)) && check(&ledger, &second, &three).is_err());
