@@ -19,8 +19,8 @@ pub use quorate_models::{
     learn, numbers, result_file, schema_file, scoring, table, values, vertical,
 };
 pub use quorate_runtime::{
-    address, backoff, bulk, caller, clock, connections, identity, ledger, lines, machine, pace,
-    ports, service, store, transport,
+    address, backoff, bulk, caller, clock, connections, host, identity, ledger, lines, machine,
+    pace, ports, service, store, transport,
 };
 
 /// Payments whose evidence is split between a payment network and its banks.

@@ -21,6 +21,7 @@ pub mod policy;
 pub mod pv4fad;
 pub mod refusal;
 pub mod registry;
+pub mod role;
 pub mod round;
 pub mod stored;
 pub mod text;

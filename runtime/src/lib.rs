@@ -5,6 +5,7 @@
 pub mod api;
 pub mod bulk;
 pub mod clock;
+pub mod host;
 pub mod identity;
 pub mod kept;
 pub mod ledger;

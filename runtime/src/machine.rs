@@ -1,22 +1,19 @@
-//! Stored state machines: load, handle, commit.
-//!
-//! One transaction holds a machine's next state, the lines that it logs, what it charges to ledgers, and
-//! the rows that belong to the step. Only then may anything leave that the machine says.
+//! The parts from which [`Host`] writes a step: the context of a transition, audit events, and the stored version.
 
-use std::ops::Deref;
 use std::sync::Arc;
 
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{Hash, leaf_hash};
 use quorate_protocols::machine::{self, Bug, Context, Output};
 use quorate_protocols::refusal::Refusal;
-use quorate_protocols::stored::{Record, Stored};
+use quorate_protocols::stored::Stored;
 use serde_json::json;
-use tokio::sync::oneshot::error::TryRecvError;
 
 use crate::clock::{now_ms, os_rng};
+use crate::host::Host;
+pub use crate::host::Host as StoredMachine;
 use crate::ledger::{LedgerError, Ledgers};
-use crate::store::{Batch, Fact, Soon, Store, StoreError};
+use crate::store::{Batch, Fact, Store, StoreError};
 
 /// Runs a transition with what a machine may use: the time, the system's randomness, and `identity`.
 pub fn in_context<T>(identity: &Identity, transition: impl FnOnce(&mut Context<'_>) -> T) -> T {
@@ -77,11 +74,6 @@ impl Recorder<'_> {
         Ok(())
     }
 
-    /// As [`Recorder::commit`], together with the next commit, for a step that charges nothing.
-    fn commit_soon<S, W>(&self, outputs: &[Output<S, W>], rows: Batch) -> Soon {
-        self.store.commit_soon(self.lines(outputs).fold(rows, Batch::fact))
-    }
-
     /// Stores what a refused event logs, and nothing else of it.
     ///
     /// # Errors
@@ -94,7 +86,7 @@ impl Recorder<'_> {
         Ok(())
     }
 
-    fn lines<S, W>(&self, outputs: &[Output<S, W>]) -> impl Iterator<Item = Fact> {
+    pub(crate) fn lines<S, W>(&self, outputs: &[Output<S, W>]) -> impl Iterator<Item = Fact> {
         outputs.iter().filter_map(|output| match output {
             Output::Log(fact) => Some(log_line(self.job, self.actor, fact)),
             _ => None,
@@ -144,7 +136,7 @@ impl Kept {
     }
 
     /// What a store has after a step, and the writes that bring it there; `None` if there are none.
-    fn next<M: Stored, S, W>(
+    pub(crate) fn next<M: Stored, S, W>(
         &self,
         (kind, job): (&str, &str),
         machine: &mut M,
@@ -163,88 +155,18 @@ impl Kept {
     }
 }
 
-/// A job's machine as its store has it, or one step further: see [`StoredMachine::hold`].
-pub struct StoredMachine<M> {
-    kind: &'static str,
-    kept: Kept,
-    machine: M,
-    /// What steps logged that the store does not have yet.
-    held: Vec<Fact>,
-    /// A step that is stored with the next one.
-    soon: Option<Soon>,
-}
-
-impl<M> Deref for StoredMachine<M> {
-    type Target = M;
-
-    fn deref(&self) -> &M {
-        &self.machine
-    }
-}
-
-impl<M: Stored> StoredMachine<M> {
-    /// Stores a job's new machine, with what `outputs` say and `rows`.
-    ///
-    /// # Errors
-    /// As [`Recorder::commit`]; [`StoreError::Conflict`] when the job has one.
-    pub async fn create<S: Sync, W: Sync>(
-        recorder: Recorder<'_>,
-        kind: &'static str,
-        mut machine: M,
-        outputs: &[Output<S, W>],
-        rows: Batch,
-    ) -> Result<Self, LedgerError> {
-        let mut kept = Kept::default();
-        kept.commit(recorder, kind, &mut machine, outputs, rows).await?;
-        Ok(Self { kind, kept, machine, held: Vec::new(), soon: None })
-    }
-
-    /// The machine of this kind that a job has; `None` when it has none.
-    ///
-    /// # Errors
-    /// [`LedgerError::Refused`] when its state cannot be read; failures of the store.
-    pub async fn load(
-        store: &Store,
-        kind: &'static str,
-        job: &str,
-    ) -> Result<Option<Self>, LedgerError> {
-        let Some((version, state)) = store.load_machine(kind, job).await? else {
-            return Ok(None);
-        };
-        let kept = Kept::loaded(version, &state);
-        let (machine, held) = (M::from_state(&state)?, Vec::new());
-        Ok(Some(Self { kind, kept, machine, held, soon: None }))
-    }
-
-    /// Puts those of `records` that the job has back into the machine, for the event that is about them.
-    ///
-    /// # Errors
-    /// Failures of the store.
-    pub async fn recall(
-        &mut self,
-        store: &Store,
-        job: &str,
-        records: &[Record],
-    ) -> Result<(), StoreError> {
-        store.recall(job, records, &mut self.machine).await
-    }
-
-    /// Puts `next` in place of this state, to be stored with the next commit. Nothing may leave on the strength of
-    /// it before: a crash takes the step back.
+/// The methods of released versions, by which the caller decided when a step is written. Use [`Host::apply`] instead.
+#[doc(hidden)]
+impl<M: Stored> Host<M> {
     pub fn hold<S, W>(&mut self, recorder: Recorder<'_>, next: M, outputs: &[Output<S, W>]) {
-        self.held.extend(recorder.lines(outputs));
+        self.writer.hold(recorder, outputs);
         self.machine = next;
     }
 
-    /// The write of what held steps have logged, where no commit follows.
     pub fn held_lines(&mut self) -> Batch {
-        std::mem::take(&mut self.held).into_iter().fold(Batch::new(), Batch::fact)
+        self.writer.take_held()
     }
 
-    /// Commits `next` in place of this state, with what `outputs` say and `rows`.
-    ///
-    /// # Errors
-    /// As [`Recorder::commit`]; this state then stays.
     pub async fn commit<S: Sync, W: Sync>(
         &mut self,
         recorder: Recorder<'_>,
@@ -252,19 +174,11 @@ impl<M: Stored> StoredMachine<M> {
         outputs: &[Output<S, W>],
         rows: Batch,
     ) -> Result<(), LedgerError> {
-        self.look_after_soon()?;
-        let held = self.held.iter().cloned().fold(Batch::new(), Batch::fact);
-        self.kept.commit(recorder, self.kind, &mut next, outputs, held.and(rows)).await?;
-        self.held.clear();
+        self.writer.commit(recorder, &mut next, outputs, rows).await?;
         self.machine = next;
         Ok(())
     }
 
-    /// As [`StoredMachine::commit`], together with the next commit or a little later, for a step that charges nothing and
-    /// can be taken again. Nothing may leave on the strength of it before.
-    ///
-    /// # Errors
-    /// Failures of the store at the step before.
     pub fn commit_soon<S, W>(
         &mut self,
         recorder: Recorder<'_>,
@@ -272,44 +186,18 @@ impl<M: Stored> StoredMachine<M> {
         outputs: &[Output<S, W>],
         rows: Batch,
     ) -> Result<(), StoreError> {
-        self.look_after_soon()?;
-        let rows = self.held_lines().and(rows);
-        let place = (self.kind, recorder.job);
-        if let Some((kept, rows)) = self.kept.next(place, &mut next, outputs, rows) {
-            self.soon = Some(recorder.commit_soon(outputs, rows));
-            self.kept = kept;
-        }
+        self.writer.queue(recorder, &mut next, outputs, rows)?;
         self.machine = next;
         Ok(())
     }
 
-    /// Waits until all steps are stored.
-    ///
-    /// # Errors
-    /// Failures of the store.
     pub async fn stored(&mut self) -> Result<(), StoreError> {
-        match self.soon.take() {
-            Some(soon) => soon.await.map_err(|_| StoreError::Interrupted)?,
-            None => Ok(()),
-        }
-    }
-
-    /// Fails if the step before was not stored. One that still waits is written first.
-    fn look_after_soon(&mut self) -> Result<(), StoreError> {
-        match self.soon.take().map(|mut soon| soon.try_recv()) {
-            Some(Ok(stored)) => stored,
-            Some(Err(TryRecvError::Closed)) => Err(StoreError::Interrupted),
-            Some(Err(TryRecvError::Empty)) | None => Ok(()),
-        }
+        self.writer.wait_for_queued().await
     }
 }
 
-impl<M: Clone + Send + 'static> StoredMachine<M> {
-    /// What the machine would make of an event, off the event loop: checks of keys and signatures take
-    /// their time. Nothing is stored.
-    ///
-    /// # Errors
-    /// A [`Bug`]; or the runtime is shutting down.
+#[doc(hidden)]
+impl<M: Clone + Send + 'static> Host<M> {
     pub async fn handled<S: Send + 'static, W: Send + 'static>(
         &self,
         identity: &Arc<Identity>,

@@ -339,13 +339,13 @@ impl Run<'_> {
         &mut self,
         event: Event,
         plain: &Bulk,
-        (mut rows, start): (Batch, Instant),
+        (rows, start): (Batch, Instant),
     ) -> Result<Option<Refusal>, PartyError> {
         let round = self.machine.next_round();
-        let (mut next, mut outputs) = self.ahead(PartyJob::clone(&self.machine), event)?;
+        let mut step = self.ahead(PartyJob::clone(&self.machine), event)?.with_rows(rows);
         let mut done = vec![PartyEvent::Trained { round, ms: elapsed_ms(start) }];
         let is_short = plain.whole().is_some() && !self.manifest.makes_keys();
-        let seal = next.requests().into_iter().find_map(|output| match output {
+        let seal = step.next.requests().into_iter().find_map(|output| match output {
             Output::Work(PartyWork::Seal { label, nonce, plaintext, .. }) => {
                 Some((label, nonce, plaintext))
             }
@@ -356,14 +356,12 @@ impl Run<'_> {
             && self.open == Some((label, true))
         {
             let (event, kept, sealed) = self.sealed(round, (label, nonce), &plaintext).await?;
-            let (after, more) = self.ahead(next, event)?;
-            next = after;
-            outputs.extend(more);
-            rows = rows.and(kept);
+            let sealing = self.ahead(step.next.clone(), event)?;
+            step = step.then(sealing.with_rows(kept));
             done.push(sealed);
         }
         let about = (self.id.as_str(), Some(round));
-        let taken = self.party.take(about, &mut self.machine, (next, outputs), rows).await?;
+        let taken = self.party.apply(about, &mut self.machine, step).await?;
         if taken.is_ok() {
             done.iter().for_each(|event| self.party.report(event));
         }
@@ -512,7 +510,7 @@ impl Run<'_> {
         };
         self.backoff.reset();
         // By it a result without this party is known to be a lie.
-        if let Some(refusal) = self.apply_soon(Event::Receipt(receipt)).await? {
+        if let Some(refusal) = self.apply(Event::Receipt(receipt), Batch::new()).await? {
             return Err(refusal.into());
         }
         let bytes = fields.ciphertext.len + header.to_wire().len() as u64;

@@ -66,11 +66,11 @@ use bytes::Bytes;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{AcceptancePolicy, JobPackage, Manifest, Outcome, RosterEntry};
-use quorate_protocols::machine::{Bug, Context, Fact, Output};
+use quorate_protocols::machine::{Fact, Output};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::refusal::{Code, Refusal};
-use quorate_protocols::round::messages::{Join, ResultRecord};
-use quorate_protocols::stored::Stored;
+use quorate_protocols::role::Role;
+use quorate_protocols::round::messages::{Join, Message, ResultRecord};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, decode};
 use quorate_protocols::workload::Workload;
 use tokio::sync::watch;
@@ -79,13 +79,14 @@ use crate::address::service_address;
 use crate::api::{AcceptedSubmissions, Hex32, JobStatus, MAX_JSON_BYTES, ServiceAnswer, from_json};
 use crate::backoff::Backoff;
 use crate::clock::now_ms;
+use crate::host::{Host, RoleStep};
 use crate::identity::StoredIdentity;
 use crate::joining;
 use crate::keys::{self, PinnedAuthority};
 use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
 use crate::ledger::{LedgerError, Ledgers};
-use crate::machine::{Recorder, StoredMachine, log_line, rejected};
+use crate::machine::{Recorder, log_line, rejected};
 use crate::store::{Batch, Store, StoreOptions};
 use crate::trainer::{LocalTraining, Vectors};
 use crate::transport::{Ask, CallError, Transport};
@@ -176,8 +177,8 @@ impl Inner {
     }
 
     /// # Security
-    /// An aggregator that falsely says it is old gains nothing: only authorities could use the hash of a ciphertext, and
-    /// only all of them together, who with the aggregator read everything anyway.
+    /// An aggregator can falsely report an old version. The hash of a ciphertext then helps only all authorities together, and
+    /// with the aggregator they can read everything anyway. [`Inner::check_downgrade`] protects the versions of tables.
     fn accept(&self, accepts: AcceptedSubmissions) {
         let extends = accepts.takes_extensions();
         if self.extends.swap(extends, Ordering::Relaxed) && !extends {
@@ -205,48 +206,35 @@ impl Inner {
         Recorder { store, ledgers, actor: self.name.as_str(), job }
     }
 
-    /// Hands an event to a job's machine and commits the step with `rows`. Of a refused event only the log
-    /// line is stored, and the refusal is returned; `round` is what it was about.
-    async fn step<M, S, W>(
+    /// Handles an event and applies the step together with `rows`.
+    async fn handle<R: Role>(
         &self,
-        (job, round): (&str, Option<u32>),
-        machine: &mut StoredMachine<M>,
-        event: impl FnOnce(M, &mut Context<'_>) -> Result<(M, Vec<Output<S, W>>), Bug> + Send + 'static,
+        about: (&str, Option<u32>),
+        host: &mut Host<R>,
+        event: R::Event,
         rows: Batch,
-    ) -> Result<Result<Vec<Output<S, W>>, Refusal>, PartyError>
-    where
-        M: Stored + Clone + Send + 'static,
-        S: Send + Sync + 'static,
-        W: Send + Sync + 'static,
-    {
-        let handled = machine.handled(&self.keys.identity, event).await;
-        let next = handled.map_err(|_| EngineError::Interrupted)??;
-        self.take((job, round), machine, next, rows).await
+    ) -> Result<Result<Vec<Output<Message, R::Work>>, Refusal>, PartyError> {
+        let step = host.prepare(&self.keys.identity, event).await;
+        let step = step.map_err(|_| EngineError::Interrupted)??;
+        self.apply(about, host, step.with_rows(rows)).await
     }
 
-    /// Commits what a machine made of an event, as [`Inner::step`] does.
-    async fn take<M, S, W>(
+    /// Applies a step of `job` in `round`. If the machine rejected the event, logs and returns the rejection.
+    async fn apply<R: Role>(
         &self,
         (job, round): (&str, Option<u32>),
-        machine: &mut StoredMachine<M>,
-        (next, outputs): (M, Vec<Output<S, W>>),
-        rows: Batch,
-    ) -> Result<Result<Vec<Output<S, W>>, Refusal>, PartyError>
-    where
-        M: Stored + Send + 'static,
-        S: Send + Sync + 'static,
-        W: Send + Sync + 'static,
-    {
-        if let Some(refusal) = rejected(&outputs).cloned() {
-            self.recorder(job).log(&outputs).await?;
-            let (code, detail) = (refusal.code.as_str().to_owned(), refusal.detail.clone());
-            self.report(&PartyEvent::Refused { code, detail });
-            return Ok(Err(refusal));
-        }
-        match machine.commit(self.recorder(job), next, &outputs, rows).await {
-            Ok(()) => Ok(Ok(outputs)),
-            Err(error) => Err(self.unpaid((job, round), error).await?),
-        }
+        host: &mut Host<R>,
+        step: RoleStep<R>,
+    ) -> Result<Result<Vec<Output<Message, R::Work>>, Refusal>, PartyError> {
+        let outputs = match host.apply(self.recorder(job), step).await {
+            Ok(applied) => applied.outputs,
+            Err(error) => return Err(self.unpaid((job, round), error).await?),
+        };
+        let Some(refusal) = rejected(&outputs).cloned() else { return Ok(Ok(outputs)) };
+        self.recorder(job).log(&outputs).await?;
+        let (code, detail) = (refusal.code.as_str().to_owned(), refusal.detail.clone());
+        self.report(&PartyEvent::Refused { code, detail });
+        Ok(Err(refusal))
     }
 
     /// Why something is not charged; logged and reported when the budget is spent.

@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 use super::run::{MACHINE, RESULT, Run, kept, sum_space};
 use super::{Finished, Inner, Party, PartyError, SumResult};
 use crate::bulk::BulkReader;
-use crate::machine::StoredMachine;
+use crate::host::Host;
 use crate::numbers::Numbers;
 use crate::store::StoreError;
 use crate::trainer::LocalTraining;
@@ -159,7 +159,7 @@ impl Party {
     /// [`PartyError::Config`] when this party has no such job; failures of the store.
     pub async fn mean(&self, job: Hash) -> Result<Option<(Mean, Vec<f64>)>, PartyError> {
         let (inner, id) = (&self.inner, job.to_string());
-        let machine = StoredMachine::<PartyJob>::load(&inner.store, MACHINE, &id).await?;
+        let machine = Host::<PartyJob>::load(&inner.store, MACHINE, &id).await?;
         let means = machine.as_ref().and_then(|machine| {
             let workload = &machine.manifest().workload;
             let dim = workload.vector_len().filter(|_| workload.has_reals())?;

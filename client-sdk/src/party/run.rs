@@ -1,6 +1,6 @@
-//! One job at one party: the machine's driver.
+//! Runs one job at one party.
 //!
-//! Every change of the machine is committed before anything leaves; what the stored state still
+//! [`Host`] stores every step before anything leaves. What the state still
 //! waits for, [`PartyJob::requests`] says. Each turn asks the aggregator for news, takes the key,
 //! results, openings and questions to holders, and then does one piece of work, so that none of them
 //! is missed for long. Training runs beside the turns: a holder answers meanwhile.
@@ -12,7 +12,7 @@ use bytes::Bytes;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::job::{Manifest, Outcome};
-use quorate_protocols::machine::{Bug, Context, Output};
+use quorate_protocols::machine::{Bug, Output};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::refusal::{Code, Refusal};
 use quorate_protocols::round::messages::{BulkRef, Message, ResultRecord, RoundOpen};
@@ -30,7 +30,8 @@ use crate::api::{Hex32, JobStatus, MAX_VIEW_RESULTS, MAX_WAIT_MS, PartyView, Vie
 use crate::backoff::Backoff;
 use crate::bulk::{Bulk, BulkReader, Transfer, download};
 use crate::clock::now_ms;
-use crate::machine::{StoredMachine, in_context, rejected};
+use crate::host::{Host, RoleStep};
+use crate::machine::{in_context, rejected};
 use crate::pace::Pace;
 use crate::store::{Batch, StoreError};
 use crate::table_memory::GivenTable;
@@ -64,7 +65,7 @@ pub(super) struct Run<'a> {
     pub(super) job: Hex32,
     pub(super) id: String,
     pub(super) manifest: Arc<Manifest>,
-    pub(super) machine: StoredMachine<PartyJob>,
+    pub(super) machine: Host<PartyJob>,
     pub(super) model: Arc<ModelState>,
     /// The round whose model is the last that is stored; see [`ModelState::is_due`].
     stored_model: u32,
@@ -88,10 +89,8 @@ pub(super) struct Run<'a> {
 
 /// Results accepted in memory, to be committed once the model after the last of them is known.
 struct Ahead {
-    machine: PartyJob,
-    outputs: Vec<PartyOutput>,
+    step: RoleStep<PartyJob>,
     model: Arc<ModelState>,
-    batch: Batch,
     events: Vec<PartyEvent>,
 }
 
@@ -99,7 +98,7 @@ impl<'a> Run<'a> {
     /// Takes up a stored job, or joins it.
     pub(super) async fn load_or_join(party: &'a Inner, job: Hex32) -> Result<Self, PartyError> {
         let id = job.to_string();
-        let mut run = match StoredMachine::<PartyJob>::load(&party.store, MACHINE, &id).await? {
+        let mut run = match Host::<PartyJob>::load(&party.store, MACHINE, &id).await? {
             Some(machine) => {
                 party.trusted().minima.check_running(machine.manifest())?;
                 Self::with(party, job, machine)
@@ -117,7 +116,7 @@ impl<'a> Run<'a> {
                     PartyJob::join(entry, &party.trusted().minima, &package, initial.hash())?;
                 let (recorder, said) = (party.recorder(&id), [] as [PartyOutput; 0]);
                 let guard = party.guard(manifest).await?;
-                let create = StoredMachine::create(recorder, MACHINE, machine, &said, guard);
+                let create = Host::create(recorder, MACHINE, machine, &said, guard);
                 Self::with(party, job, create.await?)
             }
         };
@@ -140,7 +139,7 @@ impl<'a> Run<'a> {
         Ok(run)
     }
 
-    fn with(party: &'a Inner, job: Hex32, machine: StoredMachine<PartyJob>) -> Self {
+    fn with(party: &'a Inner, job: Hex32, machine: Host<PartyJob>) -> Self {
         let manifest = Arc::new(machine.manifest().clone());
         let model = Arc::new(ModelState::of_job(&manifest));
         let key = machine.job_key().map(|key| key_mark(&key.keying().transcript()));
@@ -296,71 +295,22 @@ impl<'a> Run<'a> {
         Ok(view)
     }
 
-    /// One step of a machine, in memory.
-    pub(super) fn ahead(
-        &self,
-        machine: PartyJob,
-        event: Event,
-    ) -> Result<(PartyJob, Vec<PartyOutput>), Bug> {
-        in_context(&self.party.keys.identity, |cx| machine.handle(cx, event))
+    /// Handles an event in memory.
+    pub(super) fn ahead(&self, machine: PartyJob, event: Event) -> Result<RoleStep<PartyJob>, Bug> {
+        in_context(&self.party.keys.identity, |cx| RoleStep::handle(machine, cx, event))
     }
 
-    /// Handles an event and commits the new state with `also` and what it charges; a refused event
-    /// commits only its log line and returns the refusal.
+    /// Handles an event and stores the step together with `also`. Returns the rejection if the machine rejects the event.
     ///
     /// # Errors
-    /// [`Code::BudgetSpent`] when a charge would pass the budget: nothing of the step is stored.
+    /// [`Code::BudgetSpent`] if a charge exceeds the privacy budget. Nothing of the step is stored then.
     pub(super) async fn apply(
         &mut self,
         event: Event,
         also: Batch,
     ) -> Result<Option<Refusal>, PartyError> {
         let about = (self.id.as_str(), Some(self.machine.next_round()));
-        // Other events take less time than the way to another thread.
-        if let Event::Key(_) | Event::Posted { .. } | Event::Share(_) | Event::Shared { .. } = event
-        {
-            let handle = |machine: PartyJob, cx: &mut Context<'_>| machine.handle(cx, event);
-            let stepped = self.party.step(about, &mut self.machine, handle, also).await?;
-            return Ok(stepped.err());
-        }
-        let next = self.ahead(PartyJob::clone(&self.machine), event)?;
-        Ok(self.party.take(about, &mut self.machine, next, also).await?.err())
-    }
-
-    /// As [`Run::apply`], for an event that comes again after a crash: it is stored with the next one or a little later.
-    pub(super) async fn apply_soon(&mut self, event: Event) -> Result<Option<Refusal>, PartyError> {
-        let (next, outputs) = match self.accepted(event).await? {
-            Ok(step) => step,
-            Err(refusal) => return Ok(Some(refusal)),
-        };
-        let recorder = self.party.recorder(&self.id);
-        self.machine.commit_soon(recorder, next, &outputs, Batch::new())?;
-        Ok(None)
-    }
-
-    /// As [`Run::apply`], for an event on the strength of which nothing leaves before the next commit: that one
-    /// stores it, too.
-    pub(super) async fn hold(&mut self, event: Event) -> Result<Option<Refusal>, PartyError> {
-        let (next, outputs) = match self.accepted(event).await? {
-            Ok(step) => step,
-            Err(refusal) => return Ok(Some(refusal)),
-        };
-        self.machine.hold(self.party.recorder(&self.id), next, &outputs);
-        Ok(None)
-    }
-
-    /// The step that an event is, in memory. If it is refused, the log line of that is committed.
-    async fn accepted(
-        &mut self,
-        event: Event,
-    ) -> Result<Result<(PartyJob, Vec<PartyOutput>), Refusal>, PartyError> {
-        let step = self.ahead(PartyJob::clone(&self.machine), event)?;
-        if rejected(&step.1).is_none() {
-            return Ok(Ok(step));
-        }
-        let about = (self.id.as_str(), Some(self.machine.next_round()));
-        let taken = self.party.take(about, &mut self.machine, step, Batch::new()).await?;
-        Ok(Err(taken.err().ok_or_else(|| Bug("a refusal without a reason".into()))?))
+        Ok(self.party.handle(about, &mut self.machine, event, also).await?.err())
     }
 
     /// Takes the results of `view`, fetching the pages after it, and returns the last page.
@@ -374,10 +324,8 @@ impl<'a> Run<'a> {
         let before = self.machine.next_round();
         let named = self.machine.earlier().map(|earlier| earlier.manifest);
         let mut ahead = Ahead {
-            machine: PartyJob::clone(&self.machine),
-            outputs: Vec::new(),
+            step: RoleStep::empty(PartyJob::clone(&self.machine)),
             model: Arc::clone(&self.model),
-            batch: Batch::new(),
             events: Vec::new(),
         };
         let mut held: Option<Signed<ResultRecord>> = None;
@@ -386,20 +334,20 @@ impl<'a> Run<'a> {
             let full = page.len() >= MAX_VIEW_RESULTS;
             for record in page {
                 if let Some(earlier) = held.replace(record) {
-                    self.link(&mut ahead, earlier, false).await?;
+                    ahead = self.link(ahead, earlier, false).await?;
                 }
             }
             if !full {
                 break;
             }
             // The one held back is not linked yet.
-            let next = ahead.machine.next_round().saturating_add(1);
+            let next = ahead.step.next.next_round().saturating_add(1);
             view = self.view(next, None, 0).await?;
         }
         if let Some(newest) = held {
-            self.link(&mut ahead, newest, true).await?;
+            ahead = self.link(ahead, newest, true).await?;
         }
-        let (next, mut batch) = (ahead.machine.next_round(), ahead.batch);
+        let (next, mut batch) = (ahead.step.next.next_round(), Batch::new());
         for round in before..next {
             batch = self.discard(batch, &self.round_space(round))?;
             if self.manifest.makes_keys() {
@@ -415,18 +363,19 @@ impl<'a> Run<'a> {
             batch = batch.and(trees).put_record(BULK, &space, bulk.to_record());
             stored_model = next;
         }
-        batch = self.forget_masks(batch);
-        let recorder = self.party.recorder(&self.id);
-        let goes_on = view.outcome.is_none() && named.is_none() && !self.party.store.is_shared();
+        let mut step = ahead.step.with_rows(self.forget_masks(batch));
+        let has_garbage = step.rows.puts(GARBAGE);
         let trains = self.manifest.workload.purpose(before) != Some(Purpose::Sum);
-        let has_garbage = batch.puts(GARBAGE);
-        if goes_on && trains && self.told.is_none() && !has_garbage {
-            // The next plaintext is stored with it, in the room of the last one. The aggregator tells it again after a
-            // crash.
-            self.machine.commit_soon(recorder, ahead.machine, &ahead.outputs, batch)?;
-        } else {
-            self.machine.commit(recorder, ahead.machine, &ahead.outputs, batch).await?;
+        // The caller receives the results, or files are erased, as soon as this function returns.
+        if view.outcome.is_some()
+            || named.is_some()
+            || !trains
+            || self.told.is_some()
+            || has_garbage
+        {
+            step = step.urgent();
         }
+        self.machine.apply(self.party.recorder(&self.id), step).await?;
         (self.model, self.stored_model) = (ahead.model, stored_model);
         self.recent.clear();
         if let Some(told) = &self.told {
@@ -456,21 +405,21 @@ impl<'a> Run<'a> {
     /// Checks one result and appends it to what lies ahead; `newest` if no later one is known.
     async fn link(
         &self,
-        ahead: &mut Ahead,
+        mut ahead: Ahead,
         record: Signed<ResultRecord>,
         newest: bool,
-    ) -> Result<(), PartyError> {
+    ) -> Result<Ahead, PartyError> {
         let fields = record.verify(&self.manifest.aggregator)?;
         let event = |state| Event::Result { record: record.clone(), state };
         // The record is checked before its sum is fetched.
-        let (mut next, mut outputs) = self.ahead(ahead.machine.clone(), event(Hash([0; 32])))?;
-        if let Some(refusal) = rejected(&outputs) {
-            self.party.recorder(&self.id).log(&outputs).await?;
+        let mut accepted = self.ahead(ahead.step.next.clone(), event(Hash([0; 32])))?;
+        if let Some(refusal) = rejected(&accepted.outputs) {
+            self.party.recorder(&self.id).log(&accepted.outputs).await?;
             return Err(refusal.clone().into());
         }
         let round = fields.round;
         let (members, purpose) = (fields.members.len(), self.manifest.workload.purpose(round));
-        let mut advanced = None;
+        let (mut advanced, mut batch) = (None, Batch::new());
         let workload = &self.manifest.workload;
         // The newest model follows from the moments and the last sum that changed it.
         let passed_over = purpose == Some(Purpose::Train)
@@ -485,12 +434,11 @@ impl<'a> Run<'a> {
                 Ok(step) => step,
                 Err(error) => return Err(error.into_refusal()?.into()),
             };
-            (next, outputs) = self.ahead(ahead.machine.clone(), event(step.hash))?;
+            accepted = self.ahead(ahead.step.next.clone(), event(step.hash))?;
             ahead.model = Arc::clone(&step.state);
             let key = self.sum_space(round);
             // The sums of vectors are the party's results; those of a model live on in it.
-            let batch = core::mem::take(&mut ahead.batch);
-            ahead.batch = match purpose {
+            batch = match purpose {
                 Some(Purpose::Sum) => batch.put_record(BULK, &key, sum.bulk().to_record()),
                 // The last means are read from their sum.
                 _ if workload.has_reals() => {
@@ -506,10 +454,8 @@ impl<'a> Run<'a> {
             };
             advanced = Some(step);
         }
-        let (batch, key) = (core::mem::take(&mut ahead.batch), self.result_key(round));
-        ahead.batch = batch.put_record(RESULT, &key, encode(&record));
-        ahead.outputs.extend(outputs);
-        ahead.machine = next;
+        let batch = batch.put_record(RESULT, &self.result_key(round), encode(&record));
+        ahead.step = ahead.step.then(accepted.with_rows(batch));
         ahead.events.push(PartyEvent::Result {
             round,
             attempt: fields.attempt,
@@ -521,7 +467,7 @@ impl<'a> Run<'a> {
         });
         let evaluation = advanced.and_then(|step| step.evaluation);
         ahead.events.extend(evaluation.map(PartyEvent::Evaluated));
-        Ok(())
+        Ok(ahead)
     }
 
     /// Downloads a round's sum, resuming an earlier try.
@@ -568,7 +514,7 @@ impl<'a> Run<'a> {
             self.open = Some((label, false));
             return Ok(label);
         }
-        let refusal = self.hold(Event::Open(open.clone())).await?;
+        let refusal = self.apply(Event::Open(open.clone()), Batch::new()).await?;
         self.forget_counted(&open.peek()?).await?;
         self.open = Some((label, refusal.is_none()));
         match refusal {
@@ -743,13 +689,11 @@ impl<'a> Run<'a> {
     /// Erases what belongs to the round under way, and the share of the key, when the job is over.
     async fn sweep(&mut self) -> Result<(), PartyError> {
         let round = self.machine.next_round();
-        let lines = self.machine.held_lines();
-        let mut batch = self.forget_key(lines).await?.and(tables::ended(&self.id));
+        let mut batch = self.forget_key(Batch::new()).await?.and(tables::ended(&self.id));
         for space in [self.round_space(round), self.share_space(round)] {
             batch = self.discard(batch, &space)?;
         }
-        self.party.store.commit(batch).await?;
-        self.machine.stored().await?;
+        self.machine.flush(self.party.recorder(&self.id), batch).await?;
         // Short plaintexts, and a share of the key, lie in the log still.
         match self.party.store.scrub().await {
             Err(error) if !self.manifest.makes_keys() => {

@@ -92,7 +92,7 @@ impl Store {
 
     /// Writes all that waits, and says so to those who sent it. It runs to its end even if the returned future is
     /// dropped, as an HTTP handler is when its peer hangs up: some of it is of others.
-    pub(super) async fn write_waiting(&self) {
+    pub(crate) async fn write_waiting(&self) {
         if self.waiting().is_empty() {
             return;
         }

@@ -113,7 +113,7 @@ async fn take<M: Served>(
         let (mut outputs, mut rows) = (Vec::new(), Batch::new());
         let mut heard = Vec::with_capacity(all.len());
         for Arrival { event, rows: own, told } in all {
-            let (next, said) = machine.transit(cx, event.into())?;
+            let (next, said) = machine.handle(cx, event.into())?;
             machine = next;
             if let Some(refusal) = rejected(&said) {
                 heard.push((told, Err(refusal.clone())));
@@ -130,7 +130,7 @@ async fn take<M: Served>(
         let _ = tell.send(heard);
         Ok((machine, outputs, rows))
     };
-    M::driver(aggregator).step::<M::Work>(job, step).await?;
+    M::driver(aggregator).step(job, step).await?;
     // Not before all of it is stored.
     for (told, heard) in outcomes.await.map_err(|_| Failure::Interrupted)? {
         let _ = told.send(heard);

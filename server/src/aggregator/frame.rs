@@ -3,40 +3,36 @@
 
 use std::collections::HashSet;
 use std::future::{Future, ready};
-use std::marker::PhantomData;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, FutureExt as _};
 use quorate_client::api::{JobStatus, MAX_WAIT_MS};
 use quorate_client::backoff::Backoff;
 use quorate_client::bulk::BulkReader;
-use quorate_client::clock::now_ms;
-use quorate_client::machine::rejected;
-use quorate_client::store::{Batch, StoreError};
+use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::aggregator::{AggregatorMachine, Event};
-use quorate_protocols::job::{JobPackage, Manifest, Outcome};
-use quorate_protocols::machine::{Bug, Context, Output, Peer};
-use quorate_protocols::refusal::Refusal;
-use quorate_protocols::stored::Record;
+use quorate_protocols::machine::Peer;
+use quorate_protocols::role::Role;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::SubmitHeader;
-use quorate_protocols::wire::{Name, Signed, Verified};
+use quorate_protocols::wire::{Name, Signed};
+use serde::Serialize;
 
 use super::authorities::{Answered, MAX_DELAY};
 use super::errands::{Errand, Errands, wanted};
 use super::records::{FUNCTIONAL_KEY, PARTIAL, UPLOAD};
 use super::submissions::Place;
 use super::{Aggregator, Shared, arrivals, key_space, states, uploads_space};
-use crate::driver::{Done, Driver, Failure};
-use crate::facts::redaction;
+use crate::driver::{Driver, Failure};
 use crate::http::Problem;
 use crate::routes;
 
 /// What a protocol's machine needs of this service besides the frame.
-pub(super) trait Served: AggregatorMachine {
+pub(super) trait Served:
+    AggregatorMachine + Role<Event: From<Event>, Work: Serialize>
+{
     /// Whether the length of a submission follows from how many rows its sender has.
     const TELLS_ROWS: bool = false;
 
@@ -46,24 +42,16 @@ pub(super) trait Served: AggregatorMachine {
     /// Where a job stands, for people.
     fn status(&self, job: Hash) -> JobStatus;
 
-    /// Whether a party has ever joined, gone or not.
-    fn has_joined(&self, party: &Name) -> bool;
-
     /// How many submissions the open attempt still waits for, as far as that is known.
     fn missing(&self) -> usize {
         0
-    }
-
-    /// Records of the job that an event is about.
-    fn about(_event: &Self::Event) -> Vec<Record> {
-        Vec::new()
     }
 
     /// Does the machine's work and hands it the result, whatever fails here meanwhile.
     fn pursue(
         aggregator: &Aggregator,
         job: Hash,
-        work: Self::Work,
+        work: <Self as Role>::Work,
     ) -> impl Future<Output = ()> + Send;
 
     /// Does at once what a request to an authority is the first step of, where that is possible; says whether it is done.
@@ -105,236 +93,6 @@ pub(super) trait Served: AggregatorMachine {
     }
 }
 
-/// A job as routes show it.
-pub(super) struct Standing {
-    pub(super) status: JobStatus,
-    /// Most parties that it takes.
-    pub(super) most: u32,
-    /// Authorities that have not answered a request.
-    pub(super) asked: Vec<Name>,
-}
-
-/// What comes later, or fails.
-type Later<'a, T, E = Failure> = BoxFuture<'a, Result<T, E>>;
-
-/// What parties join, once it is approved, and how the job ended.
-type Package = (Option<JobPackage>, Option<Outcome>);
-
-/// All jobs of one kind of machine, as routes see them.
-pub(super) trait Jobs: Send + Sync {
-    /// Registers a job, with rows to store beside it.
-    fn create<'a>(&self, at: &'a Aggregator, manifest: Manifest, rows: Batch) -> Later<'a, ()>;
-    /// All jobs in the store.
-    fn list<'a>(&self, at: &'a Aggregator) -> Later<'a, Vec<Hash>, StoreError>;
-    /// Where a job stands.
-    fn standing<'a>(&self, at: &'a Aggregator, job: &'a Hash) -> Later<'a, Standing>;
-    /// Whether a party has ever joined.
-    fn has_joined<'a>(&self, at: &'a Aggregator, job: &'a Hash, party: &'a Name)
-    -> Later<'a, bool>;
-    /// What parties join, and how the job ended.
-    fn package<'a>(&self, at: &'a Aggregator, job: &'a Hash) -> Later<'a, Package>;
-    /// Handles an event, with rows to store beside it; what the machine says to its sender.
-    fn handle<'a>(
-        &self,
-        at: &'a Aggregator,
-        job: Hash,
-        event: Event,
-        rows: Batch,
-    ) -> Later<'a, Option<Message>>;
-    /// As [`Jobs::handle`], for a submission.
-    fn submit<'a>(
-        &self,
-        at: &'a Aggregator,
-        job: Hash,
-        event: Event,
-        rows: Batch,
-    ) -> Later<'a, Option<Message>>;
-    /// Most bytes of a submission now.
-    fn most_bytes<'a>(&self, at: &'a Aggregator, job: &'a Hash) -> Later<'a, Result<u64, Refusal>>;
-    /// Whether a submission would be taken now.
-    fn admit<'a>(
-        &self,
-        at: &'a Aggregator,
-        job: &'a Hash,
-        header: &'a Signed<SubmitHeader>,
-    ) -> Later<'a, Result<Verified<SubmitHeader>, Refusal>>;
-    /// As [`Served::check`].
-    fn check<'a>(
-        &self,
-        at: &'a Aggregator,
-        place: &'a Place,
-        header: &'a Signed<SubmitHeader>,
-        submission: &'a BulkReader,
-    ) -> Later<'a, (), Problem>;
-    /// Whether others may read a party's submission.
-    fn is_shown<'a>(&self, at: &'a Aggregator, place: &'a Place) -> Later<'a, bool>;
-    /// Runs a job until it is finished.
-    fn run(&self, at: Shared, job: Hash) -> BoxFuture<'static, ()>;
-    /// Lets go of an erased job.
-    fn forget(&self, at: &Aggregator, job: &Hash);
-    /// As [`Served::TELLS_ROWS`].
-    fn tells_rows(&self) -> bool;
-}
-
-/// The jobs of machine `M`.
-pub(super) struct Of<M>(PhantomData<fn() -> M>);
-
-impl<M> Of<M> {
-    pub(super) const fn new() -> Self {
-        Self(PhantomData)
-    }
-}
-
-impl<M: Served> Jobs for Of<M> {
-    fn create<'a>(&self, at: &'a Aggregator, manifest: Manifest, rows: Batch) -> Later<'a, ()> {
-        let job = manifest.hash();
-        let create = move |known: Option<M>, cx: &mut Context<'_>| {
-            if known.is_some() {
-                return Err(Bug("two manifests with one salt".into()).into());
-            }
-            let (next, outputs) = M::register(cx, manifest)?;
-            Ok((next, outputs, rows))
-        };
-        async move { M::driver(at).create::<M::Work>(job, create).await.map(drop) }.boxed()
-    }
-
-    fn list<'a>(&self, at: &'a Aggregator) -> Later<'a, Vec<Hash>, StoreError> {
-        M::driver(at).jobs().boxed()
-    }
-
-    fn standing<'a>(&self, at: &'a Aggregator, job: &'a Hash) -> Later<'a, Standing> {
-        let read = |machine: &M| Standing {
-            status: redaction::status(machine.status(*job)),
-            most: machine.manifest().max_parties,
-            asked: asked(machine.requests()),
-        };
-        M::driver(at).read(job, read).boxed()
-    }
-
-    fn has_joined<'a>(
-        &self,
-        at: &'a Aggregator,
-        job: &'a Hash,
-        party: &'a Name,
-    ) -> Later<'a, bool> {
-        M::driver(at).read(job, |machine| machine.has_joined(party)).boxed()
-    }
-
-    fn package<'a>(&self, at: &'a Aggregator, job: &'a Hash) -> Later<'a, Package> {
-        let read = |machine: &M| (machine.package(), machine.outcome().map(redaction::outcome));
-        M::driver(at).read(job, read).boxed()
-    }
-
-    fn handle<'a>(
-        &self,
-        at: &'a Aggregator,
-        job: Hash,
-        event: Event,
-        rows: Batch,
-    ) -> Later<'a, Option<Message>> {
-        async move {
-            let done = handle::<M>(at, job, event.into(), rows).await?;
-            Ok(done.sends.into_iter().next().map(|(_, message)| message))
-        }
-        .boxed()
-    }
-
-    fn submit<'a>(
-        &self,
-        at: &'a Aggregator,
-        job: Hash,
-        event: Event,
-        rows: Batch,
-    ) -> Later<'a, Option<Message>> {
-        arrivals::submit::<M>(at, job, event, rows).boxed()
-    }
-
-    fn most_bytes<'a>(&self, at: &'a Aggregator, job: &'a Hash) -> Later<'a, Result<u64, Refusal>> {
-        M::driver(at).read(job, AggregatorMachine::most_bytes).boxed()
-    }
-
-    fn admit<'a>(
-        &self,
-        at: &'a Aggregator,
-        job: &'a Hash,
-        header: &'a Signed<SubmitHeader>,
-    ) -> Later<'a, Result<Verified<SubmitHeader>, Refusal>> {
-        M::driver(at).read(job, |machine| machine.admit(now_ms(), header)).boxed()
-    }
-
-    fn check<'a>(
-        &self,
-        at: &'a Aggregator,
-        place: &'a Place,
-        header: &'a Signed<SubmitHeader>,
-        submission: &'a BulkReader,
-    ) -> Later<'a, (), Problem> {
-        M::check(at, place, header, submission).boxed()
-    }
-
-    fn is_shown<'a>(&self, at: &'a Aggregator, place: &'a Place) -> Later<'a, bool> {
-        let (job, label, party) = place;
-        M::driver(at).read(job, |machine| machine.is_shown(label, party)).boxed()
-    }
-
-    fn run(&self, at: Shared, job: Hash) -> BoxFuture<'static, ()> {
-        run::<M>(at, job).boxed()
-    }
-
-    fn forget(&self, at: &Aggregator, job: &Hash) {
-        M::driver(at).forget(job);
-    }
-
-    fn tells_rows(&self) -> bool {
-        M::TELLS_ROWS
-    }
-}
-
-/// Authorities among the receivers of unanswered requests.
-fn asked<W>(requests: Vec<Output<Message, W>>) -> Vec<Name> {
-    let asked = requests.into_iter().filter_map(|output| match output {
-        Output::Send { to: Peer::Authority(name), .. } => Some(name),
-        _ => None,
-    });
-    let mut names: Vec<Name> = asked.collect();
-    names.dedup();
-    names
-}
-
-/// One event of a job, with rows to store beside it. A rejected one has been logged.
-pub(super) async fn handle<M: Served>(
-    aggregator: &Aggregator,
-    job: Hash,
-    event: M::Event,
-    rows: Batch,
-) -> Result<Done<M::Work>, Failure> {
-    steps(M::driver(aggregator), job, vec![event], rows).await
-}
-
-/// Several events as one step, all or none; also for a task that outlives its caller.
-pub(super) async fn steps<M: Served>(
-    driver: &Arc<Driver<M>>,
-    job: Hash,
-    events: Vec<M::Event>,
-    rows: Batch,
-) -> Result<Done<M::Work>, Failure> {
-    let records = events.iter().flat_map(M::about).collect();
-    let step = move |machine: M, cx: &mut Context<'_>| {
-        let before = (events.len() > 1).then(|| machine.clone());
-        let (mut next, mut outputs) = (machine, Vec::new());
-        for event in events {
-            let (after, more) = next.transit(cx, event)?;
-            next = after;
-            if rejected(&more).is_some() {
-                return Ok((before.unwrap_or(next), more, Batch::new()));
-            }
-            outputs.extend(more);
-        }
-        Ok((next, outputs, rows))
-    };
-    driver.step_about::<M::Work>(job, records, step).await
-}
-
 /// Looks at a job until `look` finds news or `wait` is over, and returns what it saw last.
 pub(super) async fn poll<M: Served, T>(
     aggregator: &Aggregator,
@@ -361,7 +119,7 @@ pub(super) async fn poll<M: Served, T>(
 }
 
 /// Runs a job until it is finished; a restart begins again from the stored machine.
-async fn run<M: Served>(aggregator: Shared, job: Hash) {
+pub(super) async fn run<M: Served>(aggregator: Shared, job: Hash) {
     while let Err(error) =
         tokio::try_join!(drive::<M>(&aggregator, job), M::beside(&aggregator, &job))
     {
@@ -383,7 +141,7 @@ async fn drive<M: Served>(aggregator: &Shared, job: Hash) -> Result<(), Failure>
     loop {
         changed.borrow_and_update();
         let look = |machine: &M| {
-            let wanted = wanted(machine.requests());
+            let wanted = wanted(machine.pending());
             let (deadline, live) = (machine.deadline_ms(), machine.live_labels());
             (wanted, deadline, live, machine.outcome().is_some())
         };
@@ -416,7 +174,7 @@ async fn drive<M: Served>(aggregator: &Shared, job: Hash) -> Result<(), Failure>
             return Ok(());
         }
         if errands.wait(&mut changed, deadline).await {
-            handle::<M>(aggregator, job, Event::Wake.into(), Batch::new()).await?;
+            driver.handle(job, vec![Event::Wake.into()], Batch::new()).await?;
         }
     }
 }
@@ -443,10 +201,12 @@ async fn ask<M: Served>(aggregator: &Aggregator, job: Hash, to: &Name, request: 
             Answered::Later(why) => Err(why),
         };
         let why = match answer {
-            Ok((event, rows)) => match handle::<M>(aggregator, job, event.into(), rows).await {
-                Ok(_) => return,
-                Err(failure) => failure.to_string(),
-            },
+            Ok((event, rows)) => {
+                match M::driver(aggregator).handle(job, vec![event.into()], rows).await {
+                    Ok(_) => return,
+                    Err(failure) => failure.to_string(),
+                }
+            }
             Err(why) => why,
         };
         tracing::warn!(%job, authority = %to, why, "asking again");

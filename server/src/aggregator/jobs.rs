@@ -21,8 +21,8 @@ use rand_core::Rng;
 use serde_json::json;
 
 use super::PageQuery;
-use super::frame::Standing;
-use super::{Aggregator, KINDS, Shared, evaluations, kind_of, people};
+use super::kinds::{MachineKind, Standing};
+use super::{Aggregator, Shared, evaluations, people};
 use crate::access::{People as _, Who, act};
 use crate::aggregator::records::EARLIER_MODEL;
 use crate::driver::Failure;
@@ -56,7 +56,7 @@ pub(super) async fn made(
     let authorities = aggregator.authorities.all()?.iter().map(|known| known.info.key()).collect();
     let verify = aggregator.driver.identity().verify_key();
     let manifest = job.into_manifest(aggregator.tenant.clone(), verify, authorities, salt)?;
-    let (job, kind) = (manifest.hash(), kind_of(&manifest));
+    let (job, kind) = (manifest.hash(), MachineKind::for_manifest(&manifest));
     let mut lease = Batch::new().lease(&job.to_string(), &aggregator.lease_owner);
     if let Asker(Some(name)) = asker {
         let fact = act(&aggregator.guard, who, "job.created-by", json!({}));
@@ -109,7 +109,7 @@ pub(super) async fn select(
     if state == Some("running") {
         jobs = aggregator.unfinished().await?;
     } else {
-        for kind in KINDS {
+        for kind in MachineKind::ALL {
             jobs.extend(kind.list(aggregator).await?);
         }
     }
@@ -180,7 +180,7 @@ const fn ended(outcome: Option<&JobOutcome>) -> &'static str {
 pub(super) async fn measure(aggregator: &Aggregator) -> Result<(), Failure> {
     let mut counts = STATES.map(|state| (state, 0));
     let mut idle_ms = 0;
-    for kind in KINDS {
+    for kind in MachineKind::ALL {
         for job in kind.list(aggregator).await? {
             // How a job ended stays so, and there may be thousands.
             let state = match aggregator.times.state(&job) {

@@ -5,7 +5,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use quorate_client::store::Batch;
 use quorate_protocols::machine::Peer;
-use quorate_protocols::round::aggregator::{AggregatorJob, Event, OpenSum};
+use quorate_protocols::round::aggregator::Event;
 use quorate_protocols::round::messages::Message;
 
 use super::Shared;
@@ -22,13 +22,7 @@ pub(crate) async fn post(
         return Err(routes::wrong_message("key post").into());
     };
     let from = Peer::Party(post.peek()?.from);
-    aggregator
-        .driver
-        .step_unseen::<OpenSum, _>(job, AggregatorJob::shown_of_masks, move |machine, cx| {
-            let event = Event::Message { from, message: Box::new(Message::KeyPost(post)) };
-            let (next, outputs) = machine.handle(cx, event)?;
-            Ok((next, outputs, Batch::new()))
-        })
-        .await?;
+    let event = Event::Message { from, message: Box::new(Message::KeyPost(post)) };
+    aggregator.driver.handle(job, vec![event], Batch::new()).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -15,6 +15,7 @@ mod forgotten;
 mod frame;
 mod jobs;
 mod key_posts;
+mod kinds;
 mod offers;
 mod opening;
 mod outcomes;
@@ -55,7 +56,6 @@ use quorate_client::store::{Batch, Store};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::fedv;
-use quorate_protocols::job::Manifest;
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::wire::Name;
 use rand_core::Rng as _;
@@ -70,7 +70,8 @@ use crate::http::observe::Unmeasured;
 use crate::http::{self, Access, Limits, Readiness, Server};
 use crate::{facts, openapi, routes};
 use authorities::Authorities;
-use frame::Jobs;
+use frame::Served as _;
+use kinds::{MachineKind, with_machine};
 use records::{IDENTITY, key_space, result_space, state_space, upload_space, uploads_space};
 
 /// Settings of an aggregator.
@@ -99,7 +100,7 @@ pub(crate) struct Aggregator {
     /// By what name the leases of its jobs are known.
     lease_owner: String,
     /// Which machine runs each job, once that was read: it is asked for every request of every job.
-    kinds: RwLock<HashMap<Hash, &'static dyn Jobs>>,
+    kinds: RwLock<HashMap<Hash, MachineKind>>,
     /// Jobs that this process runs.
     unfinished: RwLock<HashSet<Hash>>,
     authorities: Authorities,
@@ -133,14 +134,6 @@ pub(crate) use page_query::PageQuery;
 
 pub(crate) type Shared = Arc<Aggregator>;
 
-/// A line per kind of machine.
-static KINDS: [&dyn Jobs; 2] = [&rounds::JOBS, &vertical::JOBS];
-
-/// The machine that runs the jobs of a protocol.
-fn kind_of(manifest: &Manifest) -> &'static dyn Jobs {
-    if manifest.is_vertical() { &vertical::JOBS } else { &rounds::JOBS }
-}
-
 impl Aggregator {
     /// The store of all jobs.
     fn store(&self) -> &Store {
@@ -151,13 +144,13 @@ impl Aggregator {
     ///
     /// # Errors
     /// Failures of the store.
-    async fn of(&self, job: &Hash) -> Result<&'static dyn Jobs, Failure> {
+    async fn of(&self, job: &Hash) -> Result<MachineKind, Failure> {
         let known = self.known(job);
         if known.is_some() || !self.store().is_shared() {
-            return Ok(known.unwrap_or(&rounds::JOBS));
+            return Ok(known.unwrap_or(MachineKind::Rounds));
         }
         // Another process may have made it.
-        for kind in KINDS {
+        for kind in MachineKind::ALL {
             match kind.standing(self, job).await {
                 Err(error) if error.is_unknown_job() => {}
                 found => {
@@ -167,10 +160,10 @@ impl Aggregator {
                 }
             }
         }
-        Ok(&rounds::JOBS)
+        Ok(MachineKind::Rounds)
     }
 
-    fn known(&self, job: &Hash) -> Option<&'static dyn Jobs> {
+    fn known(&self, job: &Hash) -> Option<MachineKind> {
         self.kinds.read().unwrap_or_else(PoisonError::into_inner).get(job).copied()
     }
 
@@ -183,7 +176,7 @@ impl Aggregator {
     }
 
     /// Runs a job from now on.
-    fn start(&self, job: Hash, kind: &'static dyn Jobs) {
+    fn start(&self, job: Hash, kind: MachineKind) {
         self.kinds.write().unwrap_or_else(PoisonError::into_inner).insert(job, kind);
         self.unfinished.write().unwrap_or_else(PoisonError::into_inner).insert(job);
         // Without a receiver the service is stopping; the next start takes the job up.
@@ -209,7 +202,9 @@ impl Aggregator {
     /// Lets go of an erased job.
     fn forget(&self, job: &Hash) {
         let kind = self.kinds.write().unwrap_or_else(PoisonError::into_inner).remove(job);
-        kind.into_iter().for_each(|kind| kind.forget(self, job));
+        if let Some(kind) = kind {
+            with_machine!(kind, M => M::driver(self).forget(job));
+        }
         self.shown_keys.forget(job);
         self.at_hand.forget(&job.to_string());
         arrivals::forget(&self.arriving, job);
@@ -284,7 +279,7 @@ pub async fn serve(
     let people: Weak<dyn People> = Arc::<Aggregator>::downgrade(&aggregator);
     guard.asks(people);
     if !store.is_shared() {
-        for kind in KINDS {
+        for kind in MachineKind::ALL {
             for job in kind.list(&aggregator).await? {
                 aggregator.start(job, kind);
             }
@@ -389,7 +384,7 @@ async fn unmeasured(State(aggregator): State<Shared>, request: Request, next: Ne
     let job = job.and_then(parse_hash);
     let mut answer = next.run(request).await;
     // By now every process on a shared store knows it.
-    if job.and_then(|job| aggregator.known(&job)).is_some_and(Jobs::tells_rows) {
+    if job.and_then(|job| aggregator.known(&job)).is_some_and(MachineKind::tells_rows) {
         answer.extensions_mut().insert(Unmeasured);
     }
     answer

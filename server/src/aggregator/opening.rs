@@ -23,7 +23,6 @@ use quorate_protocols::round::messages::{BulkRef, ResultRecord};
 use quorate_protocols::wire::Name;
 
 use super::authorities::MAX_DELAY;
-use super::frame::steps;
 use super::records::{FUNCTIONAL_KEY, PARTIAL, RESULT, UPLOAD};
 use super::results::result_key;
 use super::rounds::record_key;
@@ -130,7 +129,7 @@ async fn conclude(
     let events = before.into_iter().chain([opened]).collect();
     // A task of its own: this one is stopped as soon as its result is stored.
     let done = quorate_client::ports::spawn(async move {
-        steps(&driver, job, events, rows).await?;
+        driver.handle(job, events, rows).await?;
         if driver.read(&job, |machine| machine.result_count() > round).await? {
             outcomes::trace(driver.store(), job, round);
         }

@@ -13,7 +13,8 @@ use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::wire::Name;
 
-use super::{Aggregator, KINDS, Shared, jobs};
+use super::kinds::MachineKind;
+use super::{Aggregator, Shared, jobs};
 use crate::access::{People, Who};
 use crate::aggregator::records::JOB_OWNER;
 use crate::driver::{Failure, parse_hash};
@@ -68,7 +69,7 @@ impl People for Aggregator {
     fn give_unowned<'a>(&'a self, token: &'a Name) -> BoxFuture<'a, Result<Batch, Problem>> {
         Box::pin(async move {
             let mut batch = Batch::new();
-            for kind in KINDS {
+            for kind in MachineKind::ALL {
                 for job in kind.list(self).await? {
                     let job = job.to_string();
                     if self.owner(&job).await?.is_none() {

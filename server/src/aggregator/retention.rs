@@ -6,7 +6,8 @@ use quorate_client::store::{Batch, Fact};
 use quorate_crypto::merkle::Hash;
 use serde_json::json;
 
-use super::{Aggregator, KINDS, jobs};
+use super::kinds::MachineKind;
+use super::{Aggregator, jobs};
 use crate::access::{Who, act};
 use crate::http::Problem;
 use crate::retention::{Looks, told};
@@ -23,7 +24,7 @@ pub(super) async fn keep(aggregator: &Aggregator, retain: Option<Duration>) {
 /// Erases each job that ended before `old_ms`, and returns their number.
 async fn erase(aggregator: &Aggregator, old_ms: u64) -> Result<usize, Problem> {
     let mut erased = 0;
-    for kind in KINDS {
+    for kind in MachineKind::ALL {
         for job in kind.list(aggregator).await? {
             let ended = jobs::ended_ms(aggregator, &job).await?;
             let is_old = ended.is_some_and(|ended| ended < old_ms);

@@ -13,21 +13,16 @@ use quorate_protocols::machine::Peer;
 use quorate_protocols::round::STEP_KEY;
 use quorate_protocols::round::aggregator::{AggregatorJob, Event, OpenSum};
 use quorate_protocols::round::messages::FuncKey;
-use quorate_protocols::stored::Record;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::SubmitHeader;
 use quorate_protocols::wire::{Name, Signed};
-use quorate_protocols::workload::Purpose;
 
-use super::frame::{Of, Served};
+use super::frame::Served;
 use super::submissions::{Place, check_reply};
 use super::{Aggregator, key_space, opening, payments};
 use crate::aggregator::records::FUNCTIONAL_KEY;
 use crate::driver::{Driver, Failure};
 use crate::http::Problem;
-
-/// All jobs of rounds.
-pub(super) static JOBS: Of<AggregatorJob> = Of::new();
 
 impl Served for AggregatorJob {
     fn driver(aggregator: &Aggregator) -> &Arc<Driver<Self>> {
@@ -49,24 +44,9 @@ impl Served for AggregatorJob {
         status
     }
 
-    fn has_joined(&self, party: &Name) -> bool {
-        self.has_joined(party)
-    }
-
     fn missing(&self) -> usize {
         let invited = self.open_round().map_or(0, |open| open.roster.len());
         invited.saturating_sub(self.status().submitted.len())
-    }
-
-    /// Whether the model that a sum leads to was there before: then the training is over.
-    fn about(event: &Event) -> Vec<Record> {
-        match event {
-            Event::Opened { outcome: Ok(opened), .. } => Purpose::ALL
-                .iter()
-                .map(|purpose| Record::opened_model(*purpose, &opened.state))
-                .collect(),
-            _ => Vec::new(),
-        }
     }
 
     async fn pursue(aggregator: &Aggregator, job: Hash, work: OpenSum) {

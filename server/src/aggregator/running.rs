@@ -11,6 +11,8 @@ use tokio::time::MissedTickBehavior;
 
 use super::Shared;
 use super::authorities::MAX_DELAY;
+use super::frame;
+use super::kinds::with_machine;
 use crate::driver::parse_hash;
 
 /// How often leases are renewed, and those taken over that are over.
@@ -37,7 +39,7 @@ impl Runners {
                 }
                 tokio::time::sleep(MAX_DELAY).await;
             };
-            kind.run(Shared::clone(&aggregator), job).await;
+            with_machine!(kind, M => frame::run::<M>(aggregator, job).await);
             job
         };
         if let Some(before) = self.running.insert(job, self.tasks.spawn(in_process(run))) {

@@ -10,7 +10,7 @@ use quorate_client::vectors::bulk_ref;
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, leaf_hash, root};
 use quorate_protocols::machine::Peer;
 use quorate_protocols::refusal::{Code, Culprit, Refusal};
-use quorate_protocols::round::aggregator::{AggregatorJob, Event, OpenSum};
+use quorate_protocols::round::aggregator::{AggregatorJob, Event};
 use quorate_protocols::round::messages::{BulkRef, Message, Partial};
 use quorate_protocols::wire::{Name, Signed};
 
@@ -40,18 +40,8 @@ pub(crate) async fn share(
         }
         _ => return Err(routes::wrong_message("share").into()),
     };
-    let seen = match &message {
-        Message::Promise(_) => AggregatorJob::shown_of_masks,
-        _ => |_: &AggregatorJob| None,
-    };
-    aggregator
-        .driver
-        .step_unseen::<OpenSum, _>(job, seen, move |machine, cx| {
-            let event = Event::Message { from: Peer::Party(holder), message: Box::new(message) };
-            let (next, outputs) = machine.handle(cx, event)?;
-            Ok((next, outputs, rows))
-        })
-        .await?;
+    let event = Event::Message { from: Peer::Party(holder), message: Box::new(message) };
+    aggregator.driver.handle(job, vec![event], rows).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -9,11 +9,12 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use quorate_client::bulk::{Bulk, BulkReader, Opening, Spool};
+use quorate_client::clock::now_ms;
 use quorate_client::store::{Batch, StoreError};
 use quorate_client::vectors::{EngineError, bulk_info, verify_reply};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
-use quorate_protocols::aggregator::Event;
+use quorate_protocols::aggregator::{AggregatorMachine, Event};
 use quorate_protocols::machine::Peer;
 use quorate_protocols::refusal::{Code, Refusal};
 use quorate_protocols::round::aggregator::AggregatorJob;
@@ -21,7 +22,9 @@ use quorate_protocols::round::messages::{Message, SubmitHeader};
 use quorate_protocols::wire::submission::{SUBMIT_EXTENSION_BYTES, SUBMIT_HEADER_BYTES};
 use quorate_protocols::wire::{Name, Signed, Verified};
 
-use super::{Aggregator, Shared, upload_space};
+use super::frame::Served as _;
+use super::kinds::with_machine;
+use super::{Aggregator, Shared, arrivals, upload_space};
 use crate::access::Who;
 use crate::aggregator::records::UPLOAD;
 use crate::driver::Failure;
@@ -64,7 +67,10 @@ pub(crate) async fn open(
     body: Body,
 ) -> Answer {
     let (job, label, party) = place(&path)?;
-    let most = match aggregator.of(&job).await?.most_bytes(&aggregator, &job).await? {
+    let most = with_machine!(aggregator.of(&job).await?, M => {
+        M::driver(&aggregator).read(&job, AggregatorMachine::most_bytes).await?
+    });
+    let most = match most {
         Ok(most) => most,
         Err(refusal) => return Err(logged(&aggregator, &job, refusal).await?.into()),
     };
@@ -173,7 +179,9 @@ async fn admit(
         }
         Ok(())
     };
-    let admitted = aggregator.of(&job).await?.admit(aggregator, &job, header).await?;
+    let admitted = with_machine!(aggregator.of(&job).await?, M => {
+        M::driver(aggregator).read(&job, |machine| AggregatorMachine::admit(machine, now_ms(), header)).await?
+    });
     match admitted.and_then(named) {
         Ok(()) => Ok(()),
         Err(refusal) => Err(logged(aggregator, &job, refusal).await?.into()),
@@ -263,30 +271,24 @@ async fn receive(
     rows: Batch,
 ) -> Answer {
     // A task of its own: a refused reply is erased even if its sender has gone.
-    let task =
-        quorate_client::ports::spawn(
-            async move { take(&aggregator, header, &reply, at, rows).await },
+    let task = quorate_client::ports::spawn(async move {
+        let (job, kind) = (at.0, aggregator.of(&at.0).await?);
+        with_machine!(kind, M => M::check(&aggregator, &at, &header, &reply).await?);
+        let message = Box::new(Message::Submit(header));
+        let event = Event::Message { from: Peer::Party(at.2.clone()), message };
+        // Before the last one opens the sum. What is refused is no part of it.
+        aggregator.at_hand.keep(
+            aggregator.store(),
+            &upload_space(&job, &at.1, &at.2),
+            reply.bulk(),
         );
+        let receipt =
+            with_machine!(kind, M => arrivals::submit::<M>(&aggregator, job, event, rows).await?);
+        aggregator.spools.lock().unwrap_or_else(PoisonError::into_inner).remove(&at);
+        // The receipt comes first; requests to authorities, if the set froze, are the runner's.
+        receipt.ok_or_else(|| Problem::internal(&"no receipt"))
+    });
     routes::reply(&task.await.map_err(|_| Failure::Interrupted)??)
-}
-
-async fn take(
-    aggregator: &Aggregator,
-    header: Signed<SubmitHeader>,
-    reply: &BulkReader,
-    at: Place,
-    rows: Batch,
-) -> Result<Message, Problem> {
-    let (job, kind) = (at.0, aggregator.of(&at.0).await?);
-    kind.check(aggregator, &at, &header, reply).await?;
-    let message = Box::new(Message::Submit(header));
-    let event = Event::Message { from: Peer::Party(at.2.clone()), message };
-    // Before the last one opens the sum. What is refused is no part of it.
-    aggregator.at_hand.keep(aggregator.store(), &upload_space(&job, &at.1, &at.2), reply.bulk());
-    let receipt = kind.submit(aggregator, job, event, rows).await?;
-    aggregator.spools.lock().unwrap_or_else(PoisonError::into_inner).remove(&at);
-    // The receipt comes first; requests to authorities, if the set froze, are the runner's.
-    receipt.ok_or_else(|| Problem::internal(&"no receipt"))
 }
 
 /// Checks the proof of a threshold job's reply before it can enter a sum. A wrong one is refused in
@@ -330,7 +332,10 @@ async fn frozen(aggregator: &Aggregator, path: &Path3) -> Result<BulkReader, Pro
     let place = place(path)?;
     let (job, label, party) = &place;
     let store = aggregator.store();
-    let record = if aggregator.of(job).await?.is_shown(aggregator, &place).await? {
+    let is_shown = with_machine!(aggregator.of(job).await?, M => {
+        M::driver(aggregator).read(job, |machine| machine.is_shown(label, party)).await?
+    });
+    let record = if is_shown {
         store.get_record(UPLOAD, &upload_key(job, label, party)).await?
     } else {
         None

@@ -1,5 +1,5 @@
-//! Runs stored state machines: load, handle, commit state and facts in one transaction, and only
-//! then let the outputs leave.
+//! Keeps the [`Host`] of every job of one kind in a service, and adds what a service needs: a lock for each job, notifications of
+//! changes, metrics, and a throttled log of rejections.
 
 mod follow;
 
@@ -10,14 +10,16 @@ use std::time::SystemTime;
 use axum::http::StatusCode;
 use quorate_client::api::Hex32;
 use quorate_client::clock::now_ms;
+use quorate_client::host::{AppliedStep, Host, HostStep, RoleStep};
 use quorate_client::identity::StoredIdentity;
 use quorate_client::ledger::{LedgerError, Ledgers};
-use quorate_client::machine::{Kept, Recorder, in_context, log_line, rejected};
+use quorate_client::machine::{Recorder, in_context, rejected};
 use quorate_client::store::{Batch, Fact as StoredFact, Store, StoreError};
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::machine::{Bug, Context, Fact, Output, Peer};
 use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::role::Role;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::stored::{Record, Stored};
 use quorate_protocols::wire::Name;
@@ -55,6 +57,15 @@ impl Failure {
     #[must_use]
     pub fn is_unknown_job(&self) -> bool {
         matches!(self, Self::Refused(refusal) if refusal.code == Code::UnknownJob)
+    }
+}
+
+impl From<LedgerError> for Failure {
+    fn from(error: LedgerError) -> Self {
+        match error {
+            LedgerError::Refused(refusal) => refusal.into(),
+            LedgerError::Store(error) => error.into(),
+        }
     }
 }
 
@@ -121,19 +132,9 @@ impl<W> Done<W> {
 /// What a transition of machine `M` gives: the next state, its outputs, and rows to store with them.
 pub type Transition<M, W> = Result<(M, Vec<Output<Message, W>>, Batch), Failure>;
 
-struct Loaded<M> {
-    kept: Kept,
-    machine: M,
-    /// What steps logged that are stored with the next one.
-    held: Batch,
-}
-
-/// Whether a step is stored with the next one.
-type Waits = bool;
-
 /// One job: its machine, loaded on first use, behind a lock, and a signal of changes.
 struct Slot<M> {
-    loaded: tokio::sync::Mutex<Option<Loaded<M>>>,
+    loaded: tokio::sync::Mutex<Option<Host<M>>>,
     changed: watch::Sender<()>,
 }
 
@@ -214,7 +215,7 @@ impl<M: Stored + Send + 'static> Driver<M> {
         let slot = self.known(job).await?;
         let mut loaded = slot.loaded.lock().await;
         self.load(job, &mut loaded).await?;
-        loaded.as_ref().map(|l| read(&l.machine)).ok_or_else(|| self.unknown.clone().into())
+        loaded.as_deref().map(read).ok_or_else(|| self.unknown.clone().into())
     }
 
     /// Signals every change of a job's machine.
@@ -250,40 +251,21 @@ impl<M: Stored + Send + 'static> Driver<M> {
         transition: impl FnOnce(M, &mut Context<'_>) -> Transition<M, W> + Send + 'static,
     ) -> Result<Done<W>, Failure> {
         let (slot, unknown) = (self.asked_for(&job).await?, self.unknown.clone());
-        self.run(job, slot, records, move |machine, cx| match machine {
-            Some(machine) => (transition(machine, cx), false),
-            None => (Err(unknown.into()), false),
-        })
-        .await
+        let step = |machine: Option<M>, cx: &mut Context<'_>| {
+            durable(transition(machine.ok_or(unknown)?, cx))
+        };
+        self.run(job, slot, records, step).await
     }
 
-    /// As [`Driver::step`], for a message that its sender repeats until it sees what came of it. If `seen`, where it gives
-    /// anything, gives the same after the step, and nothing but log lines came of it, the step is stored with the next one: a
-    /// crash may take it back.
-    ///
-    /// # Errors
-    /// As [`Driver::step`].
+    /// Runs [`Driver::step`]. Released versions let the caller defer the write; now the machine's [`Role`] decides.
+    #[doc(hidden)]
     pub async fn step_unseen<W: Send + Sync + 'static, S: PartialEq + 'static>(
         self: &Arc<Self>,
         job: Hash,
-        seen: fn(&M) -> Option<S>,
+        _seen: fn(&M) -> Option<S>,
         transition: impl FnOnce(M, &mut Context<'_>) -> Transition<M, W> + Send + 'static,
     ) -> Result<Done<W>, Failure> {
-        let (slot, unknown) = (self.asked_for(&job).await?, self.unknown.clone());
-        // Other processes on the store would not know of it.
-        let is_alone = !self.store.is_shared();
-        self.run(job, slot, Vec::new(), move |machine, cx| {
-            let Some(machine) = machine else { return (Err(unknown.into()), false) };
-            let before = seen(&machine).filter(|_| is_alone);
-            let next = transition(machine, cx);
-            let is_unseen = |(machine, outputs, rows): &(M, Vec<Output<Message, W>>, Batch)| {
-                let logs = outputs.iter().all(|output| matches!(output, Output::Log(_)));
-                before.is_some() && seen(machine) == before && logs && rows.is_empty()
-            };
-            let waits = next.as_ref().is_ok_and(is_unseen);
-            (next, waits)
-        })
-        .await
+        self.step(job, transition).await
     }
 
     /// Makes a machine, or steps the one that is there.
@@ -297,7 +279,7 @@ impl<M: Stored + Send + 'static> Driver<M> {
     ) -> Result<Done<W>, Failure> {
         let slot = self.slot(&job);
         let transition =
-            |machine: Option<M>, cx: &mut Context<'_>| (transition(machine, cx), false);
+            |machine: Option<M>, cx: &mut Context<'_>| durable(transition(machine, cx));
         let done = self.run(job, slot, Vec::new(), transition).await;
         if done.is_err() && self.store.load_machine(self.kind, &job.to_string()).await?.is_none() {
             self.lock_slots().remove(&job);
@@ -310,107 +292,43 @@ impl<M: Stored + Send + 'static> Driver<M> {
         job: Hash,
         slot: Arc<Slot<M>>,
         records: Vec<Record>,
-        transition: impl FnOnce(Option<M>, &mut Context<'_>) -> (Transition<M, W>, Waits)
+        transition: impl FnOnce(Option<M>, &mut Context<'_>) -> Result<HostStep<M, Message, W>, Failure>
         + Send
         + 'static,
     ) -> Result<Done<W>, Failure> {
         let driver = Arc::clone(self);
         // A task of its own: an HTTP handler is dropped when its peer hangs up.
         let task = quorate_client::ports::spawn(async move {
-            let mut loaded = slot.loaded.lock().await;
+            let Self { store, ledgers, kind, actor, .. } = &*driver;
+            let (mut host, id) = (slot.loaded.lock().await, job.to_string());
             // Other processes step the same machine: each waits instead of working in vain.
-            let turn = driver.store.turn(&format!("{}/{job}", driver.kind)).await?;
-            driver.load(&job, &mut loaded).await?;
-            if let Some(Loaded { machine, .. }) = loaded.as_mut() {
-                driver.store.recall(&job.to_string(), &records, machine).await?;
+            let turn = store.turn(&format!("{kind}/{job}")).await?;
+            driver.load(&job, &mut host).await?;
+            if let Some(host) = host.as_mut() {
+                host.recall(store, &id, &records).await?;
             }
-            let done = driver.transact(job, &mut loaded, transition).await;
+            let begun = SystemTime::now();
+            let transition = |machine| {
+                in_context(driver.identity(), |cx| transition(machine, cx)).map(for_service)
+            };
+            let recorder = Recorder { store, ledgers, actor: actor.as_str(), job: &id };
+            let applied = Host::advance(&mut host, recorder, kind, transition).await;
+            let applied = applied.and_then(|applied| match rejected(&applied.outputs) {
+                Some(refusal) => Err(Failure::Refused(refusal.clone())),
+                None => Ok(applied),
+            });
             turn.end().await;
-            drop(loaded);
-            let (done, waits) = done?;
-            if !waits {
+            drop(host);
+            if let Err(Failure::Refused(refusal)) = &applied {
+                driver.log_refusal(&job, refusal).await?;
+            }
+            let AppliedStep { outputs, is_deferred } = applied?;
+            if !is_deferred {
                 slot.changed.send_replace(());
             }
-            Ok(done)
+            Ok(release(&job, begun, outputs))
         });
         task.await.map_err(|_| Failure::Interrupted)?
-    }
-
-    async fn transact<W: Send + Sync>(
-        &self,
-        job: Hash,
-        loaded: &mut Option<Loaded<M>>,
-        transition: impl FnOnce(Option<M>, &mut Context<'_>) -> (Transition<M, W>, Waits) + Send,
-    ) -> Result<(Done<W>, Waits), Failure> {
-        // Out of the cache until the commit is certain: after any error it is read again.
-        let (mut kept, machine, held) = match loaded.take() {
-            Some(Loaded { kept, machine, held }) => (kept, Some(machine), held),
-            None => (Kept::default(), None, Batch::new()),
-        };
-        let begun = SystemTime::now();
-        let (outcome, waits) = in_context(&self.keys.identity, |cx| transition(machine, cx));
-        let (mut machine, mut outputs, rows) = match outcome {
-            Ok(next) => next,
-            Err(Failure::Refused(refusal)) => {
-                self.log_refusal(&job, &refusal).await?;
-                return Err(refusal.into());
-            }
-            Err(other) => return Err(other),
-        };
-        if let Some(refusal) = rejected(&outputs).cloned() {
-            self.log_refusal(&job, &refusal).await?;
-            *loaded = Some(Loaded { kept, machine, held });
-            return Err(refusal.into());
-        }
-        for output in &mut outputs {
-            if let Output::Log(fact) = output {
-                redaction::note(fact);
-            }
-        }
-        let id = job.to_string();
-        let recorder = Recorder {
-            store: &self.store,
-            ledgers: &self.ledgers,
-            actor: self.actor.as_str(),
-            job: &id,
-        };
-        let rows = held.and(rows);
-        let held = if waits {
-            let lines = outputs.iter().filter_map(|output| match output {
-                Output::Log(fact) => Some(log_line(&id, self.actor.as_str(), fact)),
-                _ => None,
-            });
-            lines.fold(rows, Batch::fact)
-        } else {
-            match kept.commit(recorder, self.kind, &mut machine, &outputs, rows).await {
-                Ok(()) => Batch::new(),
-                Err(LedgerError::Refused(refusal)) => {
-                    self.log_refusal(&job, &refusal).await?;
-                    return Err(refusal.into());
-                }
-                Err(LedgerError::Store(error)) => return Err(error.into()),
-            }
-        };
-        *loaded = Some(Loaded { kept, machine, held });
-        let facts = outputs.iter().filter_map(|output| match output {
-            Output::Log(fact) => Some(fact),
-            _ => None,
-        });
-        traces::step(&job, begun, facts);
-        let mut done = Done { sends: Vec::new(), work: Vec::new() };
-        for output in outputs {
-            match output {
-                Output::Send { to, message } => done.sends.push((to, message)),
-                Output::Work(work) => done.work.push(work),
-                Output::Log(Fact { what, round, attempt, note }) => {
-                    metrics::counter!("quorate_facts_total", "what" => what.clone()).increment(1);
-                    tracing::info!(%job, what, round, attempt, note, "fact");
-                }
-                // In the commit, or returned above.
-                Output::Charge(_) | Output::Refund(_) | Output::Reject(_) => {}
-            }
-        }
-        Ok((done, waits))
     }
 
     /// Logs a refusal as a fact, before it is answered. Anybody can cause one, so of many alike
@@ -451,21 +369,17 @@ impl<M: Stored + Send + 'static> Driver<M> {
         Ok(())
     }
 
-    async fn load(&self, job: &Hash, loaded: &mut Option<Loaded<M>>) -> Result<(), Failure> {
+    async fn load(&self, job: &Hash, host: &mut Option<Host<M>>) -> Result<(), Failure> {
         let id = job.to_string();
-        if self.store.is_shared()
-            && let Some(Loaded { kept, .. }) = loaded
-            && self.store.machine_version(self.kind, &id).await? != kept.version()
+        if let Some(known) = host
+            && !known.is_stale(&self.store, &id).await?
         {
-            *loaded = None;
+            return Ok(());
         }
-        if loaded.is_none()
-            && let Some((version, state)) = self.store.load_machine(self.kind, &id).await?
-        {
-            let machine = M::from_state(&state).map_err(|_| Failure::Unreadable(*job))?;
-            let (kept, held) = (Kept::loaded(version, &state), Batch::new());
-            *loaded = Some(Loaded { kept, machine, held });
-        }
+        *host = Host::load(&self.store, self.kind, &id).await.map_err(|error| match error {
+            LedgerError::Refused(_) => Failure::Unreadable(*job),
+            LedgerError::Store(error) => error.into(),
+        })?;
         Ok(())
     }
 
@@ -507,6 +421,62 @@ impl<M: Stored + Send + 'static> Driver<M> {
     fn lock_slots(&self) -> std::sync::MutexGuard<'_, HashMap<Hash, Arc<Slot<M>>>> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+impl<R: Role> Driver<R> {
+    /// Handles events as one step, all or none, and stores `rows` with it. A caller that goes away does not interrupt the step.
+    pub(crate) async fn handle(
+        self: &Arc<Self>,
+        job: Hash,
+        events: Vec<R::Event>,
+        rows: Batch,
+    ) -> Result<Done<R::Work>, Failure> {
+        let (slot, unknown) = (self.asked_for(&job).await?, self.unknown.clone());
+        let records = events.iter().flat_map(R::records).collect();
+        let step = |machine: Option<R>, cx: &mut Context<'_>| {
+            Ok(RoleStep::handle_all(machine.ok_or(unknown)?, cx, events)?.with_rows(rows))
+        };
+        self.run(job, slot, records, step).await
+    }
+}
+
+fn durable<M, W>(transition: Transition<M, W>) -> Result<HostStep<M, Message, W>, Failure> {
+    transition.map(|(next, outputs, rows)| HostStep::new(next, outputs, rows))
+}
+
+/// Redacts the step's audit events. A step with work must not wait, because only a write wakes the task that does the work.
+fn for_service<M, W>(mut step: HostStep<M, Message, W>) -> HostStep<M, Message, W> {
+    let mut has_work = false;
+    for output in &mut step.outputs {
+        match output {
+            Output::Log(fact) => redaction::note(fact),
+            Output::Work(_) => has_work = true,
+            _ => {}
+        }
+    }
+    if has_work { step.urgent() } else { step }
+}
+
+/// Reports the audit events of an applied step, and returns its messages and work.
+fn release<W>(job: &Hash, begun: SystemTime, outputs: Vec<Output<Message, W>>) -> Done<W> {
+    let facts = outputs.iter().filter_map(|output| match output {
+        Output::Log(fact) => Some(fact),
+        _ => None,
+    });
+    traces::step(job, begun, facts);
+    let mut done = Done { sends: Vec::new(), work: Vec::new() };
+    for output in outputs {
+        match output {
+            Output::Send { to, message } => done.sends.push((to, message)),
+            Output::Work(work) => done.work.push(work),
+            Output::Log(Fact { what, round, attempt, note }) => {
+                metrics::counter!("quorate_facts_total", "what" => what.clone()).increment(1);
+                tracing::info!(%job, what, round, attempt, note, "fact");
+            }
+            Output::Charge(_) | Output::Refund(_) | Output::Reject(_) => {}
+        }
+    }
+    done
 }
 
 fn unknown_job() -> Refusal {

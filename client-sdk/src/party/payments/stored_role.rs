@@ -13,13 +13,15 @@ use quorate_protocols::pv4fad::network::NetworkJob;
 use quorate_protocols::pv4fad::{Envelope, Job, Keep, blob_hash};
 use quorate_protocols::refusal::{Code, Refusal};
 use quorate_protocols::round::messages::Message as Control;
-use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed};
+use quorate_protocols::stored::Stored;
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, decode, encode};
 use serde::{Deserialize, Serialize};
 
 use super::super::calls::Reply;
 use super::super::run::AGGREGATOR;
 use super::super::{Inner, PartyError, PartyEvent};
 use crate::api::Hex32;
+use crate::host::{Host, HostStep};
 use crate::ledger::LedgerError;
 use crate::payments::kept::Kept;
 use crate::store::{Batch, StoreError};
@@ -42,11 +44,22 @@ const QUERY: &str = "query-";
 
 /// What is stored of a role with every letter; the pieces of its machine are, where they changed.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
-struct Stored {
+struct LetterCounters {
     /// Number of the last letter that was handled.
     handled: u64,
     /// Number of the next letter that is sent.
     next: u64,
+}
+
+/// These states have no format header.
+impl Stored for LetterCounters {
+    fn to_state(&self) -> Vec<u8> {
+        encode(self)
+    }
+
+    fn from_state(state: &[u8]) -> Result<Self, Refusal> {
+        decode(state)
+    }
 }
 
 /// A machine that is stored in pieces.
@@ -99,8 +112,8 @@ pub(super) struct StoredRole<'a, M> {
     url: String,
     job: Job,
     machine: M,
-    stored: Stored,
-    version: u64,
+    /// `None` until the first step is stored.
+    host: Option<Host<LetterCounters>>,
     /// Hashes of the pieces as they are stored.
     pieces: BTreeMap<String, Hash>,
 }
@@ -134,8 +147,8 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
         let url = format!("{}/payments", party.job_url(&Hex32::from(job.manifest)));
         let kept = Kept::new(&party.store, id);
         let id = id.to_owned();
-        if let Some((version, state)) = party.store.load_machine(kind, &id).await? {
-            let stored = postcard::from_bytes(&state).map_err(|_| StoreError::BadNumber)?;
+        let host = Host::load(&party.store, kind, &id).await?;
+        if host.is_some() {
             let prefix = format!("{id}/");
             let known = party.store.list_records(PIECE, &prefix).await?.into_iter();
             let known = known.filter_map(|(key, bytes)| {
@@ -145,18 +158,21 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
             let hashes = known.iter().map(|(name, bytes)| (name.clone(), blob_hash(bytes)));
             let pieces = hashes.collect();
             let machine = M::whole(known)?;
-            return Ok(Self { party, kept, kind, id, url, job, machine, stored, version, pieces });
+            return Ok(Self { party, kept, kind, id, url, job, machine, host, pieces });
         }
         let (machine, said) = fresh()?;
-        let (stored, pieces, first) = (Stored::default(), BTreeMap::new(), machine.clone());
-        let mut role =
-            Self { party, kept, kind, id, url, job, machine: first, stored, version: 0, pieces };
+        let (pieces, first) = (BTreeMap::new(), machine.clone());
+        let mut role = Self { party, kept, kind, id, url, job, machine: first, host, pieces };
         role.commit(machine, said, None, Batch::new()).await?;
         Ok(role)
     }
 
     pub(super) const fn machine(&self) -> &M {
         &self.machine
+    }
+
+    fn counters(&self) -> LetterCounters {
+        self.host.as_deref().copied().unwrap_or_default()
     }
 
     /// Stores a step: the new state, what it keeps and says, and the letter it handled.
@@ -168,7 +184,7 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
         also: Batch,
     ) -> Result<Committed, PartyError> {
         let mut batch = also;
-        let mut next = self.stored.next;
+        let mut next = self.counters().next;
         let (mut booked, mut refused) = (Vec::new(), Vec::new());
         for output in said {
             match output {
@@ -193,16 +209,23 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
         for gone in self.pieces.keys().filter(|name| !pieces.contains_key(*name)) {
             batch = batch.del_record(PIECE, &format!("{}/{gone}", self.id));
         }
-        let stored = Stored { handled: letter.unwrap_or(self.stored.handled), next };
-        let state = postcard::to_allocvec(&stored).map_err(|_| StoreError::BadNumber)?;
-        batch = batch.put_machine(self.kind, &self.id, self.version, state);
-        match self.party.recorder(&self.id).commit(&booked, batch).await {
+        let counters = LetterCounters { handled: letter.unwrap_or(self.counters().handled), next };
+        let recorder = self.party.recorder(&self.id);
+        let stored = match &mut self.host {
+            Some(host) => {
+                host.apply(recorder, HostStep::new(counters, booked, batch)).await.map(drop)
+            }
+            None => {
+                let created = Host::create(recorder, self.kind, counters, &booked, batch).await;
+                created.map(|host| self.host = Some(host))
+            }
+        };
+        match stored {
             Ok(()) => {}
             Err(LedgerError::Refused(refusal)) => return Ok(Committed::Spent(refusal)),
             Err(LedgerError::Store(error)) => return Err(error.into()),
         }
-        self.version += 1;
-        (self.machine, self.stored, self.pieces) = (machine, stored, pieces);
+        (self.machine, self.pieces) = (machine, pieces);
         for Refusal { code, detail, .. } in refused {
             self.party.report(&PartyEvent::Refused { code: code.as_str().to_owned(), detail });
         }
@@ -283,7 +306,7 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
         let collect = Collect {
             job: self.job.manifest,
             party: self.party.name.clone(),
-            after: self.stored.handled,
+            after: self.counters().handled,
             wait_ms: u64::try_from(wait.as_millis()).unwrap_or(u64::MAX),
         };
         let collect = Signed::sign(collect, &self.party.keys.identity).signed().clone();
@@ -296,7 +319,7 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
             let why = "no mail".to_owned();
             return Err(CallError::BadAnswer { peer: AGGREGATOR.into(), why }.into());
         };
-        mail.letters.retain(|(number, _)| *number > self.stored.handled);
+        mail.letters.retain(|(number, _)| *number > self.counters().handled);
         Ok(mail)
     }
 

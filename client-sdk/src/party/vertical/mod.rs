@@ -21,7 +21,7 @@ use quorate_protocols::fedv::party::{Event, PartyJob, PartyOutput};
 use quorate_protocols::fedv::work::{Order, Participant};
 use quorate_protocols::fedv::{label_charge, spec};
 use quorate_protocols::job::Manifest;
-use quorate_protocols::machine::{Context, Output};
+use quorate_protocols::machine::Output;
 use quorate_protocols::refusal::{Code, Refusal};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::round::messages::Message;
@@ -32,9 +32,9 @@ use super::{Inner, PartyError, PartyEvent, fetch_package};
 use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::backoff::Backoff;
 use crate::bulk::{Bulk, BulkReader, BulkWriter};
+use crate::host::Host;
 use crate::learn::LearnError;
 use crate::learn::data::Table;
-use crate::machine::StoredMachine;
 use crate::store::{Batch, StoreError};
 use crate::vertical::block;
 use crate::vertical::replay::Replay;
@@ -104,7 +104,7 @@ struct VerticalRun<'a> {
     job: Hex32,
     id: String,
     manifest: Arc<Manifest>,
-    machine: StoredMachine<PartyJob>,
+    machine: Host<PartyJob>,
     rows: Vec<u32>,
     data: Arc<Data>,
     weights: Weights,
@@ -150,7 +150,7 @@ pub(super) async fn run(
 ) -> Result<VerticalFinished, PartyError> {
     let job = Hex32::from(job);
     let id = job.to_string();
-    let known = StoredMachine::<PartyJob>::load(&party.store, MACHINE, &id).await?;
+    let known = Host::<PartyJob>::load(&party.store, MACHINE, &id).await?;
     let (machine, rows) = match known {
         Some(machine) => {
             party.trusted().minima.check_running(machine.manifest())?;
@@ -169,7 +169,7 @@ pub(super) async fn run(
             let stored = postcard::to_allocvec(&rows).map_err(|_| StoreError::BadNumber)?;
             let stored = Batch::new().put_record(ROWS, &id, stored);
             let recorder = party.recorder(&id);
-            (StoredMachine::create(recorder, MACHINE, machine, &said, stored).await?, rows)
+            (Host::create(recorder, MACHINE, machine, &said, stored).await?, rows)
         }
     };
     let mut run = VerticalRun::with(party, job, machine, rows, &table).await?;
@@ -201,7 +201,7 @@ impl<'a> VerticalRun<'a> {
     async fn with(
         party: &'a Inner,
         job: Hex32,
-        machine: StoredMachine<PartyJob>,
+        machine: Host<PartyJob>,
         rows: Vec<u32>,
         table: &Table,
     ) -> Result<Self, PartyError> {
@@ -344,8 +344,7 @@ impl<'a> VerticalRun<'a> {
 
     /// Handles an event and commits the new state with `also`.
     async fn apply(&mut self, event: Event, also: Batch) -> Result<Vec<PartyOutput>, PartyError> {
-        let handle = |machine: PartyJob, cx: &mut Context<'_>| machine.handle(cx, event);
-        Ok(self.party.step((&self.id, None), &mut self.machine, handle, also).await??)
+        Ok(self.party.handle((&self.id, None), &mut self.machine, event, also).await??)
     }
 
     /// Sends and computes what outputs ask for, and what follows from it.

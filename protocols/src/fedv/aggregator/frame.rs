@@ -7,6 +7,7 @@ use crate::aggregator::{self, AggregatorMachine};
 use crate::job::{JobPackage, Manifest, Outcome};
 use crate::machine::{Bug, Context};
 use crate::refusal::Refusal;
+use crate::role::Role;
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, Verified};
 
@@ -18,6 +19,23 @@ impl From<aggregator::Event> for Event {
             aggregator::Event::Wake => Self::Wake,
             aggregator::Event::Cancel => Self::Cancel,
         }
+    }
+}
+
+impl Role for AggregatorJob {
+    type Event = Event;
+    type Work = Intersect;
+
+    fn handle(
+        self,
+        cx: &mut Context<'_>,
+        event: Event,
+    ) -> Result<(Self, Vec<AggregatorOutput>), Bug> {
+        self.handle(cx, event)
+    }
+
+    fn pending(&self) -> Vec<AggregatorOutput> {
+        self.requests()
     }
 }
 

@@ -26,6 +26,7 @@ use super::{Shown, spec};
 use crate::job::{JobPackage, Manifest, Minima, RosterEntry};
 use crate::machine::{Bug, Context, Fact, Output, Peer, settled};
 use crate::refusal::{Code, Refusal};
+use crate::role::Role;
 use crate::wire::message::Message;
 use crate::wire::submission::{BulkRef, SubmitHeader};
 use crate::wire::{Name, Signed, Verified};
@@ -237,6 +238,23 @@ pub struct PartyJob {
 }
 
 impl crate::stored::Stored for PartyJob {}
+
+impl Role for PartyJob {
+    type Event = Event;
+    type Work = PartyWork;
+
+    fn handle(self, cx: &mut Context<'_>, event: Event) -> Result<(Self, Vec<PartyOutput>), Bug> {
+        self.handle(cx, event)
+    }
+
+    fn pending(&self) -> Vec<PartyOutput> {
+        self.requests()
+    }
+
+    fn is_heavy(_event: &Event) -> bool {
+        true
+    }
+}
 
 impl PartyJob {
     /// Joins a job with aligned rows. The label holder names the rows it trains on, one bit each; others

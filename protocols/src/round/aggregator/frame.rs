@@ -5,11 +5,15 @@ use quorate_crypto::sum::Label;
 use super::{AggregatorJob, AggregatorOutput, Event, OpenSum};
 use crate::aggregator::{self, AggregatorMachine};
 use crate::job::{JobPackage, Manifest, Outcome};
-use crate::machine::{Bug, Context};
+use crate::machine::{Bug, Context, Peer};
 use crate::model::ModelState;
 use crate::refusal::{Code, Refusal};
+use crate::role::{Durability, Role};
+use crate::stored::Record;
+use crate::wire::message::Message;
 use crate::wire::submission::SubmitHeader;
-use crate::wire::{Name, Signed, Verified};
+use crate::wire::{Name, Signed, Verified, encode};
+use crate::workload::Purpose;
 
 impl From<aggregator::Event> for Event {
     fn from(event: aggregator::Event) -> Self {
@@ -21,6 +25,45 @@ impl From<aggregator::Event> for Event {
             aggregator::Event::Wake => Self::Wake,
             aggregator::Event::Cancel => Self::Cancel,
         }
+    }
+}
+
+impl Role for AggregatorJob {
+    type Event = Event;
+    type Work = OpenSum;
+
+    fn handle(
+        self,
+        cx: &mut Context<'_>,
+        event: Event,
+    ) -> Result<(Self, Vec<AggregatorOutput>), Bug> {
+        self.handle(cx, event)
+    }
+
+    fn pending(&self) -> Vec<AggregatorOutput> {
+        self.requests()
+    }
+
+    /// In a masked job, parties repeat their posts and prepare votes until the step is complete.
+    fn durability(event: &Event) -> Durability {
+        match event {
+            Event::Message { from: Peer::Party(_), message }
+                if matches!(**message, Message::KeyPost(_) | Message::Promise(_)) =>
+            {
+                Durability::WithNextStep
+            }
+            _ => Durability::Now,
+        }
+    }
+
+    fn visible(&self) -> Option<Vec<Vec<u8>>> {
+        Some(vec![encode(&self.shown_of_masks()?)])
+    }
+
+    /// A training ends if a sum leads to a model that was opened before.
+    fn records(event: &Event) -> Vec<Record> {
+        let Event::Opened { outcome: Ok(opened), .. } = event else { return Vec::new() };
+        Purpose::ALL.iter().map(|purpose| Record::opened_model(*purpose, &opened.state)).collect()
     }
 }
 

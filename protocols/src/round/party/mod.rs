@@ -29,6 +29,7 @@ use crate::enrol::Enrolled;
 use crate::job::{JobPackage, Manifest, Minima, RosterEntry};
 use crate::machine::{Bug, Context, Fact, Output, Peer, settled};
 use crate::refusal::{Code, Culprit, Refusal};
+use crate::role::{Durability, Role};
 use crate::stored::{Record, Stored};
 use crate::wire::message::Message;
 use crate::wire::submission::{BulkRef, Receipt, SubmitExtension, SubmitHeader};
@@ -233,6 +234,35 @@ enum Behind {
     First,
     /// These.
     These(Vec<Name>),
+}
+
+impl Role for PartyJob {
+    type Event = Event;
+    type Work = PartyWork;
+
+    fn handle(self, cx: &mut Context<'_>, event: Event) -> Result<(Self, Vec<PartyOutput>), Bug> {
+        self.handle(cx, event)
+    }
+
+    fn pending(&self) -> Vec<PartyOutput> {
+        self.requests()
+    }
+
+    /// After a crash, the party fetches openings and results again, and a repeated submission returns the same receipt.
+    fn durability(event: &Event) -> Durability {
+        match event {
+            Event::Open(_) => Durability::WithNextStep,
+            Event::Receipt(_) | Event::Result { .. } => Durability::Soon,
+            _ => Durability::Now,
+        }
+    }
+
+    fn is_heavy(event: &Event) -> bool {
+        matches!(
+            event,
+            Event::Key(_) | Event::Posted { .. } | Event::Share(_) | Event::Shared { .. }
+        )
+    }
 }
 
 impl Stored for PartyJob {

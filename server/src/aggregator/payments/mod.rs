@@ -18,7 +18,7 @@ use quorate_protocols::machine::Peer;
 use quorate_protocols::pv4fad::Envelope;
 use quorate_protocols::pv4fad::letters::{Collect, Mail, PaymentsMessage};
 use quorate_protocols::refusal::{Code, Refusal};
-use quorate_protocols::round::aggregator::{AggregatorJob, Event, OpenSum, Outcome};
+use quorate_protocols::round::aggregator::{AggregatorJob, Event, Outcome};
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Signed, Verified};
 
@@ -55,7 +55,13 @@ async fn message(State(aggregator): State<Shared>, Path(job): Path<String>, body
             routes::reply(&Message::Payments(PaymentsMessage::Mail(mail)))
         }
         PaymentsMessage::Assigned(_) | PaymentsMessage::Close(_) => {
-            let done = step(&aggregator, job, message).await?;
+            let rows = match &message {
+                PaymentsMessage::Close(close) => forward::keep(&job, close),
+                _ => Batch::new(),
+            };
+            let message = Box::new(Message::Payments(message));
+            let event = Event::Message { from: Peer::Aggregator, message };
+            let done = aggregator.driver.handle(job, vec![event], rows).await?;
             match done.sends.first() {
                 Some((_, answer)) => routes::reply(answer),
                 None => Ok(StatusCode::NO_CONTENT.into_response()),
@@ -63,26 +69,6 @@ async fn message(State(aggregator): State<Shared>, Path(job): Path<String>, body
         }
         _ => Err(routes::wrong_message("letter, collect, assigned or close").into()),
     }
-}
-
-async fn step(
-    aggregator: &Aggregator,
-    job: Hash,
-    message: PaymentsMessage,
-) -> Result<crate::driver::Done<OpenSum>, Failure> {
-    aggregator
-        .driver
-        .step::<OpenSum>(job, move |machine, cx| {
-            let from = Peer::Aggregator;
-            let rows = match &message {
-                PaymentsMessage::Close(close) => forward::keep(&job, close),
-                _ => Batch::new(),
-            };
-            let event = Event::Message { from, message: Box::new(Message::Payments(message)) };
-            let (next, outputs) = machine.handle(cx, event)?;
-            Ok((next, outputs, rows))
-        })
-        .await
 }
 
 /// A refusal that is logged and answered.

@@ -22,7 +22,7 @@ use quorate_protocols::refusal::{Code, Refusal};
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::{Name, encode};
 
-use super::frame::{Of, Served, handle, poll};
+use super::frame::{Served, poll};
 use super::{Aggregator, Shared};
 use crate::access::Who;
 use crate::access::rights::{Right, Routes};
@@ -34,9 +34,6 @@ use crate::http::bulk::{chunk_response, leaves_response};
 use crate::http::problem::Answer;
 use crate::routes;
 
-/// All vertical jobs.
-pub(super) static JOBS: Of<AggregatorJob> = Of::new();
-
 impl Served for AggregatorJob {
     /// That of its tags.
     const TELLS_ROWS: bool = true;
@@ -47,10 +44,6 @@ impl Served for AggregatorJob {
 
     fn status(&self, job: Hash) -> JobStatus {
         JobStatus::vertical(job, self.manifest(), &self.status(), self.outcome())
-    }
-
-    fn has_joined(&self, party: &Name) -> bool {
-        self.has_joined(party)
     }
 
     async fn pursue(aggregator: &Aggregator, job: Hash, work: Intersect) {
@@ -80,7 +73,7 @@ async fn message(
         return Err(routes::wrong_message("vertical").into());
     }
     let event = Event::Message(Box::new(message));
-    handle::<AggregatorJob>(&aggregator, job, event, Batch::new()).await?;
+    aggregator.vertical.handle(job, vec![event], Batch::new()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

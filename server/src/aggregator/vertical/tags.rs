@@ -8,13 +8,12 @@ use quorate_client::vectors::{bulk_info, bulk_ref};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::psi::{TAG_BYTES, TagList, common, encode_tags};
 use quorate_crypto::sum::Label;
-use quorate_protocols::fedv::aggregator::{AggregatorJob, Event, Intersect};
+use quorate_protocols::fedv::aggregator::{Event, Intersect};
 use quorate_protocols::refusal::{Code, Culprit, Refusal};
 use quorate_protocols::wire::Name;
 use quorate_protocols::wire::submission::BulkRef;
 
 use crate::aggregator::authorities::MAX_DELAY;
-use crate::aggregator::frame::handle;
 use crate::aggregator::records::{COMMON_TAGS, UPLOAD, common_space};
 use crate::aggregator::submissions::{split_record, upload_key};
 use crate::aggregator::{Aggregator, upload_space};
@@ -46,7 +45,7 @@ async fn try_intersect(aggregator: &Aggregator, job: Hash, work: &Intersect) -> 
     if let Some(refusal) = wrong {
         aggregator.vertical.log_refusal(&job, &refusal).await?;
         let event = Event::Intersected { label: work.label, outcome: Err(refusal) };
-        handle::<AggregatorJob>(aggregator, job, event, Batch::new()).await?;
+        aggregator.vertical.handle(job, vec![event], Batch::new()).await?;
         return Ok(());
     }
     let bytes = quorate_client::ports::compute(move || encode_tags(&common(&lists))).await?;
@@ -55,7 +54,7 @@ async fn try_intersect(aggregator: &Aggregator, job: Hash, work: &Intersect) -> 
     let bulk = writer.finish().await?;
     let rows = Batch::new().put_record(COMMON_TAGS, &job.to_string(), bulk.to_record());
     let event = Event::Intersected { label: work.label, outcome: Ok(bulk_ref(&bulk)) };
-    handle::<AggregatorJob>(aggregator, job, event, rows).await?;
+    aggregator.vertical.handle(job, vec![event], rows).await?;
     Ok(())
 }
 
