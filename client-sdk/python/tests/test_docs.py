@@ -11,12 +11,18 @@ DOCS = Path(__file__).parents[3] / "docs"
 
 
 @pytest.mark.filterwarnings("ignore")
-def test_the_manuals_examples_run():
+@pytest.mark.parametrize("page", ["python.md", "guide.md"])
+def test_the_manuals_examples_run(page, monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
     names = {"__name__": "manual"}
-    examples = re.findall(r"^```python\n(.*?)^```", (DOCS / "python.md").read_text(), re.M | re.S)
+    examples = re.findall(r"^```python\n(.*?)^```", (DOCS / page).read_text(), re.M | re.S)
     assert len(examples) > 5
-    for number, code in enumerate(examples):
-        exec(compile(code, f"python.md, example {number}", "exec"), names)
+    try:
+        for number, code in enumerate(examples):
+            exec(compile(code, f"{page}, example {number}", "exec"), names)
+    finally:
+        if "q" in names:
+            names["q"].close()
 
 
 @pytest.mark.filterwarnings("ignore")

@@ -1,107 +1,78 @@
-//! From three banks' tables, each with names, texts and units of its own, to scores.
+//! Runs the tutorial and the guide, and trains on tables over several months.
 
-use std::fmt::Write as _;
-
-use quorate_client::learn::data::{Dataset, Table};
+use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
-use quorate_client::learn::pooled::pooled_logistic;
 use quorate_client::learn::portfolio;
-use quorate_client::schema_file::PartySchema;
-use quorate_protocols::workload::Schema;
 
 use super::*;
 
-const MANUAL: &str = include_str!("../../../docs/data.md");
+const TUTORIAL: &str = include_str!("../../../docs/tutorial.md");
+const GUIDE: &str = include_str!("../../../docs/guide.md");
 
-/// Rows of the three banks, and those to score.
-const ROWS: [usize; 4] = [900, 700, 800, 1600];
-
-/// The third bank's spelling of a row: incomes in cents, regions by their letter.
-fn respelled(row: &str) -> String {
-    let mut cells: Vec<String> = row.split(',').map(str::to_owned).collect();
-    cells[4] = cells[4][..1].to_uppercase();
-    cells[5] += "00";
-    cells.join(",")
+/// Joins all `sh` blocks of a page into one script.
+fn extract_script(page: &str) -> String {
+    let blocks = page.split("\n```sh\n").skip(1);
+    blocks.map(|block| block.split_once("\n```").unwrap().0).collect::<Vec<_>>().join("\n")
 }
 
-#[test]
-fn banks_with_names_texts_and_units_of_their_own_get_from_tables_to_scores() {
-    let world = Deployment::start();
-    let table = portfolio::generate(11, ROWS.iter().sum());
-    let (header, rows) = table.split_once('\n').unwrap();
-    let mut rows = rows.lines();
-    let mut train = format!("{header}\n");
-    for (bank, count) in ROWS.iter().take(3).enumerate() {
-        let own: Vec<&str> = rows.by_ref().take(*count).collect();
-        train += &(own.join("\n") + "\n");
-        let file = match bank {
-            2 => {
-                let rows: Vec<String> = own.into_iter().map(respelled).collect();
-                let header = header.replace("income", "Einkommen").replace(',', ";");
-                header + "\r\n" + &rows.join("\r\n").replace(',', ";")
-            }
-            _ => format!("{header}\n{}\n", own.join("\n")),
-        };
-        world.file(&format!("bank-{}.csv", bank + 1), &file);
-    }
-    let test = rows.fold(format!("{header}\n"), |mut text, row| {
-        writeln!(text, "{row}").unwrap();
-        text
-    });
-    world.file("new.csv", &test);
-
-    let script = MANUAL.split_once("\n```sh\n").unwrap().1.split_once("\n```").unwrap().0;
+/// Runs a script that must succeed, and returns its standard output and standard error.
+fn run_script(script: &str, folder: &Path) -> (String, String) {
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
     let path = std::env::var("PATH").unwrap_or_default();
     let done = Command::new("timeout")
-        .args(["--kill-after=5", "120", "sh", "-e", "-c", script])
-        .current_dir(world.dir.path())
+        .args(["--kill-after=5", "300", "sh", "-e", "-c", script])
+        .current_dir(folder)
         .env("PATH", format!("{}:{path}", program.parent().unwrap().display()))
-        .env("QUORATE_AGGREGATOR", &world.aggregator)
-        .env("AUTHORITY", &world.authority)
+        .env("TMPDIR", folder)
         .output()
         .unwrap();
-    let said = text(&done.stderr);
-    assert!(done.status.success(), "{said}");
-    // The lines that the manual adds are those that the check asks for.
-    for line in ["rename.Einkommen = \"income\"", "units.income = 0.01", "values.region = { C ="] {
-        assert!(said.contains(&format!("add to bank-3.toml: {line}")), "{line}: {said}");
-    }
+    let (stdout, stderr) = (text(&done.stdout), text(&done.stderr));
+    assert!(done.status.success(), "{stdout}\n{stderr}");
+    (stdout, stderr)
+}
 
-    let read = |name: &str| std::fs::read_to_string(world.dir.path().join(name)).unwrap();
-    let file = PartySchema::read(&world.dir.path().join("schema.toml")).unwrap();
-    let schema =
-        Schema { columns: file.columns, target: file.target.unwrap(), classes: file.classes };
-    let rows = |text: &str| {
-        let table = Table::parse(text.as_bytes()).unwrap();
-        let all: Vec<usize> = (0..table.rows()).collect();
-        Dataset::new(&table, &schema, &all).unwrap()
-    };
-    let (train, test) = (rows(&train), rows(&test));
-    let pooled = pooled_logistic(&schema, &train, &test).unwrap();
+#[test]
+fn the_tutorial_and_the_guide_run_as_written() {
+    let temporary = tempfile::tempdir().unwrap();
+    let (stdout, stderr) = run_script(&extract_script(TUTORIAL), temporary.path());
+    // The lines that the tutorial adds are those that the check suggests.
+    for line in ["rename.Betrag = \"amount\"", "units.amount = 0.01", "values.channel = { A ="] {
+        assert!(stderr.contains(&format!("add to bank-3.toml: {line}")), "{line}: {stderr}");
+    }
+    let first_line = stdout.lines().next().unwrap();
+    let folder = Path::new(first_line.strip_prefix("The files of this run are in ").unwrap());
+    let read = |name: &str| std::fs::read_to_string(folder.join(name)).unwrap();
 
     let scores = Table::parse(read("scores.csv").as_bytes()).unwrap();
     assert_eq!(scores.header(), ["line", "id", "class", "1"]);
-    assert_eq!((scores.rows(), scores.text(0, 1)), (ROWS[3], "c0002401"));
-    let values: Vec<f64> = (0..ROWS[3]).map(|row| scores.text(row, 3).parse().unwrap()).collect();
-    let positive: Vec<bool> = test.labels.iter().map(|label| *label == 1).collect();
+    assert_eq!((scores.rows(), scores.text(0, 1)), (1500, "p4-1"));
+    let values: Vec<f64> = (0..1500).map(|row| scores.text(row, 3).parse().unwrap()).collect();
+    let positive: Vec<bool> =
+        read("bank-1-june.csv").lines().skip(1).map(|row| row.ends_with(",1")).collect();
+    // The sample rows differ between implementations of awk, so the bound leaves room.
     let area = auc(&values, &positive);
-    // What makes these rows is linear, so a regression on all of them sets the mark for the trees of the manual.
-    assert!(area > pooled.auc - 0.04, "{area} and {}", pooled.auc);
+    assert!(area > 0.8, "{area}");
 
-    // Every bank has the same model, and so has whoever asks the aggregator.
-    let hash = |text: &str| {
-        let model: Value = serde_json::from_str(text).unwrap();
-        assert!(model["xgboost"]["learner"].is_object(), "trees");
+    // The banks and the creator of the job have the same model.
+    let hash = |name: &str| {
+        let model: Value = serde_json::from_str(&read(name)).unwrap();
+        assert!(model["xgboost"]["learner"].is_object(), "{name} has no trees");
         model["model_hash"].as_str().unwrap().to_owned()
     };
-    let known = hash(&read("bank-1.json"));
-    let job: Value = serde_json::from_str(&read("bank-1.json")).unwrap();
-    let result = world.job(&["--json", "result", job["job"].as_str().unwrap()]);
-    assert_eq!([hash(&read("bank-3.json")), hash(&text(&result.stdout))], [known.clone(), known]);
-    let card = read("card.md");
+    assert_eq!(hash("bank-1.json"), hash("model.json"));
+    assert_eq!(hash("bank-3.json"), hash("model.json"));
+    let card = read("model-card.md");
     assert!(card.contains("| bank\\-3 |") || card.contains("| bank-3 |"), "{card}");
-    assert!(card.contains("Predicts default (0, 1)") && card.contains("- AUC: 0.7"), "{card}");
+    assert!(card.contains("Predicts fraud (0, 1)") && card.contains("- AUC: 0."), "{card}");
+
+    // The guide continues in the tutorial's folder, and leaves it to the reader to stop the servers.
+    let guide = extract_script(GUIDE);
+    let script = format!("trap 'kill $servers; wait' EXIT\n{guide}\nquorate job list >jobs.txt");
+    run_script(&script, folder);
+    let jobs = read("jobs.txt");
+    assert!(jobs.lines().count() > 5, "{jobs}");
+    assert!(jobs.lines().skip(1).all(|job| job.contains(" done ")), "{jobs}");
+    assert_ne!(hash("updated.json"), hash("model.json"));
 }
 
 /// Only one bank has new rows next month. The others' are the same, and they take part all the same.
