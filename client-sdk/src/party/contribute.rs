@@ -356,7 +356,7 @@ impl Run<'_> {
             && self.open == Some((label, true))
         {
             let (event, kept, sealed) = self.sealed(round, (label, nonce), &plaintext).await?;
-            let sealing = self.ahead(step.next.clone(), event)?;
+            let sealing = self.ahead(PartyJob::clone(&step.next), event)?;
             step = step.then(sealing.with_rows(kept));
             done.push(sealed);
         }

@@ -513,7 +513,7 @@ impl Party {
             run.told = told;
             run.until_end(trainer).await
         };
-        self.inner.or_leave(job, self.inner.telling(job, run).await).await
+        self.inner.or_leave(job, self.inner.telling(job, Box::pin(run)).await).await
     }
 
     /// Takes part in a job of plain sums with the vector that `vector` returns for each round, and
@@ -535,7 +535,7 @@ impl Party {
             }
             run.sums().await
         };
-        self.inner.or_leave(job, self.inner.telling(job, run).await).await
+        self.inner.or_leave(job, self.inner.telling(job, Box::pin(run)).await).await
     }
 
     /// Takes part in a vertical job with the columns of `table`, which must hold the job's identifiers
@@ -551,7 +551,7 @@ impl Party {
         table: crate::learn::data::Table,
     ) -> Result<VerticalFinished, PartyError> {
         let run = vertical::run(&self.inner, job, table);
-        self.inner.or_leave(job, self.inner.telling(job, run).await).await
+        self.inner.or_leave(job, self.inner.telling(job, Box::pin(run)).await).await
     }
 
     /// Takes part in a payments job: a bank answers until the job ends; the network trains, scores and
@@ -568,7 +568,7 @@ impl Party {
         part: PaymentsPart,
     ) -> Result<PaymentsFinished, PartyError> {
         let run = payments::run(&self.inner, job, part);
-        self.inner.or_leave(job, self.inner.telling(job, run).await).await
+        self.inner.or_leave(job, self.inner.telling(job, Box::pin(run)).await).await
     }
 
     /// Tells the other parties of a job that this one takes no part: a signed code, and nothing of its

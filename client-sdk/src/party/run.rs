@@ -412,7 +412,7 @@ impl<'a> Run<'a> {
         let fields = record.verify(&self.manifest.aggregator)?;
         let event = |state| Event::Result { record: record.clone(), state };
         // The record is checked before its sum is fetched.
-        let mut accepted = self.ahead(ahead.step.next.clone(), event(Hash([0; 32])))?;
+        let mut accepted = self.ahead(PartyJob::clone(&ahead.step.next), event(Hash([0; 32])))?;
         if let Some(refusal) = rejected(&accepted.outputs) {
             self.party.recorder(&self.id).log(&accepted.outputs).await?;
             return Err(refusal.clone().into());
@@ -434,7 +434,7 @@ impl<'a> Run<'a> {
                 Ok(step) => step,
                 Err(error) => return Err(error.into_refusal()?.into()),
             };
-            accepted = self.ahead(ahead.step.next.clone(), event(step.hash))?;
+            accepted = self.ahead(PartyJob::clone(&ahead.step.next), event(step.hash))?;
             ahead.model = Arc::clone(&step.state);
             let key = self.sum_space(round);
             // The sums of vectors are the party's results; those of a model live on in it.

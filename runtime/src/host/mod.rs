@@ -27,8 +27,8 @@ use crate::store::{Batch, Fact, Soon, Store, StoreError};
 
 /// The result of one or more events, before it is stored.
 pub struct HostStep<M, S, W> {
-    /// The state after the events.
-    pub next: M,
+    /// The state after the events. It is boxed because every future that passes a step on would otherwise hold a copy.
+    pub next: Box<M>,
     /// The outputs of the events, in order.
     pub outputs: Vec<Output<S, W>>,
     /// The records that are written in the same transaction.
@@ -41,8 +41,8 @@ pub type RoleStep<R> = HostStep<R, Message, <R as Role>::Work>;
 
 impl<M, S, W> HostStep<M, S, W> {
     /// Creates a step that is written before its outputs are released.
-    pub const fn new(next: M, outputs: Vec<Output<S, W>>, rows: Batch) -> Self {
-        Self { next, outputs, rows, durability: Durability::Now }
+    pub fn new(next: M, outputs: Vec<Output<S, W>>, rows: Batch) -> Self {
+        Self { next: Box::new(next), outputs, rows, durability: Durability::Now }
     }
 
     /// Adds records to the step's transaction.
@@ -84,7 +84,7 @@ impl<R: Role> RoleStep<R> {
     /// Creates a step without events, to which others can be [appended](Self::then).
     pub fn empty(machine: R) -> Self {
         let (outputs, rows) = (Vec::new(), Batch::new());
-        Self { next: machine, outputs, rows, durability: Durability::WithNextStep }
+        Self { next: Box::new(machine), outputs, rows, durability: Durability::WithNextStep }
     }
 
     /// Handles one event in memory.
@@ -96,7 +96,7 @@ impl<R: Role> RoleStep<R> {
             next.visible().is_some_and(|after| after.iter().all(|item| before.contains(item)))
         });
         let durability = if shows_nothing_new { declared } else { Durability::Now };
-        Ok(Self { next, outputs, rows: Batch::new(), durability })
+        Ok(Self { next: Box::new(next), outputs, rows: Batch::new(), durability })
     }
 
     /// Handles several events in memory. If the machine rejects one of them, none has any effect.
@@ -108,9 +108,9 @@ impl<R: Role> RoleStep<R> {
         let before = (events.len() > 1).then(|| machine.clone());
         let mut step = Self::empty(machine);
         for event in events {
-            let later = Self::handle(step.next, cx, event)?;
+            let later = Self::handle(*step.next, cx, event)?;
             if rejected(&later.outputs).is_some() {
-                return Ok(Self::new(before.unwrap_or(later.next), later.outputs, Batch::new()));
+                return Ok(Self::new(before.unwrap_or(*later.next), later.outputs, Batch::new()));
             }
             step.outputs.extend(later.outputs);
             step.durability = step.durability.min(later.durability);
@@ -147,13 +147,13 @@ impl StateWriter {
         &mut self,
         recorder: Recorder<'_>,
         step: HostStep<M, S, W>,
-    ) -> Result<(M, AppliedStep<S, W>), LedgerError> {
+    ) -> Result<(Box<M>, AppliedStep<S, W>), LedgerError> {
         let due = step.due(recorder.store);
         let HostStep { mut next, outputs, rows, .. } = step;
         match due {
             _ if rejected(&outputs).is_some() => {}
-            Durability::Now => self.commit(recorder, &mut next, &outputs, rows).await?,
-            Durability::Soon => self.queue(recorder, &mut next, &outputs, rows)?,
+            Durability::Now => self.commit(recorder, &mut *next, &outputs, rows).await?,
+            Durability::Soon => self.queue(recorder, &mut *next, &outputs, rows)?,
             Durability::WithNextStep => self.hold(recorder, &outputs),
         }
         Ok((next, AppliedStep { outputs, is_deferred: due != Durability::Now }))
@@ -296,7 +296,7 @@ impl<M: Stored> Host<M> {
     ) -> Result<AppliedStep<S, W>, LedgerError> {
         let (next, applied) = self.writer.apply(recorder, step).await?;
         if rejected(&applied.outputs).is_none() {
-            self.machine = next;
+            self.machine = *next;
         }
         Ok(applied)
     }
@@ -317,7 +317,7 @@ impl<M: Stored> Host<M> {
         };
         let step = transition(machine)?;
         let (machine, applied) = writer.apply(recorder, step).await?;
-        *slot = Some(Self { writer, machine });
+        *slot = Some(Self { writer, machine: *machine });
         Ok(applied)
     }
 

@@ -19,8 +19,8 @@ use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::fedv::aggregator::{AggregatorJob, Event, Intersect};
 use quorate_protocols::fedv::messages::PartyView;
 use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::wire::encode;
 use quorate_protocols::wire::message::Message;
-use quorate_protocols::wire::{Name, encode};
 
 use super::frame::{Served, poll};
 use super::{Aggregator, Shared};
