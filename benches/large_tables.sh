@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Runs statistics over three generated tables, and prints the rows that counted and each party's peak memory.
+# Fails if a party needs LIMIT_MB (700 by default) or more.
 # usage: benches/large_tables.sh PROGRAM [ROWS [COLUMNS]]
 set -euo pipefail
 program=$(realpath "$1") rows=${2:-5000000} columns=${3:-6}
@@ -40,9 +41,11 @@ for month in 1 2 3; do
     job=$("$program" job create --stats schema.toml --parties 3)
     parties=()
     for bank in 1 2 3; do
-        python3 -c 'import resource, subprocess, sys
+        python3 -c 'import os, resource, subprocess, sys
 subprocess.run(sys.argv[1:], check=True, stdout=subprocess.DEVNULL)
-print("peak memory of a party:", resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss * 1024 // 10**6, "MB")' \
+peak = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss * 1024 // 10**6
+print("peak memory of a party:", peak, "MB")
+sys.exit(peak >= int(os.environ.get("LIMIT_MB", 700)))' \
             "$program" party --name bank-$bank --store bank-$bank --data $bank.csv --authority "$authority" --job "$job" &
         parties+=($!)
     done

@@ -12,7 +12,7 @@ mod trained;
 
 use std::sync::Arc;
 
-use quorate_crypto::merkle::{Hash, leaf_hash};
+use quorate_crypto::merkle::{Hash, chunk_count};
 use quorate_protocols::wire::submission::SubmitExtension;
 use quorate_protocols::wire::{decode_own, encode};
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ use crate::bulk::{Bulk, BulkReader, BulkWriter};
 use crate::clock::now_ms;
 use crate::ledger::LedgerError;
 use crate::store::{Batch, Store};
-use crate::table::{Difference, Table};
+use crate::table::{Difference, Table, TableCopyDecoder};
 pub(crate) use trained::TableUse;
 
 /// Kind of the records with the versions of a data set, by its name.
@@ -103,7 +103,8 @@ type Remembered = (Table, Option<String>);
 /// An earlier version that differs in few rows, and its copy.
 struct Near {
     at: usize,
-    copy: Table,
+    /// The copy, if it was the last one that was compared. Only one copy is in memory at a time.
+    copy: Option<Table>,
     difference: Difference,
     /// Whether the copy has gained columns since it was stored.
     is_wider: bool,
@@ -192,12 +193,12 @@ impl TableMemory {
     /// Returns what [`TableMemory::settle`] would give the job, as far as this party decides it.
     async fn preview(&self, table: Table) -> anyhow::Result<Remembered> {
         let known = self.versions().await?;
-        Ok(match self.nearest(&known.all, &table, leaf_hash(&table.to_copy())).await? {
+        Ok(match self.nearest(&known.all, &table, table.hash_copy()).await? {
             _ if self.seen_alone => (table, None),
             Some(near) if near.difference.rows == 0 => (table, None),
             Some(near) => {
                 let note = near.describe_wait(days_since(known.all[near.at].given_ms));
-                (near.copy, Some(note))
+                (self.take_copy(near.copy, &known.all[near.at], &table).await?, Some(note))
             }
             None if known.all.is_empty() => (table, self.known.map(|_| NO_COPIES.to_owned())),
             None => (table, Some(MAY_WAIT.to_owned())),
@@ -207,11 +208,12 @@ impl TableMemory {
     async fn settle(&self, table: Table) -> anyhow::Result<Remembered> {
         let _turn = self.turn.lock().await;
         let (mut known, given) = (self.versions().await?, self.given().await?);
-        let hash = leaf_hash(&table.to_copy());
+        let hash = table.hash_copy();
         // After a restart, or if the job has asked for an earlier version.
         let of_job = |version: &&Version| Some(version.number) == given.version;
         if let Some(version) = known.all.iter().find(of_job) {
-            let table = self.read(version, &table, hash).await?;
+            let table =
+                if version.hash == hash { table } else { self.read(version, &table).await? };
             return Ok((table, None));
         }
         if let Some(at) = known.all.iter().rposition(|version| version.erases) {
@@ -229,9 +231,10 @@ impl TableMemory {
                 }
                 (known.all[near.at].number, (table, None))
             }
-            Some(near) if !self.seen_alone => {
+            Some(mut near) if !self.seen_alone => {
+                let copy = self.take_copy(near.copy.take(), &known.all[near.at], &table).await?;
                 if near.is_wider {
-                    self.replace(&mut known, near.at, &near.copy).await?;
+                    self.replace(&mut known, near.at, &copy).await?;
                 }
                 let version = &mut known.all[near.at];
                 let (now, removed) = (now_ms(), near.difference.removed);
@@ -243,7 +246,7 @@ impl TableMemory {
                 }
                 let is_due = now.saturating_sub(version.missing_since_ms) >= ERASED_FROM_MS;
                 if removed > 0 && is_due {
-                    let left = near.copy.without_removed(&table, LEAST_ROWS);
+                    let left = copy.without_removed(&table, LEAST_ROWS);
                     known.all.push(self.keep(next, &left, true).await?);
                     let note = format!(
                         "{removed} rows have left the table. This job gets the table of {days} days ago without them and \
@@ -252,7 +255,7 @@ impl TableMemory {
                     (next, (left, Some(note)))
                 } else {
                     let note = near.describe_wait(days);
-                    (version.number, (near.copy, Some(note)))
+                    (version.number, (copy, Some(note)))
                 }
             }
             Some(near) => {
@@ -375,15 +378,19 @@ impl TableMemory {
             {
                 continue;
             }
-            let copy = self.read(version, table, hash).await?;
-            let difference = match version.hash == hash {
-                true => Difference { rows: 0, removed: 0 },
-                false => copy.difference(table),
+            if let Some(near) = &mut nearest {
+                near.copy = None;
+            }
+            let copy = match version.hash == hash {
+                true => None,
+                false => Some(self.read(version, table).await?),
             };
+            let same = Difference { rows: 0, removed: 0 };
+            let difference = copy.as_ref().map_or(same, |copy| copy.difference(table));
             near_ones += usize::from(difference.rows < least);
             if difference.rows < most {
                 let is_wider = version.columns < table.header().len();
-                let deleted = copy.rows().saturating_sub(table.rows());
+                let deleted = copy.as_ref().map_or(0, Table::rows).saturating_sub(table.rows());
                 nearest = Some(Near { at, copy, difference, is_wider, is_only: false, deleted });
             }
             if difference.rows == 0 {
@@ -399,33 +406,48 @@ impl TableMemory {
         Ok(record.map(|record| decode_own(&record)).transpose()?)
     }
 
-    /// The copy of a version, with the columns that were added since; `table` itself if it is the same.
-    async fn read(&self, version: &Version, table: &Table, hash: Hash) -> anyhow::Result<Table> {
-        if version.hash == hash {
-            return Ok(table.clone());
+    /// Returns the copy of a version, which is read again unless it is still `loaded`.
+    async fn take_copy(
+        &self,
+        loaded: Option<Table>,
+        version: &Version,
+        table: &Table,
+    ) -> anyhow::Result<Table> {
+        match loaded {
+            Some(copy) => Ok(copy),
+            None => self.read(version, table).await,
         }
+    }
+
+    /// Reads the copy of a version, and adds the columns that `table` has gained since.
+    async fn read(&self, version: &Version, table: &Table) -> anyhow::Result<Table> {
         let bulk = Bulk::from_record(&version.copy)?;
-        let len = bulk.info().len;
+        let chunks = chunk_count(bulk.info().len);
         let reader = BulkReader::new(self.store.blobs(), &self.space(version), bulk);
-        let mut copy = Table::of_copy(&reader.read(0..len).await?, table.options())?;
+        let mut decoder = TableCopyDecoder::default();
+        for index in 0..chunks {
+            decoder.push(&reader.chunk(index).await?);
+        }
+        let mut copy = decoder.finish(table.options())?;
         copy.complete(table);
         Ok(copy)
     }
 
     async fn keep(&self, number: u32, copy: &Table, erases: bool) -> anyhow::Result<Version> {
-        let (bytes, columns, rows) = (copy.to_copy(), copy.header().len(), copy.rows());
-        let (hash, copy) = (leaf_hash(&bytes), Vec::new());
+        let (hash, columns, rows) = (copy.hash_copy(), copy.header().len(), copy.rows());
         let version = Version {
             number,
             columns,
             hash,
-            copy,
+            copy: Vec::new(),
             given_ms: now_ms(),
             missing_since_ms: 0,
             erases,
         };
         let mut writer = BulkWriter::for_record(self.store.blobs(), &self.space(&version));
-        writer.write(&bytes).await?;
+        for part in copy.encode_copy() {
+            writer.write(&part).await?;
+        }
         self.store
             .commit(Batch::new().put_record(COPY_ROWS, &self.space(&version), encode(&rows)))
             .await?;

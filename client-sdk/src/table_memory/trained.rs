@@ -1,6 +1,5 @@
 //! Which tables a party has trained with, so that its owner hears if an evaluation gets the same rows.
 
-use quorate_crypto::merkle::leaf_hash;
 use quorate_protocols::job::Manifest;
 use serde::{Deserialize, Serialize};
 
@@ -86,7 +85,7 @@ impl TableMemory {
             return Ok(None);
         }
         let _turn = self.turn.lock().await;
-        let (known, hash) = (self.versions().await?, leaf_hash(&table.to_copy()));
+        let (known, hash) = (self.versions().await?, table.hash_copy());
         let mut most: Option<(usize, String, Training)> = None;
         for (key, record) in
             self.store.list_records(TRAINED, &format!("{}/", self.data_set)).await?
@@ -100,7 +99,10 @@ impl TableMemory {
             if training.target != self.use_of.target {
                 continue;
             }
-            let rows = self.read(version, table, hash).await?.count_shared_rows(table);
+            let rows = match version.hash == hash {
+                true => table.rows(),
+                false => self.read(version, table).await?.count_shared_rows(table),
+            };
             if rows > most.as_ref().map_or(0, |(most, ..)| *most) {
                 most = Some((rows, key, training));
             }

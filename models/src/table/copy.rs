@@ -1,29 +1,84 @@
-//! Copies of a table that a party keeps, and how much a table has changed since.
+//! Encodes the copies of a table that a party keeps, and measures how much a table has changed since.
+//!
+//! A table can fill a third of a party's memory. So a copy is encoded and decoded column by column, and a comparison
+//! indexes the rows of only one table.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::ops::Range;
 
-use quorate_protocols::wire::{decode_own, encode};
-use serde::{Deserialize, Serialize};
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::wire::{decode_first, decode_own, encode};
+use sha2::{Digest as _, Sha256};
 
 use super::column::{Cell, Store};
-use super::dates::DateOrder;
-use super::numbers::Decimal;
 use super::{Column, ReadOptions, Table};
 use crate::learn::LearnError;
 
-/// Share of a table's rows that many shared rows are.
+/// Share of a table's rows from which on shared rows are reported.
 const MANY_SHARED: f64 = 0.1;
 
-/// What of a table is kept: its cells, and how they are read.
-#[derive(Serialize, Deserialize)]
-struct Kept<H, S> {
-    header: H,
-    /// Each with its unit.
-    columns: Vec<(S, f64)>,
-    rows: usize,
-    decimal: Option<Decimal>,
-    dates: Option<DateOrder>,
+/// A decoder for the bytes of [`Table::encode_copy`], which can arrive in chunks of any size.
+#[derive(Default)]
+pub struct TableCopyDecoder {
+    /// Bytes that are not decoded yet.
+    pending: Vec<u8>,
+    /// Length of `pending` at which decoding is tried again. Columns are stored without their length.
+    retry_len: usize,
+    /// Names of the columns, and their number.
+    header: Option<(Vec<String>, usize)>,
+    /// Cells and unit of each decoded column.
+    columns: Vec<(Store, f64)>,
+}
+
+impl TableCopyDecoder {
+    /// Appends the next bytes of the copy.
+    pub fn push(&mut self, bytes: &[u8]) {
+        self.pending.extend_from_slice(bytes);
+        if self.pending.len() >= self.retry_len {
+            self.decode_columns();
+            self.retry_len = self.retry_len.max(self.pending.len() * 2);
+        }
+    }
+
+    /// Decodes all columns whose bytes are complete.
+    fn decode_columns(&mut self) {
+        let mut rest = self.pending.as_slice();
+        if self.header.is_none()
+            && let Ok((header, after)) = decode_first(rest)
+        {
+            (self.header, rest) = (Some(header), after);
+        }
+        let count = self.header.as_ref().map_or(0, |(_, count)| *count);
+        while self.columns.len() < count
+            && let Ok((column, after)) = decode_first(rest)
+        {
+            self.columns.push(column);
+            rest = after;
+        }
+        let decoded = self.pending.len() - rest.len();
+        self.pending.drain(..decoded);
+    }
+
+    /// Returns the table. `options` are those with which the original was read.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] if the bytes are not a complete copy.
+    pub fn finish(mut self, options: &ReadOptions) -> Result<Table, LearnError> {
+        self.decode_columns();
+        let header = self.header.filter(|(_, count)| *count == self.columns.len());
+        let (Some((header, _)), Ok((rows, decimal, dates))) = (header, decode_own(&self.pending))
+        else {
+            let why = "the stored copy of an earlier table is damaged";
+            return Err(LearnError::Data(why.to_owned()));
+        };
+        let options = ReadOptions { decimal, dates, ..options.clone() };
+        let (stores, units): (Vec<Store>, Vec<f64>) = self.columns.into_iter().unzip();
+        let mut table =
+            Table::new("the table as it was given last".to_owned(), header, stores, options);
+        table.rows = rows;
+        table.columns.iter_mut().zip(units).for_each(|(column, unit)| column.unit = unit);
+        Ok(table)
+    }
 }
 
 /// How one table differs from another.
@@ -36,31 +91,22 @@ pub struct Difference {
 }
 
 impl Table {
-    /// Returns the bytes of a copy.
-    pub fn to_copy(&self) -> Vec<u8> {
-        let columns = self.columns.iter().map(|column| (&column.store, column.unit)).collect();
-        let (decimal, dates) = (self.options.decimal, self.options.dates);
-        encode(&Kept { header: &self.header, columns, rows: self.rows, decimal, dates })
+    /// Returns the bytes of a copy in parts, each with at most one column.
+    pub fn encode_copy(&self) -> impl Iterator<Item = Vec<u8>> {
+        let start = encode(&(&self.header, self.columns.len()));
+        let columns = self.columns.iter().map(|column| encode(&(&column.store, column.unit)));
+        let end = encode(&(self.rows, self.options.decimal, self.options.dates));
+        [start].into_iter().chain(columns).chain([end])
     }
 
-    /// Reads a copy, of a table that was read with `options`.
-    ///
-    /// # Errors
-    /// [`LearnError::Data`] when the bytes are no copy.
-    pub fn of_copy(bytes: &[u8], options: &ReadOptions) -> Result<Self, LearnError> {
-        let kept: Kept<Vec<String>, Store> = decode_own(bytes).map_err(|_| {
-            LearnError::Data("the copy of the table that was given last is damaged".to_owned())
-        })?;
-        let options = ReadOptions { decimal: kept.decimal, dates: kept.dates, ..options.clone() };
-        let (stores, units): (Vec<Store>, Vec<f64>) = kept.columns.into_iter().unzip();
-        let mut table =
-            Self::new("the table as it was given last".to_owned(), kept.header, stores, options);
-        table.rows = kept.rows;
-        table.columns.iter_mut().zip(units).for_each(|(column, unit)| column.unit = unit);
-        Ok(table)
+    /// Returns the [leaf hash](quorate_crypto::merkle::leaf_hash) of the bytes of a copy.
+    pub fn hash_copy(&self) -> Hash {
+        let mut hash = Sha256::new_with_prefix([0]);
+        self.encode_copy().for_each(|part| hash.update(part));
+        Hash(hash.finalize().into())
     }
 
-    /// How it was read.
+    /// Returns the options with which the table was read.
     pub const fn options(&self) -> &ReadOptions {
         &self.options
     }
@@ -80,7 +126,7 @@ impl Table {
         let differs = |(old, new): (usize, usize), shift: usize| {
             let is_other = |at: &usize| {
                 let (one, other) = (removed[*at], added[(at + shift) % pairs]);
-                self.value(one, old) != later.value(other, new)
+                self.value(one as usize, old) != later.value(other as usize, new)
             };
             (0..pairs).filter(is_other).count()
         };
@@ -103,13 +149,14 @@ impl Table {
     /// frequent as rows of this table that are alike.
     pub fn count_shared_rows(&self, later: &Self) -> usize {
         let (first, second): (Vec<usize>, Vec<usize>) = self.in_common(later).into_iter().unzip();
-        let (first, second) =
-            (self.sort_rows(0..self.rows, &first), later.sort_rows(0..later.rows, &second));
-        let shared = later.rows - only(&second, &first).len();
+        let mut index = RowHashIndex::new(self, self.row_numbers(), &first);
+        let groups = index.entries.chunk_by(|one, other| one.hash == other.hash);
+        let alike: usize = groups.map(|group| group.len() * (group.len() - 1)).sum();
+        let is_shared = |row: &usize| index.claim(later.row_hash(*row, &second)).is_some();
+        let shared = (0..later.rows).filter(is_shared).count();
         if shared == later.rows && self.rows == later.rows {
             return shared;
         }
-        let alike: usize = groups(&first).map(|group| group.len() * (group.len() - 1)).sum();
         let by_accident = (alike as f64 / self.rows.max(1) as f64).min(1.0) * later.rows as f64;
         if shared as f64 - by_accident >= MANY_SHARED * later.rows as f64 { shared } else { 0 }
     }
@@ -124,24 +171,22 @@ impl Table {
             return;
         }
         let common = self.in_common(later);
-        let mut places: HashMap<u64, Vec<usize>> = HashMap::new();
-        let of_later: Vec<usize> = common.iter().map(|(_, later)| *later).collect();
-        for row in (0..later.rows).rev() {
-            places.entry(later.row_hash(row, &of_later)).or_default().push(row);
-        }
-        let own: Vec<usize> = common.iter().map(|(own, _)| *own).collect();
-        let mut twins: Vec<Option<usize>> =
-            (0..self.rows).map(|row| places.get_mut(&self.row_hash(row, &own))?.pop()).collect();
         let Unmatched { removed, added } = self.unmatched(later, &common);
+        let (own, of_later): (Vec<usize>, Vec<usize>) = common.into_iter().unzip();
+        let mut index = RowHashIndex::new(later, later.row_numbers(), &of_later);
+        let mut sources: Vec<u32> = (0..self.rows)
+            .map(|row| index.claim(self.row_hash(row, &own)).unwrap_or(NO_ROW))
+            .collect();
+        drop(index);
         for (at, row) in removed.into_iter().enumerate() {
-            let other = (later.rows > 0).then(|| row % later.rows.max(1));
-            twins[row] = added.get(at).copied().or(other);
+            let other = row.checked_rem(later.row_numbers().end);
+            sources[row as usize] = added.get(at).copied().or(other).unwrap_or(NO_ROW);
         }
         for at in missing {
             let mut store = later.columns[at].store.emptied();
-            twins.iter().for_each(|twin| match twin {
-                Some(row) => store.push_cell(later.cell(*row, at)),
-                None => store.push(""),
+            sources.iter().for_each(|row| match *row {
+                NO_ROW => store.push(""),
+                row => store.push_cell(later.cell(row as usize, at)),
             });
             self.columns.push(Column { unit: later.columns[at].unit, ..Column::new(store) });
             self.header.push(later.header[at].clone());
@@ -149,26 +194,31 @@ impl Table {
     }
 
     /// Leaves out the rows that a later table does not have, and `others` more, which hide them.
-    pub fn without_removed(&self, later: &Self, others: usize) -> Self {
-        let common = self.in_common(later);
-        let mut gone: BTreeSet<usize> =
-            self.unmatched(later, &common).removed.into_iter().collect();
+    #[must_use]
+    pub fn without_removed(mut self, later: &Self, others: usize) -> Self {
+        let mut is_kept = vec![true; self.rows];
+        for row in self.unmatched(later, &self.in_common(later)).removed {
+            is_kept[row as usize] = false;
+        }
+        // The other rows are chosen by their content, so that their position reveals nothing.
         let all: Vec<usize> = (0..self.columns.len()).collect();
-        // Drawn by what stands in them, so that their order tells nothing.
-        let mut rest: Vec<(u64, usize)> = (0..self.rows)
-            .filter(|row| !gone.contains(row))
-            .map(|row| (self.row_hash(row, &all), row))
-            .collect();
-        rest.sort_unstable();
-        gone.extend(rest.iter().take(others).map(|(_, row)| *row));
-        let column = |column: &Column| {
+        let rest = self.row_numbers().filter(|row| is_kept[*row as usize]);
+        for entry in RowHashIndex::new(&self, rest, &all).entries.into_iter().take(others) {
+            is_kept[entry.row as usize] = false;
+        }
+        let kept = || (0..is_kept.len()).filter(|row| is_kept[*row]);
+        for column in &mut self.columns {
             let mut store = column.store.emptied();
-            let left = (0..self.rows).filter(|row| !gone.contains(row));
-            left.for_each(|row| store.push_cell(column.store.get(row)));
-            Column { unit: column.unit, ..Column::new(store) }
-        };
-        let columns = self.columns.iter().map(column).collect();
-        Self { columns, rows: self.rows - gone.len(), ..self.clone() }
+            kept().for_each(|row| store.push_cell(column.store.get(row)));
+            *column = Column { unit: column.unit, ..Column::new(store) };
+        }
+        self.rows = kept().count();
+        self
+    }
+
+    /// Returns the numbers of all rows, in four bytes each.
+    fn row_numbers(&self) -> Range<u32> {
+        0..u32::try_from(self.rows).unwrap_or(NO_ROW)
     }
 
     /// A cell as it is compared.
@@ -194,100 +244,137 @@ impl Table {
 
 /// Rows that only one of two tables has. Where a column tells which rows belong together, these come first, in pairs.
 struct Unmatched {
-    removed: Vec<usize>,
-    added: Vec<usize>,
+    removed: Vec<u32>,
+    added: Vec<u32>,
 }
 
 impl Table {
     fn unmatched(&self, later: &Self, common: &[(usize, usize)]) -> Unmatched {
         let (first, second): (Vec<usize>, Vec<usize>) = common.iter().copied().unzip();
-        let (first, second) =
-            (self.sort_rows(0..self.rows, &first), later.sort_rows(0..later.rows, &second));
-        let (removed, added) = (only(&first, &second), only(&second, &first));
-        drop((first, second));
-        // Identifiers, or whatever else is different in nearly all rows.
-        let by_column = common.iter().map(|column| self.pairs(later, *column, (&removed, &added)));
-        let Some(pairs) = by_column.max_by_key(Vec::len) else {
-            return Unmatched { removed, added };
+        let mut index = RowHashIndex::new(later, later.row_numbers(), &second);
+        let is_removed = |row: &u32| index.claim(self.row_hash(*row as usize, &first)).is_none();
+        let removed = self.row_numbers().filter(is_removed).collect();
+        let unmatched = Unmatched { removed, added: index.into_unclaimed() };
+        // The best column holds identifiers, or other values that differ in nearly all rows.
+        let count =
+            |column: &(usize, usize)| (self.pairs(later, *column, &unmatched).count(), *column);
+        let best = common.iter().map(count).max_by_key(|(pairs, _)| *pairs);
+        let fewer = unmatched.removed.len().min(unmatched.added.len());
+        let Some((_, column)) = best.filter(|(pairs, _)| pairs * 2 > fewer) else {
+            return unmatched;
         };
-        if pairs.len() * 2 <= removed.len().min(added.len()) {
-            return Unmatched { removed, added };
+        let (ones, others) = self.pairs(later, column, &unmatched).unzip();
+        let with_rest = |mut paired: Vec<u32>, all: Vec<u32>, table: &Self| {
+            let mut is_paired = vec![false; table.rows];
+            paired.iter().for_each(|row| is_paired[*row as usize] = true);
+            paired.extend(all.into_iter().filter(|row| !is_paired[*row as usize]));
+            paired
+        };
+        Unmatched {
+            removed: with_rest(ones, unmatched.removed, self),
+            added: with_rest(others, unmatched.added, later),
         }
-        let (ones, others): (Vec<usize>, Vec<usize>) = pairs.into_iter().unzip();
-        let with_rest = |paired: Vec<usize>, all: Vec<usize>| {
-            let known: HashSet<usize> = paired.iter().copied().collect();
-            paired.into_iter().chain(all.into_iter().filter(|row| !known.contains(row))).collect()
-        };
-        Unmatched { removed: with_rest(ones, removed), added: with_rest(others, added) }
     }
 
-    /// Rows that have the same value in a column, and it alone.
+    /// Returns the pairs of a removed and an added row that share a value in one column, which no other such row has.
     fn pairs(
         &self,
         later: &Self,
         (old, new): (usize, usize),
-        (removed, added): (&[usize], &[usize]),
-    ) -> Vec<(usize, usize)> {
-        let (ones, others) = (
-            self.sort_rows(removed.iter().copied(), &[old]),
-            later.sort_rows(added.iter().copied(), &[new]),
-        );
-        let pair = |groups: (&[HashedRow], &[HashedRow])| match groups {
-            ([one], [other]) => Some((one.row(), other.row())),
-            _ => None,
+        Unmatched { removed, added }: &Unmatched,
+    ) -> impl Iterator<Item = (u32, u32)> {
+        let index = RowHashIndex::new(later, added.iter().copied(), &[new]);
+        let find = move |index: &RowHashIndex, row: u32| {
+            index.find_unique(self.row_hash(row as usize, &[old]))
         };
-        let mut pairs: Vec<(usize, usize)> = matches(&ones, &others).filter_map(pair).collect();
-        pairs.sort_unstable();
-        pairs
-    }
-
-    /// Returns these rows in the order of the hashes of some columns. A map would take three times the memory.
-    fn sort_rows(&self, rows: impl Iterator<Item = usize>, columns: &[usize]) -> Vec<HashedRow> {
-        let hashed = |row| HashedRow {
-            hash: self.row_hash(row, columns).to_be_bytes(),
-            row: u32::try_from(row).unwrap_or(u32::MAX),
-        };
-        let mut rows: Vec<HashedRow> = rows.map(hashed).collect();
-        rows.sort_unstable_by_key(|own| (u64::from_be_bytes(own.hash), own.row));
-        rows
+        let mut hits = vec![0_u8; added.len()];
+        for at in removed.iter().filter_map(|row| find(&index, *row)) {
+            hits[at] = hits[at].saturating_add(1);
+        }
+        let candidates = if hits.contains(&1) { removed.as_slice() } else { &[] };
+        candidates.iter().filter_map(move |row| {
+            let at = find(&index, *row).filter(|at| hits[*at] == 1)?;
+            Some((*row, index.entries[at].row))
+        })
     }
 }
+
+/// A number that no row has.
+const NO_ROW: u32 = u32::MAX;
+/// Average number of rows in a bucket of a [`RowHashIndex`].
+const BUCKET_ROWS: usize = 16;
 
 /// A row and its hash, in 12 bytes.
 struct HashedRow {
     hash: [u8; 8],
+    /// [`NO_ROW`] once the row is claimed.
     row: u32,
 }
 
 impl HashedRow {
-    const fn row(&self) -> usize {
-        self.row as usize
+    const fn hash(&self) -> u64 {
+        u64::from_ne_bytes(self.hash)
     }
 }
 
-/// Returns the groups of sorted rows that have the same hash.
-fn groups(rows: &[HashedRow]) -> impl Iterator<Item = &[HashedRow]> {
-    rows.chunk_by(|one, other| one.hash == other.hash)
+/// Rows of a table, sorted by the hash of some columns. A map would take three times the memory.
+struct RowHashIndex {
+    entries: Vec<HashedRow>,
+    /// Position of the first entry of each bucket, and then the number of entries. Buckets are equal ranges of hashes.
+    starts: Vec<usize>,
 }
 
-/// Returns each group of `of`, and the rows of `others` that have its hash. Both are sorted.
-fn matches<'a>(
-    of: &'a [HashedRow],
-    others: &'a [HashedRow],
-) -> impl Iterator<Item = (&'a [HashedRow], &'a [HashedRow])> {
-    let mut others = groups(others).peekable();
-    groups(of).map(move |group| {
-        while others.next_if(|other| other[0].hash < group[0].hash).is_some() {}
-        (group, others.next_if(|other| other[0].hash == group[0].hash).unwrap_or_default())
-    })
+impl RowHashIndex {
+    fn new(table: &Table, rows: impl Iterator<Item = u32>, columns: &[usize]) -> Self {
+        let hash =
+            |row| HashedRow { hash: table.row_hash(row as usize, columns).to_ne_bytes(), row };
+        let mut entries: Vec<HashedRow> = rows.map(hash).collect();
+        entries.sort_unstable_by_key(|entry| (entry.hash(), entry.row));
+        let buckets = entries.len() / BUCKET_ROWS + 1;
+        let mut starts = Vec::with_capacity(buckets + 1);
+        for (at, entry) in entries.iter().enumerate() {
+            starts.resize(choose_bucket(entry.hash(), buckets) + 1, at);
+        }
+        starts.resize(buckets + 1, entries.len());
+        Self { entries, starts }
+    }
+
+    /// Returns the position of the first unclaimed row with this hash.
+    fn find(&self, hash: u64) -> Option<usize> {
+        let bucket = choose_bucket(hash, self.starts.len() - 1);
+        let (start, end) = (self.starts[bucket], self.starts[bucket + 1]);
+        let is_before = |entry: &HashedRow| (entry.hash(), entry.row != NO_ROW) < (hash, true);
+        let at = start + self.entries[start..end].partition_point(is_before);
+        self.has_hash(at, hash).then_some(at)
+    }
+
+    /// Returns the position of the row with this hash, if there is exactly one.
+    fn find_unique(&self, hash: u64) -> Option<usize> {
+        self.find(hash).filter(|at| !self.has_hash(at + 1, hash))
+    }
+
+    fn has_hash(&self, at: usize, hash: u64) -> bool {
+        self.entries.get(at).is_some_and(|entry| entry.hash() == hash)
+    }
+
+    /// Returns the first row with this hash that no earlier call has returned.
+    fn claim(&mut self, hash: u64) -> Option<u32> {
+        let at = self.find(hash)?;
+        Some(std::mem::replace(&mut self.entries[at].row, NO_ROW))
+    }
+
+    /// Returns the unclaimed rows in the order of their table.
+    fn into_unclaimed(self) -> Vec<u32> {
+        let rows = self.entries.iter().map(|entry| entry.row);
+        let mut rows: Vec<u32> = rows.filter(|row| *row != NO_ROW).collect();
+        rows.sort_unstable();
+        rows
+    }
 }
 
-/// Returns the rows that `others` does not have, or less often, in the order of their table.
-fn only(of: &[HashedRow], others: &[HashedRow]) -> Vec<usize> {
-    let alone = matches(of, others).flat_map(|(own, others)| own.iter().skip(others.len()));
-    let mut rows: Vec<usize> = alone.map(HashedRow::row).collect();
-    rows.sort_unstable();
-    rows
+/// Maps a hash to one of `buckets` buckets, and keeps the order of hashes.
+fn choose_bucket(hash: u64, buckets: usize) -> usize {
+    usize::try_from((u128::from(hash) * buckets as u128) >> 64).unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -375,16 +462,72 @@ mod tests {
         assert_eq!(table(&coarse(1)).count_shared_rows(&table(&coarse(1))), 2500);
     }
 
+    fn decode(bytes: &[u8], chunk: usize) -> Result<Table, LearnError> {
+        let mut decoder = TableCopyDecoder::default();
+        bytes.chunks(chunk).for_each(|chunk| decoder.push(chunk));
+        decoder.finish(&ReadOptions::default())
+    }
+
     #[test]
-    fn a_copy_reads_as_the_table_does() {
+    fn a_copy_keeps_its_stored_format_and_decodes_from_any_chunks() {
         let text = "id;amount;day\na;1.234,5;01/02/2026\nb;;02/02/2026\nc;x;13/02/2026\n";
         let table = Table::parse(text.as_bytes()).unwrap();
-        let copy = Table::of_copy(&table.to_copy(), table.options()).unwrap();
-        for row in 0..3 {
-            (0..3).for_each(|column| assert_eq!(copy.cell(row, column), table.cell(row, column)));
+        let columns: Vec<_> = table.columns.iter().map(|own| (&own.store, own.unit)).collect();
+        let ReadOptions { decimal, dates, .. } = table.options;
+        let bytes = encode(&(&table.header, columns, table.rows, decimal, dates));
+        assert_eq!(table.encode_copy().flatten().collect::<Vec<u8>>(), bytes);
+        assert_eq!(table.hash_copy(), quorate_crypto::merkle::leaf_hash(&bytes));
+        for len in 1..=bytes.len() {
+            assert_eq!(decode(&bytes, len).unwrap().hash_copy(), table.hash_copy());
+            assert!(decode(&bytes[..len - 1], 7).is_err());
         }
-        assert_eq!(copy.difference(&table), Difference { rows: 0, removed: 0 });
-        assert!(Table::of_copy(&table.to_copy()[..9], table.options()).is_err());
+        assert!(decode(&[&bytes[..], &[0]].concat(), 7).is_err());
+    }
+
+    #[test]
+    fn the_bytes_of_a_copy_are_never_in_memory_at_once() {
+        let names: Vec<String> = (0..20).map(|at| format!("c{at}")).collect();
+        let text = names.join(",") + "\n" + &(["1"; 20].join(",") + "\n").repeat(1000);
+        let parts: Vec<Vec<u8>> = Table::parse(text.as_bytes()).unwrap().encode_copy().collect();
+        let (bytes, mut decoder) = (parts.concat(), TableCopyDecoder::default());
+        assert!(parts.iter().all(|part| part.len() < bytes.len() / 10));
+        for chunk in bytes.chunks(500) {
+            decoder.push(chunk);
+            assert!(decoder.pending.len() < bytes.len() / 8);
+        }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn unmatched_rows_are_those_of_a_plain_search(
+            old in proptest::collection::vec((0..40_u32, 0..3_u32), 1..60),
+            new in proptest::collection::vec((0..40_u32, 0..3_u32), 1..60),
+        ) {
+            let only = |of: &[(u32, u32)], other: &[(u32, u32)]| -> Vec<u32> {
+                let count = |rows: &[(u32, u32)], row| rows.iter().filter(|own| **own == row).count();
+                let is_extra = |at: &usize| count(&of[..*at], of[*at]) >= count(other, of[*at]);
+                (0..of.len()).filter(is_extra).map(|at| u32::try_from(at).unwrap()).collect()
+            };
+            let expected = Unmatched { removed: only(&old, &new), added: only(&new, &old) };
+            let with_amount = |rows: &[u32], of: &[(u32, u32)], amount| -> Vec<u32> {
+                rows.iter().copied().filter(|row| of[*row as usize].0 == amount).collect()
+            };
+            let pair = |row: &u32| {
+                let amount = old[*row as usize].0;
+                let ones = with_amount(&expected.removed, &old, amount);
+                let others = with_amount(&expected.added, &new, amount);
+                (ones.len() == 1 && others.len() == 1).then(|| (*row, others[0]))
+            };
+            let pairs: Vec<_> = expected.removed.iter().filter_map(pair).collect();
+            let [old, new] = [&old, &new].map(|rows| {
+                table(&rows.iter().map(|row| (row.0, "x".to_owned(), row.1, "ok")).collect::<Vec<_>>())
+            });
+            assert_eq!(old.pairs(&new, (0, 0), &expected).collect::<Vec<_>>(), pairs);
+            let mut found = old.unmatched(&new, &old.in_common(&new));
+            found.removed.sort_unstable();
+            found.added.sort_unstable();
+            assert_eq!((found.removed, found.added), (expected.removed, expected.added));
+        }
     }
 
     #[test]
