@@ -129,7 +129,7 @@ impl Blobs {
                 Ok(false)
             }
             Ok(Err(StoreError::Blob(error))) => {
-                Err(StoreError::NoBucket(url.to_owned(), error.to_string()))
+                Err(StoreError::NoBucket(url.to_owned(), super::s3_client::describe_error(&error)))
             }
             Ok(done) => done.map(|()| true),
             Err(_) => {

@@ -64,7 +64,11 @@ impl Store {
         blobs.look(&places.vectors).await?;
         let to = Self::of(rows, blobs, self.dir().to_owned(), self.key().cloned(), lock);
         let folder_id = self.first_record(COPY_ID, "", generate_id()).await?;
-        let (earlier, keys) = (to.get_record(COPY_ID, "").await?, self.keys().await?);
+        let (earlier, mut keys) = (to.get_record(COPY_ID, "").await?, self.keys().await?);
+        // This move is not a restore, but an earlier restore of the folder must still be noticed.
+        if self.check_location().await?.is_none() {
+            keys.1.retain(|(kind, _)| kind != super::location::KIND);
+        }
         match to.get_record(COPYING, "").await?.as_deref() {
             // The other folder may be closed already, and then this database is its only successor.
             Some(DONE) if earlier.is_some_and(|id| !id.starts_with(&folder_id)) => {

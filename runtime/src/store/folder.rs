@@ -10,8 +10,8 @@ use sqlx::{Connection as _, SqliteConnection};
 
 use super::facts::{LoggedFact, Row, logged};
 use super::{
-    BLOBS, BUSY, DATABASE, MOVED, StoreError, blocking, from_db, make_dir, open_private, sync_dir,
-    to_db,
+    BLOBS, BUSY, DATABASE, MOVED, StoreError, blocking, from_db, location, make_dir, open_private,
+    sync_dir, to_db,
 };
 use crate::clock::os_rng;
 
@@ -137,8 +137,20 @@ pub async fn copy(dir: &Path, to: &Path) -> Result<(), StoreError> {
     let mut name = [0; 8];
     os_rng().fill_bytes(&mut name);
     let held = dir.join(format!("{HELD}{}", hex::encode(name)));
-    let copied = copy_by(&from, &to, &held).await;
-    let half = copied.is_err().then_some(to);
+    // A copy that is killed must not look like a complete one.
+    let mut partial = to.file_name().unwrap_or_default().to_owned();
+    partial.push(format!(".partial-{}", hex::encode(name)));
+    let partial = to.with_file_name(partial);
+    let mut copied = copy_by(&from, &partial, &held).await;
+    if copied.is_ok() {
+        let partial = partial.clone();
+        let publish = move || {
+            fs::rename(&partial, &to).map_err(StoreError::io(&to))?;
+            sync_dir(&to.join(".."))
+        };
+        copied = blocking(publish).await;
+    }
+    let half = copied.is_err().then_some(partial);
     blocking(move || {
         clear(&from)?;
         half.filter(|half| half.exists())
@@ -201,6 +213,9 @@ async fn copy_by(from: &Path, to: &Path, held: &Path) -> Result<(), StoreError> 
     // The witness goes on with the original: a copy gets one of its own.
     let witness = "DELETE FROM copy.records WHERE kind = $1";
     sqlx::query(witness).bind(super::witness::KIND).execute(&mut reader).await?;
+    let mark =
+        sqlx::query("INSERT OR REPLACE INTO copy.records (kind, key, value) VALUES ($1, '', $2)");
+    mark.bind(location::KIND).bind(location::RESTORED).execute(&mut reader).await?;
     sqlx::query("COMMIT").execute(&mut reader).await?;
     reader.close().await?;
     let (from, to, held) = (from.to_owned(), to.to_owned(), held.to_owned());
@@ -217,7 +232,10 @@ async fn copy_by(from: &Path, to: &Path, held: &Path) -> Result<(), StoreError> 
         for entry in fs::read_dir(&from).map_err(StoreError::io(&from))?.flatten() {
             let name = entry.file_name();
             let is_database = name.to_string_lossy().starts_with(DATABASE);
-            if entry.path().is_file() && !is_database && name != "lock" {
+            // The operator's token would let every reader of the copy into the running service.
+            let is_of_process =
+                name == "lock" || name == "operator.token" || name == "operator.new";
+            if entry.path().is_file() && !is_database && !is_of_process {
                 copied(&entry.path(), &to.join(name))?;
             }
         }

@@ -23,12 +23,15 @@ mod copying;
 mod db;
 mod facts;
 pub mod folder;
+mod location;
 mod long;
 mod machines;
 mod modes;
 #[cfg(feature = "shared")]
 mod pairing;
 mod records;
+#[cfg(feature = "shared")]
+mod s3_client;
 mod script;
 mod seal;
 #[cfg(feature = "shared")]
@@ -59,6 +62,7 @@ pub use commit::Soon;
 #[cfg(feature = "shared")]
 pub use copying::Copied;
 pub use facts::{Fact, LoggedFact};
+pub use location::NewStoreLocation;
 pub(crate) use long::LongFile;
 pub use seal::StoreKey;
 #[cfg(feature = "shared")]
@@ -132,8 +136,8 @@ pub enum StoreError {
     Sealed(PathBuf),
     /// The store is older than its witness knows it.
     #[error(
-        "STORE_ROLLED_BACK: {}: {}. Put the latest one back, or begin new keys: \
-         `quorate authority recover --help`",
+        "STORE_ROLLED_BACK: {}: {}; put the latest store back, or see `quorate authority recover --help` for an authority \
+         and `quorate store restored --help` for an aggregator",
         .0.display(),
         .1
     )]
@@ -183,6 +187,20 @@ pub enum StoreError {
          `pool_mode = session` in PgBouncer, or give --database the address of PostgreSQL itself"
     )]
     SharedSessions(String),
+    /// A pooler in front of the database has too few free connections.
+    #[error(
+        "the pooler at {0} cannot provide {1} connections; raise PgBouncer's `default_pool_size` to at least {1} for each \
+         aggregator, or run fewer aggregators"
+    )]
+    PoolerFull(String, u32),
+    /// Another process is connected to a shared store whose key is to be changed.
+    #[error(
+        "another process uses the database, and would continue to write secrets under the old key; stop all aggregators first"
+    )]
+    StillShared,
+    /// The new key of a store equals its current key.
+    #[error("the new key equals the current key; create another one with `openssl rand -hex 32`")]
+    SameKey,
     /// The address of a bucket cannot be read.
     #[error("{0:?} names no bucket: write s3://BUCKET or s3://BUCKET/FOLDER")]
     BadPlace(String),

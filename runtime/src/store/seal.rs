@@ -12,8 +12,8 @@ use rand_core::Rng as _;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
-use super::{Store, StoreError, records};
-use crate::clock::os_rng;
+use super::{Fact, Store, StoreError, records};
+use crate::clock::{now_ms, os_rng};
 
 /// Kinds of the records that hold secrets.
 const SECRETS: [&str; 6] =
@@ -41,6 +41,11 @@ impl StoreKey {
         let derive = Hkdf::<Sha256>::new(Some(b"quorate/store-key/1"), bytes);
         derive.expand(b"", key.expose_mut()).ok()?;
         (bytes.len() >= LEAST).then(|| Self(Arc::new(key)))
+    }
+
+    /// Returns whether both keys open the same secrets.
+    fn is_same(&self, other: &Self) -> bool {
+        other.open("", "", &self.seal("", "", &[])).is_some()
     }
 
     fn cipher(&self) -> XChaCha20Poly1305 {
@@ -105,13 +110,21 @@ impl Store {
         if sealed_now { self.scrub().await } else { Ok(()) }
     }
 
-    /// Seals all secrets under `new` in one transaction, closes the store, and returns the number of secrets.
+    /// Seals all secrets under `new` in one transaction with an audit event, closes the store, and returns the number of secrets.
     ///
-    /// After a crash, the store opens with either the old key or the new one. No other process may use a shared store meanwhile.
+    /// After a crash, the store opens with either the old key or the new one.
     ///
     /// # Errors
-    /// Failures of the database. After [`StoreError::Busy`] the new key is in effect, and the next start erases the old values.
+    /// [`StoreError::SameKey`]; [`StoreError::StillShared`]; failures of the database.
+    /// After [`StoreError::Busy`] the new key is in effect, and the next start erases the old values.
     pub async fn rekey(self, new: &StoreKey) -> Result<usize, StoreError> {
+        if self.key().is_some_and(|current| current.is_same(new)) {
+            return Err(StoreError::SameKey);
+        }
+        #[cfg(feature = "shared")]
+        if let Some(shared) = self.shared() {
+            shared.check_alone().await?;
+        }
         let (mut batch, mut count) = (super::Batch::new(), 0);
         for kind in SECRETS {
             let stored = records::list_raw(&mut self.db().await?.conn(), kind).await?;
@@ -121,7 +134,14 @@ impl Store {
                 count += 1;
             }
         }
-        self.commit(batch).await?;
+        let event = Fact {
+            at_ms: now_ms(),
+            job: String::new(),
+            actor: "operator".to_owned(),
+            predicate: "store.rekeyed".to_owned(),
+            body: serde_json::json!({ "secrets": count }),
+        };
+        self.commit(batch.fact(event)).await?;
         // The write-ahead log still has the values under the old key.
         self.scrub().await?;
         self.close().await;

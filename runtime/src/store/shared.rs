@@ -16,13 +16,16 @@ use object_store::path::Path as ObjectPath;
 use object_store::prefix::PrefixStore;
 use object_store::{BackoffConfig, RetryConfig};
 use quorate_crypto::merkle::hash_parts;
+use rand_core::Rng as _;
 use sqlx::migrate::{Migration, MigrationType, Migrator};
 use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
 use sqlx::{Connection as _, PgConnection, PgTransaction, Row as _, SqlSafeStr as _};
 
 use super::blobs::BucketClients;
 use super::db::{Conn, Db, FACTS};
+use super::s3_client::NoRedirectConnector;
 use super::{Batch, Store, StoreError};
+use crate::clock::os_rng;
 
 /// Longest time for what the database does at once: a connection may be dead without a word.
 const LONGEST: Duration = Duration::from_secs(20);
@@ -32,6 +35,10 @@ const CONNECTS: Duration = Duration::from_secs(5);
 const PING: Duration = Duration::from_secs(3);
 /// Connections for queries and commits, and those that hold turns: PostgreSQL has 100 by default, for all processes.
 const CONNECTIONS: u32 = 20;
+/// The same behind PgBouncer, whose default pool of 20 must serve three aggregators.
+const POOLED_CONNECTIONS: u32 = 6;
+/// First key of the advisory lock that every connection holds. The second key identifies the process.
+const PRESENCE_LOCK: i32 = 0x7175_6f72;
 /// The parameter of a database address that replaces [`CONNECTIONS`], and its minimum.
 const CONNECTIONS_KEY: &str = "max_connections";
 const MIN_CONNECTIONS: u32 = 5;
@@ -60,6 +67,8 @@ pub(super) struct Shared {
     pub(super) rows: PgPool,
     /// Who holds a turn needs `rows` as well: with one pool, all who wait could be in each other's way.
     turns: PgPool,
+    /// The second key of this process's [`PRESENCE_LOCK`].
+    process: i32,
 }
 
 fn migrations() -> Migrator {
@@ -77,10 +86,15 @@ impl Shared {
             .extra_float_digits(None::<i8>);
         let place = format!("{}:{}", options.get_host(), options.get_port());
         let limit = limit.map_err(|why| StoreError::NoDatabase(place.clone(), why))?;
+        let is_pooled = detect_pgbouncer(&options).await;
+        let limit = limit.unwrap_or(if is_pooled { POOLED_CONNECTIONS } else { CONNECTIONS });
         check_sessions(&options, &place, limit).await?;
+        let process = (os_rng().next_u32() >> 1).cast_signed();
         let pool = |connections| {
             PgPoolOptions::new()
                 .max_connections(connections)
+                // A pooler would give a closed connection's place to another process.
+                .min_connections(if is_pooled { connections } else { 0 })
                 .acquire_timeout(CONNECTS)
                 // One that has died without a word would keep its place for as long as the system waits.
                 .after_release(|db, _| {
@@ -97,6 +111,8 @@ impl Shared {
                              SET statement_timeout = '60s'";
                         warn_if_queued(limit, sqlx::raw_sql(settings).execute(&mut *db)).await?;
                         sqlx::raw_sql(COMMIT_SYNCHRONOUSLY).execute(&mut *db).await?;
+                        let present = sqlx::query("SELECT pg_advisory_lock_shared($1, $2)");
+                        present.bind(PRESENCE_LOCK).bind(process).execute(&mut *db).await?;
                         // The server may be another one than before, restored from a backup.
                         let settled = settle_facts(&mut *db).await;
                         let is_new = |error: &sqlx::Error| {
@@ -108,9 +124,47 @@ impl Shared {
                 })
         };
         let turns = limit / 5 * 2;
-        let rows = pool(limit - turns).connect_with(options.clone()).await?;
-        migrations().run(&rows).await?;
-        Ok(Self { rows, turns: pool(turns).connect_lazy_with(options) })
+        let rows = pool(limit - turns).connect_lazy_with(options.clone());
+        let shared = Self { rows, turns: pool(turns).connect_lazy_with(options), process };
+        if is_pooled {
+            shared.open_all_connections().await.map_err(|error| match error {
+                sqlx::Error::PoolTimedOut => StoreError::PoolerFull(place, limit),
+                error => error.into(),
+            })?;
+        }
+        migrations().run(&shared.rows).await?;
+        Ok(shared)
+    }
+
+    /// Fills both pools, so that a pooler without room fails the start instead of stalling jobs later.
+    async fn open_all_connections(&self) -> Result<(), sqlx::Error> {
+        let mut held = Vec::new();
+        for pool in [&self.rows, &self.turns] {
+            for _ in 0..pool.options().get_max_connections() {
+                held.push(pool.acquire().await?);
+            }
+        }
+        drop(held);
+        Ok(())
+    }
+
+    /// Fails if another process is connected to this store.
+    pub(super) async fn check_alone(&self) -> Result<(), StoreError> {
+        // The sessions of a process that has just stopped take a moment to end.
+        for _ in 0..TRIES {
+            let others = sqlx::query_scalar(
+                "SELECT count(*) FROM pg_locks
+                 WHERE locktype = 'advisory' AND objsubid = 2 AND classid::bigint = $1 AND objid::bigint <> $2
+                   AND database = (SELECT oid FROM pg_database WHERE datname = current_database())",
+            );
+            let others = others.bind(PRESENCE_LOCK).bind(self.process);
+            let others: i64 = within(others.fetch_one(&self.rows)).await?;
+            if others == 0 {
+                return Ok(());
+            }
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        }
+        Err(StoreError::StillShared)
     }
 
     /// Sees to it that later facts have larger numbers than all that are there. Those of another server or store
@@ -126,14 +180,18 @@ impl Shared {
 }
 
 /// Removes the connection limit from a database address, because the driver does not know that parameter.
-fn split_connection_limit(url: &str) -> (String, Result<u32, String>) {
-    let Some((base, query)) = url.split_once('?') else { return (url.to_owned(), Ok(CONNECTIONS)) };
-    let (mut limit, mut others) = (Ok(CONNECTIONS), Vec::new());
+fn split_connection_limit(url: &str) -> (String, Result<Option<u32>, String>) {
+    let Some((base, query)) = url.split_once('?') else { return (url.to_owned(), Ok(None)) };
+    let (mut limit, mut others) = (Ok(None), Vec::new());
     for pair in query.split('&') {
         match pair.split_once('=') {
             Some((CONNECTIONS_KEY, value)) => {
-                limit =
-                    value.parse().ok().filter(|limit| *limit >= MIN_CONNECTIONS).ok_or_else(|| {
+                limit = value
+                    .parse()
+                    .ok()
+                    .filter(|limit| *limit >= MIN_CONNECTIONS)
+                    .map(Some)
+                    .ok_or_else(|| {
                         format!(
                             "{CONNECTIONS_KEY} is {value:?}, but must be at least {MIN_CONNECTIONS}"
                         )
@@ -143,6 +201,19 @@ fn split_connection_limit(url: &str) -> (String, Result<u32, String>) {
         }
     }
     (format!("{base}?{}", others.join("&")), limit)
+}
+
+/// Returns whether the address leads to PgBouncer, which rejects startup parameters that PostgreSQL accepts.
+async fn detect_pgbouncer(options: &PgConnectOptions) -> bool {
+    let probe = options.clone().options([("quorate.probe", "on")]);
+    match tokio::time::timeout(CONNECTS, PgConnection::connect_with(&probe)).await {
+        Ok(Ok(connection)) => {
+            drop(connection.close().await);
+            false
+        }
+        Ok(Err(error)) => error.to_string().contains("unsupported startup parameter"),
+        Err(_) => false,
+    }
 }
 
 /// Checks that the database answers, and that each connection keeps a session of its own.
@@ -219,6 +290,7 @@ pub(super) fn bucket(places: &Places) -> Result<BucketClients, StoreError> {
     let retry =
         RetryConfig { backoff: BackoffConfig::default(), max_retries: 4, retry_timeout: LONGEST };
     let mut builder = AmazonS3Builder::from_env().with_bucket_name(name).with_retry(retry);
+    builder = builder.with_http_connector(NoRedirectConnector);
     for (key, value) in &places.settings {
         builder = builder.with_config(key.to_ascii_lowercase().parse()?, value);
     }

@@ -8,7 +8,7 @@ use axum::Router;
 use axum::body::Bytes;
 use axum::extract::{Query, State};
 use axum::http::{Method, StatusCode, Uri};
-use axum::response::{IntoResponse as _, Response};
+use axum::response::{IntoResponse as _, Redirect, Response};
 use futures_util::future::join_all;
 use quorate_client::store::{Batch, Places, Store, StoreError, StoreOptions};
 use quorate_crypto::merkle::leaf_hash;
@@ -136,6 +136,23 @@ async fn an_aggregator_does_not_start_on_a_bucket_that_cannot_erase() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_redirect_of_the_bucket_is_not_followed() {
+    let dir = tempfile::tempdir().unwrap();
+    let (other, mut places) = start_bucket(Deletion::Versioned).await;
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let endpoint = format!("http://{}", listener.local_addr().unwrap());
+    let target = std::mem::replace(&mut places.settings[0].1, endpoint);
+    let redirect =
+        move |uri: Uri| std::future::ready(Redirect::temporary(&format!("{target}{uri}")));
+    tokio::spawn(
+        async move { axum::serve(listener, Router::new().fallback(redirect)).await.unwrap() },
+    );
+    let error = open(dir.path(), places).await.err().unwrap().to_string();
+    assert!(error.contains("redirects are not followed"), "{error}");
+    assert!(other.objects.lock().unwrap().is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_aggregator_warns_of_a_bucket_with_versions() {
     let (dir, (_, places)) =
         (tempfile::tempdir().unwrap(), start_bucket(Deletion::Versioned).await);
@@ -173,7 +190,7 @@ async fn a_pooler_of_transactions_is_rejected_with_the_setting_to_change() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn three_stores_with_a_connection_limit_fit_the_default_pool_of_pgbouncer() {
+async fn three_stores_fit_the_default_pool_of_pgbouncer_and_a_fourth_is_rejected() {
     let (dir, server, bucket) = (tempfile::tempdir().unwrap(), Postgres::start(), Bucket::start());
     let pooler = server.pooler();
     let address = pooler.address(&server.database());
@@ -182,9 +199,11 @@ async fn three_stores_with_a_connection_limit_fit_the_default_pool_of_pgbouncer(
     assert!(error.contains("at least 5"), "{error}");
     let mut stores = Vec::new();
     for name in ["a", "b", "c"] {
-        stores.push(open(&dir.path().join(name), limit(6)).await.unwrap());
+        stores.push(open(&dir.path().join(name), locate(address.clone(), &bucket)).await.unwrap());
     }
-    // Without the limit, these tasks ask for 60 connections, and the pooler serves 20.
+    let error = open(&dir.path().join("d"), limit(6)).await.err().unwrap().to_string();
+    assert!(error.contains("default_pool_size"), "{error}");
+    // With the limit for direct connections, these tasks would ask for 60 connections, and the pooler serves 20.
     let write = async |(number, store): (u8, &Store)| {
         let key = number.to_string();
         let turn = store.turn(&key).await.unwrap();
