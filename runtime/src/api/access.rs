@@ -70,6 +70,9 @@ pub struct TokenDetails {
     /// The token or login that created it, then the creator of that token, and so on. Revoked tokens stay in this list.
     #[serde(default)]
     pub created_by: Vec<String>,
+    /// Whether the service rejects the token because its store was restored, until an operator keeps the token.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub suspended: bool,
 }
 
 impl TokenDetails {
@@ -82,7 +85,7 @@ impl TokenDetails {
 
 impl From<ListedToken> for TokenDetails {
     fn from(token: ListedToken) -> Self {
-        Self { token, created_s: None, created_by: Vec::new() }
+        Self { token, created_s: None, created_by: Vec::new(), suspended: false }
     }
 }
 

@@ -125,6 +125,11 @@ impl Invitations {
         Self::end_unused(store, is_meant).await
     }
 
+    /// Returns the writes that end all unused invitations, and the names that were invited.
+    pub(super) async fn end_all(store: &Store) -> Result<(Batch, Vec<Name>), Problem> {
+        Self::end_unused(store, |_, stored| stored.expires_s > now_ms() / 1000).await
+    }
+
     /// Returns the writes that end the unused invitations that `is_meant` selects by id and content, and their names.
     async fn end_unused(
         store: &Store,
@@ -186,7 +191,7 @@ impl Invitations {
                 return refuse("INVITATION_USED", why);
             }
             None if now_ms() / 1000 >= stored.expires_s => {
-                let why = "this line's time is over, or a newer one took its place: ask the operator for a new one";
+                let why = "the invitation has expired, or was replaced or revoked; ask the operator for a new one";
                 return refuse("INVITATION_EXPIRED", why);
             }
             None => {}

@@ -9,6 +9,7 @@ pub(crate) mod health;
 mod invitations;
 mod oidc;
 mod passthrough;
+mod restore;
 pub(crate) mod rights;
 pub(crate) mod session;
 mod tokens;
@@ -45,7 +46,7 @@ use crate::http::{Access, Near, Problem};
 pub(crate) use approval::BackupApproval;
 pub(crate) use invitations::{Granted, Invitations};
 pub use oidc::{ClientSecret, OidcSettings};
-pub(crate) use oidc::{Provider, Returned};
+pub(crate) use oidc::{Provider, Returned, is_person};
 use passthrough::Passthrough;
 use tokens::{ApiToken, Role};
 pub(crate) use tokens::{PersonQuery, act, role_name, routes as token_routes};
@@ -241,6 +242,7 @@ impl ServiceAccess {
                 "a service behind a proxy needs --public-url, the address that the proxy answers at"
             );
         }
+        restore::suspend_credentials(store, kind, name).await?;
         let url = match &setup.public_url {
             Some(url) => service_address(url)?,
             None => derived(access, listen),
@@ -437,12 +439,13 @@ impl Guard {
             Who::Peer(_) => true,
             Who::Holder { name, role } if name == OPERATOR => *role == Role::Operator,
             // They show it again before long.
-            Who::Holder { name, .. } if oidc::is_person(name) => true,
+            Who::Holder { name, .. } if is_person(name) => true,
             Who::Holder { name, role } => {
                 let renewed = self.renew_tokens().await.is_ok();
                 let tokens = self.tokens.read().unwrap_or_else(PoisonError::into_inner);
                 let same = |one: &ApiToken| one.name.as_str() == name && one.role == *role;
-                renewed && tokens.values().any(|one| same(one) && !one.is_over())
+                renewed
+                    && tokens.values().any(|one| same(one) && !one.is_over() && !one.is_suspended)
             }
         }
     }
@@ -556,7 +559,10 @@ impl Guard {
                 }
                 Some(_) => {
                     let text = session::token(headers).unwrap_or_default();
-                    let session = self.provider().and_then(|provider| provider.session(text));
+                    let session = match self.provider() {
+                        Some(provider) => provider.session(text).await?,
+                        None => None,
+                    };
                     let over = || refuse("TOKEN_REFUSED", "log in again".to_owned());
                     session.map(Some).ok_or_else(over)
                 }
@@ -626,8 +632,16 @@ impl Guard {
         let tokens = self.tokens.read().unwrap_or_else(PoisonError::into_inner);
         match tokens.get(&digest) {
             Some(token) if token.is_over() => {
-                refuse(TOKEN_EXPIRED, "this token's time is over: ask the operator for a new one")
+                refuse(TOKEN_EXPIRED, "the token has expired; ask the operator for a new one")
             }
+            Some(token) if token.is_suspended => refuse(
+                "TOKEN_SUSPENDED",
+                &format!(
+                    "the token is suspended because the service was restored from a copy; ask the operator to run \
+                     `quorate token keep {}`",
+                    token.name
+                ),
+            ),
             Some(token) => Ok(Who::Holder { name: token.name.to_string(), role: token.role }),
             None => refuse(
                 "TOKEN_REFUSED",

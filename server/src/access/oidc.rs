@@ -18,7 +18,7 @@ use jsonwebtoken::{
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_client::api::Finding;
 use quorate_client::clock::{now_ms, os_rng};
-use quorate_client::store::Store;
+use quorate_client::store::{Batch, Store};
 use quorate_client::transport::proxied;
 use rand_core::Rng as _;
 use reqwest::Url;
@@ -68,6 +68,8 @@ const SESSION_S: u64 = 3600;
 const PREFIX: &str = "oidc";
 /// Kind of the record with the first issuer that the store was used with.
 const FIRST_ISSUER: &str = "oidc-issuer";
+/// Kind of the records with the time up to which a person's logins are revoked, by name.
+const REVOKED: &str = "login-revoked";
 /// Values of the header `typ` in ID tokens and access tokens (RFC 7519, section 5.1; RFC 9068, section 2.1).
 const HEADER_TYPES: [&str; 4] = ["jwt", "application/jwt", "at+jwt", "application/at+jwt"];
 /// Values of the claim `typ` in these tokens. Keycloak marks its other tokens with this claim.
@@ -154,6 +156,7 @@ struct Known {
 
 /// A provider of logins.
 pub(crate) struct Provider {
+    store: Store,
     settings: OidcSettings,
     /// The text that precedes `sub` in the names of this provider's people.
     prefix: String,
@@ -342,7 +345,7 @@ impl Provider {
         }
         let (known, asked, mismatch) = Default::default();
         let prefix = choose_prefix(store, &settings.issuer).await?;
-        Ok(Self { settings, prefix, http, known, asked, mismatch, own })
+        Ok(Self { store: store.clone(), settings, prefix, http, known, asked, mismatch, own })
     }
 
     /// Logs a wrong issuer, without delaying the start of the service.
@@ -396,7 +399,19 @@ impl Provider {
     pub(super) async fn token_owner(&self, token: &str) -> Result<Who, Problem> {
         let claims = self.claims(token).await?;
         let (name, role) = self.person(&claims)?;
+        self.check_revocation(&name, claims.get("iat").and_then(Value::as_u64).unwrap_or(0))
+            .await?;
         Ok(Who::Holder { name, role })
+    }
+
+    /// Rejects a session or token that was issued before an operator revoked the person's tokens.
+    async fn check_revocation(&self, name: &str, issued_s: u64) -> Result<(), Problem> {
+        let record = self.store.get_record(REVOKED, name).await?;
+        let revoked_s = record.and_then(|bytes| bytes.try_into().ok()).map(u64::from_le_bytes);
+        if revoked_s.is_some_and(|revoked_s| issued_s <= revoked_s) {
+            return Err(refuse("an operator has revoked this login; log in again"));
+        }
+        Ok(())
     }
 
     fn person(&self, claims: &Map<String, Value>) -> Result<(String, Role), Problem> {
@@ -650,16 +665,24 @@ impl Provider {
         })
     }
 
-    /// Whose a session is.
-    pub(super) fn session(&self, token: &str) -> Option<Who> {
-        let Session { sub, role, .. } = self.read_own(token)?;
+    /// Returns the person of a session, or `None` if the session is invalid or has expired.
+    pub(super) async fn session(&self, token: &str) -> Result<Option<Who>, Problem> {
         // On a shared store, sessions outlive a restart with another issuer.
-        sub.starts_with(&self.prefix).then_some(Who::Holder { name: sub, role })
+        let session =
+            self.read_own::<Session>(token).filter(|own| own.sub.starts_with(&self.prefix));
+        let Some(Session { sub, role, exp }) = session else { return Ok(None) };
+        self.check_revocation(&sub, exp.saturating_sub(SESSION_S)).await?;
+        Ok(Some(Who::Holder { name: sub, role }))
     }
 }
 
-/// Whether a name is that of somebody who logged in at a provider.
-pub(super) fn is_person(name: &str) -> bool {
+/// Returns the write that revokes all sessions and provider tokens that a person has now.
+pub(super) fn revoke_logins(person: &str) -> Batch {
+    Batch::new().put_record(REVOKED, person, now_s().to_le_bytes().to_vec())
+}
+
+/// Returns whether a name belongs to somebody who logs in at a provider.
+pub(crate) fn is_person(name: &str) -> bool {
     name.starts_with(PREFIX) && name.contains(':')
 }
 

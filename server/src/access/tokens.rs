@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
+use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
@@ -9,6 +10,7 @@ use axum::http::StatusCode;
 use axum::routing::MethodFilter;
 use axum::{Extension, Json, Router};
 use quorate_client::api::{Finding, ListedToken, TokenDetails, TokenRequest, TokenRole, from_json};
+use quorate_client::caller::Subject;
 use quorate_client::clock::{now_ms, os_rng};
 use quorate_client::lines::{Line, Token};
 use quorate_client::payments::civil::format_time;
@@ -21,7 +23,7 @@ use utoipa::IntoParams;
 use zeroize::Zeroizing;
 
 use super::rights::{Right, Routes};
-use super::{Guard, OPERATOR, SECRET, Who};
+use super::{Guard, OPERATOR, SECRET, Who, oidc, restore};
 use crate::http::Problem;
 use crate::http::observe::Asker;
 use crate::http::problem::Answer;
@@ -37,7 +39,15 @@ const NOTICE_S: u64 = 14 * DAY_S;
 /// Longest lifetime of a token that is meant to expire without being renewed, in seconds.
 const TEMPORARY_S: u64 = 7 * DAY_S;
 
+/// Names of the built-in actors in the audit log.
+const RESERVED_NAMES: [&str; 4] = [OPERATOR, "anyone", "aggregator", "authority"];
+/// Maximum time to wait for the names of parties, which an aggregator fetches from its authorities.
+const LOOKUP: Duration = Duration::from_secs(3);
+
 pub(crate) type Role = TokenRole;
+
+/// The time at which a token was created, in seconds since 1970, and the chain of its creators.
+type TokenOrigin = (u64, Vec<String>);
 
 /// A token as it is stored.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -48,6 +58,12 @@ pub(super) struct ApiToken {
     /// Lifetime in days; earlier versions did not store it.
     #[serde(default)]
     days: Option<u32>,
+    /// Earlier versions wrote the origin only into the audit log.
+    #[serde(default)]
+    origin: Option<TokenOrigin>,
+    /// Whether the token comes from a restored store, and no operator has kept it yet.
+    #[serde(default)]
+    pub(super) is_suspended: bool,
 }
 
 impl ApiToken {
@@ -72,7 +88,7 @@ impl Guard {
         Ok(all)
     }
 
-    /// Returns a finding for each token that has expired or expires soon.
+    /// Returns a finding for each token that has expired or expires soon, and one for all suspended tokens.
     pub(super) async fn token_findings(&self) -> Answer<Vec<Finding>> {
         let soon_s = now_ms() / 1000 + NOTICE_S;
         let finding = |(_, token): &(_, ApiToken)| {
@@ -89,7 +105,59 @@ impl Guard {
             let what = format!("token {name} {verb} at {time}");
             (token.expires_s <= soon_s).then(|| Finding::advice(code, &what, &remedy))
         };
-        Ok(self.stored_tokens().await?.iter().filter_map(finding).collect())
+        let tokens = self.stored_tokens().await?;
+        let suspended = tokens.iter().filter(|(_, token)| token.is_suspended && !token.is_over());
+        let names: Vec<&str> = suspended.map(|(_, token)| token.name.as_str()).collect();
+        let suspended = (!names.is_empty()).then(|| {
+            let what = format!(
+                "the store was restored, so these tokens are suspended: {}",
+                names.join(", ")
+            );
+            Finding::problem("TOKENS_SUSPENDED", &what, restore::REMEDY)
+        });
+        Ok(tokens.iter().filter_map(finding).chain(suspended).collect())
+    }
+
+    /// Rejects a token name that readers of the audit log could mistake for a built-in actor, a service or a party.
+    async fn check_token_name(&self, name: &Name) -> Answer<()> {
+        let reject = |owner: String| {
+            let why = format!(
+                "a token named {name} could be mistaken for {owner} in the audit log; choose another name"
+            );
+            Err(Problem::new(StatusCode::CONFLICT, "CONFLICT", why))
+        };
+        let mut reserved = RESERVED_NAMES.into_iter().chain([self.service.name.as_str()]);
+        if let Some(actor) = reserved.find(|actor| fold_name(actor) == fold_name(name.as_str())) {
+            return reject(format!("the built-in actor {actor}"));
+        }
+        let people = self.people()?;
+        for subject in [Subject::Authority(name.clone()), Subject::Party(name.clone())] {
+            // An operator must be able to create tokens while an authority is down.
+            if let Ok(Ok(Some(_))) = tokio::time::timeout(LOOKUP, people.key(&subject, false)).await
+            {
+                return reject(subject.to_string());
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the hash and the record of the token with this name.
+    async fn find_token(&self, name: &str) -> Answer<([u8; 32], ApiToken)> {
+        let mut tokens = self.stored_tokens().await?.into_iter();
+        tokens.find(|(_, token)| token.name.as_str() == name).ok_or_else(|| {
+            let why = format!("there is no token {name}; `quorate token list` shows all tokens");
+            Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", why)
+        })
+    }
+
+    /// Returns the origin of the latest token of each name, including revoked tokens.
+    async fn token_origins(&self) -> Answer<BTreeMap<String, TokenOrigin>> {
+        let mut origins = load_origins(&self.store).await?;
+        // The audit log of a shared store lags while any transaction in its database server is open.
+        let stored = self.stored_tokens().await?.into_iter();
+        origins
+            .extend(stored.filter_map(|(_, token)| Some((token.name.to_string(), token.origin?))));
+        Ok(origins)
     }
 
     /// Sets the time until the next token of each role expires. Names are left out, because the role `metrics` may not list them.
@@ -108,10 +176,11 @@ impl Guard {
     /// Returns all stored tokens with their hashes and origins.
     async fn token_details(&self) -> Answer<Vec<([u8; 32], TokenDetails)>> {
         let tokens = self.stored_tokens().await?;
-        let mut origins = load_origins(&self.store).await?;
-        let details = |(digest, ApiToken { name, role, expires_s, .. })| {
+        let mut origins = self.token_origins().await?;
+        let details = |(digest, ApiToken { name, role, expires_s, is_suspended, .. })| {
             let origin = origins.remove(name.as_str());
             let mut details = TokenDetails::from(ListedToken { name, role, expires_s });
+            details.suspended = is_suspended;
             if let Some((created_s, created_by)) = origin {
                 (details.created_s, details.created_by) = (Some(created_s), created_by);
             }
@@ -131,11 +200,21 @@ pub(crate) const fn role_name(role: Role) -> &'static str {
     }
 }
 
-/// Returns for each name when its latest token was created, and the chain of its creators.
-///
-/// The audit log is the source, because it also covers revoked tokens and those of earlier versions.
-async fn load_origins(store: &Store) -> Result<BTreeMap<String, (u64, Vec<String>)>, StoreError> {
-    let mut origins = BTreeMap::<String, (u64, Vec<String>)>::new();
+/// Returns a name without punctuation, and with digits replaced by the letters that they resemble.
+fn fold_name(name: &str) -> String {
+    name.replace(['.', '_', '-'], "").replace('0', "o").replace('1', "i")
+}
+
+/// Returns the chain of creators of a token that `by` creates.
+fn chain_creators(origins: &BTreeMap<String, TokenOrigin>, by: &str) -> Vec<String> {
+    let earlier = origins.get(by).into_iter().flat_map(|(_, chain)| chain);
+    let earlier = earlier.map(String::as_str).filter(|creator| *creator != by);
+    [by].into_iter().chain(earlier).map(str::to_owned).collect()
+}
+
+/// Reads the origins of tokens from the audit log, which also covers revoked tokens and those of earlier versions.
+async fn load_origins(store: &Store) -> Result<BTreeMap<String, TokenOrigin>, StoreError> {
+    let mut origins = BTreeMap::new();
     let mut after = 0;
     loop {
         let page = store.job_facts_since("", after, 1000).await?;
@@ -148,9 +227,7 @@ async fn load_origins(store: &Store) -> Result<BTreeMap<String, (u64, Vec<String
             else {
                 continue;
             };
-            let earlier = origins.get(by).into_iter().flat_map(|(_, chain)| chain);
-            let earlier = earlier.map(String::as_str).filter(|creator| *creator != by);
-            let chain = [by].into_iter().chain(earlier).map(str::to_owned).collect();
+            let chain = chain_creators(&origins, by);
             origins.insert(name.to_owned(), (fact.at_ms / 1000, chain));
         }
     }
@@ -166,7 +243,19 @@ pub(super) async fn load(store: &Store) -> anyhow::Result<BTreeMap<[u8; 32], Api
     Ok(tokens)
 }
 
-/// The routes of a service's tokens.
+/// Returns the writes that suspend all tokens, and the names of these tokens.
+pub(super) async fn suspend_all(store: &Store) -> anyhow::Result<(Batch, Vec<Name>)> {
+    let (mut batch, mut names) = (Batch::new(), Vec::new());
+    for (digest, token) in load(store).await? {
+        let token = ApiToken { is_suspended: true, ..token };
+        batch = batch.put_record(TOKEN, &hex::encode(digest), serde_json::to_vec(&token)?);
+        names.push(token.name);
+    }
+    names.sort_unstable();
+    Ok((batch, names))
+}
+
+/// Returns the routes that manage a service's tokens.
 pub(crate) fn routes(guard: &Arc<Guard>) -> Router {
     let operator = &[Right::Operator];
     Routes::new(guard)
@@ -174,6 +263,7 @@ pub(crate) fn routes(guard: &Arc<Guard>) -> Router {
         .on(MethodFilter::POST, "/v1/tokens", operator, create)
         .on(MethodFilter::DELETE, "/v1/tokens", operator, revoke_person)
         .on(MethodFilter::DELETE, "/v1/tokens/{name}", operator, revoke)
+        .on(MethodFilter::POST, "/v1/tokens/{name}/keep", operator, keep)
         .done()
         .with_state(Arc::clone(guard))
 }
@@ -204,12 +294,13 @@ async fn create(
     let TokenRequest { name, role, days, earlier_jobs, .. } = from_json(&body)?;
     let refuse = |why| Err(Problem::new(StatusCode::BAD_REQUEST, "BAD_REQUEST", why));
     if !(1..=MAX_DAYS).contains(&days) {
-        return refuse(format!("a token lives 1 to {MAX_DAYS} days"));
+        return refuse(format!("the lifetime is {days} days, but must be 1 to {MAX_DAYS}"));
     }
     if earlier_jobs && role != Role::Creator {
         return refuse("only a creator can own earlier jobs: choose the role creator".to_owned());
     }
-    // Two requests at once would else both find the name free.
+    guard.check_token_name(&name).await?;
+    // Two concurrent requests would otherwise both find the name free.
     let _one_at_a_time = guard.naming.lock().await;
     let turn = guard.store.turn("tokens").await?;
     guard.renew_tokens().await?;
@@ -219,9 +310,7 @@ async fn create(
         return Err(Problem::new(StatusCode::FORBIDDEN, "FORBIDDEN", why));
     }
     let taken = |tokens: &BTreeMap<_, ApiToken>| tokens.values().any(|token| token.name == name);
-    if name.as_str() == OPERATOR
-        || taken(&guard.tokens.read().unwrap_or_else(PoisonError::into_inner))
-    {
+    if taken(&guard.tokens.read().unwrap_or_else(PoisonError::into_inner)) {
         let why = format!("there is a token {name}: revoke it first, or choose another name");
         return Err(Problem::new(StatusCode::CONFLICT, "CONFLICT", why));
     }
@@ -237,15 +326,15 @@ async fn create(
     let token = Token::new(secret);
     let digest = token.digest();
     let expires_s = now_ms() / 1000 + u64::from(days) * DAY_S;
-    let stored = ApiToken { name, role, expires_s, days: Some(days) };
+    // An open service treats every caller as `anyone`, even one that shows the operator's token.
+    let by = shown.filter(|_| who == Who::Anyone).unwrap_or_else(|| who.name());
+    let origin = Some((now_ms() / 1000, chain_creators(&guard.token_origins().await?, &by)));
+    let stored = ApiToken { name, role, expires_s, days: Some(days), origin, is_suspended: false };
     let record = serde_json::to_vec(&stored).map_err(|error| Problem::internal(&error))?;
     let about = json!({ "name": stored.name, "role": role, "expires_s": expires_s });
     let batch = guard.close(given.insert_new_record(TOKEN, &hex::encode(digest), record));
     let mut event = act(&guard, &who, "token.created", about);
-    // An open service treats every caller as `anyone`, even one that shows the operator's token.
-    if let Some(name) = shown.filter(|_| who == Who::Anyone) {
-        event.body["by"] = name.into();
-    }
+    event.body["by"] = by.into();
     guard.store.commit(batch.fact(event)).await?;
     turn.end().await;
     guard.closed();
@@ -274,20 +363,38 @@ async fn revoke(
     Extension(who): Extension<Who>,
     Path(name): Path<String>,
 ) -> Answer<StatusCode> {
-    guard.renew_tokens().await?;
     if name == OPERATOR {
         return renew_operator(&guard, &who).await;
     }
-    let find = |tokens: &BTreeMap<[u8; 32], ApiToken>| {
-        tokens.iter().find(|(_, token)| token.name.as_str() == name).map(|(digest, _)| *digest)
-    };
-    let Some(digest) = find(&guard.tokens.read().unwrap_or_else(PoisonError::into_inner)) else {
-        let why = format!("there is no token {name}: `quorate token list` shows all");
-        return Err(Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", why));
-    };
+    let _one_at_a_time = guard.naming.lock().await;
+    let turn = guard.store.turn("tokens").await?;
+    let (digest, _) = guard.find_token(&name).await?;
     let fact = act(&guard, &who, "token.revoked", json!({ "name": name }));
     guard.store.commit(Batch::new().del_record(TOKEN, &hex::encode(digest)).fact(fact)).await?;
+    turn.end().await;
     guard.tokens.write().unwrap_or_else(PoisonError::into_inner).remove(&digest);
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Ends the suspension of a token. Does nothing if the token is not suspended.
+async fn keep(
+    State(guard): State<Arc<Guard>>,
+    Extension(who): Extension<Who>,
+    Path(name): Path<String>,
+) -> Answer<StatusCode> {
+    // Without the lock, this write could undo a concurrent revocation.
+    let _one_at_a_time = guard.naming.lock().await;
+    let turn = guard.store.turn("tokens").await?;
+    let (digest, token) = guard.find_token(&name).await?;
+    if token.is_suspended {
+        let token = ApiToken { is_suspended: false, ..token };
+        let record = serde_json::to_vec(&token).map_err(|error| Problem::internal(&error))?;
+        let batch = Batch::new().put_record(TOKEN, &hex::encode(digest), record);
+        let event = act(&guard, &who, "token.kept", json!({ "name": name }));
+        guard.store.commit(batch.fact(event)).await?;
+        guard.tokens.write().unwrap_or_else(PoisonError::into_inner).insert(digest, token);
+    }
+    turn.end().await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -300,7 +407,7 @@ pub(crate) struct PersonQuery {
 }
 
 /// Revokes a person's token and all tokens that stem from that person in one commit, and returns them. Their unused
-/// invitations end, too.
+/// invitations and the current logins of the person end, too.
 async fn revoke_person(
     State(guard): State<Arc<Guard>>,
     Extension(who): Extension<Who>,
@@ -311,7 +418,10 @@ async fn revoke_person(
     let turn = guard.store.turn("tokens").await?;
     let mut revoked = guard.token_details().await?;
     revoked.retain(|(_, token)| token.stems_from(&person));
-    let creators = revoked.iter().map(|(_, details)| details.token.name.as_str());
+    // An invitation can stem from the person through a token that is already revoked.
+    let mut origins = guard.token_origins().await?;
+    origins.retain(|_, (_, chain)| chain.contains(&person));
+    let creators = origins.keys().map(String::as_str);
     let creators: Vec<&str> = creators.chain([person.as_str()]).collect();
     let (mut batch, invited) = super::Invitations::end_created_by(&guard.store, &creators).await?;
     for name in invited {
@@ -326,6 +436,11 @@ async fn revoke_person(
         let about = json!({ "name": details.token.name, "person": person });
         let event = act(&guard, &who, "token.revoked", about);
         batch = batch.del_record(TOKEN, &hex::encode(digest)).fact(event);
+    }
+    if oidc::is_person(&person) {
+        // With a session that is still valid, the person could create the next token at once.
+        let event = act(&guard, &who, "login.revoked", json!({ "name": person }));
+        batch = batch.and(oidc::revoke_logins(&person)).fact(event);
     }
     if !batch.is_empty() {
         guard.store.commit(batch).await?;

@@ -1,28 +1,34 @@
-//! `quorate store`: what lies in a store, and copies of it.
+//! `quorate store`: measures, copies and restores stores, and changes their keys.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
-use quorate_client::store::{DATABASE, Store, folder};
+use quorate_client::store::{Batch, DATABASE, Store, StoreError, StoreOptions, folder};
 use serde_json::json;
 
 use super::shared::{self, SharedArgs};
 use super::store_args::{NewKeyArgs, StoreArgs};
 
-/// Jobs that are listed by their size.
+/// Number of jobs that `store size` lists.
 const JOBS: usize = 10;
 
-/// What to do with a store.
+/// The subcommands of `quorate store`.
 #[derive(Debug, Subcommand)]
 pub(super) enum StoreCommand {
-    /// Show what takes the room of a store, by kind and by job. The service may run.
+    /// Show the size of a store, by kind of record and by job. The service can keep running.
     Size(SizeArgs),
-    /// Copy the folder of an aggregator while it runs. An authority has `quorate backup`.
+    /// Copy the folder of a running aggregator. For an authority, use `quorate backup`.
     Backup(BackupArgs),
-    /// Copy the store of an aggregator that is stopped into an empty database and bucket. Its jobs go on there,
-    /// and the folder does not open any more.
+    /// Declare that the store of a stopped aggregator is an older copy.
+    ///
+    /// The next start suspends all tokens until you run `quorate token keep`. An aggregator detects most copies by itself. Run
+    /// this command after you restore a volume snapshot or a physical backup of PostgreSQL, after you overwrite the store's
+    /// files in place, and after `STORE_ROLLED_BACK`. For an authority, use `quorate authority recover`.
+    Restored(StoppedStoreArgs),
+    /// Move the store of a stopped aggregator into an empty database and bucket. Its jobs continue there, and the folder
+    /// no longer opens.
     Copy(shared::CopyArgs),
     /// Seal the secrets of a stopped service or party under a new key.
     ///
@@ -30,18 +36,58 @@ pub(super) enum StoreCommand {
     Rekey(RekeyArgs),
 }
 
-/// Arguments of `quorate store rekey`.
+/// The settings that open the store of a stopped process.
 #[derive(Debug, Args)]
-pub(super) struct RekeyArgs {
+pub(super) struct StoppedStoreArgs {
     /// Folder of the store.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
     #[command(flatten)]
     current: StoreArgs,
     #[command(flatten)]
-    new: NewKeyArgs,
-    #[command(flatten)]
     shared: SharedArgs,
+}
+
+impl StoppedStoreArgs {
+    /// Opens an existing store, which may be `older` than its rollback guard.
+    async fn open(&self, older: bool) -> anyhow::Result<Store> {
+        let dir = self.store.display();
+        if !self.shared.is_given() && !self.store.join(DATABASE).is_file() {
+            bail!(
+                "there is no store in {dir}; correct --store, or add --database and --vectors for a shared store"
+            );
+        }
+        let options = self.shared.with(StoreOptions { older, ..self.current.options()? })?;
+        let store = match Store::open_with(&self.store, &options).await {
+            Err(StoreError::Locked(_)) => {
+                bail!("the store in {dir} is in use; stop its service or party first")
+            }
+            Err(StoreError::Sealed(_)) if options.key.is_none() => {
+                bail!(
+                    "the store in {dir} is sealed; give its current key with --store-key or --key-command"
+                )
+            }
+            Err(StoreError::Sealed(_)) => bail!(
+                "the store in {dir} is sealed under another key; give its current key with --store-key or --key-command, \
+                 which is the new key if an earlier `quorate store rekey` succeeded"
+            ),
+            opened => opened?,
+        };
+        // A mistyped address can name an empty database, which opens without an error.
+        if store.is_shared() && store.list_keys("identity", "").await?.is_empty() {
+            bail!("no aggregator has used this database; correct --database");
+        }
+        Ok(store)
+    }
+}
+
+/// Arguments of `quorate store rekey`.
+#[derive(Debug, Args)]
+pub(super) struct RekeyArgs {
+    #[command(flatten)]
+    store: StoppedStoreArgs,
+    #[command(flatten)]
+    new: NewKeyArgs,
 }
 
 /// Arguments of `quorate store size`.
@@ -50,7 +96,7 @@ pub(super) struct SizeArgs {
     /// Folder of the store.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
-    /// As JSON, with all jobs.
+    /// Output in JSON, with all jobs.
     #[arg(long)]
     json: bool,
 }
@@ -69,23 +115,27 @@ pub(super) struct BackupArgs {
 /// Runs the command.
 ///
 /// # Errors
-/// Why there is no such store, or what failed.
+/// Fails if the store is missing or cannot be used.
 pub(super) async fn run(command: StoreCommand) -> anyhow::Result<()> {
     match command {
         StoreCommand::Size(args) => size(&args).await,
         StoreCommand::Backup(args) => backup(&args).await,
+        StoreCommand::Restored(args) => mark_restored(&args).await,
         StoreCommand::Copy(args) => shared::copy(args).await,
         StoreCommand::Rekey(args) => rekey(&args).await,
     }
 }
 
 async fn rekey(args: &RekeyArgs) -> anyhow::Result<()> {
-    if !args.shared.is_given() {
-        is_there(&args.store)?;
-    }
     let new = args.new.key()?;
-    let options = args.shared.with(args.current.options()?)?;
-    let secrets = Store::open_with(&args.store, &options).await?.rekey(&new).await?;
+    let secrets = match args.store.open(false).await?.rekey(&new).await {
+        Err(StoreError::Busy(file)) => bail!(
+            "the new key is in effect, but another program reads {}, so the old values are not erased yet; stop that \
+             program, and start the service or party with the new key",
+            file.display()
+        ),
+        done => done?,
+    };
     say!(
         "sealed {secrets} secrets under the new key; from now on the store opens only with that key"
     );
@@ -93,7 +143,25 @@ async fn rekey(args: &RekeyArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A folder that has a store with rows.
+async fn mark_restored(args: &StoppedStoreArgs) -> anyhow::Result<()> {
+    // Opening an older copy changes it, so this check comes first.
+    if folder::is_embedded(&args.store) && !folder::is_of_aggregator(&args.store).await? {
+        bail!(
+            "{} is not an aggregator's store; for an authority run `quorate authority recover`, and for a party `quorate key \
+             rotate`",
+            args.store.display()
+        );
+    }
+    let store = args.open(true).await?;
+    store.commit(Batch::new().mark_restored().renewed()).await?;
+    store.close().await;
+    say!(
+        "the next start suspends all tokens; then review `quorate token list` and run `quorate token keep NAME...`"
+    );
+    Ok(())
+}
+
+/// Fails unless `dir` has a database file.
 pub(super) fn is_there(dir: &Path) -> anyhow::Result<()> {
     if dir.join(DATABASE).is_file() {
         return Ok(());
@@ -135,16 +203,16 @@ async fn backup(args: &BackupArgs) -> anyhow::Result<()> {
     is_there(&args.store)?;
     if !folder::is_of_aggregator(&args.store).await? {
         bail!(
-            "{} is no aggregator's store. An authority is backed up by `quorate backup`, since a copy of its store would \
-             promise twice; a party that has lost its store gets a new line",
+            "{} is not an aggregator's store; back up an authority with `quorate backup`, because a copy of its store \
+             could release a second key for a round; a party that loses its store needs a new invitation",
             args.store.display()
         );
     }
     let copied = folder::copy(&args.store, &args.out).await;
-    copied.with_context(|| format!("no copy in {}", args.out.display()))?;
+    copied.with_context(|| format!("cannot write the copy {}", args.out.display()))?;
     say!("{} is a copy: an aggregator starts with it if the store is lost", args.out.display());
     eprintln!(
-        "note: tokens that you revoke from now on still work in this copy. After a restore, revoke them again"
+        "note: this copy does not know of later revocations, so its tokens stay suspended until you run `quorate token keep`"
     );
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! How a store is kept: the key that seals its secrets, and its witness.
+//! The flags that protect a store: the key that seals its secrets, and its rollback guard.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -16,15 +16,14 @@ const CREDENTIAL: &str = "quorate-store-key";
 /// Longest key read, in bytes.
 const MAX_KEY_BYTES: usize = 4096;
 
-/// How a store is kept.
+/// The key and the rollback guard of a store.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct StoreArgs {
-    /// File with the key that seals the secrets in the store, such as `openssl rand -hex 32` makes. Once
-    /// sealed, the store opens with this key alone. A systemd credential `quorate-store-key` is used without
-    /// being named.
+    /// File with the key that seals the secrets in the store, for example from `openssl rand -hex 32`. A sealed
+    /// store opens only with this key. The default is the systemd credential `quorate-store-key`, if it exists.
     #[arg(long, value_name = "FILE", conflicts_with = "key_command")]
     store_key: Option<PathBuf>,
-    /// Command that prints that key, such as that of a key management service; a shell runs it.
+    /// Shell command that prints the store key, for example from a key management service.
     #[arg(long, value_name = "COMMAND")]
     key_command: Option<String>,
     /// Folder on another volume than the store's, which notices an older copy of the store and two running
@@ -34,7 +33,7 @@ pub(super) struct StoreArgs {
 }
 
 impl StoreArgs {
-    /// As the store takes it; runs the command of the key.
+    /// Returns the options of the store, after reading the key or running its command.
     pub(super) fn options(&self) -> anyhow::Result<StoreOptions> {
         Ok(StoreOptions {
             key: self.key()?,
@@ -106,9 +105,12 @@ fn read(file: &PathBuf) -> anyhow::Result<Zeroizing<Vec<u8>>> {
     let mut bytes = Zeroizing::new(Vec::with_capacity(MAX_KEY_BYTES + 1));
     let read =
         File::open(file).and_then(|f| f.take(MAX_KEY_BYTES as u64 + 1).read_to_end(&mut bytes));
-    read.with_context(|| format!("the key of the store: {}", file.display()))?;
+    read.with_context(|| format!("cannot read the store key {}", file.display()))?;
     if bytes.len() > MAX_KEY_BYTES {
-        bail!("{} is longer than {MAX_KEY_BYTES} bytes: it is no key", file.display());
+        bail!(
+            "{} is longer than {MAX_KEY_BYTES} bytes, so it is not a key; create one with `openssl rand -hex 32`",
+            file.display()
+        );
     }
     Ok(bytes)
 }
@@ -119,7 +121,10 @@ fn printed(flag: &str, command: &str) -> anyhow::Result<Zeroizing<Vec<u8>>> {
     let done = done.with_context(|| format!("{flag} cannot be run"))?;
     let bytes = Zeroizing::new(done.stdout);
     if !done.status.success() {
-        bail!("{flag} failed: {}", done.status);
+        bail!(
+            "{flag} failed with {}; the command must print the key and exit with status 0",
+            done.status
+        );
     }
     Ok(bytes)
 }

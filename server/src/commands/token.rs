@@ -1,4 +1,4 @@
-//! `quorate token`: the right to ask a service, for people and programs.
+//! `quorate token`: manages the tokens with which people and programs call a service.
 
 use std::io::{IsTerminal as _, Write as _};
 
@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::operator_args::Operator;
 use super::serve::parse_name;
 use super::switched::{is_open, say_switched};
-use crate::access::role_name;
+use crate::access::{is_person, role_name};
 
 /// Arguments of `quorate token`.
 #[derive(Debug, Args)]
@@ -27,16 +27,16 @@ pub(super) struct TokenArgs {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Make a token and print its line, which is shown this once.
+    /// Create a token and print it. The token is shown only once.
     Create {
-        /// Its name, by which facts tell who did something.
+        /// Name of the token, by which the audit log identifies its holder.
         #[arg(value_parser = parse_name)]
         name: Name,
-        /// What it allows: `operator` all but the sums of creators, `creator` jobs of its own with their sums, `observer`
-        /// jobs, facts and budgets, `metrics` those alone.
+        /// Role of the token. An `operator` manages the service, but cannot read the sums of creators. A `creator` creates
+        /// jobs and reads their sums. An `observer` reads jobs, budgets and the audit log. `metrics` reads only metrics.
         #[arg(long, value_parser = role())]
         role: TokenRole,
-        /// How long, in days.
+        /// Lifetime of the token, in days.
         #[arg(long, default_value_t = 90)]
         days: u32,
         /// Also give it the jobs, with their results, that were created before the aggregator asked for tokens (--role
@@ -45,7 +45,7 @@ enum Action {
         earlier_jobs: bool,
         #[command(flatten)]
         operator: Operator,
-        /// As JSON.
+        /// Output in JSON.
         #[arg(long)]
         json: bool,
     },
@@ -56,16 +56,31 @@ enum Action {
         person: Option<String>,
         #[command(flatten)]
         operator: Operator,
-        /// As JSON.
+        /// Output in JSON.
         #[arg(long)]
         json: bool,
+    },
+    /// Keep tokens that were suspended because the store was restored from a copy.
+    ///
+    /// A copy does not know which tokens were revoked after it was made. Review `quorate token list`, and keep only the tokens
+    /// that should still work. Do not keep a token that was later revoked and created again under the same name.
+    Keep {
+        /// Names of the tokens.
+        #[arg(value_parser = parse_name, value_name = "NAME", required_unless_present = "all")]
+        names: Vec<Name>,
+        /// All suspended tokens, for a store that was moved and has missed no revocation.
+        #[arg(long, conflicts_with = "names")]
+        all: bool,
+        #[command(flatten)]
+        operator: Operator,
     },
     /// Revoke a token, or all tokens of a person who leaves.
     Revoke {
         /// Name of the token.
         #[arg(value_parser = parse_name, required_unless_present = "person")]
         name: Option<Name>,
-        /// All tokens that `quorate token list --person NAME` shows.
+        /// All tokens that `quorate token list --person NAME` shows, with their unused invitations. For a login
+        /// (oidc:SUB), also its current sessions.
         #[arg(long, value_name = "NAME", conflicts_with = "name")]
         person: Option<String>,
         #[command(flatten)]
@@ -113,6 +128,7 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
                 tokens.iter().for_each(|token| say!("{}", describe(token)));
             }
         }
+        Action::Keep { names, all, operator } => keep(&operator, &names, all).await?,
         Action::Revoke { name: Some(name), operator, .. } => {
             let (service, _) = operator.service()?;
             // Callers that revoke their own token cannot list afterwards.
@@ -120,7 +136,7 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             service.delete_only(&format!("/v1/tokens/{name}")).await?;
             say!("token {name} is revoked");
             created.retain(|own| own.token.name != name && own.stems_from(name.as_str()));
-            created.retain(|own| !is_expired(&own.token));
+            created.retain(|own| !is_expired(&own.token) && !own.suspended);
             if !created.is_empty() {
                 eprintln!(
                     "warning: these tokens stem from {name} and still work; to revoke them, run `quorate token revoke --person {name}`"
@@ -133,11 +149,44 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             let path =
                 format!("/v1/tokens?person={}", utf8_percent_encode(&person, NON_ALPHANUMERIC));
             let revoked: Vec<TokenDetails> = operator.service()?.0.delete(&path).await?;
+            if is_person(&person) {
+                eprintln!(
+                    "note: the current logins of {person} are revoked; also remove the person's role at the login provider"
+                );
+            }
             ensure!(
-                !revoked.is_empty(),
-                "no token stems from {person}; `quorate token list` shows all creators"
+                !revoked.is_empty() || is_person(&person),
+                "no token stems from {person}, so at most invitations have ended; `quorate token list` shows all creators"
             );
             revoked.iter().for_each(|own| say!("token {} is revoked", own.token.name));
+        }
+    }
+    Ok(())
+}
+
+/// Ends the suspension of the named tokens, or of `all`.
+async fn keep(operator: &Operator, names: &[Name], all: bool) -> anyhow::Result<()> {
+    let (service, _) = operator.service()?;
+    let tokens: Vec<TokenDetails> = service.json("/v1/tokens").await?;
+    for name in names {
+        ensure!(
+            tokens.iter().any(|own| own.token.name == *name),
+            "there is no token {name}, so no token was kept; `quorate token list` shows all tokens"
+        );
+    }
+    if !tokens.iter().any(|own| own.suspended) {
+        eprintln!("note: no token is suspended");
+    }
+    for TokenDetails { token: ListedToken { name, .. }, .. } in
+        tokens.iter().filter(|own| own.suspended)
+    {
+        if all || names.contains(name) {
+            service.post_only(&format!("/v1/tokens/{name}/keep"), Vec::new()).await?;
+            say!("token {name} is kept");
+        } else {
+            eprintln!(
+                "note: token {name} stays suspended; to delete it, run `quorate token revoke {name}`"
+            );
         }
     }
     Ok(())
@@ -156,6 +205,9 @@ fn describe(details: &TokenDetails) -> String {
     if let Some(created_s) = details.created_s {
         let creators = details.created_by.join(" <- ");
         line += &format!("  created {} by {}", format_time(created_s), Clean(&creators));
+    }
+    if details.suspended {
+        line += "  SUSPENDED";
     }
     line
 }

@@ -58,6 +58,11 @@ fn shared() -> Vec<Operation> {
         .query::<PersonQuery>(),
         send("POST /v1/tokens", "Makes a token", one::<TokenRequest>(), made).with(201),
         get("DELETE /v1/tokens/{name}", "Revokes a token", nothing()),
+        get(
+            "POST /v1/tokens/{name}/keep",
+            "Ends the suspension of a token after a restore",
+            nothing(),
+        ),
     ]
 }
 

@@ -411,3 +411,36 @@ fn the_same_subject_of_another_issuer_owns_no_earlier_job() {
         assert!(listed.contains(own) && !listed.contains(other), "{listed}");
     }
 }
+
+#[test]
+fn the_current_logins_of_a_person_who_leaves_are_revoked() {
+    let provider = Provider::start("none");
+    let issuer = ["--oidc-issuer", &provider.known.url, "--oidc-client", "quorate"];
+    let world =
+        Deployment::start_with(&[&issuer[..], &["--oidc-role", "operator=modellers"]].concat());
+    let http = reqwest::Client::builder().redirect(Policy::none()).build().unwrap();
+    let get = |url: &str, name: &str, value: &str| {
+        provider.runtime.block_on(async { http.get(url).header(name, value).send().await }).unwrap()
+    };
+    let header = |answer: &reqwest::Response, name: &str, start: &str| {
+        let mut values = answer.headers().get_all(name).iter().map(|value| value.to_str().unwrap());
+        values.find(|value| value.starts_with(start)).unwrap().to_owned()
+    };
+    let begun = get(&format!("{}/console/sso", world.aggregator), "cookie", "");
+    let led = get(&header(&begun, "location", ""), "cookie", "");
+    let back = get(&header(&led, "location", ""), "cookie", &header(&begun, "set-cookie", ""));
+    let now_s = quorate_client::clock::now_ms() / 1000;
+    let bearer = |claims| ("authorization", format!("Bearer {}", provider.known.token(&claims)));
+    let logins = [
+        ("cookie", header(&back, "set-cookie", "quorate-token")),
+        bearer(json!({ "iat": now_s })),
+        bearer(json!({ "iat": now_s + 3600 })),
+        bearer(json!({ "iat": now_s, "sub": "bert" })),
+    ];
+    let tokens = format!("{}/v1/tokens", world.aggregator);
+    let statuses =
+        || logins.each_ref().map(|(name, value)| get(&tokens, name, value).status().as_u16());
+    assert_eq!(statuses(), [200; 4]);
+    world.run("token revoke --person oidc:ana --store agg");
+    assert_eq!(statuses(), [401, 401, 200, 200]);
+}

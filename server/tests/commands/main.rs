@@ -15,6 +15,7 @@ mod login;
 mod neighbours;
 mod proxy;
 mod queue;
+mod restores;
 mod row_limits;
 mod services;
 mod stores;

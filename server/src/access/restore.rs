@@ -1,0 +1,54 @@
+//! Suspends the credentials in a store that was restored from a copy, because the copy does not know of later revocations.
+//!
+//! Parties and services keep their keys, so running jobs continue.
+
+use quorate_client::clock::now_ms;
+use quorate_client::lines::ServiceKind;
+use quorate_client::store::{Fact, Store, StoreError};
+use quorate_protocols::wire::Name;
+use serde_json::json;
+
+use super::{Invitations, SECRET, tokens};
+
+/// The operator's next step while tokens are suspended.
+pub(super) const REMEDY: &str = "review `quorate token list --store DIR`, run `quorate token keep NAME... --store DIR` for the \
+    tokens that were not revoked after the copy was made, and revoke the others";
+
+/// Records the store's location. If the location has changed, the same commit suspends all tokens, ends unused invitations,
+/// and erases the secrets of the operator and of console sessions.
+pub(super) async fn suspend_credentials(
+    store: &Store,
+    kind: ServiceKind,
+    service: &Name,
+) -> anyhow::Result<()> {
+    let Some(location) = store.check_location().await? else { return Ok(()) };
+    let mut batch = location.record;
+    if location.is_restored {
+        let (suspend, tokens) = tokens::suspend_all(store).await?;
+        let ended = Invitations::end_all(store).await;
+        let (end, invited) = ended.map_err(|problem| anyhow::anyhow!("{}", problem.detail()))?;
+        batch = batch.and(suspend).and(end).del_records(SECRET, "").fact(Fact {
+            at_ms: now_ms(),
+            job: String::new(),
+            actor: service.to_string(),
+            predicate: "store.restored".to_owned(),
+            body: json!({ "suspended_tokens": tokens, "ended_invitations": invited }),
+        });
+        tracing::warn!(
+            suspended_tokens = tokens.len(),
+            ended_invitations = invited.len(),
+            "the store was restored or copied, so it may lack later revocations; {REMEDY}"
+        );
+        if kind == ServiceKind::Authority {
+            tracing::warn!(
+                "if this copy is older than the authority's last run, it could release a second key for a round; then stop \
+                 the authority and run `quorate authority recover --store DIR`"
+            );
+        }
+    }
+    match store.commit(batch).await {
+        // Another process on a shared store has done the same.
+        Err(StoreError::Exists { .. }) => Ok(()),
+        done => Ok(done?),
+    }
+}

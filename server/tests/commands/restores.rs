@@ -1,0 +1,138 @@
+//! Credentials in stores that were restored from a copy.
+
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::process::{Command, Stdio};
+
+use quorate_tests::{Bucket, Postgres};
+
+use super::{Deployment, Running, quorate, text};
+
+/// Creates an operator's token in a file of its name.
+fn create(world: &Deployment, name: &str, by: &str) {
+    world.file(name, &world.run(&format!("token create {name} --role operator {by}")));
+}
+
+fn run_shell(world: &Deployment, script: &str) {
+    let mut shell = Command::new("sh");
+    assert!(shell.args(["-ec", script]).current_dir(world.dir.path()).status().unwrap().success());
+}
+
+fn is_suspended(world: &Deployment, token: &str) -> bool {
+    let done = world.attempt(&format!("token list --token {token}"));
+    let is_suspended = text(&done.stderr).contains("TOKEN_SUSPENDED");
+    assert_ne!(done.status.success(), is_suspended, "{}", text(&done.stderr));
+    is_suspended
+}
+
+#[test]
+fn tokens_in_a_backup_work_only_after_an_operator_keeps_them() {
+    let mut world = Deployment::start();
+    create(&world, "anna", "--store agg");
+    create(&world, "bert", "--store agg");
+    world.run("store backup --store agg --out copy");
+    assert!(!world.dir.path().join("copy/operator.token").exists());
+    world.run("token revoke anna --store agg");
+    world.stop(1);
+    world.resume(1, "--store copy");
+    assert!(is_suspended(&world, "anna") && is_suspended(&world, "bert"));
+    assert!(world.fail("doctor --store copy").contains("TOKENS_SUSPENDED"));
+    world.fail("token keep anna --token anna");
+    world.fail("token keep anna betr --store copy");
+    world.run("token keep bert --store copy");
+    world.stop(1);
+    world.resume(1, "--store copy");
+    assert!(is_suspended(&world, "anna") && !is_suspended(&world, "bert"));
+    assert_eq!(world.run("token list --store copy").matches("SUSPENDED").count(), 1);
+    assert_eq!(world.run("log --store copy --kind store.restored,token.kept").lines().count(), 2);
+}
+
+#[test]
+fn a_copied_folder_loses_its_credentials_but_a_renamed_folder_does_not() {
+    let mut world = Deployment::start();
+    create(&world, "anna", "--store auth-1");
+    world.file("invitation", &world.run("invite bank --store auth-1"));
+    world.stop(0);
+    run_shell(&world, "cp -a auth-1 copy; mv auth-1 renamed");
+    world.resume(0, "--store renamed");
+    assert!(!is_suspended(&world, "anna"));
+    world.stop(0);
+    run_shell(&world, "rm -r renamed; cp -a copy renamed");
+    world.resume(0, "--store renamed");
+    assert!(is_suspended(&world, "anna"));
+    let invitation = std::fs::read_to_string(world.dir.path().join("invitation")).unwrap();
+    let rejected = world.fail(&format!("join --store bank {}", invitation.trim()));
+    assert!(rejected.contains("INVITATION_EXPIRED"), "{rejected}");
+    world.run("token keep --all --store renamed");
+    assert!(!is_suspended(&world, "anna"));
+}
+
+#[test]
+fn an_operator_declares_a_restore_that_keeps_the_files() {
+    let mut world = Deployment::start();
+    create(&world, "anna", "--store agg");
+    world.stop(1);
+    world.resume(1, "--store agg --witness guard");
+    world.stop(1);
+    run_shell(&world, "cp -a agg snapshot");
+    world.resume(1, "--store agg --witness guard");
+    world.run("token revoke anna --store agg");
+    world.stop(1);
+    run_shell(&world, "cp snapshot/store.sqlite* agg");
+    let start = format!(
+        "aggregator --listen 127.0.0.1:0 --authority {} --store agg --witness guard",
+        world.authority
+    );
+    assert!(world.fail(&start).contains("quorate store restored"));
+    assert!(world.fail("store restored --store auth-1").contains("authority recover"));
+    world.run("store restored --store agg --witness guard");
+    world.resume(1, "--store agg --witness guard");
+    assert!(is_suspended(&world, "anna"));
+}
+
+/// Starts a command on a shared store, and waits for its first line of output.
+fn start_shared(
+    world: &Deployment,
+    arguments: &str,
+    (database, bucket): (&str, &Bucket),
+) -> Running {
+    let mut command = quorate();
+    command.args(arguments.split(' ')).args(["--store", "agg", "--database", database]);
+    command.args(["--vectors", &bucket.url()]).envs(bucket.settings());
+    command.current_dir(world.dir.path()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut running = Running(command.spawn().unwrap());
+    let mut line = String::new();
+    BufReader::new(running.0.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
+    assert!(!line.is_empty(), "{arguments}");
+    running
+}
+
+#[test]
+fn a_database_from_a_dump_loses_its_credentials_but_a_moved_store_does_not() {
+    let (mut world, bucket, server) = (Deployment::start(), Bucket::start(), Postgres::start());
+    let (first, second) = (server.database(), server.database());
+    create(&world, "anna", "--store agg");
+    world.stop(1);
+    assert!(start_shared(&world, "store copy", (&first, &bucket)).ends());
+    let address = world.aggregator.trim_start_matches("http://");
+    let serve = format!("aggregator --listen {address} --authority {}", world.authority);
+    let running = start_shared(&world, &serve, (&first, &bucket));
+    assert!(!is_suspended(&world, "anna"));
+    run_shell(&world, &format!("cp agg/operator.token old; pg_dump -d '{first}' >dump"));
+
+    // An open transaction hides later audit events, but must not hide who created a token.
+    let mut psql = Command::new("psql");
+    psql.args(["-XAtq", "-d", &first]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut psql = Running(psql.spawn().unwrap());
+    writeln!(psql.0.stdin.as_mut().unwrap(), "BEGIN; SELECT pg_current_xact_id();").unwrap();
+    BufReader::new(psql.0.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
+    create(&world, "spare", "--token anna");
+    assert_eq!(world.run("token revoke --person anna --store agg").lines().count(), 2);
+
+    drop((psql, running));
+    run_shell(&world, &format!("psql -Xq -v ON_ERROR_STOP=1 -d '{second}' -f dump >/dev/null"));
+    let _running = start_shared(&world, &serve, (&second, &bucket));
+    assert!(is_suspended(&world, "anna"));
+    assert!(world.fail("token list --token old").contains("TOKEN_REFUSED"));
+    world.run("token keep anna --store agg");
+    assert!(!is_suspended(&world, "anna"));
+}
