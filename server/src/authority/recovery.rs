@@ -246,7 +246,16 @@ pub async fn recover(
     chain.push(succession(tenant, (lasting.key.clone(), &old), &new));
     batch = epochs::keep(epochs::retire(new.put(batch, IDENTITY), new.epoch), &chain);
     batch = lasting.books.write(batch).put_record(CLOSED_ACCOUNTS, "", encode(&lasting.running));
-    batch = batch.renewed().fact(fact(&name, "authority.recovered", new.epoch));
+    let reason = match backup {
+        Some(_) => {
+            "recovered from a backup; the log starts again, and all earlier events are missing"
+        }
+        None => {
+            "recovered from a copy of the store; the log starts again, and events after that copy are missing"
+        }
+    };
+    let restart = Fact { body: json!({ "reason": reason }), ..fact(&name, "log.restarted", 0) };
+    batch = batch.renewed().fact(restart).fact(fact(&name, "authority.recovered", new.epoch));
     store.commit(batch).await?;
     store.blobs().delete_all().await?;
     store.scrub().await?;

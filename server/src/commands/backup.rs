@@ -1,4 +1,4 @@
-//! `quorate backup`: what an authority needs to begin anew, encrypted.
+//! `quorate backup`: writes the encrypted backup from which an authority can be recovered.
 
 use std::fs::OpenOptions;
 use std::io::{Read as _, Write as _};
@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use clap::Args;
 use quorate_client::api::NewBackup;
-use quorate_client::clock::now_ms;
+use quorate_client::clock::{now_ms, os_rng};
 use quorate_client::payments::civil::format_time;
+use rand_core::Rng as _;
 
 use super::operator_args::Operator;
 use crate::access::BackupApproval;
@@ -22,17 +23,17 @@ const MAX_BYTES: usize = 256 << 20;
 pub(super) struct BackupArgs {
     #[command(flatten)]
     operator: Operator,
-    /// Public key of `age` that can read the backup; may be given several times. Without one, those of the
-    /// authority's settings (`backup-to`) can read it. Others are taken with --store alone, on its machine.
+    /// Public key of `age` that can read the backup; may be repeated. The default is `backup-to` in the
+    /// authority's settings. Other keys are accepted only with --store, on the authority's machine.
     #[arg(long = "to", value_name = "AGE1...")]
     recipients: Vec<String>,
-    /// Where the backup goes.
+    /// File for the backup.
     #[arg(long, value_name = "FILE.age", required_unless_present_any = ["make_key", "out_dir"])]
     out: Option<PathBuf>,
     /// Folder for the backup, which gets the current time as its name. Earlier backups stay.
     #[arg(long, value_name = "DIR", conflicts_with = "out")]
     out_dir: Option<PathBuf>,
-    /// Make a key for backups, write its secret half here, and print the public one. Keep the file away from
+    /// File for a new secret key that reads backups. The public key is printed. Keep the file on another machine than
     /// the authority.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["recipients", "out", "out_dir"])]
     make_key: Option<PathBuf>,
@@ -44,21 +45,26 @@ pub(super) async fn run(args: BackupArgs) -> anyhow::Result<()> {
     }
     let name = format!("{}.age", format_time(now_ms() / 1000).replace(':', ""));
     let out = args.out.or_else(|| args.out_dir.map(|dir| dir.join(name)));
-    let out = out.context("say where the backup goes: --out FILE.age")?;
+    let out = out.context("the destination is missing; give --out FILE.age")?;
     check_replaceable(&out)?;
     let service = args.operator.authority()?;
     // Recipients in the authority's settings need no approval, so a read-only folder is not an error.
     let folder = args.operator.folder().filter(|_| !args.recipients.is_empty());
     let _approval = folder.map(|folder| BackupApproval::create(folder, &args.recipients));
     let asked = serde_json::to_vec(&NewBackup { recipients: args.recipients })?;
-    // A name of its own until it is whole: an older backup is not lost to a broken connection.
-    let new = out.with_extension("part");
+    // A temporary name protects an older backup from a broken connection. It must not be the name of another file.
+    let new = out.with_extension(format!("{:016x}.part", os_rng().next_u64()));
     // The authority records every backup that it sends, which ends the alert. So an unwritable folder must fail first.
-    write(&new, false, b"\n")?;
+    write(&new, true, b"\n")?;
     let backup = service.post_bytes("/v1/backup", asked, MAX_BYTES).await;
     let backup = backup.inspect_err(|_| drop(std::fs::remove_file(&new)))?;
     write(&new, false, &backup)?;
     std::fs::rename(&new, &out).with_context(|| out.display().to_string())?;
+    let folder = out.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    // A drop folder may allow writing only.
+    if let Ok(folder) = std::fs::File::open(folder) {
+        folder.sync_all().with_context(|| format!("cannot write {}", out.display()))?;
+    }
     say!("{}: {} bytes", out.display(), backup.len());
     Ok(())
 }

@@ -30,32 +30,32 @@ pub(super) struct Stopped {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Recovery {
-    /// Begin anew after a loss: from a backup, or with what an older copy of the store holds.
+    /// Recover the authority from a backup, or from an older copy of its store.
     ///
-    /// The authority gets new keys, which parties and the aggregator follow by themselves. Jobs that it signed
-    /// off before are over: nobody can say what it had promised in them. Jobs with noise wait until the
-    /// accounts are compared (`quorate authority accounts`).
+    /// The authority gets new keys, which parties and the aggregator accept automatically. All jobs that it
+    /// approved earlier end, because its votes in them are lost. Jobs with noise wait until you restore the privacy
+    /// accounts with `quorate authority accounts`.
     Recover {
         #[command(flatten)]
         of: Stopped,
-        /// The backup, for a fresh --store.
+        /// Backup file. --store must then be a new folder.
         #[arg(long, value_name = "FILE.age", requires = "identity")]
         backup: Option<PathBuf>,
-        /// File with the secret key of `age` that reads it.
+        /// File with the secret key of `age` that decrypts the backup.
         #[arg(long, value_name = "FILE", requires = "backup")]
         identity: Option<PathBuf>,
-        /// Tenant, for a store that was made before stores knew theirs.
+        /// Tenant, for a store of an early version that did not record it.
         #[arg(long, value_parser = parse_name)]
         tenant: Option<Name>,
     },
-    /// Replace its keys by new ones, which parties and the aggregator follow by themselves.
+    /// Replace the authority's keys. Parties and the aggregator accept the new keys automatically.
     ///
-    /// Jobs under way end under the old keys, which are erased after 90 days. After a theft of keys give every
-    /// party a new line as well: `quorate invite --all`.
+    /// Running jobs finish under the old keys, which are erased after 90 days. If the keys were stolen, also give every
+    /// party a new invitation: `quorate invite --all`.
     Rotate {
         #[command(flatten)]
         of: Stopped,
-        /// Tenant, for a store that was made before stores knew theirs.
+        /// Tenant, for a store of an early version that did not record it.
         #[arg(long, value_parser = parse_name)]
         tenant: Option<Name>,
     },
@@ -67,9 +67,8 @@ pub(super) enum Recovery {
         /// observer), or its address where it needs none. May be given several times.
         #[arg(long = "as-at", value_name = "TOKEN|URL", required_unless_present = "in_full")]
         as_at: Vec<String>,
-        /// There is no other authority. Every job that may have been running, and every one that the aggregator
-        /// still has and these accounts do not know, is charged with all its rounds. Takes the aggregator in the
-        /// same way.
+        /// Token or address of the aggregator, if there is no other authority. All rounds are charged for every job that
+        /// may have been running, and for every job of the aggregator that these accounts lack.
         #[arg(long, value_name = "TOKEN|URL", conflicts_with = "as_at")]
         in_full: Option<String>,
     },
@@ -111,8 +110,8 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
             store.close().await;
             say!("{name}: new keys of epoch {epoch}; jobs that it signed off before are over");
             say!(
-                "{parties} parties are enrolled as they were then: look at `quorate party list`, and remove who \
-                 left since; tokens and invitations are to be made anew"
+                "{parties} parties are enrolled as in the copy; check `quorate party list`, and remove those that \
+                 have left since; create tokens and invitations again"
             );
             say!("make a new backup once it runs: parties do not follow from older ones");
             say!(

@@ -32,6 +32,13 @@ fn a_job_continues_after_its_authority_gets_a_new_store_key() {
 
     assert!(world.fail(&format!("{rekey} --store-key other --new-key new")).contains("sealed"));
     world.fail(&format!("{rekey} --store-key old --new-key-command false"));
+    assert!(world.fail(&format!("{rekey} --new-key new")).contains("give its current key"));
+    assert!(
+        world
+            .fail(&format!("{rekey} --store-key old --new-key old"))
+            .contains("equals the current")
+    );
+    assert_eq!(world.run("log --store auth-1 --kind store.rekeyed").lines().count(), 1);
     let fresh =
         format!("{rekey} --store-key old --new-key-command cat</proc/sys/kernel/random/uuid");
     assert!(world.fail(&fresh).contains("another key"));
@@ -78,6 +85,7 @@ fn the_command_of_the_timer_writes_a_backup_that_recovers_the_authority() {
         "authority recover --store anew --identity reader.key --backup backups/{}",
         files[0].display()
     ));
+    assert!(world.run("log --store anew").lines().next().unwrap().contains("the log starts again"));
 }
 
 #[test]
@@ -175,6 +183,16 @@ fn a_shared_store_keeps_its_identity_and_its_tokens_under_a_new_key() {
     };
     let (running, before) = start("old").unwrap();
     world.run("token create anna --role observer --store node");
+    let early = shared("store rekey --store-key old --new-key new");
+    let early: Vec<_> =
+        early.get_args().map(|word| if word == "node" { "other".as_ref() } else { word }).collect();
+    let early = quorate()
+        .args(early)
+        .env("QUORATE_DATABASE", &database)
+        .envs(bucket.settings())
+        .current_dir(world.dir.path())
+        .output();
+    assert!(text(&early.unwrap().stderr).contains("stop all aggregators"));
     drop(running);
     assert!(shared("store rekey --store-key old --new-key new").output().unwrap().status.success());
     assert!(start("old").is_none());
