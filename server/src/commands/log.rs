@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use anyhow::{bail, ensure};
 use clap::Args;
 use quorate_client::payments::civil::{format_time, parse_time};
 use quorate_client::service::Service;
@@ -16,6 +17,22 @@ use crate::facts::redaction;
 /// Events that are read from a store at once.
 const PAGE: u32 = 1000;
 const COLUMNS: [&str; 7] = ["seq", "time", "actor", "action", "object", "job", "details"];
+/// The actions that this version records, sorted. `--kind` also accepts any other action that occurs in the log.
+const ACTIONS: &str = "accounts.opened aggregator.enrolled aggregator.kept aggregator.named alignment.opened assignment.logged \
+    attempt.given-up authority.recovered authority.refused authority.rotated authority.succeeded backup.made \
+    bank.lost banks.joined batch.answered batch.applied batch.burned batch.done batch.frozen batch.opened \
+    budget.spent cells.frozen cells.released cells.summed change.waits consent.given consent.withdrawn \
+    epoch.opened features.stored invitation.revoked job.approved job.cancel-asked job.cancelled job.converged \
+    job.created job.created-by job.done job.erased job.failed job.finished job.joined job.over key.accepted \
+    key.broken key.called key.late key.made key.posted key.promised key.released key.rotated key.tombstoned \
+    letter.taken letters.carried log.restarted login.revoked masks.agreed noise.added party.aligned party.enrolled party.invited \
+    party.joined party.left party.left-out party.removed party.repeated party.submitted party.unchanged \
+    plaintext.repeated products.released query.answered query.failed query.released query.scored query.unreadable \
+    receipt.held refused refused.suppressed result.accepted round.discarded round.entered round.frozen round.keys \
+    round.opened round.promised round.result rows.aligned rows.joined scores.released service.joined set.agreed \
+    set.silent share.answered share.bad share.bound share.given share.held share.refused share.stepping-in \
+    store.rekeyed store.restored token.created token.kept token.revoked version.failed version.frozen \
+    version.trained was.refused";
 
 /// Arguments of `quorate log`.
 #[derive(Debug, Args)]
@@ -49,7 +66,7 @@ pub(super) struct LogArgs {
 #[derive(Debug, Args)]
 struct EventFilter {
     /// Only events of this job, by its id or the beginning of its id.
-    #[arg(long, value_parser = id_in)]
+    #[arg(long, value_parser = parse_job)]
     job: Option<String>,
     /// First day or second to show, in UTC: 2026-03-01 or 2026-03-01T09:30:00Z.
     #[arg(long, value_name = "TIME", value_parser = |text: &str| parse_bound(text, "00:00:00"))]
@@ -73,19 +90,87 @@ fn parse_bound(text: &str, clock: &str) -> Result<u64, String> {
     })
 }
 
+/// Parses a job's id, or the beginning of an id.
+fn parse_job(text: &str) -> Result<String, &'static str> {
+    let Ok(id) = id_in(text);
+    let is_id = id.len() <= 64 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_id
+        .then(|| id.to_ascii_lowercase())
+        .ok_or("expected up to 64 hexadecimal digits; `quorate job list` shows all ids")
+}
+
+/// Returns whether `kind` is this action or its group.
+fn is_of_kind(action: &str, kind: &str) -> bool {
+    action.strip_prefix(kind).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
+/// Returns whether an event names `person` as its actor, its object, or the person whose tokens were revoked.
+fn involves(event: &Fact, person: &str) -> bool {
+    let names = [Some(actor(event)), object(event), event.body["person"].as_str()];
+    names
+        .into_iter()
+        .flatten()
+        .any(|name| name == person || name.strip_prefix("party:") == Some(person))
+}
+
+/// Returns the actions in the group of a mistyped kind, or all groups if there is no such group.
+fn suggest_kinds(kind: &str) -> String {
+    fn group(action: &str) -> &str {
+        action.split_once('.').map_or(action, |(group, _)| group)
+    }
+    let mut kinds: Vec<&str> = ACTIONS.split(' ').filter(|own| group(own) == group(kind)).collect();
+    if kinds.is_empty() {
+        kinds = ACTIONS.split(' ').map(group).collect();
+        kinds.dedup();
+    }
+    kinds.join(", ")
+}
+
 impl EventFilter {
+    /// Rejects filters that can match no event, because an empty output would suggest that nothing happened.
+    async fn check(&self, source: &LogSource<'_>) -> anyhow::Result<()> {
+        if let Some((since, until)) =
+            self.since.zip(self.until).filter(|(since, until)| since > until)
+        {
+            bail!(
+                "--since {} is after --until {}; swap them",
+                format_time(since),
+                format_time(until)
+            );
+        }
+        for kind in &self.kind {
+            let is_known = ACTIONS.split(' ').any(|action| is_of_kind(action, kind));
+            if !is_known && !source.contains(|event| is_of_kind(&event.predicate, kind)).await? {
+                bail!(
+                    "--kind {kind:?} is not an action or a group of actions; choose from: {}",
+                    suggest_kinds(kind)
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns why no event was printed.
+    async fn explain_empty(&self, source: &LogSource<'_>) -> anyhow::Result<String> {
+        if let Some(person) = &self.person
+            && !source.contains(|event| involves(event, person)).await?
+        {
+            return Ok(format!(
+                "no event in this log names {person:?}; check the spelling with `quorate token list` or `quorate party list`; \
+                 logins are named oidc:SUB"
+            ));
+        }
+        Ok("no event matches".to_owned())
+    }
+
     fn admits(&self, event: &Fact) -> bool {
         let second = event.at_ms / 1000;
-        let is_kind = |kind: &String| {
-            let rest = event.predicate.strip_prefix(kind.as_str());
-            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
-        };
-        let names = [Some(actor(event)), object(event)];
+        let is_kind = |kind: &String| is_of_kind(&event.predicate, kind);
         self.job.as_ref().is_none_or(|job| event.job.starts_with(job))
             && self.since.is_none_or(|since| since <= second)
             && self.until.is_none_or(|until| second <= until)
             && (self.kind.is_empty() || self.kind.iter().any(is_kind))
-            && self.person.as_deref().is_none_or(|person| names.contains(&Some(person)))
+            && self.person.as_deref().is_none_or(|person| involves(event, person))
     }
 }
 
@@ -100,7 +185,7 @@ impl<'a> LogSource<'a> {
         Ok(match &args.store {
             Some(dir) if folder::is_embedded(dir) => Self::Folder(dir),
             Some(dir) => {
-                anyhow::ensure!(dir.is_dir(), "there is no store in {}", dir.display());
+                ensure!(dir.is_dir(), "there is no store in {}", dir.display());
                 Self::Service(Operator::of_store(dir).service()?.0)
             }
             None => {
@@ -108,6 +193,18 @@ impl<'a> LogSource<'a> {
                 Self::Service(either_service(addresses, args.token.as_deref())?)
             }
         })
+    }
+
+    /// Returns whether any event in the whole log meets a condition.
+    async fn contains(&self, is_meant: impl Fn(&Fact) -> bool) -> anyhow::Result<bool> {
+        let mut page = self.page(0, None).await?;
+        while let Some(last) = page.last().map(|event| event.seq) {
+            if page.iter().any(|event| is_meant(&event.fact)) {
+                return Ok(true);
+            }
+            page = self.page(last, None).await?;
+        }
+        Ok(false)
     }
 
     /// Returns the next events after the number `after`. A service can select those of a job by its whole id.
@@ -124,12 +221,14 @@ impl<'a> LogSource<'a> {
 
 pub(super) async fn run(args: LogArgs) -> anyhow::Result<()> {
     let (source, job) = (LogSource::open(&args)?, args.filter.job.as_deref());
-    let mut page = source.page(args.after, job).await?;
+    args.filter.check(&source).await?;
+    let (mut page, mut is_empty) = (source.page(args.after, job).await?, true);
     if args.csv {
         say!("{}", COLUMNS.join(","));
     }
     while let Some(last) = page.last().map(|event| event.seq) {
         for event in page.iter().filter(|event| args.filter.admits(&event.fact)) {
+            is_empty = false;
             if args.json {
                 say!("{}", serde_json::to_value(event)?);
             } else if args.csv {
@@ -143,6 +242,10 @@ pub(super) async fn run(args: LogArgs) -> anyhow::Result<()> {
             }
         }
         page = source.page(last, job).await?;
+    }
+    // Programs that poll with --after expect empty pages.
+    if is_empty && args.after == 0 {
+        eprintln!("note: {}", args.filter.explain_empty(&source).await?);
     }
     Ok(())
 }

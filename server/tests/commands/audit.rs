@@ -37,14 +37,14 @@ fn the_log_shows_who_did_what_and_when() {
     let second = event["at_ms"].as_u64().unwrap() / 1000;
     assert_eq!(words[1], format_time(second));
     assert!(world.run(&format!("log --job {}", &job[..8])).contains("job.created"));
-    assert_eq!(world.run("log --job none"), "");
+    assert_eq!(world.run(&format!("log --job {}", "0".repeat(64))), "");
 
     let whole = world.run("log --token anna --kind token");
     world.stop(0);
     assert_eq!(world.run("log --store auth-1 --kind token"), whole);
     let count = |filter: &str| world.run(&format!("log --store auth-1 {filter}")).lines().count();
     assert_eq!(
-        ["--kind token", "--kind tok", "--person anna", "--person bert"].map(count),
+        ["--kind token", "--kind backup", "--person anna", "--person bert"].map(count),
         [3, 0, 2, 2]
     );
     let (day, later, earlier) = (&words[1][..10], format_time(second + 1), format_time(second - 1));
@@ -136,4 +136,50 @@ fn the_version_and_the_metrics_show_the_same_commit() {
     let commit = commit.and_then(|rest| rest.strip_suffix(")\n")).unwrap();
     let metrics = fetch(&Deployment::start().authority, "GET", "/metrics", "").unwrap();
     assert!(!commit.is_empty() && metrics.contains(&format!("commit=\"{commit}\"")), "{metrics}");
+}
+
+#[test]
+fn the_log_rejects_filters_that_can_match_nothing() {
+    let world = Deployment::start();
+    create(&world, "anna", "--store agg");
+    for (filter, remedy) in [
+        ("--kind tok", "token"),
+        ("--kind job,token.create", "token.created, token.kept"),
+        ("--since 2026-02-30", "expected a date"),
+        ("--since 2026-03-02 --until 2026-03-01", "is after"),
+        ("--job none", "hexadecimal"),
+    ] {
+        let printed = world.fail(&format!("log --store agg {filter}"));
+        assert!(printed.contains(remedy), "{printed}");
+    }
+    let note = |filter: &str| text(&world.attempt(&format!("log --store agg {filter}")).stderr);
+    assert!(note("--person ana").contains("no event in this log names \"ana\""));
+    assert!(note("--person anna --kind job").contains("no event matches"));
+    assert_eq!(note("--person anna"), "");
+}
+
+#[test]
+fn a_token_cannot_take_the_name_of_another_actor() {
+    let world = Deployment::start();
+    let job = world.create("one", 2, 1);
+    let _party = world.spawn("bank", &world.file("d.csv", "1,2,3\n"), &["--job", &job]);
+    world.until(|| world.said("bank", "enrolled"));
+    for store in ["agg", "auth-1"] {
+        for name in ["anyone", "aggregator", "operator", "0perator", "any-one", "auth-1", "bank"] {
+            let printed =
+                world.fail(&format!("token create {name} --role observer --store {store}"));
+            assert!(printed.contains("could be mistaken"), "{printed}");
+        }
+    }
+}
+
+#[test]
+fn invitations_end_with_the_person_behind_a_revoked_token() {
+    let world = Deployment::start();
+    create(&world, "anna", "--store auth-1");
+    create(&world, "spare", "--token anna");
+    world.run("invite bank --token spare");
+    world.run("token revoke spare --token anna");
+    world.run("token revoke --person anna --store auth-1");
+    assert!(world.run("log --store auth-1 --kind invitation --person anna").contains("bank"));
 }
