@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use quorate_client::learn::model_document::{ModelDocument, Origin};
+use quorate_client::learn::row_limit::{RowCut, RowLimit};
 use quorate_protocols::policy::NoiseSpec;
 use quorate_protocols::workload::{ColumnKind, Missing, Quantity};
 
 /// Arguments of `quorate card`.
 #[derive(Debug, Args)]
 pub(super) struct CardArgs {
-    /// The model: what `quorate job result --out` or `quorate party --model` wrote.
+    /// Model file from `quorate job result --out` or `quorate party --model`.
     model: PathBuf,
 }
 
@@ -21,11 +22,30 @@ pub(super) struct CardArgs {
 /// # Errors
 /// When the file is no model.
 pub(super) fn run(args: &CardArgs) -> anyhow::Result<()> {
-    say!("{}", card(&ModelDocument::read(&args.model)?)?.trim_end());
+    let model = ModelDocument::read(&args.model)?;
+    say!("{}", card(&model, read_row_limit(&args.model, &model))?.trim_end());
     Ok(())
 }
 
-fn card(model: &ModelDocument) -> anyhow::Result<String> {
+/// Returns the job's row limit. `job result` stores its effect in the file; otherwise the effect follows from the row count.
+fn read_row_limit(file: &Path, model: &ModelDocument) -> Option<RowLimit> {
+    // A continued training has the moments of an earlier job.
+    let moments = model.state.moments.as_ref().filter(|_| model.provenance.origin.is_none());
+    let mut limit = RowLimit::of_result(model, moments.map_or(u64::MAX, |moments| moments.rows))?;
+    let keys: serde_json::Value = std::fs::read(file)
+        .ok()
+        .and_then(|bytes| serde_json::from_slice(&bytes).ok())
+        .unwrap_or_default();
+    limit.cut = match keys["row_limit"]["cut"].as_str() {
+        Some("no") => RowCut::No,
+        Some("likely") => RowCut::Likely,
+        Some(_) => RowCut::Possible,
+        None => limit.cut,
+    };
+    Some(limit)
+}
+
+fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String> {
     let schema = model.schema()?;
     let mut out = String::new();
     let title = if model.title.is_empty() { "model" } else { &model.title };
@@ -45,6 +65,13 @@ fn card(model: &ModelDocument) -> anyhow::Result<String> {
     writeln!(out, "- Opened sums: {rounds}")?;
     if let Some(moments) = &model.state.moments {
         writeln!(out, "- Rows behind means and variances: {}", moments.rows)?;
+    }
+    if let Some(limit) = limit.filter(|limit| limit.cut != RowCut::No) {
+        let effect = match limit.cut {
+            RowCut::Likely => "Very likely only a part of every party's rows counted",
+            _ => "This file does not show whether a table was that large",
+        };
+        writeln!(out, "- Row limit: {limit}. {effect}")?;
     }
     let names: Vec<String> = model.authorities.iter().map(ToString::to_string).collect();
     writeln!(out, "- Key authorities: {}", list(&names))?;
