@@ -43,8 +43,10 @@ pub(super) fn print_json(event: &PartyEvent) {
 pub(super) fn print_line(event: &PartyEvent) {
     let job = JOB.try_with(|job| format!("{}: ", short(job))).unwrap_or_default();
     let mut warnings = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
-    for line in lines_of(event, warnings.entry(job.clone()).or_default()) {
-        print(&format!("{job}{line}"));
+    for event in super::throttle::select_events(&job, event) {
+        for line in lines_of(&event, warnings.entry(job.clone()).or_default()) {
+            print(&format!("{job}{line}"));
+        }
     }
     warnings.retain(|_, known| !known.is_empty());
 }

@@ -8,6 +8,7 @@ mod lines;
 mod members;
 mod rows;
 mod screen;
+mod throttle;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
