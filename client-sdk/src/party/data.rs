@@ -80,7 +80,8 @@ pub const fn reads_first(manifest: &Manifest) -> bool {
 impl Party {
     /// Joins a job with this party's table, and returns it as the job wants it.
     ///
-    /// A party that cannot take part says so to the others: with a reason where a column is missing, else without one.
+    /// If a column is missing, the party neither joins nor leaves, so its owner can correct the file while the job waits. After
+    /// any other lasting failure the party leaves the job, without a reason.
     ///
     /// # Errors
     /// What keeps the party from the job, with the line or the column; those of [`Party::join`].
@@ -89,7 +90,7 @@ impl Party {
         let brought = self.brought(job, &manifest, source).await;
         let parting = |error: &anyhow::Error| match error.downcast_ref::<PartyError>() {
             Some(error) => error.parting(),
-            None if error.is::<NoColumn>() => Some(Code::DataUnfit),
+            None if error.is::<NoColumn>() => None,
             None => Some(Code::PartyLeft),
         };
         if let Some(code) = brought.as_ref().err().and_then(parting) {
