@@ -10,6 +10,7 @@
 
 mod trained;
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use quorate_crypto::merkle::{Hash, chunk_count};
@@ -21,7 +22,7 @@ use crate::bulk::{Bulk, BulkReader, BulkWriter};
 use crate::clock::now_ms;
 use crate::ledger::LedgerError;
 use crate::store::{Batch, Store};
-use crate::table::{Difference, Table, TableCopyDecoder};
+use crate::table::{ComparisonStep, CopyComparison, Difference, Table, TableCopyDecoder};
 pub(crate) use trained::TableUse;
 
 /// Kind of the records with the versions of a data set, by its name.
@@ -100,11 +101,9 @@ pub struct TableMemory {
 /// A table as a job gets it, and what its owner should know.
 type Remembered = (Table, Option<String>);
 
-/// An earlier version that differs in few rows, and its copy.
+/// An earlier version that differs in few rows.
 struct Near {
     at: usize,
-    /// The copy, if it was the last one that was compared. Only one copy is in memory at a time.
-    copy: Option<Table>,
     difference: Difference,
     /// Whether the copy has gained columns since it was stored.
     is_wider: bool,
@@ -198,7 +197,7 @@ impl TableMemory {
             Some(near) if near.difference.rows == 0 => (table, None),
             Some(near) => {
                 let note = near.describe_wait(days_since(known.all[near.at].given_ms));
-                (self.take_copy(near.copy, &known.all[near.at], &table).await?, Some(note))
+                (self.read_instead(&known.all[near.at], table).await?, Some(note))
             }
             None if known.all.is_empty() => (table, self.known.map(|_| NO_COPIES.to_owned())),
             None => (table, Some(MAY_WAIT.to_owned())),
@@ -212,8 +211,11 @@ impl TableMemory {
         // After a restart, or if the job has asked for an earlier version.
         let of_job = |version: &&Version| Some(version.number) == given.version;
         if let Some(version) = known.all.iter().find(of_job) {
-            let table =
-                if version.hash == hash { table } else { self.read(version, &table).await? };
+            let table = if version.hash == hash {
+                table
+            } else {
+                self.read_instead(version, table).await?
+            };
             return Ok((table, None));
         }
         if let Some(at) = known.all.iter().rposition(|version| version.erases) {
@@ -231,21 +233,24 @@ impl TableMemory {
                 }
                 (known.all[near.at].number, (table, None))
             }
-            Some(mut near) if !self.seen_alone => {
-                let copy = self.take_copy(near.copy.take(), &known.all[near.at], &table).await?;
-                if near.is_wider {
-                    self.replace(&mut known, near.at, &copy).await?;
-                }
+            Some(near) if !self.seen_alone => {
                 let version = &mut known.all[near.at];
                 let (now, removed) = (now_ms(), near.difference.removed);
-                let days = days_since(version.given_ms);
+                let (number, days) = (version.number, days_since(version.given_ms));
                 match (removed, version.missing_since_ms) {
                     (0, _) => version.missing_since_ms = 0,
                     (_, 0) => version.missing_since_ms = now,
                     _ => {}
                 }
                 let is_due = now.saturating_sub(version.missing_since_ms) >= ERASED_FROM_MS;
-                if removed > 0 && is_due {
+                let (copy, table) = match removed > 0 && is_due {
+                    true => (self.read(version, &table).await?, Some(table)),
+                    false => (self.read_instead(version, table).await?, None),
+                };
+                if near.is_wider {
+                    self.replace(&mut known, near.at, &copy).await?;
+                }
+                if let Some(table) = table {
                     let left = copy.without_removed(&table, LEAST_ROWS);
                     known.all.push(self.keep(next, &left, true).await?);
                     let note = format!(
@@ -255,7 +260,7 @@ impl TableMemory {
                     (next, (left, Some(note)))
                 } else {
                     let note = near.describe_wait(days);
-                    (version.number, (copy, Some(note)))
+                    (number, (copy, Some(note)))
                 }
             }
             Some(near) => {
@@ -373,25 +378,20 @@ impl TableMemory {
         let (mut nearest, mut near_ones) = (None::<Near>, 0);
         for (at, version) in versions.iter().enumerate().rev() {
             let most = nearest.as_ref().map_or(least, |near| near.difference.rows);
-            // A comparison needs the copy in memory. Tables differ in at least as many rows as their sizes do.
+            // A comparison reads the whole copy. Tables differ in at least as many rows as their sizes do.
             if self.rows_of(version).await?.is_some_and(|rows| rows.abs_diff(table.rows()) >= least)
             {
                 continue;
             }
-            if let Some(near) = &mut nearest {
-                near.copy = None;
-            }
-            let copy = match version.hash == hash {
-                true => None,
-                false => Some(self.read(version, table).await?),
+            let (difference, rows) = match version.hash == hash {
+                true => (Difference { rows: 0, removed: 0 }, table.rows()),
+                false => self.compare(version, table).await?,
             };
-            let same = Difference { rows: 0, removed: 0 };
-            let difference = copy.as_ref().map_or(same, |copy| copy.difference(table));
             near_ones += usize::from(difference.rows < least);
             if difference.rows < most {
                 let is_wider = version.columns < table.header().len();
-                let deleted = copy.as_ref().map_or(0, Table::rows).saturating_sub(table.rows());
-                nearest = Some(Near { at, copy, difference, is_wider, is_only: false, deleted });
+                let deleted = rows.saturating_sub(table.rows());
+                nearest = Some(Near { at, difference, is_wider, is_only: false, deleted });
             }
             if difference.rows == 0 {
                 break;
@@ -406,30 +406,58 @@ impl TableMemory {
         Ok(record.map(|record| decode_own(&record)).transpose()?)
     }
 
-    /// Returns the copy of a version, which is read again unless it is still `loaded`.
-    async fn take_copy(
+    /// Returns a reader for the copy of a version, and the numbers of its chunks.
+    fn open(&self, version: &Version) -> anyhow::Result<(BulkReader, Range<u64>)> {
+        let bulk = Bulk::from_record(&version.copy)?;
+        let chunks = 0..chunk_count(bulk.info().len);
+        Ok((BulkReader::new(self.store.blobs(), &self.space(version), bulk), chunks))
+    }
+
+    /// Returns how `table` differs from the copy of a version, and the number of rows in that copy.
+    async fn compare(
         &self,
-        loaded: Option<Table>,
         version: &Version,
         table: &Table,
-    ) -> anyhow::Result<Table> {
-        match loaded {
-            Some(copy) => Ok(copy),
-            None => self.read(version, table).await,
+    ) -> anyhow::Result<(Difference, usize)> {
+        let ((reader, chunks), mut comparison) = (self.open(version)?, CopyComparison::new(table));
+        loop {
+            for index in chunks.clone() {
+                comparison.push(&reader.chunk(index).await?);
+            }
+            match comparison.end_pass()? {
+                ComparisonStep::Repeat => {}
+                ComparisonStep::Done(difference, rows) => return Ok((difference, rows)),
+                ComparisonStep::NeedsWholeCopy => {
+                    let copy = self.read(version, table).await?;
+                    return Ok((copy.difference(table), copy.rows()));
+                }
+            }
         }
     }
 
     /// Reads the copy of a version, and adds the columns that `table` has gained since.
     async fn read(&self, version: &Version, table: &Table) -> anyhow::Result<Table> {
-        let bulk = Bulk::from_record(&version.copy)?;
-        let chunks = chunk_count(bulk.info().len);
-        let reader = BulkReader::new(self.store.blobs(), &self.space(version), bulk);
-        let mut decoder = TableCopyDecoder::default();
-        for index in 0..chunks {
+        let ((reader, chunks), mut decoder) = (self.open(version)?, TableCopyDecoder::default());
+        for index in chunks {
             decoder.push(&reader.chunk(index).await?);
         }
         let mut copy = decoder.finish(table.options())?;
         copy.complete(table);
+        Ok(copy)
+    }
+
+    /// Returns what [`TableMemory::read`] returns, but frees `table` first unless the copy needs its columns.
+    async fn read_instead(&self, version: &Version, table: Table) -> anyhow::Result<Table> {
+        let ((reader, chunks), mut decoder) = (self.open(version)?, TableCopyDecoder::default());
+        let (options, mut table) = (table.options().clone(), Some(table));
+        for index in chunks {
+            decoder.push(&reader.chunk(index).await?);
+            table = table.filter(|table| !decoder.has_columns_of(table));
+        }
+        let mut copy = decoder.finish(&options)?;
+        if let Some(table) = &table {
+            copy.complete(table);
+        }
         Ok(copy)
     }
 

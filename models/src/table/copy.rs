@@ -1,7 +1,6 @@
 //! Encodes the copies of a table that a party keeps, and measures how much a table has changed since.
 //!
-//! A table can fill a third of a party's memory. So a copy is encoded and decoded column by column, and a comparison
-//! indexes the rows of only one table.
+//! A table can fill a third of a party's memory. So a copy is encoded, decoded and compared column by column.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::ops::Range;
@@ -28,6 +27,8 @@ pub struct TableCopyDecoder {
     header: Option<(Vec<String>, usize)>,
     /// Cells and unit of each decoded column.
     columns: Vec<(Store, f64)>,
+    /// Number of decoded columns, including those that a comparison has taken.
+    decoded: usize,
 }
 
 impl TableCopyDecoder {
@@ -40,6 +41,12 @@ impl TableCopyDecoder {
         }
     }
 
+    /// Returns whether the bytes so far show that the copy has every column of `table`.
+    pub fn has_columns_of(&self, table: &Table) -> bool {
+        let has_all = |names: &[String]| table.header.iter().all(|name| names.contains(name));
+        self.header.as_ref().is_some_and(|(names, _)| has_all(names))
+    }
+
     /// Decodes all columns whose bytes are complete.
     fn decode_columns(&mut self) {
         let mut rest = self.pending.as_slice();
@@ -49,10 +56,11 @@ impl TableCopyDecoder {
             (self.header, rest) = (Some(header), after);
         }
         let count = self.header.as_ref().map_or(0, |(_, count)| *count);
-        while self.columns.len() < count
+        while self.decoded < count
             && let Ok((column, after)) = decode_first(rest)
         {
             self.columns.push(column);
+            self.decoded += 1;
             rest = after;
         }
         let decoded = self.pending.len() - rest.len();
@@ -65,7 +73,7 @@ impl TableCopyDecoder {
     /// [`LearnError::Data`] if the bytes are not a complete copy.
     pub fn finish(mut self, options: &ReadOptions) -> Result<Table, LearnError> {
         self.decode_columns();
-        let header = self.header.filter(|(_, count)| *count == self.columns.len());
+        let header = self.header.filter(|(_, count)| *count == self.decoded);
         let (Some((header, _)), Ok((rows, decimal, dates))) = (header, decode_own(&self.pending))
         else {
             let why = "the stored copy of an earlier table is damaged";
@@ -78,6 +86,117 @@ impl TableCopyDecoder {
         table.rows = rows;
         table.columns.iter_mut().zip(units).for_each(|(column, unit)| column.unit = unit);
         Ok(table)
+    }
+}
+
+/// A comparison of a stored copy with a later table that holds only one column of the copy in memory.
+///
+/// It has the result of [`Table::difference`]. Push all bytes of the copy and end the pass, until there is a result.
+pub struct CopyComparison<'a> {
+    later: &'a Table,
+    decoder: TableCopyDecoder,
+    pass: ComparisonPass,
+    /// Numbers of rows in the columns of the copy.
+    lengths: Vec<usize>,
+    unmatched: Unmatched,
+}
+
+/// The work of one pass over a copy.
+enum ComparisonPass {
+    /// Hashes the rows of the copy and of the later table.
+    Hash(Vec<u64>, Vec<u64>),
+    /// Finds the pairs of rows in the column that pairs most of them.
+    Pair(Option<(Vec<u32>, Vec<u32>)>),
+    /// Finds the smallest number of changed rows in a column.
+    Count(Option<usize>),
+}
+
+/// The state of a [`CopyComparison`] after a pass.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ComparisonStep {
+    /// The comparison needs the bytes of the copy again.
+    Repeat,
+    /// The copy lacks cells, so it must be decoded, [completed](Table::complete) and then compared.
+    NeedsWholeCopy,
+    /// The difference, and the number of rows in the copy.
+    Done(Difference, usize),
+}
+
+impl<'a> CopyComparison<'a> {
+    /// Starts a comparison with the `later` table.
+    pub fn new(later: &'a Table) -> Self {
+        Self {
+            later,
+            decoder: TableCopyDecoder::default(),
+            pass: ComparisonPass::Hash(Vec::new(), Vec::new()),
+            lengths: Vec::new(),
+            unmatched: Unmatched::default(),
+        }
+    }
+
+    /// Appends the next bytes of the copy.
+    pub fn push(&mut self, bytes: &[u8]) {
+        self.decoder.push(bytes);
+        self.compare_columns();
+    }
+
+    /// Takes the decoded columns from the decoder, and applies the current pass to them.
+    fn compare_columns(&mut self) {
+        let (later, columns) = (self.later, std::mem::take(&mut self.decoder.columns));
+        let names = self.decoder.header.iter().flat_map(|(names, _)| names);
+        for (name, (store, unit)) in names.skip(self.decoder.decoded - columns.len()).zip(columns) {
+            let Some(new) = later.header.iter().position(|own| own == name) else { continue };
+            let rows = store.rows();
+            let mut old =
+                Table::new(String::new(), vec![name.clone()], vec![store], later.options.clone());
+            (old.rows, old.columns[0].unit) = (rows, unit);
+            match &mut self.pass {
+                ComparisonPass::Hash(ones, others) => {
+                    self.lengths.push(rows);
+                    old.mix_column(0, ones);
+                    later.mix_column(new, others);
+                }
+                ComparisonPass::Pair(best) => {
+                    let pairs = old.pairs(later, (0, new), &self.unmatched).unzip();
+                    let found = best.take().into_iter().chain([pairs]);
+                    *best = found.max_by_key(|(ones, _)| ones.len());
+                }
+                ComparisonPass::Count(fewest) => {
+                    let changed = old.count_changed(later, (0, new), &self.unmatched);
+                    *fewest = fewest.iter().copied().chain(changed).min();
+                }
+            }
+        }
+    }
+
+    /// Ends a pass after the last bytes of the copy.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] if the bytes were not a complete copy.
+    pub fn end_pass(&mut self) -> Result<ComparisonStep, LearnError> {
+        self.decoder.decode_columns();
+        self.compare_columns();
+        let has_columns = self.decoder.has_columns_of(self.later);
+        let rows = std::mem::take(&mut self.decoder).finish(&self.later.options)?.rows;
+        if !has_columns || self.lengths.is_empty() || self.lengths.iter().any(|len| *len != rows) {
+            return Ok(ComparisonStep::NeedsWholeCopy);
+        }
+        match std::mem::replace(&mut self.pass, ComparisonPass::Count(None)) {
+            ComparisonPass::Hash(ones, others) => {
+                let index = RowHashIndex::of_hashes((0..).zip(others));
+                self.unmatched = Unmatched::find((0..).zip(ones), index);
+                self.pass = ComparisonPass::Pair(None);
+            }
+            ComparisonPass::Pair(best) => {
+                self.unmatched.put_first(best.unwrap_or_default());
+            }
+            ComparisonPass::Count(fewest) => {
+                let difference =
+                    Difference { rows: fewest.unwrap_or(0), removed: self.unmatched.removed.len() };
+                return Ok(ComparisonStep::Done(difference, rows));
+            }
+        }
+        Ok(ComparisonStep::Repeat)
     }
 }
 
@@ -120,29 +239,35 @@ impl Table {
     /// Compares this earlier table with a later one by the columns that both have, whatever the order of rows.
     pub fn difference(&self, later: &Self) -> Difference {
         let common = self.in_common(later);
-        let Unmatched { removed, added } = self.unmatched(later, &common);
+        let unmatched = self.unmatched(later, &common);
+        let changed =
+            common.iter().filter_map(|column| self.count_changed(later, *column, &unmatched));
+        Difference { rows: changed.min().unwrap_or(0), removed: unmatched.removed.len() }
+    }
+
+    /// Estimates the number of rows that have changed in one column. Returns `None` if the column is unchanged.
+    fn count_changed(
+        &self,
+        later: &Self,
+        (old, new): (usize, usize),
+        Unmatched { removed, added }: &Unmatched,
+    ) -> Option<usize> {
         let pairs = removed.len().min(added.len());
         let unpaired = removed.len().max(added.len()) - pairs;
-        let differs = |(old, new): (usize, usize), shift: usize| {
+        let differs = |shift: usize| {
             let is_other = |at: &usize| {
                 let (one, other) = (removed[*at], added[(at + shift) % pairs]);
                 self.value(one as usize, old) != later.value(other as usize, new)
             };
             (0..pairs).filter(is_other).count()
         };
-        // Rows of an edited file belong to rows of before, and those of a new one are in no relation. So the rows that are new
-        // in a column are as many as explain how often neighbours differ.
-        let changed = common.iter().filter_map(|column| {
-            let in_order = if pairs == 0 { 0 } else { differs(*column, 0) };
-            let by_chance = if in_order == 0 { 0 } else { differs(*column, 1) };
-            let rows = match in_order {
-                0 => 0,
-                _ => (pairs * in_order).div_ceil(by_chance.max(1)).min(pairs),
-            };
-            Some(rows + unpaired).filter(|rows| *rows > 0)
-        });
-        let rows = changed.min().unwrap_or(0);
-        Difference { rows, removed: removed.len() }
+        // Rows of an edited file correspond to earlier rows, but rows of a new file do not. So the estimate compares how
+        // often paired rows differ with how often their neighbours differ.
+        let rows = match differs(0) {
+            0 => 0,
+            in_order => (pairs * in_order).div_ceil(differs(1).max(1)).min(pairs),
+        };
+        Some(rows + unpaired).filter(|rows| *rows > 0)
     }
 
     /// Counts the rows of a later table that this one has, too; 0 if they are few, or may be alike by accident. Accidents are as
@@ -229,6 +354,16 @@ impl Table {
         }
     }
 
+    /// Adds a column to the hashes of all rows.
+    fn mix_column(&self, column: usize, hashes: &mut Vec<u64>) {
+        hashes.resize(self.rows, 0);
+        for (row, hash) in hashes.iter_mut().enumerate() {
+            // The rotation and the odd factor make the hash depend on the order of the columns.
+            *hash = (hash.rotate_left(23) ^ self.row_hash(row, &[column]))
+                .wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        }
+    }
+
     fn row_hash(&self, row: usize, columns: &[usize]) -> u64 {
         let mut hasher = DefaultHasher::new();
         for column in columns {
@@ -243,37 +378,47 @@ impl Table {
 }
 
 /// Rows that only one of two tables has. Where a column tells which rows belong together, these come first, in pairs.
+#[derive(Default)]
 struct Unmatched {
     removed: Vec<u32>,
     added: Vec<u32>,
 }
 
+impl Unmatched {
+    /// Matches the rows of the earlier table, given with their hashes, against the index of the later table.
+    fn find(earlier: impl Iterator<Item = (u32, u64)>, mut later: RowHashIndex) -> Self {
+        let removed = earlier.filter(|(_, hash)| later.claim(*hash).is_none());
+        Self { removed: removed.map(|(row, _)| row).collect(), added: later.into_unclaimed() }
+    }
+
+    /// Moves paired rows to the front, if most rows are paired.
+    fn put_first(&mut self, (ones, others): (Vec<u32>, Vec<u32>)) {
+        if ones.len() * 2 <= self.removed.len().min(self.added.len()) {
+            return;
+        }
+        for (mut paired, all) in [(ones, &mut self.removed), (others, &mut self.added)] {
+            let mut is_paired = vec![false; all.last().map_or(0, |row| *row as usize + 1)];
+            paired.iter().for_each(|row| is_paired[*row as usize] = true);
+            paired.extend(all.iter().filter(|row| !is_paired[**row as usize]));
+            *all = paired;
+        }
+    }
+}
+
 impl Table {
     fn unmatched(&self, later: &Self, common: &[(usize, usize)]) -> Unmatched {
         let (first, second): (Vec<usize>, Vec<usize>) = common.iter().copied().unzip();
-        let mut index = RowHashIndex::new(later, later.row_numbers(), &second);
-        let is_removed = |row: &u32| index.claim(self.row_hash(*row as usize, &first)).is_none();
-        let removed = self.row_numbers().filter(is_removed).collect();
-        let unmatched = Unmatched { removed, added: index.into_unclaimed() };
+        let hashes = self.row_numbers().map(|row| (row, self.row_hash(row as usize, &first)));
+        let mut unmatched =
+            Unmatched::find(hashes, RowHashIndex::new(later, later.row_numbers(), &second));
         // The best column holds identifiers, or other values that differ in nearly all rows.
-        let count =
-            |column: &(usize, usize)| (self.pairs(later, *column, &unmatched).count(), *column);
-        let best = common.iter().map(count).max_by_key(|(pairs, _)| *pairs);
-        let fewer = unmatched.removed.len().min(unmatched.added.len());
-        let Some((_, column)) = best.filter(|(pairs, _)| pairs * 2 > fewer) else {
-            return unmatched;
-        };
-        let (ones, others) = self.pairs(later, column, &unmatched).unzip();
-        let with_rest = |mut paired: Vec<u32>, all: Vec<u32>, table: &Self| {
-            let mut is_paired = vec![false; table.rows];
-            paired.iter().for_each(|row| is_paired[*row as usize] = true);
-            paired.extend(all.into_iter().filter(|row| !is_paired[*row as usize]));
-            paired
-        };
-        Unmatched {
-            removed: with_rest(ones, unmatched.removed, self),
-            added: with_rest(others, unmatched.added, later),
+        let best =
+            common.iter().max_by_key(|column| self.pairs(later, **column, &unmatched).count());
+        if let Some(column) = best {
+            let pairs = self.pairs(later, *column, &unmatched).unzip();
+            unmatched.put_first(pairs);
         }
+        unmatched
     }
 
     /// Returns the pairs of a removed and an added row that share a value in one column, which no other such row has.
@@ -326,9 +471,12 @@ struct RowHashIndex {
 
 impl RowHashIndex {
     fn new(table: &Table, rows: impl Iterator<Item = u32>, columns: &[usize]) -> Self {
-        let hash =
-            |row| HashedRow { hash: table.row_hash(row as usize, columns).to_ne_bytes(), row };
-        let mut entries: Vec<HashedRow> = rows.map(hash).collect();
+        Self::of_hashes(rows.map(|row| (row, table.row_hash(row as usize, columns))))
+    }
+
+    fn of_hashes(rows: impl Iterator<Item = (u32, u64)>) -> Self {
+        let mut entries: Vec<HashedRow> =
+            rows.map(|(row, hash)| HashedRow { hash: hash.to_ne_bytes(), row }).collect();
         entries.sort_unstable_by_key(|entry| (entry.hash(), entry.row));
         let buckets = entries.len() / BUCKET_ROWS + 1;
         let mut starts = Vec::with_capacity(buckets + 1);
@@ -406,6 +554,22 @@ mod tests {
         Table::parse(text.as_bytes()).unwrap()
     }
 
+    /// Compares column by column, and returns the last step.
+    fn compare_copy(old: &Table, new: &Table) -> ComparisonStep {
+        let bytes: Vec<u8> = old.encode_copy().flatten().collect();
+        let mut comparison = CopyComparison::new(new);
+        loop {
+            for chunk in bytes.chunks(100) {
+                comparison.push(chunk);
+                assert!(comparison.decoder.columns.is_empty());
+            }
+            match comparison.end_pass().unwrap() {
+                ComparisonStep::Repeat => {}
+                step => return step,
+            }
+        }
+    }
+
     #[test]
     fn few_changes_are_told_from_new_rows() {
         let old = rows(2500, 1);
@@ -413,6 +577,7 @@ mod tests {
             let mut new = old.clone();
             change(&mut new);
             let found = table(&old).difference(&table(&new));
+            assert_eq!(compare_copy(&table(&old), &table(&new)), ComparisonStep::Done(found, 2500));
             (found.rows, found.removed)
         };
         assert_eq!(changed(&|_| {}), (0, 0));
@@ -523,6 +688,7 @@ mod tests {
                 table(&rows.iter().map(|row| (row.0, "x".to_owned(), row.1, "ok")).collect::<Vec<_>>())
             });
             assert_eq!(old.pairs(&new, (0, 0), &expected).collect::<Vec<_>>(), pairs);
+            assert_eq!(compare_copy(&old, &new), ComparisonStep::Done(old.difference(&new), old.rows));
             let mut found = old.unmatched(&new, &old.in_common(&new));
             found.removed.sort_unstable();
             found.added.sort_unstable();
@@ -534,6 +700,8 @@ mod tests {
     fn a_copy_gains_new_columns_and_loses_erased_rows() {
         let old = Table::parse(b"id,a\n1,x\n2,y\n3,z\n4,x\n").unwrap();
         let new = Table::parse(b"id,a,b\n4,x,40\n1,x,10\n3,z,30\n").unwrap();
+        assert_eq!(compare_copy(&old, &new), ComparisonStep::NeedsWholeCopy);
+        assert_eq!(compare_copy(&new, &old), ComparisonStep::Done(new.difference(&old), 3));
         let mut grown = old.clone();
         grown.complete(&new);
         let texts: Vec<&str> = (0..4).map(|row| grown.text(row, 2)).collect();

@@ -38,7 +38,7 @@ use std::sync::OnceLock;
 
 pub use arrays::to_numpy;
 pub use column::{Cell, exact_number};
-pub use copy::{Difference, TableCopyDecoder};
+pub use copy::{ComparisonStep, CopyComparison, Difference, TableCopyDecoder};
 pub use dates::{DateOrder, Stamp, stamp, time_in_zone};
 pub use fixed::Reading;
 pub use numbers::{Decimal, Evidence, Value};
