@@ -52,7 +52,7 @@ impl Learner for TuneLearner {
     fn lines(&self, file: &ModelFile) -> Result<Vec<String>, LearnError> {
         let found = Tuning::new(&self.0, &file.state.params)?;
         let mut tried: Vec<&Tried> = found.tried.iter().collect();
-        tried.sort_by(|a, b| b.loss.total_cmp(&a.loss));
+        tried.sort_by(|a, b| a.loss.total_cmp(&b.loss));
         let line = |own: &Tried| {
             let (loss, worst, setting) = (own.loss, own.worst, text(&own.setting));
             format!("log loss {loss:.4}, at most {worst:.4} at any party: {setting}")

@@ -79,6 +79,10 @@ fn the_limit_applies_to_trainings_and_to_jobs_about_their_models() {
             json["row_limit"]["cut"] != "no" && shown.contains("more than 1200 rows"),
             "{shown}"
         );
+        for file in ["model.json", "0.json"] {
+            let card = world.run(&format!("card {file}"));
+            assert!(card.contains("Row limit: a table with more than 1200 rows"), "{card}");
+        }
         for job in [
             "--evaluate model.json --evaluate model.json",
             "--audit model.json",
@@ -91,6 +95,7 @@ fn the_limit_applies_to_trainings_and_to_jobs_about_their_models() {
             json["row_limit"],
             json!({ "max_rows": 2_000_000, "sampled_rows": 1 << 20, "cut": "no" })
         );
+        assert!(!world.run("card model.json").contains("Row limit"));
         let (_, json) = result(&world, "--evaluate model.json --max-rows 50000");
         assert_eq!(json["row_limit"]["max_rows"], 50_000);
     }
@@ -119,4 +124,26 @@ fn a_grown_table_counts_from_300_new_rows_on() {
         result(&world, "--stats s.toml").1["statistics"]["rows"].as_u64().unwrap()
     };
     assert_eq!([0, 0, 299, 1].map(rows_after), [3000, 3000, 3000, 3900]);
+}
+
+#[test]
+fn a_party_with_a_renamed_column_can_correct_its_file_and_join() {
+    let world = deployment([100; 3]);
+    let job = world.run("job create --stats s.toml --parties 3");
+    let more = ["--job", job.trim()];
+    assert!(!world.spawn("bank-0", &world.file("renamed.csv", "sum,fraud\n1,no\n"), &more).ends());
+    assert!(world.said("bank-0", "rename.NAME = \"amount\""));
+    let start = |bank| {
+        world.spawn(&format!("bank-{bank}"), &world.dir.path().join(format!("{bank}.csv")), &more)
+    };
+    assert!([0, 1, 2].map(start).iter_mut().all(Running::ends), "{}", world.status(job.trim()));
+}
+
+#[test]
+fn a_tuning_lists_the_best_setting_first() {
+    let (shown, _) =
+        result(&deployment([300; 3]), "--train s.toml --model boost --rounds 2 --tune");
+    let loss = |line: &str| line.strip_prefix("log loss ")?.split_once(',')?.0.parse().ok();
+    let losses: Vec<f64> = shown.lines().filter_map(loss).collect();
+    assert!(losses.is_sorted() && losses.first() < losses.last(), "{shown}");
 }
