@@ -1,29 +1,203 @@
-//! Copies of a table that a party keeps, and how much a table has changed since.
+//! Encodes the copies of a table that a party keeps, and measures how much a table has changed since.
+//!
+//! A table can fill a third of a party's memory. So a copy is encoded, decoded and compared column by column.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::ops::Range;
 
-use quorate_protocols::wire::{decode_own, encode};
-use serde::{Deserialize, Serialize};
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::wire::{decode_first, decode_own, encode};
+use sha2::{Digest as _, Sha256};
 
 use super::column::{Cell, Store};
-use super::dates::DateOrder;
-use super::numbers::Decimal;
 use super::{Column, ReadOptions, Table};
 use crate::learn::LearnError;
 
-/// Share of a table's rows that many shared rows are.
+/// Share of a table's rows from which on shared rows are reported.
 const MANY_SHARED: f64 = 0.1;
 
-/// What of a table is kept: its cells, and how they are read.
-#[derive(Serialize, Deserialize)]
-struct Kept<H, S> {
-    header: H,
-    /// Each with its unit.
-    columns: Vec<(S, f64)>,
-    rows: usize,
-    decimal: Option<Decimal>,
-    dates: Option<DateOrder>,
+/// A decoder for the bytes of [`Table::encode_copy`], which can arrive in chunks of any size.
+#[derive(Default)]
+pub struct TableCopyDecoder {
+    /// Bytes that are not decoded yet.
+    pending: Vec<u8>,
+    /// Length of `pending` at which decoding is tried again. Columns are stored without their length.
+    retry_len: usize,
+    /// Names of the columns, and their number.
+    header: Option<(Vec<String>, usize)>,
+    /// Cells and unit of each decoded column.
+    columns: Vec<(Store, f64)>,
+    /// Number of decoded columns, including those that a comparison has taken.
+    decoded: usize,
+}
+
+impl TableCopyDecoder {
+    /// Appends the next bytes of the copy.
+    pub fn push(&mut self, bytes: &[u8]) {
+        self.pending.extend_from_slice(bytes);
+        if self.pending.len() >= self.retry_len {
+            self.decode_columns();
+            self.retry_len = self.retry_len.max(self.pending.len() * 2);
+        }
+    }
+
+    /// Returns whether the bytes so far show that the copy has every column of `table`.
+    pub fn has_columns_of(&self, table: &Table) -> bool {
+        let has_all = |names: &[String]| table.header.iter().all(|name| names.contains(name));
+        self.header.as_ref().is_some_and(|(names, _)| has_all(names))
+    }
+
+    /// Decodes all columns whose bytes are complete.
+    fn decode_columns(&mut self) {
+        let mut rest = self.pending.as_slice();
+        if self.header.is_none()
+            && let Ok((header, after)) = decode_first(rest)
+        {
+            (self.header, rest) = (Some(header), after);
+        }
+        let count = self.header.as_ref().map_or(0, |(_, count)| *count);
+        while self.decoded < count
+            && let Ok((column, after)) = decode_first(rest)
+        {
+            self.columns.push(column);
+            self.decoded += 1;
+            rest = after;
+        }
+        let decoded = self.pending.len() - rest.len();
+        self.pending.drain(..decoded);
+    }
+
+    /// Returns the table. `options` are those with which the original was read.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] if the bytes are not a complete copy.
+    pub fn finish(mut self, options: &ReadOptions) -> Result<Table, LearnError> {
+        self.decode_columns();
+        let header = self.header.filter(|(_, count)| *count == self.decoded);
+        let (Some((header, _)), Ok((rows, decimal, dates))) = (header, decode_own(&self.pending))
+        else {
+            let why = "the stored copy of an earlier table is damaged";
+            return Err(LearnError::Data(why.to_owned()));
+        };
+        let options = ReadOptions { decimal, dates, ..options.clone() };
+        let (stores, units): (Vec<Store>, Vec<f64>) = self.columns.into_iter().unzip();
+        let mut table =
+            Table::new("the table as it was given last".to_owned(), header, stores, options);
+        table.rows = rows;
+        table.columns.iter_mut().zip(units).for_each(|(column, unit)| column.unit = unit);
+        Ok(table)
+    }
+}
+
+/// A comparison of a stored copy with a later table that holds only one column of the copy in memory.
+///
+/// It has the result of [`Table::difference`]. Push all bytes of the copy and end the pass, until there is a result.
+pub struct CopyComparison<'a> {
+    later: &'a Table,
+    decoder: TableCopyDecoder,
+    pass: ComparisonPass,
+    /// Numbers of rows in the columns of the copy.
+    lengths: Vec<usize>,
+    unmatched: Unmatched,
+}
+
+/// The work of one pass over a copy.
+enum ComparisonPass {
+    /// Hashes the rows of the copy and of the later table.
+    Hash(Vec<u64>, Vec<u64>),
+    /// Finds the pairs of rows in the column that pairs most of them.
+    Pair(Option<(Vec<u32>, Vec<u32>)>),
+    /// Finds the smallest number of changed rows in a column.
+    Count(Option<usize>),
+}
+
+/// The state of a [`CopyComparison`] after a pass.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ComparisonStep {
+    /// The comparison needs the bytes of the copy again.
+    Repeat,
+    /// The copy lacks cells, so it must be decoded, [completed](Table::complete) and then compared.
+    NeedsWholeCopy,
+    /// The difference, and the number of rows in the copy.
+    Done(Difference, usize),
+}
+
+impl<'a> CopyComparison<'a> {
+    /// Starts a comparison with the `later` table.
+    pub fn new(later: &'a Table) -> Self {
+        Self {
+            later,
+            decoder: TableCopyDecoder::default(),
+            pass: ComparisonPass::Hash(Vec::new(), Vec::new()),
+            lengths: Vec::new(),
+            unmatched: Unmatched::default(),
+        }
+    }
+
+    /// Appends the next bytes of the copy.
+    pub fn push(&mut self, bytes: &[u8]) {
+        self.decoder.push(bytes);
+        self.compare_columns();
+    }
+
+    /// Takes the decoded columns from the decoder, and applies the current pass to them.
+    fn compare_columns(&mut self) {
+        let (later, columns) = (self.later, std::mem::take(&mut self.decoder.columns));
+        let names = self.decoder.header.iter().flat_map(|(names, _)| names);
+        for (name, (store, unit)) in names.skip(self.decoder.decoded - columns.len()).zip(columns) {
+            let Some(new) = later.header.iter().position(|own| own == name) else { continue };
+            let rows = store.rows();
+            let mut old =
+                Table::new(String::new(), vec![name.clone()], vec![store], later.options.clone());
+            (old.rows, old.columns[0].unit) = (rows, unit);
+            match &mut self.pass {
+                ComparisonPass::Hash(ones, others) => {
+                    self.lengths.push(rows);
+                    old.mix_column(0, ones);
+                    later.mix_column(new, others);
+                }
+                ComparisonPass::Pair(best) => {
+                    let pairs = old.pairs(later, (0, new), &self.unmatched).unzip();
+                    let found = best.take().into_iter().chain([pairs]);
+                    *best = found.max_by_key(|(ones, _)| ones.len());
+                }
+                ComparisonPass::Count(fewest) => {
+                    let changed = old.count_changed(later, (0, new), &self.unmatched);
+                    *fewest = fewest.iter().copied().chain(changed).min();
+                }
+            }
+        }
+    }
+
+    /// Ends a pass after the last bytes of the copy.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] if the bytes were not a complete copy.
+    pub fn end_pass(&mut self) -> Result<ComparisonStep, LearnError> {
+        self.decoder.decode_columns();
+        self.compare_columns();
+        let has_columns = self.decoder.has_columns_of(self.later);
+        let rows = std::mem::take(&mut self.decoder).finish(&self.later.options)?.rows;
+        if !has_columns || self.lengths.is_empty() || self.lengths.iter().any(|len| *len != rows) {
+            return Ok(ComparisonStep::NeedsWholeCopy);
+        }
+        match std::mem::replace(&mut self.pass, ComparisonPass::Count(None)) {
+            ComparisonPass::Hash(ones, others) => {
+                let index = RowHashIndex::of_hashes((0..).zip(others));
+                self.unmatched = Unmatched::find((0..).zip(ones), index);
+                self.pass = ComparisonPass::Pair(None);
+            }
+            ComparisonPass::Pair(best) => {
+                self.unmatched.put_first(best.unwrap_or_default());
+            }
+            ComparisonPass::Count(fewest) => {
+                let difference =
+                    Difference { rows: fewest.unwrap_or(0), removed: self.unmatched.removed.len() };
+                return Ok(ComparisonStep::Done(difference, rows));
+            }
+        }
+        Ok(ComparisonStep::Repeat)
+    }
 }
 
 /// How one table differs from another.
@@ -36,31 +210,22 @@ pub struct Difference {
 }
 
 impl Table {
-    /// Returns the bytes of a copy.
-    pub fn to_copy(&self) -> Vec<u8> {
-        let columns = self.columns.iter().map(|column| (&column.store, column.unit)).collect();
-        let (decimal, dates) = (self.options.decimal, self.options.dates);
-        encode(&Kept { header: &self.header, columns, rows: self.rows, decimal, dates })
+    /// Returns the bytes of a copy in parts, each with at most one column.
+    pub fn encode_copy(&self) -> impl Iterator<Item = Vec<u8>> {
+        let start = encode(&(&self.header, self.columns.len()));
+        let columns = self.columns.iter().map(|column| encode(&(&column.store, column.unit)));
+        let end = encode(&(self.rows, self.options.decimal, self.options.dates));
+        [start].into_iter().chain(columns).chain([end])
     }
 
-    /// Reads a copy, of a table that was read with `options`.
-    ///
-    /// # Errors
-    /// [`LearnError::Data`] when the bytes are no copy.
-    pub fn of_copy(bytes: &[u8], options: &ReadOptions) -> Result<Self, LearnError> {
-        let kept: Kept<Vec<String>, Store> = decode_own(bytes).map_err(|_| {
-            LearnError::Data("the copy of the table that was given last is damaged".to_owned())
-        })?;
-        let options = ReadOptions { decimal: kept.decimal, dates: kept.dates, ..options.clone() };
-        let (stores, units): (Vec<Store>, Vec<f64>) = kept.columns.into_iter().unzip();
-        let mut table =
-            Self::new("the table as it was given last".to_owned(), kept.header, stores, options);
-        table.rows = kept.rows;
-        table.columns.iter_mut().zip(units).for_each(|(column, unit)| column.unit = unit);
-        Ok(table)
+    /// Returns the [leaf hash](quorate_crypto::merkle::leaf_hash) of the bytes of a copy.
+    pub fn hash_copy(&self) -> Hash {
+        let mut hash = Sha256::new_with_prefix([0]);
+        self.encode_copy().for_each(|part| hash.update(part));
+        Hash(hash.finalize().into())
     }
 
-    /// How it was read.
+    /// Returns the options with which the table was read.
     pub const fn options(&self) -> &ReadOptions {
         &self.options
     }
@@ -74,42 +239,49 @@ impl Table {
     /// Compares this earlier table with a later one by the columns that both have, whatever the order of rows.
     pub fn difference(&self, later: &Self) -> Difference {
         let common = self.in_common(later);
-        let Unmatched { removed, added } = self.unmatched(later, &common);
+        let unmatched = self.unmatched(later, &common);
+        let changed =
+            common.iter().filter_map(|column| self.count_changed(later, *column, &unmatched));
+        Difference { rows: changed.min().unwrap_or(0), removed: unmatched.removed.len() }
+    }
+
+    /// Estimates the number of rows that have changed in one column. Returns `None` if the column is unchanged.
+    fn count_changed(
+        &self,
+        later: &Self,
+        (old, new): (usize, usize),
+        Unmatched { removed, added }: &Unmatched,
+    ) -> Option<usize> {
         let pairs = removed.len().min(added.len());
         let unpaired = removed.len().max(added.len()) - pairs;
-        let differs = |(old, new): (usize, usize), shift: usize| {
+        let differs = |shift: usize| {
             let is_other = |at: &usize| {
                 let (one, other) = (removed[*at], added[(at + shift) % pairs]);
-                self.value(one, old) != later.value(other, new)
+                self.value(one as usize, old) != later.value(other as usize, new)
             };
             (0..pairs).filter(is_other).count()
         };
-        // Rows of an edited file belong to rows of before, and those of a new one are in no relation. So the rows that are new
-        // in a column are as many as explain how often neighbours differ.
-        let changed = common.iter().filter_map(|column| {
-            let in_order = if pairs == 0 { 0 } else { differs(*column, 0) };
-            let by_chance = if in_order == 0 { 0 } else { differs(*column, 1) };
-            let rows = match in_order {
-                0 => 0,
-                _ => (pairs * in_order).div_ceil(by_chance.max(1)).min(pairs),
-            };
-            Some(rows + unpaired).filter(|rows| *rows > 0)
-        });
-        let rows = changed.min().unwrap_or(0);
-        Difference { rows, removed: removed.len() }
+        // Rows of an edited file correspond to earlier rows, but rows of a new file do not. So the estimate compares how
+        // often paired rows differ with how often their neighbours differ.
+        let rows = match differs(0) {
+            0 => 0,
+            in_order => (pairs * in_order).div_ceil(differs(1).max(1)).min(pairs),
+        };
+        Some(rows + unpaired).filter(|rows| *rows > 0)
     }
 
     /// Counts the rows of a later table that this one has, too; 0 if they are few, or may be alike by accident. Accidents are as
     /// frequent as rows of this table that are alike.
     pub fn count_shared_rows(&self, later: &Self) -> usize {
         let (first, second): (Vec<usize>, Vec<usize>) = self.in_common(later).into_iter().unzip();
-        let (first, second) =
-            (self.sort_rows(0..self.rows, &first), later.sort_rows(0..later.rows, &second));
-        let shared = later.rows - only(&second, &first).len();
+        let mut index = RowHashIndex::new(self, self.row_numbers(), &first);
+        let groups = index.entries.chunk_by(|one, other| one.hash == other.hash);
+        let alike: usize = groups.map(|group| group.len() * (group.len() - 1)).sum();
+        let is_shared = |row: &usize| index.claim(later.row_hash(*row, &second)).is_some();
+        let shared = (0..later.rows).filter(is_shared).count();
         if shared == later.rows && self.rows == later.rows {
             return shared;
         }
-        let alike: usize = groups(&first).map(|group| group.len() * (group.len() - 1)).sum();
         let by_accident = (alike as f64 / self.rows.max(1) as f64).min(1.0) * later.rows as f64;
         if shared as f64 - by_accident >= MANY_SHARED * later.rows as f64 { shared } else { 0 }
     }
@@ -124,24 +296,22 @@ impl Table {
             return;
         }
         let common = self.in_common(later);
-        let mut places: HashMap<u64, Vec<usize>> = HashMap::new();
-        let of_later: Vec<usize> = common.iter().map(|(_, later)| *later).collect();
-        for row in (0..later.rows).rev() {
-            places.entry(later.row_hash(row, &of_later)).or_default().push(row);
-        }
-        let own: Vec<usize> = common.iter().map(|(own, _)| *own).collect();
-        let mut twins: Vec<Option<usize>> =
-            (0..self.rows).map(|row| places.get_mut(&self.row_hash(row, &own))?.pop()).collect();
         let Unmatched { removed, added } = self.unmatched(later, &common);
+        let (own, of_later): (Vec<usize>, Vec<usize>) = common.into_iter().unzip();
+        let mut index = RowHashIndex::new(later, later.row_numbers(), &of_later);
+        let mut sources: Vec<u32> = (0..self.rows)
+            .map(|row| index.claim(self.row_hash(row, &own)).unwrap_or(NO_ROW))
+            .collect();
+        drop(index);
         for (at, row) in removed.into_iter().enumerate() {
-            let other = (later.rows > 0).then(|| row % later.rows.max(1));
-            twins[row] = added.get(at).copied().or(other);
+            let other = row.checked_rem(later.row_numbers().end);
+            sources[row as usize] = added.get(at).copied().or(other).unwrap_or(NO_ROW);
         }
         for at in missing {
             let mut store = later.columns[at].store.emptied();
-            twins.iter().for_each(|twin| match twin {
-                Some(row) => store.push_cell(later.cell(*row, at)),
-                None => store.push(""),
+            sources.iter().for_each(|row| match *row {
+                NO_ROW => store.push(""),
+                row => store.push_cell(later.cell(row as usize, at)),
             });
             self.columns.push(Column { unit: later.columns[at].unit, ..Column::new(store) });
             self.header.push(later.header[at].clone());
@@ -149,26 +319,31 @@ impl Table {
     }
 
     /// Leaves out the rows that a later table does not have, and `others` more, which hide them.
-    pub fn without_removed(&self, later: &Self, others: usize) -> Self {
-        let common = self.in_common(later);
-        let mut gone: BTreeSet<usize> =
-            self.unmatched(later, &common).removed.into_iter().collect();
+    #[must_use]
+    pub fn without_removed(mut self, later: &Self, others: usize) -> Self {
+        let mut is_kept = vec![true; self.rows];
+        for row in self.unmatched(later, &self.in_common(later)).removed {
+            is_kept[row as usize] = false;
+        }
+        // The other rows are chosen by their content, so that their position reveals nothing.
         let all: Vec<usize> = (0..self.columns.len()).collect();
-        // Drawn by what stands in them, so that their order tells nothing.
-        let mut rest: Vec<(u64, usize)> = (0..self.rows)
-            .filter(|row| !gone.contains(row))
-            .map(|row| (self.row_hash(row, &all), row))
-            .collect();
-        rest.sort_unstable();
-        gone.extend(rest.iter().take(others).map(|(_, row)| *row));
-        let column = |column: &Column| {
+        let rest = self.row_numbers().filter(|row| is_kept[*row as usize]);
+        for entry in RowHashIndex::new(&self, rest, &all).entries.into_iter().take(others) {
+            is_kept[entry.row as usize] = false;
+        }
+        let kept = || (0..is_kept.len()).filter(|row| is_kept[*row]);
+        for column in &mut self.columns {
             let mut store = column.store.emptied();
-            let left = (0..self.rows).filter(|row| !gone.contains(row));
-            left.for_each(|row| store.push_cell(column.store.get(row)));
-            Column { unit: column.unit, ..Column::new(store) }
-        };
-        let columns = self.columns.iter().map(column).collect();
-        Self { columns, rows: self.rows - gone.len(), ..self.clone() }
+            kept().for_each(|row| store.push_cell(column.store.get(row)));
+            *column = Column { unit: column.unit, ..Column::new(store) };
+        }
+        self.rows = kept().count();
+        self
+    }
+
+    /// Returns the numbers of all rows, in four bytes each.
+    fn row_numbers(&self) -> Range<u32> {
+        0..u32::try_from(self.rows).unwrap_or(NO_ROW)
     }
 
     /// A cell as it is compared.
@@ -176,6 +351,16 @@ impl Table {
         match self.cell(row, column) {
             Cell::Number(value) => Cell::Number(value * self.columns[column].unit),
             cell => cell,
+        }
+    }
+
+    /// Adds a column to the hashes of all rows.
+    fn mix_column(&self, column: usize, hashes: &mut Vec<u64>) {
+        hashes.resize(self.rows, 0);
+        for (row, hash) in hashes.iter_mut().enumerate() {
+            // The rotation and the odd factor make the hash depend on the order of the columns.
+            *hash = (hash.rotate_left(23) ^ self.row_hash(row, &[column]))
+                .wrapping_mul(0x9e37_79b9_7f4a_7c15);
         }
     }
 
@@ -193,101 +378,151 @@ impl Table {
 }
 
 /// Rows that only one of two tables has. Where a column tells which rows belong together, these come first, in pairs.
+#[derive(Default)]
 struct Unmatched {
-    removed: Vec<usize>,
-    added: Vec<usize>,
+    removed: Vec<u32>,
+    added: Vec<u32>,
+}
+
+impl Unmatched {
+    /// Matches the rows of the earlier table, given with their hashes, against the index of the later table.
+    fn find(earlier: impl Iterator<Item = (u32, u64)>, mut later: RowHashIndex) -> Self {
+        let removed = earlier.filter(|(_, hash)| later.claim(*hash).is_none());
+        Self { removed: removed.map(|(row, _)| row).collect(), added: later.into_unclaimed() }
+    }
+
+    /// Moves paired rows to the front, if most rows are paired.
+    fn put_first(&mut self, (ones, others): (Vec<u32>, Vec<u32>)) {
+        if ones.len() * 2 <= self.removed.len().min(self.added.len()) {
+            return;
+        }
+        for (mut paired, all) in [(ones, &mut self.removed), (others, &mut self.added)] {
+            let mut is_paired = vec![false; all.last().map_or(0, |row| *row as usize + 1)];
+            paired.iter().for_each(|row| is_paired[*row as usize] = true);
+            paired.extend(all.iter().filter(|row| !is_paired[**row as usize]));
+            *all = paired;
+        }
+    }
 }
 
 impl Table {
     fn unmatched(&self, later: &Self, common: &[(usize, usize)]) -> Unmatched {
         let (first, second): (Vec<usize>, Vec<usize>) = common.iter().copied().unzip();
-        let (first, second) =
-            (self.sort_rows(0..self.rows, &first), later.sort_rows(0..later.rows, &second));
-        let (removed, added) = (only(&first, &second), only(&second, &first));
-        drop((first, second));
-        // Identifiers, or whatever else is different in nearly all rows.
-        let by_column = common.iter().map(|column| self.pairs(later, *column, (&removed, &added)));
-        let Some(pairs) = by_column.max_by_key(Vec::len) else {
-            return Unmatched { removed, added };
-        };
-        if pairs.len() * 2 <= removed.len().min(added.len()) {
-            return Unmatched { removed, added };
+        let hashes = self.row_numbers().map(|row| (row, self.row_hash(row as usize, &first)));
+        let mut unmatched =
+            Unmatched::find(hashes, RowHashIndex::new(later, later.row_numbers(), &second));
+        // The best column holds identifiers, or other values that differ in nearly all rows.
+        let best =
+            common.iter().max_by_key(|column| self.pairs(later, **column, &unmatched).count());
+        if let Some(column) = best {
+            let pairs = self.pairs(later, *column, &unmatched).unzip();
+            unmatched.put_first(pairs);
         }
-        let (ones, others): (Vec<usize>, Vec<usize>) = pairs.into_iter().unzip();
-        let with_rest = |paired: Vec<usize>, all: Vec<usize>| {
-            let known: HashSet<usize> = paired.iter().copied().collect();
-            paired.into_iter().chain(all.into_iter().filter(|row| !known.contains(row))).collect()
-        };
-        Unmatched { removed: with_rest(ones, removed), added: with_rest(others, added) }
+        unmatched
     }
 
-    /// Rows that have the same value in a column, and it alone.
+    /// Returns the pairs of a removed and an added row that share a value in one column, which no other such row has.
     fn pairs(
         &self,
         later: &Self,
         (old, new): (usize, usize),
-        (removed, added): (&[usize], &[usize]),
-    ) -> Vec<(usize, usize)> {
-        let (ones, others) = (
-            self.sort_rows(removed.iter().copied(), &[old]),
-            later.sort_rows(added.iter().copied(), &[new]),
-        );
-        let pair = |groups: (&[HashedRow], &[HashedRow])| match groups {
-            ([one], [other]) => Some((one.row(), other.row())),
-            _ => None,
+        Unmatched { removed, added }: &Unmatched,
+    ) -> impl Iterator<Item = (u32, u32)> {
+        let index = RowHashIndex::new(later, added.iter().copied(), &[new]);
+        let find = move |index: &RowHashIndex, row: u32| {
+            index.find_unique(self.row_hash(row as usize, &[old]))
         };
-        let mut pairs: Vec<(usize, usize)> = matches(&ones, &others).filter_map(pair).collect();
-        pairs.sort_unstable();
-        pairs
-    }
-
-    /// Returns these rows in the order of the hashes of some columns. A map would take three times the memory.
-    fn sort_rows(&self, rows: impl Iterator<Item = usize>, columns: &[usize]) -> Vec<HashedRow> {
-        let hashed = |row| HashedRow {
-            hash: self.row_hash(row, columns).to_be_bytes(),
-            row: u32::try_from(row).unwrap_or(u32::MAX),
-        };
-        let mut rows: Vec<HashedRow> = rows.map(hashed).collect();
-        rows.sort_unstable_by_key(|own| (u64::from_be_bytes(own.hash), own.row));
-        rows
+        let mut hits = vec![0_u8; added.len()];
+        for at in removed.iter().filter_map(|row| find(&index, *row)) {
+            hits[at] = hits[at].saturating_add(1);
+        }
+        let candidates = if hits.contains(&1) { removed.as_slice() } else { &[] };
+        candidates.iter().filter_map(move |row| {
+            let at = find(&index, *row).filter(|at| hits[*at] == 1)?;
+            Some((*row, index.entries[at].row))
+        })
     }
 }
+
+/// A number that no row has.
+const NO_ROW: u32 = u32::MAX;
+/// Average number of rows in a bucket of a [`RowHashIndex`].
+const BUCKET_ROWS: usize = 16;
 
 /// A row and its hash, in 12 bytes.
 struct HashedRow {
     hash: [u8; 8],
+    /// [`NO_ROW`] once the row is claimed.
     row: u32,
 }
 
 impl HashedRow {
-    const fn row(&self) -> usize {
-        self.row as usize
+    const fn hash(&self) -> u64 {
+        u64::from_ne_bytes(self.hash)
     }
 }
 
-/// Returns the groups of sorted rows that have the same hash.
-fn groups(rows: &[HashedRow]) -> impl Iterator<Item = &[HashedRow]> {
-    rows.chunk_by(|one, other| one.hash == other.hash)
+/// Rows of a table, sorted by the hash of some columns. A map would take three times the memory.
+struct RowHashIndex {
+    entries: Vec<HashedRow>,
+    /// Position of the first entry of each bucket, and then the number of entries. Buckets are equal ranges of hashes.
+    starts: Vec<usize>,
 }
 
-/// Returns each group of `of`, and the rows of `others` that have its hash. Both are sorted.
-fn matches<'a>(
-    of: &'a [HashedRow],
-    others: &'a [HashedRow],
-) -> impl Iterator<Item = (&'a [HashedRow], &'a [HashedRow])> {
-    let mut others = groups(others).peekable();
-    groups(of).map(move |group| {
-        while others.next_if(|other| other[0].hash < group[0].hash).is_some() {}
-        (group, others.next_if(|other| other[0].hash == group[0].hash).unwrap_or_default())
-    })
+impl RowHashIndex {
+    fn new(table: &Table, rows: impl Iterator<Item = u32>, columns: &[usize]) -> Self {
+        Self::of_hashes(rows.map(|row| (row, table.row_hash(row as usize, columns))))
+    }
+
+    fn of_hashes(rows: impl Iterator<Item = (u32, u64)>) -> Self {
+        let mut entries: Vec<HashedRow> =
+            rows.map(|(row, hash)| HashedRow { hash: hash.to_ne_bytes(), row }).collect();
+        entries.sort_unstable_by_key(|entry| (entry.hash(), entry.row));
+        let buckets = entries.len() / BUCKET_ROWS + 1;
+        let mut starts = Vec::with_capacity(buckets + 1);
+        for (at, entry) in entries.iter().enumerate() {
+            starts.resize(choose_bucket(entry.hash(), buckets) + 1, at);
+        }
+        starts.resize(buckets + 1, entries.len());
+        Self { entries, starts }
+    }
+
+    /// Returns the position of the first unclaimed row with this hash.
+    fn find(&self, hash: u64) -> Option<usize> {
+        let bucket = choose_bucket(hash, self.starts.len() - 1);
+        let (start, end) = (self.starts[bucket], self.starts[bucket + 1]);
+        let is_before = |entry: &HashedRow| (entry.hash(), entry.row != NO_ROW) < (hash, true);
+        let at = start + self.entries[start..end].partition_point(is_before);
+        self.has_hash(at, hash).then_some(at)
+    }
+
+    /// Returns the position of the row with this hash, if there is exactly one.
+    fn find_unique(&self, hash: u64) -> Option<usize> {
+        self.find(hash).filter(|at| !self.has_hash(at + 1, hash))
+    }
+
+    fn has_hash(&self, at: usize, hash: u64) -> bool {
+        self.entries.get(at).is_some_and(|entry| entry.hash() == hash)
+    }
+
+    /// Returns the first row with this hash that no earlier call has returned.
+    fn claim(&mut self, hash: u64) -> Option<u32> {
+        let at = self.find(hash)?;
+        Some(std::mem::replace(&mut self.entries[at].row, NO_ROW))
+    }
+
+    /// Returns the unclaimed rows in the order of their table.
+    fn into_unclaimed(self) -> Vec<u32> {
+        let rows = self.entries.iter().map(|entry| entry.row);
+        let mut rows: Vec<u32> = rows.filter(|row| *row != NO_ROW).collect();
+        rows.sort_unstable();
+        rows
+    }
 }
 
-/// Returns the rows that `others` does not have, or less often, in the order of their table.
-fn only(of: &[HashedRow], others: &[HashedRow]) -> Vec<usize> {
-    let alone = matches(of, others).flat_map(|(own, others)| own.iter().skip(others.len()));
-    let mut rows: Vec<usize> = alone.map(HashedRow::row).collect();
-    rows.sort_unstable();
-    rows
+/// Maps a hash to one of `buckets` buckets, and keeps the order of hashes.
+fn choose_bucket(hash: u64, buckets: usize) -> usize {
+    usize::try_from((u128::from(hash) * buckets as u128) >> 64).unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -319,6 +554,22 @@ mod tests {
         Table::parse(text.as_bytes()).unwrap()
     }
 
+    /// Compares column by column, and returns the last step.
+    fn compare_copy(old: &Table, new: &Table) -> ComparisonStep {
+        let bytes: Vec<u8> = old.encode_copy().flatten().collect();
+        let mut comparison = CopyComparison::new(new);
+        loop {
+            for chunk in bytes.chunks(100) {
+                comparison.push(chunk);
+                assert!(comparison.decoder.columns.is_empty());
+            }
+            match comparison.end_pass().unwrap() {
+                ComparisonStep::Repeat => {}
+                step => return step,
+            }
+        }
+    }
+
     #[test]
     fn few_changes_are_told_from_new_rows() {
         let old = rows(2500, 1);
@@ -326,6 +577,7 @@ mod tests {
             let mut new = old.clone();
             change(&mut new);
             let found = table(&old).difference(&table(&new));
+            assert_eq!(compare_copy(&table(&old), &table(&new)), ComparisonStep::Done(found, 2500));
             (found.rows, found.removed)
         };
         assert_eq!(changed(&|_| {}), (0, 0));
@@ -375,22 +627,81 @@ mod tests {
         assert_eq!(table(&coarse(1)).count_shared_rows(&table(&coarse(1))), 2500);
     }
 
+    fn decode(bytes: &[u8], chunk: usize) -> Result<Table, LearnError> {
+        let mut decoder = TableCopyDecoder::default();
+        bytes.chunks(chunk).for_each(|chunk| decoder.push(chunk));
+        decoder.finish(&ReadOptions::default())
+    }
+
     #[test]
-    fn a_copy_reads_as_the_table_does() {
+    fn a_copy_keeps_its_stored_format_and_decodes_from_any_chunks() {
         let text = "id;amount;day\na;1.234,5;01/02/2026\nb;;02/02/2026\nc;x;13/02/2026\n";
         let table = Table::parse(text.as_bytes()).unwrap();
-        let copy = Table::of_copy(&table.to_copy(), table.options()).unwrap();
-        for row in 0..3 {
-            (0..3).for_each(|column| assert_eq!(copy.cell(row, column), table.cell(row, column)));
+        let columns: Vec<_> = table.columns.iter().map(|own| (&own.store, own.unit)).collect();
+        let ReadOptions { decimal, dates, .. } = table.options;
+        let bytes = encode(&(&table.header, columns, table.rows, decimal, dates));
+        assert_eq!(table.encode_copy().flatten().collect::<Vec<u8>>(), bytes);
+        assert_eq!(table.hash_copy(), quorate_crypto::merkle::leaf_hash(&bytes));
+        for len in 1..=bytes.len() {
+            assert_eq!(decode(&bytes, len).unwrap().hash_copy(), table.hash_copy());
+            assert!(decode(&bytes[..len - 1], 7).is_err());
         }
-        assert_eq!(copy.difference(&table), Difference { rows: 0, removed: 0 });
-        assert!(Table::of_copy(&table.to_copy()[..9], table.options()).is_err());
+        assert!(decode(&[&bytes[..], &[0]].concat(), 7).is_err());
+    }
+
+    #[test]
+    fn the_bytes_of_a_copy_are_never_in_memory_at_once() {
+        let names: Vec<String> = (0..20).map(|at| format!("c{at}")).collect();
+        let text = names.join(",") + "\n" + &(["1"; 20].join(",") + "\n").repeat(1000);
+        let parts: Vec<Vec<u8>> = Table::parse(text.as_bytes()).unwrap().encode_copy().collect();
+        let (bytes, mut decoder) = (parts.concat(), TableCopyDecoder::default());
+        assert!(parts.iter().all(|part| part.len() < bytes.len() / 10));
+        for chunk in bytes.chunks(500) {
+            decoder.push(chunk);
+            assert!(decoder.pending.len() < bytes.len() / 8);
+        }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn unmatched_rows_are_those_of_a_plain_search(
+            old in proptest::collection::vec((0..40_u32, 0..3_u32), 1..60),
+            new in proptest::collection::vec((0..40_u32, 0..3_u32), 1..60),
+        ) {
+            let only = |of: &[(u32, u32)], other: &[(u32, u32)]| -> Vec<u32> {
+                let count = |rows: &[(u32, u32)], row| rows.iter().filter(|own| **own == row).count();
+                let is_extra = |at: &usize| count(&of[..*at], of[*at]) >= count(other, of[*at]);
+                (0..of.len()).filter(is_extra).map(|at| u32::try_from(at).unwrap()).collect()
+            };
+            let expected = Unmatched { removed: only(&old, &new), added: only(&new, &old) };
+            let with_amount = |rows: &[u32], of: &[(u32, u32)], amount| -> Vec<u32> {
+                rows.iter().copied().filter(|row| of[*row as usize].0 == amount).collect()
+            };
+            let pair = |row: &u32| {
+                let amount = old[*row as usize].0;
+                let ones = with_amount(&expected.removed, &old, amount);
+                let others = with_amount(&expected.added, &new, amount);
+                (ones.len() == 1 && others.len() == 1).then(|| (*row, others[0]))
+            };
+            let pairs: Vec<_> = expected.removed.iter().filter_map(pair).collect();
+            let [old, new] = [&old, &new].map(|rows| {
+                table(&rows.iter().map(|row| (row.0, "x".to_owned(), row.1, "ok")).collect::<Vec<_>>())
+            });
+            assert_eq!(old.pairs(&new, (0, 0), &expected).collect::<Vec<_>>(), pairs);
+            assert_eq!(compare_copy(&old, &new), ComparisonStep::Done(old.difference(&new), old.rows));
+            let mut found = old.unmatched(&new, &old.in_common(&new));
+            found.removed.sort_unstable();
+            found.added.sort_unstable();
+            assert_eq!((found.removed, found.added), (expected.removed, expected.added));
+        }
     }
 
     #[test]
     fn a_copy_gains_new_columns_and_loses_erased_rows() {
         let old = Table::parse(b"id,a\n1,x\n2,y\n3,z\n4,x\n").unwrap();
         let new = Table::parse(b"id,a,b\n4,x,40\n1,x,10\n3,z,30\n").unwrap();
+        assert_eq!(compare_copy(&old, &new), ComparisonStep::NeedsWholeCopy);
+        assert_eq!(compare_copy(&new, &old), ComparisonStep::Done(new.difference(&old), 3));
         let mut grown = old.clone();
         grown.complete(&new);
         let texts: Vec<&str> = (0..4).map(|row| grown.text(row, 2)).collect();
