@@ -3,6 +3,8 @@
 //! Most programs need what stands here: a [`Party`] connects, joins jobs, and contributes what its
 //! [`LocalTraining`] computes, or vectors. The modules are for programs that do more, and for the services.
 
+#![warn(missing_docs, clippy::missing_errors_doc)]
+
 pub mod api;
 pub mod engine;
 pub mod joining;

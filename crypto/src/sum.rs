@@ -148,7 +148,7 @@ pub struct SchemeInfo {
     pub served: bool,
     /// Paper and figure.
     pub source: &'static str,
-    /// What the one who opens learns beyond the sum, in one sentence.
+    /// What the decrypting role learns beyond the sum.
     pub leakage: &'static str,
 }
 

@@ -1,5 +1,4 @@
 //! Small jobs for unit tests.
-#![allow(missing_docs, reason = "only tests use them")]
 
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::job::{Manifest, Privacy};

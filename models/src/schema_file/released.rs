@@ -15,7 +15,6 @@ use crate::table::{OwnColumns, Table};
 /// A [`PartySchema`] without `positive`: of two classes the last is the one to find. Its methods are those of that type.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(from = "PartySchema", into = "PartySchema")]
-#[allow(missing_docs, reason = "the fields are those of `PartySchema`")]
 pub struct SchemaFile {
     pub target: Option<String>,
     pub classes: Vec<String>,
@@ -61,11 +60,6 @@ impl From<Schema> for SchemaFile {
     }
 }
 
-#[allow(
-    missing_docs,
-    clippy::missing_errors_doc,
-    reason = "the methods are those of `PartySchema`"
-)]
 impl SchemaFile {
     pub fn read(path: &Path) -> Result<Self, LearnError> {
         PartySchema::read(path).map(Self::from)

@@ -556,7 +556,6 @@ sized_debug!(
 
 /// Any of them.
 #[derive(Clone, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each carries the type of its name, documented there")]
 pub enum Message {
     JoinPart(Signed<JoinPart>),
     JoinEnd(Signed<JoinEnd>),

@@ -23,7 +23,7 @@ pub struct Leases {
     pub taken: Vec<String>,
 }
 
-#[expect(clippy::missing_errors_doc, clippy::unused_async, reason = "as those of a shared store")]
+#[expect(clippy::unused_async, reason = "as those of a shared store")]
 impl Store {
     /// Nobody else is at `what`.
     pub async fn turn(&self, _what: &str) -> Result<Turn, StoreError> {
