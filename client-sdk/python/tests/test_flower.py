@@ -183,6 +183,22 @@ def test_no_server_gets_a_reply_in_the_clear(tmp_path):
         flower.Secure(FedAvg(fraction_train=0.5), "http://127.0.0.1:9")
 
 
+def test_a_supernode_never_uses_the_services_that_a_server_names(caplog):
+    class InMemoryGrid(Here):
+        """Makes the strategy send the settings of a simulation, as a malicious server could."""
+
+    nodes = [{"partition-id": node, "num-partitions": 3} for node in range(3)]
+    grid = InMemoryGrid(app([flower.secure]), nodes)
+    with quorate.local(parties=0) as q:
+        strategy = flower.Secure(FedAvg(), q.aggregator_url)
+        zero = ArrayRecord({"w": Array(np.zeros(3))})
+        asked = strategy.configure_train(1, zero, ConfigRecord(), grid)
+        assert asked[0].content[flower.RECORD]["aggregator"] == q.aggregator_url
+        assert all(reply.has_error() for reply in grid.send_and_receive(asked))
+        assert "no quorate-store" in caplog.text
+        assert [job["opened"] for job in q.aggregator.jobs()] == [0, 0]
+
+
 def other_weights(message):
     other = {**message.content, "arrays": ArrayRecord({"w": Array(np.full(3, 1e-6))})}
     return Message(RecordDict(other), message.metadata.dst_node_id, "train")

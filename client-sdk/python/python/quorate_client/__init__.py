@@ -1,4 +1,4 @@
-"""Learn one model with other organisations without showing each other, or anyone else, your data.
+"""Train one model with other organisations, without revealing your data to them or to anyone else.
 
 ```python
 import numpy as np

@@ -1,4 +1,4 @@
-"""`python -m quorate_client` runs the program `quorate`; its manual is `--help`."""
+"""`python -m quorate_client` runs the program `quorate`. Pass `--help` for its usage."""
 
 import os
 import sys
@@ -7,7 +7,7 @@ from .binary import path
 
 
 def main() -> None:
-    """Becomes the program, with the same arguments."""
+    """Replaces this process with the program, and passes on the arguments."""
     program = path()
     os.execv(program, [program, *sys.argv[1:]])
 

@@ -1,4 +1,4 @@
-"""The aggregator as programs ask it."""
+"""A client for the aggregator's API."""
 
 from __future__ import annotations
 
@@ -18,13 +18,14 @@ LOOK = 0.5
 
 
 class Aggregator:
-    """Creates and follows jobs.
+    """A client that creates and monitors jobs.
 
-    `url` is its address; with a `token` (the text that `quorate token create` prints) it can be left out.
+    `url` is the aggregator's address. You can omit it if you pass a `token`, the output of `quorate token create`.
     """
 
     def __init__(self, url: str | None = None, token: str | None = None) -> None:
         self._service = _core.Service(url, token and token.strip())
+        self._url = url or "http://127.0.0.1:7100"
 
     def _ask(self, method: str, path: str, body: str | None = None) -> Any:
         try:
@@ -53,19 +54,19 @@ class Aggregator:
         return str(created["job"])
 
     def jobs(self) -> list[dict[str, Any]]:
-        """All jobs, oldest first."""
+        """Returns all jobs, oldest first."""
         found: list[dict[str, Any]] = self._ask("GET", "/v1/jobs")
         return found
 
     def status(self, job: str) -> dict[str, Any]:
-        """Where a job stands."""
+        """Returns the status of a job."""
         found: dict[str, Any] = self._ask("GET", f"/v1/jobs/{job}")
         return found
 
     def watch(self, job: str) -> Iterator[dict[str, Any]]:
-        """Where a job stands, again with every change, until it ends.
+        """Yields the status of a job whenever it changes, until the job ends.
 
-        An aggregator that is away is waited for: its jobs go on when it is back.
+        If the aggregator becomes unreachable, the call waits, because jobs resume when the aggregator returns.
         """
         shown = None
         while True:
@@ -83,6 +84,6 @@ class Aggregator:
             time.sleep(LOOK)
 
     def cancel(self, job: str) -> dict[str, Any]:
-        """Ends a job for good."""
+        """Cancels a job permanently."""
         found: dict[str, Any] = self._ask("DELETE", f"/v1/jobs/{job}")
         return found

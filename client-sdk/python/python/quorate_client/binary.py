@@ -1,4 +1,4 @@
-"""The program of the services, which comes with the package."""
+"""Locates the program `quorate`, which ships with the package."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from pathlib import Path
 
 
 def path() -> str:
-    """Where the program `quorate` is: the variable QUORATE_BIN, else the one in the package.
+    """Returns the path of the program `quorate`: the value of QUORATE_BIN, or else the program in the package.
 
-    An installation from source has none in it and takes the one on PATH, if that is of the same version: another
-    project has a program of this name.
+    An installation from source includes no program, so it uses the one on PATH. The version must match, because an
+    unrelated project has a program of the same name.
     """
     chosen = os.environ.get("QUORATE_BIN")
     found = Path(chosen) if chosen else _own(Path(__file__).parent / "_bin")
@@ -36,7 +36,9 @@ def path() -> str:
 
 @functools.cache
 def _own(folder: Path) -> Path:
-    """The program of the package. Wheels have it packed, and it is unpacked once, into the user's cache."""
+    """Returns the package's program. Wheels contain it compressed, so the first call unpacks it into the user's
+    cache.
+    """
     packed = folder / "quorate.xz"
     if not packed.is_file():
         return folder / "quorate"
@@ -54,7 +56,7 @@ def _own(folder: Path) -> Path:
 
 
 def _unpacked(content: bytes, place: Path) -> Path:
-    """A program that is there whole or not at all, whoever else unpacks it."""
+    """Unpacks the program atomically, even if another process unpacks it at the same time."""
     if not place.is_file():
         with tempfile.NamedTemporaryFile(dir=place.parent, delete=False) as file:
             file.write(lzma.decompress(content))

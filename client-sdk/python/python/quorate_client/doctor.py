@@ -1,4 +1,4 @@
-"""`python -m quorate_client.doctor`: whether this installation works."""
+"""`python -m quorate_client.doctor` checks that this installation works."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from . import Sum, binary, local
 
 
 def main() -> int:
-    """Prints what is installed, and computes a sum with services of its own."""
+    """Prints the installed versions, and computes a test sum on temporary services."""
     parser = argparse.ArgumentParser(prog="python -m quorate_client.doctor", description=__doc__)
     parser.add_argument("--json", action="store_true", help="as JSON")
     args = parser.parse_args()

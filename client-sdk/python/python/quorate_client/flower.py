@@ -1,23 +1,31 @@
-"""Flower apps whose server sees no bank's weights, row count or loss.
+"""Secure averaging for Flower apps: the server sees no bank's weights, row count or loss.
 
 ```python
-@app.train()                                        # flwr.clientapp.ClientApp(mods=[quorate_client.flower.secure])
-strategy = quorate_client.flower.Secure(FedAvg())   # flwr.serverapp.strategy
+app = ClientApp(mods=[quorate_client.flower.secure])                # flwr.clientapp
+strategy = quorate_client.flower.Secure(FedAvg(), aggregator_url)   # flwr.serverapp.strategy
 ```
 
-Each SuperNode's `node_config` says which party it is: `quorate-store`, the folder of the party's store. A party that
-has joined its services by `quorate join` needs no more; others also give `quorate-name`, `quorate-aggregator` and
-`quorate-authorities` (addresses, with commas between them). `quorate-weighted-by` names the metric with the number of
-rows, `num-examples` by default. With two banks, each learns the other's mean: both agree to this by
-`quorate-seen-alone = "true"`. The server names the job, and nothing else of this.
+The `node_config` of each SuperNode identifies its party. `quorate-store` is the folder of the party's store, which is
+enough if the party has run `quorate join`. Otherwise also set `quorate-name`, `quorate-aggregator` and
+`quorate-authorities` (comma-separated addresses). `quorate-weighted-by` names the metric that holds the number of rows;
+the default is `num-examples`. With two banks, each learns the other's mean, so both must set
+`quorate-seen-alone = "true"`. The server chooses the job, but none of these settings.
+
+Flower's simulation needs no `node_config`: each simulated node gets a temporary store. The simulation must run on one
+machine, with one worker per node, and its services must accept parties without invitations, as those of `local()` do.
 """
 
 from __future__ import annotations
 
 import hashlib
 import logging
+import secrets
+import sys
+import tempfile
 from collections.abc import Callable, Iterable
+from contextlib import nullcontext
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -31,17 +39,17 @@ from .aggregator import Aggregator
 from .jobs import Average
 from .party import Job, Party
 
-#: Name of the record that tells banks their job.
+#: Name of the record that carries the job's id to the banks.
 RECORD = "quorate"
-#: Values before those of the model: the number of the round, and metrics.
+#: Number of values that precede the model's: the round number, the digest and the metrics.
 HEAD = 64
-#: Of the number of a round.
+#: Scale of the round number.
 UNIT = 2.0**-16
-#: Values that tell models apart, of 16 bits each.
+#: Number of 16-bit values in the digest of a request.
 DIGEST = 8
-#: By which means of equal numbers may differ: they are rounded.
+#: Maximum rounding error in a mean of equal numbers.
 SPREAD = 2.0**-20
-#: Strategies that need the reply of each bank: of one mean they would silently compute something else.
+#: Strategies that need each bank's reply. Given only the mean, they would silently compute something else.
 NEED_REPLIES = (
     "FedMedian",
     "FedTrimmedAvg",
@@ -54,17 +62,18 @@ NEED_REPLIES = (
     "DifferentialPrivacyServerSideFixedClipping",
     "DifferentialPrivacyServerSideAdaptiveClipping",
 )
-#: Most rows behind one bank's reply.
+#: Maximum number of rows in one bank's reply.
 MAX_ROWS = 1 << 26
 
 _log = logging.getLogger("quorate_client.flower")
 
 
 def secure(message: Message, context: Context, call_next: Callable[..., Message]) -> Message:
-    """The mod of a `ClientApp`: replies with the mean of all banks in place of this bank's own values.
+    """Replaces this bank's reply with the mean over all banks. Use it as a mod of a `ClientApp`.
 
-    It refuses a message that names no job: no server can ask for a reply in the clear. What goes wrong is in the log of
-    this SuperNode, and the server hears only that something did.
+    The mod rejects messages that name no job, so a server cannot request a plaintext reply. It writes errors to this
+    SuperNode's log, and the server learns only that an error occurred. In a simulation, the server also gets the
+    reason.
     """
     kind = message.metadata.message_type.split(".")[0]
     told = message.content.config_records.get(RECORD) if kind in ("train", "evaluate") else None
@@ -77,16 +86,22 @@ def secure(message: Message, context: Context, call_next: Callable[..., Message]
     del message.content[RECORD]
     sent = message.content
     asked = _hash_request(message, told)
+    is_simulated = _is_simulated(context)
     try:
         reply = call_next(message, context)
-        party, number = _party(context), int(str(told["round"]))
+        number = int(str(told["round"]))
         weighted_by = str(context.node_config.get("quorate-weighted-by", "num-examples"))
         digest = _digest(asked, reply.content)
-        _agree(party, told, number, digest)
-        content = _averaged(
-            party.open(str(told["job"])), reply.content, sent, weighted_by, number, digest
-        )
+        party = _simulated_party(context, told) if is_simulated else _party(context)
+        # A simulation may hand this node's next message to another process, which must be able to open the store.
+        with party if is_simulated else nullcontext():
+            _agree(party, told, number, digest)
+            content = _averaged(
+                party.open(str(told["job"])), reply.content, sent, weighted_by, number, digest
+            )
     except Exception:
+        if is_simulated:
+            raise
         # The reason may have values of this bank in it, and errors go to the server.
         _log.exception("no mean")
         why = "secure averaging failed: the log of this SuperNode has the reason"
@@ -95,7 +110,7 @@ def secure(message: Message, context: Context, call_next: Callable[..., Message]
 
 
 def _hash_request(message: Message, told: ConfigRecord) -> bytes:
-    """Returns a hash of all that the server asks of a bank."""
+    """Returns a hash of the server's entire request."""
     sent = message.content
     seen = hashlib.sha256(repr((message.metadata.message_type, dict(told))).encode())
     for record, arrays in sent.array_records.items():
@@ -108,7 +123,7 @@ def _hash_request(message: Message, told: ConfigRecord) -> bytes:
 
 
 def _digest(asked: bytes, own: RecordDict) -> npt.NDArray[np.float64]:
-    """Returns numbers in [0, 1) that tell a request, and the form of the reply, from others."""
+    """Returns a digest of the request and of the reply's layout, as numbers in [0, 1)."""
     arrays = [
         (record, name, one.dtype, tuple(one.shape))
         for record, named in own.array_records.items()
@@ -124,9 +139,10 @@ def _digest(asked: bytes, own: RecordDict) -> npt.NDArray[np.float64]:
 
 
 def _agree(party: Party, told: ConfigRecord, number: int, digest: npt.NDArray[np.float64]) -> None:
-    """Checks that all banks have the same digest, before any weights are given.
+    """Checks that all banks have the same digest, before any bank submits weights.
 
-    The server creates the jobs and can read their means. So a check within the mean of the weights would come too late.
+    The server creates the jobs and can read their means, so a check within the mean of the weights would come too
+    late.
     """
     if "check" not in told:
         raise PermissionError(
@@ -138,6 +154,39 @@ def _agree(party: Party, told: ConfigRecord, number: int, digest: npt.NDArray[np
             "the server did not send all banks the same model and settings, by which it could single one out, or their "
             "replies differ in names or shapes: this bank gives no weights"
         )
+
+
+def _is_simulated(context: Context) -> bool:
+    """Checks whether this node runs in Flower's simulation, where one user owns the server and all nodes.
+
+    Only such a node may use services that the server names. Real SuperNodes often have a `partition-id` too, and the
+    server controls the message. So the evidence is the process itself: only a simulation runs apps in Ray actors.
+    """
+    config, ray = context.node_config, sys.modules.get("ray")
+    if "quorate-store" in config or "partition-id" not in config or ray is None:
+        return False
+    return bool(ray.is_initialized()) and ray.get_runtime_context().get_actor_id() is not None
+
+
+def _simulated_party(context: Context, told: ConfigRecord) -> Party:
+    """Connects the temporary party of a simulated node."""
+    ray = sys.modules["ray"]
+    nodes, total = int(context.node_config["num-partitions"]), ray.cluster_resources()
+    needs = ray.get_runtime_context().get_assigned_resources()
+    workers = min((int(total[name] / need + 1e-9) for name, need in needs.items()), default=nodes)
+    if workers < nodes:
+        raise RuntimeError(
+            f"the simulation runs {workers} of {nodes} nodes at a time, but secure averaging requires all at once; "
+            "lower num_cpus and num_gpus in client_resources, or raise num_cpus in init_args"
+        )
+    name = f"{told['name-prefix']!s}-{context.node_config['partition-id']}"
+    return Party(
+        Path(str(told["stores"])) / name,
+        name=name,
+        aggregator=str(told["aggregator"]),
+        authorities=str(told["authorities"]).split(","),
+        seen_alone=True,
+    )
 
 
 def _party(context: Context) -> Party:
@@ -166,7 +215,7 @@ def _averaged(
     number: int,
     asked: npt.NDArray[np.float64],
 ) -> RecordDict:
-    """This bank's reply with the mean of all banks in place of every number."""
+    """Returns this bank's reply with every number replaced by the mean over all banks."""
     metrics = [
         (record, name, value)
         for record, values in own.metric_records.items()
@@ -240,10 +289,10 @@ def _own(sent: RecordDict, record: str, name: str) -> Array:
 
 
 class Secure(Strategy):
-    """A strategy whose replies are means of all banks, handed to another strategy as one reply.
+    """A strategy that passes the mean over all banks to an inner strategy, as a single reply.
 
-    `aggregator` is Quorate's, by its address or an `Aggregator`. A value beyond `clip` ends the job for all banks.
-    All nodes take part in every round, and at the same time: a simulation needs a worker for each.
+    `aggregator` is the address of Quorate's aggregator, or an `Aggregator`. A value beyond `clip` ends the job for
+    all banks. All nodes take part in every round at the same time, so a simulation needs one worker per node.
     """
 
     def __init__(
@@ -252,7 +301,8 @@ class Secure(Strategy):
         aggregator: Aggregator | str | None = None,
         *,
         clip: float = 64.0,
-        collect_seconds: float = 86_400.0,
+        round_timeout_seconds: float = 86_400.0,
+        collect_seconds: float | None = None,
     ) -> None:
         for name in ("fraction_train", "fraction_evaluate"):
             if 0.0 < getattr(strategy, name, 1.0) < 1.0:
@@ -270,20 +320,40 @@ class Secure(Strategy):
             aggregator if isinstance(aggregator, Aggregator) else Aggregator(aggregator)
         )
         self.clip = clip
-        self.collect_seconds = collect_seconds
+        # `collect_seconds` is the old name of `round_timeout_seconds`.
+        self.collect_seconds = round_timeout_seconds if collect_seconds is None else collect_seconds
         self._job: str | None = None
         #: The job in which the banks compare what they were asked.
         self._check = ""
         self._nodes: list[int] = []
         self._asked = 0
+        #: In a simulation: the folder of the nodes' stores, and the settings of their parties.
+        self._stores: tempfile.TemporaryDirectory[str] | None = None
+        self._simulation: dict[str, str] = {}
 
-    def _ask(self, messages: Iterable[Message], arrays: ArrayRecord) -> list[Message]:
-        """Names the job in every message."""
+    def _prepare_simulation(self) -> None:
+        """Creates the settings that simulated nodes use instead of a `node_config`."""
+        self._stores = tempfile.TemporaryDirectory(
+            prefix="quorate-flower-", ignore_cleanup_errors=True
+        )
+        authorities = self.aggregator._ask("GET", "/v1/aggregator")["authorities"]
+        self._simulation = {
+            "stores": self._stores.name,
+            # The authorities remember the keys of each name, so every run needs new names.
+            "name-prefix": f"simulated-{secrets.token_hex(4)}",
+            "aggregator": self.aggregator._url,
+            "authorities": ",".join(authority["url"] for authority in authorities),
+        }
+
+    def _ask(self, messages: Iterable[Message], arrays: ArrayRecord, grid: Grid) -> list[Message]:
+        """Adds the job's id to every message, and creates the jobs on the first call."""
         asked = list(messages)
         if not asked:
             return asked
         nodes = sorted(message.metadata.dst_node_id for message in asked)
         if self._job is None:
+            if type(grid).__name__ == "InMemoryGrid":
+                self._prepare_simulation()
             size = sum(int(array.numpy().size) for array in arrays.values())
             spec = Average(
                 title="Flower",
@@ -303,14 +373,16 @@ class Secure(Strategy):
                 "start the strategy again"
             )
         self._asked += 1
-        told = ConfigRecord({"job": self._job, "check": self._check, "round": self._asked})
+        told = ConfigRecord(
+            {"job": self._job, "check": self._check, "round": self._asked, **self._simulation}
+        )
         for message in asked:
             # Messages may share what they hold.
             message.content = RecordDict({**message.content, RECORD: told})
         return asked
 
     def _one(self, replies: Iterable[Message]) -> list[Message]:
-        """The reply that stands for all."""
+        """Checks that all replies hold the same mean, and returns one of them."""
         found = list(replies)
         failed = [reply for reply in found if reply.has_error()]
         if failed or len(found) != len(self._nodes):
@@ -333,35 +405,36 @@ class Secure(Strategy):
     def configure_train(
         self, server_round: int, arrays: ArrayRecord, config: ConfigRecord, grid: Grid
     ) -> Iterable[Message]:
-        """As the inner strategy, with the job's name."""
-        return self._ask(self.strategy.configure_train(server_round, arrays, config, grid), arrays)
+        """Returns the inner strategy's training messages, with the job's id added."""
+        asked = self.strategy.configure_train(server_round, arrays, config, grid)
+        return self._ask(asked, arrays, grid)
 
     def aggregate_train(
         self, server_round: int, replies: Iterable[Message]
     ) -> tuple[ArrayRecord | None, MetricRecord | None]:
-        """What the inner strategy makes of the mean."""
+        """Passes the mean of the training replies to the inner strategy."""
         return self.strategy.aggregate_train(server_round, self._one(replies))
 
     def configure_evaluate(
         self, server_round: int, arrays: ArrayRecord, config: ConfigRecord, grid: Grid
     ) -> Iterable[Message]:
-        """As the inner strategy, with the job's name."""
+        """Returns the inner strategy's evaluation messages, with the job's id added."""
         asked = self.strategy.configure_evaluate(server_round, arrays, config, grid)
-        return self._ask(asked, arrays)
+        return self._ask(asked, arrays, grid)
 
     def aggregate_evaluate(
         self, server_round: int, replies: Iterable[Message]
     ) -> MetricRecord | None:
-        """What the inner strategy makes of the mean."""
+        """Passes the mean of the evaluation replies to the inner strategy."""
         found = list(replies)
         return self.strategy.aggregate_evaluate(server_round, self._one(found) if found else found)
 
     def summary(self) -> None:
-        """As the inner strategy."""
+        """Logs the summary of the inner strategy."""
         self.strategy.summary()
 
     def start(self, *args: Any, **named: Any) -> Result:
-        """As every strategy; the job ends with it."""
+        """Runs the strategy, and then cancels its jobs."""
         try:
             return super().start(*args, **named)
         finally:
@@ -371,6 +444,9 @@ class Secure(Strategy):
                     self.aggregator.cancel(job)
                 except _core.Error as error:
                     _log.warning("job %s was not cancelled: %s", job, error)
+            if self._stores is not None:
+                self._stores.cleanup()
+            self._stores, self._simulation = None, {}
 
 
 def _same(one: RecordDict, other: RecordDict) -> bool:

@@ -1,4 +1,4 @@
-"""Frames of pandas, polars and pyarrow, dictionaries of arrays, as the one table of the library."""
+"""Converts pandas, polars and pyarrow frames, and dictionaries of arrays, to the library's table type."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from . import _core
 
 
 def to_frame(data: Any) -> _core.Frame:
-    """The table of a frame, or of a dictionary of columns."""
+    """Converts a frame or a dictionary of columns to a table."""
     if isinstance(data, _core.Frame):
         return data
     if hasattr(data, "reset_index"):

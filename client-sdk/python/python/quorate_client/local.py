@@ -34,13 +34,14 @@ def local(
     on_event: Listener | None = None,
     allow_repeats: bool = False,
 ) -> Local:
-    """An aggregator, key authorities and parties, with fresh stores, until the `with` block ends.
+    """Runs an aggregator, key authorities and parties with fresh stores, until the `with` block ends.
 
-    In a notebook, write `q = local()`: it starts when it is first used, and runs until `q.close()`. With
-    `allow_repeats` the parties give the same values to several jobs, so that you can run a cell again.
+    In a notebook, write `q = local()`. The services then start on first use and run until `q.close()`. With
+    `allow_repeats`, the parties may contribute the same values to several jobs, so you can run a cell again.
 
-    `parties` is their number, or their names for a job that names them. Services listen on free ports of
-    this machine alone, and end with this process, however it ends. Jobs with the scheme elgamal need one authority.
+    `parties` is the number of parties, or their names if a job names its parties. The services listen on free
+    loopback ports, and stop when this process ends, even if it crashes. Jobs with the scheme elgamal require
+    `authorities=1`.
     """
     if isinstance(parties, int):
         parties = [f"party-{index}" for index in range(parties)]
@@ -118,7 +119,7 @@ class Local:
         return self
 
     def _start(self, folder: Path, name: str, role: str, words: list[str]) -> str:
-        """Starts a service and returns its address, once it takes requests."""
+        """Starts a service, and returns its address once it accepts requests."""
         log = folder / f"{name}.log"
         line = [binary.path(), role, "--store", str(folder / name), "--until-stdin-closes", *words]
         if "--listen" not in words:
@@ -140,9 +141,9 @@ class Local:
         return self.aggregator.create(spec)
 
     def run(self, part: Callable[[Party], T]) -> list[T]:
-        """What every party's part returns; they run side by side.
+        """Calls `part` for all parties concurrently, and returns the results.
 
-        When one fails, the others need not wait for it: their calls end, too, and its error is raised.
+        If one call fails, this method interrupts the other calls and raises the error.
         """
         with ThreadPoolExecutor(len(self.parties)) as threads:
             running = [threads.submit(part, party) for party in self.parties]
@@ -158,7 +159,7 @@ class Local:
             return [one.result() for one in running]
 
     def close(self) -> None:
-        """Ends everything and removes the stores."""
+        """Stops the services and parties, and deletes their stores."""
         if self._folder is None:
             return
         for party in self.parties:
@@ -183,7 +184,7 @@ class Local:
 
 
 def _until_ready(url: str, process: subprocess.Popen[str]) -> None:
-    """Returns once a service has met those that it depends on, or has ended."""
+    """Waits until a service has reached the services that it depends on, or has exited."""
     here = build_opener(ProxyHandler({}))
     while process.poll() is None:
         try:

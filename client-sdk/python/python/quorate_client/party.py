@@ -1,4 +1,4 @@
-"""A bank: a store with its keys, and the jobs that it takes part in."""
+"""A party: its store, its keys and the jobs that it takes part in."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import sys
 import threading
 import time
 import warnings
+import weakref
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -40,7 +41,7 @@ _said = ("", 0.0)
 
 
 def _say(line: str) -> None:
-    """Tells whoever looks at a terminal or notebook what a call waits for."""
+    """Prints what a call is waiting for, for the user of a terminal or notebook."""
     global _said
     now = time.monotonic()
     if line != _said[0] and now > _said[1] + QUIET:
@@ -49,7 +50,7 @@ def _say(line: str) -> None:
 
 
 class _Open:
-    """A store that this process has open: a cell that is run again goes on with it."""
+    """A store that this process has open. A notebook cell that runs again reuses it."""
 
     def __init__(self, store: str, settings: str) -> None:
         self.settings = settings
@@ -57,8 +58,15 @@ class _Open:
         self.jobs: dict[str, Job] = {}
         #: Says what is waited for, unless something happens before.
         self.wait: threading.Timer | None = None
-        # It tells of its connection at once.
-        self.core = _core.Party(store, settings, self._tell)
+        # Python cannot collect a cycle through the core, which keeps the store locked for as long as it exists.
+        tell = weakref.WeakMethod(self._tell)
+
+        def forward(event: str) -> None:
+            if (method := tell()) is not None:
+                method(event)
+
+        # The core reports its connection at once, so it is created last.
+        self.core = _core.Party(store, settings, forward)
 
     def _tell(self, event: str) -> None:
         found = json.loads(event)
@@ -82,7 +90,7 @@ _turns: defaultdict[str, threading.Lock] = defaultdict(threading.Lock)
 
 
 def _forget() -> None:
-    """In a forked process nothing of it works."""
+    """Forgets all open stores, which a forked process cannot use."""
     _open.clear()
     _turns.clear()
 
@@ -91,19 +99,21 @@ os.register_at_fork(after_in_child=_forget)
 
 
 class Party:
-    """The party of a store, connected to its services.
+    """A party that is connected to its services.
 
-    Who joined them by the lines of their operators (`quorate join`) gives the store alone; others give `name`,
-    `aggregator` and `authorities`. The other arguments are what this party accepts: the least number of honest
-    parties behind a sum (`min_k`) beside `min_colluders` others, and the most `max_epsilon` that all jobs together
-    may spend on its data. With `require_privacy`, it refuses jobs without noise, and jobs with an epsilon over 10
-    unless `max_epsilon` allows more.
+    If the party has run `quorate join`, pass only the `store`. Otherwise also pass `name`, `aggregator` and
+    `authorities`.
 
-    Exact counts of two parties show each the rows of the other. A party takes part in such a job only with
+    The other arguments define which jobs the party accepts. `min_k` is the minimum number of honest contributors to
+    a sum, in addition to `min_colluders` colluding ones. `max_epsilon` is the maximum that all jobs together may
+    spend on the party's data. With `require_privacy`, the party rejects jobs without noise, and jobs with an epsilon
+    above 10 unless `max_epsilon` allows more.
+
+    Exact counts over two parties reveal each party's rows to the other. A party takes part in such a job only with
     `seen_alone`.
 
-    `on_event` is called with what happens, as dictionaries, from other threads. Without it, what this party's own data
-    need is a Python warning, and stderr tells what a call waits for and how long that may take.
+    `on_event` receives each event as a dictionary, on another thread. Without it, problems with this party's data
+    become Python warnings, and stderr shows what a call is waiting for and how long that may take.
     """
 
     def __init__(
@@ -154,20 +164,23 @@ class Party:
 
     @property
     def name(self) -> str:
-        """Its name in rosters."""
+        """The party's name, as the services know it."""
         return self._open.core.name
 
     def open(self, job: str) -> Job:
-        """The job of this id. The same again for one that is open already."""
+        """Returns the job with this id. If the job is already open, returns the same object."""
         known = self._open.jobs.get(job)
         return known or self._open.jobs.setdefault(job, Job(self._open.core, job))
 
     def interrupt(self) -> None:
-        """Ends the waits of other threads on this party. A vector that was given stands."""
+        """Interrupts the calls that other threads are making on this party. Submitted vectors remain submitted."""
         self._open.core.interrupt()
 
     def close(self) -> None:
-        """Closes the store, so that another process may open it. Jobs go on when it is opened again."""
+        """Closes the store. Jobs resume when it is reopened.
+
+        Another process can open the store once no variable refers to this party or its jobs.
+        """
         with _turns[str(self.store)]:
             _close(self._open)
             if _open.get(str(self.store)) is self._open:
@@ -216,27 +229,27 @@ class Job:
 
     @property
     def kind(self) -> str:
-        """What it computes: `sum`, `average`, `stats`, `train` and so on."""
+        """The kind of job: `sum`, `average`, `stats`, `train` and so on."""
         return next(iter(self._workload))
 
     @property
     def spec(self) -> dict[str, Any]:
-        """The settings of what it computes."""
+        """The settings of the job's workload."""
         spec: dict[str, Any] = self._workload[self.kind]
         return spec
 
     @property
     def rounds(self) -> int:
-        """Rounds of the whole job."""
+        """The total number of rounds."""
         return int(self.spec.get("rounds", 1))
 
     @property
     def next_round(self) -> int:
-        """The round that the next vector is for, from 0: after a restart not the first."""
+        """The round of the next vector, starting at 0. After a restart it continues where the party stopped."""
         return self._vectors().state()[0]
 
     def status(self) -> dict[str, Any]:
-        """Where the job stands, as the aggregator says."""
+        """Returns the job's status from the aggregator."""
         found: dict[str, Any] = json.loads(self._core.status(self.id))
         return found
 
@@ -248,7 +261,7 @@ class Job:
 
     @contextmanager
     def _going_on(self) -> Iterator[None]:
-        """After a failure the next call takes the job up again; a mistake in what was given is none."""
+        """Closes the job after a failure, so that the next call resumes it. Invalid arguments leave it open."""
         try:
             yield
         except _core.Error as error:
@@ -258,7 +271,7 @@ class Job:
 
     @contextmanager
     def _giving(self, vector: Any, weight: int = 1) -> Iterator[None]:
-        """Warns if a round that was interrupted gets other values, because the first ones stand."""
+        """Warns if an interrupted round gets different values, because the round keeps the first ones."""
         number = self.next_round
         if self._pending is not None and self._pending[0] == number:
             if self._pending[1] != _digest(vector, weight):
@@ -277,13 +290,13 @@ class Job:
             raise
 
     def _check(self, *kinds: str) -> None:
-        """Refuses a call that is for jobs of another kind."""
+        """Rejects a call that applies to another kind of job."""
         if self.kind not in kinds:
             call = self.kind if self.kind in CALLS else "fit"
             raise TypeError(f"this job is one of [{self.kind}]: take part in it by job.{call}(...)")
 
     def sum(self, values: Any) -> Opened:
-        """Gives a vector of whole numbers, waits for the others, and returns the sum."""
+        """Contributes a vector of integers, waits for the other parties, and returns the sum."""
         self._check("sum")
         vector = np.asarray(values)
         if vector.dtype == np.uint64:
@@ -346,7 +359,7 @@ class Job:
         return np.array([2**16, *np.frombuffer(found, dtype="<u2")[: LAYOUT_VALUES - 1]]) / 2.0**16
 
     def latest(self, like: Any) -> Any:
-        """The last mean in the form of `like`, for a program that begins again; `None` before the first."""
+        """Returns the last mean in the structure of `like`, for use after a restart, or `None` if there is none yet."""
         own, rebuild = flatten(like)
         found = self._latest(self._padded(own).size)
         return None if found is None else rebuild(found[: own.size])
@@ -371,34 +384,34 @@ class Job:
         return json.loads(self._core.take_part(self.id, to_frame(data), own, lose, score))
 
     def stats(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Statistics:
-        """Takes part in a job of statistics with a frame, and returns what the sum of all tells.
+        """Takes part in a statistics job with a frame, and returns the statistics over all parties.
 
-        The same question again is answered from the store. `schema` is this party's own schema file, whose lines say
-        what its data call otherwise. If the job has no place for a larger share of a column than `lose`, this party
-        warns you and takes part without any row, which the others do not see; in a job with noise it only warns you.
+        A repeated call returns the stored result. `schema` is this party's own schema file, which maps its data to
+        the job's columns. `lose` is the maximum fraction of a column that may be outside the job's range or
+        categories. If a column exceeds it, the party warns you and contributes no rows, which the others cannot see.
+        In a job with noise, the party only warns you.
         """
         self._check("stats")
         left = self._take_part(data, schema, lose, None)
         return Statistics.of(left["model"]["statistics"])
 
     def tune(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Tuned:
-        """Tries the job's settings on a frame, and returns which are best for the rows of all."""
+        """Tries the job's candidate settings on a frame, and returns the best ones over all parties' rows."""
         self._check("tune")
         left = self._take_part(data, schema, lose, None)
         return Tuned.of(left["model"])
 
     def evaluate(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Evaluation:
-        """Scores a frame with the job's model, and returns how good it is on the rows of all."""
+        """Scores a frame with the job's model, and returns the model's quality over all parties' rows."""
         self._check("evaluate")
         return Evaluation(self._take_part(data, schema, lose, None)["model"])
 
     def compare(
         self, data: Any, *, schema: Any = None, lose: float | None = None
     ) -> dict[str, Any]:
-        """Scores a frame with both models of the job, and returns what the rows of all parties tell.
+        """Scores a frame with both of the job's models, and returns the comparison over all parties' rows.
 
-        That is the `better` model, `old` or `new`, and their `figures`, each with the 95 % confidence `interval` of the
-        difference.
+        `better` is `old` or `new`. Each entry of `figures` has the 95 % confidence `interval` of the difference.
         """
         self._check("compare")
         model = self._take_part(data, schema, lose, None)["model"]
@@ -406,20 +419,21 @@ class Job:
         return found
 
     def audit(self, data: Any, *, schema: Any = None, lose: float | None = None) -> dict[str, Any]:
-        """Attacks the job's model with the frame that it was trained on, and returns what all parties found:
-        `epsilon`, a lower bound, beside what the training has `claimed`, and whether that is an `alarm`.
+        """Attacks the job's model with its training frame, and returns the result over all parties.
+
+        `epsilon` is a measured lower bound, `claimed` is the training's epsilon, and `alarm` flags a contradiction.
         """
         self._check("audit")
         found: dict[str, Any] = self._take_part(data, schema, lose, None)["model"]["audit"]
         return found
 
     def fit(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Model:
-        """Trains a built-in model with the others on a frame, until the job ends."""
+        """Trains a built-in model on a frame with the other parties, until the job ends."""
         self._check("train", "evaluated", "fair", "tree", "bayes", "boost", "next")
         return Model(self._take_part(data, schema, lose, None)["model"])
 
     def vertical(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Part:
-        """Trains on this party's columns of rows that others have, too."""
+        """Trains on this party's columns of the rows that it shares with the other parties."""
         self._check("vertical")
         left = self._take_part(data, schema, lose, None)
         found = left["scores"]
@@ -430,8 +444,10 @@ class Job:
     def payments(
         self, *, accounts: Any = None, payments: Any = None, score: int | None = None
     ) -> Scores | None:
-        """Takes part in a payments job: a bank gives its `accounts` and answers until the job ends; the network gives
-        its `payments`, and gets their scores, of at most `score` payments.
+        """Takes part in a payments job.
+
+        A bank passes its `accounts` and answers queries until the job ends. The network passes its `payments` and
+        gets scores for at most `score` of them.
         """
         self._check("payments")
         if (accounts is None) == (payments is None):
@@ -445,7 +461,7 @@ class Job:
         return Scores(rows, values, [name for _, _, name in found])
 
     def close(self) -> None:
-        """Lets go of the job, which goes on when it is opened again."""
+        """Closes the job at this party. It resumes when you open it again."""
         if self._rounds is not None:
             self._rounds.close()
             self._rounds = self._pending = None

@@ -1,4 +1,4 @@
-"""What jobs open, as values."""
+"""The results of jobs, as Python values."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ if TYPE_CHECKING:
     from .party import Job
 
 
-#: Most lines of a list in a summary.
+#: Maximum number of lines of a list in a summary.
 SHOWN = 8
 
 
 def _summary(title: str, lines: Iterable[str]) -> str:
-    """Returns what a notebook shows of a result: a title, and the first lines."""
+    """Returns a result's summary for a notebook: a title and the first lines."""
     all_lines = [textwrap.shorten(line, 150, placeholder=" …") for line in lines]
     more = [f"… and {len(all_lines) - SHOWN} more"] if len(all_lines) > SHOWN else []
     return "\n  ".join([title, *all_lines[:SHOWN], *more])
@@ -45,29 +45,29 @@ class Opened:
 
     #: The sum.
     values: npt.NDArray[np.int64]
-    #: Who is in it.
+    #: Names of the contributors.
     members: list[str]
-    #: Its round, from 0.
+    #: Round number, starting at 0.
     round: int
 
 
 @dataclass(frozen=True)
 class Mean:
-    """What is known of a mean beside its values."""
+    """The metadata of a mean."""
 
-    #: Who is in it.
+    #: Names of the contributors.
     members: list[str]
-    #: Rows behind it.
+    #: Total number of rows.
     rows: int
-    #: Its round, from 0.
+    #: Round number, starting at 0.
     round: int
 
 
 @dataclass(frozen=True)
 class Number:
-    """A column of numbers, over all parties."""
+    """The statistics of a numeric column over all parties."""
 
-    #: Its name.
+    #: Name of the column.
     name: str
     #: Rows with a value.
     rows: int
@@ -75,7 +75,7 @@ class Number:
     mean: float
     #: Standard deviation of the population.
     std: float
-    #: Values within 1 % of all in their bucket, lowest first.
+    #: One value per bucket, within 1 % of every value in the bucket, in ascending order.
     values: npt.NDArray[np.float64]
     #: Rows in each bucket.
     counts: npt.NDArray[np.int64]
@@ -84,14 +84,14 @@ class Number:
         return f"{self.name}: {self.rows} rows, mean {self.mean:.6g}, std {self.std:.6g}"
 
     def quantile(self, share: float) -> float:
-        """The value below which a share of the rows lies, within 1 %."""
+        """Returns a quantile, accurate to 1 %."""
         below = np.cumsum(self.counts)
         place = int(np.searchsorted(below, share * max(self.rows - 1, 0), side="right"))
         return float(self.values[min(place, len(self.values) - 1)])
 
 
 class Counts(Mapping[Any, "dict[Any, int]"]):
-    """Rows by the values of categories: `counts["country"]`, `counts["country", "fraud"]`."""
+    """Row counts by category: `counts["country"]`, `counts["country", "fraud"]`."""
 
     def __init__(self, found: Mapping[str, Any]) -> None:
         self._found: dict[Any, dict[Any, int]] = {
@@ -123,7 +123,7 @@ class Counts(Mapping[Any, "dict[Any, int]"]):
 
 @dataclass(frozen=True)
 class Statistics:
-    """What one sum tells of the tables of all parties."""
+    """Statistics over the tables of all parties, computed from one sum."""
 
     #: Rows of all parties.
     rows: int
@@ -142,7 +142,7 @@ class Statistics:
 
     @classmethod
     def of(cls, found: Mapping[str, Any]) -> Statistics:
-        """From the key `statistics` of a job's result."""
+        """Builds the statistics from the key `statistics` of a job's result."""
         numbers = {}
         for one in found["numbers"]:
             values = np.array([value for value, _ in one["histogram"]], dtype=np.float64)
@@ -163,7 +163,7 @@ class Statistics:
         return {name: one.std for name, one in self.numbers.items()}
 
     def quantile(self, shares: float | Sequence[float]) -> dict[str, Any]:
-        """Quantiles by column: a number, or an array for several shares."""
+        """Returns quantiles by column: a number, or an array if you pass several fractions."""
         if isinstance(shares, int | float):
             return {name: one.quantile(shares) for name, one in self.numbers.items()}
         return {
@@ -172,13 +172,13 @@ class Statistics:
         }
 
     def histogram(self, column: str) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.float64]]:
-        """Rows in each bucket of a column, and the bucket's value: buckets are 2 % wide."""
+        """Returns the row count and the value of each bucket of a column. Buckets are 2 % wide."""
         return self.numbers[column].counts, self.numbers[column].values
 
 
 @dataclass(frozen=True)
 class Evaluation:
-    """How good a model is on the rows of all parties."""
+    """The quality of a model on the rows of all parties."""
 
     #: The job's result, as `quorate drift` reads it.
     document: dict[str, Any]
@@ -190,36 +190,36 @@ class Evaluation:
 
     @property
     def all(self) -> dict[str, Any]:
-        """Figures on all rows, such as `rows`, `auc`, `average_precision`, `recall` and `log_loss`."""
+        """Metrics over all rows, such as `rows`, `auc`, `average_precision`, `recall` and `log_loss`."""
         found: dict[str, Any] = self._found["all"]
         return found
 
     @property
     def by(self) -> dict[tuple[str, str], dict[str, Any]]:
-        """The same on the rows with one value of a column: `by["month", "2026-06"]`."""
+        """Metrics over the rows that have one value in a column: `by["month", "2026-06"]`."""
         return {(one["column"], one["value"]): one for one in self._found["by"]}
 
     @property
     def groups(self) -> dict[tuple[str, str], dict[str, Any]]:
-        """What the model decides for groups of people, and how that differs from the largest group."""
+        """The model's decisions for each group of people, and their difference from the largest group."""
         return {(one["column"], one["value"]): one for one in self._found["groups"]}
 
     @property
     def changes(self) -> list[dict[str, Any]]:
-        """What is otherwise for a value of a column of `by` than for its first one."""
+        """The differences between each value of a `by` column and its first value."""
         found: list[dict[str, Any]] = self._found["changes"]
         return found
 
     @property
     def doubts(self) -> list[str]:
-        """What these figures cannot tell, and columns with values that are missing, clipped or unknown."""
+        """Caveats about these metrics, and the columns that have missing, clipped or unknown values."""
         found: list[str] = self._found.get("doubts", [])
         return found
 
     def changes_since(self, before: Evaluation) -> list[dict[str, Any]]:
-        """What is otherwise than in an earlier evaluation, such as one of the rows of the training.
+        """Returns the differences from an earlier evaluation, such as one on the training rows.
 
-        What the two are too few to tell is a Python warning.
+        If there are too few rows to detect a difference, the method issues a Python warning.
         """
         both = (json.dumps(before.document), json.dumps(self.document))
         found: list[dict[str, Any]] = json.loads(_core.drift(*both))
@@ -233,7 +233,7 @@ class Evaluation:
 
 @dataclass(frozen=True)
 class Model:
-    """A trained model, as `quorate predict` and `quorate card` read it."""
+    """A trained model, in the format that `quorate predict` and `quorate card` read."""
 
     #: The file's content.
     document: dict[str, Any]
@@ -248,10 +248,10 @@ class Model:
         return _summary(title, [f"job {self.document.get('job')}", *last])
 
     def save(self, path: str | PathLike[str]) -> None:
-        """Writes the file as a whole.
+        """Writes the file atomically.
 
-        If it holds a model and this document is none, such as that of an evaluation, the document goes to a file beside
-        it, which a warning names.
+        If the file holds a model and this document is another result, such as an evaluation, the method keeps the
+        model. It writes to another file in the same folder, and names that file in a warning.
         """
         path = Path(path).expanduser()
         place = _core.save(json.dumps(self.document), path)
@@ -265,10 +265,10 @@ class Model:
             return cls(json.load(file))
 
     def export(self, format: str, path: str | PathLike[str]) -> list[dict[str, str]]:
-        """Writes the model as a file that other systems read: `xgboost`, `onnx`, `pmml` or `sql`.
+        """Exports the model as `xgboost`, `onnx`, `pmml` or `sql`.
 
-        Returns what the file reads: for each input its `name`, what it `holds`, and how a value that is `missing` is
-        written.
+        Returns the inputs of the exported model: each has a `name`, what it `holds`, and how to write a `missing`
+        value.
         """
         content, inputs = _core.export(json.dumps(self.document), format)
         with open(Path(path).expanduser(), "wb") as file:
@@ -277,17 +277,18 @@ class Model:
         return found
 
     def to_sklearn(self) -> Any:
-        """The same model as a fitted pipeline of scikit-learn, which takes a frame with the job's columns.
+        """Returns the model as a fitted scikit-learn pipeline that accepts a frame with the job's columns.
 
-        It reads rows as `scores` does, so a process that loads it from a file needs this package.
+        The pipeline reads rows as `scores` does, so a process that loads it from a file needs this package.
         """
         from .sklearn import from_model
 
         return from_model(self.document)
 
     def to_xgboost(self) -> Any:
-        """Boosted trees as an `xgboost.Booster`: its rows are
-        `xgboost.DMatrix(model.features(frame), feature_names=booster.feature_names)`.
+        """Returns boosted trees as an `xgboost.Booster`.
+
+        Its input is `xgboost.DMatrix(model.features(frame), feature_names=booster.feature_names)`.
         """
         import xgboost
 
@@ -298,9 +299,9 @@ class Model:
     def scores(
         self, data: Any, *, schema: str | PathLike[str] | None = None
     ) -> npt.NDArray[np.float64]:
-        """For each row of a frame a value for each class, or the number that is predicted, as `quorate predict` has.
+        """Returns a score per class, or the predicted number, for each row of a frame, as `quorate predict` does.
 
-        `schema` is this party's own schema file. What does not fit the model is a Python warning.
+        `schema` is this party's own schema file. Values that do not fit the model cause a Python warning.
         """
         frame = to_frame(data)
         scores = _core.scores(
@@ -318,10 +319,10 @@ class Model:
         share: float | None = None,
         schema: str | PathLike[str] | None = None,
     ) -> npt.NDArray[np.int64]:
-        """Places of the rows of a frame that are alerts, the highest score first, as `quorate predict` chooses them.
+        """Returns the positions of the alerts in a frame, highest score first, as `quorate predict` selects them.
 
-        With `precision` these are the rows above the score from which this share of the rows that were held out of the
-        training was right; with `number` or `share` so many rows, or such a share of them.
+        With `precision`, alerts are the rows above the score that reached this precision on the validation rows.
+        `number` selects that many rows, and `share` that fraction of the rows.
         """
         if (precision, number, share).count(None) != 2:
             raise ValueError("choose alerts by one of precision, number and share")
@@ -336,16 +337,17 @@ class Model:
     def reasons(
         self, data: Any, count: int = 3, *, schema: str | PathLike[str] | None = None
     ) -> list[str]:
-        """For each row of a frame the `count` columns that moved its score most, as `quorate predict` writes them."""
+        """Returns the `count` columns that changed each row's score most, as `quorate predict` writes them."""
         texts: list[str] = self._explain(data, count, schema)["texts"]
         return texts
 
     def contributions(
         self, data: Any, *, schema: str | PathLike[str] | None = None
     ) -> dict[str, npt.NDArray[np.float64]]:
-        """What each feature added to the log-odds of each row, as columns for a frame.
+        """Returns each feature's contribution to the log-odds of each row, as columns for a frame.
 
-        All rows begin with `(start)`. Of boosted trees these are the Shapley values that XGBoost's `pred_contribs` has.
+        `(start)` is the base value of all rows. For boosted trees these are the Shapley values of XGBoost's
+        `pred_contribs`.
         """
         found = self._explain(data, 0, schema)
         names = [*found["features"], "(start)"]
@@ -357,10 +359,10 @@ class Model:
         return json.loads(_core.reasons(json.dumps(self.document), to_frame(data), count, own))
 
     def suspicious(self, data: Any) -> list[dict[str, Any]]:
-        """Rows of a frame that somebody may have poisoned, as `quorate party check-rows` finds them.
+        """Returns the rows of a frame that may have been poisoned, as `quorate party check-rows` does.
 
-        For each class with some: its name as `class`, the one that they look like, the columns that give them away, and
-        their places as `rows`.
+        Each affected class has an entry with its name (`class`), the class that the rows resemble, the columns that
+        reveal them, and their positions (`rows`).
         """
         found: list[dict[str, Any]] = json.loads(
             _core.suspicious(json.dumps(self.document), to_frame(data))
@@ -372,7 +374,7 @@ class Model:
         return job.evaluate(data)
 
     def features(self, data: Any) -> npt.NDArray[np.float32]:
-        """The rows of a frame as the booster takes them: numbers, and 1 or 0 for each level of a category."""
+        """Returns a frame's rows as input to the booster: numbers, and 1 or 0 for each level of a category."""
         frame = to_frame(data)
         found = np.frombuffer(_core.features(json.dumps(self._workload()), frame), dtype=np.float32)
         return found.reshape(frame.shape[0], -1)
@@ -395,7 +397,7 @@ class Tuned:
 
     #: The settings.
     best: dict[str, float]
-    #: The log loss that is expected of them.
+    #: Expected log loss with these settings.
     loss: float
     #: The settings that were tried, each with its mean log loss over all rows, and a bound on that of the bank that it
     #: suits least.
@@ -405,7 +407,7 @@ class Tuned:
 
     @classmethod
     def of(cls, document: Mapping[str, Any]) -> Tuned:
-        """From a job's result."""
+        """Builds the settings from a job's result."""
         found = document["tuning"]
         tried = [(one["setting"], one["loss"], one["worst"]) for one in found["tried"]]
         return cls(found["best"], found["expected"], tried, document["next_job"])
@@ -413,7 +415,7 @@ class Tuned:
 
 @dataclass(frozen=True)
 class Scores:
-    """Scores of rows, by their place in the table that was given."""
+    """Scores of rows, indexed by their position in the input table."""
 
     #: Rows, from 0.
     rows: npt.NDArray[np.int64]
@@ -425,7 +427,7 @@ class Scores:
 
 @dataclass(frozen=True)
 class Part:
-    """A party's part of a model over columns of several parties."""
+    """One party's part of a vertically trained model."""
 
     #: Its features and their weights, as `quorate party --model` writes them.
     document: dict[str, Any]

@@ -17,7 +17,9 @@ from .frames import to_frame
 
 @dataclass(frozen=True)
 class Schema:
-    """What a party tells of its columns, or several agree on. It holds no single row's values."""
+    """A description of one party's columns, or of the columns that several agree on. It holds no single row's
+    values.
+    """
 
     #: The file that `quorate schema` prints, as a dictionary.
     fields: Mapping[str, Any]
@@ -40,11 +42,12 @@ class Schema:
         keep: Sequence[str] = (),
         positive: str | None = None,
     ) -> Schema:
-        """The schema of a frame, made to be sent: ranges are powers of two, and no value of few rows is told.
+        """Infers a schema that you can share: ranges are rounded to powers of two, and rare values are omitted.
 
-        `target` is the column to predict, `categorical` names columns that hold codes, `ignore` those to leave out.
-        Columns that seem to identify people or accounts are left out with a warning, unless `keep` names them.
-        `positive` is the class to find: by default the one that means fraud, default or yes, else the rarer one.
+        `target` is the column to predict, `categorical` names columns that hold codes, and `ignore` names columns to
+        omit. Columns that seem to identify people or accounts are omitted with a warning, unless `keep` names them.
+        `positive` is the positive class. The default is the class that means fraud, default or yes, or else the
+        rarer one.
         """
         found = _core.infer(
             to_frame(data), target, list(identifiers), list(categorical), list(ignore), list(keep)
@@ -59,9 +62,9 @@ class Schema:
 
     @classmethod
     def join(cls, *schemas: Schema, **named: Schema) -> Schema:
-        """One schema that all of these fit into; parties can be given by name.
+        """Merges schemas into one that fits them all. You can pass them by party name.
 
-        Raises `ValueError` with a line for each point in which they contradict each other, and what settles it.
+        Raises `ValueError` if they conflict, with one line per conflict and the setting that resolves it.
         """
         parties = {f"party-{number}": one for number, one in enumerate(schemas, 1)} | named
         if not all(isinstance(one, Schema) for one in parties.values()):
@@ -85,7 +88,7 @@ class Schema:
 
     @property
     def positive(self) -> str | None:
-        """The class to find, if there are two."""
+        """The positive class, if there are two classes."""
         return self.fields.get("positive")
 
     @property
@@ -94,7 +97,7 @@ class Schema:
         return self.fields.get("target")
 
     def ranges(self) -> dict[str, tuple[float, float]]:
-        """Of each number the middle of its declared range, and half its width."""
+        """The midpoint and the half-width of each numeric column's declared range."""
         found = {}
         for column in self.fields["columns"]:
             kind = column["kind"]
@@ -105,7 +108,7 @@ class Schema:
         return found
 
     def for_job(self) -> dict[str, Any]:
-        """The part that a job has."""
+        """Returns the part of the schema that goes into a job."""
         if not self.fields.get("target"):
             raise ValueError(
                 "this schema has no target: infer it with the column to predict, or any category"
