@@ -17,57 +17,9 @@ use quorate_crypto::sum::{
 };
 use quorate_lab::clock::peak_rss_bytes;
 use quorate_lab::mix;
-use serde::Serialize;
 
+use super::sum_report::{SumReport, min_and_median};
 use super::{BenchSum, progress, round, sum_bits, timed};
-
-/// The result. Names are stable; a figure a scheme does not have is null.
-///
-/// Figures named `_ns_per_coord` are minima over the runs, `_median` their medians. The party's is
-/// for one party, the authority's for one authority with all members, the aggregator's for taking
-/// in all n ciphertexts, the opening's for all functional keys and the final step.
-#[derive(Debug, Serialize)]
-pub(super) struct Report {
-    scheme: &'static str,
-    parties: u32,
-    dim: u64,
-    bits: u32,
-    authorities: u32,
-    ring_bits: u32,
-    suite: u8,
-    repeats: usize,
-    clock: &'static str,
-    party_ns_per_coord: f64,
-    party_ns_per_coord_median: f64,
-    aggregator_ns_per_coord: f64,
-    aggregator_ns_per_coord_median: f64,
-    authority_ns_per_coord: Option<f64>,
-    authority_ns_per_coord_median: Option<f64>,
-    decryptor_ns_per_coord: Option<f64>,
-    opening_ns_per_coord: f64,
-    opening_ns_per_coord_median: f64,
-    /// Verified sums only.
-    commit_ns_per_coord: Option<f64>,
-    /// Ciphertext bytes of one party.
-    bytes_up_per_coord: f64,
-    /// Bytes of the opened sum that one party reads.
-    bytes_down_per_coord: f64,
-    /// One authority's functional key for the whole sum.
-    key_bytes: Option<u64>,
-    peak_rss_bytes: Option<u64>,
-    /// The party's work by bare library calls: a keystream and an addition per authority, or the
-    /// group operations of one coordinate.
-    baseline_ns_per_coord: f64,
-    baseline_ns_per_coord_median: f64,
-    party_ratio: f64,
-    /// The aggregator's and the opening's group operations, giant steps as these sums need them.
-    opener_baseline_ns_per_coord: Option<f64>,
-    opener_ratio: Option<f64>,
-    giant_steps_per_coord: Option<f64>,
-    /// Tables built once per process.
-    setup_ns: u64,
-    pub(super) exact: bool,
-}
 
 /// CPU time by role of one run.
 #[derive(Clone, Copy, Default)]
@@ -94,11 +46,19 @@ struct Bench {
     uses_group: bool,
 }
 
+/// Checks whether this bench applies: parties encrypt each coordinate separately, and only authorities help to decrypt.
+pub(super) fn can_stream(scheme: &dyn SumScheme) -> bool {
+    let roles = scheme.info().steps.iter().map(|step| step.by);
+    let shape = SumShape { ring: Ring::Z32, dim: 1, parties: 2, authorities: 1, bits: 8 };
+    roles.eq([Role::Party, Role::Authority])
+        && matches!(scheme.encoded_len(&shape, 0), Some(EncodedLen::PerCoordinate(_)))
+}
+
 /// Runs the bench.
-///
-/// # Errors
-/// A shape the scheme refuses, or a scheme without bench.
-pub(super) fn measure(args: &BenchSum, scheme: &'static dyn SumScheme) -> anyhow::Result<Report> {
+pub(super) fn measure(
+    args: &BenchSum,
+    scheme: &'static dyn SumScheme,
+) -> anyhow::Result<SumReport> {
     let bench = Bench::new(args, scheme)?;
     let repeats = args.repeats.unwrap_or(if bench.uses_group { 3 } else { 9 }) as usize;
     let mut setup_ns = 0;
@@ -128,10 +88,6 @@ pub(super) fn measure(args: &BenchSum, scheme: &'static dyn SumScheme) -> anyhow
 
 impl Bench {
     fn new(args: &BenchSum, scheme: &'static dyn SumScheme) -> anyhow::Result<Self> {
-        let roles: Vec<Role> = scheme.info().steps.iter().map(|step| step.by).collect();
-        if roles != [Role::Party, Role::Authority] {
-            bail!("no bench for the steps of {}", args.scheme);
-        }
         ensure!((1..=62).contains(&args.bits), "bits must be within 1..=62");
         let sum_bits = sum_bits(args.bits + 1, args.parties);
         ensure!(sum_bits <= 64, "sums of {sum_bits} bits do not fit a 64-bit ring");
@@ -307,14 +263,11 @@ impl Bench {
         steps: u64,
         setup_ns: u64,
         exact: bool,
-    ) -> Report {
+    ) -> SumReport {
         let SumShape { ring, dim, parties, authorities, .. } = self.context.shape;
         let n = f64::from(parties);
         let figures = |pick: fn(&Times) -> u64, per: f64| {
-            let mut each: Vec<u64> = runs.iter().map(pick).collect();
-            each.sort_unstable();
-            let pick = |index: usize| each.get(index).map_or(f64::NAN, |ns| *ns as f64);
-            [pick(0), pick(each.len() / 2)].map(|ns| ns / per / dim as f64)
+            min_and_median(runs.iter().map(|run| pick(run) as f64 / per / dim as f64))
         };
         let party = figures(|t| t.party, n);
         let aggregator = figures(|t| t.aggregator, 1.0);
@@ -328,14 +281,14 @@ impl Bench {
         };
         let opener_baseline = ops.as_ref().map(|ops| ops.opener(points, n, giant_steps));
         let total = |len: EncodedLen| len.total(dim);
-        Report {
+        SumReport {
             scheme: self.scheme.info().name,
             parties,
             dim,
             bits: args.bits,
             authorities,
             ring_bits: ring.bits(),
-            suite: args.suite.number(),
+            suite: Some(args.suite.number()),
             repeats: runs.len(),
             clock: "thread CPU time",
             party_ns_per_coord: round(party[0]),
@@ -345,6 +298,7 @@ impl Bench {
             authority_ns_per_coord: Some(round(authority[0])),
             authority_ns_per_coord_median: Some(round(authority[1])),
             decryptor_ns_per_coord: None,
+            decryptor_ns_per_coord_median: None,
             opening_ns_per_coord: round(opening[0]),
             opening_ns_per_coord_median: round(opening[1]),
             commit_ns_per_coord: None,
@@ -352,9 +306,9 @@ impl Bench {
             bytes_down_per_coord: ring.word_bytes() as f64,
             key_bytes: total(self.key_len),
             peak_rss_bytes: peak_rss_bytes(),
-            baseline_ns_per_coord: round(baseline[0]),
-            baseline_ns_per_coord_median: round(baseline[1]),
-            party_ratio: round(party[0] / baseline[0]),
+            baseline_ns_per_coord: Some(round(baseline[0])),
+            baseline_ns_per_coord_median: Some(round(baseline[1])),
+            party_ratio: Some(round(party[0] / baseline[0])),
             opener_baseline_ns_per_coord: opener_baseline.map(round),
             opener_ratio: opener_baseline.map(|base| round((aggregator[0] + opening[0]) / base)),
             giant_steps_per_coord: self.uses_group.then(|| round(giant_steps)),
@@ -414,37 +368,6 @@ impl OpTimes {
 fn split16(bytes: [u8; 32]) -> [[u8; 16]; 2] {
     let (a, b) = bytes.split_at(16);
     [a, b].map(|half| half.try_into().unwrap_or_default())
-}
-
-pub(super) fn print(out: &mut impl std::io::Write, report: &Report) -> std::io::Result<()> {
-    let Report { scheme, parties, dim, bits, authorities, ring_bits, repeats, .. } = report;
-    writeln!(
-        out,
-        "{scheme}: {parties} parties x {dim} coordinates of {bits} bits mod 2^{ring_bits}, \
-         {authorities} authorities, {repeats} runs, {}",
-        report.clock
-    )?;
-    let optional = |value: Option<f64>| value.map_or("-".to_owned(), |value| value.to_string());
-    for (what, least, median) in [
-        ("party", report.party_ns_per_coord, Some(report.party_ns_per_coord_median)),
-        ("  bare primitives", report.baseline_ns_per_coord, None),
-        ("aggregator", report.aggregator_ns_per_coord, Some(report.aggregator_ns_per_coord_median)),
-        ("opening", report.opening_ns_per_coord, Some(report.opening_ns_per_coord_median)),
-    ] {
-        writeln!(out, "  {what:<20} {least:>12} ns a coordinate, median {}", optional(median))?;
-    }
-    let authority = optional(report.authority_ns_per_coord);
-    let median = optional(report.authority_ns_per_coord_median);
-    writeln!(out, "  {:<20} {authority:>12} ns a coordinate, median {median}", "authority")?;
-    writeln!(out, "  {:<20} {:>12}", "party ratio", report.party_ratio)?;
-    writeln!(out, "  {:<20} {:>12}", "opener ratio", optional(report.opener_ratio))?;
-    writeln!(out, "  {:<20} {:>12} bytes a coordinate", "up", report.bytes_up_per_coord)?;
-    writeln!(out, "  {:<20} {:>12} bytes a coordinate", "down", report.bytes_down_per_coord)?;
-    for (what, bytes) in [("key", report.key_bytes), ("peak memory", report.peak_rss_bytes)] {
-        let bytes = bytes.map_or("-".to_owned(), |bytes| bytes.to_string());
-        writeln!(out, "  {what:<20} {bytes:>12} bytes")?;
-    }
-    writeln!(out, "  {:<20} {:>12}", "exact", report.exact)
 }
 
 #[cfg(test)]

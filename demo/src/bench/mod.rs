@@ -1,12 +1,14 @@
 //! `quorate bench`: what one secure sum costs, by role, against bare primitives; what one epoch of vertical
 //! training costs; how well models find anomalous payments.
 //!
-//! All times are CPU time of one thread, unless their name says otherwise.
+//! All times are CPU time of one thread, unless their name or the key `clock` says otherwise.
 
 mod functional;
 pub mod payments;
+mod sum_report;
 mod threshold;
 pub mod vertical;
+mod whole_vector;
 
 use std::fmt::Arguments;
 use std::io::Write as _;
@@ -24,42 +26,43 @@ pub use quorate_lab::{MatrixArgs as BenchMatrix, run as run_matrix};
 /// Measure one secure sum of random vectors.
 #[derive(clap::Args, Debug, Clone)]
 pub struct BenchSum {
-    /// Registered scheme.
+    /// Name of the scheme, as `quorate security` lists it.
     #[arg(long, default_value = "pad")]
     pub scheme: String,
-    /// Contributors n.
+    /// Number of contributors.
     #[arg(long, default_value_t = 10)]
     pub parties: u32,
-    /// Coordinates d.
+    /// Number of coordinates per vector.
     #[arg(long, default_value_t = 1_000_000)]
     pub dim: u64,
-    /// Bits of a value: of its magnitude, or with a threshold scheme in two's complement; the 32-bit
-    /// ring is taken when sums fit it.
+    /// Size of a value, in bits: its magnitude for pad and ddh-mcfe, and including the sign for the other schemes. The
+    /// modulus has 32 bits if the sums fit, and otherwise 64.
     #[arg(long, default_value_t = 24)]
     pub bits: u32,
-    /// Authorities, all needed to open.
+    /// Number of authorities, all of which are needed to decrypt (pad, ddh-mcfe).
     #[arg(long, default_value_t = 1)]
     pub authorities: u32,
-    /// Pad generator: 1 or aes256-ctr, 2 or chacha20.
-    #[arg(long, default_value = "aes256-ctr", value_parser = parse_suite)]
+    /// Cipher that generates the pads: aes256-ctr (or 1), or chacha20 (or 2).
+    #[arg(long = "pad-cipher", alias = "suite", value_name = "CIPHER")]
+    #[arg(default_value = "aes256-ctr", value_parser = parse_suite)]
     pub suite: PadSuite,
-    /// Holders N of a threshold key, besides the authority.
+    /// Number of holders of a threshold key, not counting the authority.
     #[arg(long, default_value_t = 3)]
     pub holders: u32,
-    /// Holders T that open a sum together with the authority.
+    /// Number of holders that decrypt a sum together with the authority.
     #[arg(long, default_value_t = 2)]
     pub threshold: u32,
-    /// Seed of a threshold scheme's keys, values and randomness.
+    /// Seed for the keys, values and randomness of a threshold scheme.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Search the primes of a Paillier key (a minute and more) instead of taking known ones.
+    /// A new Paillier key instead of one from known primes. The search takes a minute or more.
     #[arg(long)]
     pub fresh_key: bool,
-    /// Measured runs after one that warms up [default: 9, 3 with group operations, or 1 with a
-    /// threshold scheme].
+    /// Number of measured runs after one warm-up run. The default is 9 for pad, 1 for threshold schemes, and otherwise
+    /// 3.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub repeats: Option<u32>,
-    /// Print one JSON object.
+    /// Output as one JSON object.
     #[arg(long)]
     pub json: bool,
 }
@@ -70,21 +73,21 @@ fn parse_suite(text: &str) -> Result<PadSuite, String> {
         .zip(["aes256-ctr", "chacha20"])
         .find(|(suite, name)| text == *name || text == suite.number().to_string())
         .map(|(suite, _)| suite)
-        .ok_or_else(|| "known suites: 1 (aes256-ctr), 2 (chacha20)".to_owned())
+        .ok_or_else(|| "expected aes256-ctr (or 1), or chacha20 (or 2)".to_owned())
 }
 
 /// A report of either kind of scheme.
 #[derive(Debug, serde::Serialize)]
 #[serde(untagged)]
 enum Report {
-    Functional(functional::Report),
+    Common(sum_report::SumReport),
     Threshold(threshold::Report),
 }
 
 /// Runs the bench and prints its report.
 ///
 /// # Errors
-/// An unknown scheme, a shape the scheme refuses, a scheme without bench, or a sum that is wrong.
+/// An unknown scheme, a shape the scheme refuses, or a sum that is wrong.
 pub fn run(args: &BenchSum) -> anyhow::Result<()> {
     let (report, exact) = measure(args)?;
     let mut out = std::io::stdout().lock();
@@ -93,8 +96,11 @@ pub fn run(args: &BenchSum) -> anyhow::Result<()> {
         writeln!(out)?;
     } else {
         match &report {
-            Report::Functional(report) => functional::print(&mut out, report)?,
-            Report::Threshold(report) => threshold::print(&mut out, report)?,
+            Report::Common(report) => sum_report::print(&mut out, report)?,
+            Report::Threshold(report) => {
+                sum_report::print(&mut out, &report.sum)?;
+                threshold::print(&mut out, report)?;
+            }
         }
     }
     ensure!(exact, "the opened sum differs from plain integer arithmetic");
@@ -110,12 +116,16 @@ fn measure(args: &BenchSum) -> anyhow::Result<(Report, bool)> {
         .with_context(|| format!("no scheme {:?}; known: {}", args.scheme, known()))?;
     if let Some(scheme) = schemes::threshold_by_id(scheme.info().id) {
         let report = threshold::measure(args, scheme)?;
-        let exact = report.exact;
+        let exact = report.sum.exact;
         return Ok((Report::Threshold(report), exact));
     }
-    let report = functional::measure(args, scheme)?;
+    let report = if functional::can_stream(scheme) {
+        functional::measure(args, scheme)?
+    } else {
+        whole_vector::measure(args, scheme)?
+    };
     let exact = report.exact;
-    Ok((Report::Functional(report), exact))
+    Ok((Report::Common(report), exact))
 }
 
 /// Bits of a sum of `parties` values of `bits` bits in two's complement.
@@ -198,6 +208,32 @@ mod tests {
             assert_eq!((report["exact"] == true, exact), (true, true));
             assert_eq!(report["ring_bits"], ring);
             assert!(report["decryptor_ns_per_coord"].is_null());
+        }
+    }
+
+    #[test]
+    fn every_scheme_reports_the_minimum_and_the_median_under_the_same_keys() {
+        let report_of = |scheme: &str| {
+            // One Paillier sum takes seconds.
+            let repeats = Some(if scheme == "paillier" { 1 } else { 3 });
+            let (report, exact) = measure(&BenchSum { repeats, ..args(scheme, 9, 16) }).unwrap();
+            assert!(exact, "{scheme}");
+            serde_json::to_value(report).unwrap()
+        };
+        let pad = report_of("pad");
+        for scheme in schemes::all().iter().map(|scheme| scheme.info().name) {
+            let report = report_of(scheme);
+            for key in pad.as_object().unwrap().keys() {
+                assert!(report.get(key).is_some(), "{scheme} lacks {key}");
+                if let Some(minimum) = key.strip_suffix("_median") {
+                    let (minimum, median) = (report[minimum].as_f64(), report[key].as_f64());
+                    assert!(
+                        minimum <= median && minimum.is_some() == median.is_some(),
+                        "{scheme} {key}"
+                    );
+                }
+            }
+            assert!(report["party_ns_per_coord"].is_f64(), "{scheme}");
         }
     }
 

@@ -16,38 +16,38 @@ use sha2::{Digest as _, Sha256};
 /// The delta at which epsilons are stated.
 const DELTA: f64 = 1e-6;
 
-/// Measure on generated payments how well the network finds anomalies alone, with its banks, with
-/// noise, and with everything in one place.
+/// Compare anomaly detection on generated payments: by the network alone, with its banks, with noise, and on pooled
+/// data.
 #[derive(clap::Args, Debug, Clone)]
 pub struct BenchPayments {
-    /// Payments.
+    /// Number of payments.
     #[arg(long, default_value_t = 200_000)]
     pub rows: u64,
-    /// Banks.
+    /// Number of banks.
     #[arg(long, default_value_t = 12)]
     pub banks: u32,
-    /// Data sets, generated from the first seed and those after it.
+    /// Number of data sets, generated from consecutive seeds.
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u64).range(1..=1000))]
     pub seeds: u64,
     /// Seed of the first data set.
     #[arg(long, default_value_t = 1)]
     pub first_seed: u64,
-    /// Share of anomalous payments.
+    /// Fraction of payments that are anomalous.
     #[arg(long, default_value_t = 0.001)]
     pub anomaly_rate: f64,
-    /// Trees of the forest.
+    /// Number of trees in the forest.
     #[arg(long, default_value_t = cleartext::TREES)]
     pub trees: u32,
-    /// Levels of each tree.
+    /// Depth of each tree.
     #[arg(long, default_value_t = cleartext::DEPTH)]
     pub depth: u32,
-    /// Payments that an account counts in, at most, when there is noise.
-    #[arg(long, default_value_t = cleartext::MOST_ROWS)]
+    /// Maximum number of payments that one account contributes if there is noise.
+    #[arg(long = "max-rows", alias = "most-rows", value_name = "N", default_value_t = cleartext::MOST_ROWS)]
     pub most_rows: NonZeroU32,
-    /// Budgets to measure, at delta 1e-6 and for each account.
+    /// Privacy budgets to measure, as epsilon per account at delta 1e-6.
     #[arg(long, value_delimiter = ',', default_values_t = [1.0, 2.0, 4.0, 8.0])]
     pub epsilon: Vec<f64>,
-    /// Print one JSON object.
+    /// Output as one JSON object.
     #[arg(long)]
     pub json: bool,
 }

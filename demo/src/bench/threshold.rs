@@ -16,74 +16,42 @@ use quorate_lab::keys::{self, draw};
 use quorate_lab::value;
 use serde::Serialize;
 
+use super::sum_report::{SumReport, min_and_median};
 use super::{BenchSum, progress, round, sum_bits, timed};
 
 /// Of the ciphertexts of a sum, bare partial decryptions are measured on one in so many.
 const BARE_PART: usize = 8;
 
-/// The result. Names are stable and those of the other schemes; a figure a scheme does not have is
-/// null.
+/// The figures of every scheme, and those that only threshold schemes have.
 ///
-/// Figures named `_ns_per_coord` are medians: over the replies for what parties do and what is done
-/// with their replies, over the participants for partial decryptions.
+/// Within one run, a figure is the mean over the replies or partial decryptions.
 #[derive(Debug, Serialize)]
 pub(super) struct Report {
-    scheme: &'static str,
-    parties: u32,
-    dim: u64,
-    bits: u32,
-    authorities: u32,
+    #[serde(flatten)]
+    pub(super) sum: SumReport,
     holders: u32,
     threshold: u32,
-    ring_bits: u32,
     seed: u64,
-    repeats: usize,
-    clock: &'static str,
+    /// How the keys that end in `_ns_per_coord` summarise the runs.
     statistic: &'static str,
-    /// Where the key comes from.
     key_source: &'static str,
-    /// One party's reply: encryption and proof.
-    party_ns_per_coord: f64,
-    /// Of that, what goes beyond the bare operations: the proof, packing, drawing and encoding.
+    /// A party's work beyond the bare operations: the proof, packing, drawing and encoding.
     party_beyond_bare_ns_per_coord: f64,
     /// Checking one reply.
     verify_reply_ns_per_coord: f64,
     /// Adding one reply that was checked just before.
     add_ns_per_coord: f64,
-    /// Checking and adding all n replies.
-    aggregator_ns_per_coord: f64,
-    /// The authority's partial decryption of a sum at hand, with its proof.
-    authority_ns_per_coord: f64,
-    /// One participant's.
-    decryptor_ns_per_coord: f64,
     /// Checking one partial decryption.
     verify_partial_ns_per_coord: f64,
     /// Combining checked partial decryptions: logarithms, unpacking.
     combine_ns_per_coord: f64,
-    /// Checking all partial decryptions and combining them.
-    opening_ns_per_coord: f64,
-    /// Verified sums only.
-    commit_ns_per_coord: Option<f64>,
-    /// One party's reply.
-    bytes_up_per_coord: f64,
-    /// One partial decryption.
+    /// Size of one partial decryption.
     bytes_partial_per_coord: f64,
-    /// The opened sum that one party reads.
-    bytes_down_per_coord: f64,
-    /// The public key.
-    key_bytes: usize,
-    peak_rss_bytes: Option<u64>,
-    /// The ciphertexts of one reply by bare library calls.
-    baseline_ns_per_coord: f64,
-    party_ratio: f64,
     /// The exponentiations of one partial decryption by bare library calls.
     share_baseline_ns_per_coord: f64,
     share_ratio: f64,
-    /// Making the key, all participants, by all threads.
+    /// Key generation by all participants, on all threads.
     key_setup_ns: u64,
-    /// Tables built once per process or key, and one sum of one coordinate.
-    setup_ns: u64,
-    pub(super) exact: bool,
 }
 
 /// CPU time of each piece of work.
@@ -117,10 +85,8 @@ fn sample<T>(samples: &mut Vec<u64>, work: impl FnOnce() -> T) -> T {
     out
 }
 
-fn median(samples: &[u64]) -> f64 {
-    let mut sorted = samples.to_vec();
-    sorted.sort_unstable();
-    sorted.get(sorted.len() / 2).map_or(f64::NAN, |ns| *ns as f64)
+fn mean(samples: &[u64]) -> f64 {
+    samples.iter().sum::<u64>() as f64 / samples.len() as f64
 }
 
 /// Runs the bench.
@@ -167,63 +133,74 @@ pub(super) fn measure(
     let mut setup_ns = 0;
     let one = SumShape { dim: 1, ..shape };
     let mut exact = timed(&mut setup_ns, || bench.once(&one, 0, None, &mut Samples::default()))?;
-    let mut samples = Samples::default();
+    let mut runs = Vec::new();
     let repeats = args.repeats.unwrap_or(1);
     for repeat in 1..=repeats {
         progress(started, format_args!("sum {repeat} of {repeats}"));
+        let mut samples = Samples::default();
         exact &= bench.once(&shape, repeat.into(), Some(bare.as_ref()), &mut samples)?;
+        runs.push(samples);
     }
 
     let dim = args.dim as f64;
     let (n, participants) = (f64::from(args.parties), keys.shares.len() as f64);
-    let per_coord = |samples: &[u64]| median(samples) / dim;
-    let party = per_coord(&samples.encrypt);
-    let baseline = per_coord(&samples.bare_encrypt);
-    let [verify, add] = [&samples.verify, &samples.add].map(|samples| per_coord(samples));
+    let per_coord = |figure: &dyn Fn(&Samples) -> f64| {
+        min_and_median(runs.iter().map(|run| figure(run) / dim)).map(round)
+    };
+    let party = per_coord(&|run| mean(&run.encrypt));
+    let baseline = per_coord(&|run| mean(&run.bare_encrypt));
+    let aggregator = per_coord(&|run| n * (mean(&run.verify) + mean(&run.add)));
+    let authority = per_coord(&|run| mean(run.partial.get(..1).unwrap_or_default()));
+    let partial = per_coord(&|run| mean(&run.partial));
+    let opening = per_coord(&|run| participants * mean(&run.verify_partial) + mean(&run.combine));
     let part = bare.ciphertexts().div_ceil(BARE_PART) as f64 / bare.ciphertexts() as f64;
-    let share_baseline = per_coord(&samples.bare_partial) / part;
-    let partial = per_coord(&samples.partial);
-    let authority: Vec<u64> =
-        samples.partial.iter().copied().step_by(keys.shares.len().max(1)).collect();
-    let verify_partial = per_coord(&samples.verify_partial);
-    let combine = per_coord(&samples.combine);
-    Ok(Report {
+    let [share_baseline, _] = per_coord(&|run| mean(&run.bare_partial) / part);
+    let sum = SumReport {
         scheme: scheme.info().name,
         parties: args.parties,
         dim: args.dim,
         bits: args.bits,
         authorities: 1,
-        holders: args.holders,
-        threshold: args.threshold,
         ring_bits: shape.ring.bits(),
-        seed: args.seed,
-        repeats: repeats as usize,
+        repeats: runs.len(),
         clock: "thread CPU time",
-        statistic: "median",
-        key_source: if keys.is_known { "dealt over known primes" } else { "made in this run" },
-        party_ns_per_coord: round(party),
-        party_beyond_bare_ns_per_coord: round(party - baseline),
-        verify_reply_ns_per_coord: round(verify),
-        add_ns_per_coord: round(add),
-        aggregator_ns_per_coord: round(n * (verify + add)),
-        authority_ns_per_coord: round(per_coord(&authority)),
-        decryptor_ns_per_coord: round(partial),
-        verify_partial_ns_per_coord: round(verify_partial),
-        combine_ns_per_coord: round(combine),
-        opening_ns_per_coord: round(participants * verify_partial + combine),
-        commit_ns_per_coord: None,
+        party_ns_per_coord: party[0],
+        party_ns_per_coord_median: party[1],
+        aggregator_ns_per_coord: aggregator[0],
+        aggregator_ns_per_coord_median: aggregator[1],
+        authority_ns_per_coord: Some(authority[0]),
+        authority_ns_per_coord_median: Some(authority[1]),
+        decryptor_ns_per_coord: Some(partial[0]),
+        decryptor_ns_per_coord_median: Some(partial[1]),
+        opening_ns_per_coord: opening[0],
+        opening_ns_per_coord_median: opening[1],
         bytes_up_per_coord: round(reply_bytes as f64 / dim),
-        bytes_partial_per_coord: round(partial_bytes as f64 / dim),
         bytes_down_per_coord: shape.ring.word_bytes() as f64,
-        key_bytes: keys.public.len(),
+        key_bytes: Some(keys.public.len() as u64),
         peak_rss_bytes: peak_rss_bytes(),
-        baseline_ns_per_coord: round(baseline),
-        party_ratio: round(party / baseline),
-        share_baseline_ns_per_coord: round(share_baseline),
-        share_ratio: round(partial / share_baseline),
-        key_setup_ns: keys.all_ns,
+        baseline_ns_per_coord: Some(baseline[0]),
+        baseline_ns_per_coord_median: Some(baseline[1]),
+        party_ratio: Some(round(party[0] / baseline[0])),
         setup_ns,
         exact,
+        ..SumReport::default()
+    };
+    Ok(Report {
+        sum,
+        holders: args.holders,
+        threshold: args.threshold,
+        seed: args.seed,
+        statistic: "minimum",
+        key_source: if keys.is_known { "dealt over known primes" } else { "made in this run" },
+        party_beyond_bare_ns_per_coord: round(party[0] - baseline[0]),
+        verify_reply_ns_per_coord: per_coord(&|run| mean(&run.verify))[0],
+        add_ns_per_coord: per_coord(&|run| mean(&run.add))[0],
+        verify_partial_ns_per_coord: per_coord(&|run| mean(&run.verify_partial))[0],
+        combine_ns_per_coord: per_coord(&|run| mean(&run.combine))[0],
+        bytes_partial_per_coord: round(partial_bytes as f64 / dim),
+        share_baseline_ns_per_coord: share_baseline,
+        share_ratio: round(partial[0] / share_baseline),
+        key_setup_ns: keys.all_ns,
     })
 }
 
@@ -295,40 +272,30 @@ impl Bench<'_> {
     }
 }
 
-/// Prints the report for people.
+/// Prints the figures that only threshold schemes have.
 pub(super) fn print(out: &mut impl std::io::Write, report: &Report) -> std::io::Result<()> {
-    let Report { scheme, parties, dim, bits, ring_bits, holders, threshold, .. } = report;
-    writeln!(
-        out,
-        "{scheme}: {parties} parties x {dim} values of {bits} bits mod 2^{ring_bits}, the authority \
-         and {threshold} of {holders} holders, medians of {}, key {}",
-        report.clock, report.key_source
-    )?;
+    let Report { holders, threshold, key_source, .. } = report;
+    writeln!(out, "the authority and {threshold} of {holders} holders decrypt, key {key_source}")?;
     for (what, ns) in [
-        ("reply with proof", report.party_ns_per_coord),
-        ("  bare operations", report.baseline_ns_per_coord),
-        ("  proof and the rest", report.party_beyond_bare_ns_per_coord),
+        ("proof and encoding", report.party_beyond_bare_ns_per_coord),
         ("check a reply", report.verify_reply_ns_per_coord),
         ("add a reply", report.add_ns_per_coord),
-        ("partial decryption", report.decryptor_ns_per_coord),
-        ("  bare operations", report.share_baseline_ns_per_coord),
-        ("  the authority's", report.authority_ns_per_coord),
+        ("bare partial", report.share_baseline_ns_per_coord),
         ("check a partial", report.verify_partial_ns_per_coord),
         ("combine and open", report.combine_ns_per_coord),
     ] {
-        writeln!(out, "  {what:<20} {:>12.3} us a value", ns / 1e3)?;
+        writeln!(out, "  {what:<20} {ns:>12} ns per coordinate")?;
     }
-    writeln!(out, "  {:<20} {:>12}", "party ratio", report.party_ratio)?;
     writeln!(out, "  {:<20} {:>12}", "share ratio", report.share_ratio)?;
-    writeln!(out, "  {:<20} {:>12} bytes a value", "reply", report.bytes_up_per_coord)?;
-    writeln!(out, "  {:<20} {:>12} bytes a value", "partial", report.bytes_partial_per_coord)?;
-    writeln!(out, "  {:<20} {:>12} bytes", "public key", report.key_bytes)?;
-    let memory = report.peak_rss_bytes.map_or("-".to_owned(), |bytes| bytes.to_string());
-    writeln!(out, "  {:<20} {memory:>12} bytes", "peak memory")?;
-    for (what, ns) in [("making the key", report.key_setup_ns), ("tables", report.setup_ns)] {
+    writeln!(
+        out,
+        "  {:<20} {:>12} bytes per coordinate",
+        "partial", report.bytes_partial_per_coord
+    )?;
+    for (what, ns) in [("key generation", report.key_setup_ns), ("tables", report.sum.setup_ns)] {
         writeln!(out, "  {what:<20} {:>12.1} ms", ns as f64 / 1e6)?;
     }
-    writeln!(out, "  {:<20} {:>12}", "exact", report.exact)
+    Ok(())
 }
 
 #[cfg(test)]

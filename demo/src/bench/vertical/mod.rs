@@ -21,37 +21,37 @@ use super::round;
 use local::{Costs, Link, LocalJob, Plan, Rows};
 use rows::{Generated, Resident};
 
-/// Measure one epoch of vertical training on rows made up on the fly.
+/// Measure one epoch of vertical training on generated rows.
 #[derive(clap::Args, Debug, Clone)]
 pub struct BenchVertical {
-    /// Rows.
+    /// Number of rows.
     #[arg(long, default_value_t = 1_000_000)]
     pub rows: u32,
-    /// Columns of all parties together.
+    /// Total number of columns across all parties.
     #[arg(long, default_value_t = 60)]
     pub columns: u32,
-    /// Parties, the label holder among them.
+    /// Number of parties, including the label holder.
     #[arg(long, default_value_t = 3)]
     pub parties: u32,
-    /// Rows of a batch: at least four times a passive party's columns.
+    /// Batch size, in rows. It must be at least four times the number of columns of a passive party.
     #[arg(long, default_value_t = 1024)]
     pub batch: u32,
-    /// Classes of the target.
+    /// Number of classes of the target.
     #[arg(long, default_value_t = 2)]
     pub classes: u32,
-    /// Authorities, all needed to open.
+    /// Number of authorities, all of which are needed to decrypt.
     #[arg(long, default_value_t = 1)]
     pub authorities: u32,
-    /// epsilon of the label noise over the job; 0 for none.
+    /// Epsilon of the label noise over the whole job, or 0 for no noise.
     #[arg(long, default_value_t = 4.0)]
     pub label_epsilon: f64,
-    /// Hold every party's rows in memory, as the SDK does, instead of making one batch's at a time.
+    /// All rows in memory, as in the SDK. By default the rows are generated one batch at a time.
     #[arg(long)]
     pub resident: bool,
-    /// Seed of rows, keys and randomness.
+    /// Seed for the rows, keys and randomness.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Print one JSON object.
+    /// Output as one JSON object.
     #[arg(long)]
     pub json: bool,
 }
