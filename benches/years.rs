@@ -5,7 +5,8 @@
 //! and `--seconds N` of waiting. Without `--measure` a few jobs end and nothing is measured.
 //!
 //! Three aggregators share a store in PostgreSQL and S3. They are processes of their own, this program started again as
-//! `quorate`, or with `--binary FILE` that one; the banks ask from this one, as `quorate party --any --stay` does.
+//! `quorate`, or with `--binary FILE` that one; the banks ask from this one, as
+//! `quorate party --auto-join --keep-running` does.
 
 mod service;
 mod several;

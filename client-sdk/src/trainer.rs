@@ -474,7 +474,7 @@ const ALL_COUNT: &str = "too many values are lost, but all rows count, because t
 pub fn refuse_lost(losses: &[Loss], most: f64) -> anyhow::Result<()> {
     let Some(loss) = losses.iter().find(|loss| loss.share() > most) else { return Ok(()) };
     anyhow::bail!(
-        "{loss}. {OTHERWISE}, or go on all the same (--lose {:.2})",
+        "{loss}. {OTHERWISE}, or go on all the same (--max-unusable-share {:.2})",
         (loss.share() * 100.0).ceil() / 100.0
     );
 }

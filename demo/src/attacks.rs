@@ -23,17 +23,17 @@ use crate::data::{Input, Source};
 use crate::folder::prepare_folder;
 use crate::report::{AttackReport, AttackRow, Curve, Spread, render_attack_html};
 
-/// What attackers do.
+/// A poisoning attack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Attack {
-    /// Their rows have wrong classes; they train as all do.
+    /// The attackers train normally, on rows with wrong classes.
     Labels,
-    /// They send the opposite of what they learned, many times as long.
+    /// The attackers send the opposite of their update, scaled up many times.
     Scaled,
-    /// Rows with a trigger are to get a class of their choice: they train on such rows, and send a change that outweighs
-    /// all others.
+    /// The attackers train on rows that map a trigger to a class of their choice, and send an update that outweighs all
+    /// others.
     Backdoor,
-    /// The same, with the poisoned rows in the last pass of their training alone.
+    /// Like `backdoor`, but the attackers use the poisoned rows only in their last training pass.
     LateBackdoor,
 }
 

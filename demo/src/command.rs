@@ -11,143 +11,144 @@ use crate::{Model, Options, attacks, payments, plain, threshold, vertical};
 /// The protocol that the demo shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Protocol {
-    /// Functional encryption, with faults, equal bit for bit to training in the clear.
+    /// Functional encryption with injected faults. The model equals the plaintext reference bit for bit.
     HybridAlpha,
-    /// Threshold encryption with noise, and what the noise costs.
+    /// Threshold encryption with noise, and the accuracy that the noise costs.
     Threshold,
-    /// Columns of one table at several parties, with faults, equal bit for bit to training in the clear.
+    /// Vertical training with injected faults: the parties hold different columns. The model equals the plaintext
+    /// reference bit for bit.
     Fedv,
-    /// A payment network and its banks, with faults, equal bit for bit to the same in the clear.
+    /// A payment network and its banks, with injected faults. The result equals the plaintext reference bit for bit.
     Pv4fad,
 }
 
 /// A model of any protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum AnyModel {
-    /// Logistic regression; for more than two classes softmax.
+    /// Logistic regression, or softmax regression for more than two classes.
     Logistic,
-    /// A neural network with one hidden layer, averaged (hybrid-alpha).
+    /// A neural network with one hidden layer, by federated averaging (hybrid-alpha).
     Mlp,
-    /// Boosted trees, as XGBoost grows them (hybrid-alpha).
+    /// Gradient-boosted trees, as in XGBoost (hybrid-alpha).
     Boost,
-    /// An ID3 decision tree from noised counts (threshold).
+    /// An ID3 decision tree from noisy counts (threshold).
     Id3,
-    /// A linear support vector machine, by noised gradient steps (threshold) or by batches (fedv).
+    /// A linear support vector machine, by noisy gradient steps (threshold) or by batches (fedv).
     Svm,
-    /// A neural network with one hidden layer by noised gradient steps (threshold).
+    /// A neural network with one hidden layer, by noisy gradient steps (threshold).
     Nn,
-    /// Least squares on a number or on classes (fedv).
+    /// Least squares for a numeric or categorical target (fedv).
     Linear,
-    /// Logistic regression by the second-order approximation of its loss (fedv).
+    /// Logistic regression with a second-order approximation of the loss (fedv).
     Taylor,
 }
 
 /// Arguments of `quorate demo`.
 #[derive(Debug, clap::Args)]
 pub struct DemoArgs {
-    /// Protocol to show
+    /// Protocol to demonstrate.
     #[arg(long, value_enum, default_value_t = Protocol::HybridAlpha)]
     protocol: Protocol,
-    /// The same as --protocol fedv: parties hold different columns of the same rows
+    /// Shorthand for --protocol fedv, in which the parties hold different columns of the same rows.
     #[arg(long, conflicts_with = "protocol")]
     vertical: bool,
-    /// Model to train; logistic, or id3 under protocol threshold, by default
+    /// Model to train. The default is logistic, or id3 with protocol threshold.
     #[arg(long, value_enum)]
     model: Option<AnyModel>,
-    /// Data set: a CSV file, gzipped or not; credit_portfolio, which is generated from --seed; or one of the
-    /// project's, adult, credit_default, ionosphere, landsat, mnist7, nursery or tricky, in the folder that
-    /// QUORATE_DATA names, else in a folder `data` here, above or beside the program. By default
-    /// credit_default, under protocol threshold nursery or for nn mnist7, and where that is not at hand
-    /// credit_portfolio
+    /// Data set: a CSV file (optionally gzipped), credit_portfolio (generated from --seed), or a bundled data set. The
+    /// bundled ones are adult, credit_default, ionosphere, landsat, mnist7, nursery and tricky. The demo looks for them
+    /// in QUORATE_DATA, or else in a folder `data` in or above the current folder, or next to the program. The default
+    /// is credit_default; with protocol threshold it is nursery, or mnist7 for nn. If the default is missing, the demo
+    /// uses credit_portfolio.
     #[arg(long, value_name = "NAME|FILE")]
     data: Option<String>,
-    /// Column to predict; known for every data set with a name
+    /// Column to predict. Named data sets have a default.
     #[arg(long, value_name = "COLUMN")]
     target: Option<String>,
-    /// Columns that hold codes, not amounts
+    /// Columns that hold category codes rather than amounts.
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     categorical: Vec<String>,
     #[command(flatten)]
     table: TableArgs,
-    /// Scheme of the encrypted sums: pad or ddh-mcfe; under protocol threshold elgamal or paillier,
-    /// by default those that suit the model
+    /// Encryption scheme for the sums: pad or ddh-mcfe, or with protocol threshold elgamal or paillier. The default
+    /// depends on the model.
     #[arg(long)]
     scheme: Option<String>,
-    /// Parties; 5, under protocol threshold 10 by default; under fedv columns are cut evenly among so
-    /// many, by default as the data set's parties hold them, else among 3
+    /// Number of parties. The default is 5, or 10 with protocol threshold. Protocol fedv splits the columns evenly
+    /// among them; by default it uses the data set's own split, or else 3 parties.
     #[arg(long)]
     parties: Option<usize>,
-    /// Columns of each party, the first of which holds the target; `*` stands for any text (fedv)
+    /// Columns of each party. The first party holds the target, and `*` matches any text (fedv).
     #[arg(long, value_name = "A,B;C,D;E,F", conflicts_with = "parties")]
     blocks: Option<String>,
-    /// Passes over the rows; 3, with few rows 10, with over two classes 20 by default (fedv)
+    /// Number of passes over the rows. The default is 3, or 10 with few rows, or 20 with more than two classes (fedv).
     #[arg(long)]
     epochs: Option<u32>,
-    /// epsilon of one label over the whole job, 4 by default (fedv)
+    /// Epsilon for one label over the whole job. The default is 4 (fedv).
     #[arg(long, value_name = "EPSILON")]
     label_epsilon: Option<f64>,
-    /// Add no noise to labels: parties may then work them out (fedv)
+    /// Training without label noise. The other parties can then infer the labels (fedv).
     #[arg(long, conflicts_with = "label_epsilon")]
     labels_visible: bool,
-    /// Have parties upload their columns once for all batches (fedv)
+    /// A single upload of each party's columns for all batches (fedv).
     #[arg(long)]
     static_features: bool,
-    /// Show what other schemes take for the same batch, as `quorate-benches` measured it (fedv)
+    /// Comparison with the cost of other schemes for the same batch, as measured by `quorate-benches` (fedv).
     #[arg(long, value_name = "FILE.json")]
     compare: Option<PathBuf>,
-    /// Banks, 5 by default (pv4fad)
+    /// Number of banks. The default is 5 (pv4fad).
     #[arg(long)]
     banks: Option<u32>,
-    /// Payments to generate, 30000 by default (pv4fad)
+    /// Number of payments to generate. The default is 30000 (pv4fad).
     #[arg(long)]
     rows: Option<u64>,
-    /// Keep leaf tables closed: a query opens pooled counts of one class instead (pv4fad)
+    /// Strict mode: leaf tables stay encrypted, and a query reveals only the pooled counts of one class (pv4fad).
     #[arg(long)]
     strict: bool,
-    /// Rounds of training, after the round of means and variances if there is one (15 by default, 40 with fewer
-    /// than 2000 rows); levels of a tree; boosted trees (12)
+    /// Number of training rounds, not counting the round for means and variances. The default is 15, or 40 with fewer
+    /// than 2000 rows. For a decision tree it is the depth, and for boosting the number of trees (default 12).
     #[arg(long)]
     rounds: Option<u32>,
-    /// Seed of the initial weights and of every shuffle, and of generated data; under protocol threshold
-    /// also of the noise of the real run; under fedv of the parties' files
+    /// Seed for the initial weights, all shuffles and generated data. It also seeds the noise of the real run
+    /// (threshold) and the parties' files (fedv).
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Fold to hold out: rows with this number in column `fold`, else every fifth row
+    /// Fold to use for validation: the rows with this number in the column `fold`, or else every fifth row.
     #[arg(long, default_value_t = 0)]
     fold: u32,
-    /// Kill no process (hybrid-alpha, fedv, pv4fad)
+    /// A run without injected faults, in which no process is killed (hybrid-alpha, fedv, pv4fad).
     #[arg(long)]
     no_faults: bool,
-    /// Train again in the clear, in a separate process, and compare the models bit for bit
-    /// (hybrid-alpha; threshold and fedv always compare)
+    /// Bit-for-bit comparison with a plaintext reference that a separate process trains (hybrid-alpha; threshold and
+    /// fedv always compare).
     #[arg(long)]
     check: bool,
-    /// epsilon of all rounds together (threshold)
+    /// Total epsilon of all rounds (threshold).
     #[arg(long)]
     epsilon: Option<f64>,
-    /// delta of that epsilon (threshold)
+    /// Delta at which that epsilon is stated (threshold).
     #[arg(long)]
     delta: Option<f64>,
-    /// Seeds of the simulated noise behind every mean, 5 by default (threshold, fedv)
+    /// Number of seeds for the simulated noise in each reported mean. The default is 5 (threshold, fedv).
     #[arg(long)]
     seeds: Option<u64>,
-    /// Simulate only the epsilon and the parties asked for (threshold, fedv)
+    /// Simulation of only the requested epsilon and number of parties (threshold, fedv).
     #[arg(long)]
     no_sweep: bool,
-    /// Show instead what lying parties do to a neural network, with and without defences; simulated, with 15 parties of
-    /// whom 2 lie, unless --parties says otherwise
+    /// Poisoning attack on a neural network to simulate instead, with and without defences. By default 2 of 15 parties
+    /// attack; --parties changes the number of parties.
     #[arg(long, value_enum, conflicts_with_all = ["protocol", "vertical", "model"])]
     attack: Option<attacks::Attack>,
-    /// Share of the rows that parties get by class, so that they are unlike each other (--attack)
+    /// Fraction of the rows that are assigned to parties by class, so that the parties' data differs (--attack).
     #[arg(long, value_name = "SHARE", default_value_t = 0.0, requires = "attack")]
     unlike: f64,
-    /// Copy the summary here
+    /// Output file for a copy of the summary.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     /// Output folder
     #[arg(long, value_name = "DIR", default_value = "demo-out")]
     out: PathBuf,
-    /// Keep the services' stores
+    /// Retention of the services' stores after the demo.
     #[arg(long)]
     keep: bool,
 }
@@ -384,7 +385,7 @@ fn refuse(options: &[(&str, bool)], advice: &str) -> anyhow::Result<()> {
 /// Arguments of `quorate plain`, the process that checks a demo.
 #[derive(Debug, clap::Args)]
 pub struct PlainArgs {
-    /// JSON file with workload, code, parties' files and the file of recorded sets
+    /// JSON file that specifies the workload, the encoding, the parties' files and the file of recorded sets.
     #[arg(long, value_name = "FILE.json")]
     config: PathBuf,
 }

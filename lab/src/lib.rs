@@ -28,18 +28,18 @@ pub use sum::{Bytes, Case, Figures, Times, mix, value};
 
 use matrix::Subject;
 
-/// Measure schemes for secure sums side by side.
+/// Compare the cost of secure-sum schemes.
 #[derive(Parser, Debug)]
 enum Command {
     /// Measure all schemes and write a page with tables and plots.
     Matrix(MatrixArgs),
-    /// Say which schemes this program adds, as JSON.
+    /// List the schemes that this program adds, as JSON.
     Schemes,
-    /// Measure one sum of a scheme that this program adds, as JSON.
+    /// Measure one sum with a scheme that this program adds, and print the result as JSON.
     Sum {
-        /// The scheme.
+        /// Name of the scheme.
         scheme: String,
-        /// The sum.
+        /// Size of the sum.
         #[command(flatten)]
         case: Case,
     },

@@ -17,36 +17,36 @@ use crate::folder::{Measurements, Security, Spread, build_of};
 use crate::program::Program;
 use crate::sum::{Case, Figures, Times};
 
-/// Measure every scheme over parties, coordinates and bits, with and without parties that drop out. What is stored in the
-/// folder is not measured again.
+/// Measure every scheme for several numbers of parties, coordinates and bits, with and without dropouts. Results that
+/// the output folder already holds are reused.
 #[derive(clap::Args, Clone, Debug)]
 pub struct MatrixArgs {
-    /// Time to spend; what would take longer is left out, and said so.
+    /// Time limit, in minutes. Measurements that would exceed it are skipped and reported.
     #[arg(long, default_value_t = 10.0)]
     pub minutes: f64,
-    /// Parties.
+    /// Numbers of parties.
     #[arg(long, value_name = "N,M", value_delimiter = ',', default_values_t = [3, 10, 30, 100])]
     pub parties: Vec<u32>,
-    /// Coordinates.
+    /// Numbers of coordinates per vector.
     #[arg(long, value_name = "N,M", value_delimiter = ',', default_values_t = [1_000, 10_000, 100_000, 1_000_000, 10_000_000])]
     pub dims: Vec<u64>,
-    /// Bits of one party's value, its sign included.
+    /// Sizes of one party's value, in bits, including the sign.
     #[arg(long, value_name = "N,M", value_delimiter = ',', default_values_t = [16, 32])]
     pub bits: Vec<u32>,
-    /// Schemes, if not all.
+    /// Schemes to measure. The default is all.
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     pub schemes: Vec<String>,
-    /// A program whose schemes are measured too: see `lab/example` [default: `quorate-lab`, if it lies beside this
-    /// program].
+    /// Program that adds further schemes; see `lab/example`. The default is `quorate-lab`, if it is in the same folder
+    /// as this program.
     #[arg(long, value_name = "PROGRAM")]
     pub also: Vec<PathBuf>,
-    /// Folder for matrix.json, matrix.html, matrix.csv and matrix.tex.
+    /// Output folder for matrix.json, matrix.html, matrix.csv and matrix.tex.
     #[arg(long, default_value = "quorate-matrix")]
     pub out: PathBuf,
-    /// Measure these schemes and sizes again, even if the folder has them.
+    /// Fresh measurements of these schemes and sizes, even if the output folder already holds them.
     #[arg(long)]
     pub again: bool,
-    /// Print matrix.json as well.
+    /// A copy of matrix.json on standard output.
     #[arg(long)]
     pub json: bool,
 }

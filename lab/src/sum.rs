@@ -35,16 +35,16 @@ const SEED: u64 = 1;
     clap::Args, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Case {
-    /// Parties that are invited.
+    /// Number of invited parties.
     #[arg(long)]
     pub parties: u32,
-    /// Of them, those that drop out before they submit.
+    /// Number of invited parties that drop out before they submit.
     #[arg(long, default_value_t = 0)]
     pub gone: u32,
-    /// Coordinates.
+    /// Number of coordinates per vector.
     #[arg(long)]
     pub dim: u64,
-    /// Bits of one party's value, its sign included.
+    /// Size of one party's value, in bits, including the sign.
     #[arg(long)]
     pub bits: u32,
 }

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
-use quorate_server::commands::{Cli, expand, run};
+use quorate_server::commands::{Cli, ExitStatus, expand, run};
 use quorate_server::http::observe::end_logs;
 
 /// How long short work on other threads, such as writing a file, may take once the command is done.
@@ -37,8 +37,7 @@ fn main() -> ExitCode {
         Ok(line) => Cli::parse_from(line),
         Err(error) => {
             say(format_args!("{error:#}"));
-            // As for flags that are wrong: units do not begin again.
-            return ExitCode::from(2);
+            return ExitStatus::Usage.into();
         }
     };
     if cli.is_service() {
@@ -54,8 +53,8 @@ fn main() -> ExitCode {
     let runtime = match threads.enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            say(format_args!("no threads to work with: {error}"));
-            return ExitCode::FAILURE;
+            say(format_args!("cannot start the worker threads: {error}"));
+            return ExitStatus::Failure.into();
         }
     };
     let done = runtime.block_on(run(cli));
@@ -64,10 +63,10 @@ fn main() -> ExitCode {
     runtime.shutdown_timeout(LAST_WORK);
     end_logs();
     match done {
-        Ok(()) => ExitCode::SUCCESS,
+        Ok(()) => ExitStatus::Success.into(),
         Err(error) => {
             say(format_args!("{error:#}"));
-            ExitCode::FAILURE
+            ExitStatus::Failure.into()
         }
     }
 }

@@ -217,7 +217,7 @@ fn free_port() -> u16 {
 async fn what_the_chart_starts_gets_ready() {
     let chart = Chart::new();
     let (port, public) = (free_port(), |port| format!("publicUrl=https://localhost:{port}"));
-    let sealed = ["storeKey.existingSecret=key", "witness.enabled=true"];
+    let sealed = ["storeKey.existingSecret=key", "rollbackGuard.enabled=true"];
     let key = [("store-key", "0123456789abcdef0123456789abcdef")];
 
     let own = ["role=authority", "settings.min-k=3", &public(port)];
@@ -249,6 +249,17 @@ async fn what_the_chart_starts_gets_ready() {
     let _aggregator = aggregator.start(port);
     aggregator.passes("livenessProbe", port).await;
     aggregator.passes("readinessProbe", port).await;
+}
+
+#[test]
+fn the_chart_accepts_the_old_key_of_the_rollback_guard() {
+    let chart = Chart::new();
+    let render = |key: &str| {
+        chart.objects("one", &["role=authority", &format!("{key}.enabled=true,{key}.size=1Gi")])
+    };
+    let Some(objects) = render("rollbackGuard") else { return };
+    assert!(objects.iter().any(|object| object.to_string().contains("--rollback-guard=")));
+    assert_eq!(render("witness"), Some(objects));
 }
 
 #[test]

@@ -158,7 +158,7 @@ def test_values_of_another_job_are_refused_and_the_next_job_takes_others():
 
         repeated, ended = q.run(part)
         assert isinstance(repeated, quorate.Repeated) and "Give other values" in str(repeated)
-        assert isinstance(ended, quorate.JobEnded) and "two sums would show them" in str(ended)
+        assert isinstance(ended, quorate.JobEnded) and "two sums would reveal them" in str(ended)
         sums = q.run(lambda party: party.open(jobs[2]).sum([3 + party.index]))
         assert [one.values.tolist() for one in sums] == [[7], [7]]
 

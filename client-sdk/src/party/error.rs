@@ -46,7 +46,7 @@ pub enum PartyError {
     #[error(
         "in round {round}, this party would contribute numbers that it gave to job {before}. Anybody who sees both sums could \
          subtract them, and learn what changed at the others or the numbers of a single party. Nothing was sent. Contribute \
-         other numbers, repeat the training with the same rows and parties, or accept this risk with --allow-repeats"
+         other numbers, repeat the training with the same rows and parties, or accept this risk with --allow-reuse"
     )]
     Repeated {
         /// The round that would have repeated it.
@@ -58,7 +58,7 @@ pub enum PartyError {
     #[error(
         "round {round}: {why}. So this party made the sum void, and the job ended. The other parties do not learn whose \
          numbers are beyond the limits. Correct the numbers, or create a job with wider limits, which all parties must join \
-         with --allow-repeats"
+         with --allow-reuse"
     )]
     VoidSum {
         /// The round.
@@ -92,7 +92,7 @@ pub enum PartyError {
         "the exact counts of data set {data_set} were given to job {before} with other parties ({differ}). Whoever sees \
          both sums could subtract them: what remains is the table of who is in one of them alone. Nothing was sent. \
          Take part with the parties of before, name another data set if the file holds other data (--data-set), or \
-         allow it (--allow-repeats) if showing that is acceptable"
+         allow it (--allow-reuse) if showing that is acceptable"
     )]
     OtherParties {
         /// The data set.

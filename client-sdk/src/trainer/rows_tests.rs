@@ -261,7 +261,9 @@ fn a_party_that_loses_too_much_takes_part_without_rows() {
     assert_eq!(told(file, &job, 0.8), (String::new(), 4));
     let (notes, rows) = told(file, &job, 0.5);
     assert!(
-        rows == 0 && notes.contains("no row of this party counts") && notes.contains("--lose 0.75"),
+        rows == 0
+            && notes.contains("no row of this party counts")
+            && notes.contains("--max-unusable-share 0.75"),
         "{notes}"
     );
     let (notes, rows) = told("amount,late\n1,True\n2,False\n3,no\n", &job, 0.5);

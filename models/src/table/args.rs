@@ -4,19 +4,19 @@ use clap::Args;
 
 use super::{DateOrder, Decimal, ReadOptions};
 
-/// How a table is written, where it leaves that open.
+/// The flags that resolve ambiguities in the format of a table.
 #[derive(Clone, Debug, Default, Args)]
 pub struct TableArgs {
-    /// What stands before the fraction, where numbers such as 1.234 do not tell: point or comma.
+    /// Decimal separator for ambiguous numbers such as 1.234: point or comma.
     #[arg(long, value_name = "MARK")]
     decimal: Option<Decimal>,
-    /// How dates such as 01/02/2026 are meant: day-first or month-first.
+    /// Order of ambiguous dates such as 01/02/2026: day-first or month-first.
     #[arg(long, value_name = "ORDER")]
     dates: Option<DateOrder>,
     /// Encoding of a text file that is not in UTF-8, such as windows-1252.
     #[arg(long, value_name = "NAME")]
     encoding: Option<String>,
-    /// Sheet of a workbook, by its name or its number from 1; by default the first that has a table.
+    /// Sheet of a workbook, by name or by number starting at 1. The default is the first sheet that contains a table.
     #[arg(long, value_name = "SHEET")]
     sheet: Option<String>,
 }

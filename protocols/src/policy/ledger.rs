@@ -111,7 +111,7 @@ impl Promise {
 pub struct Account {
     /// Cost of all charges, in units of 2^-40.
     rho: u128,
-    /// Rounds charged, of all jobs.
+    /// Number of charged rounds across all jobs.
     rounds: u64,
     /// Charged jobs whose noise is not Gaussian.
     others: u64,
@@ -260,16 +260,16 @@ pub struct Ledger {
     jobs: BTreeMap<Hash, JobCharges>,
 }
 
-/// What was spent on a data set, as people read it.
+/// The privacy budget that a data set has spent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Spent {
     /// The data set.
     pub data_set: Name,
     /// Rounds charged, of all jobs.
     pub rounds: u64,
-    /// rho of all of them.
+    /// Total rho of all charged rounds.
     pub rho: f64,
-    /// delta of the figures below.
+    /// Delta at which the epsilons are stated.
     pub delta: f64,
     /// epsilon by zCDP: the official figure.
     pub zcdp: f64,

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 use super::Hex32;
 use crate::lines::Invited;
 
-/// What a token allows.
+/// The role of a token, which determines its permissions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum TokenRole {
@@ -27,7 +27,7 @@ pub enum TokenRole {
 pub struct NewToken {
     /// Its name, by which facts tell who did something.
     pub name: Name,
-    /// What it allows.
+    /// Role of the token.
     pub role: TokenRole,
     /// How long.
     #[schema(minimum = 1, maximum = 3660)]
@@ -41,7 +41,7 @@ pub struct NewToken {
 pub struct TokenRequest {
     /// Name of the token, by which the audit log identifies its holder.
     pub name: Name,
-    /// What the token allows.
+    /// Role of the token.
     pub role: TokenRole,
     /// Lifetime in days.
     #[schema(minimum = 1, maximum = 3660)]
@@ -86,18 +86,18 @@ impl From<ListedToken> for TokenDetails {
     }
 }
 
-/// A token as it is listed.
+/// A token in a listing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ListedToken {
-    /// Its name.
+    /// Name of the token.
     pub name: Name,
     /// What it allows.
     pub role: TokenRole,
-    /// When it ends, in seconds since 1970.
+    /// Expiry time, in seconds since 1970.
     pub expires_s: u64,
 }
 
-/// How much a finding matters.
+/// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Weight {
@@ -107,16 +107,16 @@ pub enum Weight {
     Problem,
 }
 
-/// Something that `quorate doctor` found.
+/// A problem or a piece of advice from `quorate doctor`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Finding {
-    /// How much it matters.
+    /// Severity.
     pub weight: Weight,
-    /// Stable name.
+    /// Stable code.
     pub code: String,
-    /// What is so.
+    /// Description of the finding.
     pub what: String,
-    /// What to do about it.
+    /// Suggested fix.
     pub remedy: String,
 }
 
@@ -135,50 +135,50 @@ impl Finding {
     }
 }
 
-/// What a service says of its health.
+/// A service's health report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Checkup {
-    /// The line of its address, as others have it.
+    /// The service's address, encoded as in its invitations.
     pub address: String,
-    /// What it found.
+    /// Problems and advice.
     pub findings: Vec<Finding>,
 }
 
-/// An invitation to be made; an aggregator prints its address and takes nothing of this.
+/// A request for an invitation. An aggregator ignores all fields and returns its address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewInvitation {
-    /// Whom it is for.
+    /// Role of the invitee.
     pub role: Invited,
-    /// Under which name; without one each known party gets a line.
+    /// Name of the invitee. If absent, each known party gets an invitation.
     #[serde(default)]
     pub name: Option<Name>,
-    /// The organisation behind the name; the name itself when absent.
+    /// Organisation that runs the party. The default is the party's name.
     #[serde(default)]
     pub organisation: Option<Name>,
-    /// How long the line can be used.
+    /// Lifetime of the invitation, in days.
     #[schema(minimum = 1, maximum = 90)]
     pub days: u32,
-    /// Whether new keys take the place of known ones without their signature.
+    /// Whether new keys may replace the known keys without a signature from the old keys.
     #[serde(default)]
     pub replace: bool,
 }
 
-/// A line that was made for somebody.
+/// A newly created invitation.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
 pub struct NewLine {
-    /// For whom; absent where the line is for everybody.
+    /// Name of the invitee. Absent if the invitation is for everybody.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<Name>,
-    /// The line.
+    /// The invitation, to pass to `quorate join`.
     pub line: String,
 }
 
-/// A backup to be made.
+/// A request for a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewBackup {
-    /// Who can read it: public keys of `age`; those in the authority's settings where there is none.
+    /// Public `age` keys that can decrypt the backup. If empty, the authority uses the keys in its settings.
     pub recipients: Vec<String>,
 }
 
@@ -187,13 +187,13 @@ pub struct NewBackup {
 pub struct ListedParty {
     /// Its name.
     pub party: Name,
-    /// The organisation behind it.
+    /// Organisation that runs the party.
     pub organisation: Name,
-    /// Epoch of its keys.
+    /// Epoch of the service's keys.
     pub epoch: u32,
-    /// Its signature key.
+    /// Public key that verifies the service's signatures.
     pub verify: Hex32,
-    /// When it was enrolled, in milliseconds since 1970, where that is known.
+    /// Time of enrolment, in milliseconds since 1970, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enrolled_ms: Option<u64>,
     /// Whether it was removed.

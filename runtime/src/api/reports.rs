@@ -5,14 +5,14 @@ use quorate_protocols::workload::Purpose;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The frozen set behind an opened round.
+/// The frozen set of contributors to an opened round.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FrozenRound {
     /// Round.
     pub round: u32,
     /// The attempt that was opened.
     pub attempt: u16,
-    /// What the sum was for.
+    /// Purpose of the sum.
     pub purpose: Purpose,
     /// Members, sorted.
     pub members: Vec<Name>,
@@ -21,19 +21,19 @@ pub struct FrozenRound {
 /// Milliseconds an opened round spent in each phase, by the aggregator's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PhaseMillis {
-    /// From the opening to the last submission.
+    /// From the start of the round to the last submission.
     pub collect: u64,
-    /// Waiting for stragglers after it, and freezing the set.
+    /// Waiting for stragglers, and freezing the set.
     pub freeze: u64,
-    /// Until every authority promised. Where a single one gives its key at once, until the sum is open.
+    /// Until all prepare votes arrived. If a single authority releases its key at once, until the sum is open.
     pub promise: u64,
-    /// Until every functional key was here.
+    /// Until all functional keys arrived.
     pub key: u64,
     /// Opening the sum.
     pub open: u64,
 }
 
-/// What an opened round cost.
+/// The cost of an opened round.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RoundReport {
     /// Round.

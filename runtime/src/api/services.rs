@@ -7,20 +7,20 @@ use utoipa::ToSchema;
 
 use super::Hex32;
 
-/// Who an authority is.
+/// The identity of an authority.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AuthorityInfo {
     /// Its id.
     pub name: Name,
-    /// Tenant it serves.
+    /// Tenant that the service belongs to.
     pub tenant: Name,
     /// Epoch of its keys.
     pub epoch: u32,
     /// Its signature key.
     pub verify: Hex32,
-    /// Its key for key agreement.
+    /// Public key for key agreement.
     pub exchange: Hex32,
-    /// Its clock, in milliseconds since 1970; absent where a service does not tell.
+    /// The service's clock, in milliseconds since 1970. Older services omit it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub now_ms: Option<u64>,
 }
@@ -54,7 +54,7 @@ impl AuthorityInfo {
 /// An authority as its aggregator lists it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ListedAuthority {
-    /// Where the aggregator reaches it.
+    /// Address at which the aggregator reaches the authority.
     pub url: String,
     /// Its id.
     pub name: Name,
@@ -66,7 +66,7 @@ pub struct ListedAuthority {
     pub exchange: Hex32,
 }
 
-/// Who an aggregator is.
+/// The identity of an aggregator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AggregatorInfo {
     /// Tenant it serves.
@@ -80,10 +80,11 @@ pub struct AggregatorInfo {
     pub now_ms: Option<u64>,
 }
 
-/// What submissions a service accepts. It answers this beside [`AuthorityInfo`] or [`AggregatorInfo`], in one object.
+/// The submission formats that a service accepts. The service returns them in one object with [`AuthorityInfo`] or
+/// [`AggregatorInfo`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AcceptedSubmissions {
-    /// Newest form of a submission's header: 1, or 2 with an extension.
+    /// Newest supported version of the submission header: 1, or 2 with an extension.
     #[serde(default = "first_form")]
     pub submit_header: u16,
 }
@@ -104,13 +105,13 @@ const fn first_form() -> u16 {
     1
 }
 
-/// The answer of a service to who it is.
+/// A service's description of itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServiceAnswer<T> {
-    /// Who it is.
+    /// Identity of the service.
     #[serde(flatten)]
     pub info: T,
-    /// What it accepts.
+    /// Submission formats that the service accepts.
     #[serde(flatten)]
     pub accepts: AcceptedSubmissions,
 }
@@ -122,20 +123,20 @@ impl<T> ServiceAnswer<T> {
     }
 }
 
-/// The answer to a created job.
+/// The response to a request that created a job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct JobCreated {
     /// Its id.
     pub job: Hex32,
 }
 
-/// A party that looks for work offers itself to jobs, and asks again every second or so: a silent one
-/// is forgotten soon.
+/// A party's offer to take part in jobs. The party repeats it about once a second, because the aggregator soon drops
+/// silent parties.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Offer {
-    /// Who.
+    /// Name of the party.
     pub party: Name,
-    /// Jobs that it can take part in, at most [`MAX_OFFERS`](super::MAX_OFFERS).
+    /// Jobs that the party can take part in, at most [`MAX_OFFERS`](super::MAX_OFFERS).
     #[schema(max_items = 256)]
     pub jobs: Vec<Hex32>,
 }
@@ -149,10 +150,10 @@ pub struct PackagesRequest {
     pub jobs: Vec<Hex32>,
 }
 
-/// The answer to an [`Offer`].
+/// The response to an [`Offer`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Offered {
-    /// The job to join now, which has enough parties with this one; absent while no job has.
+    /// The job to join now, because it has enough parties with this one. Absent if there is no such job.
     #[serde(default)]
     pub job: Option<Hex32>,
 }

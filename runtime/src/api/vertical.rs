@@ -13,12 +13,12 @@ use crate::transport::Ask;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct VerticalQuery {
-    /// Who asks.
+    /// Name of the calling party.
     pub party: Name,
-    /// Mark of the last view; what differs from it is news.
+    /// Marker of the caller's last view. The request returns when the view differs from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seen: Option<Hex32>,
-    /// How long to wait for news, in milliseconds.
+    /// Maximum time to wait for a change, in milliseconds.
     #[serde(default)]
     pub wait_ms: u64,
 }

@@ -14,19 +14,19 @@ use super::Hex32;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct ViewQuery {
-    /// Results known; the answer holds those from this index on.
+    /// Number of results that the caller knows. The response holds the results from this index on.
     #[serde(default)]
     pub results: usize,
-    /// Label of the open attempt, as far as known; absent when the caller knows of none.
+    /// Label of the open attempt that the caller knows, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub open: Option<Hex32>,
-    /// Hash of the threshold key's posts as far as known; absent when the caller knows of none.
+    /// Hash of the contributions to the threshold key that the caller knows, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Hex32>,
-    /// The caller, if it holds a share of the key: it is told when its answer is wanted.
+    /// Name of the caller, if it holds a key share. The response then shows when its partial decryption is needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub holder: Option<Name>,
-    /// How long to wait for news, at most [`MAX_WAIT_MS`](super::MAX_WAIT_MS).
+    /// Maximum time to wait for a change, in milliseconds, up to [`MAX_WAIT_MS`](super::MAX_WAIT_MS).
     #[serde(default)]
     pub wait_ms: u64,
 }
@@ -35,7 +35,7 @@ pub struct ViewQuery {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct WithSum {
-    /// Whether the sum of the last result may stand behind the answer, where it is short.
+    /// Whether the service may append the sum of the last result to the response, if the sum is short.
     #[serde(default)]
     pub sum: bool,
 }

@@ -66,7 +66,7 @@ pub struct KnownService {
     pub root: Option<Vec<u8>>,
 }
 
-/// Whom an invitation is for.
+/// The role of an invitee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Invited {

@@ -7,27 +7,27 @@ use utoipa::ToSchema;
 use super::db::{FACTS, on};
 use super::{Store, StoreError, from_db, to_db};
 
-/// One thing that happened. It never holds secrets or payloads.
+/// An audit event. It never contains secrets or payloads.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Fact {
-    /// When, by this service's clock, in ms since 1970.
+    /// Time by this service's clock, in milliseconds since 1970.
     pub at_ms: u64,
-    /// The job it belongs to; empty if to none.
+    /// The job that the event belongs to, or an empty string.
     pub job: String,
-    /// Who did it.
+    /// The actor that caused the event.
     pub actor: String,
-    /// What was done: a stable word.
+    /// Stable name of the action.
     pub predicate: String,
     /// Details.
     pub body: serde_json::Value,
 }
 
-/// A fact and its place in the log.
+/// An audit event and its position in the audit log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct LoggedFact {
-    /// Its number, above those of all facts before it; without gaps in an embedded store.
+    /// Sequence number, higher than that of every earlier event. An embedded store leaves no gaps.
     pub seq: u64,
-    /// What happened.
+    /// The audit event.
     #[serde(flatten)]
     pub fact: Fact,
 }

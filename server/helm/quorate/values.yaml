@@ -27,13 +27,13 @@ publicUrl: ""
 joining: false
 
 # The volume of the store. Kubernetes keeps volumes as they were made: say `size`, `storageClass` and whether there is a
-# witness at the first `helm install`. A claim is enlarged by itself (`kubectl edit pvc`), where its class allows that.
+# rollback guard at the first `helm install`. To enlarge a claim, use `kubectl edit pvc`, if its class allows that.
 store:
   size: 8Gi
   storageClass: ""
 
-# A volume for `--witness`, which notices when an older copy of the store starts. Put it on other disks.
-witness:
+# A volume for `--rollback-guard`, which detects that an older copy of the store has started. Put it on other disks.
+rollbackGuard:
   enabled: false
   size: 64Mi
   storageClass: ""

@@ -85,7 +85,7 @@ impl Guard {
             all.push(Finding::advice(
                 "NO_WITNESS",
                 "an older copy of the store would start without being noticed",
-                "start the service with --witness DIR, on another volume than the store",
+                "start the service with --rollback-guard DIR, on another volume than the store",
             ));
         }
         if let Some(days) = self.tls.days_left().filter(|days| *days < CERTIFICATE_DAYS) {

@@ -16,34 +16,37 @@ use crate::access::{ClientSecret, Enrolment, OidcSettings, Setup};
 use crate::http::door::CONNECTIONS;
 use crate::http::tls::{TlsFiles, certificates};
 
-/// How a service meets those who call it.
+/// The flags that control access to a service.
 #[derive(Clone, Debug, Args)]
 pub(super) struct AccessArgs {
-    /// Who may enrol and call without an invitation or a token: `open` everybody, `invited` nobody. By default
-    /// everybody, as long as the service listens on loopback alone and has invited nobody.
+    /// Access without an invitation or token: `open` admits everybody, and `invited` admits nobody. By default the
+    /// service is open while it listens only on a loopback address and has issued no invitation.
     #[arg(long, value_parser = enrolment())]
     enrolment: Option<Enrolment>,
-    /// Address at which others reach the service, as its lines name it; by default this machine's name.
+    /// Address at which clients reach the service. Invitations and tokens contain it. The default is this machine's
+    /// host name.
     #[arg(long, value_name = "URL", value_parser = address)]
     public_url: Option<String>,
-    /// Certificate in PEM, with those above it, in place of the service's own; read again when it changes.
+    /// Certificate chain in PEM format, to use instead of the service's own certificate. The service reloads the file
+    /// when it changes.
     #[arg(long, value_name = "FILE.pem", requires = "tls_key")]
     tls_cert: Option<PathBuf>,
-    /// Private key of that certificate, in PEM.
+    /// Private key for --tls-cert, in PEM format.
     #[arg(long, value_name = "FILE.pem", requires = "tls_cert")]
     tls_key: Option<PathBuf>,
-    /// Root certificate in PEM that those who are invited are to trust, where the others do not end with it.
+    /// Root certificate in PEM format that invited clients must trust. Needed if the chain in --tls-cert does not end
+    /// with the root.
     #[arg(long, value_name = "FILE.pem")]
     tls_root: Option<PathBuf>,
-    /// Address or network of a proxy that names callers: one that ends TLS before the service, in `X-Forwarded-For`, and
-    /// one that passes connections on, by the PROXY protocol; may be given several times.
+    /// Address or network of a trusted proxy that reports the addresses of callers. A proxy that terminates TLS uses
+    /// `X-Forwarded-For`, and one that forwards connections uses the PROXY protocol. Can be repeated.
     #[arg(long, value_name = "ADDRESS", value_parser = network)]
     behind_proxy: Vec<IpNet>,
-    /// The balancer passes TLS through to the service, so invitations and tokens name the service's own root certificate.
-    /// Needed only if the service cannot reach its own --public-url to detect that.
+    /// TLS passthrough at the load balancer: invitations and tokens then contain the service's own root certificate.
+    /// Needed only if the service cannot reach its own --public-url to detect passthrough.
     #[arg(long, requires = "behind_proxy", conflicts_with = "tls_root")]
     tls_passthrough: bool,
-    /// Most connections of one address that is neither a proxy's nor this machine's.
+    /// Maximum number of connections from one address. Proxies and this machine are exempt.
     #[arg(
         long,
         value_name = "N",
@@ -51,29 +54,29 @@ pub(super) struct AccessArgs {
         value_parser = clap::value_parser!(u32).range(1..)
     )]
     connections_per_address: u32,
-    /// How long ended jobs are kept, such as `400 days`; for good by default. An aggregator then erases them with their sums,
-    /// an authority their functional keys, after two months at least. Its promises, budgets and the log of facts stay.
+    /// Retention period for ended jobs, such as `400 days`. The default is forever. After this period an aggregator
+    /// erases the jobs and their sums. An authority erases their functional keys, after two months at the earliest.
+    /// Prepare votes, privacy budgets and the audit log are never erased.
     #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
     retain: Option<Duration>,
-    /// Issuer of your organisation's logins (OpenID Connect): people log in at the console with them, and programs
-    /// show its tokens.
+    /// OpenID Connect issuer of your organisation. Users log in to the console through it, and programs present its
+    /// tokens.
     #[arg(long, value_name = "URL", requires_all = ["oidc_client", "oidc_role"])]
     oidc_issuer: Option<String>,
-    /// This service's client id there, for which tokens must be.
+    /// Client id of this service at the issuer. Tokens must name it as their audience.
     #[arg(long, value_name = "ID", requires = "oidc_issuer")]
     oidc_client: Option<String>,
-    /// File with the secret of that client, where it has one.
+    /// File with the client secret, if the client has one.
     #[arg(long, value_name = "FILE", requires = "oidc_issuer")]
     oidc_secret: Option<PathBuf>,
-    /// Scopes that the console asks for at a login, with spaces between them; `openid` is always among them.
+    /// Space-separated scopes that the console requests at login. `openid` is always included.
     #[arg(long, value_name = "SCOPES", default_value = "openid profile email")]
     oidc_scope: String,
-    /// Claim of its tokens that holds the groups or roles of a person; `realm_access.roles` is the claim `roles`
-    /// within `realm_access`.
+    /// Token claim that lists a user's groups or roles. A dot selects a nested claim, as in `realm_access.roles`.
     #[arg(long, value_name = "CLAIM", default_value = "groups")]
     oidc_claim: String,
-    /// What a value of that claim allows, as ROLE=VALUE with a role of `quorate token create`; may be given several
-    /// times, and the first that somebody has counts.
+    /// Mapping from a value of --oidc-claim to a role of `quorate token create`. Can be repeated; the first match
+    /// applies.
     #[arg(long, value_name = "ROLE=VALUE", value_parser = role, requires = "oidc_issuer")]
     oidc_role: Vec<(TokenRole, String)>,
 }
@@ -83,7 +86,7 @@ fn role(text: &str) -> Result<(TokenRole, String), String> {
     let role = serde_json::from_value(role.into());
     let known = role.ok().filter(|_| !value.is_empty()).map(|role| (role, value.to_owned()));
     known.ok_or_else(|| {
-        "write operator=GROUP, creator=GROUP, observer=GROUP or metrics=GROUP".into()
+        "expected operator=GROUP, creator=GROUP, observer=GROUP or metrics=GROUP".into()
     })
 }
 
@@ -96,9 +99,9 @@ fn enrolment() -> impl clap::builder::TypedValueParser<Value = Enrolment> {
 
 fn network(text: &str) -> Result<IpNet, String> {
     let one = || text.parse::<IpAddr>().map(IpNet::from);
-    text.parse::<IpNet>()
-        .or_else(|_| one())
-        .map_err(|_| "an address reads 10.0.0.5, a network 10.0.0.0/24".to_owned())
+    text.parse::<IpNet>().or_else(|_| one()).map_err(|_| {
+        "expected an address such as 10.0.0.5 or a network such as 10.0.0.0/24".to_owned()
+    })
 }
 
 impl AccessArgs {

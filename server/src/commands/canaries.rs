@@ -17,21 +17,22 @@ use super::rows::{texts, write};
 /// Arguments of `quorate data canaries`.
 #[derive(Debug, Args)]
 pub(super) struct CanaryArgs {
-    /// The table to train on.
+    /// Table with the training rows.
     rows: PathBuf,
-    /// The column to predict: a canary is a row of the table with another value here.
+    /// Column to predict. A canary is a row of the table with a different value in this column.
     #[arg(long, value_name = "COLUMN")]
     target: String,
-    /// Canaries, of which about half are in the training.
+    /// Number of canaries. About half of them are added to the training table.
     #[arg(long, default_value_t = 1000)]
     count: usize,
-    /// Where the table with its canaries goes: train with this one.
+    /// Output file for the table with its canaries. Train on this file.
     #[arg(long, value_name = "FILE.csv")]
     out: PathBuf,
-    /// Where all canaries go, with a column `trained` of yes and no: for the audit, by `--member trained=yes`.
+    /// Output file for all canaries, with a column `trained` that holds yes or no. Audit this file with `--member
+    /// trained=yes`.
     #[arg(long, value_name = "FILE.csv")]
     audit: PathBuf,
-    /// Print one JSON object about what was written.
+    /// Summary of the written files as one JSON object.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -44,9 +45,12 @@ pub(super) struct CanaryArgs {
 /// When a file cannot be read or written, or the table has too few rows or classes.
 pub(super) fn run(args: &CanaryArgs) -> anyhow::Result<()> {
     for file in [&args.out, &args.audit] {
-        ensure!(!file.exists(), "{} is there already: name a new file", file.display());
+        ensure!(!file.exists(), "{} already exists; choose a new file name", file.display());
     }
-    ensure!(args.out != args.audit, "--out and --audit are one file: give each its own");
+    ensure!(
+        args.out != args.audit,
+        "--out and --audit name the same file; choose two different files"
+    );
     let table = Table::read_with(&args.rows, &args.table.options())?;
     let mut seed = [0; 32];
     getrandom::fill(&mut seed).context("no randomness")?;
@@ -65,7 +69,7 @@ pub(super) fn run(args: &CanaryArgs) -> anyhow::Result<()> {
         say!("{}", json!({ "rows": table.rows(), "canaries": canaries.len(), "trained": inside }));
     } else {
         say!(
-            "{} has {} rows and {inside} of {} canaries; {} knows which",
+            "{} has {} rows and {inside} of {} canaries; {} records which ones",
             args.out.display(),
             table.rows(),
             canaries.len(),
@@ -87,10 +91,10 @@ fn draw(
     classes.sort_unstable();
     classes.dedup();
     classes.retain(|class| !is_missing(class));
-    ensure!(classes.len() > 1, "the target has one value only: canaries need another one");
+    ensure!(classes.len() > 1, "the target has only one value; canaries require at least two");
     ensure!(
         count > 0 && count <= table.rows(),
-        "{count} canaries of {} rows: take from one to as many",
+        "cannot draw {count} canaries from {} rows; set --count between 1 and the number of rows",
         table.rows()
     );
     let mut below = |bound: usize| {

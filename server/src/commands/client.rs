@@ -39,7 +39,7 @@ pub(super) fn one_job(jobs: Vec<JobStatus>, text: &str) -> anyhow::Result<JobSta
     match (matching.next(), matching.next()) {
         (Some(job), None) => Ok(job),
         (None, _) => bail!("no job id begins with {text:?}; `quorate job list` shows all"),
-        (Some(_), Some(_)) => bail!("several job ids begin with {text:?}; give more of it"),
+        (Some(_), Some(_)) => bail!("several job ids begin with {text:?}; give a longer prefix"),
     }
 }
 
@@ -79,15 +79,15 @@ fn advice(code: &str) -> &'static str {
     match code {
         "UNKNOWN_JOB" => "\n  `quorate job list` shows the ids of all jobs",
         "UNAVAILABLE" | "OVERLOADED" | "NOT_READY" => {
-            "\n  try again shortly; `/readyz` of the service says what it waits for"
+            "\n  try again shortly; the service's `/readyz` shows what it is waiting for"
         }
-        "MANIFEST_BELOW_MINIMA" => "\n  raise k_min, colluders or the authorities of the job",
-        "BAD_MANIFEST" | "MALFORMED" => "\n  correct the job's file and create it again",
-        "BUDGET_SPENT" => "\n  `quorate job budget JOB` says what is spent and what is left",
-        "WRONG_STATE" => "\n  `quorate job show JOB` says what the job waits for",
+        "MANIFEST_BELOW_MINIMA" => "\n  raise the job's k_min, colluders or number of authorities",
+        "BAD_MANIFEST" | "MALFORMED" => "\n  correct the job file and create the job again",
+        "BUDGET_SPENT" => "\n  `quorate job budget JOB` shows the spent and the remaining budget",
+        "WRONG_STATE" => "\n  `quorate job show JOB` shows what the job is waiting for",
         "BAD_SIGNATURE" => {
-            "\n  a service or a party has other keys than before: ask its operator for a new line (`quorate \
-             invite`; with --replace for a party that lost its store), and give that to `quorate join`"
+            "\n  the keys of a service or party have changed; ask the operator for a new invitation (`quorate \
+             invite`, with --replace for a party that lost its store) and pass it to `quorate join`"
         }
         _ => "",
     }

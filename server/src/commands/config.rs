@@ -86,13 +86,16 @@ fn arguments(role: &str, text: &str, given: &[OsString]) -> anyhow::Result<Vec<O
     for (key, value) in &settings {
         let place = text.get(..key.span().start).unwrap_or_default().matches('\n').count() + 1;
         let name = key.get_ref().as_str();
-        let Some(arg) = flags(&command).find(|arg| arg.get_long() == Some(name)) else {
+        let Some(arg) = flags(&command).find(|arg| flag_names(arg).any(|known| known == name))
+        else {
             if role == DOCTOR {
                 continue;
             }
-            bail!("line {place}: {name} is no setting: `quorate {role} --help` has them as flags")
+            bail!(
+                "line {place}: {name} is not a setting; `quorate {role} --help` lists the settings as flags"
+            )
         };
-        if is_given(arg, name, given) {
+        if is_given(arg, given) {
             continue;
         }
         let takes_value = arg.get_num_args().is_some_and(|range| range != ValueRange::EMPTY);
@@ -120,24 +123,27 @@ fn arguments(role: &str, text: &str, given: &[OsString]) -> anyhow::Result<Vec<O
         if !fits {
             let expected = match (takes_value, arg.get_action()) {
                 (false, _) => "true or false",
-                (true, ArgAction::Append) => "a text, or a list of texts in [ ]",
-                _ => "one text or number",
+                (true, ArgAction::Append) => "a string or a list of strings",
+                _ => "a single string or number",
             };
-            bail!("line {place}: {name} is {expected}");
+            bail!("line {place}: {name} must be {expected}");
         }
     }
     Ok(line)
 }
 
-/// Whether the command line or the environment says it.
-fn is_given(arg: &Arg, name: &str, given: &[OsString]) -> bool {
-    let flag = format!("--{name}");
+/// Returns the name of a flag, followed by its old names.
+fn flag_names(arg: &Arg) -> impl Iterator<Item = &str> {
+    arg.get_long().into_iter().chain(arg.get_all_aliases().unwrap_or_default())
+}
+
+/// Checks whether the command line or the environment sets the flag, under any of its names.
+fn is_given(arg: &Arg, given: &[OsString]) -> bool {
     let here = |word: &OsString| {
-        word.to_str()
-            .and_then(|word| word.strip_prefix(&flag))
-            .is_some_and(|rest| rest.is_empty() || rest.starts_with('='))
+        let flag = word.to_str().and_then(|word| word.strip_prefix("--")?.split('=').next());
+        flag_names(arg).any(|name| Some(name) == flag)
     };
-    let by_hand = (name == "aggregator").then(|| OsStr::new("QUORATE_AGGREGATOR"));
+    let by_hand = (arg.get_long() == Some("aggregator")).then(|| OsStr::new("QUORATE_AGGREGATOR"));
     let set = |name: &OsStr| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     given.iter().any(here) || arg.get_env().or(by_hand).is_some_and(set)
 }
@@ -145,10 +151,10 @@ fn is_given(arg: &Arg, name: &str, given: &[OsString]) -> bool {
 /// Arguments of `quorate init`.
 #[derive(Debug, Args)]
 pub(super) struct InitArgs {
-    /// Whose settings: `authority`, `aggregator` or `party`.
+    /// Role to print the settings for.
     #[arg(value_parser = ROLES)]
     role: String,
-    /// Flags of that role to begin with, such as `--name auth-1`.
+    /// Flags of that role to set in the file, such as `--name auth-1`.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "FLAGS")]
     flags: Vec<OsString>,
 }
@@ -241,14 +247,23 @@ mod tests {
     }
 
     #[test]
+    fn old_keys_work_and_the_command_line_overrides_them_under_either_name() {
+        let old = "any = true\npatience = 5\nwitness = \"w\"\n";
+        assert_eq!(of("party", old, "").unwrap(), ["--any", "--patience=5", "--witness=w"]);
+        let flags = "--auto-join --retry-timeout=9 --rollback-guard g";
+        assert_eq!(of("party", old, flags).unwrap(), [""; 0]);
+        assert_eq!(of("party", "retry-timeout = 5", "--patience 9").unwrap(), [""; 0]);
+    }
+
+    #[test]
     fn what_is_no_setting_is_named_by_its_line() {
         for (text, why) in [
-            ("store = \"s\"\n\nstoer = 1", "line 3: stoer is no setting"),
-            ("[common]\nstore = 1", "line 1: common is no setting"),
-            ("min-k = \"3\"\nrequire-privacy = 1", "line 2: require-privacy is true or false"),
-            ("store = [\"a\"]", "line 1: store is one text or number"),
-            ("data-set = [[1]]", "line 1: data-set is a text, or a list"),
-            ("config = \"x\"", "line 1: config is no setting"),
+            ("store = \"s\"\n\nstoer = 1", "line 3: stoer is not a setting"),
+            ("[common]\nstore = 1", "line 1: common is not a setting"),
+            ("min-k = \"3\"\nrequire-privacy = 1", "line 2: require-privacy must be true or false"),
+            ("store = [\"a\"]", "line 1: store must be a single string or number"),
+            ("data-set = [[1]]", "line 1: data-set must be a string or a list"),
+            ("config = \"x\"", "line 1: config is not a setting"),
             ("store = ", "line 1"),
         ] {
             let refused = of("authority", text, "").unwrap_err();

@@ -16,32 +16,32 @@ pub(super) struct DataArgs {
 
 #[derive(Debug, Subcommand)]
 enum DataCommand {
-    /// Generate payments: a table of the network, one of each bank's accounts, and, for evaluation
-    /// only, one of the types of the anomalies.
+    /// Generate payment data: the network's payments, each bank's accounts and, for evaluation only, the type of each
+    /// anomaly.
     Payments(PaymentsArgs),
-    /// Put rows into a training that no other row explains, by coin flips: `quorate job create --audit` then tells whether
-    /// its noise hides them.
+    /// Add randomly chosen mislabelled rows to a training table. `quorate job create --audit` then tests whether the
+    /// noise hides them.
     Canaries(CanaryArgs),
 }
 
 #[derive(Debug, Args)]
 struct PaymentsArgs {
-    /// Payments
+    /// Number of payments.
     #[arg(long, default_value_t = 200_000)]
     rows: u64,
-    /// Banks
+    /// Number of banks.
     #[arg(long, default_value_t = 12)]
     banks: u32,
-    /// The same seed and settings give the same files
+    /// Random seed. The same seed and settings produce the same files.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Share of anomalous payments
+    /// Fraction of payments that are anomalous.
     #[arg(long, default_value_t = 0.001, allow_negative_numbers = true)]
     anomaly_rate: f64,
-    /// New or empty folder for the tables
+    /// Output folder for the tables. It must be new or empty.
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
-    /// Print one JSON object about what was written.
+    /// Summary of the written files as one JSON object.
     #[arg(long)]
     json: bool,
 }

@@ -27,7 +27,7 @@ const CLOCK: Duration = Duration::from_secs(30);
 /// Arguments of `quorate doctor`.
 #[derive(Debug, Args)]
 pub(super) struct DoctorArgs {
-    /// File of settings of a service or a party, for the store in it.
+    /// Settings file of a service or party, which names the store to check.
     // Replaced by its content before this is read.
     #[arg(long, value_name = "FILE.toml")]
     config: Option<PathBuf>,
@@ -35,7 +35,7 @@ pub(super) struct DoctorArgs {
     whose: Operator,
     #[command(flatten)]
     store_args: StoreArgs,
-    /// As JSON.
+    /// Output as JSON.
     #[arg(long)]
     json: bool,
 }
@@ -56,7 +56,7 @@ pub(super) async fn run(args: DoctorArgs) -> anyhow::Result<()> {
             say!("{weight:7}  {code}: {what}\n         {remedy}");
         }
         if findings.is_empty() {
-            say!("nothing to complain about");
+            say!("no problems found");
         }
     }
     match problems {
@@ -76,7 +76,7 @@ async fn of_service(args: &DoctorArgs) -> anyhow::Result<Vec<Finding>> {
             let mut findings = vec![Finding::problem(
                 "NOT_RUNNING",
                 &what,
-                "start it, and read the end of its log if it stops again",
+                "start the service; if it stops again, read the end of its log",
             )];
             if let Some(store) = args.whose.folder() {
                 findings.extend(of_store(store, &args.store_args).await?.err());
@@ -101,11 +101,12 @@ async fn of_store(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Result<S
             Err(Finding::problem(
                 "STORE_ROLLED_BACK",
                 &error.to_string(),
-                "run the newest copy, or let this one begin new keys: `quorate authority recover`",
+                "start the newest copy, or give this copy new keys with `quorate authority recover`",
             ))
         }
         Err(error) => {
-            let remedy = "give --store-key, --key-command and --witness as its service has them";
+            let remedy =
+                "pass the same --store-key, --key-command and --rollback-guard as the service uses";
             Err(Finding::problem("STORE_CLOSED", &error.to_string(), remedy))
         }
     })
@@ -114,7 +115,10 @@ async fn of_store(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Result<S
 /// A party has what its services say of themselves.
 async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Finding>> {
     if !dir.join(DATABASE).is_file() {
-        bail!("{} is no store: a service or a party makes one", dir.display());
+        bail!(
+            "{} is not a store; a service or party creates its store when it first starts",
+            dir.display()
+        );
     }
     let store = match of_store(dir, store_args).await? {
         Ok(store) => store,
@@ -126,23 +130,23 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
     if services.is_empty() {
         findings.push(Finding::advice(
             "NOTHING_JOINED",
-            "this store has joined no service by a line",
-            "ask the operators for their lines and give them to `quorate join`",
+            "this store has not joined any service by invitation",
+            "ask the operators for invitations and pass them to `quorate join`",
         ));
     }
     if !sealed {
         findings.push(Finding::advice(
             "STORE_NOT_SEALED",
-            "whoever copies the store has the keys in it",
-            "run the party with --store-key FILE or --key-command; `openssl rand -hex 32` makes a key",
+            "anybody who copies the store can read its keys",
+            "run the party with --store-key FILE or --key-command; `openssl rand -hex 32` generates a key",
         ));
     }
     if consent::takes_any(dir) {
         findings.push(Finding::advice(
             "TAKES_ANY_JOB",
-            "with --any the party gives its rows to every job whose columns its file has, also to exact ones that \
-             nobody here has looked at",
-            "say what it may (--allow-job, --allow-column, --allow-from, --allow-noised, --allow-monthly): any other \
+            "with --auto-join the party contributes its rows to every job that matches its columns, including \
+             exact jobs that you have not reviewed",
+            "set limits (--allow-job, --allow-column, --allow-from, --allow-noised, --allow-monthly); any other \
              job then waits for `quorate party approve`",
         ));
     }
@@ -171,8 +175,8 @@ async fn admitted(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Option<F
         Err(error) => Some(Finding::problem(
             "NOT_CONNECTED",
             &format!("the party cannot take part: {error}"),
-            "ask the operator who is named whether this party was removed, or whether new keys are right; a new line \
-             (`quorate invite`) for `quorate join` settles both",
+            "ask that service's operator whether this party was removed or the keys have changed; in both \
+             cases, pass a new invitation (`quorate invite`) to `quorate join`",
         )),
     })
 }
@@ -190,21 +194,22 @@ async fn reached(known: &KnownService) -> anyhow::Result<Option<Finding>> {
     let about = match about(&asked, path).await {
         Ok(about) => about,
         Err(error) => {
-            let remedy = "look at name, port and firewall, and at what stands before it";
+            let remedy =
+                "check the host name, the port, the firewall and any proxy in front of the service";
             return Ok(Some(Finding::problem("UNREACHABLE", &format!("{whom}: {error}"), remedy)));
         }
     };
     if about.verify != known.verify.into() {
         return Ok(Some(Finding::advice(
             "KEYS_CHANGED",
-            &format!("{whom} has other keys than its line says"),
-            "if its operator has rotated them, all is well; if not, ask for a new line",
+            &format!("the keys of {whom} differ from those in its invitation"),
+            "if its operator has rotated the keys, no action is needed; otherwise ask for a new invitation",
         )));
     }
     let off = about.now_ms.map_or(0, |theirs| theirs.abs_diff(now_ms()));
     Ok((u128::from(off) > CLOCK.as_millis()).then(|| {
         let what = format!("the clocks of this machine and of {whom} differ by {} s", off / 1000);
-        Finding::advice("CLOCKS_DIFFER", &what, "set the wrong one right")
+        Finding::advice("CLOCKS_DIFFER", &what, "correct the clock that is wrong")
     }))
 }
 

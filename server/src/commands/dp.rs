@@ -18,15 +18,15 @@ pub(super) struct DpArgs {
 enum DpCommand {
     /// Print the epsilon of Gaussian noise.
     Epsilon {
-        /// Standard deviation of the noise, in units of the sensitivity
+        /// Standard deviation of the noise, in units of the sensitivity.
         #[arg(long, allow_negative_numbers = true)]
         sigma: f64,
         #[command(flatten)]
         releases: Releases,
     },
-    /// Print the least sigma, in units of the sensitivity, that keeps within an epsilon.
+    /// Print the smallest sigma that meets an epsilon, in units of the sensitivity.
     Sigma {
-        /// The budget's epsilon
+        /// Epsilon of the privacy budget.
         #[arg(long, allow_negative_numbers = true)]
         epsilon: f64,
         #[command(flatten)]
@@ -34,16 +34,16 @@ enum DpCommand {
     },
 }
 
-/// What the noise is spent on.
+/// The releases that share a privacy budget.
 #[derive(Debug, Args)]
 struct Releases {
-    /// Sums opened over the same data, each with its own noise
+    /// Number of sums released over the same data, each with fresh noise.
     #[arg(long)]
     rounds: u64,
-    /// The delta at which epsilon is stated, above 0 and below 1
+    /// Delta at which epsilon is stated, above 0 and below 1.
     #[arg(long, allow_negative_numbers = true)]
     delta: f64,
-    /// As JSON.
+    /// Output as JSON.
     #[arg(long)]
     json: bool,
 }
@@ -91,7 +91,7 @@ fn ensure_positive(name: &str, value: f64) -> anyhow::Result<()> {
 /// Prints both figures.
 fn print(what: &str, zcdp: f64, exact: f64, as_json: bool) -> anyhow::Result<()> {
     // JSON has no number for infinity, and nobody can spend one.
-    ensure!(zcdp.is_finite() && exact.is_finite(), "the {what} is too large for a number");
+    ensure!(zcdp.is_finite() && exact.is_finite(), "the {what} is too large to represent");
     if as_json {
         say!("{}", serde_json::to_string_pretty(&json!({ "zcdp": zcdp, "exact": exact }))?);
     } else {

@@ -11,12 +11,12 @@ use serde_json::json;
 /// Arguments of `quorate drift`.
 #[derive(Debug, Args)]
 pub(super) struct DriftArgs {
-    /// The result of an earlier evaluation, or the model itself if it was trained with --held-out. Do not take an evaluation
-    /// of the rows of the training, on which every model looks too good.
+    /// Result of an earlier evaluation, or the model itself if it was trained with --validation-fraction. Do not use an
+    /// evaluation on the training rows, because every model looks too good on them.
     before: PathBuf,
-    /// The result of a later one.
+    /// Result of a later evaluation.
     after: PathBuf,
-    /// Print JSON.
+    /// Output as JSON.
     #[arg(long)]
     json: bool,
 }
@@ -45,7 +45,7 @@ pub(super) fn run(args: &DriftArgs) -> anyhow::Result<()> {
     changes.iter().for_each(|change| say!("{change}"));
     doubts.iter().for_each(|doubt| say!("not certain: {doubt}"));
     if changes.is_empty() && doubts.is_empty() {
-        say!("nothing has changed that matters");
+        say!("nothing has changed significantly");
     }
     Ok(())
 }

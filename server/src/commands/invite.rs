@@ -13,27 +13,29 @@ use super::switched::{is_open, say_switched};
 /// Arguments of `quorate invite`.
 #[derive(Debug, Args)]
 pub(super) struct InviteArgs {
-    /// Party that is to join this authority. An aggregator invites nobody: it prints its address, for all.
+    /// Name of the party to invite to this authority. Omit it at an aggregator, which prints one invitation for
+    /// everybody.
     #[arg(value_parser = parse_name)]
     name: Option<Name>,
     #[command(flatten)]
     operator: Operator,
-    /// Organisation behind the party, which counts once however many names it has; the name itself by default.
+    /// Organisation that runs the party. An organisation counts once, however many parties it runs. The default is the
+    /// party's name.
     #[arg(long, value_name = "NAME", value_parser = parse_name)]
     organisation: Option<Name>,
-    /// How long the line can be used, in days.
+    /// Lifetime of the invitation, in days.
     #[arg(long, default_value_t = 7)]
     days: u32,
-    /// Let new keys take the place of those that the party has lost.
+    /// Permission to replace the party's keys, for a party that has lost its store.
     #[arg(long)]
     replace: bool,
-    /// A line for each party that is enrolled: for services that move to other addresses.
+    /// One invitation for each enrolled party, for example after a service has moved to another address.
     #[arg(long, conflicts_with_all = ["name", "organisation"])]
     all: bool,
-    /// Invite the aggregator, and no other from then on.
+    /// Invitation for the aggregator. From then on the authority accepts no other aggregator.
     #[arg(long, conflicts_with_all = ["name", "organisation", "all", "replace"])]
     aggregator: bool,
-    /// As JSON.
+    /// Output as JSON.
     #[arg(long)]
     json: bool,
 }
@@ -43,10 +45,11 @@ pub(super) async fn run(args: InviteArgs) -> anyhow::Result<()> {
     let named = args.name.is_some() || args.all || args.aggregator;
     match known.kind {
         ServiceKind::Authority if !named => bail!(
-            "say whom: `quorate invite NAME` for a party, --aggregator, or --all for those that are enrolled"
+            "specify whom to invite: `quorate invite NAME` for a party, --aggregator, or --all for all enrolled \
+             parties"
         ),
         ServiceKind::Aggregator if named => {
-            bail!("parties and aggregators are invited by the authorities; this is the aggregator")
+            bail!("this service is the aggregator; only authorities invite parties and aggregators")
         }
         _ => {}
     }

@@ -24,21 +24,21 @@ const MAX_BYTES: u64 = 1 << 20;
 /// Arguments of `quorate join`.
 #[derive(Debug, Args)]
 pub(super) struct JoinArgs {
-    /// Lines that `quorate invite` printed; without any they are read from standard input, and so stay out of
-    /// the list of processes.
-    #[arg(value_name = "LINE")]
+    /// Invitations from `quorate invite`. If you give none, they are read from standard input, which keeps them out of
+    /// the process list.
+    #[arg(value_name = "INVITATION")]
     lines: Vec<Word>,
-    /// Folder of the store of the party, the aggregator or the authority that joins; made if it is not there.
+    /// Store folder of the party, aggregator or authority that joins. It is created if it does not exist.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
     #[command(flatten)]
     store_args: StoreArgs,
     #[command(flatten)]
     shared: SharedArgs,
-    /// How long an unreachable service is tried again, in seconds.
-    #[arg(long, default_value_t = 60)]
-    patience: u64,
-    /// As JSON.
+    /// Maximum time to retry an unreachable service, in seconds.
+    #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 60)]
+    retry_timeout: u64,
+    /// Output as JSON.
     #[arg(long)]
     json: bool,
 }
@@ -59,7 +59,7 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
         Err(StoreError::Locked(_)) => return tell(&args.store, &lines).await,
         opened => opened?,
     };
-    let http = Transport::new(Duration::from_secs(args.patience))?.telling(say_waits());
+    let http = Transport::new(Duration::from_secs(args.retry_timeout))?.telling(say_waits());
     let joined = joining::join(&store, &http, &lines).await;
     store.close().await;
     let Joined { name, services } = joined?;
@@ -81,17 +81,18 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
 fn from_input() -> anyhow::Result<Zeroizing<String>> {
     let input = std::io::stdin();
     if input.is_terminal() {
-        eprintln!("Paste the lines, then press Enter and Ctrl-D.");
+        eprintln!("Paste the invitations, then press Enter and Ctrl-D.");
     }
     let mut text = Zeroizing::new(String::new());
     let read = input.lock().take(MAX_BYTES).read_to_string(&mut text);
-    read.context("standard input holds no text")?;
+    read.context("cannot read text from standard input")?;
     Ok(text)
 }
 
 /// Tells a running authority where the aggregator is.
 async fn tell(store: &Path, lines: &[Line]) -> anyhow::Result<()> {
-    let busy = || format!("{} is in use: stop what runs on it, then join", store.display());
+    let busy =
+        || format!("{} is in use; stop the process that uses it, then join", store.display());
     let Ok(operator) = operator_of(store) else { bail!(busy()) };
     let authority = operator.service();
     if authority.kind != ServiceKind::Authority {
@@ -101,7 +102,9 @@ async fn tell(store: &Path, lines: &[Line]) -> anyhow::Result<()> {
     running.connections().follow(&operator)?;
     for line in lines {
         let Line::Address(of) = line else {
-            bail!("an authority joins the aggregator alone, by the line of its address")
+            bail!(
+                "an authority can join only the aggregator; use the invitation that `quorate invite` prints there"
+            )
         };
         let text = line.to_text();
         running.post_only("/v1/services", text.as_bytes().to_vec()).await?;

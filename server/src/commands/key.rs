@@ -39,7 +39,12 @@ enum Action {
         #[arg(long = "authority", value_name = "URL", value_parser = address)]
         authorities: Vec<String>,
         /// How long an unreachable authority is tried again, in seconds.
-        #[arg(long, default_value_t = 60)]
+        #[arg(
+            long = "retry-timeout",
+            alias = "patience",
+            value_name = "SECONDS",
+            default_value_t = 60
+        )]
         patience: u64,
         #[command(flatten)]
         store_args: StoreArgs,

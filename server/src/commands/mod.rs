@@ -12,7 +12,6 @@ mod access_args;
 mod backup;
 mod canaries;
 mod card;
-mod cards;
 mod client;
 mod config;
 mod data;
@@ -32,12 +31,15 @@ mod predict;
 mod recovery;
 mod rows;
 mod schema;
+mod security;
 mod serve;
 mod shared;
 mod store;
 mod store_args;
 mod switched;
 mod token;
+
+use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use quorate_client::transport::use_proxy;
@@ -50,17 +52,17 @@ pub use config::expand;
 /// The version and the commit of this build.
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("QUORATE_BUILD_COMMIT"), ")");
 
-/// Secure aggregation: sums and models over data that stays where it is.
+/// Compute sums and train models across organisations without sharing their data.
 #[derive(Debug, Parser)]
-#[command(name = "quorate", version = VERSION, about, propagate_version = true)]
+#[command(name = "quorate", version = VERSION, propagate_version = true)]
 pub struct Cli {
-    /// What to log to standard error, such as `info` or `warn,quorate_server=debug`.
+    /// Filter for the log on standard error, such as `info` or `warn,quorate_server=debug`.
     #[arg(long, global = true, env = "QUORATE_LOG")]
     log: Option<String>,
-    /// Logs as one JSON object per line.
+    /// Log output as one JSON object per line.
     #[arg(long, global = true, env = "QUORATE_LOG_JSON")]
     log_json: bool,
-    /// Forward proxy to services on other machines, as HOST:PORT; otherwise that of HTTPS_PROXY.
+    /// Forward proxy for services on other machines, as HOST:PORT. The default is HTTPS_PROXY.
     #[arg(long, global = true, value_name = "URL", env = "QUORATE_PROXY", hide_env_values = true)]
     proxy: Option<String>,
     #[command(subcommand)]
@@ -81,64 +83,84 @@ impl Cli {
     }
 }
 
+/// The exit status of the program. The comments on the variants appear in `docs/reference.md`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExitStatus {
+    /// The command succeeded, or SIGTERM or SIGINT stopped a service or party gracefully.
+    Success = 0,
+    /// The command failed, or `quorate doctor` found a problem. The output explains why.
+    Failure = 1,
+    /// A flag or a settings file is invalid. The systemd units do not restart the program after this status.
+    Usage = 2,
+}
+
+impl From<ExitStatus> for ExitCode {
+    fn from(status: ExitStatus) -> Self {
+        Self::from(status as u8)
+    }
+}
+
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Run a key authority.
     Authority(serve::AuthorityArgs),
     /// Run the aggregator.
     Aggregator(serve::AggregatorArgs),
-    /// Print a line by which a party or the aggregator joins an authority, or everybody knows an aggregator.
+    /// Print an invitation to an authority for a party or the aggregator, or print an aggregator's invitation for
+    /// everybody.
     Invite(invite::InviteArgs),
-    /// Join services by the lines that their operators printed.
+    /// Join services with the invitations from their operators.
     Join(join::JoinArgs),
-    /// Take part in a job with the data of a file.
+    /// Take part in a job with the data in a file.
     Party(party::PartyArgs),
-    /// Make, list and revoke tokens, which let people and programs ask a service.
+    /// Create, list and revoke the tokens that give users and programs access to a service.
     Token(token::TokenArgs),
-    /// Write down what an authority needs to begin anew, encrypted.
+    /// Write an encrypted backup from which an authority can be recovered.
     Backup(backup::BackupArgs),
-    /// Train one model at several parties on this machine, with faults or with noise.
+    /// Train one model across several parties on this machine, with injected faults or with noise.
     Demo(DemoArgs),
-    /// Train in the clear over recorded sets and print the model's hash.
+    /// Train a plaintext reference model on the recorded sets of contributors, and print its hash.
     Plain(PlainArgs),
-    /// Measure one secure sum, one epoch of vertical training, or how well models find anomalous payments.
+    /// Benchmark secure sums, vertical training or the detection of anomalous payments.
     Bench {
         #[command(subcommand)]
         what: BenchCommand,
     },
-    /// Generate synthetic data, or canaries for a training.
+    /// Generate synthetic data, or canaries for a privacy audit.
     Data(data::DataArgs),
-    /// Tell the columns of a table without its rows, and join what several parties tell.
+    /// Describe the columns of a table without revealing its rows, and merge the schemas of several parties.
     Schema(schema::SchemaArgs),
     /// Create, list, show, watch and cancel jobs, and fetch their results.
     Job(job::JobArgs),
-    /// Score rows with a model that a job has trained.
+    /// Score rows with a trained model.
     Predict(predict::PredictArgs),
-    /// Export a model as ONNX, PMML, SQL or for XGBoost, or compare two models.
+    /// Export a model to ONNX, PMML, SQL or XGBoost, or compare two models.
     Model {
         #[command(subcommand)]
         what: model::ModelCommand,
     },
-    /// Tell what has changed from one evaluation of a model to the next.
+    /// Report what changed between two evaluations of a model.
     Drift(drift::DriftArgs),
-    /// Write a page about a model that answers what a supervisor asks, each claim with what stands behind it.
+    /// Write an HTML report about a model for a supervisor, with the evidence for each claim.
     Dossier(dossier::DossierArgs),
-    /// Print the card of a model in Markdown: columns, parties, privacy, origin.
+    /// Print the model card in Markdown: columns, parties, privacy and origin.
     Card(card::CardArgs),
     /// Rotate or show a party's keys.
     Key(key::KeyArgs),
-    /// Print what each protocol and scheme promises.
-    Cards(cards::CardsArgs),
-    /// Print what noise costs in privacy, or how much of it a budget needs.
+    /// Print the security properties of each protocol and scheme.
+    #[command(alias = "cards")]
+    Security(security::SecurityArgs),
+    /// Compute the privacy cost of a noise level, or the noise level for a privacy budget.
     Dp(dp::DpArgs),
-    /// Print a file of settings for a role.
+    /// Print a settings file for a role.
     Init(config::InitArgs),
-    /// Look what is wrong with a service or a party, and what to do about it.
+    /// Diagnose a service or party, and suggest fixes.
     Doctor(doctor::DoctorArgs),
-    /// Print the audit log of a service or party: who did what, and when.
+    /// Print the audit log of a service or party.
     #[command(alias = "facts")]
     Log(log::LogArgs),
-    /// Show what takes the room of a store, copy it, change its key, or move it to where several aggregators can share it.
+    /// Show the disk usage of a store, back it up, change its key, or copy it to storage that several aggregators
+    /// share.
     Store {
         #[command(subcommand)]
         what: store::StoreCommand,
@@ -147,12 +169,12 @@ enum Command {
 
 #[derive(Debug, Subcommand)]
 enum BenchCommand {
-    /// One sum under one scheme, with the bare primitives beside it.
+    /// Measure one secure sum with one scheme, and compare it with the bare cryptographic primitives.
     Sum(bench::BenchSum),
     Matrix(bench::BenchMatrix),
-    /// One epoch of vertical training, all roles in this process.
+    /// Measure one epoch of vertical training, with all roles in this process.
     Vertical(bench::vertical::BenchVertical),
-    /// A payment network alone, with its banks, with noise, and pooled.
+    /// Compare anomaly detection by a payment network alone, with its banks, with noise, and on pooled data.
     Payments(bench::payments::BenchPayments),
 }
 
@@ -160,8 +182,8 @@ enum BenchCommand {
 #[cfg(not(all(feature = "backup", feature = "otlp", feature = "shared")))]
 pub(crate) fn lacks(what: &str, feature: &str) -> anyhow::Error {
     anyhow::anyhow!(
-        "{what} needs a program with the feature `{feature}`, and this one was built without: \
-         `cargo install --locked --path server` builds one with all features"
+        "{what} requires the feature `{feature}`, which this build lacks; run `cargo install --locked --path \
+         server` to build with all features"
     )
 }
 
@@ -213,7 +235,7 @@ async fn dispatch(command: Command) -> anyhow::Result<()> {
         Command::Drift(args) => drift::run(&args),
         Command::Dossier(args) => dossier::run(args).await,
         Command::Card(args) => card::run(&args),
-        Command::Cards(args) => cards::run(&args),
+        Command::Security(args) => security::run(&args),
         Command::Dp(args) => dp::run(&args),
         Command::Init(args) => config::init(&args),
         Command::Doctor(args) => doctor::run(args).await,

@@ -48,13 +48,13 @@ impl FromStr for Word {
     }
 }
 
-/// How an operator says which service, and shows the right to.
+/// The flags that select a service and authenticate its operator.
 #[derive(Clone, Debug, Args)]
 pub(super) struct Operator {
-    /// Folder of the store of a service that runs on this machine: its operator's token lies there.
+    /// Store folder of a service that runs on this machine. The command reads the operator's token from it.
     #[arg(long, value_name = "DIR")]
     store: Option<PathBuf>,
-    /// Token for a service elsewhere: a file with its line, or - for standard input.
+    /// File with a token for a remote service, or - for standard input.
     #[arg(long, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
     token: Option<Word>,
 }
@@ -79,7 +79,7 @@ impl Operator {
             }
             (None, Some(token)) => token_in(token)?,
             (None, None) => bail!(
-                "say which service: --store DIR for one on this machine, or --token FILE for one elsewhere \
+                "specify the service: --store DIR for one on this machine, or --token FILE for a remote one \
                  (`quorate token create`)"
             ),
         };
@@ -92,7 +92,9 @@ impl Operator {
         match known.kind {
             ServiceKind::Authority => Ok(service),
             ServiceKind::Aggregator => {
-                bail!("an authority knows the parties; this is the store or token of an aggregator")
+                bail!(
+                    "this store or token belongs to an aggregator; only an authority manages parties"
+                )
             }
         }
     }
@@ -113,8 +115,8 @@ pub(super) fn operator_of(store: &Path) -> anyhow::Result<Line> {
     }
     let text = read(&file).with_context(|| {
         format!(
-            "no token of an operator in {}: a service writes it there when it starts, for the user that it \
-             runs as",
+            "cannot read the operator token in {}; a service writes it at startup, readable only by the user \
+             that runs the service",
             store.display()
         )
     })?;
@@ -139,7 +141,7 @@ fn is_login(text: &str) -> bool {
 fn token_in(argument: &str) -> anyhow::Result<Line> {
     let text = text_in(argument)?;
     if is_login(&text) {
-        bail!("--token: this needs a token that the service has printed (`quorate token create`)");
+        bail!("--token: expected a token from `quorate token create`");
     }
     line_in(&text)
 }
@@ -148,7 +150,9 @@ fn line_in(text: &str) -> anyhow::Result<Line> {
     match text.parse().context("--token")? {
         line @ Line::Token(..) => Ok(line),
         _ => {
-            bail!("--token: this line is for `quorate join`; `quorate token create` prints a token")
+            bail!(
+                "--token: this is an invitation for `quorate join`; `quorate token create` prints a token"
+            )
         }
     }
 }

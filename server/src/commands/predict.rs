@@ -21,47 +21,49 @@ use super::rows::{number, texts, write};
 /// Arguments of `quorate predict`.
 #[derive(Debug, Args)]
 pub(super) struct PredictArgs {
-    /// The model: what `quorate job result --out` or `quorate party --model` wrote; with --add also a JSON file of XGBoost.
+    /// Model file from `quorate job result --out` or `quorate party --model`. With --add, an XGBoost JSON file also
+    /// works.
     model: PathBuf,
-    /// The rows to score, with the columns of the model: CSV, xlsx or Parquet, or - for standard input.
+    /// Table to score, with the model's columns, in CSV, xlsx or Parquet format, or - for standard input.
     rows: PathBuf,
-    /// Where the scores go; standard output by default.
+    /// Output file for the scores. The default is standard output.
     #[arg(long, value_name = "FILE.csv")]
     out: Option<PathBuf>,
-    /// Column that names a row, written beside its score; `id` by default, if there is one.
+    /// Column that identifies a row, written next to its score. The default is `id`, if the table has it.
     #[arg(long, value_name = "COLUMN")]
     id: Option<String>,
-    /// Schema file whose lines `rename`, `values` and `units` say what the rows call otherwise than the model.
+    /// Schema file whose keys `rename`, `values` and `units` map the table to the model's columns.
     #[arg(long, value_name = "FILE.toml")]
     schema: Option<PathBuf>,
-    /// Score nothing if a larger share than this of a column's values is beyond the model's range or none of its levels.
-    #[arg(long, value_name = "SHARE")]
-    lose: Option<f64>,
-    /// Write only so many rows, or such a share of them as `1%`: those with the highest scores, the highest first, each with
-    /// its reasons.
+    /// Maximum fraction of a column's values that may be outside the model's range or categories. If a column exceeds
+    /// it, the command scores nothing.
+    #[arg(long, alias = "lose", value_name = "SHARE")]
+    max_unusable_share: Option<f64>,
+    /// Number of alerts to write, or a percentage of the rows such as `1%`. Alerts are the rows with the highest
+    /// scores, in descending order, each with its reasons.
     #[arg(long, value_name = "N|SHARE%", value_parser = most)]
     alerts: Option<AlertChoice>,
-    /// Write only the rows from a score on above which, of the rows that parties held out of the training, this share was
-    /// right.
+    /// Target precision, as a fraction. The command writes only rows at or above the score that reached this precision
+    /// on the parties' validation rows.
     #[arg(long, value_name = "SHARE")]
     precision: Option<f64>,
-    /// Name for each row the columns that moved its score most, 3 of them for alerts.
+    /// Number of reasons per row: the columns that changed its score most. The default for alerts is 3.
     #[arg(long, value_name = "N")]
     reasons: Option<usize>,
-    /// Also write how much each feature moved each score: for boosted trees exact Shapley values.
+    /// Output file for each feature's contribution to each score. For boosted trees these are exact Shapley values.
     #[arg(long, value_name = "FILE.csv")]
     contributions: Option<PathBuf>,
-    /// Also write the rows as the trees of `quorate model export --format xgboost` take them: a column for each feature, and
-    /// an empty cell for a missing value.
+    /// Output file for the rows as input to `quorate model export --format xgboost`: one column per feature, and an
+    /// empty cell for a missing value.
     #[arg(long, value_name = "FILE.csv")]
     features: Option<PathBuf>,
-    /// Write the rows as they are with the scores in a new column of this name, which a job can then evaluate: of two
-    /// classes the probability of the one to find, or the number that is predicted.
+    /// Name of a new column for the scores. The command writes the input rows with this column, so that a job can
+    /// evaluate it. The score is the probability of the positive class, or the predicted number.
     #[arg(long, value_name = "COLUMN", requires = "out")]
     #[arg(conflicts_with_all = ["id", "schema", "alerts", "precision", "reasons", "contributions", "features"])]
     add: Option<String>,
-    /// Trees to use if an XGBoost model was trained with early stopping. By default `best` if XGBClassifier or XGBRegressor
-    /// saved the model, and `all` otherwise.
+    /// Trees to use if an XGBoost model was trained with early stopping. The default is `best` if XGBClassifier or
+    /// XGBRegressor saved the model, and `all` otherwise.
     #[arg(long, value_name = "WHICH", requires = "add")]
     trees: Option<TreeChoice>,
     #[command(flatten)]
@@ -87,7 +89,7 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     };
     ensure!(
         !args.out.as_ref().is_some_and(same),
-        "--out names the file of the rows; give the scores one of their own"
+        "--out names the input file; choose a different file for the scores"
     );
     if let Some(column) = &args.add {
         return add(args, column);
@@ -95,8 +97,8 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     let model = ModelDocument::read(&args.model)?;
     ensure!(
         model.scores(&Dataset::empty()).is_ok(),
-        "{} is no model, but the result of another kind of job. After a tuning, create the job that `quorate job result JOB --next \
-         FILE.toml` writes",
+        "{} is not a model but the result of another kind of job; after tuning, create the job that `quorate \
+         job result JOB --next FILE.toml` writes",
         args.model.display()
     );
     let schema = model.schema()?;
@@ -106,10 +108,10 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     let own = own.map(|file| file.own()).unwrap_or_default();
     let read = RowsToScore::read(&mut table, schema, &own);
     let RowsToScore { data, losses, warnings } = read.context(
-        "the rows do not fit the model; a schema file can say what they call otherwise (--schema)",
+        "the rows do not fit the model; use --schema to map their column names, values and units",
     )?;
     warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-    args.lose.map_or(Ok(()), |most| refuse_lost(&losses, most))?;
+    args.max_unusable_share.map_or(Ok(()), |most| refuse_lost(&losses, most))?;
     let are_alerts = args.alerts.is_some() || args.precision.is_some();
     if let Some(class) = schema.positive().filter(|_| are_alerts) {
         eprintln!("note: alerts are the rows that are most likely {class:?}");
@@ -179,7 +181,7 @@ fn add(args: &PredictArgs, column: &str) -> anyhow::Result<()> {
     let mut table = Table::read_with(&args.rows, &args.table.options())?;
     ensure!(
         table.position(column).is_err(),
-        "the rows have a column {column:?} already: give the scores another name"
+        "the table already has a column {column:?}; choose another name for --add"
     );
     let scores = match XgboostFile::read(&args.model)? {
         Some(trees) => score_with_xgboost(args, trees, &table)?,
@@ -196,13 +198,13 @@ fn add(args: &PredictArgs, column: &str) -> anyhow::Result<()> {
                 eprintln!("note: column {column:?} holds the probability of {class:?}");
             }
             warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-            args.lose.map_or(Ok(()), |most| refuse_lost(&losses, most))?;
+            args.max_unusable_share.map_or(Ok(()), |most| refuse_lost(&losses, most))?;
             model.scores(&data)?
         }
     };
     ensure!(
         scores.iter().all(|scores| scores.len() <= 2),
-        "the model has more than two classes: one column cannot hold their probabilities"
+        "the model has more than two classes, so one column cannot hold their probabilities"
     );
     let last =
         |scores: &Vec<f64>| scores.last().map_or_else(String::new, |score| number(&table, *score));
@@ -302,7 +304,9 @@ fn most(text: &str) -> Result<AlertChoice, String> {
     match text.parse() {
         Ok(count) => Ok(AlertChoice::Count(count)),
         Err(_) if text.contains('%') => text.parse(),
-        Err(_) => Err("write a number of rows as 100, or a share of them as 1%".to_owned()),
+        Err(_) => {
+            Err("expected a number of rows such as 100, or a percentage such as 1%".to_owned())
+        }
     }
 }
 

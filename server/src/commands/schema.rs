@@ -18,43 +18,43 @@ pub(super) struct SchemaArgs {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Print the schema of a table, made to be sent: ranges are powers of two. Texts that stand in fewer than 20 rows are left
-    /// out, and so are columns and texts that identify people or accounts.
+    /// Print a schema of a table that you can share. Ranges are rounded to powers of two. The schema omits text values
+    /// that occur in fewer than 20 rows, and columns and values that identify people or accounts.
     Infer {
-        /// The table: CSV, xlsx or Parquet.
+        /// Table in CSV, xlsx or Parquet format.
         file: PathBuf,
-        /// Column to predict; in a vertical job only at the party that has it.
+        /// Column to predict. In a vertical job, only the label holder sets it.
         #[arg(long, value_name = "COLUMN")]
         target: Option<String>,
-        /// Of two values of the target the one to find. By default it is the one that means fraud, default or yes, else the
-        /// rarer one.
+        /// Positive class of a target with two values. The default is the value that means fraud, default or yes, or
+        /// else the rarer value.
         #[arg(long, value_name = "CLASS", requires = "target")]
         positive: Option<String>,
-        /// Column that identifies a row in a vertical job; can be repeated.
+        /// Column that identifies a row in a vertical job. Can be repeated.
         #[arg(long = "identifier", value_name = "COLUMN")]
         identifiers: Vec<String>,
-        /// Columns that hold codes, not amounts.
+        /// Columns that hold category codes rather than amounts.
         #[arg(long, value_name = "A,B", value_delimiter = ',')]
         categorical: Vec<String>,
-        /// Columns to leave out.
+        /// Columns to omit.
         #[arg(long, value_name = "A,B", value_delimiter = ',')]
         ignore: Vec<String>,
-        /// Columns to keep although their values look as if they identified people or accounts.
+        /// Columns to keep even though their values seem to identify people or accounts.
         #[arg(long, value_name = "A,B", value_delimiter = ',')]
         keep: Vec<String>,
-        /// Print a JSON object with the `schema` and the `notes` about it.
+        /// Output as a JSON object with the keys `schema` and `notes`.
         #[arg(long)]
         json: bool,
         #[command(flatten)]
         table: TableArgs,
     },
-    /// Join the schema files of several parties and print one for the job; or say where they contradict each
-    /// other, and which line settles it.
+    /// Merge the schema files of several parties into one schema for a job. If they conflict, print each conflict and
+    /// the setting that resolves it.
     Check {
-        /// The parties' files, each named after its party.
+        /// Schema files, each named after its party.
         #[arg(required = true)]
         files: Vec<PathBuf>,
-        /// What contradicts as JSON.
+        /// Conflicts as JSON.
         #[arg(long)]
         json: bool,
     },
@@ -79,7 +79,7 @@ pub(super) fn run(args: SchemaArgs) -> anyhow::Result<()> {
         } => {
             ensure!(
                 target.is_some() || !identifiers.is_empty(),
-                "say which column is to be predicted (--target), or for a vertical job which one identifies a \
+                "specify the column to predict (--target), or for a vertical job the column that identifies a \
                  row (--identifier)"
             );
             let table = Table::read_with(&file, &table.options().keeping(&identifiers))?;
@@ -101,11 +101,12 @@ pub(super) fn run(args: SchemaArgs) -> anyhow::Result<()> {
             notes.iter().for_each(|note| eprintln!("warning: {note}"));
             if let (Some(class), [other, _]) = (&schema.positive, schema.classes.as_slice()) {
                 eprintln!(
-                    "note: {class:?} is the class to find; to find {other:?}, set positive = {other:?} in the schema file"
+                    "note: {class:?} is the positive class; to use {other:?}, set positive = {other:?} in the \
+                     schema file"
                 );
             }
-            let about = "Ranges and frequent values of columns, no single row's. `quorate schema check` joins \
-                         the files of several parties.";
+            let about = "Ranges and frequent values of the columns, without any single row. `quorate schema check` merges \
+             the files of several parties.";
             print!("{}", schema.text(&[about.to_owned()]));
             Ok(())
         }
@@ -120,8 +121,8 @@ fn check(files: &[PathBuf], json: bool) -> anyhow::Result<()> {
         let file = PartySchema::read(path)?;
         ensure!(
             file.identifiers.is_empty(),
-            "{} is of a vertical job, whose parties have different columns: `quorate job create --vertical` takes \
-             such files as they are",
+            "{} is a schema for a vertical job, whose parties have different columns; pass such files directly \
+             to `quorate job create --vertical`",
             path.display()
         );
         schemas.push((name, file));

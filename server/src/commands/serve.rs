@@ -21,32 +21,32 @@ use crate::http::serve::{hangups, signals};
 use crate::http::{Access, Limits};
 use crate::{aggregator, authority, traces};
 
-/// What both services need.
+/// The flags that both services share.
 #[derive(Debug, Args)]
 struct Common {
-    /// File of settings in TOML, whose keys are the names of these flags; what stands on the command line or
-    /// in the environment goes first. `quorate init` writes one.
+    /// Settings file in TOML, whose keys are the names of these flags. The command line and the environment take
+    /// precedence. `quorate init` prints a template.
     // Replaced by its content before this is read.
     #[arg(long, value_name = "FILE.toml")]
     config: Option<PathBuf>,
     /// Tenant of the deployment.
     #[arg(long, default_value = "default", value_parser = parse_name)]
     tenant: Name,
-    /// Folder of the store; made if it is not there.
+    /// Store folder. It is created if it does not exist.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
     #[command(flatten)]
     store_args: StoreArgs,
-    /// Take plain HTTP from other machines too: only where the network itself authenticates.
+    /// Plain HTTP from other machines, with open enrolment. Use it only if the network itself authenticates callers.
     #[arg(long)]
     plain_http_from_anyone: bool,
-    /// End with the standard input: for a program that starts the service for itself, and may die.
+    /// Shutdown when standard input closes, for a parent program that starts the service and may crash.
     #[arg(long)]
     until_stdin_closes: bool,
     #[command(flatten)]
     access_args: AccessArgs,
-    /// Collector of OpenTelemetry traces, such as http://127.0.0.1:4318: one trace for each round, with what every
-    /// service did for it.
+    /// OpenTelemetry collector, such as http://127.0.0.1:4318. Each round becomes one trace with the steps of every
+    /// service.
     #[arg(long, value_name = "URL", env = "OTEL_EXPORTER_OTLP_ENDPOINT")]
     otlp: Option<String>,
 }
@@ -90,41 +90,43 @@ pub(super) struct AuthorityArgs {
     service: Option<AuthorityService>,
 }
 
-/// An authority that serves.
+/// The flags of a running authority.
 #[derive(Debug, Args)]
 struct AuthorityService {
-    /// Its id, as manifests name it.
+    /// Name of the authority, as it appears in manifests.
     // By its group clap sees whether there is a service at all.
     #[arg(long, value_parser = parse_name, group = "AuthorityService")]
     name: Name,
     #[command(flatten)]
     common: Common,
-    /// Address to listen on; port 0 takes any free one.
+    /// Address to listen on. Port 0 selects a free port. The service prints `listening on ADDRESS` when it accepts
+    /// requests.
     #[arg(long, default_value = "127.0.0.1:7101")]
     listen: String,
-    /// Least k_min in a manifest it signs off.
+    /// Smallest `k_min` (minimum number of honest contributors to a sum) that the authority approves in a job.
     #[arg(long, default_value_t = 2)]
     min_k: u32,
-    /// Least c in a manifest it signs off.
+    /// Smallest `colluders` (number of colluding parties that a job tolerates) that the authority approves in a job.
     #[arg(long, default_value_t = 0)]
     min_colluders: u32,
-    /// The aggregator, from which it fetches the ciphertexts of threshold jobs: its address, or its line
-    /// (`quorate invite` there), which can also be given to `quorate join` later. Without it, such jobs are
-    /// refused. The variable QUORATE_AGGREGATOR sets a default.
+    /// Address or invitation of the aggregator, from which the authority fetches the ciphertexts of threshold jobs. You
+    /// can also pass the invitation to `quorate join` later. Without an aggregator, the authority rejects threshold
+    /// jobs. The default is QUORATE_AGGREGATOR.
     // Not clap's own variable: its value would count as an argument beside a subcommand.
     #[arg(long, value_name = "URL", value_parser = aggregator_at)]
     aggregator: Option<Aggregator>,
-    /// Refuse jobs without noise, and jobs with an epsilon over 10 unless --max-epsilon allows more.
+    /// Rejection of jobs without noise, and of jobs with an epsilon above 10 unless --max-epsilon allows more.
     #[arg(long)]
     require_privacy: bool,
-    /// Maximum epsilon that each data set may spend here, whatever its jobs allow; jobs without noise are then refused.
+    /// Maximum epsilon that each data set may spend at this authority, whatever its jobs allow. With this flag the
+    /// authority rejects jobs without noise.
     #[arg(long, value_name = "EPSILON", value_parser = parse_epsilon, requires = "accounts")]
     max_epsilon: Option<f64>,
-    /// A data set that jobs with noise may name, once for each; one name for all data of the same
-    /// parties, since every name has an account of its own.
+    /// Data set that jobs with noise may name. Can be repeated. Use one name for all data of the same parties, because
+    /// each name has its own privacy budget.
     #[arg(long = "data-set", value_name = "NAME", value_parser = parse_name, group = "accounts")]
     data_sets: Vec<Name>,
-    /// Let jobs name any data set: whoever creates jobs then opens a fresh account with each new name.
+    /// Permission for jobs to name any data set. A job's creator then gets a fresh privacy budget with each new name.
     #[arg(long, group = "accounts", conflicts_with = "data_sets")]
     any_data_set: bool,
     #[command(flatten)]
@@ -136,9 +138,8 @@ struct AuthorityService {
 // subcommand.
 #[derive(Debug, Args)]
 struct Readers {
-    /// Who can read backups that operators elsewhere ask for: a public key of `age`, once for each
-    /// (`quorate backup --make-key` makes one). Without it, backups are made on this machine only, with
-    /// `quorate backup --store`.
+    /// Public `age` key that can decrypt the backups that remote operators request. Can be repeated. `quorate backup
+    /// --make-key` creates a key. Without this flag, only `quorate backup --store` on this machine can make backups.
     #[arg(long, value_name = "AGE1...", env = "QUORATE_BACKUP_TO", value_delimiter = ',')]
     backup_to: Vec<String>,
 }
@@ -148,10 +149,11 @@ struct Readers {
 pub(super) struct AggregatorArgs {
     #[command(flatten)]
     common: Common,
-    /// Address to listen on; port 0 takes any free one.
+    /// Address to listen on. Port 0 selects a free port. The service prints `listening on ADDRESS` when it accepts
+    /// requests.
     #[arg(long, default_value = "127.0.0.1:7100")]
     listen: String,
-    /// Address of an authority; those that were joined by their lines need not be named. There are 1 to 4.
+    /// Address of an authority. An aggregator has 1 to 4 authorities. You can omit those that it joined by invitation.
     #[arg(long = "authority", value_name = "URL", value_parser = address)]
     authorities: Vec<String>,
     #[command(flatten)]
@@ -177,14 +179,14 @@ fn aggregator_at(text: &str) -> Result<Aggregator, String> {
         Line::Address(service) if service.kind == ServiceKind::Aggregator => {
             Ok(Aggregator::Known(service))
         }
-        _ => Err("this is not the line of an aggregator's address".to_owned()),
+        _ => Err("this is not an aggregator's invitation".to_owned()),
     }
 }
 
 fn parse_epsilon(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(epsilon) if epsilon.is_finite() && epsilon > 0.0 => Ok(epsilon),
-        _ => Err("epsilon is a positive number".to_owned()),
+        _ => Err("epsilon must be a positive number".to_owned()),
     }
 }
 
@@ -201,7 +203,7 @@ fn with_files(mut limits: Limits) -> Limits {
         let raised = needed.min(maximum.unwrap_or(u64::MAX));
         match setrlimit(Resource::Nofile, Rlimit { current: Some(raised), maximum }) {
             Ok(()) => allowed = raised,
-            Err(error) => tracing::warn!(%error, "the limit of open files cannot be raised"),
+            Err(error) => tracing::warn!(%error, "cannot raise the limit on open files"),
         }
     }
     limits.connections = connections(limits.connections, allowed);
@@ -211,8 +213,8 @@ fn with_files(mut limits: Limits) -> Limits {
             allowed,
             needed,
             connections,
-            "few open files are allowed, so fewer connections are taken: raise the hard limit \
-             (`ulimit -Hn`, or LimitNOFILE of a systemd unit)"
+            "the limit on open files is low, so the service accepts fewer connections; raise the hard limit \
+             (`ulimit -Hn`, or LimitNOFILE in a systemd unit)"
         );
     }
     limits
@@ -228,7 +230,7 @@ async fn listen(address: &str) -> anyhow::Result<TcpListener> {
     let listener = TcpListener::bind(address).await.map_err(|error| {
         let what_to_do = match error.kind() {
             ErrorKind::AddrInUse => {
-                "another program has this port: end it, or choose another --listen"
+                "another program uses this port; stop it, or choose another --listen"
             }
             _ => "choose another --listen",
         };
@@ -242,7 +244,7 @@ async fn announced(address: SocketAddr, stop: impl Future<Output = ()>) {
     let mut out = std::io::stdout();
     let said = writeln!(out, "listening on {address}").and_then(|()| out.flush());
     if let Err(error) = said {
-        tracing::warn!(%error, "nobody reads where this service listens");
+        tracing::warn!(%error, "cannot print the listening address");
     }
     stop.await;
 }
@@ -275,7 +277,7 @@ pub(super) async fn authority(args: AuthorityArgs) -> anyhow::Result<()> {
     if let Some(action) = args.action {
         return recovery::run(action).await;
     }
-    let args = args.service.context("say which authority: --name and --store")?;
+    let args = args.service.context("specify the authority with --name and --store")?;
     let minima = Minima {
         k_min: args.min_k,
         colluders: args.min_colluders,

@@ -17,12 +17,12 @@ use serde_json::json;
 use super::operator_args::Word;
 use super::store_args::StoreArgs;
 
-/// Where the store of several equal aggregators lies.
+/// The flags that locate a store that several aggregators share.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct SharedArgs {
-    /// PostgreSQL database for the state of all jobs, as postgres://USER@HOST/DATABASE: then any number of
-    /// aggregators may run side by side, and --store is a folder for each. A password is better in the variable
-    /// or in PGPASSWORD, since everybody on the machine can read command lines.
+    /// PostgreSQL database for the state of all jobs, as postgres://USER@HOST/DATABASE. Any number of aggregators can
+    /// share it, each with its own --store folder. Put the password in QUORATE_DATABASE or PGPASSWORD, because every
+    /// local user can read command lines.
     #[arg(
         long,
         value_name = "URL",
@@ -31,8 +31,8 @@ pub(super) struct SharedArgs {
         requires = "vectors"
     )]
     database: Option<Word>,
-    /// S3 bucket for their vectors, as s3://BUCKET/FOLDER; the variables AWS_ACCESS_KEY_ID,
-    /// AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL say how it is reached.
+    /// S3 bucket for the vectors, as s3://BUCKET/FOLDER. AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and
+    /// AWS_ENDPOINT_URL configure the connection.
     #[arg(long, value_name = "URL", env = "QUORATE_VECTORS", requires = "database")]
     vectors: Option<String>,
 }
@@ -52,7 +52,9 @@ impl SharedArgs {
     pub(super) fn with(&self, how: StoreOptions) -> anyhow::Result<StoreOptions> {
         let shared = self.places();
         if shared.is_some() && how.witness.is_some() {
-            bail!("--witness is for a store in a folder: PostgreSQL has backups of its own");
+            bail!(
+                "--rollback-guard applies only to a store in a folder; PostgreSQL has its own backups"
+            );
         }
         Ok(StoreOptions { shared, ..how })
     }
@@ -76,14 +78,14 @@ impl SharedArgs {
 /// Arguments of `quorate store copy`.
 #[derive(Debug, Args)]
 pub(super) struct CopyArgs {
-    /// Folder of the store.
+    /// Store folder to copy.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
     #[command(flatten)]
     store_args: StoreArgs,
     #[command(flatten)]
     shared: SharedArgs,
-    /// As JSON.
+    /// Output as JSON.
     #[arg(long)]
     json: bool,
 }
@@ -102,7 +104,7 @@ pub(super) async fn copy(_: CopyArgs) -> anyhow::Result<()> {
 pub(super) async fn copy(args: CopyArgs) -> anyhow::Result<()> {
     let Some(places) = args.shared.places() else {
         bail!(
-            "say where to: --database postgres://USER@HOST/DATABASE --vectors s3://BUCKET/FOLDER"
+            "specify the destination: --database postgres://USER@HOST/DATABASE --vectors s3://BUCKET/FOLDER"
         );
     };
     super::store::is_there(&args.store)?;
@@ -130,7 +132,9 @@ pub(super) async fn copy(args: CopyArgs) -> anyhow::Result<()> {
             json!({ "machines": machines, "records": records, "facts": facts, "files": files })
         );
     } else {
-        say!("copied {machines} state machines, {records} records, {facts} facts, {files} files");
+        say!(
+            "copied {machines} state machines, {records} records, {facts} audit events, {files} files"
+        );
         say!("now start the aggregators with the same --database and --vectors");
     }
     Ok(())

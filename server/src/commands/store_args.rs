@@ -29,7 +29,7 @@ pub(super) struct StoreArgs {
     key_command: Option<String>,
     /// Folder on another volume than the store's, which notices an older copy of the store and two running
     /// copies. Once used, the store opens with it alone.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long = "rollback-guard", alias = "witness", value_name = "DIR")]
     witness: Option<PathBuf>,
 }
 

@@ -47,7 +47,7 @@ pub(super) async fn say_switched(
                 );
             } else {
                 eprintln!(
-                    "note: the aggregator that had its last job signed off here remains admitted"
+                    "note: the aggregator whose job this authority approved last remains admitted"
                 );
             }
         }

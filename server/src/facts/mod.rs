@@ -36,10 +36,10 @@ static PLACES: Semaphore = Semaphore::const_new(256);
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct FactsQuery {
-    /// Only facts after this one.
+    /// Sequence number after which to start.
     #[serde(default)]
     after: u64,
-    /// Only facts of this job.
+    /// Job whose audit events to return.
     job: Option<String>,
 }
 

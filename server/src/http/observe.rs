@@ -141,48 +141,148 @@ fn with_moved_modules(filter: &str) -> String {
     more.fold(filter.to_owned(), |all, more| all + &more)
 }
 
-/// Says what each figure is, and which build gives them.
+/// The Prometheus type of a metric.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MetricKind {
+    Counter,
+    Gauge,
+    Histogram,
+}
+
+/// A metric that the services export.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct MetricDefinition {
+    pub name: &'static str,
+    pub kind: MetricKind,
+    pub labels: &'static [&'static str],
+    pub help: &'static str,
+}
+
+/// All metrics, for the help lines of `/metrics` and for `docs/reference.md`.
+pub const METRICS: &[MetricDefinition] = &[
+    MetricDefinition {
+        name: "quorate_facts_total",
+        kind: MetricKind::Counter,
+        labels: &["what"],
+        help: "Audit events stored, by action.",
+    },
+    MetricDefinition {
+        name: "quorate_refusals_total",
+        kind: MetricKind::Counter,
+        labels: &["code"],
+        help: "Rejected requests, by error code, including those that the audit log suppresses.",
+    },
+    MetricDefinition {
+        name: "quorate_http_requests_total",
+        kind: MetricKind::Counter,
+        labels: &["route", "method", "status"],
+        help: "HTTP requests answered.",
+    },
+    MetricDefinition {
+        name: "quorate_http_request_bytes_total",
+        kind: MetricKind::Counter,
+        labels: &["route", "method", "status"],
+        help: "Size of request bodies, in bytes. Omitted for vertical and payments jobs, where it would reveal the \
+               number of rows of a party.",
+    },
+    MetricDefinition {
+        name: "quorate_http_response_bytes_total",
+        kind: MetricKind::Counter,
+        labels: &["route", "method", "status"],
+        help: "Size of response bodies of known length, in bytes. Omitted for vertical and payments jobs, where it \
+               would reveal the number of rows of a party.",
+    },
+    MetricDefinition {
+        name: "quorate_http_request_seconds",
+        kind: MetricKind::Histogram,
+        labels: &["route", "method", "status"],
+        help: "Time to answer a request, in seconds. Omitted for vertical and payments jobs, where it would reveal \
+               the number of rows of a party.",
+    },
+    MetricDefinition {
+        name: "quorate_connections_refused_total",
+        kind: MetricKind::Counter,
+        labels: &[],
+        help: "Connections rejected because their address exceeded --connections-per-address.",
+    },
+    MetricDefinition {
+        name: "quorate_build_info",
+        kind: MetricKind::Gauge,
+        labels: &["version", "commit"],
+        help: "Always 1. The labels identify the build.",
+    },
+    MetricDefinition {
+        name: "quorate_store_up",
+        kind: MetricKind::Gauge,
+        labels: &[],
+        help: "1 if the store and its bucket accept writes, otherwise 0.",
+    },
+    MetricDefinition {
+        name: "quorate_store_free_bytes",
+        kind: MetricKind::Gauge,
+        labels: &[],
+        help: "Free space on the store's disk, in bytes.",
+    },
+    MetricDefinition {
+        name: "quorate_certificate_remaining_seconds",
+        kind: MetricKind::Gauge,
+        labels: &[],
+        help: "Time until the service's certificate expires, in seconds.",
+    },
+    MetricDefinition {
+        name: "quorate_certificate_days",
+        kind: MetricKind::Gauge,
+        labels: &[],
+        help: "Time until the service's certificate expires, in whole days.",
+    },
+    MetricDefinition {
+        name: "quorate_token_remaining_seconds",
+        kind: MetricKind::Gauge,
+        labels: &["role"],
+        help: "Time until the next token of a role expires, in seconds. Tokens created for up to 7 days count only \
+               for the role metrics.",
+    },
+    MetricDefinition {
+        name: "quorate_backup_exists",
+        kind: MetricKind::Gauge,
+        labels: &[],
+        help: "1 after the first backup, otherwise 0. Authorities only.",
+    },
+    MetricDefinition {
+        name: "quorate_backup_age_seconds",
+        kind: MetricKind::Gauge,
+        labels: &[],
+        help: "Age of the last backup, in seconds. Only at an authority that has been backed up.",
+    },
+    MetricDefinition {
+        name: "quorate_jobs",
+        kind: MetricKind::Gauge,
+        labels: &["state"],
+        help: "Number of jobs, by state. Aggregator only.",
+    },
+    MetricDefinition {
+        name: "quorate_job_idle_seconds",
+        kind: MetricKind::Gauge,
+        labels: &[],
+        help: "Longest time that a running job has made no progress, in seconds. Aggregator only.",
+    },
+    MetricDefinition {
+        name: "quorate_authority_up",
+        kind: MetricKind::Gauge,
+        labels: &["authority"],
+        help: "1 if the authority at this address responds, otherwise 0. Aggregator only.",
+    },
+];
+
+/// Registers the help lines, and sets the metrics that exist from the start.
 fn describe() {
-    for (name, help) in [
-        ("quorate_facts_total", "Facts that were stored, by what they say."),
-        ("quorate_refusals_total", "Requests that were refused, by code."),
-        ("quorate_http_requests_total", "Requests that were answered."),
-        (
-            "quorate_connections_refused_total",
-            "Connections beyond those that one address may have.",
-        ),
-        ("quorate_http_request_bytes_total", "Bytes of bodies that came in."),
-        ("quorate_http_response_bytes_total", "Bytes of answers whose length was known."),
-    ] {
-        metrics::describe_counter!(name, help);
-    }
-    metrics::describe_histogram!("quorate_http_request_seconds", "Time to answer a request.");
-    for (name, help) in [
-        ("quorate_build_info", "1, with the version and the commit of this build."),
-        ("quorate_certificate_days", "Whole days until the certificate of this service ends."),
-        (
-            "quorate_certificate_remaining_seconds",
-            "Time until the certificate of this service ends.",
-        ),
-        ("quorate_store_up", "1 while the store, and its bucket, take a write."),
-        ("quorate_store_free_bytes", "Free room on the disk of the store."),
-        (
-            "quorate_authority_up",
-            "1 while an authority of this aggregator answers, by its address.",
-        ),
-        (
-            "quorate_job_idle_seconds",
-            "Time since the last step of the running job that has stood still for longest.",
-        ),
-        (
-            "quorate_backup_age_seconds",
-            "Age of the last backup of this authority; none without one.",
-        ),
-        ("quorate_backup_exists", "1 if this authority was ever backed up, otherwise 0."),
-        ("quorate_token_remaining_seconds", "Time until the next token of a role expires."),
-        ("quorate_jobs", "Jobs of this aggregator, by state."),
-    ] {
-        metrics::describe_gauge!(name, help);
+    for &MetricDefinition { name, kind, help, .. } in METRICS {
+        match kind {
+            MetricKind::Counter => metrics::describe_counter!(name, help),
+            MetricKind::Gauge => metrics::describe_gauge!(name, help),
+            MetricKind::Histogram => metrics::describe_histogram!(name, help),
+        }
     }
     let (version, commit) = (env!("CARGO_PKG_VERSION"), env!("QUORATE_BUILD_COMMIT"));
     metrics::gauge!("quorate_build_info", "version" => version, "commit" => commit).set(1.0);

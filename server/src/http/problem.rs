@@ -83,16 +83,22 @@ impl Problem {
 
     fn of_status(status: StatusCode, detail: String) -> Self {
         let (code, default) = match status {
-            StatusCode::UNAUTHORIZED => ("UNAUTHENTICATED", "who are you?"),
-            StatusCode::FORBIDDEN => ("FORBIDDEN", "not allowed"),
-            StatusCode::NOT_FOUND => ("NOT_FOUND", "there is nothing here"),
+            StatusCode::UNAUTHORIZED => ("UNAUTHENTICATED", "the request has no valid credentials"),
+            StatusCode::FORBIDDEN => ("FORBIDDEN", "the caller is not allowed to do this"),
+            StatusCode::NOT_FOUND => ("NOT_FOUND", "the path does not exist"),
             StatusCode::METHOD_NOT_ALLOWED => ("METHOD_NOT_ALLOWED", "wrong method for this path"),
             StatusCode::REQUEST_TIMEOUT => ("TIMED_OUT", "the request took too long"),
-            StatusCode::CONFLICT => ("CONFLICT", "the state has changed meanwhile"),
+            StatusCode::CONFLICT => {
+                ("CONFLICT", "another request changed the state first; try again")
+            }
             StatusCode::PAYLOAD_TOO_LARGE => ("BODY_TOO_LARGE", "the body is too large"),
             StatusCode::UNSUPPORTED_MEDIA_TYPE => ("UNSUPPORTED_MEDIA_TYPE", "wrong content type"),
-            StatusCode::UNPROCESSABLE_ENTITY => ("UNPROCESSABLE", "the content is not acceptable"),
-            StatusCode::TOO_MANY_REQUESTS => ("TOO_MANY_REQUESTS", "slow down"),
+            StatusCode::UNPROCESSABLE_ENTITY => {
+                ("UNPROCESSABLE", "the content of the request is invalid")
+            }
+            StatusCode::TOO_MANY_REQUESTS => {
+                ("TOO_MANY_REQUESTS", "too many requests; try again later")
+            }
             StatusCode::SERVICE_UNAVAILABLE => ("UNAVAILABLE", "try again later"),
             s if s.is_server_error() => ("INTERNAL", "the service failed; see its log"),
             _ => ("BAD_REQUEST", "the request is malformed"),

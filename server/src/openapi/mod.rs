@@ -135,7 +135,8 @@ impl Operation {
         let mut operation = json!({
             "operationId": id,
             "summary": self.does,
-            "description": format!("For: {roles}."),
+            "description": format!("Roles: {roles}."),
+            "x-roles": roles.split(", ").collect::<Vec<_>>(),
             "responses": {
                 self.status.to_string(): answer,
                 "default": { "$ref": "#/components/responses/Problem" },
@@ -157,10 +158,10 @@ impl Operation {
 impl Content {
     fn about(&self, status: u16) -> &'static str {
         match status {
-            201 => "Made.",
-            303 => "Done; the page to go on with is in `Location`.",
-            _ if self.kinds.is_empty() => "Done.",
-            _ => "The answer.",
+            201 => "Created.",
+            303 => "Success. `Location` names the next page.",
+            _ if self.kinds.is_empty() => "Success, without a body.",
+            _ => "Success.",
         }
     }
 }
@@ -172,10 +173,10 @@ fn parameter(name: &str) -> Value {
     let hex = json!({ "type": "string", "pattern": "^[0-9a-f]{64}$" });
     let (what, schema) = match name {
         "job" => ("Id of the job.", hex),
-        "label" => ("Label of the attempt of a round.", hex),
+        "label" => ("Label of one attempt of a round.", hex),
         "round" => ("Number of the round.", json!({ "type": "integer", "minimum": 0 })),
         "index" => ("Number of the chunk.", json!({ "type": "integer", "minimum": 0 })),
-        _ => ("Its name.", json!({ "type": "string" })),
+        _ => ("Name of the token or party.", json!({ "type": "string" })),
     };
     json!({ "name": name, "in": "path", "required": true, "description": what, "schema": schema })
 }
@@ -197,14 +198,14 @@ fn document(kind: ServiceKind) -> Value {
     }
     let problem = json!({
         "type": "object",
-        "description": "What went wrong (RFC 9457).",
+        "description": "An error (RFC 9457).",
         "required": ["type", "title", "status", "detail", "code"],
         "properties": {
             "type": { "type": "string", "format": "uri" },
             "title": { "type": "string" },
             "status": { "type": "integer" },
-            "detail": { "type": "string", "description": "A sentence for people." },
-            "code": { "type": "string", "description": "Stable: programs decide by it." },
+            "detail": { "type": "string", "description": "A description for human readers. Its wording can change." },
+            "code": { "type": "string", "description": "A stable error code for programs." },
         },
     });
     schemas.insert("Problem".to_owned(), problem);
@@ -222,14 +223,14 @@ fn document(kind: ServiceKind) -> Value {
         "components": {
             "schemas": schemas,
             "responses": {
-                "Problem": { "description": "A problem.", "content": { PROBLEM_JSON: problem } },
+                "Problem": { "description": "An error.", "content": { PROBLEM_JSON: problem } },
             },
             "securitySchemes": {
                 "token": {
                     "type": "http",
                     "scheme": "bearer",
-                    "description": "The line of `quorate token create`; parties and services sign tokens of their own. \
-                                    A service on loopback that has invited nobody needs none.",
+                    "description": "A token from `quorate token create`. Parties and services sign their own tokens. A service \
+                     on a loopback address needs no token until it issues its first invitation or token.",
                 },
             },
         },

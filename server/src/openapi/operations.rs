@@ -22,41 +22,46 @@ fn shared() -> Vec<Operation> {
         "type": "object",
         "required": ["line", "expires_s"],
         "properties": {
-            "line": { "type": "string", "description": "The token, which is shown this once." },
-            "expires_s": { "type": "integer", "description": "When it ends, in seconds since 1970." },
+            "line": { "type": "string", "description": "The token. The service returns it only once." },
+            "expires_s": { "type": "integer", "description": "Expiry time, in seconds since 1970." },
         },
     });
     let made = Content::of("application/json", &made);
     vec![
-        get("GET /healthz", "Whether the process lives", text("text/plain")),
-        get("GET /readyz", "Whether the service can work", text("text/plain")),
-        get("GET /metrics", "Figures for Prometheus", text("text/plain")),
-        get("GET /v1/openapi.json", "This document", one::<serde_json::Value>()),
+        get("GET /healthz", "Checks that the process is alive", text("text/plain")),
         get(
-            "GET /v1/doctor",
-            "What is wrong with the service, or could be safer",
-            one::<Checkup>(),
+            "GET /readyz",
+            "Checks that the store and its bucket accept writes, and that an aggregator has reached \
+             every authority",
+            text("text/plain"),
         ),
+        get("GET /metrics", "Returns metrics for Prometheus", text("text/plain")),
+        get(
+            "GET /v1/openapi.json",
+            "Returns this list of routes and roles in OpenAPI 3.1",
+            one::<serde_json::Value>(),
+        ),
+        get("GET /v1/doctor", "Diagnoses the service and suggests fixes", one::<Checkup>()),
         get(
             "GET /v1/facts",
-            "What was committed, up to 1,000 facts, oldest first",
+            "Returns up to 1,000 audit events, oldest first",
             many::<LoggedFact>(),
         )
         .query::<FactsQuery>(),
         get(
             "GET /v1/events",
-            "The same as server-sent events, and each further fact once it is committed",
+            "Streams audit events as server-sent events, as they are committed",
             text("text/event-stream"),
         )
         .query::<FactsQuery>(),
-        get("GET /v1/tokens", "The tokens of people and programs", many::<TokenDetails>()),
+        get("GET /v1/tokens", "Lists the tokens of users and programs", many::<TokenDetails>()),
         get(
             "DELETE /v1/tokens",
-            "Revokes all tokens that stem from a person",
+            "Revokes a user's token and all tokens that derive from it",
             many::<TokenDetails>(),
         )
         .query::<PersonQuery>(),
-        send("POST /v1/tokens", "Makes a token", one::<TokenRequest>(), made).with(201),
+        send("POST /v1/tokens", "Creates a token", one::<TokenRequest>(), made).with(201),
         get("DELETE /v1/tokens/{name}", "Revokes a token", nothing()),
     ]
 }
@@ -75,153 +80,196 @@ pub(super) fn aggregator() -> Vec<Operation> {
     all.extend([
         get(
             "GET /v1/aggregator",
-            "Who the aggregator is, and its authorities",
+            "Returns the identity of the aggregator and its authorities",
             service::<AggregatorInfo>(),
         ),
-        get(
-            "POST /v1/invitations",
-            "The line by which others know this aggregator",
-            many::<NewLine>(),
-        )
-        .with(201),
+        get("POST /v1/invitations", "Returns the aggregator's invitation", many::<NewLine>())
+            .with(201),
         send("POST /v1/jobs", "Creates a job", job, one::<JobCreated>())
             .with(201)
             .query::<CreateQuery>(),
         get(
             "GET /v1/jobs",
-            "All jobs, oldest first; their own for creators of jobs",
+            "Lists jobs, oldest first; a creator sees only its own",
             many::<JobStatus>(),
         )
         .query::<JobsQuery>()
         .query::<PageQuery>(),
         send(
             "POST /v1/packages",
-            "The packages of several jobs",
+            "Returns the manifests and keys of several jobs",
             one::<PackagesRequest>(),
             octets(),
         ),
-        get("GET /v1/jobs/{job}", "Where a job stands", one::<JobStatus>()),
-        get("DELETE /v1/jobs/{job}", "Ends a job for good", one::<JobStatus>()),
-        get("DELETE /v1/jobs/{job}/data", "Erases an ended job, with its sums", one::<JobStatus>()),
-        get("GET /v1/jobs/{job}/frozen", "Who stood behind each opened sum", many::<FrozenRound>()),
-        get("GET /v1/jobs/{job}/report", "What each opened round cost", many::<RoundReport>()),
-        get("GET /v1/jobs/{job}/package", "The manifest and the keys of a job", octets()),
-        get("GET /v1/jobs/{job}/tombstones", "What the authorities signed at its end", octets()),
+        get("GET /v1/jobs/{job}", "Returns the status of a job", one::<JobStatus>()),
+        get("DELETE /v1/jobs/{job}", "Cancels a job permanently", one::<JobStatus>()),
+        get("DELETE /v1/jobs/{job}/data", "Erases an ended job and its sums", one::<JobStatus>()),
+        get(
+            "GET /v1/jobs/{job}/frozen",
+            "Lists the contributors to each opened sum",
+            many::<FrozenRound>(),
+        ),
+        get(
+            "GET /v1/jobs/{job}/report",
+            "Returns the time and traffic of each opened round",
+            many::<RoundReport>(),
+        ),
+        get("GET /v1/jobs/{job}/package", "Returns the manifest and the keys of a job", octets()),
+        get(
+            "GET /v1/jobs/{job}/tombstones",
+            "Returns the abort certificates that the authorities signed when the job ended",
+            octets(),
+        ),
         get(
             "GET /v1/jobs/{job}/companions",
-            "Whose changed tables wait until more tables have changed",
+            "Lists the parties whose changed tables are held back until more tables change",
             one::<JobCompanions>(),
         ),
-        get("GET /v1/jobs/{job}/view", "What a party waits for, by long poll", octets())
-            .query::<ViewQuery>()
-            .query::<WithSum>(),
-        send("POST /v1/offers", "A party looks for work", one::<Offer>(), one::<Offered>()),
-        send("POST /v1/jobs/{job}/parties", "A party joins or leaves a job", octets(), nothing()),
+        get(
+            "GET /v1/jobs/{job}/view",
+            "Long-polls for the next state that a party needs",
+            octets(),
+        )
+        .query::<ViewQuery>()
+        .query::<WithSum>(),
         send(
-            "POST /v1/jobs/{job}/key-posts",
-            "A holder's part of a threshold key",
+            "POST /v1/offers",
+            "Offers a party to jobs, and returns the job to join",
+            one::<Offer>(),
+            one::<Offered>(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/parties",
+            "Adds a party to a job, or records that it left",
             octets(),
             nothing(),
         ),
-        send("POST /v1/jobs/{job}/shares", "A holder's partial decryption", octets(), nothing()),
+        send(
+            "POST /v1/jobs/{job}/key-posts",
+            "Submits a holder's contribution to a threshold key",
+            octets(),
+            nothing(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/shares",
+            "Submits a holder's partial decryption",
+            octets(),
+            nothing(),
+        ),
         send(
             "POST /v1/jobs/{job}/submissions/{label}/{party}",
-            "Opens an upload by its header and the hashes of its chunks, or goes on with it",
+            "Starts or resumes an upload, from its header and chunk hashes",
             octets(),
             one::<Missing>(),
         ),
         send(
             "PUT /v1/jobs/{job}/submissions/{label}/{party}",
-            "A short submission with its header; the answer is the receipt",
+            "Uploads a short submission with its header, and returns the receipt",
             octets(),
             octets(),
         ),
         get(
             "GET /v1/jobs/{job}/submissions/{label}/{party}/missing",
-            "Chunks that have not arrived",
+            "Lists the missing chunks of an upload",
             one::<Missing>(),
         ),
         send(
             "PUT /v1/jobs/{job}/submissions/{label}/{party}/chunks/{index}",
-            "A chunk of an upload",
+            "Uploads one chunk",
             octets(),
             nothing(),
         ),
         get(
             "GET /v1/jobs/{job}/submissions/{label}/{party}/chunks/{index}",
-            "A chunk of a frozen submission",
+            "Returns one chunk of a frozen submission",
             octets(),
         ),
         get(
             "GET /v1/jobs/{job}/submissions/{label}/{party}/leaves",
-            "The hashes of a frozen submission's chunks",
+            "Returns the chunk hashes of a frozen submission",
             octets(),
         ),
         get(
             "POST /v1/jobs/{job}/submissions/{label}/{party}/complete",
-            "Ends an upload; the answer is the receipt",
+            "Completes an upload, and returns the receipt",
             octets(),
         ),
         get(
             "GET /v1/jobs/{job}/results/{round}/leaves",
-            "The hashes of an opened sum's chunks",
+            "Returns the chunk hashes of an opened sum",
             octets(),
         ),
         get(
             "GET /v1/jobs/{job}/results/{round}/chunks/{index}",
-            "A chunk of an opened sum",
+            "Returns one chunk of an opened sum",
             octets(),
         ),
         send(
             "POST /v1/jobs/{job}/vertical/messages",
-            "A message of a party whose columns are its own",
+            "Submits a party's message in a vertical job",
             octets(),
             nothing(),
         ),
         get(
             "GET /v1/jobs/{job}/vertical/view",
-            "What such a party waits for, by long poll",
+            "Long-polls for the next state that a party of a vertical job needs",
             octets(),
         )
         .query::<VerticalQuery>(),
         get(
             "GET /v1/jobs/{job}/vertical/common/leaves",
-            "The hashes of the chunks of the rows that all have",
+            "Returns the chunk hashes of the list of common rows",
             octets(),
         ),
         get(
             "GET /v1/jobs/{job}/vertical/common/chunks/{index}",
-            "A chunk of the rows that all have",
+            "Returns one chunk of the list of common rows",
             octets(),
         ),
         send(
             "POST /v1/jobs/{job}/payments",
-            "Letters between a payment network and its banks",
+            "Relays messages between a payment network and its banks",
             octets(),
             octets(),
         ),
-        get("GET /console", "Page: jobs, the newest first", page()),
-        get("GET /console/jobs/{job}", "Page: where a job stands", page()),
-        get("GET /console/jobs/{job}/found", "Page: what a job of one sum found", page()),
-        get("GET /console/jobs/{job}/cancel", "Page: whether a job is really to end", page()),
-        get("POST /console/jobs/{job}/cancel", "Ends a job, from its page", nothing()).with(303),
-        get("GET /console/new", "Page: the form of a new job", page()),
-        send("POST /console/new", "Creates a job, from the form", form("file"), nothing())
+        get("GET /console", "Shows the jobs, newest first", page()),
+        get("GET /console/jobs/{job}", "Shows the status of a job", page()),
+        get("GET /console/jobs/{job}/found", "Shows the result of a job with a single sum", page()),
+        get(
+            "GET /console/jobs/{job}/cancel",
+            "Asks for confirmation before a job is cancelled",
+            page(),
+        ),
+        get("POST /console/jobs/{job}/cancel", "Cancels a job from the console", nothing())
             .with(303),
-        get("GET /console/events", "Page: facts, the newest first", page()),
-        get("GET /console/budgets", "Page: what noise has cost each data set", page()),
-        get("GET /console/sso", "Sends a person to the provider of logins", nothing()).with(303),
-        get("GET /console/sso/back", "Logs in a person whom the provider sends back", page()),
+        get("GET /console/new", "Shows the form for a new job", page()),
+        send("POST /console/new", "Creates a job from the form", form("file"), nothing()).with(303),
+        get("GET /console/events", "Shows the audit log, newest first", page()),
+        get(
+            "GET /console/budgets",
+            "Shows the privacy budget that each data set has spent",
+            page(),
+        ),
+        get("GET /console/sso", "Redirects a user to the identity provider", nothing()).with(303),
+        get(
+            "GET /console/sso/back",
+            "Logs in a user who returns from the identity provider",
+            page(),
+        ),
         get(
             "GET /console/changes",
-            "The number of the newest fact, as server-sent events",
+            "Streams the number of the newest audit event, as server-sent events",
             text("text/event-stream"),
         ),
-        send("POST /console/login", "Keeps a token in a cookie", form("token"), nothing())
+        send("POST /console/login", "Stores a token in a cookie", form("token"), nothing())
             .with(303),
-        get("POST /console/logout", "Forgets the token", nothing()).with(303),
-        get("GET /console/style.css", "How pages look", text("text/css")),
-        get("GET /console/console.js", "Renews pages", text("text/javascript")),
+        get("POST /console/logout", "Deletes the cookie with the token", nothing()).with(303),
+        get("GET /console/style.css", "Returns the console's style sheet", text("text/css")),
+        get(
+            "GET /console/console.js",
+            "Returns the script that refreshes pages",
+            text("text/javascript"),
+        ),
     ]);
     all
 }
@@ -239,10 +287,14 @@ fn form(field: &str) -> Content {
 pub(super) fn authority() -> Vec<Operation> {
     let mut all = shared();
     all.extend([
-        get("GET /v1/authority", "Who the authority is", service::<AuthorityInfo>()),
+        get(
+            "GET /v1/authority",
+            "Returns the identity of the authority",
+            service::<AuthorityInfo>(),
+        ),
         get(
             "GET /v1/authority/successions",
-            "Its earlier keys, each signed over to the next",
+            "Returns the authority's earlier keys, each with its signature on the next key",
             octets(),
         ),
         send(
@@ -253,70 +305,101 @@ pub(super) fn authority() -> Vec<Operation> {
         ),
         send(
             "POST /v1/invitations",
-            "Makes invitations",
+            "Creates invitations",
             one::<NewInvitation>(),
             many::<NewLine>(),
         )
         .with(201),
-        get("GET /v1/parties", "All parties", many::<ListedParty>()),
-        get("DELETE /v1/parties/{party}", "Removes a party from all further rounds", nothing()),
+        get("GET /v1/parties", "Lists all parties", many::<ListedParty>()),
+        get("DELETE /v1/parties/{party}", "Removes a party from all future rounds", nothing()),
         send(
             "POST /v1/services",
-            "Names the aggregator, by the line of its address",
+            "Registers the aggregator from its invitation",
             text("text/plain"),
             nothing(),
         ),
-        get("GET /v1/budget", "What was spent on each data set", many::<Spent>())
-            .query::<BudgetQuery>(),
+        get(
+            "GET /v1/budget",
+            "Returns the privacy budget that each data set has spent",
+            many::<Spent>(),
+        )
+        .query::<BudgetQuery>(),
         get(
             "GET /v1/parties/{party}/data-sets",
-            "The data sets of a party that sums were opened over",
+            "Lists a party's data sets that opened sums have included",
             many::<GivenDataSet>(),
         ),
         send(
             "POST /v1/consents",
-            "The signed decision of a data set's owner whether others may learn its figures",
+            "Records an owner's signed decision on whether others may learn a data set's figures",
             octets(),
             nothing(),
         )
         .with(204),
-        get("GET /v1/accounts", "Every charge, for another authority to compare", octets()),
+        get(
+            "GET /v1/accounts",
+            "Returns all charges to privacy budgets, for another authority to compare",
+            octets(),
+        ),
         send(
             "POST /v1/backup",
-            "A backup that keys of the authority's settings open",
+            "Returns a backup, encrypted to the keys in the authority's settings",
             one::<NewBackup>(),
             octets(),
         ),
-        send("POST /v1/jobs", "The manifest of a job, to be approved", octets(), octets()),
+        send("POST /v1/jobs", "Approves the manifest of a job", octets(), octets()),
         send(
             "POST /v1/jobs/{job}/promises",
-            "A frozen set, to be promised a key",
+            "Returns a prepare vote for a frozen set of contributors",
             octets(),
             octets(),
         ),
-        send("POST /v1/jobs/{job}/keys", "Asks for the key of a promised set", octets(), octets()),
+        send(
+            "POST /v1/jobs/{job}/keys",
+            "Releases the functional key for a set that has all prepare votes",
+            octets(),
+            octets(),
+        ),
         send(
             "POST /v1/jobs/{job}/releases",
-            "A frozen set, to be promised a key and given it at once by a job's only authority",
+            "Votes for a frozen set and releases its key at once, as a job's only authority",
             octets(),
             octets(),
         ),
-        get("GET /v1/jobs/{job}/keys/{label}/leaves", "The hashes of a key's chunks", octets()),
-        get("GET /v1/jobs/{job}/keys/{label}/chunks/{index}", "A chunk of a key", octets()),
-        send("POST /v1/jobs/{job}/key-posts", "The parts of a threshold key", octets(), octets()),
+        get(
+            "GET /v1/jobs/{job}/keys/{label}/leaves",
+            "Returns the chunk hashes of a functional key",
+            octets(),
+        ),
+        get(
+            "GET /v1/jobs/{job}/keys/{label}/chunks/{index}",
+            "Returns one chunk of a functional key",
+            octets(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/key-posts",
+            "Exchanges the contributions to a threshold key",
+            octets(),
+            octets(),
+        ),
         send(
             "POST /v1/jobs/{job}/tombstones",
-            "Ends a job, and all keys of it",
+            "Aborts an attempt or a job, and returns the abort certificate",
             octets(),
             octets(),
         ),
         send(
             "POST /v1/jobs/{job}/vertical",
-            "Identifiers to be evaluated, and keys of jobs whose parties hold columns",
+            "Evaluates blinded identifiers and releases keys for a vertical job",
             octets(),
             octets(),
         ),
-        send("POST /v1/jobs/{job}/payments", "Letters of a payments job", octets(), octets()),
+        send(
+            "POST /v1/jobs/{job}/payments",
+            "Handles the messages of a payments job",
+            octets(),
+            octets(),
+        ),
     ]);
     all
 }

@@ -154,12 +154,12 @@ fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
         browser.click("main button");
     };
     log_in("mellon");
-    assert!(browser.text().contains("this is no token"), "{}", browser.text());
+    assert!(browser.text().contains("this is not a token"), "{}", browser.text());
     // A token of another service, or of nobody.
     log_in(&ana.replacen("quorate-token-1.", "quorate-token-1.B", 1));
     assert!(browser.text().contains("Log in"), "{}", browser.text());
     log_in(&ana);
-    browser.reads("There are none yet");
+    browser.reads("There are no jobs yet");
 
     let markup = "<img src=x onerror=\"document.title='run'\">";
     let file = |title: &str, quorum: u32| {

@@ -195,7 +195,7 @@ fn people_and_programs_come_with_the_logins_of_their_organisation() {
     let browser = Browser::start();
     browser.open(&console);
     browser.click("main a.button");
-    browser.reads("There are none yet");
+    browser.reads("There are no jobs yet");
     assert!(browser.text().contains("Log out oidc:ana"), "{}", browser.text());
     browser.open(&format!("{console}/new"));
     browser.write(

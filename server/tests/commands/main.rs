@@ -233,7 +233,7 @@ fn an_address_that_cannot_work_is_refused_with_one_that_can() {
     let (store, data) = (dir.path().join("s"), dir.path().join("d.csv"));
     std::fs::write(&data, "1\n").unwrap();
     let (store, data) = (store.to_str().unwrap(), data.to_str().unwrap());
-    let party = ["party", "--name", "p", "--any", "--store", store, "--data", data];
+    let party = ["party", "--name", "p", "--auto-join", "--store", store, "--data", data];
     let good = "http://127.0.0.1:1";
     let bad = "127.0.0.1:1";
     for arguments in [
@@ -335,10 +335,10 @@ fn parties_that_take_any_job_begin_the_one_that_has_enough() {
     let mut parties: Vec<Running> = Vec::new();
     for (name, text) in ["a", "b", "c"].into_iter().zip(files) {
         let file = world.file(&format!("{name}.csv"), text);
-        parties.push(world.spawn(name, &file, &["--any"]));
+        parties.push(world.spawn(name, &file, &["--auto-join"]));
     }
     assert!(parties.iter_mut().all(Running::ends));
-    assert!(world.said("a", "is passed by"));
+    assert!(world.said("a", "is skipped"));
     let done = world.status(&three);
     assert_eq!(done["outcome"]["status"], "done");
     assert!(done["ended_ms"].as_u64() >= done["created_ms"].as_u64());
@@ -369,7 +369,7 @@ fn a_party_takes_part_in_several_jobs_at_a_time() {
     let long = world.create("long", 2, 5000);
     let rows: String = (0..5000).map(|row| format!("{},{},1\n", row % 1000, row / 1000)).collect();
     let start = |name: &str| {
-        let more = ["--any", "--stay", "--jobs", "2", "--allow-repeats"];
+        let more = ["--auto-join", "--keep-running", "--jobs", "2", "--allow-reuse"];
         world.spawn(name, &world.file(&format!("{name}.csv"), &rows), &more)
     };
     let _parties = ["a", "b"].map(start);
@@ -387,7 +387,9 @@ fn a_party_that_stays_takes_the_next_job_and_looks_again_at_a_changed_file() {
     let world = Deployment::start();
     let first = world.create("first", 2, 1);
     let files = ["a", "b"].map(|name| (name, world.file(&format!("{name}.csv"), "1,2,3\n")));
-    let start = |(name, file): &(&str, PathBuf)| world.spawn(name, file, &["--any", "--stay"]);
+    let start = |(name, file): &(&str, PathBuf)| {
+        world.spawn(name, file, &["--auto-join", "--keep-running"])
+    };
     let _parties = files.each_ref().map(start);
     let done = |job: &str| world.status(job)["outcome"]["status"] == "done";
     world.until(|| done(&first));
@@ -410,7 +412,11 @@ fn a_party_refuses_a_second_sum_whether_its_numbers_fit_or_not() {
     let first = world.create("first", 2, 1);
     let files = [("a", "1,41,0\n"), ("b", "1,1,0\n")];
     let start = |(name, text)| {
-        world.spawn(name, &world.file(&format!("{name}.csv"), text), &["--any", "--stay"])
+        world.spawn(
+            name,
+            &world.file(&format!("{name}.csv"), text),
+            &["--auto-join", "--keep-running"],
+        )
     };
     let _parties = files.map(start);
     world.until(|| world.status(&first)["outcome"]["status"] == "done");

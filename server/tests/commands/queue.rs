@@ -47,7 +47,7 @@ fn requests_per_sum(waiting: usize) -> u64 {
     let done = || metric(&world.aggregator, "quorate_facts_total{what=\"job.done\"");
     let (before, data) = (requests(), world.file("d.csv", "1,2,3\n"));
     let parties = ["a", "b", "c"]
-        .map(|name| world.spawn(name, &data, &["--any", "--stay", "--allow-repeats"]));
+        .map(|name| world.spawn(name, &data, &["--auto-join", "--keep-running", "--allow-reuse"]));
     world.until(|| {
         // Each scrape reads all jobs.
         std::thread::sleep(std::time::Duration::from_millis(500));
@@ -70,7 +70,7 @@ fn parties_find_their_job_behind_more_than_a_page_of_others() {
     enqueue(&world, 330, 4);
     let job = enqueue(&world, 1, 3).remove(0);
     let data = world.file("d.csv", "1,2,3\n");
-    let _parties = ["a", "b", "c"].map(|name| world.spawn(name, &data, &["--any"]));
+    let _parties = ["a", "b", "c"].map(|name| world.spawn(name, &data, &["--auto-join"]));
     world.until(|| world.status(&job)["outcome"]["status"] == "done");
 }
 

@@ -188,7 +188,7 @@ impl Crash {
         let mut options = Vec::new();
         match &seed {
             // Every job trains on the same rows: its moments repeat those of the job before.
-            None if noise == Noise::None => options.push("--allow-repeats"),
+            None if noise == Noise::None => options.push("--allow-reuse"),
             None => {}
             Some(seed) => options.extend(["--insecure-noise-seed", seed]),
         }

@@ -32,6 +32,11 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 {{- end }}
 
+{{- /* The values of the rollback guard. `witness` is their old key; the volume keeps that name so that upgrades find it. */}}
+{{- define "quorate.rollbackGuard" -}}
+{{ mergeOverwrite (deepCopy (.Values.rollbackGuard | default dict)) (.Values.witness | default dict) | toYaml }}
+{{- end }}
+
 {{- /* Refuses what the schema cannot: values that do not go together. */}}
 {{- define "quorate.check" -}}
 {{- $replicas := int (include "quorate.replicas" .) }}
@@ -53,8 +58,8 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
   {{- if and (gt $replicas 1) (not $shared) }}
     {{- fail "several replicas need `database` and `vectors.url`, where they share their state" }}
   {{- end }}
-  {{- if and $shared .Values.witness.enabled }}
-    {{- fail "a witness watches a store on a volume: leave it out with `database`" }}
+  {{- if and $shared (include "quorate.rollbackGuard" . | fromYaml).enabled }}
+    {{- fail "`rollbackGuard` applies only to a store on a volume: disable it if you set `database`" }}
   {{- end }}
 {{- end }}
 {{- if and .Values.database.url .Values.database.existingSecret }}
@@ -70,8 +75,8 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- if .Values.storeKey.existingSecret }}
   {{- $args = append $args "--store-key=/etc/quorate/key/store-key" }}
 {{- end }}
-{{- if .Values.witness.enabled }}
-  {{- $args = append $args "--witness=/var/lib/witness" }}
+{{- if (include "quorate.rollbackGuard" . | fromYaml).enabled }}
+  {{- $args = append $args "--rollback-guard=/var/lib/witness" }}
 {{- end }}
 {{- if .Values.joining }}
   {{- $args = prepend $args "join" }}

@@ -124,7 +124,7 @@ spec:
               mountPath: /var/lib/quorate
             - name: tmp
               mountPath: /tmp
-            {{- if .Values.witness.enabled }}
+            {{- if (include "quorate.rollbackGuard" . | fromYaml).enabled }}
             - name: witness
               mountPath: /var/lib/witness
             {{- end }}
@@ -190,7 +190,7 @@ spec:
   {{- if not $shared }}
   volumeClaimTemplates:
     {{- include "quorate.claim" (list "store" .Values.store) | nindent 4 }}
-    {{- if .Values.witness.enabled }}
-    {{- include "quorate.claim" (list "witness" .Values.witness) | nindent 4 }}
+    {{- if (include "quorate.rollbackGuard" . | fromYaml).enabled }}
+    {{- include "quorate.claim" (list "witness" (include "quorate.rollbackGuard" . | fromYaml)) | nindent 4 }}
     {{- end }}
   {{- end }}

@@ -103,7 +103,7 @@ async fn for_people(
     let foreign = !request.method().is_safe()
         && (elsewhere || !matches!(header(&request, "sec-fetch-site"), "" | "same-origin"));
     let answer = if foreign {
-        let why = "a page of another service may not do this: open the console itself";
+        let why = "the request came from a page of another site; open the console directly";
         Problem::new(StatusCode::FORBIDDEN, "ORIGIN_REFUSED", why).into_response()
     } else {
         next.run(request).await
@@ -151,7 +151,7 @@ async fn login(
     Form(given): Form<Login>,
 ) -> Answer {
     let Ok(Line::Token(service, token)) = given.token.trim().parse() else {
-        let why = "this is no token: paste the whole line that `quorate token create` prints";
+        let why = "this is not a token; paste the complete output of `quorate token create`";
         return Err(Problem::new(StatusCode::UNAUTHORIZED, "TOKEN_REFUSED", why));
     };
     let secure = by_tls(&aggregator, &request, &headers);
@@ -172,7 +172,7 @@ fn keeping(mut answer: Response, cookie: &str) -> Answer {
 
 fn provider(aggregator: &Aggregator) -> Result<&Provider, Problem> {
     aggregator.guard.provider().ok_or_else(|| {
-        let why = "this service knows no other login: use a token";
+        let why = "this service has no single sign-on; log in with a token";
         Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", why)
     })
 }

@@ -68,32 +68,37 @@ pub(super) fn login(refused: bool, why: &str, sso: bool) -> String {
         false => "",
     };
     let main = format!(
-        "<h1>Log in</h1>{why}{sso}<form method=\"post\" action=\"/console/login\"><label for=\"token\">Token</label>\
-         <input id=\"token\" name=\"token\" type=\"password\" autocomplete=\"off\" required autofocus/>\
-         <p class=\"note\">The line that <code>quorate token create</code> prints; an operator's is in the file \
-         <code>operator.token</code> of the store.</p><button>Log in</button></form>"
+        "<h1>Log in</h1>{why}{sso}<form method=\"post\" action=\"/console/login\"><label \
+         for=\"token\">Token</label><input id=\"token\" name=\"token\" type=\"password\" autocomplete=\"off\" \
+         required autofocus/><p class=\"note\">Paste the output of <code>quorate token create</code>. The \
+         operator's token is in the file <code>operator.token</code> in the store.</p><button>Log \
+         in</button></form>"
     );
     page("Log in", None, false, &main)
 }
 
 /// Stands until the browser of somebody who has just logged in has gone on to the jobs.
 pub(super) fn entered(who: &Who) -> String {
-    let main = "<p><a href=\"/console\">Go on to the jobs</a></p>";
+    let main = "<p><a href=\"/console\">Continue to the jobs</a></p>";
     page("Logged in", Some(who), false, main)
 }
 
 /// What was spent on each data set, by authority.
 pub(super) fn budgets(who: &Who, all: &[(String, anyhow::Result<Vec<Spent>>)]) -> String {
     let mut main = format!(
-        "<h1>Budgets</h1><p class=\"note\">What noise has cost each data set so far, as every authority keeps \
-         account of it: epsilon at delta {DELTA:e}.</p>"
+        "<h1>Budgets</h1><p class=\"note\">The privacy budget that each data set has spent, as recorded by each \
+         authority: epsilon at delta {DELTA:e}.</p>"
     );
     for (authority, spent) in all {
         let _ = write!(main, "<h2>{}</h2>", Escaped(authority));
         match spent {
             Err(error) => {
                 let why = format!("{error:#}");
-                let _ = write!(main, "<p class=\"bad\">It does not say: {}</p>", Escaped(&why));
+                let _ = write!(
+                    main,
+                    "<p class=\"bad\">The budgets are unavailable: {}</p>",
+                    Escaped(&why)
+                );
             }
             Ok(spent) if spent.is_empty() => {
                 main.push_str("<p class=\"note\">No job has added noise yet.</p>");
@@ -121,7 +126,7 @@ pub(super) fn budgets(who: &Who, all: &[(String, anyhow::Result<Vec<Spent>>)]) -
 
 pub(super) fn problem(detail: &str) -> String {
     let main = format!(
-        "<h1>That did not work</h1><p role=\"alert\">{}</p><p><a href=\"/console\">Jobs</a></p>\
+        "<h1>The request failed</h1><p role=\"alert\">{}</p><p><a href=\"/console\">Jobs</a></p>\
          <form method=\"post\" action=\"/console/logout\"><button>Log in with another token</button></form>",
         Escaped(detail)
     );
@@ -174,7 +179,7 @@ pub(super) fn jobs(
     if !all.is_empty() {
         job_table(&mut main, all);
     } else if state.is_none() && text.is_empty() && position.after.is_none() {
-        main.push_str("<p class=\"note\">There are none yet.</p>");
+        main.push_str("<p class=\"note\">There are no jobs yet.</p>");
     } else {
         main.push_str("<p class=\"note\">No job matches.</p>");
     }
@@ -227,36 +232,39 @@ pub(super) fn job(who: &Who, job: &JobStatus, (rounds, tells): (&[RoundReport], 
     let ended = job.ended_ms.map_or_else(String::new, |ms| format!(", ended {}", time(Some(ms))));
     let _ = write!(
         main,
-        "<p class=\"note\">Created {}{ended}. A sum opens when at least {} parties stand behind it; no page shows \
-         one.</p>",
+        "<p class=\"note\">Created {}{ended}. A sum is decrypted only if at least {} parties contribute. The \
+         console never shows a sum.</p>",
         time(job.created_ms),
         job.floor
     );
     parties(&mut main, job);
     if let Some(newest) = job.held_out.last() {
-        let _ =
-            write!(main, "<h2>How good the model is</h2><p>{}</p>", Escaped(&newest.to_string()));
+        let _ = write!(main, "<h2>Model quality</h2><p>{}</p>", Escaped(&newest.to_string()));
     }
     if tells {
         let _ = write!(
             main,
-            "<h2>What it found</h2><p><a href=\"/console/jobs/{}/found\">Show it</a>: for who created the job.</p>",
+            "<h2>Result</h2><p><a href=\"/console/jobs/{}/found\">Show the result</a> (only for the job's \
+             creator).</p>",
             job.job
         );
     }
     report(&mut main, rounds);
     if job.outcome.is_none() && !matches!(who, Who::Holder { role: TokenRole::Observer, .. }) {
-        let _ =
-            write!(main, "<p><a href=\"/console/jobs/{}/cancel\">End this job…</a></p>", job.job);
+        let _ = write!(
+            main,
+            "<p><a href=\"/console/jobs/{}/cancel\">Cancel this job…</a></p>",
+            job.job
+        );
     }
     page(&job.title, Some(who), true, &main)
 }
 
 /// What the sum of a job tells in words.
 pub(super) fn found(who: &Who, job: &JobStatus, lines: &[String]) -> String {
-    let mut main = format!("<h1>What <bdi>{}</bdi> found</h1>", Escaped(&job.title));
+    let mut main = format!("<h1>Result of <bdi>{}</bdi></h1>", Escaped(&job.title));
     if lines.is_empty() {
-        main.push_str("<p class=\"note\">Nothing that a page can tell: <code>quorate job result</code> has all.</p>");
+        main.push_str("<p class=\"note\">The console cannot show this result. Run <code>quorate job result</code>.</p>");
     }
     let _ = write!(
         main,
@@ -270,8 +278,9 @@ pub(super) fn found(who: &Who, job: &JobStatus, lines: &[String]) -> String {
 /// Asks whether a job is really to end.
 pub(super) fn cancel(who: &Who, job: &JobStatus) -> String {
     let main = format!(
-        "<h1>End <bdi>{}</bdi>?</h1><p>Its parties stop, and it opens nothing more. This cannot be undone.</p>\
-         <form method=\"post\"><button>End it for good</button></form><p><a href=\"/console/jobs/{}\">Back</a></p>",
+        "<h1>Cancel <bdi>{}</bdi>?</h1><p>The parties stop, and the job releases no further results. You cannot \
+         undo this.</p><form method=\"post\"><button>Cancel the job</button></form><p><a \
+         href=\"/console/jobs/{}\">Back</a></p>",
         Escaped(&job.title),
         job.job
     );
@@ -285,11 +294,11 @@ fn parties(main: &mut String, job: &JobStatus) {
         let done = job.submitted.contains(party);
         rows.push((
             party,
-            if done { "has sent its part of this round" } else { "takes part" }.to_owned(),
+            if done { "has submitted in this round" } else { "takes part" }.to_owned(),
         ));
     }
     let ready = job.ready.iter().filter(|party| !job.joined.contains(party));
-    rows.extend(ready.map(|party| (party, "waits until enough are there".to_owned())));
+    rows.extend(ready.map(|party| (party, "waiting for more parties".to_owned())));
     rows.extend(job.left.iter().map(|left| (&left.party, format!("left: {}", left.why))));
     for party in &job.missing {
         match rows.iter_mut().find(|(known, _)| *known == party) {
@@ -303,7 +312,7 @@ fn parties(main: &mut String, job: &JobStatus) {
     rows.sort();
     main.push_str("<h2>Parties</h2>");
     if rows.is_empty() {
-        main.push_str("<p class=\"note\">None has come yet.</p>");
+        main.push_str("<p class=\"note\">No party has joined yet.</p>");
         return;
     }
     main.push_str("<table><tbody>");
@@ -331,7 +340,7 @@ fn report(main: &mut String, rounds: &[RoundReport]) {
     main.push_str(
         "<h2>Last rounds</h2><div class=\"scroll\"><table><thead><tr><th scope=\"col\">round</th>\
          <th scope=\"col\">parties</th><th scope=\"col\" class=\"n\">collect, ms</th><th scope=\"col\" class=\"n\">freeze</th>\
-         <th scope=\"col\" class=\"n\">promise</th><th scope=\"col\" class=\"n\">key</th>\
+         <th scope=\"col\" class=\"n\">prepare</th><th scope=\"col\" class=\"n\">key</th>\
          <th scope=\"col\" class=\"n\">open</th></tr></thead><tbody>",
     );
     for row in rounds.iter().rev().take(ROUNDS) {
@@ -383,9 +392,10 @@ pub(super) fn new(who: &Who, file: &str, wrong: Option<&str>) -> String {
             write!(examples, " <a href=\"/console/new?from={name}\" title=\"{about}\">{name}</a>");
     }
     let main = format!(
-        "<h1>New job</h1><p class=\"note\">Begin with an example:{examples}</p>{wrong}\
+        "<h1>New job</h1><p class=\"note\">Start from an example:{examples}</p>{wrong}\
          <form method=\"post\" action=\"/console/new\"><label for=\"file\">Job file</label><textarea id=\"file\" name=\"file\" spellcheck=\"false\" required>\n{}</textarea>\
-         <p class=\"note\">As <code>quorate job create</code> takes it.</p><button>Create</button></form>",
+         <p class=\"note\">The format is the same as for <code>quorate job create</code>.</p>\
+         <button>Create</button></form>",
         verbatim(file)
     );
     page("New job", Some(who), false, &main)
@@ -395,7 +405,7 @@ pub(super) fn new(who: &Who, file: &str, wrong: Option<&str>) -> String {
 pub(super) fn events(who: &Who, facts: &[LoggedFact], live: bool) -> String {
     let mut main =
         "<h1>Events</h1><div class=\"scroll\"><table><thead><tr><th scope=\"col\">time (UTC)</th>\
-                    <th scope=\"col\">what</th><th scope=\"col\">who</th><th scope=\"col\">job</th>\
+                    <th scope=\"col\">action</th><th scope=\"col\">actor</th><th scope=\"col\">job</th>\
                     <th scope=\"col\">details</th></tr></thead><tbody>"
             .to_owned();
     for LoggedFact { fact, .. } in facts {

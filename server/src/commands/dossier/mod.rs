@@ -17,22 +17,22 @@ use sources::Sources;
 /// Arguments of `quorate dossier`.
 #[derive(Debug, Args)]
 pub(super) struct DossierArgs {
-    /// The job that trained the model, by its id or its beginning, and jobs that evaluated or audited this model. Evaluations are
-    /// compared with the first one. A training that this one continues from may be named, too.
+    /// Ids, or id prefixes, of the job that trained the model and of the jobs that evaluated or audited it. The report
+    /// compares each evaluation with the first one. You can also name an earlier training that this one continues.
     #[arg(required = true, value_name = "JOB")]
     jobs: Vec<String>,
-    /// Where the page goes; it has no outside parts, and prints well.
+    /// Output file for the report: a self-contained, printable HTML page.
     #[arg(long, value_name = "FILE.html", required_unless_present = "json")]
     out: Option<PathBuf>,
     #[command(flatten)]
     said: Said,
-    /// Print the same as JSON, for a register of models.
+    /// The report as JSON on standard output, for a model registry.
     #[arg(long)]
     json: bool,
-    /// Address of the aggregator; that of the token, or http://127.0.0.1:7100, by default
+    /// Address of the aggregator. The default is the address in the token, or else http://127.0.0.1:7100.
     #[arg(long, value_name = "URL", env = "QUORATE_AGGREGATOR", value_parser = address)]
     aggregator: Option<String>,
-    /// Token that lets ask it: a file with its line, or - for standard input.
+    /// File with a token for the aggregator, or - for standard input.
     #[arg(long, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
     token: Option<Word>,
 }

@@ -42,7 +42,7 @@ impl CheckedJob {
         let status = find(client, name).await?;
         let opened = OpenedJob::ask(client, &status).await;
         let opened = opened.with_context(|| format!("job {name} ({:?})", status.title))?;
-        eprintln!("computing job {name} anew from {} opened sums …", opened.chain.len());
+        eprintln!("recomputing job {name} from {} opened sums …", opened.chain.len());
         let (model, _) = opened.model(opened.last()).await?;
         let held_out = opened.evaluation(&model).await?;
         let manifest = Arc::clone(&opened.manifest);
@@ -80,7 +80,8 @@ impl Sources {
         }
         let is_last = |at: &usize| !trainings.iter().any(|other| other.continues(&trainings[*at]));
         let last = (0..trainings.len()).find(is_last).context(
-            "none of these jobs trained a model of tables: name the training, and then what looked at its model",
+            "none of these jobs trained a model on tables; name the training job first, then its evaluations \
+             and audits",
         )?;
         let training = trainings.swap_remove(last);
         let mut sources = Self {
@@ -93,7 +94,7 @@ impl Sources {
         sources.follow(client, &mut trainings).await;
         if let Some(other) = trainings.first() {
             bail!(
-                "job {} trained another model, from which job {} does not continue: make a dossier of each",
+                "job {} trained another model, which job {} does not continue; create a separate dossier for each",
                 other.status.job,
                 sources.training.status.job
             );
@@ -113,8 +114,8 @@ impl Sources {
         let Some(earlier) = self.earlier.iter().find(|earlier| check.looks_at(earlier)) else {
             let training = self.training.status.job;
             bail!(
-                "job {} looked at a model that is neither that of job {training} nor one that it continues from: evaluate or \
-                 audit what `quorate job result {training} --out` writes",
+                "job {} examined a model that is neither the model of job {training} nor one that it continues; \
+                 evaluate or audit the file from `quorate job result {training} --out`",
                 check.status.job
             );
         };
@@ -145,8 +146,7 @@ impl Sources {
                     }
                 }
                 (None, None) => {
-                    Err("nobody has named its job: give that job's id after the other ones"
-                        .to_owned())
+                    Err("its job was not named; add that job's id after the other ids".to_owned())
                 }
             };
             match found {

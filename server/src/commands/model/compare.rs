@@ -9,17 +9,17 @@ use crate::commands::job::create::submit;
 use crate::commands::job::from_schema::{Settings, comparison};
 use crate::commands::operator_args::{AGGREGATOR, Word, asked};
 
-/// Create a job that tells which of two models is better on new rows of all parties, and print its id.
+/// Create a job that compares two models on new rows from all parties, and print its id.
 #[derive(Debug, Args)]
 pub(in crate::commands) struct CompareArgs {
-    /// Model file that is in use.
+    /// File of the current model.
     old: PathBuf,
-    /// Model file that may replace it.
+    /// File of the candidate model.
     new: PathBuf,
-    /// Address of the aggregator; that of the token, or http://127.0.0.1:7100, by default.
+    /// Address of the aggregator. The default is the address in the token, or else http://127.0.0.1:7100.
     #[arg(long, value_name = "URL", env = "QUORATE_AGGREGATOR", value_parser = address)]
     aggregator: Option<String>,
-    /// Token for the aggregator: a file with its line, or - for standard input.
+    /// File with a token for the aggregator, or - for standard input.
     #[arg(long, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
     token: Option<Word>,
     /// Number of parties that score their rows.
@@ -28,7 +28,7 @@ pub(in crate::commands) struct CompareArgs {
     /// Title of the job.
     #[arg(long)]
     title: Option<String>,
-    /// Print JSON.
+    /// Output as JSON.
     #[arg(long)]
     json: bool,
 }
@@ -39,7 +39,8 @@ pub(super) async fn run(args: &CompareArgs) -> anyhow::Result<()> {
     let spec = comparison([&args.old, &args.new], &settings)?;
     let job = submit(&client, args.json, spec, None).await?;
     eprintln!(
-        "Each party takes part with its new rows (`quorate party`). Then `quorate job result {}` tells which model is better.",
+        "Each party takes part with its new rows (`quorate party`). Then `quorate job result {}` shows which \
+         model is better.",
         short(&job)
     );
     Ok(())

@@ -10,18 +10,18 @@ use quorate_client::learn::model_file::ModelFile;
 use quorate_client::result_file::replace_file;
 use serde_json::json;
 
-/// Write a model as a file that other systems read: XGBoost, ONNX, PMML or SQL.
+/// Export a model to XGBoost, ONNX, PMML or SQL.
 #[derive(Debug, Args)]
 pub(in crate::commands) struct ExportArgs {
-    /// Model file that `quorate job result --out` or `quorate party --model` wrote.
+    /// Model file from `quorate job result --out` or `quorate party --model`.
     model: PathBuf,
-    /// Format of the new file: xgboost, onnx, pmml or sql.
+    /// Output format: xgboost, onnx, pmml or sql.
     #[arg(long)]
     format: ExportFormat,
-    /// New file; standard output by default.
+    /// Output file. The default is standard output.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Print what the file reads and computes as JSON.
+    /// Description of the exported model's inputs and output, as JSON.
     #[arg(long, requires = "out")]
     json: bool,
 }
@@ -62,7 +62,7 @@ pub(super) fn run(args: &ExportArgs) -> anyhow::Result<()> {
     }
     if args.format == ExportFormat::Xgboost {
         eprintln!(
-            "`quorate predict MODEL ROWS --features FILE.csv` makes these columns of a table."
+            "`quorate predict MODEL ROWS --features FILE.csv` computes these columns from a table."
         );
     }
     Ok(())

@@ -13,22 +13,22 @@ use crate::commands::store_args::StoreArgs;
 /// Arguments of `quorate party agree`.
 #[derive(Debug, Args)]
 pub(super) struct AgreeArgs {
-    /// Folder of the party's store.
+    /// Store folder of the party.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
-    /// Data set that the consent is about, if the store serves several.
+    /// Data set that the consent applies to, if the store serves several.
     #[arg(long, value_name = "NAME")]
     data_set: Option<String>,
-    /// Withdraw the consent. Results that were opened meanwhile remain.
+    /// Withdrawal of the consent. Results that were already released remain available.
     #[arg(long)]
     withdraw: bool,
-    /// Name of the party; that of its invitations by default.
+    /// Name of the party. The default is the name in its invitations.
     #[arg(long)]
     name: Option<String>,
-    /// Address of the aggregator; the joined one by default.
+    /// Address of the aggregator. The default is the aggregator that the party has joined.
     #[arg(long, value_name = "URL")]
     aggregator: Option<String>,
-    /// Address of an authority, 1 to 4 times; the joined ones by default.
+    /// Address of an authority. Give it 1 to 4 times. The default is the authorities that the party has joined.
     #[arg(long = "authority", value_name = "URL")]
     authorities: Vec<String>,
     #[command(flatten)]
@@ -49,11 +49,13 @@ pub(super) async fn run(args: &AgreeArgs) -> anyhow::Result<()> {
     let party = Party::connect_with(config, &how).await.context("cannot connect")?;
     party.decide_seen_alone(!args.withdraw).await?;
     if args.withdraw {
-        say!("the authorities open no further result that would show this party's own figures");
+        say!(
+            "the authorities will release no further result that would reveal this party's own figures"
+        );
     } else {
         say!(
-            "the authorities may now open results without this party over the same tables: whoever subtracts them from earlier \
-             ones learns the figures that it gave"
+            "the authorities may now release results over the same tables without this party; anybody who \
+             subtracts them from earlier results learns this party's figures"
         );
     }
     Ok(())

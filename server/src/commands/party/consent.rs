@@ -1,4 +1,4 @@
-//! What a party's owner agrees to with `--any`: jobs within the settings begin by themselves, and any other waits for
+//! What a party's owner agrees to with `--auto-join`: jobs within the settings begin by themselves, and any other waits for
 //! `quorate party approve`.
 //!
 //! The party holds its store while it runs, so both speak through a folder in it: the party writes down what a job
@@ -30,32 +30,33 @@ const TAKES: &str = "takes.json";
 /// Thirty days.
 const MONTH_MS: u64 = 30 * 24 * 3_600_000;
 
-/// What `--any` may do without its owner.
+/// The jobs that `--auto-join` may join without the owner's approval.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args, Serialize, Deserialize)]
 pub(super) struct Allowed {
-    /// With --any, begin only jobs of this kind without being asked: audit, average, bayes, boost, evaluate, payments, stats,
-    /// sum, train, tree, tune or vertical. May be given again. What is outside of this and the next flags waits for `quorate party
+    /// Kind of job that --auto-join may join without approval: audit, average, bayes, boost, evaluate, payments, stats,
+    /// sum, train, tree, tune or vertical. Can be repeated. A job outside any --allow-* limit waits for `quorate party
     /// approve`.
     #[arg(long, value_name = "KIND", value_parser = kind)]
     allow_job: Vec<WorkloadKind>,
-    /// With --any, begin only jobs that name their columns, and no others than this one and those that are given so.
+    /// Column that a job may use without approval under --auto-join. Can be repeated. A job that does not name its
+    /// columns needs approval.
     #[arg(long, value_name = "COLUMN")]
     allow_column: Vec<String>,
-    /// With --any, begin only jobs in which at least so many parties, each of an organisation of its own, stand behind
-    /// every sum.
+    /// Minimum number of contributors to every sum, each from a different organisation, for --auto-join to join without
+    /// approval.
     #[arg(long, value_name = "PARTIES")]
     allow_from: Option<u32>,
-    /// With --any, begin only jobs that add noise.
+    /// Restriction of --auto-join to jobs that add noise. Other jobs need approval.
     #[arg(long)]
     allow_noised: bool,
-    /// With --any, begin at most so many jobs in 30 days on one data set.
+    /// Maximum number of jobs on one data set that --auto-join may join without approval in 30 days.
     #[arg(long, value_name = "JOBS")]
     allow_monthly: Option<u32>,
 }
 
 fn kind(text: &str) -> Result<WorkloadKind, String> {
     let kind = serde_json::from_value(text.into());
-    kind.map_err(|_| "it is a table of a job file, such as stats".to_owned())
+    kind.map_err(|_| "expected a kind of job, such as stats".to_owned())
 }
 
 impl Allowed {
@@ -75,10 +76,10 @@ impl Allowed {
         }
         let names_none = screen::columns(&manifest.workload, me).is_empty();
         if !self.allow_column.is_empty() && names_none {
-            why.push("values of which it does not say the columns".to_owned());
+            why.push("values from columns that the job does not name".to_owned());
         }
         if let Some(least) = self.allow_from.filter(|least| floor < *least) {
-            why.push(format!("{floor} parties behind a sum, where {least} are asked for"));
+            why.push(format!("{floor} contributors to a sum, but you require {least}"));
         }
         if self.allow_noised && !manifest.hides_records() {
             why.push("sums without noise".to_owned());
@@ -228,7 +229,7 @@ pub(super) fn takes_one(store: &Path, job: Hex32) -> anyhow::Result<()> {
     let _ = fs::remove_file(store.join(FOLDER).join(TAKES));
     if store.join(FOLDER).join(format!("{job}.no")).exists() {
         let store = store.display();
-        bail!("you left this job; `quorate party approve {job} --store {store}` takes that back");
+        bail!("you left this job; to rejoin, run `quorate party approve {job} --store {store}`");
     }
     Ok(())
 }
@@ -261,9 +262,9 @@ impl Drop for UnderWay {
 /// Arguments of `quorate party leave`.
 #[derive(Debug, Args)]
 pub(super) struct LeaveArgs {
-    /// The job: its id, or the beginning of it.
+    /// Id of the job, or a prefix of it.
     job: String,
-    /// Folder of the party's store.
+    /// Store folder of the party.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
 }
@@ -276,10 +277,10 @@ pub(super) fn leave(args: &LeaveArgs) -> anyhow::Result<()> {
     };
     let mut matching = under_way.iter().filter(is_meant);
     let (Some(file), None) = (matching.next(), matching.next()) else {
-        bail!("the party is in no single job whose id begins with {:?}", args.job)
+        bail!("{:?} does not match exactly one of this party's jobs", args.job)
     };
     write(&file.with_extension("no"), b"")?;
-    say!("the party leaves the job; the others hear no reason");
+    say!("the party leaves the job; the other parties do not learn the reason");
     Ok(())
 }
 
@@ -311,21 +312,21 @@ fn write(file: &Path, bytes: &[u8]) -> anyhow::Result<()> {
 /// Arguments of `quorate party approve`.
 #[derive(Debug, Args)]
 pub(super) struct ApproveArgs {
-    /// The job: its id, or the beginning of it. Without it all that wait are shown.
+    /// Id of the job, or a prefix of it. If you omit it, the command shows all jobs that wait for approval.
     job: Option<String>,
-    /// Folder of the party's store.
+    /// Store folder of the party.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
-    /// Take no part in the job instead.
-    #[arg(long)]
-    refuse: bool,
-    /// Do not ask again.
+    /// Rejection of the job instead of approval.
+    #[arg(long, alias = "refuse")]
+    reject: bool,
+    /// Approval without a confirmation prompt.
     #[arg(long)]
     yes: bool,
-    /// Show all columns and values, however many there are.
+    /// Full lists of columns and values, however long they are.
     #[arg(long)]
     all: bool,
-    /// Print each job as a JSON object, with all columns and values.
+    /// Output as one JSON object per job, with all columns and values.
     #[arg(long)]
     json: bool,
 }
@@ -336,7 +337,7 @@ pub(super) fn approve(args: &ApproveArgs) -> anyhow::Result<()> {
     let waiting = waiting(&folder)?;
     let Some(text) = &args.job else {
         if waiting.is_empty() && !args.json {
-            say!("no job waits for your word");
+            say!("no job is waiting for approval");
         }
         for asked in &waiting {
             say!("{}", asked.shown(args)?);
@@ -347,32 +348,36 @@ pub(super) fn approve(args: &ApproveArgs) -> anyhow::Result<()> {
     let refused = files(&folder, "no")?.into_iter().find(|file| {
         file.file_stem().is_some_and(|job| job.to_string_lossy().starts_with(text.as_str()))
     });
-    if let Some(file) = refused.filter(|_| !args.refuse) {
+    if let Some(file) = refused.filter(|_| !args.reject) {
         fs::remove_file(&file).with_context(|| file.display().to_string())?;
-        say!("the party may take part in it again");
+        say!("the party may take part in the job again");
         return Ok(());
     }
     let mut matching = waiting.iter().filter(|asked| asked.job.to_string().starts_with(text));
     let (Some(asked), None) = (matching.next(), matching.next()) else {
         bail!(
-            "no single job that waits for your word begins with {text:?}; without an id all are shown"
+            "{text:?} does not match exactly one job that is waiting for approval; omit the id to list them all"
         )
     };
     say!("{}", asked.shown(args)?);
     let job = asked.job;
-    let word = if args.refuse { "no" } else { "yes" };
-    if !args.yes && !args.refuse && std::io::stdin().is_terminal() {
+    let word = if args.reject { "no" } else { "yes" };
+    if !args.yes && !args.reject && std::io::stdin().is_terminal() {
         eprint!("Take part? [y/N] ");
         let mut answer = String::new();
         std::io::stdin().read_line(&mut answer)?;
         if !matches!(answer.trim(), "y" | "Y" | "yes") {
-            bail!("nothing was decided; --refuse takes no part");
+            bail!("the job is still waiting for approval; use --reject to reject it");
         }
     }
-    let other = folder.join(format!("{job}.{}", if args.refuse { "yes" } else { "no" }));
+    let other = folder.join(format!("{job}.{}", if args.reject { "yes" } else { "no" }));
     let _ = fs::remove_file(other);
     write(&folder.join(format!("{job}.{word}")), b"")?;
-    let what = if args.refuse { "takes no part in it" } else { "takes part as soon as it runs" };
+    let what = if args.reject {
+        "will not take part in the job"
+    } else {
+        "will take part as soon as it runs"
+    };
     if args.json {
         eprintln!("the party {what}");
     } else {
@@ -438,7 +443,7 @@ mod tests {
         assert_eq!(with(|a| a.allow_column = vec!["ILL".into(), "income".into()]), "");
         assert_eq!(with(|a| a.allow_column = vec!["income".into()]), "columns: ill");
         assert_eq!(with(|a| a.allow_from = Some(2)), "");
-        assert!(with(|a| a.allow_from = Some(3)).contains("2 parties behind a sum"));
+        assert!(with(|a| a.allow_from = Some(3)).contains("2 contributors to a sum"));
         assert_eq!(with(|a| a.allow_noised = true), "sums without noise");
         assert_eq!(with(|a| a.allow_monthly = Some(3)), "");
         assert!(with(|a| a.allow_monthly = Some(2)).contains("more than 2 jobs"));

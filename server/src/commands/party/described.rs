@@ -52,7 +52,7 @@ pub(super) fn asked_columns(workload: &Workload, me: &Name, whole: bool) -> Vec<
     let target = |name: &str, classes: &[String]| {
         let found = classes.last().filter(|_| classes.len() == 2);
         let (classes, is_unusual) = list(classes, whole);
-        let positive = found.map(|class| format!("; to find: {}", quoted(class)));
+        let positive = found.map(|class| format!("; positive class: {}", quoted(class)));
         let what = format!("the target: {classes}{}", positive.unwrap_or_default());
         Described { name: visible(name), what, is_unusual }
     };
@@ -63,7 +63,7 @@ pub(super) fn asked_columns(workload: &Workload, me: &Name, whole: bool) -> Vec<
     if let Workload::Vertical(spec) = workload {
         let ids = spec.identifiers.iter().map(|name| Described {
             name: visible(name),
-            what: "identifies the rows that all parties have".to_owned(),
+            what: "identifies the rows that all parties share".to_owned(),
             is_unusual: false,
         });
         let own_target = (spec.holder == *me).then(|| match &spec.target_kind {
@@ -95,7 +95,7 @@ fn describe(name: &str, kind: &ColumnKind, whole: bool) -> Described {
             };
             let missing = match missing {
                 Missing::Refused => "",
-                Missing::Centre => "; missing ones count as the middle",
+                Missing::Centre => "; missing values count as the midpoint",
                 Missing::Marked => "; and whether it is missing",
             };
             (values + missing, is_narrow(*offset, *scale_log2))

@@ -75,7 +75,9 @@ fn line(event: &PartyEvent) -> String {
         }
         PartyEvent::ClockSkew { peer, skew_ms } => {
             let seconds = skew_ms / 1000;
-            format!("warning: the clock of {peer} is {seconds} s off ours; check both")
+            format!(
+                "warning: the clock of {peer} differs from this machine's by {seconds} s; check both clocks"
+            )
         }
         PartyEvent::Joined { job, title, round, rounds } => {
             format!("job {job} ({title:?}): round {round} of {rounds} is next")
@@ -92,7 +94,7 @@ fn line(event: &PartyEvent) -> String {
             format!("round {round}: {bytes} bytes submitted in {ms} ms, receipt checked")
         }
         PartyEvent::KeyAccepted { key, holder } => {
-            let share = if *holder { ", we hold a share of it" } else { "" };
+            let share = if *holder { ", this party holds a share" } else { "" };
             format!("threshold key {key}: complete{share}")
         }
         PartyEvent::KeyPosted { step, ms } => {
@@ -115,8 +117,8 @@ fn line(event: &PartyEvent) -> String {
         PartyEvent::RowsCompared { common, unmatched, repeated, unnamed } => {
             let few = *common < unmatched + repeated + unnamed;
             format!(
-                "{}{common} rows are common to all parties; left out of ours: {unmatched} that others lack, \
-                 {repeated} whose identifier occurs twice, {unnamed} without one",
+                "{}{common} rows are common to all parties; excluded from this party's table: {unmatched} that \
+                 others lack, {repeated} with a duplicate identifier, {unnamed} without an identifier",
                 if few { "warning: only " } else { "" }
             )
         }
@@ -139,25 +141,28 @@ fn line(event: &PartyEvent) -> String {
             format!("ended after {rounds} rounds: the job {}", outcome_text(outcome))
         }
         PartyEvent::VoidsSum { round, why } => format!(
-            "warning: round {round}: {why}. This party makes the sum void for everybody, and nobody else learns why. \
-             Correct the numbers, or ask for a job with wider limits, which all parties must join with --allow-repeats"
+            "warning: round {round}: {why}. This party invalidates the sum for everybody, and nobody else \
+             learns why. Correct the numbers, or ask for a job with wider limits, which all parties must join \
+             with --allow-reuse"
         ),
         PartyEvent::DataLost { detail, .. } | PartyEvent::DataNote { detail } => {
             format!("warning: {detail}")
         }
         PartyEvent::Left { job, code } => {
             let job = short(job);
-            format!("job {job}: the other parties are told that this one takes no part ({code})")
+            format!(
+                "job {job}: notifying the other parties that this party does not take part ({code})"
+            )
         }
         PartyEvent::Unchanged { round, job } => {
             let job = short(job);
             format!(
-                "round {round}: the same values as in job {job}, whose sum is taken; nothing is sent"
+                "round {round}: the values are the same as in job {job}, so its sum is reused and nothing is sent"
             )
         }
         PartyEvent::PassedBy { job, title, why } => {
             let job = short(job);
-            format!("job {job} ({title:?}) is passed by: {why}")
+            format!("job {job} ({title:?}) is skipped: {why}")
         }
         PartyEvent::ModelKept { model, result } => {
             format!("{model} keeps its model; the result of this job is in {result}")
@@ -177,12 +182,13 @@ fn comparison_text(compared: &Comparison) -> String {
         precision.into_iter().chain(recall).chain(others).collect::<Vec<_>>().join(", ")
     };
     let found = positives.map_or(String::new(), |found| {
-        format!(", {found} of them to be found (recall: by as many alerts)")
+        format!(", {found} of them positive (recall at that number of alerts)")
     });
     let verdict = match positives {
         _ if compared.gains() => "",
         Some(..FEW_CASES) => {
-            "\nthe joint model does no better here than our own rows alone, but so few cases may deceive"
+            "\nthe joint model does no better here than our own rows alone, but there are too few cases to be \
+             sure"
         }
         _ => "\nwarning: the joint model does no better here than our own rows alone",
     };

@@ -26,8 +26,7 @@ pub(super) async fn list(operator: &Operator, json: bool) -> anyhow::Result<()> 
 pub(super) async fn remove(operator: &Operator, party: &Name) -> anyhow::Result<()> {
     operator.authority()?.delete_only(&format!("/v1/parties/{party}")).await?;
     say!(
-        "{party} is removed: nothing that it contributes is opened any more. `quorate invite {party}` lets it \
-         in again"
+        "{party} is removed: no further sum includes its contributions. `quorate invite {party}` admits it again"
     );
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! `quorate party`: one party on one CSV file, and what was spent of its privacy budget.
 
 mod agree;
-mod any;
+mod auto_join;
 pub(super) mod consent;
 mod described;
 mod lines;
@@ -58,8 +58,8 @@ pub(super) struct PartyArgs {
     store_args: StoreArgs,
     #[command(flatten)]
     allowed: consent::Allowed,
-    /// File of settings in TOML, whose keys are the names of these flags; what stands on the command line or
-    /// in the environment goes first. `quorate init party` writes one.
+    /// Settings file in TOML, whose keys are the names of these flags. The command line and the environment take
+    /// precedence. `quorate init party` prints a template.
     // Replaced by its content before this is read.
     #[arg(long, value_name = "FILE.toml")]
     config: Option<PathBuf>,
@@ -67,46 +67,47 @@ pub(super) struct PartyArgs {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Print what jobs have spent of the privacy budget of this party's data.
+    /// Print how much of this party's privacy budget jobs have spent.
     Budget {
-        /// Folder of the party's store.
+        /// Store folder of the party.
         #[arg(long, value_name = "DIR")]
         store: PathBuf,
-        /// delta at which epsilon is stated.
+        /// Delta at which epsilon is stated.
         #[arg(long, default_value_t = 1e-6)]
         delta: f64,
-        /// As JSON.
+        /// Output as JSON.
         #[arg(long)]
         json: bool,
         #[command(flatten)]
         store_args: StoreArgs,
     },
-    /// Show what jobs that wait for your word would open, and take part in one.
+    /// Show what the jobs that wait for approval would reveal, and approve one.
     ///
-    /// A party that runs with --any and flags such as --allow-job begins no job outside of them by itself.
+    /// A party that runs with --auto-join and limits such as --allow-job joins a job outside those limits only after
+    /// you approve it.
     Approve(consent::ApproveArgs),
-    /// Leave a job that the party takes part in: the others hear no reason.
+    /// Leave a job. The other parties do not learn the reason.
     Leave(consent::LeaveArgs),
-    /// Agree that others may learn this party's own figures, so that they can continue without it.
+    /// Consent to results that can reveal this party's own figures, so that the other parties can continue without it.
     ///
-    /// If a party leaves, the others could subtract their next result from the last one and learn its figures. The authorities
-    /// open no such result until its owner agrees.
+    /// If a party leaves, the others could subtract their next result from the previous one and learn its figures. The
+    /// authorities release no such result until the party's owner consents.
     Agree(agree::AgreeArgs),
-    /// Look for rows that somebody may have poisoned before this party got them.
+    /// Check a table for rows that may have been poisoned before this party received them.
     CheckRows(rows::CheckArgs),
     /// List the parties that an authority knows.
     List {
         #[command(flatten)]
         operator: Operator,
-        /// As JSON.
+        /// Output as JSON.
         #[arg(long)]
         json: bool,
     },
-    /// Remove a party: from now on nothing that it contributes is opened.
+    /// Remove a party, so that no further sum includes its contributions.
     ///
-    /// One authority is enough, since all must agree to each sum.
+    /// It is enough to remove the party at one authority, because every authority must agree to each sum.
     Remove {
-        /// Its name.
+        /// Name of the party to remove.
         #[arg(value_parser = parse_name)]
         party: Name,
         #[command(flatten)]
@@ -114,130 +115,131 @@ enum Action {
     },
 }
 
-/// How to take part in a job.
+/// The flags of a party that takes part in jobs.
 #[derive(Debug, Args)]
 struct Part {
-    /// Its id, as rosters name it; that of its invitations by default.
+    /// Name of the party. The default is the name in its invitations.
     #[arg(long)]
     name: Option<String>,
-    /// Tenant it expects; the aggregator's if not given.
+    /// Tenant that the party expects. The default is the aggregator's tenant.
     #[arg(long)]
     tenant: Option<String>,
-    /// Address of the aggregator; the joined one by default, else that in the variable QUORATE_AGGREGATOR, else
-    /// http://127.0.0.1:7100.
+    /// Address of the aggregator. The default is the aggregator that the party has joined, then QUORATE_AGGREGATOR,
+    /// then http://127.0.0.1:7100.
     // Not clap's own variable: its value would count as an argument beside a subcommand.
     #[arg(long, value_name = "URL")]
     aggregator: Option<String>,
-    /// Address of an authority to enrol at, 1 to 4 times; the joined ones by default. A job must use all of
-    /// them and no other.
+    /// Address of an authority to enrol at. Give it 1 to 4 times. The default is the authorities that the party has
+    /// joined. A job must use exactly these authorities.
     #[arg(long = "authority", value_name = "URL")]
     authorities: Vec<String>,
-    /// Folder of the store, which holds its keys; made if it is not there.
+    /// Store folder, which holds the party's keys. It is created if it does not exist.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
-    /// Its data, as CSV, xlsx or Parquet, or - for standard input: a table with a header to train on; for sums and
-    /// means a line of numbers per round, or a NumPy file (.npy) or raw little-endian numbers (.f32, .f64, .i32,
-    /// .i64) with a row per round; in a payments job the network's payments or a bank's accounts.
+    /// Data file in CSV, xlsx or Parquet format, or - for standard input. Training needs a table with a header. Sums
+    /// and averages need one row of numbers per round, and also accept NumPy files (.npy) and raw little-endian numbers
+    /// (.f32, .f64, .i32, .i64). A payments job needs the network's payments or a bank's accounts.
     #[arg(long, value_name = "FILE")]
     data: PathBuf,
-    /// Columns whose numbers a job of sums or means takes, in this order, by the names in the first line of the data;
-    /// without it, lines are taken as they stand.
+    /// Columns to use in a sum or average, in this order, named as in the header of the data. By default the party uses
+    /// whole rows.
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     columns: Vec<String>,
     #[arg(skip)]
     table: TableArgs,
     #[arg(skip)]
     store_args: StoreArgs,
-    /// Schema file of this party, whose lines `rename`, `values` and `units` say what its data call otherwise
-    /// than the job; see `quorate schema`.
+    /// Schema file of this party. Its keys `rename`, `values` and `units` map the party's data to the job's columns.
+    /// See `quorate schema`.
     #[arg(long, value_name = "FILE.toml")]
     schema: Option<PathBuf>,
-    /// Largest share of a column's values, from 0 to 1, that may be beyond the job's range or none of its levels. If a
-    /// column has more, the party warns you and takes part without any row, which the other parties do not see. It ends with
-    /// an error when the job is done. In jobs with noise and in vertical jobs it only warns you.
-    #[arg(long, value_name = "SHARE")]
-    lose: Option<f64>,
-    /// Rows behind each vector of a job of means.
+    /// Maximum fraction of a column's values, from 0 to 1, that may be outside the job's range or categories. If a
+    /// column exceeds it, the party warns you and contributes no rows, which the other parties cannot see. The party
+    /// then exits with an error when the job is done. In jobs with noise and in vertical jobs, it only warns you.
+    #[arg(long, alias = "lose", value_name = "SHARE")]
+    max_unusable_share: Option<f64>,
+    /// Weight of each vector in an averaging job, in rows.
     #[arg(long, value_name = "ROWS", default_value_t = 1)]
     weight: u64,
-    /// The job to take part in: its id, or the beginning that `quorate job list` shows.
+    /// Id of the job to take part in, or the prefix that `quorate job list` shows.
     #[arg(
         long,
-        required_unless_present = "any",
-        conflicts_with = "any",
+        required_unless_present = "auto_join",
+        conflicts_with = "auto_join",
         value_parser = beginning_of_id
     )]
     job: Option<String>,
-    /// Take part in the oldest job that can begin or go on with this party and that its data fit,
-    /// waiting for one.
-    #[arg(long)]
-    any: bool,
-    /// Go on with the next job when one has ended, until the party is stopped.
-    #[arg(long, requires = "any")]
-    stay: bool,
-    /// Jobs to take part in at a time.
+    /// Automatic choice of the job: the oldest one that fits the data and can start or continue with this party. The
+    /// party waits until such a job exists.
+    #[arg(long, alias = "any")]
+    auto_join: bool,
+    /// Continuous operation: when a job ends, the party joins the next one, until you stop it.
+    #[arg(long, alias = "stay", requires = "auto_join")]
+    keep_running: bool,
+    /// Maximum number of concurrent jobs.
     #[arg(
         long,
         value_name = "N",
         default_value_t = 1,
-        requires = "stay",
+        requires = "keep_running",
         value_parser = clap::value_parser!(u32).range(1..=64)
     )]
     jobs: u32,
     #[arg(skip)]
     allowed: consent::Allowed,
-    /// Least k_min it accepts.
+    /// Smallest `k_min` (minimum number of honest contributors to a sum) that the party accepts in a job.
     #[arg(long, default_value_t = 2)]
     min_k: u32,
-    /// Least c it accepts.
+    /// Smallest `colluders` (number of colluding parties that a job tolerates) that the party accepts in a job.
     #[arg(long, default_value_t = 0)]
     min_colluders: u32,
-    /// Contribute what was given to another job already: whoever sees two sums over it, of members
-    /// that differ in this party, can compute it.
-    #[arg(long)]
-    allow_repeats: bool,
-    /// Agree that others may learn this party's own figures, even single rows: as one of two parties behind exact counts, as
-    /// the only new party, or as the only one whose table has changed. Without it such results are not opened. It
-    /// holds for this run, and for later jobs without this party until it takes part again without the flag.
+    /// Permission to contribute values that the party already contributed to another job. Anybody who sees two sums
+    /// whose contributors differ only in this party can compute those values.
+    #[arg(long, alias = "allow-repeats")]
+    allow_reuse: bool,
+    /// Consent that others may learn this party's own figures, even single rows. They can if it is one of two
+    /// contributors to exact counts, the only new party, or the only party whose table changed. Without consent, such
+    /// results are not released. The consent covers this run, and later jobs without this party, until it takes part
+    /// again without the flag.
     #[arg(long)]
     seen_alone: bool,
-    /// Read the data as the job would, show what does not fit, and take no part.
+    /// Dry run: the party reads the data as the job would and reports what does not fit, but does not take part.
     #[arg(long, requires = "job")]
     check: bool,
-    /// Refuse jobs without noise, and jobs with an epsilon over 10 unless --max-epsilon allows more.
+    /// Rejection of jobs without noise, and of jobs with an epsilon above 10 unless --max-epsilon allows more.
     #[arg(long)]
     require_privacy: bool,
-    /// Maximum epsilon that all jobs together may spend on this party's data, at the delta of each job; jobs without noise are
-    /// then refused.
+    /// Maximum total epsilon that jobs may spend on this party's data, at each job's delta. With this flag the party
+    /// rejects jobs without noise.
     #[arg(long, value_name = "EPSILON")]
     max_epsilon: Option<f64>,
-    /// Account of this data, if the store serves several data sets; one account for all by default.
+    /// Name of the privacy budget for this data, if the store serves several data sets. By default all data shares one
+    /// budget.
     #[arg(long, value_name = "NAME")]
     data_set: Option<String>,
-    /// Draw the noise from this seed, so that another process can repeat the sums. INSECURE: whoever
-    /// knows the seed takes this party's noise away; for demonstrations only.
+    /// Seed for the noise, so that another process can reproduce the sums. INSECURE: anybody who knows the seed can
+    /// remove this party's noise. For demonstrations only.
     #[arg(long, value_name = "HEX")]
     insecure_noise_seed: Option<Hex32>,
-    /// Write down what repeats a vertical or a payments job in the clear. INSECURE: whoever has the
-    /// file takes the label noise away, or knows which random id belongs to which payment; for
-    /// demonstrations only.
+    /// Output file for the values that reproduce a vertical or payments job in plaintext. INSECURE: anybody who has the
+    /// file can remove the label noise, or link random ids to payments. For demonstrations only.
     #[arg(long, value_name = "FILE.json")]
     insecure_replay: Option<PathBuf>,
-    /// How long an unreachable service is tried again, in seconds.
-    #[arg(long, default_value_t = 600)]
-    patience: u64,
-    /// Where the label holder of a vertical job writes the scores of its rows without a label, and the
-    /// network of a payments job those of the payments that it asked about.
+    /// Maximum time to retry an unreachable service, in seconds.
+    #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 600)]
+    retry_timeout: u64,
+    /// Output file for scores. The label holder of a vertical job writes the scores of its unlabelled rows. The network
+    /// of a payments job writes the scores of the payments that it queried.
     #[arg(long, value_name = "FILE.csv")]
     scores: Option<PathBuf>,
-    /// Where the model goes when the job has ended, for `quorate predict` and `quorate card`. A newer model replaces it; the
-    /// result of an evaluation, an audit or the like goes to a file beside it. Of a vertical job it
-    /// is this party's part alone, its weights and the columns that the job dropped, which cannot score rows. Of a
-    /// job of means it is the last mean, as a NumPy file if the name ends with .npy.
+    /// Output file for the model, written when the job ends, for `quorate predict` and `quorate card`. A newer model
+    /// replaces it. Other results, such as evaluations and audits, go to a separate file in the same folder. A vertical
+    /// job writes only this party's weights and the dropped columns, which cannot score rows. An averaging job writes
+    /// the last mean, in NumPy format if the name ends with .npy.
     #[arg(long, value_name = "FILE.json")]
     model: Option<PathBuf>,
-    /// Payments of the days after training that the network of a payments job scores, at most; all by
-    /// default.
+    /// Maximum number of payments from after the training period that the network of a payments job scores. The default
+    /// is all.
     #[arg(long, value_name = "N")]
     score_rows: Option<usize>,
     /// Progress as one JSON object per line.
@@ -255,7 +257,7 @@ impl Part {
         let mut source = DataSource::from(Origin::File(self.data.clone()));
         (source.options, source.own, source.weight) = (self.table.options(), own, self.weight);
         source.options.vector.clone_from(&self.columns);
-        source.most_lost = self.lose.unwrap_or(source.most_lost);
+        source.most_lost = self.max_unusable_share.unwrap_or(source.most_lost);
         source.score = self.score_rows.unwrap_or(source.score);
         Ok(source)
     }
@@ -281,7 +283,7 @@ pub(super) async fn run(args: PartyArgs) -> anyhow::Result<()> {
         }
         None => {}
     }
-    let part = args.part.context("say which party takes part: --store, --data")?;
+    let part = args.part.context("specify the party with --store and --data")?;
     let part =
         Part { table: args.table, store_args: args.store_args, allowed: args.allowed, ..part };
     tokio::select! {
@@ -330,7 +332,11 @@ async fn take_part(args: Part) -> anyhow::Result<()> {
         // Found out now, not after the training.
         let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
         if let Some(folder) = folder.filter(|folder| !folder.is_dir()) {
-            bail!("there is no folder {} to write {} to", folder.display(), file.display());
+            bail!(
+                "the folder {} does not exist, so {} cannot be written",
+                folder.display(),
+                file.display()
+            );
         }
     }
     let how = args.store_args.options()?;
@@ -343,12 +349,12 @@ async fn take_part(args: Part) -> anyhow::Result<()> {
     let config = services(place, &how).await?;
     let mut config = config.on_event(if args.json { lines::print_json } else { lines::print_line });
     config.tenant = args.tenant.as_deref().map(Name::new).transpose()?;
-    config.allow_repeated_plaintexts = args.allow_repeats;
+    config.allow_repeated_plaintexts = args.allow_reuse;
     config.max_epsilon = args.max_epsilon;
     config.data_set = args.data_set.as_deref().map(Name::new).transpose()?;
     config.noise_seed = args.insecure_noise_seed.map(|seed| seed.0);
     config.replayable = args.insecure_replay.is_some();
-    config.patience = Duration::from_secs(args.patience);
+    config.patience = Duration::from_secs(args.retry_timeout);
     config.minima = Minima {
         k_min: args.min_k,
         colluders: args.min_colluders,
@@ -358,7 +364,7 @@ async fn take_part(args: Part) -> anyhow::Result<()> {
     let party = Party::connect_with(config, &how).await.context("cannot connect")?;
     party.set_seen_alone(args.seen_alone);
     let Some(text) = &args.job else {
-        return any::run(&party, &args).await;
+        return auto_join::run(&party, &args).await;
     };
     let job = match text.parse() {
         Ok(job) => job,
@@ -393,7 +399,7 @@ async fn work(party: &Party, job: Hex32, data: Data, args: &Part) -> anyhow::Res
         done = until_end(party, job, data, args) => done,
         () = under_way.left() => {
             party.leave(job.into(), Code::PartyLeft).await?;
-            bail!("the party has left the job, as you said")
+            bail!("the party left the job, as requested")
         }
     }
 }
@@ -498,7 +504,8 @@ fn beginning_of_id(text: &str) -> Result<String, String> {
     if digits && (1..=64).contains(&text.len()) {
         return Ok(text);
     }
-    Err("an id is 64 lower-case hex digits, or their beginning; see `quorate job list`".to_owned())
+    Err("expected a job id of 64 lower-case hex digits, or a prefix of one; see `quorate job list`"
+        .to_owned())
 }
 
 /// Writes down the model of a job of rounds, or its last mean.
@@ -609,7 +616,7 @@ mod tests {
     #[test]
     fn a_party_takes_part_or_shows_its_budget() {
         let parse = |line: &str| Line::try_parse_from(line.split(' ')).map(|line| line.args);
-        let whole = "party --name p --authority http://a --store s --data d.csv --any";
+        let whole = "party --name p --authority http://a --store s --data d.csv --auto-join";
         let seed = "ab".repeat(32);
         let args = parse(&format!(
             "{whole} --max-epsilon 1.5 --data-set books --insecure-noise-seed {seed}"

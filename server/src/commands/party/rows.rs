@@ -20,15 +20,15 @@ const CONTRARY: f64 = 0.4;
 /// Arguments of `quorate party check-rows`.
 #[derive(Debug, Args)]
 pub(super) struct CheckArgs {
-    /// The joint model that was trained with these rows among others. One without a hidden layer says which columns there
-    /// are, and a small network is trained on the rows first.
+    /// Joint model whose training data included these rows. If it has no hidden layer, it only defines the columns, and
+    /// the command first trains a small neural network on the rows.
     model: PathBuf,
-    /// The party's rows, with their classes.
+    /// Table with the party's rows and their classes.
     rows: PathBuf,
-    /// Write the suspicious rows here: their lines, the class that they have and the one that they look like.
+    /// Output file for the suspicious rows: the line number, the recorded class and the class that each row resembles.
     #[arg(long, value_name = "FILE.csv")]
     out: Option<PathBuf>,
-    /// As JSON.
+    /// Output as JSON.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -76,15 +76,19 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<()> {
     }
     if let Some(area) = against_model(&model, &data)? {
         say!(
-            "the classes of these rows contradict the model (AUC {area:.2}): does the table write them the other way round?"
+            "the classes of these rows contradict the model (AUC {area:.2}); check whether the table swaps the \
+             classes"
         );
     } else if found.is_empty() {
-        say!("none of {} rows stands out; small or quiet changes would not", table.rows());
+        say!(
+            "none of {} rows stands out; this check cannot detect small or subtle changes",
+            table.rows()
+        );
     }
     found.iter().for_each(|found| say!("{found}"));
     if !found.is_empty() {
         say!(
-            "Look at these rows (--out FILE.csv) and ask who gave them to you; train without them if you cannot tell."
+            "Review these rows (--out FILE.csv) and check their source. If in doubt, train without them."
         );
     }
     Ok(())

@@ -106,7 +106,8 @@ impl Request {
         };
         let (least, most) = (self.min_parties, self.max_parties);
         let parties = if least == most { most.to_string() } else { format!("{least} to {most}") };
-        let who = format!("{present}; {parties} parties, at least {least} behind every sum");
+        let who =
+            format!("{present}; {parties} parties, at least {least} contributors to every sum");
         let mut text = format!("job {short} {}, {}\n", quoted(&self.title), kind(self.kind));
         let mut line = |what: &str, line: &str| {
             if !line.is_empty() {
@@ -190,7 +191,7 @@ mod tests {
             "age    numbers from 40.999023 to 41.000977",
             "region \"w\"; all others together",
             "settings max_rows 7700",
-            "bank-2; 3 parties, at least 3 behind every sum",
+            "bank-2; 3 parties, at least 3 contributors to every sum",
             "outside  jobs of the kind [stats]",
         ] {
             assert!(text.contains(line), "{line}: {text}");

@@ -259,7 +259,11 @@ fn data(
         part.proved("Whether all rows count", notice, MANIFEST);
     }
     let stays = "at the parties: services see encrypted sums only";
-    part.stated("Where the rows are", stays, "the protocol's card (quorate cards)");
+    part.stated(
+        "Where the rows are",
+        stays,
+        "the protocol's security properties (quorate security)",
+    );
     let columns = &model.schema()?.columns;
     let rows = columns
         .iter()

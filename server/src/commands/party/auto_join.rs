@@ -1,4 +1,4 @@
-//! `quorate party --any`: which job a party takes part in.
+//! `quorate party --auto-join`: which job a party takes part in.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -27,7 +27,7 @@ const BRIEF: u32 = 2;
 /// Jobs that are listed at once. It exceeds an offer, because the list also has the jobs that the party is working on.
 const PAGE: usize = MAX_OFFERS + 64;
 
-/// Takes part in one job, or with `--stay` in one after another, `--jobs` of them at a time.
+/// Takes part in one job, or with `--keep-running` in one after another, `--jobs` of them at a time.
 pub(super) async fn run(party: &Party, args: &Part) -> anyhow::Result<()> {
     let consent =
         Consent::new(&args.store, &args.allowed, (party.name(), args.data_set.as_deref()))?;
@@ -65,7 +65,7 @@ async fn one_after_another(
 ) -> anyhow::Result<()> {
     loop {
         let (status, data) = match search.lock().await.next().await {
-            Err(error) if args.stay && is_away(&error) => continue,
+            Err(error) if args.keep_running && is_away(&error) => continue,
             found => found?,
         };
         let done = work(party, status.job, data, args);
@@ -73,13 +73,15 @@ async fn one_after_another(
             if args.jobs > 1 { lines::JOB.scope(status.job, done).await } else { done.await };
         news.lock().0.remove(&status.job);
         let ended = match done {
-            Ok(JobOutcome::Done) if !args.stay => return Ok(()),
-            Ok(outcome) if !args.stay => bail!("the job {}", outcome_text(&outcome)),
+            Ok(JobOutcome::Done) if !args.keep_running => return Ok(()),
+            Ok(outcome) if !args.keep_running => bail!("the job {}", outcome_text(&outcome)),
             Ok(_) => None,
             // The job goes on when its aggregator is back.
-            Err(error) if args.stay && is_away(&error) => continue,
+            Err(error) if args.keep_running && is_away(&error) => continue,
             // Others were faster where there is no room for all.
-            Err(error) if args.stay || is_full(&error) => Some((status, format!("{error:#}"))),
+            Err(error) if args.keep_running || is_full(&error) => {
+                Some((status, format!("{error:#}")))
+            }
             Err(error) => return Err(error),
         };
         news.lock().1.push(ended);
@@ -152,7 +154,7 @@ impl Search<'_> {
             looks += 1;
             if looks > BRIEF {
                 let why = open.first().map_or_else(
-                    || "no job is there that this party can take part in".to_owned(),
+                    || "there is no job that this party can take part in".to_owned(),
                     |job| format!("{:?}: {}", job.title, job.waits_for().unwrap_or_default()),
                 );
                 self.party.report(&PartyEvent::Waiting { why });
@@ -265,7 +267,7 @@ impl Search<'_> {
             Word::Yes => {
                 self.fits.insert(status.job, true);
             }
-            Word::No => self.pass_by(status, "you take no part in it".to_owned()),
+            Word::No => self.pass_by(status, "you rejected or left it".to_owned()),
             Word::Waits => {
                 if let Some(why) = first {
                     let (job, title) = (status.job, status.title.clone());
@@ -298,8 +300,8 @@ impl Search<'_> {
         let (Data::Rounds(mut trainer), true) = (data, sums) else { return Ok(()) };
         match self.party.find_earlier_sum(manifest, 0, trainer.as_mut()).await? {
             Some(before) => bail!(
-                "job {} has summed the same values: two sums over them could show them. Change the file, or allow it \
-                 (--allow-repeats)",
+                "job {} has summed the same values, and two sums could reveal them; change the file, or accept \
+                 the risk with --allow-reuse",
                 short(&before)
             ),
             None => Ok(()),

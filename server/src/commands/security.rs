@@ -1,19 +1,19 @@
-//! `quorate cards`: what each protocol and scheme promises.
+//! `quorate security`: prints the security properties of each protocol and scheme.
 
 use clap::Args;
 use quorate_crypto::schemes;
 use quorate_protocols::registry::PROTOCOLS;
 use serde_json::{Value, json};
 
-/// Arguments of `quorate cards`.
+/// Arguments of `quorate security`.
 #[derive(Debug, Args)]
-pub(super) struct CardsArgs {
-    /// As JSON.
+pub(super) struct SecurityArgs {
+    /// Output as JSON.
     #[arg(long)]
     json: bool,
 }
 
-pub(super) fn run(args: &CardsArgs) -> anyhow::Result<()> {
+pub(super) fn run(args: &SecurityArgs) -> anyhow::Result<()> {
     if args.json {
         say!("{}", serde_json::to_string_pretty(&as_json()?)?);
     } else {
