@@ -69,6 +69,8 @@ lint: setup-dev
 	$(CARGO) xtask imports
 	$(CARGO) xtask lab
 	$(CARGO) fmt --all --check
+# `cargo fmt` does not find the modules that the list of workloads declares.
+	rustfmt --check protocols/src/workload/*.rs models/src/learn/*.rs
 	$(CARGO) clippy --workspace --all-targets --locked -- -D warnings
 # Both programs as they are built alone: with the features of the workspace around them, one that is missing shows not.
 	$(CARGO) clippy $(LEAN) -- -D warnings

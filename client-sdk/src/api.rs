@@ -34,8 +34,8 @@
 
 pub use quorate_models::job::{
     BudgetQuery, CreateQuery, EarlierModel, GivenDataSet, JobCompanions, JobFile, JobOutcome,
-    JobSpec, JobStatus, JobsQuery, LeftParty, NewerKeys, PrivacyTable, ThresholdStatus,
-    ThresholdTable,
+    JobSpec, JobStatus, JobsQuery, KeyCatalog, LeftParty, NewerKeys, PrivacyTable, RENAMED_KEYS,
+    ThresholdStatus, ThresholdTable, job_examples,
 };
 pub use quorate_models::learn::held_out::{CalibrationBin, Evaluation};
 pub use quorate_protocols::json::{Hex32, JobRequest, MAX_JSON_BYTES, from_json};

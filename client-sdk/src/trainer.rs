@@ -421,8 +421,8 @@ impl CsvTrainer {
     /// Reads the table by the rules of the job. A row that cannot be read is left out: the other parties would see it if
     /// this one left because of a row.
     fn read(&self, schema: &Schema, has_noise: bool) -> Result<Table, LearnError> {
-        let names = schema.columns.iter().map(|column| &column.name).chain([&schema.target]);
-        let names: Vec<&str> = names.map(|name| self.own.name_in_table(name)).collect();
+        let names: Vec<&str> =
+            schema.column_names().map(|name| self.own.name_in_table(name)).collect();
         let mut options = self.options.clone();
         options.rowless = true;
         let by_row = |reading| options.clone().expecting(reading, names.iter().copied());
@@ -449,7 +449,9 @@ fn doubts(table: &Table, workload: &Workload) -> Vec<String> {
 
 /// The share of the rows whose target is no class of the job, and what to tell their owner.
 fn unknown_classes(table: &Table, workload: &Workload) -> Option<(f64, String)> {
-    let schema = workload.schema().filter(|_| workload.real_target().is_none())?;
+    let schema = workload
+        .schema()
+        .filter(|schema| schema.has_target() && workload.real_target().is_none())?;
     let (target, classes) = (table.position(&schema.target).ok()?, Levels::new(&schema.classes));
     let is_unknown = |row: &usize| {
         let cell = table.cell(*row, target);

@@ -5,101 +5,32 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 
-/// A workload, the names that code has for it, and its own files. Those of others that build on it count as its own.
-struct Workload {
-    name: &'static str,
-    words: &'static [&'static str],
-    files: &'static [&'static str],
-}
+/// The file with the list of all workloads.
+const LIST: &str = "protocols/src/workload/list.rs";
 
-impl Workload {
-    /// A file, or the folder of the workload's own that it is in.
-    fn place<'a>(&self, path: &'a str) -> &'a str {
-        let folders = self.files.iter().filter(|own| own.ends_with('/'));
-        let mut ends = folders.filter_map(|own| path.find(own).map(|at| at + own.len()));
-        ends.next().and_then(|end| path.get(..end)).unwrap_or(path)
-    }
-}
-
-const WORKLOADS: [Workload; 12] = [
-    Workload {
-        name: "sum",
-        words: &["SumSpec", "Workload::Sum"],
-        files: &["workload/sum.rs", "models/src/values.rs"],
-    },
-    Workload {
-        name: "average",
-        words: &["AverageSpec", "Workload::Average"],
-        files: &["workload/average.rs", "models/src/values.rs"],
-    },
-    Workload {
-        name: "train",
-        words: &[
-            "TrainSpec",
-            "EvaluatedSpec",
-            "FairSpec",
-            "RobustSpec",
-            "Workload::Train",
-            "Workload::Evaluated",
-        ],
-        files: &["workload/train/", "learn/train/", "workload/tune.rs", "workload/next.rs"],
-    },
-    Workload {
-        name: "tree",
-        words: &["TreeSpec", "TreeTable", "Workload::Tree"],
-        files: &["workload/tree.rs", "learn/counts.rs", "workload/next.rs"],
-    },
-    Workload {
-        name: "bayes",
-        words: &["BayesSpec", "BayesTable", "Workload::Bayes"],
-        files: &["workload/bayes.rs", "learn/counts.rs", "workload/next.rs"],
-    },
-    Workload {
-        name: "stats",
-        words: &["StatsSpec", "Workload::Stats"],
-        files: &["workload/stats.rs", "learn/stats/"],
-    },
-    Workload {
-        name: "boost",
-        words: &["BoostSpec", "BoostTree", "Booster", "Workload::Boost"],
-        files: &["workload/boost/", "learn/boost/", "workload/tune.rs", "workload/next.rs"],
-    },
-    Workload {
-        name: "tune",
-        words: &["TuneSpec", "Workload::Tune"],
-        files: &["workload/tune.rs", "learn/tune.rs"],
-    },
-    Workload {
-        name: "evaluate",
-        words: &["EvaluateSpec", "Workload::Evaluate("],
-        files: &["workload/evaluate.rs", "learn/evaluate/"],
-    },
-    Workload {
-        name: "compare",
-        words: &["CompareSpec", "Workload::Compare"],
-        files: &["workload/compare.rs", "learn/evaluate/"],
-    },
-    Workload {
-        name: "audit",
-        words: &["AuditSpec", "Workload::Audit"],
-        files: &["workload/audit.rs", "learn/audit/"],
-    },
-    Workload {
-        name: "next",
-        words: &["NextSpec", "Workload::Next"],
-        files: &["workload/next.rs", "learn/continued.rs"],
-    },
-];
-
-/// Where every workload is named: the lists of them, the job file, and what earlier versions called them.
-const LISTS: [&str; 6] = [
-    "protocols/src/workload/mod.rs",
-    "models/src/learn/learner.rs",
-    "models/src/job/spec.rs",
-    "models/src/job/file.rs",
-    "client-sdk/src/api.rs",
+/// Places that may name a workload of secure sums: the workloads' own code, job files, and released paths.
+const WORKLOAD_CODE: [&str; 6] = [
+    "protocols/src/workload/",
     "protocols/src/model.rs",
+    "models/src/learn/",
+    "models/src/job/",
+    "models/src/values.rs",
+    "client-sdk/src/api.rs",
 ];
+
+/// Returns the variant and the types that name each workload of secure sums in the list.
+fn workload_names(list: &str) -> Vec<Vec<String>> {
+    let lines =
+        list.lines().map(str::trim).filter(|line| line.contains(") is ") && line.ends_with(';'));
+    let listed = lines.filter(|line| !line.contains(", protocol")).filter_map(|line| {
+        let (variant, _) = line.split_once('(')?;
+        let types = line
+            .split(['(', ')', '<', '>'])
+            .filter(|word| word.ends_with("Spec") || word.ends_with("Table"));
+        Some([format!("Workload::{variant}")].into_iter().chain(types.map(str::to_owned)).collect())
+    });
+    [vec!["Workload::Sum".to_owned(), "SumSpec".to_owned()]].into_iter().chain(listed).collect()
+}
 
 /// Words that name a protocol, by the name of its card. `threshold` is none: schemes and jobs have one.
 const PROTOCOLS: [(&str, &[&str]); 3] = [
@@ -125,7 +56,7 @@ const EXPECTED: [&str; 7] = [
 pub(crate) struct Names {
     /// A line for each workload, then for each file that names a protocol outside its folders.
     pub(crate) lines: Vec<String>,
-    /// Files that name a workload and are neither its own nor a list of all.
+    /// Files that name a workload outside the code of workloads.
     pub(crate) findings: Vec<String>,
 }
 
@@ -150,21 +81,14 @@ pub(crate) fn sources(root: &Path) -> Result<BTreeMap<String, String>> {
 pub(crate) fn list(root: &Path) -> Result<Names> {
     let sources = sources(root)?;
     let mut names = Names::default();
-    for workload in &WORKLOADS {
-        let naming = sources.iter().filter(|(_, code)| names_workload(code, workload.words));
+    for words in workload_names(sources.get(LIST).context(LIST)?) {
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        let naming = sources.iter().filter(|(_, code)| names_workload(code, &words));
         let files: Vec<&str> = naming.map(|(path, _)| path.as_str()).collect();
-        let mut shown: Vec<&str> = files.iter().map(|path| workload.place(path)).collect();
-        shown.dedup();
-        names.lines.push(format!("{}: {}", workload.name, shown.join(", ")));
-        let is_known = |path: &&&str| {
-            LISTS.contains(path) || workload.files.iter().any(|own| path.contains(own))
-        };
-        names.findings.extend(
-            files
-                .iter()
-                .filter(|path| !is_known(path))
-                .map(|path| format!("{path} names the workload {}", workload.name)),
-        );
+        names.lines.push(format!("{}: {}", words[0], files.join(", ")));
+        let others =
+            files.iter().filter(|path| !WORKLOAD_CODE.iter().any(|own| path.starts_with(own)));
+        names.findings.extend(others.map(|path| format!("{path} names {}", words[0])));
     }
     for (path, code) in &sources {
         let found = named(path, code);
@@ -248,6 +172,11 @@ mod tests {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let names = list(&root).unwrap();
         assert_eq!(names.findings, [""; 0]);
-        assert!(names.lines.iter().any(|line| line.starts_with("boost: models/src/job/spec.rs")));
+        assert!(
+            names
+                .lines
+                .iter()
+                .any(|line| line.starts_with("Workload::Boost: models/src/job/spec.rs"))
+        );
     }
 }

@@ -154,9 +154,7 @@ impl DataSource {
             }
         }
         let mut names: Vec<&String> = match (workload, workload.schema()) {
-            (_, Some(schema)) => {
-                schema.columns.iter().map(|column| &column.name).chain([&schema.target]).collect()
-            }
+            (_, Some(schema)) => schema.column_names().collect(),
             (Workload::Vertical(spec), _) => {
                 let block = spec.block(name);
                 let block = block

@@ -8,28 +8,29 @@ use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::json::JobRequest;
 use quorate_protocols::refusal::{Code, Refusal};
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{CompareSpec, TargetKind, Workload};
+use quorate_protocols::workload::{
+    NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload, WorkloadTable,
+};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeSeed, Error as _, IntoDeserializer as _, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use utoipa::openapi::{RefOr, Schema};
+use utoipa::openapi::{Deprecated, Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use super::JobSpec;
-use super::spec::packed;
+use super::keys::{RENAMED_KEYS, released_key, standard_key};
+use super::spec::{SPEC_FIELDS, has_newer_table, newer_tables, one_workload_required, packed};
 use crate::learn::positive::{PositiveClass, choose_positive};
 
 /// A job as its author writes it, in TOML or JSON: a [`JobSpec`] and newer keys.
 ///
 /// Programs can write out all fields of a [`JobSpec`], so that it gains no more. Keys of job files that are added from now on
 /// belong here.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct JobFile {
     /// The keys that were added since.
-    #[serde(flatten)]
     pub newer: NewerKeys,
     /// The keys of the first job files.
-    #[serde(flatten)]
     pub spec: JobSpec,
 }
 
@@ -37,12 +38,13 @@ pub struct JobFile {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
 #[non_exhaustive]
 pub struct NewerKeys {
-    /// Of two classes of the target the one to find, such as `fraud`; the last of `classes` by default.
+    /// The positive class, such as `"fraud"`, to which alerts, precision and recall refer. You can also set it in the schema.
+    /// Default: chosen by name, otherwise the last class. Limits: one of two classes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub positive: Option<String>,
-    /// Which of two finished models is better on other rows.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub compare: Option<CompareSpec>,
+    /// The workload, if [`JobSpec`] has no field for its table.
+    #[serde(skip)]
+    pub workload: Option<Workload>,
 }
 
 impl JobRequest for JobSpec {}
@@ -72,13 +74,10 @@ impl JobFile {
     /// A job of any workload with defaults, as [`JobSpec::of_workload`] makes it.
     #[must_use]
     pub fn of_workload(title: &str, parties: u32, workload: Workload) -> Self {
-        let compare = match &workload {
-            Workload::Compare(compare) => Some(compare.clone()),
-            _ => None,
-        };
+        let newer = has_newer_table(&workload).then(|| workload.clone());
         let mut spec = JobSpec::of_workload(title, parties, workload);
-        spec.next.take_if(|_| compare.is_some());
-        Self { newer: NewerKeys { compare, positive: None }, spec }
+        spec.next.take_if(|_| newer.is_some());
+        Self { newer: NewerKeys { workload: newer, positive: None }, spec }
     }
 
     /// Reads a job file. `positive` may stand beside the classes, too, as in schema files.
@@ -93,6 +92,18 @@ impl JobFile {
         Ok(job)
     }
 
+    /// Returns the text of a job file, with the standard names of all keys.
+    ///
+    /// # Errors
+    /// Fails if TOML cannot represent a value, such as a seed above 2^63.
+    pub fn to_toml(&self) -> Result<String, toml::ser::Error> {
+        let rename = |line: &str| match line.split_once(" = ") {
+            Some((key, value)) => format!("{} = {value}\n", standard_key(key)),
+            None => format!("{line}\n"),
+        };
+        Ok(toml::to_string(self)?.lines().map(rename).collect())
+    }
+
     /// Returns the job without newer keys, which take effect.
     ///
     /// # Errors
@@ -101,12 +112,11 @@ impl JobFile {
         if self.newer.positive.is_some() {
             self.settle_positive()?;
         }
-        let Some(compare) = self.newer.compare else { return Ok(self.spec) };
+        let Some(workload) = self.newer.workload else { return Ok(self.spec) };
         if self.spec.next.is_some() {
-            let why = "a job has one workload: remove [compare] or next";
-            return Err(Refusal::new(Code::BadManifest, why));
+            return Err(Refusal::new(Code::BadManifest, one_workload_required()));
         }
-        Ok(JobSpec { next: Some(packed(&Workload::Compare(compare))), ..self.spec })
+        Ok(JobSpec { next: Some(packed(&workload)), ..self.spec })
     }
 
     /// As [`JobSpec::into_manifest`].
@@ -136,7 +146,8 @@ impl JobFile {
                 .map_err(|error| bad(error.to_string())),
             (None, None) => Ok(None),
             (None, Some(_)) => {
-                Err(bad("positive names a class, and this job has none to choose from".to_owned()))
+                Err(bad("positive is set, but this job has no classes to choose from; remove it"
+                    .to_owned()))
             }
         }
     }
@@ -193,6 +204,23 @@ impl Serialize for JobSpec {
     }
 }
 
+/// Writes the released names of all keys, which every aggregator accepts.
+impl Serialize for JobFile {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        struct FlatJobFile<'a> {
+            #[serde(flatten)]
+            newer: &'a NewerKeys,
+            #[serde(flatten)]
+            spec: &'a JobSpec,
+            #[serde(flatten)]
+            workload: &'a Option<Workload>,
+        }
+        let Self { newer, spec } = self;
+        FlatJobFile { newer, spec, workload: &newer.workload }.serialize(serializer)
+    }
+}
+
 impl<'de> Deserialize<'de> for JobFile {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_map(FileVisitor)
@@ -237,7 +265,11 @@ impl<'de, M: MapAccess<'de>> MapAccess<'de> for Keys<'_, M> {
                 None => return Ok(None),
                 Some(Key::Older(key)) => return Ok(Some(key)),
                 Some(Key::Positive) => self.newer.positive = self.map.next_value()?,
-                Some(Key::Compare) => self.newer.compare = self.map.next_value()?,
+                Some(Key::Table(table)) => {
+                    if self.newer.workload.replace(self.map.next_value_seed(table)?).is_some() {
+                        return Err(M::Error::custom(one_workload_required()));
+                    }
+                }
             }
         }
     }
@@ -250,8 +282,9 @@ impl<'de, M: MapAccess<'de>> MapAccess<'de> for Keys<'_, M> {
 /// A key of a job file.
 enum Key<K> {
     Positive,
-    Compare,
-    /// One of [`JobSpec`], or an unknown one.
+    /// A workload table that has no field in [`JobSpec`].
+    Table(&'static WorkloadTable),
+    /// A field of [`JobSpec`].
     Older(K),
 }
 
@@ -262,18 +295,37 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeySeed<'_, K> {
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
         let key = String::deserialize(deserializer)?;
-        match (key.as_str(), self.0.take()) {
-            ("positive", seed) => {
-                *self.0 = seed;
-                Ok(Key::Positive)
-            }
-            ("compare", seed) => {
-                *self.0 = seed;
-                Ok(Key::Compare)
-            }
-            (_, Some(seed)) => seed.deserialize(key.into_deserializer()).map(Key::Older),
-            (_, None) => Err(D::Error::custom("a key was read twice")),
+        if key == "positive" {
+            return Ok(Key::Positive);
         }
+        if let Some(table) = newer_tables().find(|table| table.key == key) {
+            return Ok(Key::Table(table));
+        }
+        let field = released_key(&key);
+        if !SPEC_FIELDS.iter().any(|known| known == field) {
+            let known = SPEC_FIELDS.iter().map(|field| standard_key(field));
+            let known = known.chain(["positive"]).chain(newer_tables().map(|table| table.key));
+            let known = known.collect::<Vec<_>>().join("`, `");
+            return Err(D::Error::custom(format!(
+                "unknown field `{key}`, expected one of `{known}`"
+            )));
+        }
+        let seed = self.0.take().ok_or_else(|| D::Error::custom("a key was read twice"))?;
+        seed.deserialize(field.into_deserializer()).map(Key::Older)
+    }
+}
+
+/// Adds the standard name of each renamed key to a schema, and marks the old name as deprecated.
+fn add_standard_keys(schema: &mut RefOr<Schema>) {
+    let RefOr::T(Schema::Object(table)) = schema else { return };
+    for (old, new) in RENAMED_KEYS {
+        let Some(RefOr::T(Schema::Object(key))) = table.properties.get_mut(*old) else { continue };
+        let standard = key.clone();
+        key.deprecated = Some(Deprecated::True);
+        key.description = Some(format!("Old name of `{new}`."));
+        table.properties.insert((*new).to_owned(), standard.into());
+        // Either name is enough.
+        table.required.retain(|required| required != old);
     }
 }
 
@@ -285,7 +337,12 @@ impl PartialSchema for JobFile {
             (&mut schema, NewerKeys::schema())
         {
             all.properties.extend(newer.properties);
+            for table in newer_tables() {
+                let name = (table.add_schemas)(&mut Vec::new());
+                all.properties.insert(table.key.to_owned(), Ref::from_schema_name(name).into());
+            }
         }
+        add_standard_keys(&mut schema);
         schema
     }
 }
@@ -296,8 +353,13 @@ impl ToSchema for JobFile {
         JobSpec::name()
     }
 
-    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-        JobSpec::schemas(schemas);
-        NewerKeys::schemas(schemas);
+    fn schemas(schemas: &mut NamedSchemas) {
+        let mut own = Vec::new();
+        JobSpec::schemas(&mut own);
+        for table in WORKLOAD_TABLES {
+            (table.add_schemas)(&mut own);
+        }
+        own.iter_mut().for_each(|(_, schema)| add_standard_keys(schema));
+        schemas.extend(own);
     }
 }

@@ -2,6 +2,9 @@
 
 mod defaults;
 mod file;
+mod keys;
+#[cfg(test)]
+mod reference_tests;
 mod spec;
 mod status;
 mod tables;
@@ -11,6 +14,7 @@ mod vertical;
 mod waits;
 
 pub use file::{JobFile, NewerKeys};
+pub use keys::{JobKey, KeyCatalog, RENAMED_KEYS, job_examples};
 use quorate_protocols::json::Hex32;
 pub use spec::JobSpec;
 pub use status::{

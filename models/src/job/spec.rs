@@ -1,5 +1,7 @@
 //! Job files.
 
+use std::sync::LazyLock;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use quorate_crypto::fixed::FixedPoint;
@@ -13,83 +15,86 @@ use quorate_protocols::wire::{self, Name};
 use quorate_protocols::workload::{
     AuditSpec, AverageSpec, BayesTable, BoostSpec, DEFAULT_CODE, EvaluateSpec, EvaluatedSpec,
     FairSpec, Fairness, PaymentsJobSpec, Robust, RobustSpec, StatsSpec, SumSpec, Terms, TrainSpec,
-    TreeTable, TuneSpec, VerticalSpec, Workload,
+    TreeTable, TuneSpec, VerticalSpec, WORKLOAD_TABLES, Workload, WorkloadTable,
 };
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema as _, ToSchema};
 
 use super::{PrivacyTable, ThresholdTable, defaults};
 use crate::learn::identifiers::refuse_identifiers;
 
-/// A job as its author writes it, in TOML or JSON: exactly one of the tables of
-/// workloads.
+/// A job as its author writes it, in TOML or JSON. It has exactly one workload table.
 ///
-/// ```toml
-/// title = "monthly totals"
-/// max_parties = 5
-/// quorum = 3
-/// [sum]
-/// dim = 12
-/// rounds = 1
-/// max_abs = 1000000
-/// ```
+/// The fields keep their released names, which are also the keys in serialized JSON. A job file can use the standard
+/// names in [`RENAMED_KEYS`](super::RENAMED_KEYS) instead.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct JobSpec {
-    /// For people; at most 200 bytes.
+    /// Title that people see. Limits: at most 200 bytes, no control characters.
     pub title: String,
-    /// Name of a served scheme.
+    /// Encryption scheme. Default: `"pad"`. Limits: `"pad"`, `"rlwe"`, `"secagg-plus"`, `"ddh-mcfe"`, `"elgamal"` or
+    /// `"paillier"`.
     #[serde(default = "defaults::scheme")]
     pub scheme: String,
-    /// Pad generator: `aes-256-ctr` or `chacha20`.
+    /// Cipher that generates the pads. Default: `"aes-256-ctr"`. Limits: `"aes-256-ctr"` or `"chacha20"`.
     #[serde(default = "defaults::suite")]
     pub suite: String,
-    /// Bits of the ring: 32 or 64.
+    /// Size of a word of the sum, in bits. The job is rejected if a sum could overflow. Default: `64`. Limits: 32 or
+    /// 64.
     #[serde(default = "defaults::ring")]
     pub ring: u32,
-    /// Fractional bits of real numbers.
+    /// Number of fractional bits in the fixed-point encoding of real numbers. Default: `24`. Limits: 0 to 40.
     #[serde(default = "defaults::frac_bits")]
     pub frac_bits: u8,
-    /// Clip bound of real numbers.
+    /// Maximum absolute value of a real number. Larger numbers are clipped, but in an exact `[average]` they void the
+    /// sum. Default: `64.0`. Limits: above 0; `clip` x 2^`frac_bits` from 1 to below 2^62.
     #[serde(default = "defaults::clip")]
     pub clip: f64,
-    /// Most parties of one round.
+    /// Maximum number of parties in a round. Limits: at most 1,024.
     pub max_parties: u32,
-    /// Replies wanted; all parties, where means, boosted trees and tunings leave it out.
+    /// Number of parties that must submit in a round. Default: all parties in `[average]`, `[boost]`, `[tune]` and with
+    /// `robust.groups`, otherwise required. Limits: at most `max_parties`.
     #[serde(default)]
     pub quorum: u32,
-    /// Honest contributors that must stand behind an opened sum.
+    /// Minimum number of honest parties in every decrypted sum. Default: `2`. Limits: at least 2.
     #[serde(default = "defaults::k_min")]
     pub k_min: u32,
-    /// Colluders tolerated among the parties.
+    /// Number of parties that may collude (c). Default: `0`.
     #[serde(default)]
     pub colluders: u32,
-    /// Time to train and submit.
+    /// Time that parties have to compute and submit in a round, in seconds. Default: `600.0`. Limits: above 0, at most
+    /// 30 days.
     #[serde(default = "defaults::collect_seconds")]
     pub collect_seconds: f64,
-    /// How long stragglers are waited for once the floor is reached.
+    /// Time to wait for more parties after the minimum number of contributors has submitted, in seconds. Default:
+    /// `5.0`. Limits: at most 30 days.
     #[serde(default = "defaults::grace_seconds")]
     pub grace_seconds: f64,
-    /// How long authorities still promise after a round's deadline.
+    /// Time after a round's deadline during which the authorities still approve its decryption, in seconds. Default:
+    /// `600.0`. Limits: above 0, at most 30 days.
     #[serde(default = "defaults::key_seconds")]
     pub key_seconds: f64,
-    /// Attempts of one round before the job fails.
+    /// Number of attempts at a round before the job fails. The job also waits this many times `round_timeout_seconds`
+    /// for enough parties. Default: `8`. Limits: 1 to 65,535.
     #[serde(default = "defaults::max_attempts")]
     pub max_attempts: u16,
-    /// Share of its rows, in thousandths from 0.01 to 0.5, that every party holds out of the training of
-    /// averaged weights and boosted trees, to tell how good the model is.
+    /// Fraction of its rows that every party excludes from training to measure the model's quality. It is rounded to
+    /// thousandths. Limits: 0.01 to 0.5; only with `[boost]`, or `[train]` without `steps`; not with `[privacy]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub held_out: Option<f64>,
-    /// Groups of people that a training of averaged weights treats alike.
+    /// Trains a model that treats groups of people alike, for example `{ column = "sex", by = "weights" }`. Limits:
+    /// only with `[train]`; not with `validation_fraction`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fair: Option<Fairness>,
-    /// Bounds what one party can change, so that some may lie.
+    /// Limits the influence of parties that lie, for example `{ groups = 5 }`. Limits: only with `[train]`; not with
+    /// `steps`, `validation_fraction` or `fair`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub robust: Option<Robust>,
-    /// Differential privacy; without it the opened sums are exact.
+    /// Differential privacy. Without this table, the sums are exact.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub privacy: Option<PrivacyTable>,
-    /// Key holders, with a threshold scheme; its defaults if it is absent.
+    /// Key holders of a threshold scheme. Limits: only with the schemes `"elgamal"` and `"paillier"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub threshold: Option<ThresholdTable>,
     /// Sums of integer vectors.
@@ -128,8 +133,8 @@ pub struct JobSpec {
     /// Whether models give away who was in their training.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audit: Option<AuditSpec>,
-    /// A training that goes on from a model, as one word: `quorate job create --from model.json` makes it. Any workload without a
-    /// key of its own has its place here.
+    /// A workload in packed form, instead of a workload table. `quorate job create --from MODEL.json` writes it to
+    /// continue a training. Limits: at most 4 MiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
@@ -186,7 +191,6 @@ impl JobSpec {
             Workload::Tune(tune) => spec.tune = Some(tune),
             Workload::Evaluate(evaluate) => spec.evaluate = Some(evaluate),
             Workload::Audit(audit) => spec.audit = Some(audit),
-            Workload::Next(_) | Workload::Compare(_) => spec.next = Some(packed(&workload)),
             Workload::Vertical(vertical) => spec.vertical = Some(vertical),
             Workload::Payments(payments) => {
                 (spec.scheme, spec.ring) = ("elgamal".to_owned(), 32);
@@ -196,6 +200,7 @@ impl JobSpec {
                 // A party that is away for a day is waited for.
                 (spec.collect_seconds, spec.average) = (86_400.0, Some(average));
             }
+            other => spec.next = Some(packed(&other)),
         }
         spec
     }
@@ -256,7 +261,12 @@ impl JobSpec {
             0 if workload.is_of_all() || self.robust.is_some_and(|own| own.groups > 1) => {
                 self.max_parties
             }
-            0 => return Err(bad("quorum is missing: how many replies are wanted".to_owned())),
+            0 => {
+                return Err(bad(
+                    "quorum is missing; set it to the number of parties that must submit"
+                        .to_owned(),
+                ));
+            }
             quorum => quorum,
         };
         // Exact sums of second derivatives are of all parties, and of three or more.
@@ -271,11 +281,11 @@ impl JobSpec {
         let terms = Terms { parties, held_out_permille, has_noise, allows_newton, fair, robust };
         let workload = workload.settled(&terms);
         if self.robust.is_some() && !workload.is_robust() {
-            let why = "robust goes with averaged weights, that is [train] without steps, held_out and fair";
+            let why = "robust requires averaged weights; use [train] without steps, validation_fraction and fair";
             return Err(bad(why.to_owned()));
         }
         if self.fair.is_some() && !workload.is_fair() {
-            let why = "fair goes with averaged weights, that is [train] without held_out: [evaluate] tells how such a model does";
+            let why = "fair requires averaged weights; use [train] without validation_fraction, and measure the model with [evaluate]";
             return Err(bad(why.to_owned()));
         }
         let served = || schemes::all().iter().filter(|scheme| scheme.info().served);
@@ -285,19 +295,21 @@ impl JobSpec {
         });
         let scheme = named.ok_or_else(|| {
             let known: Vec<&str> = served().map(|scheme| scheme.info().name).collect();
-            bad(format!("scheme {:?} is unknown, there are: {}", self.scheme, known.join(", ")))
+            bad(format!("scheme {:?} is unknown; choose one of: {}", self.scheme, known.join(", ")))
         })?;
         let suite = match self.suite.as_str() {
             "aes-256-ctr" => PadSuite::Aes256Ctr,
             "chacha20" => PadSuite::ChaCha20,
             other => {
-                return Err(bad(format!("suite {other:?} is unknown: aes-256-ctr or chacha20")));
+                return Err(bad(format!(
+                    "pad_cipher {other:?} is unknown; choose aes-256-ctr or chacha20"
+                )));
             }
         };
         let ring = match self.ring {
             32 => Ring::Z32,
             64 => Ring::Z64,
-            other => return Err(bad(format!("ring is {other}, allowed are 32 and 64"))),
+            other => return Err(bad(format!("modulus_bits is {other}; it must be 32 or 64"))),
         };
         authorities.sort_by(|a, b| a.name.cmp(&b.name));
         let info = scheme.info();
@@ -367,8 +379,8 @@ impl JobSpec {
             privacy,
             verified_sum: false,
             deadlines: Deadlines {
-                collect_ms: millis("collect_seconds", self.collect_seconds)?,
-                grace_ms: millis("grace_seconds", self.grace_seconds)?,
+                collect_ms: millis("round_timeout_seconds", self.collect_seconds)?,
+                grace_ms: millis("straggler_grace_seconds", self.grace_seconds)?,
                 key_ms: millis("key_seconds", self.key_seconds)?,
                 max_attempts: self.max_attempts,
             },
@@ -401,10 +413,12 @@ impl JobSpec {
             Some(packed) => {
                 let bytes = URL_SAFE_NO_PAD.decode(packed).ok();
                 match bytes.and_then(|bytes| wire::decode::<Workload>(&bytes).ok()) {
-                    next @ Some(Workload::Next(_) | Workload::Compare(_)) => next,
+                    Some(next) if next.continued().is_some() || has_newer_table(&next) => {
+                        Some(next)
+                    }
                     _ => {
                         return bad(
-                            "next is not what `quorate job create --from model.json` makes, or the model is over 4 MiB",
+                            "next is not a packed workload that this version supports, or it exceeds 4 MiB; create it with `quorate job create --from MODEL.json`",
                         );
                     }
                 }
@@ -428,10 +442,7 @@ impl JobSpec {
         let mut workloads = tables.into_iter().flatten();
         match (workloads.next(), workloads.next()) {
             (Some(workload), None) => Ok(workload),
-            _ => bad(
-                "a job has exactly one of [sum], [train], [tree], [bayes], [vertical], [payments], [average], \
-                      [stats], [boost], [tune], [evaluate], [compare] and [audit]",
-            ),
+            _ => bad(&one_workload_required()),
         }
     }
 
@@ -451,12 +462,33 @@ impl JobSpec {
                 return Ok(Some((share * 1000.0).round() as u16));
             }
         };
-        let why = "held_out: exact counts of held-out rows go with averaged weights and boosted trees only";
-        Err(Refusal::new(Code::BadManifest, format!("{why}: {cure}")))
+        let why = "validation_fraction requires averaged weights or boosted trees, without noise";
+        Err(Refusal::new(Code::BadManifest, format!("{why}; {cure}")))
     }
 }
 
-/// A workload as one word, for `next`.
+/// Names of the fields of [`JobSpec`].
+pub(super) static SPEC_FIELDS: LazyLock<Vec<String>> = LazyLock::new(|| match JobSpec::schema() {
+    RefOr::T(Schema::Object(spec)) => spec.properties.into_keys().collect(),
+    _ => Vec::new(),
+});
+
+/// Returns the workload tables that have no field in [`JobSpec`]. A [`JobSpec`] carries such a workload in `next`.
+pub(super) fn newer_tables() -> impl Iterator<Item = &'static WorkloadTable> {
+    WORKLOAD_TABLES.iter().filter(|table| !SPEC_FIELDS.iter().any(|field| field == table.key))
+}
+
+pub(super) fn has_newer_table(workload: &Workload) -> bool {
+    newer_tables().any(|table| workload.table_key() == Some(table.key))
+}
+
+/// Returns the message for a job with no workload or with several.
+pub(super) fn one_workload_required() -> String {
+    let keys: Vec<&str> = WORKLOAD_TABLES.iter().map(|table| table.key).collect();
+    format!("a job must have exactly one of [{}]", keys.join("], ["))
+}
+
+/// Returns a workload in packed form, for `next`.
 pub(super) fn packed(workload: &Workload) -> String {
     URL_SAFE_NO_PAD.encode(wire::encode(workload))
 }
@@ -465,7 +497,10 @@ pub(super) fn packed(workload: &Workload) -> String {
 fn millis(what: &str, seconds: f64) -> Result<u64, Refusal> {
     let ms = (seconds * 1000.0).round();
     if !(0.0..1e12).contains(&ms) {
-        return Err(Refusal::new(Code::BadManifest, format!("{what} is out of range")));
+        return Err(Refusal::new(
+            Code::BadManifest,
+            format!("{what} is {seconds}; it must be from 0 to 30 days"),
+        ));
     }
     #[expect(
         clippy::cast_possible_truncation,

@@ -24,26 +24,26 @@ use super::Hex32;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PrivacyTable {
-    /// Whose presence is hidden: `record` or `party`.
+    /// What the noise hides: one row (`record`), or all data of one `party`. Default: `"record"`.
     #[serde(default = "record")]
     pub unit: Unit,
-    /// Distribution of the noise: `gaussian` or `laplace`.
+    /// Distribution of the noise. Default: `"gaussian"`.
     #[serde(default = "gaussian")]
     pub mechanism: Mechanism,
-    /// sigma or scale of the noise in units of the sensitivity; the least that fits `epsilon` over
-    /// all rounds of the job if it is absent.
+    /// Standard deviation of Gaussian noise, or scale of Laplace noise, in units of the sensitivity. Default: the
+    /// smallest value with which all rounds fit `epsilon`. Limits: 0.001 to 10^9.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub noise_multiplier: Option<f64>,
-    /// The budget: epsilon that all jobs on this data set may spend together, this one included.
+    /// Privacy budget that all jobs on the data set may spend together, including this job. Limits: 10^-6 to 10^6.
     pub epsilon: f64,
-    /// delta of that epsilon.
+    /// Delta that belongs to this epsilon. Default: `1e-6`. Limits: 10^-12 to 10^-3.
     #[serde(default = "delta")]
     pub delta: f64,
-    /// Norm to which the contribution of one unit is clipped, in units of the values. Required for
-    /// sums; clipped steps have their own, and counts, whose sensitivity is fixed, use none.
+    /// Norm to which the contribution of one unit is clipped, in the unit of the values. Default: depends on the
+    /// workload. Limits: 10^-9 to 10^12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clip: Option<f64>,
-    /// Name under which authorities and holders keep account.
+    /// Name under which the authorities and key holders track the privacy budget.
     pub data_set: Name,
 }
 
@@ -51,12 +51,13 @@ pub struct PrivacyTable {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ThresholdTable {
-    /// N, the parties that hold a share of the key: the first by name of those that are there. The floor, if it is absent:
-    /// so many must join before a round opens in any case.
+    /// Number of parties that hold a share of the key (N). They are the first by name among the parties that have
+    /// joined. Default: the minimum number of contributors, at most 64; in `[payments]` the number of banks. Limits: at
+    /// most 64 and at most `max_parties`; in `[payments]` all banks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub holders: Option<u32>,
-    /// T, the holders needed to open, besides the authority; over c. More than half of them, and
-    /// more than c, if it is absent.
+    /// Number of key holders that decrypt a sum together with the authority (T). Default: more than half of the
+    /// holders, and more than `colluders`. Limits: above `colluders`, at most `holders`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub threshold: Option<u32>,
 }

@@ -162,7 +162,7 @@ fn a_wrong_setting_is_refused_by_name() {
         (|s| s["scheme"] = "mife-ref".into(), "ddh-mcfe"),
         (|s| s["ring"] = 48.into(), "48"),
         (|s| s["suite"] = "rc4".into(), "rc4"),
-        (|s| s["grace_seconds"] = (-1).into(), "grace_seconds"),
+        (|s| s["grace_seconds"] = (-1).into(), "straggler_grace_seconds"),
         (|s| s["quorum"] = 6.into(), "max_parties"),
     ];
     for (spoil, word) in cases {

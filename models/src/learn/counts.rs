@@ -10,11 +10,17 @@ use super::data::Dataset;
 use super::export::{
     Link, PortableModel, Sums, Tree as PortableTree, edge_where, portable_columns,
 };
-use super::learner::{Learner, Model, Turn};
+use super::learner::{Learner, Model, NewLearner, Turn};
 use super::model_file::ModelFile;
 
 /// A party that counts for a decision tree.
-pub(super) struct TreeLearner(pub(super) TreeSpec);
+struct TreeLearner(TreeSpec);
+
+impl NewLearner for TreeSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(TreeLearner(self.clone()))
+    }
+}
 
 impl Learner for TreeLearner {
     fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
@@ -54,7 +60,13 @@ impl Learner for TreeLearner {
 }
 
 /// A party that counts for naive Bayes.
-pub(super) struct BayesLearner(pub(super) BayesSpec);
+struct BayesLearner(BayesSpec);
+
+impl NewLearner for BayesSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(BayesLearner(self.clone()))
+    }
+}
 
 impl Learner for BayesLearner {
     fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {

@@ -426,6 +426,9 @@ impl Dataset {
         rows: &[usize],
         fills: bool,
     ) -> Result<(Self, Vec<Loss>), LearnError> {
+        if !schema.has_target() {
+            return Self::read(table, schema, rows, fills);
+        }
         let target = table.position(&schema.target)?;
         let (mut data, losses) = Self::read(table, schema, rows, fills)?;
         let classes = Levels::new(&schema.classes);
@@ -468,7 +471,7 @@ impl Dataset {
     /// [`LearnError::Data`] when a column is absent, [`LearnError::State`] when the job takes no table.
     pub(super) fn read_all(table: &Table, workload: &Workload) -> Result<TableRead, LearnError> {
         let schema = workload.schema().ok_or(LearnError::State)?;
-        let target = table.position(&schema.target)?;
+        let target = schema.has_target().then(|| table.position(&schema.target)).transpose()?;
         for column in &schema.columns {
             table.position(&column.name)?;
         }
@@ -515,9 +518,10 @@ impl Dataset {
                 data.numeric.extend(number);
                 data.levels.extend(level);
             }
-            let label = match real {
-                Some(_) => Some(real_label(of_target)),
-                None => classes.find(table.cell(row, target)),
+            let label = match (&real, target) {
+                (Some(_), _) => Some(real_label(of_target)),
+                (None, Some(target)) => classes.find(table.cell(row, target)),
+                (None, None) => Some(0),
             };
             if label.is_none() {
                 unnamed.get_or_insert(row);
@@ -530,8 +534,7 @@ impl Dataset {
             data.labels.push(label.unwrap_or(NOT_COUNTED));
         }
         let losses = readers.into_iter().filter_map(|(_, reader)| reader?.loss()).collect();
-        let no_class = |row| no_class(table, target, schema, row);
-        let first_fault = first_fault.or_else(|| unnamed.map(no_class));
+        let first_fault = first_fault.or_else(|| Some(no_class(table, target?, schema, unnamed?)));
         Ok(TableRead { rows: data, losses, first_fault, unread })
     }
 

@@ -7,19 +7,13 @@ use quorate_protocols::workload::{Schema, Workload};
 use serde_json::Value;
 
 use super::LearnError;
-use super::audit::AuditLearner;
-use super::boost::{self, BoostLearner};
-use super::counts::{BayesLearner, TreeLearner, strongest};
+use super::counts::strongest;
 use super::data::Dataset;
-use super::evaluate::EvaluateLearner;
-use super::evaluate::versus::CompareLearner;
 use super::export::{ExportFormat, ExportedModel, PortableModel};
 use super::metrics::Metrics;
 use super::model_file::ModelFile;
 use super::reasons::Reasons;
-use super::stats::{self, StatsLearner};
-use super::train::{self, TrainLearner};
-use super::tune::TuneLearner;
+use super::{boost, stats, train};
 
 /// A model at some point of its training.
 #[derive(Clone, Copy)]
@@ -207,25 +201,43 @@ pub(super) fn nothing_to_go_on_from(why: &str) -> LearnError {
     LearnError::Data(format!("{why}: create a job by its schema (--train)"))
 }
 
-/// What learns in a job of this workload; `None` where parties have no tables with the same columns.
-#[must_use]
-pub fn learner(workload: &Workload) -> Option<Box<dyn Learner>> {
-    Some(match workload.whole() {
-        Workload::Train(spec) => Box::new(TrainLearner::new(spec.clone())),
-        Workload::Evaluated(spec) => Box::new(TrainLearner::holding_out(spec.clone())),
-        Workload::Fair(spec) => Box::new(TrainLearner::fair(spec.clone())),
-        Workload::Robust(spec) => Box::new(TrainLearner::robust(spec.clone())),
-        Workload::Tree(spec) => Box::new(TreeLearner(spec.clone())),
-        Workload::Bayes(spec) => Box::new(BayesLearner(spec.clone())),
-        Workload::Stats(spec) => Box::new(StatsLearner(spec.clone())),
-        Workload::Boost(spec) => Box::new(BoostLearner::new(spec.clone())),
-        Workload::Tune(spec) => Box::new(TuneLearner(spec.clone())),
-        Workload::Evaluate(spec) => Box::new(EvaluateLearner(spec.clone())),
-        Workload::Compare(spec) => Box::new(CompareLearner(spec.clone())),
-        Workload::Audit(spec) => Box::new(AuditLearner(spec.clone())),
-        _ => return None,
-    })
+/// The settings of a workload whose parties read rows of a table.
+pub(super) trait NewLearner {
+    /// Returns a learner for one party.
+    fn new_learner(&self) -> Box<dyn Learner>;
 }
+
+/// Expands to the learner of a workload that reads rows, and to `None` for other workloads.
+macro_rules! learner_of {
+    (Next, rows, $spec:ident) => {
+        learner(&$spec.workload)
+    };
+    ($variant:ident, rows, $spec:ident) => {
+        Some($spec.new_learner())
+    };
+    ($variant:ident, $input:ident, $spec:ident) => {{
+        let _ = $spec;
+        None
+    }};
+}
+
+macro_rules! define_learner {
+    ($(
+        $variant:ident($spec:ty) is $kind:ident, $input:ident
+        $(in $key:ident($table:ty))? $(mod $module:ident($module_table:ty))?;
+    )*) => {
+        /// Returns the learner of a workload, or `None` unless all parties have tables with the same columns.
+        #[must_use]
+        pub fn learner(workload: &Workload) -> Option<Box<dyn Learner>> {
+            match workload {
+                Workload::Sum { .. } => None,
+                $(Workload::$variant(spec) => learner_of!($variant, $input, spec),)*
+            }
+        }
+    };
+}
+
+quorate_protocols::list_workloads!(define_learner);
 
 /// What a party adds to a round of a job; `kept` is its learner from the rounds before, if there were any.
 ///

@@ -37,6 +37,18 @@ pub mod tune;
 pub(crate) mod units;
 pub(crate) mod words;
 
+/// Declares the module of each workload whose line in the list asks for it.
+macro_rules! declare_modules {
+    ($(
+        $variant:ident($spec:ty) is $kind:ident, $input:ident
+        $(in $key:ident($table:ty))? $(mod $module:ident($module_table:ty))?;
+    )*) => {
+        $($(pub mod $module;)?)*
+    };
+}
+
+quorate_protocols::list_workloads!(declare_modules);
+
 #[cfg(test)]
 mod noise_tests;
 #[cfg(test)]

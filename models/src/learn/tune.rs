@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::LearnError;
 use super::cleartext::alone;
 use super::data::Dataset;
-use super::learner::{Learner, Turn};
+use super::learner::{Learner, NewLearner, Turn};
 use super::metrics::judge;
 use super::model_file::ModelFile;
 use super::progress::report_step;
@@ -30,7 +30,13 @@ const CHANCES: [f64; 3] = [1e-4, 1e-2, 1e-1];
 const CLEARLY: f64 = 0.98;
 
 /// A party that judges settings.
-pub(super) struct TuneLearner(pub(super) TuneSpec);
+struct TuneLearner(TuneSpec);
+
+impl NewLearner for TuneSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(TuneLearner(self.clone()))
+    }
+}
 
 impl Learner for TuneLearner {
     fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {

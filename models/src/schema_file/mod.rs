@@ -40,33 +40,34 @@ const MOST_SHOWN: usize = 6;
 const OPEN: &str = "...";
 
 /// What a party tells of its columns; as a TOML file.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PartySchema {
-    /// The column to predict, at parties that have it.
+    /// Name of the column to predict, if the party has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
-    /// Its values.
+    /// Values of the target. Default: `[]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub classes: Vec<String>,
-    /// Of two classes the one to find, such as fraud.
+    /// The positive class, such as `"fraud"`. Limits: one of two classes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub positive: Option<String>,
-    /// The columns that identify a row, in vertical jobs.
+    /// Columns that identify a row, in vertical jobs. Default: `[]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub identifiers: Vec<String>,
-    /// The feature columns.
+    /// Feature columns.
     pub columns: Vec<Column>,
-    /// Feature columns, with `true` for one that the job is to do without: `ignore.branch = true`.
+    /// Feature columns to leave out of the job, for example `ignore.branch = true`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub ignore: BTreeMap<String, bool>,
-    /// As [`OwnColumns::rename`].
+    /// The job's name for each column that your table names differently, for example `rename.Betrag = "amount"`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub rename: BTreeMap<String, String>,
-    /// As [`OwnColumns::values`].
+    /// The job's text for each of your texts, by the job's column name, for example `values.sex = { M = "male" }`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<String, BTreeMap<String, String>>,
-    /// As [`OwnColumns::units`].
+    /// The value of one of your units in the job's unit, by the job's column name, for example `units.amount = 0.01`.
+    /// Limits: not 0.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub units: BTreeMap<String, f64>,
 }

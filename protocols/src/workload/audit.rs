@@ -9,10 +9,26 @@ use super::next::begun;
 use super::packed::Packed;
 use super::{
     Facts, MAX_DIM, MAX_ROUNDS, MAX_ROWS, ModelState, Part, Schema, Summed, Workload,
-    WorkloadError, default_rows, real, within,
+    WorkloadDefinition, WorkloadError, default_rows, real, within,
 };
 use crate::payload::PayloadKind;
 use crate::policy::NoiseSpec;
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "A test of whether a model reveals which rows it was trained on",
+    python_class: "Audit",
+    python_method: "audit",
+    examples: &[],
+    documentation: r"
+Every party attacks the training with rows that were used in it and rows that were not. The attacks use the final model
+alone, together with earlier models, and together with models that the party trains on unused rows. The table holds
+packed models, so you do not write it by hand. `[privacy]` is rejected. To create the job, run:
+
+```text
+quorate job create --audit model.json --parties 3
+```
+",
+};
 
 /// Shares of the rows that were in no training at which attacks take one for a member, in thousandths.
 pub const FALSE_ALARMS: [u32; 9] = [1, 2, 5, 10, 20, 50, 100, 200, 500];
@@ -35,16 +51,16 @@ const MAX_MODELS: u64 = 16;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AuditSpec {
-    /// The columns of the training, then that of `member`.
+    /// Columns of the training, followed by the column `member`.
     pub schema: Schema,
-    /// The training and its models, as one word: `quorate job create --audit model.json` makes it.
+    /// The training and its models in packed form. `quorate job create --audit MODEL.json` writes this value.
     #[schema(value_type = String)]
     pub training: Packed<AuditedTraining>,
-    /// A category whose first value says that a row was in the training. Without it the rows count that the training held
-    /// out.
+    /// Name of a category whose first level marks the rows that were used in training. Without it, the attacks compare
+    /// the training rows with the validation rows.
     #[serde(default)]
     pub member: Option<String>,
-    /// Bound on the rows of one party.
+    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
 }

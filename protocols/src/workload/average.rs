@@ -6,10 +6,28 @@ use utoipa::ToSchema;
 
 use super::{
     Facts, MAX_DIM, MAX_ROUNDS, MAX_ROWS, ModelError, ModelState, Progress, Purpose, Summed,
-    WorkloadError, default_rows, one, within,
+    WorkloadDefinition, WorkloadError, default_rows, one, within,
 };
 use crate::payload::{OpenedSum, PayloadKind, PayloadSpec};
 use crate::policy::{NoiseSpec, Unit};
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "Weighted means of real vectors, such as the weights of a model that you train yourself",
+    python_class: "Average",
+    python_method: "average",
+    examples: &[example!("average")],
+    documentation: r"
+Each round computes the mean of all parties' vectors, weighted by the number of rows behind each vector. The row counts
+are encrypted together with the vectors. No party is left out, so set `round_timeout_seconds` to the longest time that a
+party may be away. A party whose values have not changed sends them again.
+
+Rust programs call `Party::rounds`, where one call submits the weights and replaces them with the mean. To submit a
+file, run `quorate party --weight ROWS`.
+
+With `[privacy]`, the unit must be `party` and `max_rows` must be 1. Both mechanisms are allowed. `privacy.clip` is
+required, and a longer vector is shortened to this norm.
+",
+};
 
 /// Table `[average]` of a job: means of real vectors, one a round, weighted by the rows behind each. They average the
 /// weights of a model that this project does not know.
@@ -20,12 +38,14 @@ use crate::policy::{NoiseSpec, Unit};
 #[serde(deny_unknown_fields)]
 #[schema(as = AverageTable)]
 pub struct AverageSpec {
-    /// Values per vector.
+    /// Number of values in a vector. Limits: 1 to 2^27.
     pub dim: u64,
-    /// Most rounds; fewer, if a mean comes out as before.
+    /// Maximum number of means. The job ends early if a mean equals the previous mean. Default: `1`. Limits: 1 to
+    /// 100,000.
     #[serde(default = "one")]
     pub rounds: u32,
-    /// Bound on the rows of one party; 1 where all parties count the same.
+    /// Maximum number of rows behind one party's vector. With 1, all parties have the same weight, and `modulus_bits =
+    /// 32` may be enough. Default: `1048576`. Limits: 1 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
 }

@@ -3,9 +3,24 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Facts, ModelState, Schema, Summed, TableSpec, Workload, WorkloadError, default_rows};
+use super::{
+    Facts, ModelState, Schema, Summed, TableSpec, Workload, WorkloadDefinition, WorkloadError,
+    default_rows,
+};
 use crate::payload::PayloadKind;
 use crate::policy::{NoiseSpec, Unit};
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "Naive Bayes",
+    python_class: "Bayes",
+    python_method: "fit",
+    examples: &[example!("bayes")],
+    documentation: r"
+One round counts the rows by class and by the value of each column.
+
+With `[privacy]`, the unit must be `record`. Both mechanisms are allowed, and `privacy.clip` is not used.
+",
+};
 
 /// Naive Bayes: for each column, each value and each class, the rows.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -21,15 +36,15 @@ pub struct BayesSpec {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BayesTable {
-    /// The columns every party must have.
+    /// Columns that every party must have.
     pub schema: Schema,
-    /// Equal bins of a numeric column's declared range.
+    /// Number of equal bins in the declared range of a numeric column. Default: `8`. Limits: 2 to 256.
     #[serde(default = "TableSpec::usual_bins")]
     pub bins: u32,
-    /// Bound on the rows of one party.
+    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
-    /// Rows added to every cell before its logarithm is taken.
+    /// Number of rows that are added to every count before its logarithm is computed. Default: `1`.
     #[serde(default = "smoothing")]
     pub smoothing: u32,
 }

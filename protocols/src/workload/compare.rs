@@ -6,11 +6,26 @@ use utoipa::ToSchema;
 use super::evaluate::{FINE_BINS, score_cells};
 use super::packed::Packed;
 use super::{
-    Facts, MAX_DIM, MAX_ROWS, ModelState, Schema, ScoredModel, Summed, Workload, WorkloadError,
-    default_rows, within,
+    Facts, MAX_DIM, MAX_ROWS, ModelState, Schema, ScoredModel, Summed, Workload,
+    WorkloadDefinition, WorkloadError, default_rows, within,
 };
 use crate::payload::PayloadKind;
 use crate::policy::NoiseSpec;
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "A comparison of two finished models on the same new rows",
+    python_class: "Compare",
+    python_method: "compare",
+    examples: &[],
+    documentation: r"
+The sum counts the rows by score and class for each model, in 20 random groups. The table holds packed models, so you do
+not write it by hand. `[privacy]` is rejected. To create the job, run:
+
+```text
+quorate job create --evaluate old.json --evaluate new.json --parties 3
+```
+",
+};
 
 /// Random groups of rows that are counted apart. How far the models' difference varies between groups shows what is chance.
 pub const COMPARED_GROUPS: u64 = 20;
@@ -22,15 +37,15 @@ pub const COMPARED_GROUPS: u64 = 20;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CompareSpec {
-    /// The columns that parties read: those of the old model, then those of the new one that the old one does not have.
+    /// Columns of the old model, followed by the additional columns of the new model.
     pub schema: Schema,
-    /// The model that is in use, as one word: `quorate job create --evaluate old.json --evaluate new.json` makes it.
+    /// The model in use, in packed form. `quorate model compare` writes this value.
     #[schema(value_type = String)]
     pub old: Packed<ScoredModel>,
-    /// The model that may replace it, as one word.
+    /// The model that may replace the old model, in packed form.
     #[schema(value_type = String)]
     pub new: Packed<ScoredModel>,
-    /// Bound on the rows of one party.
+    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
 }

@@ -10,11 +10,24 @@ use super::next::begun;
 use super::packed::Packed;
 use super::{
     Buckets, Column, ColumnKind, Facts, MAX_DIM, MAX_ROWS, ModelState, Part, Quantity, RealTarget,
-    SIDE_BUCKETS, Schema, Summed, TableSpec, Terms, Workload, WorkloadError, default_rows,
-    distinct, real, within,
+    SIDE_BUCKETS, Schema, Summed, TableSpec, Terms, Workload, WorkloadDefinition, WorkloadError,
+    default_rows, distinct, real, within,
 };
 use crate::payload::PayloadKind;
 use crate::policy::{Mechanism, NoiseSpec, Unit};
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "The quality of a finished model on new rows, overall and by group",
+    python_class: "Evaluate",
+    python_method: "evaluate",
+    examples: &[example!("evaluate")],
+    documentation: r"
+To create the job without a file, run `quorate job create --evaluate MODEL.json --parties N`.
+
+With `[privacy]`, the unit must be `record`. Both mechanisms are allowed, and `privacy.clip` is not used. Scores then
+have 64 bins, and the columns are not counted.
+",
+};
 
 /// Bins of a score, equally wide.
 pub const FINE_BINS: u32 = 1024;
@@ -45,31 +58,36 @@ const MAX_BY: u64 = 16;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EvaluateSpec {
-    /// The columns that parties read: first the model's, in their order, then those of `by` and `groups` that are none.
+    /// Columns of the model in the model's order, followed by the additional columns of `by` and `groups`.
     pub schema: Schema,
-    /// The model, as one word: `quorate job create --evaluate model.json` makes it.
+    /// The model in packed form. `quorate job create --evaluate MODEL.json` writes this value. Set either `model` or
+    /// `score`. Limits: at most 4 MiB.
     #[serde(default)]
     #[schema(value_type = Option<String>)]
     pub model: Option<Packed<ScoredModel>>,
-    /// In place of a model, the column that holds the probability of the second of two classes, whatever made it.
+    /// Name of a column that holds the probability of the positive class, from any source.
     #[serde(default)]
     pub score: Option<String>,
-    /// Categories by whose values rows are counted apart, such as the month.
+    /// Categories, such as the month. The job reports the metrics for each of their values. Default: `[]`. Limits: at
+    /// most 16 categories.
     #[serde(default)]
     pub by: Vec<String>,
-    /// Categories whose values are groups of people that a model should treat alike; of two classes only.
+    /// Categories whose values are groups of people. The job compares the model's decisions for these groups. Default:
+    /// `[]`. Limits: at most 16 categories; the target must have two classes.
     #[serde(default)]
     pub groups: Vec<String>,
-    /// Bins of a score: 1,024, and 64 with noise.
+    /// Number of bins of a score. A job with `[privacy]` always uses 64. Default: `1024`. Limits: 2 to 1,024.
     #[serde(default = "fine")]
     pub bins: u32,
-    /// Probability of the second class from which a row counts as one of it, for groups.
+    /// Probability from which a row is classified as positive, for `groups`. Default: `0.5`. Limits: 10^-6 to 1 -
+    /// 10^-6.
     #[serde(default = "half")]
     pub alert_at: f64,
-    /// Whether the distribution of every column is counted, too; never with noise, which each of them adds to.
+    /// Whether the job also counts the rows by value of each column. A job with `[privacy]` never does. Default:
+    /// `true`.
     #[serde(default = "yes")]
     pub drift: bool,
-    /// Bound on the rows of one party.
+    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
 }

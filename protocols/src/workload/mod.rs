@@ -1,7 +1,7 @@
 //! What a job computes: the workload in its manifest, and the payload of every round.
 //!
 //! A workload is one file or folder here: its settings and their bounds, what its rounds sum, how its state follows from
-//! the sums, how much noise hides a row, and what it tells. This file has its name only.
+//! the sums, how much noise hides a row, and what it tells. `list.rs` has one line for each.
 //!
 //! Everything here is part of the manifest's bytes, so two parties that agree on the manifest hash
 //! agree on the columns, the model, the seed and the number of rounds. Real-valued settings are
@@ -16,61 +16,10 @@ use utoipa::ToSchema;
 use crate::payload::PayloadSpec;
 use crate::policy::NoiseSpec;
 
-/// The workloads whose rounds are secure sums, with their settings and the table that a job file has for them. Makes
-/// `each!`, which asks the same of whichever it is; its last arm is for those with a protocol of their own.
-macro_rules! workloads {
-    ($d:tt $($name:ident($spec:ty) is $kind:ident,)*) => {
-        macro_rules! each {
-            ($d workload:expr, $d spec:ident => $d call:expr, alone $d own:pat => $d other:expr) => {
-                match $d workload {
-                    $crate::workload::Workload::Sum { dim, rounds, max_abs } => {
-                        let $d spec = &$crate::workload::SumSpec { dim: *dim, rounds: *rounds, max_abs: *max_abs };
-                        $d call
-                    }
-                    $($crate::workload::Workload::$name($d spec) => $d call,)*
-                    $crate::workload::Workload::Next($d spec) => $d call,
-                    $crate::workload::Workload::Vertical($d own) => $d other,
-                    $crate::workload::Workload::Payments($d own) => $d other,
-                }
-            };
-        }
+#[macro_use]
+mod list;
 
-        $(impl From<$spec> for Workload {
-            fn from(spec: $spec) -> Self {
-                Self::$name(spec)
-            }
-        })*
-
-        impl From<&Workload> for WorkloadKind {
-            fn from(workload: &Workload) -> Self {
-                match workload.whole() {
-                    Workload::Sum { .. } => Self::Sum,
-                    $(Workload::$name(_) => Self::$kind,)*
-                    Workload::Vertical(_) => Self::Vertical,
-                    Workload::Payments(_) => Self::Payments,
-                    // The whole of a training never goes on itself.
-                    Workload::Next(_) => Self::Train,
-                }
-            }
-        }
-    };
-}
-
-workloads! { $
-    Train(TrainSpec) is Train,
-    Evaluated(EvaluatedSpec) is Train,
-    Tree(TreeSpec) is Tree,
-    Bayes(BayesSpec) is Bayes,
-    Average(AverageSpec) is Average,
-    Stats(StatsSpec) is Stats,
-    Boost(BoostSpec) is Boost,
-    Tune(TuneSpec) is Tune,
-    Evaluate(EvaluateSpec) is Evaluate,
-    Audit(AuditSpec) is Audit,
-    Fair(FairSpec) is Train,
-    Robust(RobustSpec) is Train,
-    Compare(CompareSpec) is Evaluate,
-}
+list_workloads!(define_workloads $);
 
 mod audit;
 mod average;
@@ -110,6 +59,7 @@ pub use compare::{COMPARED_GROUPS, CompareSpec};
 pub use evaluate::{
     EvaluateSpec, FINE_BINS, FINE_LIMIT, JOINED_BUCKETS, NOISY_BINS, NUMBER_CELLS, ScoredModel,
 };
+pub use list::{NamedSchemas, WorkloadDefinition, WorkloadTable, add_schemas};
 pub use next::NextSpec;
 pub use packed::Packed;
 pub use payments::{
@@ -179,55 +129,9 @@ impl Purpose {
     }
 }
 
-/// What a job computes.
-#[expect(clippy::large_enum_variant, reason = "there is one of each job")]
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Workload {
-    /// Sums of integer vectors supplied by the parties, one per round.
-    Sum {
-        /// Values per vector.
-        dim: u64,
-        /// Number of sums.
-        rounds: u32,
-        /// Bound on the magnitude of one party's value.
-        max_abs: u64,
-    },
-    /// Federated averaging or gradient steps of a model on tabular data.
-    Train(TrainSpec),
-    /// An ID3 decision tree, grown by one round of counts per level.
-    Tree(TreeSpec),
-    /// Naive Bayes: one round of counts.
-    Bayes(BayesSpec),
-    /// A linear model over columns that different parties hold; it has batches instead of rounds.
-    Vertical(VerticalSpec),
-    /// A forest of a payment network and its banks; it has model versions and queries.
-    Payments(PaymentsJobSpec),
-    /// Federated averaging of a model that is judged by held-out rows.
-    Evaluated(EvaluatedSpec),
-    /// Weighted means of real vectors supplied by the parties.
-    Average(AverageSpec),
-    /// Statistics of a table: one round.
-    Stats(StatsSpec),
-    /// Boosted trees, grown by one round of sums per level.
-    Boost(BoostSpec),
-    /// The best settings of a training: one round.
-    Tune(TuneSpec),
-    /// A training that goes on from the model of an earlier one.
-    Next(Box<NextSpec>),
-    /// How a finished model does on other rows: one round.
-    Evaluate(EvaluateSpec),
-    /// Whether models give away who was in their training: one round.
-    Audit(AuditSpec),
-    /// Federated averaging of a model that treats groups of people alike.
-    Fair(FairSpec),
-    /// Federated averaging in which no party has more than a bounded influence.
-    Robust(RobustSpec),
-    /// Which of two finished models is better on other rows: one round.
-    Compare(CompareSpec),
-}
-
-/// What a workload is, in one word: the table of a job file.
+/// The family of a workload, as the status of a job reports it.
+///
+/// Released clients cannot read a list of jobs that contains an unknown kind. So a new workload uses the closest existing kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum WorkloadKind {
@@ -503,7 +407,7 @@ impl Workload {
             }
             _ => self.schema().map_or_else(Vec::new, |schema| {
                 let classes = (schema.target.as_str(), schema.classes.as_slice());
-                of(&schema.columns).chain([classes]).collect()
+                of(&schema.columns).chain(schema.has_target().then_some(classes)).collect()
             }),
         }
     }
@@ -689,7 +593,8 @@ impl Workload {
             Self::Compare(spec) => Some(&mut spec.max_rows),
             Self::Vertical(spec) => Some(&mut spec.max_rows),
             Self::Next(next) => next.workload.table_rows_mut(),
-            Self::Sum { .. } | Self::Average(_) | Self::Payments(_) | Self::Tune(_) => None,
+            // Other workloads have no such bound, or raise it in `Summed::settled`.
+            _ => None,
         }
     }
 
@@ -700,8 +605,7 @@ impl Workload {
         let has_table = self.schema().is_some() || self.aligns_rows();
         if has_table && rows < MIN_TABLE_ROWS {
             return Some(format!(
-                "max_rows is {rows}: sums over so few rows of a table tell of single ones. Let it be at least \
-                 {MIN_TABLE_ROWS}"
+                "max_rows is {rows}, and sums over so few rows reveal single rows; set it to at least {MIN_TABLE_ROWS}"
             ));
         }
         let least = colluders.saturating_add(LEGATO_PARTIES);
@@ -724,7 +628,7 @@ impl Workload {
         match self {
             Self::Payments(_) => None,
             _ => each!(self, spec => spec.noise_fault(noise), alone _ => {
-                Some("a vertical job hides labels, by its own table: labels")
+                Some("a vertical job sets its noise with the key `labels`; remove [privacy]")
             }),
         }
     }

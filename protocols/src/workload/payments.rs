@@ -5,8 +5,40 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{WorkloadError, within};
+use super::{WorkloadDefinition, WorkloadError, within};
 use crate::wire::Name;
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "A fraud forest that a payment network trains with its banks",
+    python_class: "Payments",
+    python_method: "payments",
+    examples: &[example!("payments")],
+    documentation: r#"
+The job uses the PV4FAD protocol. Set `scheme = "elgamal"` and `modulus_bits = 32`, and set `max_parties` to the number
+of banks plus one. `round_timeout_seconds` is the time that the network waits for a bank in each phase.
+
+With `[privacy]`, the unit must be `record`, which here means one account. The mechanism must be `gaussian`, and
+`privacy.clip` is not used.
+
+The network's file has the columns `message_id`, `timestamp`, `sender_bank`, `receiver_bank`, `ordering_account`,
+`beneficiary_account`, `beneficiary_name`, `settlement_date`, `settlement_currency`, `settlement_amount`,
+`instructed_currency`, `instructed_amount` and `label`. A bank's file has the columns `account`, `name`, `address` and
+`flag`. Grouping and letter case of account numbers are ignored. `quorate data payments --out DIR` writes sample files.
+
+| `flag` | meaning | severity |
+|---|---|---|
+| 0 | none | clean |
+| 1 | address changed | soft |
+| 2 | recently opened | soft |
+| 3 | dormant | soft |
+| 4 | mismatch reported | soft |
+| 5 | monitored | soft |
+| 6 | suspended | hard |
+| 7 | closed | hard |
+
+A name that does not match and an unknown account also have the severity soft.
+"#,
+};
 
 /// Most class bits of a side.
 pub const MAX_CLASS_BITS: u16 = 7;
@@ -23,13 +55,13 @@ pub const PART_ROWS: u16 = 1024;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct QueryLimits {
-    /// Payments scored in the whole job.
+    /// Maximum number of payments that are scored in the whole job. Limits: at most 2^20.
     pub total: u64,
-    /// Payments scored in one window.
+    /// Maximum number of payments that are scored in one window.
     pub per_window: u32,
-    /// Length of a window, in milliseconds.
+    /// Length of a window, in milliseconds. Limits: at least 1.
     pub window_ms: u64,
-    /// Times that one account is asked about, at its bank.
+    /// Maximum number of queries about one account at its bank.
     pub per_account: u32,
 }
 
@@ -52,31 +84,33 @@ pub struct QueryLimits {
 #[serde(deny_unknown_fields)]
 #[schema(as = PvSpec)]
 pub struct PaymentsJobSpec {
-    /// The network.
+    /// Name of the payment network.
     pub network: Name,
-    /// The banks, sorted by name; holder i of the key is bank i - 1.
+    /// Names of the banks. Each bank holds a share of the key, in this order. Limits: sorted, at most 64.
     pub banks: Vec<Name>,
-    /// L, thermometer bits of a side.
+    /// Number of severities of an account in addition to "clean". Default: `2`. Limits: 1 to 7; `quorate party`
+    /// requires 2.
     #[serde(default = "class_bits")]
     pub class_bits: u16,
-    /// Trees of the forest.
+    /// Number of trees in the forest. Limits: 1 to 1,130; `trees` x 2^(`depth` + 1) x `class_bits` at most 60,000.
     pub trees: u16,
-    /// Splits between a root and a leaf.
+    /// Number of splits between a root and a leaf. Limits: 1 to 12.
     pub depth: u16,
-    /// Rows of one part of a join list: [`PART_ROWS`]; tests take fewer.
+    /// Number of rows in one part of a join list. Default: `1024`. Limits: 1,024; smaller values are for tests.
     #[serde(default = "part_rows")]
     pub part_rows: u16,
-    /// K, rows of one account that count, both sides together.
+    /// Maximum number of payments of one account that count in training, as sender and receiver together (K). Limits:
+    /// at least 1.
     pub rows_per_account: u32,
-    /// Most payments of a model version.
+    /// Maximum number of payments that one model version is trained on. Limits: 1 to 2^24.
     pub max_rows: u64,
-    /// Most model versions.
+    /// Maximum number of model versions. `quorate party` trains one. Default: `1`. Limits: must be 1 without noise.
     #[serde(default = "versions")]
     pub versions: u32,
-    /// How often the network may ask.
+    /// Limits on the queries of the network.
     pub queries: QueryLimits,
-    /// Whether leaf tables stay closed, and a query opens pooled counts of one class instead: see
-    /// [`strict`](crate::pv4fad::strict).
+    /// Whether the leaf tables stay encrypted. A query then reveals only pooled counts of one class. Default: `false`.
+    /// Limits: `max_rows` x `trees`, plus all noise, at most 2^31.
     #[serde(default)]
     pub strict: bool,
 }

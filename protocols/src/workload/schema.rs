@@ -4,31 +4,48 @@ use std::borrow::Cow;
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::{self, RefOr};
+use utoipa::{PartialSchema, ToSchema};
 
 use super::{MAX_COLUMNS, MAX_LEVELS, WorkloadError, distinct, real, within};
 
 /// The columns of a table, in the order of the features.
-#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-#[serde(deny_unknown_fields)]
+#[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Schema {
     /// Feature columns, found by name in a party's file.
     pub columns: Vec<Column>,
-    /// Name of the target column.
+    /// Name of the target column. It is empty in workloads that have [no target](Schema::has_target).
     pub target: String,
     /// Values of the target; with two, the second is the positive class.
     pub classes: Vec<String>,
 }
 
-/// A schema as people write it. `positive` is the class to find.
-#[derive(Deserialize)]
+/// The columns of a table, in the order of the features.
+#[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct WrittenSchema {
+    /// Feature columns. A party finds them in its file by name. Limits: 1 to 16,384.
     columns: Vec<Column>,
+    /// Name of the column to predict.
     target: String,
+    /// Values of the target. Limits: 2 to 4,096.
     classes: Vec<String>,
+    /// The positive class, to which alerts, precision and recall refer. Default: chosen by name, otherwise the last
+    /// class. Limits: one of two classes.
     #[serde(default)]
     positive: Option<String>,
+}
+
+impl PartialSchema for Schema {
+    fn schema() -> RefOr<openapi::Schema> {
+        WrittenSchema::schema()
+    }
+}
+
+impl ToSchema for Schema {
+    fn schemas(schemas: &mut Vec<(String, RefOr<openapi::Schema>)>) {
+        WrittenSchema::schemas(schemas);
+    }
 }
 
 /// Manifests hold a schema without `positive`: the order of the classes says it.
@@ -63,9 +80,9 @@ impl<'de> Deserialize<'de> for Schema {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Column {
-    /// Its name in the header.
+    /// Name of the column in the header of the parties' files.
     pub name: String,
-    /// How its values become features.
+    /// How the values become features. Choose exactly one kind.
     pub kind: ColumnKind,
 }
 
@@ -73,39 +90,37 @@ pub struct Column {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum ColumnKind {
-    /// A number x, used as u = (x - offset) / 2^scale_log2 clipped to [-1, 1] and standardised by
-    /// the shared moments of u: one feature.
-    ///
-    /// The declared range is what lets money amounts and fractions share one ring; it should reach
-    /// a few hundred standard deviations at most.
+    /// A number x, used as (x - `offset`) / 2^`scale_log2` and clipped to the range from -1 to 1. Averaged models
+    /// standardise it with the shared mean and variance. Trees and naive Bayes cut it into `bins`.
     Numeric {
         /// Centre of the declared range.
         offset: f64,
-        /// Half width of the declared range, as a power of two.
+        /// Half the width of the declared range, as a power of two. Limits: -900 to 900.
         scale_log2: i16,
     },
-    /// One of these texts, or "other": one feature per level and one for "other", 0 or 1.
+    /// A text. Each level is a feature that is 1 or 0. One more feature, "other", covers all remaining texts.
     Category {
-        /// The known levels. A missing value is the empty level, if that is one of them.
+        /// Known texts. A missing value matches the empty level `""`, if it is listed. A level such as `"18..30"`
+        /// matches the numbers from 18 to below 30. Limits: 1 to 4,096.
         levels: Vec<String>,
     },
-    /// A number, or the days from 1970-01-01 to a date, used like [`ColumnKind::Numeric`], with a rule for
-    /// missing values.
+    /// A number or a date that may be missing. It is used like `numeric`.
     Measure {
-        /// What the column holds.
+        /// Content of the column: a number, or a date as days since 1970-01-01.
         of: Quantity,
         /// Centre of the declared range.
         offset: f64,
-        /// Half width of the declared range, as a power of two.
+        /// Half the width of the declared range, as a power of two. Limits: -900 to 900.
         scale_log2: i16,
-        /// What a missing value becomes.
+        /// Treatment of a missing value. `refused` expects none, like `numeric`. `centre` uses the centre of the range.
+        /// `marked` uses the centre and adds a category that marks the value as missing.
         missing: Missing,
     },
-    /// The day of the week of a date: one feature for each day and one for a missing date.
+    /// The day of the week of a date. Each day is a feature, and so is a missing date.
     Weekday,
-    /// The month of a date: one of these, written as 2026-05, or "other".
+    /// The month of a date, used like a category.
     Month {
-        /// The known months.
+        /// Known months, written as `"2026-05"`. Limits: 1 to 4,096.
         levels: Vec<String>,
     },
 }
@@ -136,9 +151,10 @@ pub enum Missing {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RealTarget {
-    /// Centre of the range.
+    /// Centre of the range. Limits: -10^15 to 10^15.
     pub offset: f64,
-    /// Half its width, as a power of two.
+    /// Half the width of the range, as a power of two. The target lies within `offset` +- 2^`scale_log2`. Limits: -100
+    /// to 100.
     pub scale_log2: i16,
 }
 
@@ -211,6 +227,18 @@ impl ColumnKind {
 }
 
 impl Schema {
+    /// Returns whether the rows have a target. Without a target, every row counts.
+    #[must_use]
+    pub const fn has_target(&self) -> bool {
+        !self.target.is_empty()
+    }
+
+    /// Returns the names of the columns that a party must have, with the target last.
+    pub fn column_names(&self) -> impl Iterator<Item = &String> {
+        let target = self.has_target().then_some(&self.target);
+        self.columns.iter().map(|column| &column.name).chain(target)
+    }
+
     /// Returns the class to find, the last of two; `None` unless there are two.
     #[must_use]
     pub fn positive(&self) -> Option<&str> {

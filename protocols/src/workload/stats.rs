@@ -4,10 +4,30 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Buckets, Facts, MAX_DIM, MAX_ROWS, Part, Schema, Summed, WorkloadError, default_rows, within,
+    Buckets, Facts, MAX_DIM, MAX_ROWS, Part, Schema, Summed, WorkloadDefinition, WorkloadError,
+    default_rows, within,
 };
 use crate::payload::PayloadKind;
 use crate::policy::NoiseSpec;
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "Row counts, means, standard deviations, correlations and quantiles of tables",
+    python_class: "Stats",
+    python_method: "stats",
+    examples: &[example!("stats")],
+    documentation: r"
+One sum describes the tables of all parties together. It gives the number of rows, the mean and standard deviation of
+each numeric column, correlations, and quantiles within 1 %. It also counts the rows of each level, and of each
+combination that `by` names. To create the job without a file, run `quorate job create --stats SCHEMA.toml --parties N
+--by country,fraud`. `quorate job result` prints the statistics.
+
+Counts are exact, so a combination with few rows reveals those rows. Do not request finer groups than all parties may
+know. The accuracy of quantiles is relative to the centre of a column's declared range, so use 0 as the centre for
+amounts. A column with missing values has no correlations.
+
+`[privacy]` is rejected. For counts with noise, use `[bayes]`, or a `[sum]` of your own counts.
+",
+};
 
 /// Most groups of columns whose rows are counted together.
 const MAX_GROUPS: usize = 64;
@@ -20,12 +40,14 @@ const MAX_GROUPS: usize = 64;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StatsSpec {
-    /// The columns, the target among them as a category.
+    /// Columns that every party must have. The target counts as a category.
     pub schema: Schema,
-    /// Groups of categories whose combinations are counted, by the names of the columns.
+    /// Groups of categories, by column name. The job counts the rows of each combination of values in a group. Default:
+    /// `[]`. Limits: at most 64 groups of 1 to 8 categories.
     #[serde(default)]
     pub by: Vec<Vec<String>>,
-    /// Bound on the rows of one party.
+    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40; at most 2^25 for all parties
+    /// together.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
 }

@@ -4,23 +4,37 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Facts, MAX_DIM, MAX_ROUNDS, ModelError, ModelState, Summed, Workload, WorkloadError, one,
-    within,
+    Facts, MAX_DIM, MAX_ROUNDS, ModelError, ModelState, Summed, Workload, WorkloadDefinition,
+    WorkloadError, one, within,
 };
 use crate::payload::{OpenedSum, PayloadKind};
 use crate::policy::NoiseSpec;
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "Sums of integer vectors",
+    python_class: "Sum",
+    python_method: "sum",
+    examples: &[example!("sum"), example!("private"), example!("threshold")],
+    documentation: r"
+Each round sums one vector from each party.
+
+With `[privacy]`, both units and both mechanisms are allowed, and `privacy.clip` is required. With the unit `record`,
+you declare that one record adds at most this norm. With the unit `party`, a longer vector is shortened to this norm.
+",
+};
 
 /// Table `[sum]` of a job: sums of integer vectors, one a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SumTable)]
 pub struct SumSpec {
-    /// Values per vector.
+    /// Number of values in a vector. Limits: 1 to 2^27.
     pub dim: u64,
-    /// Number of sums.
+    /// Number of sums. Default: `1`. Limits: 1 to 100,000.
     #[serde(default = "one")]
     pub rounds: u32,
-    /// Bound on the magnitude of one party's value.
+    /// Maximum absolute value of one party's value. With noise, a larger value counts as this limit. Without noise, it
+    /// voids the sum. Limits: 1 to 2^63 - 1.
     pub max_abs: u64,
 }
 

@@ -7,10 +7,22 @@ use utoipa::ToSchema;
 
 use super::{
     Facts, MAX_DIM, ModelError, ModelState, Progress, Schema, Summed, TableSpec, Workload,
-    WorkloadError, default_rows, within,
+    WorkloadDefinition, WorkloadError, default_rows, within,
 };
 use crate::payload::{OpenedSum, PayloadKind};
 use crate::policy::{NoiseSpec, Unit};
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "An ID3 decision tree",
+    python_class: "Tree",
+    python_method: "fit",
+    examples: &[example!("tree")],
+    documentation: r"
+Each round counts the rows for one level of the tree.
+
+With `[privacy]`, the unit must be `record`. Both mechanisms are allowed, and `privacy.clip` is not used.
+",
+};
 
 /// Most levels of a tree.
 pub const MAX_DEPTH: u32 = 32;
@@ -41,23 +53,24 @@ pub struct TreeSpec {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TreeTable {
-    /// The columns every party must have.
+    /// Columns that every party must have.
     pub schema: Schema,
-    /// Levels of splits, one round each; at most the number of columns.
+    /// Number of levels of splits. Each level needs one round. Limits: 1 to 32, and at most the number of columns.
     pub depth: u32,
-    /// Equal bins of a numeric column's declared range.
+    /// Number of equal bins in the declared range of a numeric column. Default: `8`. Limits: 2 to 256.
     #[serde(default = "TableSpec::usual_bins")]
     pub bins: u32,
-    /// Bound on the rows of one party.
+    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
-    /// Most nodes of one level.
+    /// Maximum number of nodes in one level. The nodes with the most rows are kept. Default: `256`. Limits: 1 to 2^20.
     #[serde(default = "max_frontier")]
     pub max_frontier: u32,
-    /// A node with fewer rows, as far as the counts tell, is a leaf.
+    /// A node becomes a leaf if its counts show fewer rows than this. Default: `2`.
     #[serde(default = "min_rows")]
     pub min_rows: u32,
-    /// Counts up to this are read as 0 when splits are compared.
+    /// Counts up to this value are treated as 0 when splits are compared, because small noisy counts are mostly noise.
+    /// Default: `0`.
     #[serde(default)]
     pub ignored: u32,
 }

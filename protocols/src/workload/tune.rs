@@ -7,10 +7,27 @@ use utoipa::ToSchema;
 
 use super::summed::{Detail, Facts, Summed, Terms};
 use super::{
-    BOOST_EDITION, BoostSpec, ModelSpec, Schema, TrainSpec, Workload, WorkloadError, real, within,
+    BOOST_EDITION, BoostSpec, ModelSpec, Schema, TrainSpec, Workload, WorkloadDefinition,
+    WorkloadError, real, within,
 };
 use crate::payload::PayloadKind;
 use crate::policy::NoiseSpec;
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "The best settings for a training",
+    python_class: "Tune",
+    python_method: "tune",
+    examples: &[example!("tune")],
+    documentation: r"
+The job finds settings for a classifier before you train it. Every party tries the same settings by cross-validation on
+its own rows. One sum gives the loss of each setting over all rows. The training's own settings are also tried, and they
+are kept unless others are clearly better. The sum does not reveal the loss of any single party. At least three parties
+must contribute. `[privacy]` is rejected.
+
+To create the job without a file, run `quorate job create --train SCHEMA.toml --parties N --tune`. Then `quorate job
+result JOB --next FILE.toml` writes a job file for the training with the best settings.
+",
+};
 
 /// Most settings that are tried.
 const MAX_SETTINGS: u32 = 1024;
@@ -32,25 +49,27 @@ const DESIGN_BITS: u32 = 32;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TuneSpec {
-    /// The training whose settings are looked for: of averaged weights.
+    /// The training to tune, if it averages weights. Set either `train` or `boost`.
     #[serde(default)]
     pub train: Option<TrainSpec>,
-    /// Or of boosted trees.
+    /// The training to tune, if it grows boosted trees.
     #[serde(default)]
     pub boost: Option<BoostSpec>,
-    /// The lowest and highest value of each setting; those that suit the model by default.
+    /// Lowest and highest value of each setting, such as `depth = [2, 6]`. Both trainings have `l2` and
+    /// `learning_rate`. `train` also has `rounds` and `hidden`. `boost` also has `trees`, `depth` and `min_rows`.
+    /// Default: ranges that suit the model. Limits: above 0.
     #[serde(default)]
     pub ranges: BTreeMap<TuneKey, [f64; 2]>,
-    /// Settings that are tried.
+    /// Number of settings to try. Default: `32`. Limits: 4 to 1,024.
     #[serde(default = "settings")]
     pub settings: u32,
-    /// Folds of every party's cross-validation.
+    /// Number of folds in each party's cross-validation. Default: `3`. Limits: 2 to 20.
     #[serde(default = "folds")]
     pub folds: u32,
-    /// Most rows that a party trains on to judge a setting.
+    /// Maximum number of rows that a party uses. Default: `10000`. Limits: at least 100.
     #[serde(default = "sample")]
     pub sample: u32,
-    /// Whether the best setting is the one that suits the party best that it suits least.
+    /// Whether to choose the setting with the best result for the party that it suits least. Default: `false`.
     #[serde(default)]
     pub pessimistic: bool,
 }

@@ -5,8 +5,26 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Column, MAX_NAME_BYTES, Schema, WorkloadError, distinct, real, within};
+use super::{
+    Column, MAX_NAME_BYTES, Schema, WorkloadDefinition, WorkloadError, distinct, real, within,
+};
 use crate::wire::{MAX_MESSAGE_BYTES, Name};
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "A linear model over columns that different parties hold",
+    python_class: "Vertical",
+    python_method: "vertical",
+    examples: &[example!("vertical")],
+    documentation: r"
+The job uses the FedV protocol. Keep the defaults of `scheme` and `modulus_bits`, and set `max_parties` to the number of
+blocks. The minimum number of contributors does not count the label holder, so it must be below `max_parties`.
+
+`round_timeout_seconds` applies to each batch and to the alignment of rows. `straggler_grace_seconds` is the time to
+wait for missing parties before an epoch begins without them.
+
+`[privacy]` is rejected, because the key `labels` sets the noise.
+",
+};
 
 /// Most parties of a vertical job.
 pub const MAX_BLOCKS: usize = 64;
@@ -27,9 +45,9 @@ pub const MAX_VERTICAL_ROWS: u64 = 1 << 27;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Block {
-    /// Who holds them.
+    /// Name of the party that holds the columns.
     pub party: Name,
-    /// Its feature columns; the label holder may have none.
+    /// Feature columns of the party. The label holder may have none.
     pub columns: Vec<Column>,
 }
 
@@ -45,15 +63,15 @@ impl Block {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum TargetKind {
-    /// A number y, which enters as (y - offset) / scale. Both are public: computed from the labels they
-    /// would tell of them what no noise hides.
+    /// A number y, used as (y - `offset`) / `scale`. Both values are public, so do not compute them from the labels.
+    /// Limits: requires the model `"linear"`.
     Real {
-        /// About the mean.
+        /// Approximate mean. Limits: -10^15 to 10^15.
         offset: f64,
-        /// About the standard deviation.
+        /// Approximate standard deviation. Limits: 10^-15 to 10^15.
         scale: f64,
     },
-    /// One of these texts; with two, the second is the positive class.
+    /// Values of the target. The general key `positive` names the positive class. Limits: 2 to 64 classes.
     Classes(Vec<String>),
 }
 
@@ -61,15 +79,14 @@ pub enum TargetKind {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum LabelPrivacy {
-    /// The label holder adds discrete Gaussian noise to every residual: a label that changes moves
-    /// what the passive parties see, in all epochs together, by epsilon at most.
+    /// The label holder adds discrete Gaussian noise to every residual, which hides one label over the whole job.
     Noise {
-        /// epsilon of one label over the whole job, by zCDP.
+        /// Epsilon of one label over the whole job. Limits: 0.001 to 1,000.
         epsilon: f64,
-        /// delta of that epsilon.
+        /// Delta that belongs to this epsilon. Limits: 10^-12 to 10^-3.
         delta: f64,
     },
-    /// No noise.
+    /// No noise. The other parties may then infer the labels.
     Visible,
 }
 
@@ -78,17 +95,17 @@ pub enum LabelPrivacy {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum VerticalModel {
-    /// Least squares on the scaled target; on classes, 1 for a row's own class and -1 for others.
+    /// Least squares on the scaled target. With classes, the target is 1 for the row's class and -1 for the other
+    /// classes.
     Linear,
-    /// Logistic regression; one against the rest for more than two classes.
+    /// Logistic regression, one against the rest for more than two classes.
     Logistic {
-        /// The published form's second-order approximation of the loss instead of the sigmoid.
+        /// Whether to use the second-order approximation of the loss instead of the sigmoid.
         taylor: bool,
     },
-    /// Multinomial logistic regression: the softmax over one output per class, for more than two.
+    /// Multinomial logistic regression, for more than two classes.
     Softmax,
-    /// Linear support vector machine by the hinge loss; one against the rest for more than two
-    /// classes.
+    /// Linear support vector machine with the hinge loss, one against the rest for more than two classes.
     Svm,
 }
 
@@ -96,46 +113,49 @@ pub enum VerticalModel {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct VerticalSpec {
-    /// One block per party, sorted by party.
+    /// The columns of each party. Limits: 3 to 64 blocks, sorted by party; at most 16,384 features in total.
     pub blocks: Vec<Block>,
-    /// The party that holds the target: one of the blocks'.
+    /// Name of the party that holds the labels. Limits: the party of one block.
+    #[serde(alias = "label_holder")]
+    #[schema(value_type = String)]
     pub holder: Name,
-    /// Name of the target column; rows where it is empty are scored, not trained on.
+    /// Name of the label holder's target column. Rows with an empty target are not trained on, and are scored at the
+    /// end.
     pub target: String,
-    /// What it holds.
+    /// Content of the target column. Choose exactly one kind.
     pub target_kind: TargetKind,
-    /// The columns that identify a row, in every party's file.
+    /// Columns that identify a row. Every party's file must have them. Limits: 1 to 16.
     pub identifiers: Vec<String>,
-    /// The model.
+    /// Model to train. Choose exactly one.
     pub model: VerticalModel,
-    /// Weight of |w|^2 / 2 beside the mean loss; biases are free.
+    /// Weight of the penalty (half the squared norm of the weights, without biases) that is added to the mean loss.
+    /// Default: `0.0`. Limits: 0 to 10^6.
     #[serde(default)]
     pub l2: f64,
-    /// Weight of the groups' norms beside the mean loss; columns whose weights it brings to zero are
-    /// dropped. 0 keeps all.
+    /// Strength of the column selection. Above 0, columns that explain nothing are dropped and no longer sent. Default:
+    /// `0.0`. Limits: 0 to 10^6; must be 0 with `static_features`.
     #[serde(default)]
     pub selection: f64,
-    /// Passes over the rows.
+    /// Number of passes over the rows. Limits: 1 to 10,000.
     pub epochs: u32,
-    /// s, rows of a batch.
+    /// Number of rows in a batch. Limits: at least 4 per feature of the widest party without labels; at most 16,384.
     pub batch: u32,
-    /// Step size.
+    /// Step size. Limits: 10^-6 to 1,000.
     pub learning_rate: f64,
-    /// Share of the last step that the next one keeps, below 1.
+    /// Fraction of the previous step that the next step keeps. Limits: 0 to 0.999.
     pub momentum: f64,
-    /// How labels are kept from the passive parties.
+    /// How the labels are hidden from the other parties. Default: `{ noise = { epsilon = 4.0, delta = 1e-5 } }`.
     #[serde(default = "default_labels")]
     pub labels: LabelPrivacy,
-    /// Whether a passive party uploads its features once, for all batches, and then only scores and fresh
-    /// masks. It saves the columns of wide parties; authorities then see which rows a batch holds.
+    /// Whether parties upload their columns only once. This saves traffic, but the authorities then see which rows a
+    /// batch holds. Default: `false`.
     #[serde(default)]
     pub static_features: bool,
-    /// Whether epochs may differ in fewer than k_min + c passive parties. The summed scores of a row in
-    /// two such epochs differ by little more than these parties' own. Without it a job waits for who is
-    /// missing.
+    /// Whether the parties of two epochs may differ by fewer than `k_min` + `colluders`. The label holder can then
+    /// estimate the scores of a missing party. Otherwise the job waits for that party. Default: `false`.
     #[serde(default)]
     pub lone_changes: bool,
-    /// Bound on the rows of one party's file.
+    /// Maximum number of rows in one party's file. Limits: 1,000 to 20,971,520.
     pub max_rows: u64,
 }
 

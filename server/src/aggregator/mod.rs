@@ -10,7 +10,6 @@ mod companions;
 mod console;
 mod errands;
 mod evaluations;
-mod examples;
 mod forgotten;
 mod frame;
 mod jobs;
@@ -128,7 +127,6 @@ pub(crate) struct Aggregator {
     stopping: watch::Sender<bool>,
 }
 
-pub(crate) use examples::EXAMPLES;
 pub(crate) use page_query::PageQuery;
 
 pub(crate) type Shared = Arc<Aggregator>;

@@ -33,12 +33,10 @@ fn card(model: &ModelDocument) -> anyhow::Result<String> {
     let classes = if schema.classes.is_empty() { "a number".into() } else { list(&schema.classes) };
     let positive =
         schema.positive().map(|class| format!("; {} is the class to find", plain(class)));
-    writeln!(
-        out,
-        "Predicts {} ({classes}){}.\n",
-        plain(&schema.target),
-        positive.unwrap_or_default()
-    )?;
+    if schema.has_target() {
+        let (target, positive) = (plain(&schema.target), positive.unwrap_or_default());
+        writeln!(out, "Predicts {target} ({classes}){positive}.\n")?;
+    }
     writeln!(out, "- Purpose, intended users, limits: _to be filled in_")?;
     writeln!(out, "- Kind: {}", model.workload.name())?;
     let rounds = model.history.len();

@@ -4,7 +4,7 @@ use quorate_client::api::{
     AggregatorInfo, AuthorityInfo, BudgetQuery, Checkup, CreateQuery, FrozenRound, GivenDataSet,
     JobCompanions, JobCreated, JobFile, JobStatus, JobsQuery, ListedParty, NewBackup,
     NewInvitation, NewLine, Offer, Offered, PackagesRequest, RoundReport, TokenDetails,
-    TokenRequest, VerticalQuery, ViewQuery, WithSum,
+    TokenRequest, VerticalQuery, ViewQuery, WithSum, job_examples,
 };
 use quorate_client::bulk::Missing;
 use quorate_client::store::LoggedFact;
@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::{Content, Operation, get, many, nothing, octets, one, send, service, text};
 use crate::access::PersonQuery;
-use crate::aggregator::{EXAMPLES, PageQuery};
+use crate::aggregator::PageQuery;
 use crate::facts::FactsQuery;
 
 /// Those of every service.
@@ -63,10 +63,10 @@ fn shared() -> Vec<Operation> {
 
 pub(super) fn aggregator() -> Vec<Operation> {
     let mut job = one::<JobFile>();
-    let examples = EXAMPLES.iter().filter_map(|(name, file)| {
+    let examples = job_examples().filter_map(|(name, file)| {
         let about = file.lines().next().unwrap_or_default().trim_start_matches("# ");
         let value: serde_json::Value = toml::from_str(file).ok()?;
-        Some(((*name).to_owned(), json!({ "summary": about, "value": value })))
+        Some((name.to_owned(), json!({ "summary": about, "value": value })))
     });
     let examples: serde_json::Map<_, _> = examples.collect();
     job.kinds.values_mut().for_each(|content| content["examples"] = examples.clone().into());

@@ -24,7 +24,7 @@ use serde_json::{Value, json};
 use super::LearnError;
 use super::cleartext::alone;
 use super::data::{Dataset, real_value};
-use super::learner::{Apart, Learner, Model, Turn, learner};
+use super::learner::{Apart, Learner, Model, NewLearner, Turn, learner};
 use super::model_file::ModelFile;
 use super::progress::report_step;
 use super::train::shuffle;
@@ -39,7 +39,13 @@ const LEAST_TRAINED: usize = 20;
 const DOUBT: f64 = 0.05;
 
 /// A party that attacks the models of a training with its own rows.
-pub(super) struct AuditLearner(pub(super) AuditSpec);
+struct AuditLearner(AuditSpec);
+
+impl NewLearner for AuditSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(AuditLearner(self.clone()))
+    }
+}
 
 impl Learner for AuditLearner {
     fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {

@@ -9,7 +9,7 @@ use super::super::LearnError;
 use super::super::data::Dataset;
 use super::super::export::{ExpectedInput, ExportFormat, ExportedModel, PortableModel};
 use super::super::learner::{
-    Apart, Continued, Learner, Model, Turn, Usual, Wish, nothing_to_go_on_from,
+    Apart, Continued, Learner, Model, NewLearner, Turn, Usual, Wish, nothing_to_go_on_from,
 };
 use super::super::model_file::ModelFile;
 use super::super::reasons::Reasons;
@@ -35,7 +35,7 @@ fn inputs_of(
 const OLD_FOR_ONE: u32 = 5;
 
 /// A party in the training of boosted trees.
-pub(in super::super) struct BoostLearner {
+struct BoostLearner {
     spec: BoostSpec,
     kept: Option<Booster>,
 }
@@ -43,6 +43,12 @@ pub(in super::super) struct BoostLearner {
 impl BoostLearner {
     pub(in super::super) const fn new(spec: BoostSpec) -> Self {
         Self { spec, kept: None }
+    }
+}
+
+impl NewLearner for BoostSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(BoostLearner::new(self.clone()))
     }
 }
 

@@ -12,7 +12,7 @@ use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, Missing, Part}
 
 pub use booster::{Booster, split};
 pub use foreign::XgboostFile;
-pub(super) use learner::{BoostLearner, USUAL};
+pub(super) use learner::USUAL;
 pub use shapley::contributions;
 pub use xgboost::{feature_names, features, to_xgboost, xgboost_names};
 

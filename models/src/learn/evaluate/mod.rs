@@ -19,14 +19,20 @@ use serde_json::{Value, json};
 use super::LearnError;
 use super::data::{Dataset, real_value};
 use super::held_out::{Bins, CalibrationBin, Evaluation};
-use super::learner::{Learner, Model, Turn, learner};
+use super::learner::{Learner, Model, NewLearner, Turn, learner};
 use super::model_file::ModelFile;
 use super::words::{figure, printable, with_other};
 use drift::{Change, Side};
 pub use groups::GroupStanding;
 
 /// A party that scores its rows for an evaluation.
-pub(super) struct EvaluateLearner(pub(super) EvaluateSpec);
+struct EvaluateLearner(EvaluateSpec);
+
+impl NewLearner for EvaluateSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(EvaluateLearner(self.clone()))
+    }
+}
 
 impl Learner for EvaluateLearner {
     fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {

@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use super::super::LearnError;
 use super::super::data::Dataset;
 use super::super::held_out::{Bins, Evaluation};
-use super::super::learner::{Learner, Turn};
+use super::super::learner::{Learner, NewLearner, Turn};
 use super::super::model_file::ModelFile;
 use super::super::train::shuffle;
 use super::super::words::{figure, printable};
@@ -30,7 +30,13 @@ use super::{Assessment, counts};
 const STUDENT: f64 = 2.093;
 
 /// A party whose rows are scored by two models.
-pub(in super::super) struct CompareLearner(pub(in super::super) CompareSpec);
+struct CompareLearner(CompareSpec);
+
+impl NewLearner for CompareSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(CompareLearner(self.clone()))
+    }
+}
 
 impl Learner for CompareLearner {
     fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {

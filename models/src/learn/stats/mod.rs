@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::LearnError;
 use super::data::Dataset;
-use super::learner::{Learner, Turn, Usual};
+use super::learner::{Learner, NewLearner, Turn, Usual};
 use super::model_file::ModelFile;
 use super::row_limit::RowLimit;
 use super::words::with_other;
@@ -27,7 +27,13 @@ pub(super) const USUAL: Usual = Usual {
 };
 
 /// A party that adds to statistics.
-pub(super) struct StatsLearner(pub(super) StatsSpec);
+struct StatsLearner(StatsSpec);
+
+impl NewLearner for StatsSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(StatsLearner(self.clone()))
+    }
+}
 
 impl Learner for StatsLearner {
     fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {

@@ -31,7 +31,7 @@ use super::LearnError;
 use super::data::Dataset;
 use super::export::PortableModel;
 use super::learner::{
-    Apart, Continued, Learner, Model, Turn, Usual, Wish, contribute, no_reasons,
+    Apart, Continued, Learner, Model, NewLearner, Turn, Usual, Wish, contribute, no_reasons,
     nothing_to_go_on_from,
 };
 use super::metrics::Metrics;
@@ -69,7 +69,7 @@ pub fn contribution(
 }
 
 /// A party in the training of weights.
-pub(super) struct TrainLearner {
+struct TrainLearner {
     /// 0 thousandths where no rows are held out.
     spec: EvaluatedSpec,
     /// The rows that are trained on, and those that are held out.
@@ -170,6 +170,30 @@ fn warn_of_divergence(round: u32) {
         "training diverged on this party's rows, so the party sends the shared weights unchanged; other parties cannot see this. \
          Ask for a job with a smaller learning_rate"
     );
+}
+
+impl NewLearner for TrainSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(TrainLearner::new(self.clone()))
+    }
+}
+
+impl NewLearner for EvaluatedSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(TrainLearner::holding_out(self.clone()))
+    }
+}
+
+impl NewLearner for FairSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(TrainLearner::fair(self.clone()))
+    }
+}
+
+impl NewLearner for RobustSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        Box::new(TrainLearner::robust(self.clone()))
+    }
 }
 
 impl Learner for TrainLearner {

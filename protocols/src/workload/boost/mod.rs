@@ -16,10 +16,37 @@ pub use trees::{BestTrees, Boost, BoostNode, BoostSplit, BoostTree, SCORE_BITS, 
 use super::summed::{Detail, Facts, Summed, Terms};
 use super::{
     Buckets, MAX_DIM, MAX_ROUNDS, MAX_ROWS, ModelError, ModelState, Part, Progress, RealTarget,
-    SCORE_BINS, SIDE_BUCKETS, Schema, Workload, WorkloadError, default_rows, real, within,
+    SCORE_BINS, SIDE_BUCKETS, Schema, Workload, WorkloadDefinition, WorkloadError, default_rows,
+    real, within,
 };
 use crate::payload::{OpenedSum, PayloadKind, SLOPE_BITS};
 use crate::policy::{Mechanism, NoiseSpec, Unit};
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "Boosted trees, as XGBoost grows them",
+    python_class: "Boost",
+    python_method: "fit",
+    examples: &[example!("boost"), example!("boost-private")],
+    documentation: r#"
+The trees are the same as on the pooled rows, however the rows are spread over the parties. The first two rounds sum
+sketches of every column, from which all parties derive the same bins. Each further round sums the gradients and second
+derivatives for one level of a tree. Without noise, both share one word. The model file also holds the trees in
+XGBoost's format, under the key `xgboost`.
+
+Every class has the same influence on the bins. With two classes, 32 of 64 bins lie where the rare class lies. A value
+that many rows share gets its own bin.
+
+The sums describe nodes and bins with few rows, and two sums that differ by one party reveal that party's contribution.
+Without `[privacy]`, the rules for [exact counts](#exact-counts) therefore apply. Every party of the job must contribute
+to every sum, and there must be at least `colluders` + 3 parties.
+
+With `[privacy]`, the unit must be `record` and the mechanism must be `gaussian`. For the best results, use
+`splits = "random"`, a `learning_rate` of 0.3 and an `l2` of about 50.
+
+Training again on unchanged tables with other settings reveals more about how the rows lie between two splits. Search
+for settings with [`[tune]`](#tune) first.
+"#,
+};
 
 /// Most levels of splits of a boosted tree.
 const MAX_BOOST_DEPTH: u32 = 12;
@@ -48,71 +75,76 @@ pub const BOOST_EDITION: u8 = 2;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(remote = "Self", deny_unknown_fields)]
 pub struct BoostSpec {
-    /// The columns. Of a target that is a number there are no classes.
+    /// Columns that every party must have. If the target is a number, `classes` must be `[]`.
     pub schema: Schema,
-    /// The range of a target that is a number.
+    /// Range of the target, if the target is a number.
     #[serde(default)]
     pub real: Option<RealTarget>,
-    /// Trees; for more than two classes so many for each.
+    /// Number of trees. With more than two classes, each class gets this many. Default: `100`. Limits: `trees` x rounds
+    /// per tree must be below 100,000.
     #[serde(default = "defaults::trees")]
     pub trees: u32,
-    /// Levels of splits.
+    /// Number of levels of splits. Default: `6`. Limits: 1 to 12.
     #[serde(default = "defaults::depth")]
     pub depth: u32,
-    /// How nodes are split.
+    /// How nodes are split. `best` takes one round per level. `random` draws all splits from `seed`, so a tree takes
+    /// one round, which reveals only its leaves. Default: `"best"`.
     #[serde(default)]
     pub splits: Splits,
-    /// Most bins of a number.
+    /// Maximum number of bins of a numeric column. Default: `64`. Limits: 3 to 1,024.
     #[serde(default = "defaults::bins")]
     pub bins: u32,
-    /// Whether bins follow a sketch of the columns. Without it they follow the declared ranges: half of them on each
-    /// side of the centre, each wider than the next one inwards by the same factor.
+    /// Whether the bins follow the parties' rows. Otherwise they follow the declared range and widen by a constant
+    /// factor from its centre. A job with `[privacy]` always uses `false`. Default: `true`.
     #[serde(default = "defaults::sketch")]
     pub sketch: bool,
-    /// Share of each tree that counts.
+    /// Factor by which each tree is scaled. Default: `0.1`. Limits: 10^-6 to 10.
     #[serde(default = "defaults::learning_rate")]
     pub learning_rate: f64,
-    /// Weight of |leaf|^2 / 2 beside the loss.
+    /// Weight of the penalty (half the square of a leaf) that is added to the loss. Default: `5.0`. Limits: 0 to 10^6.
     #[serde(default = "defaults::l2")]
     pub l2: f64,
-    /// Least gain of a split.
+    /// Minimum gain of a split. Default: `0.0`. Limits: 0 to 10^6.
     #[serde(default)]
     pub gamma: f64,
-    /// Least rows behind a bin and a leaf, of all parties together.
+    /// Minimum number of rows in a bin, over all parties. A leaf has at least 4 rows, or with noise at least
+    /// `min_rows`. Default: `20`. Limits: 1 to 2^30.
     #[serde(default = "defaults::min_rows")]
     pub min_rows: u32,
-    /// Share of the rows that each tree sees.
-    #[serde(default = "defaults::one")]
+    /// Fraction of the rows that each tree uses, drawn from `seed`. Default: `1.0`. Limits: 0.01 to 1.
+    #[serde(default = "defaults::one", alias = "subsample")]
     pub row_share: f64,
-    /// Share of the columns that each tree may split.
-    #[serde(default = "defaults::one")]
+    /// Fraction of the columns that each tree may split, drawn from `seed`. Default: `1.0`. Limits: 0.01 to 1.
+    #[serde(default = "defaults::one", alias = "colsample")]
     pub column_share: f64,
-    /// Rows that no tree sees, in thousandths: they tell how good the trees are. 0 holds none out.
+    /// The general key `validation_fraction` in thousandths. With 0, all rows are used for training. Default: `0`.
+    /// Limits: 0 to 500.
     #[serde(default)]
     pub held_out_permille: u16,
-    /// Trees after which training ends if none of them made the loss on held-out rows smaller; 0 for never.
+    /// Training stops when this many consecutive trees have not reduced the validation loss. The best trees are kept.
+    /// With 0, training never stops early. Default: `0`. Limits: requires `validation_fraction`.
     #[serde(default)]
     pub patience: u32,
-    /// Bound on the rows of one party.
+    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
-    /// Seed of all choices.
+    /// Seed of all random choices. Default: `0`.
     #[serde(default)]
     pub seed: u64,
-    /// The rules for bins and leaves: 1 are those of released versions, whose jobs and models keep them. New jobs always
-    /// follow [`BOOST_EDITION`].
+    /// Version of the rules for bins and leaves. The aggregator sets the latest version in every new job. Existing jobs
+    /// and models keep their version. Default: set by the aggregator.
     #[serde(default = "defaults::first_edition")]
     pub edition: u8,
-    /// Bound on a leaf before the learning rate, in log-odds (XGBoost's `max_delta_step`): without one, the first leaf of
-    /// a rare class overshoots. 0 for none.
+    /// Maximum value of a leaf before the learning rate, in log-odds (`max_delta_step` in XGBoost). It keeps the first
+    /// leaves of a rare class from overshooting. With 0, there is no maximum. Default: `4.0`. Limits: 0 to 10^6.
     #[serde(default = "defaults::max_step")]
     pub max_step: f64,
-    /// How much a row of each class counts in the training; all the same, if it is empty. Probabilities are those of the
-    /// rows as they are.
+    /// Training weight of a row of each class. The predicted probabilities still refer to the unweighted rows. Default:
+    /// equal weights. Limits: one weight per class, 0.001 to 10^6.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub class_weights: Vec<f64>,
-    /// Fractional bits of a gradient and a second derivative that [share a word](crate::payload::pair), which halves what
-    /// is sent; 0 where each has its own. New jobs have what their parties and rows leave room for.
+    /// Fractional bits of a gradient and a second derivative that share one word, which halves the upload. With 0, each
+    /// has its own word. Default: set by the aggregator, from the numbers of parties and rows.
     #[serde(default)]
     pub pair_bits: u8,
 }
@@ -467,11 +499,13 @@ impl BoostSpec {
         real("l2", self.l2, 0.0, 1e6)?;
         real("gamma", self.gamma, 0.0, 1e6)?;
         within("min_rows", u64::from(self.min_rows), 1, 1 << 30)?;
-        real("row_share", self.row_share, 0.01, 1.0)?;
-        real("column_share", self.column_share, 0.01, 1.0)?;
+        real("subsample", self.row_share, 0.01, 1.0)?;
+        real("colsample", self.column_share, 0.01, 1.0)?;
         within("held_out_permille", u64::from(self.held_out_permille), 0, 500)?;
         if self.patience > 0 && self.held_out_permille == 0 {
-            return Err(WorkloadError::Missing("patience needs held-out rows: held_out = 0.1"));
+            return Err(WorkloadError::Missing(
+                "patience requires validation rows; set validation_fraction = 0.1",
+            ));
         }
         within("max_rows", self.max_rows, 1, MAX_ROWS)?;
         within("edition", u64::from(self.edition), 1, u64::from(BOOST_EDITION))?;
@@ -575,7 +609,9 @@ impl Summed for BoostSpec {
             return Some("with noise no sketch is opened: sketch = false");
         }
         if self.held_out_permille > 0 {
-            return Some("held-out counts carry no noise: remove held_out or [privacy]");
+            return Some(
+                "counts of validation rows carry no noise; remove validation_fraction or [privacy]",
+            );
         }
         if self.pair_bits > 0 {
             return Some("with noise each sum has a word of its own: pair_bits = 0");

@@ -7,11 +7,12 @@ use utoipa::ToSchema;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Fairness {
-    /// The category whose values are the groups; one of the schema.
+    /// Category of the schema whose values are the groups.
     pub column: String,
-    /// What makes the difference.
+    /// Method. `weights` reweighs the rows so that group and class are independent. `penalty` penalises decisions that
+    /// reveal the group. Limits: `penalty` requires probabilities of two classes and no `steps`.
     pub by: FairBy,
-    /// Weight of the penalty beside the mean loss, at most 0.5.
+    /// Weight of the penalty that is added to the mean loss. Default: `0.5`. Limits: 0 to 0.5.
     #[serde(default = "usual")]
     pub strength: f64,
 }

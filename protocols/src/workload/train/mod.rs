@@ -29,10 +29,30 @@ use super::state::{Moment, divide, is_empty, narrow, nearest_sqrt};
 use super::summed::{Detail, Facts, Summed, Terms};
 use super::{
     MAX_DIM, MAX_HIDDEN, MAX_ROUNDS, MAX_ROWS, ModelError, ModelState, MomentTable, Progress,
-    Purpose, Schema, Workload, WorkloadError, default_rows, real, within,
+    Purpose, Schema, Workload, WorkloadDefinition, WorkloadError, default_rows, real, within,
 };
 use crate::payload::{OpenedSum, PayloadKind, PayloadSpec};
 use crate::policy::{Mechanism, NoiseSpec, Unit};
+
+pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
+    summary: "Logistic regression, a linear support vector machine or a small neural network",
+    python_class: "Train",
+    python_method: "fit",
+    examples: &[example!("train"), example!("steps")],
+    documentation: r"
+To create the job without a file, run `quorate job create --train SCHEMA.toml --parties N --model logistic`.
+
+Without `local`, a logistic regression with up to 400 parameters uses Newton's method. This requires at least three
+parties, and all of them must contribute to every sum. The parties sum the gradients and second derivatives of the loss.
+The job ends after about ten rounds, with the same weights as a regression on the pooled rows. Its penalty is `l2` plus
+one over the number of rows. The second derivatives reveal how often the levels of any two columns occur together, so
+the rules for [exact counts](#exact-counts) apply. In all other cases, each party trains locally and the job averages
+the weights.
+
+`[privacy]` requires `steps`, because averaged weights carry no noise. The unit must equal `steps.unit`, and the
+mechanism must be `gaussian`. `privacy.clip` must equal `steps.clip`, which is its default.
+",
+};
 
 /// Table `[train]` of a job: training of a model on tabular data.
 ///
@@ -43,25 +63,26 @@ use crate::policy::{Mechanism, NoiseSpec, Unit};
 #[serde(deny_unknown_fields)]
 #[schema(as = TrainTable)]
 pub struct TrainSpec {
-    /// The columns every party must have.
+    /// Columns that every party must have.
     pub schema: Schema,
-    /// The model.
+    /// Model to train. Choose exactly one.
     pub model: ModelSpec,
-    /// Most rounds of weights, after the moments round, or of steps; in a job file by default as many as suit the model.
+    /// Maximum number of training rounds, after one round for the shared means and variances. With `steps`, it is the
+    /// number of steps, and there is no other round. Default: 50 with Newton's method, otherwise 15. Limits: 1 to
+    /// 99,999.
     #[serde(default)]
     pub rounds: u32,
-    /// What a party does with its rows in one round; not used by steps along gradients of records. In a job file logistic
-    /// regression takes Newton's method by default, which ends by itself, if all of three or more parties take part and it
-    /// has at most 400 parameters; others take what suits them.
+    /// How a party trains on its rows in one round. It is required with `steps`, but unused if `steps.unit` is
+    /// `"record"`. Default: Newton's method if possible, otherwise settings that suit the model.
     #[serde(default = "LocalSpec::newton")]
     pub local: LocalSpec,
-    /// Steps along sums of clipped vectors, instead of averages.
+    /// Trains by steps along sums of clipped vectors instead of averaging weights. `[privacy]` requires it.
     #[serde(default)]
     pub steps: Option<StepSpec>,
-    /// Bound on the rows of one party.
+    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40; with `steps` at most 2^25.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
-    /// Seed of the initial weights and of every shuffle.
+    /// Seed of the initial weights and of every shuffle. Default: `0`.
     #[serde(default)]
     pub seed: u64,
 }
@@ -75,22 +96,24 @@ pub struct TrainSpec {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum ModelSpec {
-    /// Logistic regression; softmax for more than two classes.
+    /// Logistic regression, or softmax regression for more than two classes.
     Logistic {
-        /// Weight of |w|^2 / 2 beside the mean log-loss; biases are free.
+        /// Weight of the penalty (half the squared norm of the weights, without biases) that is added to the mean loss.
+        /// Limits: 0 to 10^6.
         l2: f64,
     },
-    /// One hidden layer of rectified units.
+    /// Neural network with one hidden layer of rectified units.
     Mlp {
-        /// Units of the hidden layer, H.
+        /// Number of units in the hidden layer. Limits: 1 to 16,384.
         hidden: u32,
-        /// Weight of |w|^2 / 2 beside the mean log-loss; biases are free.
+        /// Weight of the penalty (half the squared norm of the weights, without biases) that is added to the mean loss.
+        /// Limits: 0 to 10^6.
         l2: f64,
     },
-    /// Linear support vector machine, by the hinge loss; one against the rest for more than two
-    /// classes.
+    /// Linear support vector machine with the hinge loss, one against the rest for more than two classes.
     Svm {
-        /// Weight of |w|^2 / 2 beside the mean loss; biases are free.
+        /// Weight of the penalty (half the squared norm of the weights, without biases) that is added to the mean loss.
+        /// Limits: 0 to 10^6.
         l2: f64,
     },
 }
@@ -104,14 +127,14 @@ impl ModelSpec {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LocalSpec {
-    /// Passes over the rows. 0 for logistic regression by Newton's method: parties do not train by themselves, they sum
-    /// slopes and second derivatives at the shared weights.
+    /// Number of passes over the rows. With 0, logistic regression uses Newton's method. Limits: 0 to 10,000.
     pub epochs: u32,
-    /// Rows per step; 0 for all rows.
+    /// Number of rows in one step. With 0, each step uses all rows.
     pub batch: u32,
-    /// Step size.
+    /// Step size. Limits: above 0, at most 1,000.
     pub learning_rate: f64,
-    /// FedProx: weight of |w - w_shared|^2 / 2; 0 for plain federated averaging.
+    /// Weight of the FedProx penalty (half the squared distance from the shared weights). With 0, the job uses plain
+    /// federated averaging. Limits: 0 to 10^6.
     pub prox_mu: f64,
 }
 

@@ -7,13 +7,16 @@ use utoipa::ToSchema;
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Robust {
-    /// Bound on the L2 norm of what one party's training changes in a round.
+    /// Maximum L2 norm of the change that one party makes in a round. Default: `3.0`. Limits: 0.001 to 64.
     #[serde(default = "usual_clip")]
     pub clip: f64,
-    /// Groups that are summed apart; 1 for none, otherwise 3 or more.
+    /// Number of groups of parties that are summed separately. With 1, there are no groups. Default: `1`. Limits: 1, or
+    /// at least 3.
     #[serde(default = "one_group")]
     pub groups: u32,
-    /// What becomes of the means: the median of groups by default, without groups the mean.
+    /// How the means of the groups are combined. Without groups, `median` is the plain mean. `legato` gives less weight
+    /// to layers whose changes are unsteady. Default: `"median"`. Limits: `trimmed-mean` requires groups; `legato`
+    /// requires no groups, and at least `colluders` + 4 parties.
     #[serde(default)]
     pub by: RobustBy,
 }

@@ -28,14 +28,14 @@ pub const MAX_CLIP: f64 = 100.0;
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StepSpec {
-    /// Record: the vector is the gradient of a record's loss. Party: it is the change of the weights
-    /// by a party's local training.
+    /// What is summed: the gradient of each `record`, or the change of weights from the `local` training of each
+    /// `party`.
     pub unit: Unit,
-    /// Bound on the L2 norm of one unit's vector.
+    /// Maximum L2 norm of the vector of one unit. Limits: 0.0001 to 100.
     pub clip: f64,
-    /// Step size; 1 for changes of weights.
+    /// Step size. Use 1 for changes of weights. Limits: 10^-6 to 1,000.
     pub learning_rate: f64,
-    /// Share of the last step that the next one keeps, below 1.
+    /// Fraction of the previous step that the next step keeps. Limits: 0 to 0.999.
     pub momentum: f64,
 }
 

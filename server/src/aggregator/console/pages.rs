@@ -3,7 +3,7 @@
 use core::fmt::Write as _;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use quorate_client::api::{JobOutcome, JobStatus, RoundReport, TokenRole};
+use quorate_client::api::{JobOutcome, JobStatus, RoundReport, TokenRole, job_examples};
 use quorate_client::payments::civil::format_time;
 use quorate_client::store::LoggedFact;
 use quorate_protocols::policy::Spent;
@@ -11,7 +11,6 @@ use quorate_protocols::text::Escaped;
 use quorate_protocols::wire::Name;
 
 use crate::access::Who;
-use crate::aggregator::EXAMPLES;
 use crate::aggregator::authorities::DELTA;
 use crate::aggregator::jobs::{JobSelection, STATES};
 
@@ -353,7 +352,7 @@ fn report(main: &mut String, rounds: &[RoundReport]) {
 
 /// The example of this name, or the first.
 pub(super) fn example(name: &str) -> &'static str {
-    let found = EXAMPLES.iter().find(|(of, _)| *of == name).or(EXAMPLES.first());
+    let found = job_examples().find(|(of, _)| *of == name).or(job_examples().next());
     found.map_or("", |(_, text)| text)
 }
 
@@ -376,7 +375,7 @@ pub(super) fn new(who: &Who, file: &str, wrong: Option<&str>) -> String {
         format!("<pre class=\"bad\" role=\"alert\">{}</pre>", verbatim(why.trim_end()))
     });
     let mut examples = String::new();
-    for (name, text) in EXAMPLES {
+    for (name, text) in job_examples() {
         let about = text.lines().next().unwrap_or_default().trim_start_matches("# ");
         let about = Escaped(about);
         let _ =

@@ -23,8 +23,7 @@ pub(super) fn kind(kind: WorkloadKind) -> String {
 }
 
 fn names(schema: &Schema) -> Vec<&str> {
-    let columns = schema.columns.iter().map(|column| column.name.as_str());
-    columns.chain([schema.target.as_str()]).collect()
+    schema.column_names().map(String::as_str).collect()
 }
 
 /// The columns that a job asks of the party `me`.
