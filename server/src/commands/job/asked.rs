@@ -37,11 +37,11 @@ fn note(before: &[Name], parties: u32) -> Option<String> {
         Some(0) => return None,
         // Three that join together hide each other.
         Some(3..) => return None,
-        Some(_) => "Whoever is new is asked before its rows count",
-        None => "Whoever is left out is asked before a sum is opened",
+        Some(_) => "Each new party is asked before its rows count",
+        None => "Each party that is left out is asked before a sum is decrypted",
     };
     Some(format!(
-        "the last job over tables was of {known} parties ({}), and this one is for {parties}. {asked}, because the others \
+        "the last job over tables had {known} parties ({}), and this one is for {parties}. {asked}, because the others \
          could subtract one result from the other. Only its owner can agree (quorate party --seen-alone, or quorate party agree)",
         listed(before)
     ))
@@ -56,7 +56,7 @@ mod tests {
         let before: Vec<Name> = (1..=5).map(|n| Name::new(&format!("bank-{n}")).unwrap()).collect();
         assert_eq!((note(&before, 5), note(&before, 8)), (None, None));
         assert!(
-            note(&before, 6).unwrap().contains("bank-5), and this one is for 6. Whoever is new")
+            note(&before, 6).unwrap().contains("bank-5), and this one is for 6. Each new party")
         );
         assert!(note(&before, 4).unwrap().contains("left out is asked"));
     }

@@ -72,12 +72,12 @@ pub(super) async fn budget(
         );
     }
     let Some(noise) = manifest.privacy.noise() else {
-        bail!("this job adds no noise: its sums are exact and have no budget");
+        bail!("this job adds no noise, so it has no privacy budget");
     };
     let info: AuthorityInfo = authority.json("/v1/authority").await?;
     ensure!(
         manifest.authority(&info.name).is_some(),
-        "{} keeps no account of this job: its authorities are others (--authority)",
+        "{} is not an authority of this job; choose another --authority",
         info.name
     );
     let all: Vec<Spent> = authority.json(&format!("/v1/budget?delta={:e}", noise.delta)).await?;

@@ -17,10 +17,13 @@ use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::read_text;
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::policy::Spent;
+use quorate_protocols::wire::Name;
+use quorate_protocols::workload::WORKLOAD_TABLES;
 
 use super::from_schema::{self, Settings};
 use super::{asked, budget, outcome_text};
 use crate::commands::client::service;
+use crate::commands::serve::parse_name;
 use quorate_client::service::Service;
 
 /// Patience with an authority, which this machine may not be allowed to reach.
@@ -30,33 +33,38 @@ const MAX_SKEW_MS: u64 = 30_000;
 /// Time between looks at the new job.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// What a job is made of.
+/// Arguments of `quorate job create`.
 #[derive(Debug, Args)]
 pub(super) struct CreateArgs {
-    /// The job: title, max_parties, quorum, one table of what it computes ([sum], [average], [stats], [train],
-    /// [boost], [tree], [bayes], [tune], [evaluate], [audit], [vertical] or [payments]), perhaps [privacy] and [threshold].
     #[arg(
+        help = file_help(),
         required_unless_present_any = ["train", "vertical", "stats", "from", "evaluate", "audit"],
         conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "audit"]
     )]
     file: Option<PathBuf>,
-    /// Train a model on tables with this schema, as `quorate schema check` prints it.
+    /// Schema of the tables to train a model on, as `quorate schema check` prints it.
     #[arg(long, value_name = "SCHEMA.toml", requires = "parties", conflicts_with = "vertical")]
     train: Option<PathBuf>,
-    /// Go on from this model, such as last month's: its means, ranges and bins stay, and training starts at its weights or
-    /// adds to its trees. Of as many parties as before, unless --parties says otherwise.
+    /// Model to continue training from, such as last month's.
+    ///
+    /// The job keeps the model's means, ranges and bins. It starts from the model's weights or adds to its trees. The
+    /// number of parties stays the same unless you set --parties.
     #[arg(long, value_name = "MODEL.json", conflicts_with_all = ["train", "vertical", "stats"])]
     from: Option<PathBuf>,
-    /// Train a model over the columns of these parties, each with the schema file that has its name; the one
-    /// with a target holds the labels.
+    /// Schema files for a training over columns that different parties hold. Name each file after its party.
     #[arg(long, value_name = "PARTY.toml", num_args = 3..)]
     vertical: Vec<PathBuf>,
-    /// Tell rows, means, deviations, correlations, quantiles and counts of tables with this schema, in one sum.
+    /// Party that holds the labels (with --vertical). The default is the only party whose schema file has a target.
+    #[arg(long, value_name = "PARTY", requires = "vertical", conflicts_with = "file", value_parser = parse_name)]
+    label_holder: Option<Name>,
+    /// Schema of the tables to compute statistics of: row counts, means, standard deviations, correlations and
+    /// quantiles.
     #[arg(long, value_name = "SCHEMA.toml", requires = "parties", conflicts_with_all = ["train", "vertical"])]
     stats: Option<PathBuf>,
-    /// Tell how good this finished model is on new rows. Given twice, first the old model and then the new one: tell which is
-    /// better on the same rows. Or with --score: how good scores are that stand in a column of
-    /// tables with this schema, whatever made them.
+    /// Finished model to evaluate on new rows.
+    ///
+    /// To compare two models, pass the flag twice, with the old model first. With --score, pass the schema of the
+    /// tables instead.
     #[arg(
         long,
         value_name = "MODEL.json|SCHEMA.toml",
@@ -64,19 +72,24 @@ pub(super) struct CreateArgs {
         conflicts_with_all = ["train", "vertical", "stats", "from"]
     )]
     evaluate: Vec<PathBuf>,
-    /// Column with the probability of the class to find (--evaluate).
+    /// Column that holds the probability of the positive class (with --evaluate).
     #[arg(long, value_name = "COLUMN", requires = "evaluate")]
     score: Option<String>,
-    /// Compare the decisions for people by this category, as --by has it; may be given again (--evaluate).
+    /// Category of people for whom the model's decisions are compared, written as for --by. Can be repeated (with
+    /// --evaluate).
     #[arg(long, value_name = "COLUMN", requires = "evaluate")]
     group: Vec<String>,
-    /// From which score on a row counts as an alert, for --group: a probability as 0.2, or what gives `precision=0.5`, 100
-    /// alerts or `1%` of alerts among the rows that were held out of the training. By default there are as many alerts as cases
-    /// among these rows; without them it is 0.5 (--evaluate).
+    /// Score from which a row counts as an alert, for --group (with --evaluate).
+    ///
+    /// Pass a probability such as 0.2, or a target on the validation rows: `precision=0.5`, `100` alerts or `1%`
+    /// alerts. By default there are as many alerts as positive validation rows. Without validation rows, the default is
+    /// 0.5.
     #[arg(long, value_name = "CHOICE", requires = "evaluate")]
     alert_at: Option<AlertChoice>,
-    /// Attack the models of a training, to learn whether they give away who was in it. Parties give the tables that they
-    /// trained on. Models of earlier rounds may stand before the last one: what is decided early stays.
+    /// Models of one training to test for membership leaks, with the final model last.
+    ///
+    /// Parties use the tables that they trained on. Include models of earlier rounds, because what they reveal stays
+    /// revealed.
     #[arg(
         long,
         value_name = "MODEL.json",
@@ -85,30 +98,84 @@ pub(super) struct CreateArgs {
         conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate"]
     )]
     audit: Vec<PathBuf>,
-    /// Which rows of the parties' tables were in the training, if it held out none: as `trained=yes` (--audit).
+    /// Column and value that mark the training rows, such as `trained=yes`, if the training had no validation rows
+    /// (with --audit).
     #[arg(long, value_name = "COLUMN=VALUE", requires = "audit")]
     member: Option<String>,
-    /// With --stats count the rows of each combination of these categories. With --evaluate tell how good the model is for
-    /// each value of a column: `region`, `channel=web,app` if the model has no such column, `date=2026-04..2026-06` for
-    /// months, or `age=18,30,60` for ranges of a number. May be given again.
+    /// Columns to break the result down by. Can be repeated.
+    ///
+    /// With --stats, the job counts the rows of each combination of these categories. With --evaluate, it reports the
+    /// quality for each value of a column: `region`, `channel=web,app` if the model lacks the column,
+    /// `date=2026-04..2026-06` for months, or `age=18,30,60` for numeric ranges.
     #[arg(long, value_name = "COLUMN,COLUMN")]
     by: Vec<String>,
     #[command(flatten)]
     settings: Settings,
+    #[command(flatten)]
+    keys: JobKeyArgs,
+}
+
+fn file_help() -> String {
+    let tables: Vec<&str> = WORKLOAD_TABLES.iter().map(|table| table.key).collect();
+    format!(
+        "Job file with one of the tables [{}]. docs/job-reference.md lists all keys",
+        tables.join("], [")
+    )
+}
+
+/// Flags that set the job key of the same name, also in a job that comes from a file.
+#[derive(Debug, Args)]
+struct JobKeyArgs {
+    /// Time that parties have to compute and submit in a round, in seconds. The default is 600.
+    #[arg(long, value_name = "SECONDS")]
+    round_timeout_seconds: Option<f64>,
+    /// Time to wait for more parties after enough have submitted, in seconds. The default is 5.
+    #[arg(long, value_name = "SECONDS")]
+    straggler_grace_seconds: Option<f64>,
+    /// Cipher that generates the pads: aes-256-ctr (the default) or chacha20.
+    #[arg(long, value_name = "CIPHER")]
+    pad_cipher: Option<String>,
+    /// Size of a word of the sum, in bits: 32 or 64 (the default).
+    #[arg(long, value_name = "BITS")]
+    modulus_bits: Option<u32>,
+    /// Fraction of the rows that each boosted tree uses, from 0.01 to 1.
+    #[arg(long, value_name = "FRACTION")]
+    subsample: Option<f64>,
+    /// Fraction of the columns that each boosted tree may split, from 0.01 to 1.
+    #[arg(long, value_name = "FRACTION")]
+    colsample: Option<f64>,
+}
+
+impl JobKeyArgs {
+    fn apply(&self, mut spec: JobSpec) -> anyhow::Result<JobSpec> {
+        spec.collect_seconds = self.round_timeout_seconds.unwrap_or(spec.collect_seconds);
+        spec.grace_seconds = self.straggler_grace_seconds.unwrap_or(spec.grace_seconds);
+        spec.suite = self.pad_cipher.clone().unwrap_or(spec.suite);
+        spec.ring = self.modulus_bits.unwrap_or(spec.ring);
+        if self.subsample.or(self.colsample).is_some() {
+            let tuned = spec.tune.as_mut().and_then(|tune| tune.boost.as_mut());
+            let trees = spec.boost.as_mut().or(tuned).context(
+                "--subsample and --colsample require new boosted trees; use --train with --model boost",
+            )?;
+            trees.row_share = self.subsample.unwrap_or(trees.row_share);
+            trees.column_share = self.colsample.unwrap_or(trees.column_share);
+        }
+        Ok(spec)
+    }
 }
 
 pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> anyhow::Result<()> {
     ensure!(
         args.by.is_empty() || args.stats.is_some() || !args.evaluate.is_empty(),
-        "--by goes with --stats and --evaluate"
+        "--by requires --stats or --evaluate"
     );
     let earlier = args.from.as_deref().map(ModelFile::read).transpose()?;
     let spec = match (&args.file, &args.train, &earlier) {
         (Some(file), ..) => {
             let text = read_text(file)
                 .with_context(|| format!("cannot read the job file {}", file.display()))?;
-            let mut job =
-                JobFile::read(&text).with_context(|| format!("{} is no job", file.display()))?;
+            let mut job = JobFile::read(&text)
+                .with_context(|| format!("{} is not a valid job file", file.display()))?;
             if let Some(positive) = job.settle_positive()? {
                 eprintln!("note: {positive}");
             }
@@ -133,20 +200,22 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
                         && args.group.is_empty()
                         && args.score.is_none()
                         && args.alert_at.is_none(),
-                    "two models are compared on all rows: --by, --group, --score and --alert-at go with one --evaluate"
+                    "two models are compared on all rows; --by, --group, --score and --alert-at require a single --evaluate"
                 );
                 from_schema::comparison([old, new], &args.settings)?
             }
             (None, [_, _, _, ..]) => {
-                bail!("two models are compared at a time: name --evaluate twice")
+                bail!("only two models can be compared; pass --evaluate at most twice")
             }
             (None, []) if !args.audit.is_empty() => {
                 from_schema::audit(&args.audit, args.member.as_deref(), &args.settings)?
             }
-            (None, []) => from_schema::vertical(&args.vertical, &args.settings)?,
+            (None, []) => {
+                from_schema::vertical(&args.vertical, args.label_holder.as_ref(), &args.settings)?
+            }
         },
     };
-    submit(client, json, spec, earlier.as_ref()).await.map(drop)
+    submit(client, json, args.keys.apply(spec)?, earlier.as_ref()).await.map(drop)
 }
 
 /// Creates a job, prints its id, and returns it. The training goes on from an `earlier` model, if there is one.
@@ -239,9 +308,8 @@ async fn check_authority(
     let mut found = Found::default();
     if (info.verify, info.exchange) != (listed.verify, listed.exchange) {
         found.warnings.push(format!(
-            "{} shows other keys than those by which the aggregator knows authority {name}. It follows them \
-             within a minute if that one was recovered or got new keys by `quorate authority`; if not, let it \
-             join {name} by a new line",
+            "{} has other keys than the aggregator expects for authority {name}. If the authority was recovered or its keys \
+             were rotated, the aggregator adopts them within a minute. Otherwise join {name} with a new invitation",
             listed.url
         ));
         return Ok(found);
@@ -268,11 +336,12 @@ async fn check_authority(
         };
         if left == 0 {
             found.hopeless = Some(format!(
-                "{}; nothing was created. Let the job add more noise, or allow a larger epsilon",
+                "{}; nothing was created. Add more noise to the job, or allow a larger epsilon",
                 room("none")
             ));
         } else if left < u64::from(rounds) {
-            let why = format!("{}: it will end there with BUDGET_SPENT", room(&left.to_string()));
+            let why =
+                format!("{}, so the job will end early with BUDGET_SPENT", room(&left.to_string()));
             found.warnings.push(why);
         }
     }
@@ -292,8 +361,8 @@ fn skew(authority: &str, authority_ms: i64, aggregator_ms: i64) -> Option<String
     let way = if apart > 0 { "ahead of" } else { "behind" };
     (apart.unsigned_abs() > MAX_SKEW_MS).then(|| {
         format!(
-            "the clock of authority {authority} is {} s {way} the aggregator's: it will refuse rounds as \
-             too old or too new. Set both right",
+            "the clock of authority {authority} is {} s {way} the aggregator's, so it will reject rounds as \
+             too old or too new; correct both clocks",
             apart.unsigned_abs() / 1000
         )
     })

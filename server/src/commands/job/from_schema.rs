@@ -39,34 +39,34 @@ fn models() -> PossibleValuesParser {
 /// Settings of a job without a file.
 #[derive(Debug, Args)]
 pub(in crate::commands) struct Settings {
-    /// Model to train: with --train boosted trees by default, with --vertical a logistic regression.
+    /// Model to train. The default is boosted trees with --train, and logistic regression with --vertical.
     #[arg(long, value_parser = models(), conflicts_with = "file")]
     model: Option<String>,
-    /// Parties of the job (--train, --stats, --evaluate, --audit).
+    /// Number of parties (with --train, --stats, --evaluate or --audit).
     #[arg(long, conflicts_with_all = ["file", "vertical"])]
     parties: Option<u32>,
-    /// Parties that every round waits for; all by default (--train, --stats, --evaluate, --audit).
+    /// Number of parties that every round waits for. The default is all parties, or 2 with --vertical.
     #[arg(long, conflicts_with = "file")]
     quorum: Option<u32>,
-    /// Rounds of training, trees, or passes over the rows; those that suit the model by default.
+    /// Number of training rounds, trees, or passes over the rows. The default depends on the model.
     #[arg(long, conflicts_with = "file")]
     rounds: Option<u32>,
-    /// Share of its rows that every party holds out of the training, 0.01 to 0.5: `job watch` then shows how
-    /// good the model is (--train).
-    #[arg(long, value_name = "SHARE", conflicts_with_all = ["file", "vertical"])]
-    held_out: Option<f64>,
-    /// Treat the groups of people alike that this category of the schema has (--train, --model logistic, svm or mlp).
-    #[arg(long, value_name = "COLUMN", requires = "train", conflicts_with = "held_out")]
+    /// Fraction of its rows that every party excludes from training, from 0.01 to 0.5. `job watch` then shows the
+    /// model's quality (with --train).
+    #[arg(long, alias = "held-out", value_name = "FRACTION", conflicts_with_all = ["file", "vertical"])]
+    validation_fraction: Option<f64>,
+    /// Category whose groups of people the model must treat alike (with --train and --model logistic, svm or mlp).
+    #[arg(long, value_name = "COLUMN", requires = "train", conflicts_with = "validation_fraction")]
     fair: Option<String>,
-    /// Let so many groups of parties be summed apart, 3 or more, and the median count: some parties may then lie (--train,
-    /// --model logistic, svm or mlp).
-    #[arg(long, value_name = "N", requires = "train", conflicts_with_all = ["held_out", "fair", "tune"])]
+    /// Number of groups of parties that are summed separately, at least 3. The job uses their median, so some parties
+    /// may lie (with --train and --model logistic, svm or mlp).
+    #[arg(long, value_name = "N", requires = "train", conflicts_with_all = ["validation_fraction", "fair", "tune"])]
     groups: Option<u32>,
-    /// Look for the best settings of this training instead; the result holds a job with them (--train).
+    /// Search for the best settings instead of training. The result contains a job with these settings (with --train).
     #[arg(long, requires = "train")]
     tune: bool,
-    /// Rows of the largest table that counts in full. A larger table contributes only a sample. The default is 1048576, and
-    /// with --stats the most that the sums allow.
+    /// Maximum number of rows of a table that counts in full. A larger table contributes only a sample. The default is
+    /// 1048576, or with --stats the largest value that the sums allow.
     #[arg(
         long,
         value_name = "ROWS",
@@ -74,7 +74,7 @@ pub(in crate::commands) struct Settings {
         value_parser = clap::value_parser!(u64).range(MIN_TABLE_ROWS..)
     )]
     max_rows: Option<u64>,
-    /// What people call the job.
+    /// Title of the job.
     #[arg(long, conflicts_with = "file")]
     title: Option<String>,
 }
@@ -87,7 +87,7 @@ impl Settings {
             parties: Some(parties),
             quorum: None,
             rounds: None,
-            held_out: None,
+            validation_fraction: None,
             fair: None,
             groups: None,
             tune: false,
@@ -119,7 +119,7 @@ impl Settings {
 
     /// The parties of the job, and whether every round waits for all of them.
     fn wish(&self) -> anyhow::Result<Wish> {
-        let parties = self.parties.context("say how many parties take part: --parties N")?;
+        let parties = self.parties.context("the number of parties is missing; add --parties N")?;
         // A fair or robust model is averaged, whoever is behind it.
         let is_plain = self.fair.is_none() && self.groups.is_none();
         let of_all = is_plain && self.quorum.is_none_or(|quorum| quorum == parties);
@@ -149,8 +149,9 @@ impl Settings {
     /// A job of a training, or of its tuning.
     fn job(&self, title: &str, parties: u32, mut workload: Workload) -> JobSpec {
         // A tuning holds no rows out: the job that follows does.
-        let follows = self.tune && self.held_out.is_some_and(|share| workload.hold_out(share));
-        let held_out = self.held_out.filter(|_| !follows);
+        let follows =
+            self.tune && self.validation_fraction.is_some_and(|share| workload.hold_out(share));
+        let held_out = self.validation_fraction.filter(|_| !follows);
         let tune = self.tune.then(|| workload.tuning()).flatten();
         let job = JobSpec::of_workload(title, parties, tune.unwrap_or(workload));
         let fair = self.fair.clone().map(Fairness::by_weights);
@@ -295,7 +296,11 @@ pub(super) fn audit(
 ///
 /// # Errors
 /// When not exactly one file has a target, or a name is none.
-pub(super) fn vertical(files: &[PathBuf], settings: &Settings) -> anyhow::Result<JobSpec> {
+pub(super) fn vertical(
+    files: &[PathBuf],
+    label_holder: Option<&Name>,
+    settings: &Settings,
+) -> anyhow::Result<JobSpec> {
     let (mut blocks, mut identifiers) = (Vec::new(), Vec::new());
     let mut holder: Option<(Name, String, Vec<String>)> = None;
     for path in files {
@@ -306,7 +311,7 @@ pub(super) fn vertical(files: &[PathBuf], settings: &Settings) -> anyhow::Result
         let file = PartySchema::read(path)?.adapted();
         ensure!(
             !file.identifiers.is_empty(),
-            "{} does not say which column identifies a row: infer it with --identifier COLUMN",
+            "{} has no column that identifies a row; infer it with --identifier COLUMN",
             path.display()
         );
         if identifiers.is_empty() {
@@ -314,14 +319,15 @@ pub(super) fn vertical(files: &[PathBuf], settings: &Settings) -> anyhow::Result
         }
         ensure!(
             identifiers == file.identifiers,
-            "{} identifies rows by {}, and others by {}: add a line `rename` to it",
+            "{} identifies rows by {}, but other files use {}; add a `rename` line to it",
             path.display(),
             file.identifiers.join(", "),
             identifiers.join(", ")
         );
-        if let Some(target) = file.target {
+        if let Some(target) = file.target.filter(|_| label_holder.is_none_or(|name| *name == party))
+        {
             if let Some((first, ..)) = &holder {
-                bail!("{first} and {party} both have a target: infer one of them without --target");
+                bail!("{first} and {party} both have a target; choose one with --label-holder");
             }
             if let Some(class) = &file.positive {
                 eprintln!("note: {class:?} is the class to find");
@@ -330,8 +336,9 @@ pub(super) fn vertical(files: &[PathBuf], settings: &Settings) -> anyhow::Result
         }
         blocks.push(Block { party, columns: file.columns });
     }
-    let (holder, target, classes) =
-        holder.context("no file has a target: infer the label holder's with --target COLUMN")?;
+    let (holder, target, classes) = holder.context(
+        "the label holder has no schema file with a target; infer it with --target COLUMN",
+    )?;
     blocks.sort_by(|a, b| a.party.cmp(&b.party));
     let passive = blocks.iter().filter(|block| block.party != holder);
     let widest = passive.map(Block::features).max().unwrap_or(0);
@@ -339,7 +346,7 @@ pub(super) fn vertical(files: &[PathBuf], settings: &Settings) -> anyhow::Result
         "logistic" if classes.len() > 2 => VerticalModel::Softmax,
         "logistic" => VerticalModel::Logistic { taylor: false },
         "svm" => VerticalModel::Svm,
-        _ => bail!("a vertical job trains logistic or svm: others need all columns at one party"),
+        _ => bail!("a vertical job supports only --model logistic or svm"),
     };
     let title = settings.title(&target);
     let parties = u32::try_from(blocks.len())?;
@@ -363,8 +370,8 @@ pub(super) fn vertical(files: &[PathBuf], settings: &Settings) -> anyhow::Result
         max_rows: MAX_ROWS,
     };
     eprintln!(
-        "note: noise hides each label within epsilon 4 over the whole job, and with few thousand rows the model may be \
-         poor; a job file can say otherwise (`labels`)"
+        "note: noise hides each label within epsilon 4 over the whole job, so with only a few thousand rows the model may be \
+         poor; set `labels` in a job file to change this"
     );
     let quorum = settings.quorum.unwrap_or(2);
     let workload = settings.limit_rows(Workload::Vertical(spec), parties)?;

@@ -1,12 +1,12 @@
-//! `quorate job`: create, list, show, watch, result, budget, erase, cancel, delete.
+//! `quorate job`: create, list, show, watch, result, budget, unlearn, cancel, delete.
 
 mod asked;
 mod budget;
 pub(super) mod create;
-mod erase;
 pub(super) mod from_schema;
 pub(super) mod opened;
 mod result;
+mod unlearn;
 mod watch;
 
 use std::path::PathBuf;
@@ -24,7 +24,7 @@ use super::operator_args::{AGGREGATOR, AUTHORITY, Word, asked};
 /// Arguments of `quorate job`.
 #[derive(Debug, Args)]
 pub(super) struct JobArgs {
-    /// Address of the aggregator; that of the token, or http://127.0.0.1:7100, by default.
+    /// Address of the aggregator. The default is the address in the token, or http://127.0.0.1:7100.
     #[arg(
         long,
         global = true,
@@ -33,10 +33,10 @@ pub(super) struct JobArgs {
         value_parser = address
     )]
     aggregator: Option<String>,
-    /// Token that lets ask it: a file with its line, or - for standard input.
+    /// File with the access token for the aggregator, or - for standard input.
     #[arg(long, global = true, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
     token: Option<Word>,
-    /// As JSON.
+    /// Output in JSON.
     #[arg(long, global = true)]
     json: bool,
     #[command(subcommand)]
@@ -45,74 +45,74 @@ pub(super) struct JobArgs {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Create a job from a TOML file, or from a schema that its parties agree on, and print its id.
+    /// Create a job from a TOML file or from a schema, and print its id.
     ///
-    /// Standard output has the id alone; what may keep the job from its end is said on standard error.
+    /// Standard output contains only the id. Warnings go to standard error.
     Create(Box<create::CreateArgs>),
-    /// List all jobs, oldest first; times are UTC.
+    /// List all jobs, oldest first, with times in UTC.
     List,
     /// Show one job.
     Show {
-        /// Id of the job, or its beginning.
+        /// Id of the job, or a prefix of the id.
         #[arg(value_parser = id_in)]
         job: String,
     },
     /// Follow a job until it ends.
     Watch {
-        /// Id of the job, or its beginning.
+        /// Id of the job, or a prefix of the id.
         #[arg(value_parser = id_in)]
         job: String,
     },
-    /// Fetch, check and print what a job opened: its last sum or its model.
+    /// Fetch, verify and print the result of a job: its last sum or its model.
     Result {
-        /// Id of the job, or its beginning.
+        /// Id of the job, or a prefix of the id.
         #[arg(value_parser = id_in)]
         job: String,
-        /// Round of a sum; the last opened one if it is not given.
+        /// Round to fetch. The default is the last decrypted round.
         #[arg(long)]
         round: Option<u32>,
-        /// Write all of it here, as --json prints it: the file of a model is for `quorate predict` and
-        /// `quorate card`.
+        /// Output file for the complete result in JSON. `quorate predict` and `quorate card` read this file.
         #[arg(long, value_name = "FILE.json")]
         out: Option<PathBuf>,
-        /// Write the job with the best settings here, after a tuning: it is ready to be created.
+        /// Output file for the job with the best settings, after a tuning job.
         #[arg(long, value_name = "FILE.toml")]
         next: Option<PathBuf>,
     },
-    /// Show what a job's noise costs, and what was spent on its data set at an authority.
+    /// Show the privacy cost of a job, and the budget that its data set has spent at an authority.
     Budget {
-        /// Id of the job, or its beginning.
+        /// Id of the job, or a prefix of the id.
         #[arg(value_parser = id_in)]
         job: String,
-        /// Address of an authority of the job; that of its token, or http://127.0.0.1:7101, by default.
+        /// Address of one of the job's authorities. The default is the address in its token, or http://127.0.0.1:7101.
         #[arg(long, value_name = "URL", value_parser = address)]
         authority: Option<String>,
-        /// Token that lets ask that authority, as --token does.
+        /// File with the access token for that authority, or - for standard input.
         #[arg(long, value_name = "FILE")]
         authority_token: Option<Word>,
     },
-    /// Make a model without what one party taught it, for the others to go on from.
-    Erase {
-        /// Id of the job, or its beginning.
+    /// Remove the influence of one party from a model, so that the other parties can continue without it.
+    #[command(alias = "erase")]
+    Unlearn {
+        /// Id of the job, or a prefix of the id.
         #[arg(value_parser = id_in)]
         job: String,
         #[command(flatten)]
-        args: Box<erase::EraseArgs>,
+        args: Box<unlearn::UnlearnArgs>,
     },
-    /// End a job for good.
+    /// Cancel a job permanently.
     Cancel {
-        /// Id of the job, or its beginning.
+        /// Id of the job, or a prefix of the id.
         #[arg(value_parser = id_in)]
         job: String,
     },
-    /// Erase an ended job at the aggregator, with the sums that it opened.
+    /// Delete an ended job and its results from the aggregator.
     ///
-    /// Parties and authorities keep theirs, and so does the aggregator its log of facts.
+    /// Parties and authorities keep their copies, and the aggregator keeps its audit log.
     Delete {
-        /// Id of the job, or its beginning.
+        /// Id of the job, or a prefix of the id.
         #[arg(value_parser = id_in)]
         job: String,
-        /// Erase it; without this the command says what would be lost.
+        /// Confirmation of the deletion. Without it, the command only prints what would be deleted.
         #[arg(long)]
         yes: bool,
     },
@@ -138,9 +138,9 @@ pub(super) async fn run(args: JobArgs) -> anyhow::Result<()> {
             let authority = asked(authority.as_deref(), authority_token.as_deref(), AUTHORITY)?;
             budget::budget(&client, &found, &authority, args.json).await
         }
-        Action::Erase { job, args: erased } => {
+        Action::Unlearn { job, args: options } => {
             let found = find(&client, &job).await?;
-            erase::erase(&client, &found, &erased, args.json).await
+            unlearn::unlearn(&client, &found, &options, args.json).await
         }
         Action::Cancel { job } => {
             let found = find(&client, &job).await?;
@@ -161,7 +161,7 @@ async fn delete(client: &Service, job: &JobStatus, yes: bool, json: bool) -> any
     };
     if !yes {
         bail!(
-            "this would erase job {} ({:?}, {}) with {} opened sums for good; add --yes to do it",
+            "this would permanently delete job {} ({:?}, {}) with {} opened sums; add --yes to confirm",
             short(&job.job),
             job.title,
             outcome_text(outcome),
@@ -173,7 +173,7 @@ async fn delete(client: &Service, job: &JobStatus, yes: bool, json: bool) -> any
     if json {
         say!("{}", serde_json::to_string(&deleted)?);
     } else {
-        say!("job {} is erased", deleted.job);
+        say!("job {} is deleted", deleted.job);
     }
     Ok(())
 }
@@ -262,7 +262,7 @@ fn print(job: &JobStatus, waiting: &[Name], json: bool) -> anyhow::Result<()> {
     if job.ended_ms.is_some() {
         say!("ended      {}", time(job.ended_ms));
     }
-    say!("floor      {} parties", job.floor);
+    say!("minimum    {} contributors", job.floor);
     say!("joined     {}", names(&job.joined));
     say!("submitted  {}", names(&job.submitted));
     if let Some(key) = &job.threshold {
@@ -289,7 +289,7 @@ fn print(job: &JobStatus, waiting: &[Name], json: bool) -> anyhow::Result<()> {
         say!("waits      {why}");
     }
     for evaluation in &job.held_out {
-        say!("held out   {}", evaluation);
+        say!("validation {}", evaluation);
     }
     for line in calibration_lines(job) {
         say!("calibrated {line}");
@@ -378,16 +378,9 @@ mod tests {
 
     #[test]
     fn the_examples_are_jobs() {
-        manifest(include_str!("../../../../docs/examples/sum.toml"));
-        manifest(include_str!("../../../../docs/examples/train.toml"));
-        manifest(include_str!("../../../../docs/examples/average.toml"));
-        manifest(include_str!("../../../../docs/examples/steps.toml"));
-        manifest(include_str!("../../../../docs/examples/tree.toml"));
-        manifest(include_str!("../../../../docs/examples/bayes.toml"));
-        manifest(include_str!("../../../../docs/examples/stats.toml"));
-        manifest(include_str!("../../../../docs/examples/boost.toml"));
-        manifest(include_str!("../../../../docs/examples/tune.toml"));
-        manifest(include_str!("../../../../docs/examples/evaluate.toml"));
+        for (_, text) in quorate_client::api::job_examples() {
+            manifest(text);
+        }
         let trees = manifest(include_str!("../../../../docs/examples/boost-private.toml"));
         assert!(trees.privacy.noise().unwrap().epsilon_of(100) <= 4.0);
         let threshold = manifest(include_str!("../../../../docs/examples/threshold.toml"));

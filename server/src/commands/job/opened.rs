@@ -60,13 +60,13 @@ impl<'a> OpenedJob<'a> {
         let manifest = Arc::new(package.manifest);
         if manifest.is_vertical() {
             bail!(
-                "a vertical job opens nothing to the aggregator: each party keeps its weights (`quorate party \
+                "a vertical job has no result at the aggregator; each party keeps its weights (`quorate party \
                  --model FILE.json`), and the label holder writes the scores (`--scores FILE.csv`)"
             );
         }
         if manifest.is_payments() {
             bail!(
-                "a payments job opens nothing to the aggregator: counts and scores are the network's \
+                "a payments job has no result at the aggregator; the network keeps the counts and scores \
                  (`quorate party --scores FILE.csv`)"
             );
         }

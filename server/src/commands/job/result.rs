@@ -79,10 +79,9 @@ pub(super) async fn result(
         }
     }
     if let Some(next) = next {
-        let job =
-            printed.get("next_job").context("--next goes with a job that looked for settings")?;
+        let job = printed.get("next_job").context("--next requires a tuning job")?;
         let job: JobFile = serde_json::from_value(job.clone())?;
-        replace_file(next, toml::to_string(&job)?.as_bytes())
+        replace_file(next, job.to_toml()?.as_bytes())
             .with_context(|| format!("cannot write {}", next.display()))?;
     }
     if json {

@@ -71,7 +71,7 @@ pub(super) async fn watch(client: &Service, mut job: JobStatus, json: bool) -> a
         bar.set_length(u64::from(job.rounds));
         bar.set_position(u64::from(job.opened));
         bar.set_message(format!(
-            "{} round {} attempt {}: {} of {} submitted, floor {}{rest}",
+            "{} round {} attempt {}: {} of {} submitted, {} required{rest}",
             job.phase_text(),
             job.round,
             job.attempt,
@@ -94,7 +94,7 @@ pub(super) async fn watch(client: &Service, mut job: JobStatus, json: bool) -> a
                 && job.opened == job.rounds
             {
                 tell(format!(
-                    "the limit of {} rounds ended the training; with more (--rounds) the model may be better",
+                    "training stopped at the limit of {} rounds; more rounds (--rounds) may improve the model",
                     job.rounds
                 ));
             }

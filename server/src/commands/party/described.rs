@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use quorate_client::api::RENAMED_KEYS;
 use quorate_client::learn::identifiers::Identifier;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity, TargetKind, Workload};
@@ -78,7 +79,12 @@ pub(super) fn asked_columns(workload: &Workload, me: &Name, whole: bool) -> Vec<
         Some(found) => real(&schema.target, found.offset, found.scale()),
         None => target(&schema.target, &schema.classes),
     };
-    [target].into_iter().chain(schema.columns.iter().map(column)).collect()
+    schema
+        .has_target()
+        .then_some(target)
+        .into_iter()
+        .chain(schema.columns.iter().map(column))
+        .collect()
 }
 
 fn describe(name: &str, kind: &ColumnKind, whole: bool) -> Described {
@@ -211,6 +217,8 @@ fn collect(name: &str, value: &Value, found: &mut Vec<(String, String)>) {
         Value::Null => {}
         Value::Object(table) => {
             for (key, value) in table.iter().filter(|(key, _)| !ELSEWHERE.contains(&key.as_str())) {
+                let renamed = RENAMED_KEYS.iter().find(|(old, _)| old == key);
+                let key = &renamed.map_or_else(|| key.clone(), |(_, new)| (*new).to_owned());
                 let is_inner = INNER.contains(&key.as_str()) && value.is_object();
                 let path = match name {
                     _ if is_inner => name.to_owned(),

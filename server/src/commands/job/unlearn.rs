@@ -1,4 +1,4 @@
-//! `quorate job erase`: a model without what one party taught it, for the others to go on from.
+//! Implements `quorate job unlearn`, which removes the influence of one party from a model.
 
 use std::path::{Path, PathBuf};
 
@@ -20,20 +20,21 @@ use super::find;
 use super::opened::{MOST_EARLIER, OpenedJob, companions};
 use crate::commands::serve::parse_name;
 
-/// Arguments of `quorate job erase`.
+/// Arguments of `quorate job unlearn`.
 #[derive(Debug, Args)]
-pub(super) struct EraseArgs {
-    /// The party that leaves.
+pub(super) struct UnlearnArgs {
+    /// Name of the party that leaves.
     #[arg(long, value_parser = parse_name)]
     party: Name,
-    /// The rows that it took part with: it then unlearns them from the joint model by itself, which is for averaged weights.
-    /// Without them the result is the last model from before it came, or the job to train anew.
+    /// File with the rows that the party trained on, to unlearn them from a model of averaged weights.
+    ///
+    /// Without it, the result is the last model from before the party joined, or a job that retrains from scratch.
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
-    /// Deviation of the noise that is added to each unlearned weight.
+    /// Standard deviation of the noise that is added to each unlearned weight.
     #[arg(long, requires = "data")]
     noise: Option<f64>,
-    /// Where the model goes, or the job.
+    /// Output file for the model or the job.
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
     #[command(flatten)]
@@ -59,18 +60,17 @@ async fn has_taught_before(client: &Service, status: &JobStatus, party: &Name) -
 ///
 /// # Errors
 /// When the party has no part in the model, or the rows are not those that it trained with.
-pub(super) async fn erase(
+pub(super) async fn unlearn(
     client: &Service,
     status: &JobStatus,
-    args: &EraseArgs,
+    args: &UnlearnArgs,
     json: bool,
 ) -> anyhow::Result<()> {
     let opened = OpenedJob::ask(client, status).await?;
     let (manifest, party) = (&opened.manifest, &args.party);
     ensure!(
         manifest.privacy.noise().is_none(),
-        "noise hides what one party taught this model, and a new training has to add it again: create one from the file of \
-         this job, without {party}"
+        "cannot unlearn from a job with noise; create a new job from the same job file, without {party}"
     );
     let of_party = opened.chain.iter().filter(|record| record.members.contains(party));
     let rounds: Vec<u32> = of_party.map(|record| record.round).collect();
@@ -78,14 +78,14 @@ pub(super) async fn erase(
     let taught_before = has_taught_before(client, status, party).await;
     ensure!(
         taught_before || !rounds.is_empty(),
-        "{party} stands behind no sum of this job: there is nothing to erase"
+        "{party} did not contribute to this job, so there is nothing to unlearn"
     );
     ensure!(
         !taught_before || args.data.is_none(),
-        "{party} also taught the model that this job continued from: without --data the result is a job that trains anew"
+        "{party} also contributed to the model that this job continued from; omit --data to get a job that retrains from scratch"
     );
     let first = if taught_before { 0 } else { rounds.first().copied().unwrap_or(0) };
-    ensure!(!args.out.exists(), "{} is there already: name a new file", args.out.display());
+    ensure!(!args.out.exists(), "{} already exists; choose another --out", args.out.display());
     let mut told = json!({ "job": status.job, "party": party, "first_round": first });
     let parties = opened.manifest.max_parties.saturating_sub(1);
     // Of groups a step is over when all had their round.
@@ -99,9 +99,9 @@ pub(super) async fn erase(
             let document = model.document(None)?;
             write(&args.out, &serde_json::to_string(&document)?)?;
             eprintln!(
-                "note: the loss on these rows rose from {:.2} to {:.2}. Who has this model and the joint one can work out the last \
-                 own weights of {party}, off by {:.1} times what was its own in them: give it away only if you agree, or \
-                 add --noise. The means by which columns are scaled stay those of all",
+                "note: the loss on these rows rose from {:.2} to {:.2}. Anyone with this model and the joint model can estimate \
+                 the last local weights of {party}, with an error of {:.1} times its own contribution. Share the model only if \
+                 you accept that, or add --noise. The column means still include all parties",
                 found.losses[0], found.losses[1], found.hidden
             );
             format!(
@@ -137,10 +137,10 @@ pub(super) async fn erase(
                 robust.groups = robust.groups.min(parties / manifest.floor());
                 ensure!(
                     robust.groups > 2,
-                    "{parties} parties are too few for groups: create a job without"
+                    "{parties} parties are too few for groups; create a job without robust.groups"
                 );
             }
-            write(&args.out, &toml::to_string(&JobFile::from(job).naming_positive())?)?;
+            write(&args.out, &JobFile::from(job).naming_positive().to_toml()?)?;
             format!("quorate job create {}", args.out.display())
         }
     };
@@ -148,15 +148,15 @@ pub(super) async fn erase(
     if manifest.needs_companions() {
         eprintln!(
             "note: the others could subtract a result without {party} from this one and learn its figures. So the authorities \
-             open none over the same tables until its owner agrees (quorate party agree). Otherwise let all remaining parties \
-             take part with new rows (--data-set NAME)"
+             decrypt no sum over the same tables until its owner agrees (quorate party agree). Alternatively, all remaining \
+             parties can take part with new rows (--data-set NAME)"
         );
     }
     if json {
         say!("{told}");
     } else {
         say!(
-            "{} has no part of {party}. To end its keys and go on without it:",
+            "{} no longer depends on {party}. To revoke its keys and continue without it:",
             args.out.display()
         );
         say!("  quorate party remove {party}");
@@ -169,13 +169,13 @@ pub(super) async fn erase(
 async fn forgotten(
     opened: &OpenedJob<'_>,
     rounds: &[u32],
-    args: &EraseArgs,
+    args: &UnlearnArgs,
     file: &Path,
 ) -> anyhow::Result<(ModelDocument, Unlearned)> {
     let (manifest, workload) = (&opened.manifest, &opened.manifest.workload);
     let trained = |round: &&u32| workload.purpose(**round) == Some(Purpose::Train);
     let round = rounds.iter().rfind(trained).context(
-        "the party gave no weights to this job: leave --data out for a model from before it came",
+        "the party submitted no weights to this job; omit --data to get the model from before it joined",
     )?;
     let (mut model, sum) = opened.model(*round).await?;
     let before = match round.checked_sub(1) {
