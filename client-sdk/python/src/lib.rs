@@ -28,6 +28,6 @@ mod _core {
     #[pymodule_export]
     use super::specs::{
         audit, comparison, continuation, drift, evaluation, finding, infer, job_schema, join,
-        read_job, threshold, training,
+        read_job, renamed_keys, threshold, training, workloads,
     };
 }

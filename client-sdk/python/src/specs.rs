@@ -1,7 +1,7 @@
 //! Schemas, and job specifications whose defaults are the library's.
 
 use pyo3::prelude::*;
-use quorate_client::api::{JobFile, JobSpec};
+use quorate_client::api::{JobFile, JobSpec, KeyCatalog, RENAMED_KEYS};
 use quorate_client::learn::audit::wanted;
 use quorate_client::learn::continued::continued;
 use quorate_client::learn::data::{Hints, LeftOut};
@@ -14,11 +14,33 @@ use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{Agreed, PartySchema, agree_on};
 use quorate_client::table::{Origin, ReadOptions};
-use quorate_protocols::workload::{ModelSpec, Schema, TrainSpec, Workload};
+use quorate_protocols::workload::{ModelSpec, Schema, TrainSpec, WORKLOAD_TABLES, Workload};
 use serde_json::json;
 
 use crate::errors::{misused, warn};
 use crate::frames::Frame;
+
+/// Returns the old and the standard name of each renamed job key.
+#[pyfunction]
+pub(crate) fn renamed_keys() -> Vec<(&'static str, &'static str)> {
+    RENAMED_KEYS.to_vec()
+}
+
+/// Returns the table, Python names and keys of every workload, as JSON.
+#[pyfunction]
+pub(crate) fn workloads() -> String {
+    let catalog = KeyCatalog::default();
+    let all = WORKLOAD_TABLES.iter().map(|table| {
+        json!({
+            "table": table.key,
+            "summary": table.definition.summary,
+            "class": table.definition.python_class,
+            "method": table.definition.python_method,
+            "keys": catalog.keys(table.key),
+        })
+    });
+    all.collect::<serde_json::Value>().to_string()
+}
 
 /// The schema of a table, made to be sent, and notes for its owner: both as JSON.
 #[pyfunction]
@@ -106,7 +128,12 @@ pub(crate) fn training(
         "logistic" => ModelSpec::LOGISTIC,
         "svm" => ModelSpec::Svm { l2: 1e-3 },
         "mlp" => ModelSpec::Mlp { hidden: 16, l2: 1e-4 },
-        other => return Err(misused(py, format!("no model {other:?}: logistic, svm or mlp"))),
+        other => {
+            return Err(misused(
+                py,
+                format!("model {other:?} is unknown; choose logistic, svm or mlp"),
+            ));
+        }
     };
     let workload = Workload::Train(TrainSpec::of_all(schema, model, parties));
     let spec = JobSpec { quorum: parties, ..JobSpec::of_workload(&title, parties, workload) };

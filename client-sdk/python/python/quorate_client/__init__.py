@@ -11,9 +11,12 @@ print(sums[0].values, sums[0].members)
 ```
 """
 
+from typing import TYPE_CHECKING, Any
+
 from ._core import BudgetSpent, Error, JobEnded, Refused, Repeated, Unreachable
 from .aggregator import Aggregator
 from .jobs import (
+    GENERATED,
     Audit,
     Average,
     Boost,
@@ -69,3 +72,9 @@ __all__ = [
     "Vertical",
     "local",
 ]
+__all__.extend(GENERATED)
+globals().update(GENERATED)
+
+if TYPE_CHECKING:
+    # Type checkers cannot see the generated job classes.
+    def __getattr__(name: str) -> Any: ...

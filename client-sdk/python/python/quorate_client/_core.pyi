@@ -28,11 +28,13 @@ __all__ = [
     "join",
     "read_job",
     "reasons",
+    "renamed_keys",
     "save",
     "scores",
     "suspicious",
     "threshold",
     "training",
+    "workloads",
 ]
 
 class Error(Exception):
@@ -87,6 +89,8 @@ class Service:
     def ask(self, method: str, path: str, body: str | None = None) -> str: ...
 
 def finding(file: str, positive: str) -> str: ...
+def renamed_keys() -> list[tuple[str, str]]: ...
+def workloads() -> str: ...
 def job_schema(file: str) -> str: ...
 def read_job(text: str) -> tuple[str, str | None]: ...
 def infer(

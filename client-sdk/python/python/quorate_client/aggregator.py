@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from . import _core
-from .jobs import Continue, JobSpec
+from .jobs import Continue, JobSpec, with_old_keys
 
 #: Seconds between looks at a job.
 LOOK = 0.5
@@ -49,7 +49,7 @@ class Aggregator:
             spec = json.loads(text)
             if note:
                 warnings.warn(note, stacklevel=2)
-        created = self._ask("POST", path, json.dumps(dict(spec)))
+        created = self._ask("POST", path, json.dumps(with_old_keys(spec)))
         return str(created["job"])
 
     def jobs(self) -> list[dict[str, Any]]:

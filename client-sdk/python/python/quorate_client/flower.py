@@ -292,7 +292,7 @@ class Secure(Strategy):
                 rounds=100_000,
                 max_rows=MAX_ROWS,
                 clip=self.clip,
-                collect_seconds=self.collect_seconds,
+                round_timeout_seconds=self.collect_seconds,
             )
             check = replace(spec, title="Flower: requests", dim=DIGEST + 1, max_rows=1, clip=2.0)
             self._check = self.aggregator.create(check)

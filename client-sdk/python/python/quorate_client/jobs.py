@@ -1,15 +1,17 @@
-"""What a job computes: the tables of a job file as dataclasses.
+"""Job specifications: the tables of a job file as dataclasses.
 
-Every key of a job file can be given, by its name; `settings` takes the general ones that have no field here.
+Pass general keys that have no argument in `settings`. `docs/job-reference.md` lists all keys.
 """
 
 from __future__ import annotations
 
+import functools
 import json
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import Any
+from dataclasses import dataclass, field, fields, make_dataclass
+from operator import attrgetter
+from typing import Any, TypeVar
 
 from . import _core
 from .results import Model
@@ -22,18 +24,61 @@ NARROW_CLIP, WIDE_CLIP = 64.0, 4096.0
 WHOLE_BITS = 38
 #: General keys of a job that change how many bits there are.
 CODING_KEYS = frozenset(("scheme", "ring", "frac_bits", "max_parties"))
+#: The old name of each renamed job key, by its standard name.
+OLD_KEYS = {new: old for old, new in _core.renamed_keys()}
+#: The table, Python names and keys of every workload.
+WORKLOADS: list[dict[str, Any]] = json.loads(_core.workloads())
+
+SpecClass = TypeVar("SpecClass", bound=type)
+
+
+def with_old_keys(table: Table) -> dict[str, Any]:
+    """Returns a job or a table with the old names of renamed keys, which every aggregator accepts."""
+    renamed = {}
+    for key, value in table.items():
+        old = OLD_KEYS.get(key, key)
+        if old in renamed:
+            new = next(new for new in OLD_KEYS if OLD_KEYS[new] == old)
+            raise ValueError(f"{new} is also set by its old name {old}; remove {old}")
+        renamed[old] = with_old_keys(value) if isinstance(value, Mapping) else value
+    return renamed
+
+
+def _accept_old_names(cls: SpecClass) -> SpecClass:
+    """Makes the old names of a dataclass's fields work as arguments and attributes."""
+    names = {OLD_KEYS[one.name]: one.name for one in fields(cls) if one.name in OLD_KEYS}
+    init = cls.__init__  # type: ignore[misc]
+
+    @functools.wraps(init)
+    def __init__(self: Any, *args: Any, **named: Any) -> None:
+        # The old name takes precedence, because `dataclasses.replace` always passes the standard name, too.
+        renamed = {new: named.pop(old) for old, new in names.items() if old in named}
+        init(self, *args, **named | renamed)
+
+    cls.__init__ = __init__  # type: ignore[misc]
+    for old, new in names.items():
+        setattr(cls, old, property(attrgetter(new)))
+    return cls
+
+
+def _without_none(**keys: Any) -> dict[str, Any]:
+    return {key: value for key, value in keys.items() if value is not None}
 
 
 @dataclass(frozen=True, kw_only=True)
 class JobSpec:
-    """What every job has.
+    """The settings that every job has.
 
     Args:
-        parties: Most parties of one round.
-        title: For people.
-        quorum: Replies wanted; all parties by default.
-        privacy: Differential privacy: the table `[privacy]` of a job file.
-        settings: Further general keys of a job file, such as `colluders` or `collect_seconds`.
+        parties: Maximum number of parties in a round.
+        title: Title that people see.
+        quorum: Number of parties that must submit. The default is all parties.
+        privacy: Differential privacy, as in the table `[privacy]` of a job file.
+        settings: Other general keys of a job file, such as `colluders`. They override the arguments.
+        round_timeout_seconds: Time that parties have to compute and submit in a round.
+        straggler_grace_seconds: Time to wait for more parties after enough have submitted.
+        pad_cipher: Cipher that generates the pads, `aes-256-ctr` or `chacha20`.
+        modulus_bits: Size of a word of the sum, 32 or 64.
     """
 
     parties: int
@@ -41,31 +86,44 @@ class JobSpec:
     quorum: int | None = None
     privacy: Table | None = None
     settings: Table = field(default_factory=dict)
+    round_timeout_seconds: float | None = None
+    straggler_grace_seconds: float | None = None
+    pad_cipher: str | None = None
+    modulus_bits: int | None = None
 
     def table(self) -> dict[str, Any]:
-        """The table that says what is computed, by its name."""
+        """Returns the workload table under its key, and the general keys that the workload sets."""
         raise NotImplementedError
 
     def to_dict(self) -> dict[str, Any]:
-        """The job file as a dictionary."""
+        """Returns the job as a dictionary, with the key names that every aggregator accepts."""
         spec = {
             "title": self.title or type(self).__name__.lower(),
             "max_parties": self.parties,
             "quorum": self.parties if self.quorum is None else self.quorum,
-            **self.table(),
+            **with_old_keys(self.table()),
         }
         if self.privacy is not None:
             spec["privacy"] = dict(self.privacy)
-        return spec | dict(self.settings)
+        return spec | self._general_keys()
+
+    def _general_keys(self) -> dict[str, Any]:
+        keys = _without_none(
+            round_timeout_seconds=self.round_timeout_seconds,
+            straggler_grace_seconds=self.straggler_grace_seconds,
+            pad_cipher=self.pad_cipher,
+            modulus_bits=self.modulus_bits,
+        )
+        return with_old_keys(keys) | with_old_keys(self.settings)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Sum(JobSpec):
-    """Sums of vectors of whole numbers.
+    """Sums of integer vectors.
 
     Args:
-        dim: Values of a vector.
-        max_abs: Most that one party's value may be, in magnitude.
+        dim: Number of values in a vector.
+        max_abs: Maximum absolute value of one party's value.
         rounds: Number of sums.
     """
 
@@ -74,57 +132,56 @@ class Sum(JobSpec):
     rounds: int = 1
 
     def table(self) -> dict[str, Any]:
-        """The table `[sum]`."""
+        """Returns the table `[sum]`."""
         return {"sum": {"dim": self.dim, "rounds": self.rounds, "max_abs": self.max_abs}}
 
 
+@_accept_old_names
 @dataclass(frozen=True, kw_only=True)
 class Average(JobSpec):
-    """Weighted means of real vectors of all parties, such as the weights of a model.
+    """Weighted means of all parties' real vectors, such as the weights of a model.
 
     Args:
-        dim: Most values of a vector, such as the number of parameters of the model; shorter ones may be given.
-            With four values to spare, the parties check that they give the same names and shapes.
-        rounds: Most means.
-        clip: Most that a value may be, in magnitude: a value beyond it ends the job. By default 4096, or less if so
-            many parties and rows leave no room for that. It is 64 with `privacy`, or with `settings` that change the
-            coding.
-        max_rows: Most rows behind one party's vector; 1 where all count the same.
-        collect_seconds: Seconds that a round waits for a party that is away.
+        dim: Maximum number of values in a vector, such as the number of model parameters. Vectors can be shorter.
+        rounds: Maximum number of means.
+        clip: Maximum absolute value. A larger value ends the job. The default is 4096, or less if the parties and rows
+            leave no room for it. It is 64 with `privacy`, or with settings that change the encoding.
+        max_rows: Maximum number of rows behind one party's vector. With 1, all parties have the same weight.
+        round_timeout_seconds: Time that a round waits for a party that is away.
     """
 
     dim: int
     rounds: int = 1
     clip: float = math.nan
     max_rows: int = 1 << 20
-    collect_seconds: float = 86_400.0
+    round_timeout_seconds: float = 86_400.0
 
     def __post_init__(self) -> None:
         if math.isnan(self.clip):
             object.__setattr__(self, "clip", self._widest_clip())
 
     def _widest_clip(self) -> float:
-        if self.privacy is not None or not CODING_KEYS.isdisjoint(self.settings):
+        if self.privacy is not None or not CODING_KEYS.isdisjoint(self._general_keys()):
             return NARROW_CLIP
         room = WHOLE_BITS - (self.parties * self.max_rows).bit_length()
         return min(max(2.0**room, NARROW_CLIP), WIDE_CLIP)
 
     def table(self) -> dict[str, Any]:
-        """The table `[average]`, and how its numbers are coded."""
+        """Returns the table `[average]` and the encoding of its numbers."""
         table = {"dim": self.dim, "rounds": self.rounds, "max_rows": self.max_rows}
-        return {"average": table, "clip": self.clip, "collect_seconds": self.collect_seconds}
+        return {"average": table, "clip": self.clip, "collect_seconds": self.round_timeout_seconds}
 
 
 @dataclass(frozen=True)
 class Stats(JobSpec):
-    """Rows, means, deviations, correlations, quantiles and counts of tables, from one sum.
+    """Row counts, means, standard deviations, correlations and quantiles of tables, from one sum.
 
-    Counts are exact: a combination with few rows tells of them.
+    Counts are exact, so a combination with few rows reveals those rows.
 
     Args:
-        schema: The columns.
-        by: Groups of categories whose combinations are counted.
-        max_rows: Most rows of one party, at least 1,000; with all parties at most 2^25.
+        schema: Columns that every party must have.
+        by: Groups of categories. The job counts the rows of each combination of values in a group.
+        max_rows: Maximum number of rows of one party, at least 1,000. All parties together can have 2^25.
     """
 
     schema: Schema
@@ -132,33 +189,34 @@ class Stats(JobSpec):
     max_rows: int = 1 << 20
 
     def table(self) -> dict[str, Any]:
-        """The table `[stats]`."""
+        """Returns the table `[stats]`."""
         table = {"schema": self.schema.for_job(), "by": [list(names) for names in self.by]}
         return {"stats": table | {"max_rows": self.max_rows}}
 
 
+@_accept_old_names
 @dataclass(frozen=True)
 class Train(JobSpec):
     """Training of a built-in model on tables that have the same columns at all parties.
 
     Args:
-        schema: The columns.
+        schema: Columns that every party must have.
         model: `logistic`, `svm` or `mlp`.
-        rounds: Rounds of training; those that suit the model by default.
-        held_out: Share of its rows that every party holds out, to tell how good the model is.
+        rounds: Number of training rounds. The default depends on the model.
+        validation_fraction: Fraction of its rows that every party excludes from training to measure the model.
         fair: Groups of people that the model treats alike, such as `{"column": "sex", "by": "weights"}`.
     """
 
     schema: Schema
     model: str = "logistic"
     rounds: int | None = None
-    held_out: float | None = None
+    validation_fraction: float | None = None
     fair: Table | None = None
 
     def table(self) -> dict[str, Any]:
-        """The table `[train]`, with the library's defaults."""
+        """Returns the table `[train]`, with the library's defaults."""
         if self.model == "boost":
-            raise ValueError("boosted trees are a job of their own: Boost(schema, parties=...)")
+            raise ValueError("Train does not grow boosted trees; use Boost(schema, parties=...)")
         schema = json.dumps(self.schema.for_job())
         spec = json.loads(_core.training(schema, self.model, self.parties))
         table = dict(spec["train"])
@@ -167,32 +225,37 @@ class Train(JobSpec):
             table = {key: table[key] for key in ("schema", "model", "max_rows")}
         if self.rounds is not None:
             table["rounds"] = self.rounds
-        general = {"held_out": self.held_out, "fair": self.fair and dict(self.fair)}
+        general = {"held_out": self.validation_fraction, "fair": self.fair and dict(self.fair)}
         return {"train": table} | {key: value for key, value in general.items() if value}
 
 
+@_accept_old_names
 @dataclass(frozen=True)
 class Boost(JobSpec):
-    """Boosted trees, the same as on all rows in one place.
+    """Boosted trees that equal the trees grown on the pooled rows.
 
     Args:
-        schema: The columns.
-        trees: Trees; for more than two classes so many for each.
-        depth: Levels of splits.
-        number: A column of numbers to predict, which is then none of the schema, and what its values lie between.
-        held_out: Share of the rows that no tree sees, to tell how good they are.
-        options: Further keys of the table `[boost]`, such as `learning_rate`, `l2`, `splits` and `patience`.
+        schema: Columns that every party must have.
+        trees: Number of trees. With more than two classes, each class gets this many.
+        depth: Number of levels of splits.
+        number: Name, minimum and maximum of a numeric column to predict. The column must not be in the schema.
+        validation_fraction: Fraction of its rows that every party excludes from training to measure the model.
+        options: Other keys of the table `[boost]`, such as `learning_rate`, `l2`, `splits` and `patience`.
+        subsample: Fraction of the rows that each tree uses.
+        colsample: Fraction of the columns that each tree may split.
     """
 
     schema: Schema
     trees: int = 100
     depth: int = 6
     number: tuple[str, float, float] | None = None
-    held_out: float | None = None
+    validation_fraction: float | None = None
     options: Table = field(default_factory=dict)
+    subsample: float | None = field(default=None, kw_only=True)
+    colsample: float | None = field(default=None, kw_only=True)
 
     def table(self) -> dict[str, Any]:
-        """The table `[boost]`."""
+        """Returns the table `[boost]`."""
         if not isinstance(self.schema, Schema):
             raise TypeError(
                 "Boost takes a Schema. To add trees to a model, use Continue(model, ...)"
@@ -205,40 +268,41 @@ class Boost(JobSpec):
         else:
             name, low, high = self.number
             if not low < high:
-                raise ValueError(f"{name} lies between {low} and {high}: give the lower end first")
+                raise ValueError(f"{name} has the range {low} to {high}; pass the lower end first")
             columns = self.schema.fields["columns"]
             table["schema"] = {"columns": columns, "target": name, "classes": []}
             half = math.ceil(math.log2((high - low) / 2))
             table["real"] = {"offset": (low + high) / 2, "scale_log2": half}
-        held_out = {"held_out": self.held_out} if self.held_out else {}
-        return {"boost": table | dict(self.options)} | held_out
+        held_out = {"held_out": self.validation_fraction} if self.validation_fraction else {}
+        table |= with_old_keys(_without_none(subsample=self.subsample, colsample=self.colsample))
+        return {"boost": table | with_old_keys(self.options)} | held_out
 
 
 @dataclass(frozen=True)
 class Continue(JobSpec):
-    """A training that continues from a finished model: it adds trees, or begins at the model's weights.
+    """A training that continues from a finished model. It adds trees or starts from the model's weights.
 
     Args:
         model: The finished model.
-        rounds: More trees, a fifth of those there are by default; or rounds, as many as before by default.
+        rounds: Number of additional trees or rounds. The default is a fifth of the trees, or as many rounds as before.
     """
 
     model: Model
     rounds: int | None = None
 
     def table(self) -> dict[str, Any]:
-        """The key `next`."""
+        """Returns the key `next`."""
         return {"next": _core.continuation(json.dumps(self.model.document), self.rounds)}
 
 
 @dataclass(frozen=True)
 class Tune(JobSpec):
-    """The best settings of a training, from one sum: every bank tries the same ones on its own rows.
+    """A search for the best settings of a training. Every party tries the same settings on its own rows.
 
     Args:
-        training: The training, such as `Boost(...)`.
-        tries: Settings that are tried.
-        options: Further keys of the table `[tune]`, such as `ranges`, `folds` and `pessimistic`.
+        training: The training to tune, such as `Boost(...)`.
+        tries: Number of settings to try.
+        options: Other keys of the table `[tune]`, such as `ranges`, `folds` and `pessimistic`.
     """
 
     training: Train | Boost
@@ -246,7 +310,7 @@ class Tune(JobSpec):
     options: Table = field(default_factory=dict)
 
     def table(self) -> dict[str, Any]:
-        """The table `[tune]`."""
+        """Returns the table `[tune]`."""
         table = self.training.table()
         share = table.pop("held_out", None)
         if share is not None and "boost" in table:
@@ -257,18 +321,17 @@ class Tune(JobSpec):
 
 @dataclass(frozen=True)
 class Evaluate(JobSpec):
-    """How good a finished model is on new rows of all parties, for whom, and what has changed.
+    """An evaluation of a finished model on new rows of all parties, overall and by group.
 
     Args:
-        of: The model; or the schema of tables that have its scores in a column.
-        score: With a schema, the column with the probability of the second class, whatever made it.
-        by: By what rows are counted apart: `region`; `channel=web,app` for a column that the model does not have;
+        of: The model, or the schema of tables that hold its scores in a column.
+        score: With a schema, the column that holds the probability of the positive class.
+        by: Columns to break the result down by: `region`, `channel=web,app` for a column that the model lacks, or
             `date=2026-04..2026-06` for months.
-        groups: Columns whose values are groups of people, written as in `by`: their decisions are compared.
-        options: Further keys of the table `[evaluate]`, such as `drift`.
-        alert_at: From which score on a row is an alert, for `groups`: a probability, or a choice by the rows that
-            were held out of the training, as `precision=0.5`, `1%` or `100`. By default there are as many alerts as
-            cases among these rows.
+        groups: Columns whose values are groups of people, written as in `by`. The job compares the groups' decisions.
+        options: Other keys of the table `[evaluate]`, such as `drift`.
+        alert_at: Score from which a row is an alert, for `groups`. Pass a probability, or a target on the validation
+            rows such as `precision=0.5`, `1%` or `100`. By default there are as many alerts as positive rows.
     """
 
     of: Model | Schema
@@ -279,14 +342,14 @@ class Evaluate(JobSpec):
     alert_at: float | str | None = None
 
     def table(self) -> dict[str, Any]:
-        """The table `[evaluate]`."""
+        """Returns the table `[evaluate]`."""
         what = self.of.document if isinstance(self.of, Model) else self.of.for_job()
         asked = (json.dumps(what), self.score, list(self.by), list(self.groups))
         table = json.loads(_core.evaluation(*asked))["evaluate"]
         if isinstance(self.alert_at, str):
             if not isinstance(self.of, Model):
                 raise ValueError(
-                    "scores in a column have no held-out rows: give alert_at a probability"
+                    "scores in a column have no validation rows; set alert_at to a probability"
                 )
             table["alert_at"] = _core.threshold(json.dumps(what), self.alert_at)[0]
         elif self.alert_at is not None:
@@ -296,18 +359,18 @@ class Evaluate(JobSpec):
 
 @dataclass(frozen=True)
 class Compare(JobSpec):
-    """Which of two finished models is better on the same new rows of all parties.
+    """A comparison of two finished models on the same new rows of all parties.
 
     Args:
-        old: The model that is in use.
-        new: The model that may replace it.
+        old: The model in use.
+        new: The model that may replace the old model.
     """
 
     old: Model
     new: Model
 
     def table(self) -> dict[str, Any]:
-        """The table `[compare]`."""
+        """Returns the table `[compare]`."""
         models = (json.dumps(model.document) for model in (self.old, self.new))
         table: dict[str, Any] = json.loads(_core.comparison(*models))
         return {"compare": table["compare"]}
@@ -315,12 +378,12 @@ class Compare(JobSpec):
 
 @dataclass(frozen=True)
 class Audit(JobSpec):
-    """Whether a model gives away who was in its training: every party attacks it with the table that it trained on.
+    """A test of whether a model reveals its training rows. Every party attacks it with the table that it trained on.
 
     Args:
         of: The model.
-        early: Models after earlier rounds of the same training, the earliest first.
-        member: Which rows were in the training, as `trained=yes`, if it held none out.
+        early: Models from earlier rounds of the same training, earliest first.
+        member: Column and value that mark the training rows, such as `trained=yes`, if there were no validation rows.
     """
 
     of: Model
@@ -328,7 +391,7 @@ class Audit(JobSpec):
     member: str | None = None
 
     def table(self) -> dict[str, Any]:
-        """The table `[audit]`."""
+        """Returns the table `[audit]`."""
         models = json.dumps([model.document for model in (*self.early, self.of)])
         table: dict[str, Any] = json.loads(_core.audit(models, self.member))
         return {"audit": table["audit"]}
@@ -340,13 +403,16 @@ class Vertical(JobSpec):
 
     Args:
         vertical: The table `[vertical]` of a job file.
+        label_holder: Name of the party that holds the labels, if the table does not set it.
     """
 
     vertical: Table
+    label_holder: str | None = field(default=None, kw_only=True)
 
     def table(self) -> dict[str, Any]:
-        """The table `[vertical]`."""
-        return {"vertical": dict(self.vertical)}
+        """Returns the table `[vertical]`."""
+        holder = _without_none(holder=self.label_holder)
+        return {"vertical": with_old_keys(self.vertical) | holder}
 
 
 @dataclass(frozen=True)
@@ -360,5 +426,48 @@ class Payments(JobSpec):
     payments: Table
 
     def table(self) -> dict[str, Any]:
-        """The table `[payments]`, and the scheme that it needs."""
+        """Returns the table `[payments]`, and the scheme that it needs."""
         return {"payments": dict(self.payments), "scheme": "elgamal", "ring": 32}
+
+
+def _plain(value: Any) -> Any:
+    """Returns an argument in a form that JSON can represent."""
+    if isinstance(value, Schema):
+        return value.for_job()
+    if isinstance(value, list | tuple | range):
+        return [_plain(element) for element in value]
+    return value.tolist() if hasattr(value, "tolist") else value
+
+
+def _generate_class(workload: Mapping[str, Any]) -> type[JobSpec]:
+    """Returns a job class with one argument for each key of the workload's table."""
+    keys = [key for key in workload["keys"] if key["path"].isidentifier()]
+
+    def table(self: JobSpec) -> dict[str, Any]:
+        """Returns the workload's table."""
+        values = {key["path"]: _plain(getattr(self, key["path"])) for key in keys}
+        return {workload["table"]: _without_none(**values)}
+
+    lines = [f"{workload['summary']}.", "", "Args:"]
+    for key in keys:
+        notes = (f" {note.title()}: {key[note]}." for note in ("default", "limits") if key[note])
+        lines.append(f"    {key['path']}: {key['description']}{''.join(notes)}")
+    cls = make_dataclass(
+        workload["class"],
+        [
+            (key["path"], Any, field() if key["is_required"] else field(default=None))
+            for key in keys
+        ],
+        bases=(JobSpec,),
+        namespace={"table": table, "__doc__": "\n".join(lines)},
+        frozen=True,
+    )
+    cls.__module__ = __name__
+    return cls
+
+
+#: The job classes of the workloads that have no class above, by name.
+GENERATED = {
+    one["class"]: _generate_class(one) for one in WORKLOADS if one["class"] not in globals()
+}
+globals().update(GENERATED)

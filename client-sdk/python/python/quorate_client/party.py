@@ -14,20 +14,21 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from os import PathLike
 from pathlib import Path
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
 
 from . import _core
 from .arrays import describe_layout, flatten
 from .frames import to_frame
+from .jobs import WORKLOADS
 from .results import Evaluation, Mean, Model, Opened, Part, Scores, Statistics, Tuned
 
 Listener = Callable[[dict[str, Any]], None]
 #: Seconds without a word: before a wait is told, and between two lines about what a call does.
 QUIET = 4.0
-#: Kinds of jobs with a call of their name; the others have `fit`.
-CALLS = ("sum", "average", "stats", "tune", "evaluate", "compare", "audit", "vertical", "payments")
+#: The method of `Job` for each workload. Variants of a training that have no table of their own use `fit`.
+METHODS = {workload["table"]: workload["method"] for workload in WORKLOADS}
 
 #: Spare values of a mean that compare the parties' names and shapes: one that counts who compares, and a hash.
 LAYOUT_VALUES = 4
@@ -276,10 +277,10 @@ class Job:
             self._pending = self._pending or (number, _digest(vector, weight))
             raise
 
-    def _check(self, *kinds: str) -> None:
-        """Refuses a call that is for jobs of another kind."""
-        if self.kind not in kinds:
-            call = self.kind if self.kind in CALLS else "fit"
+    def _check(self, *methods: str) -> None:
+        """Rejects a call unless the job's workload uses one of these methods."""
+        call = METHODS.get(self.kind, "fit")
+        if call not in methods:
             raise TypeError(f"this job is one of [{self.kind}]: take part in it by job.{call}(...)")
 
     def sum(self, values: Any) -> Opened:
@@ -415,7 +416,7 @@ class Job:
 
     def fit(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Model:
         """Trains a built-in model with the others on a frame, until the job ends."""
-        self._check("train", "evaluated", "fair", "tree", "bayes", "boost", "next")
+        self._check("fit")
         return Model(self._take_part(data, schema, lose, None)["model"])
 
     def vertical(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Part:
@@ -449,3 +450,26 @@ class Job:
         if self._rounds is not None:
             self._rounds.close()
             self._rounds = self._pending = None
+
+    if TYPE_CHECKING:
+        # Type checkers cannot see the generated methods.
+        def __getattr__(self, name: str) -> Any: ...
+
+
+def _generate_method(table: str, name: str) -> Callable[..., Any]:
+    """Returns the method of `Job` that takes part in a workload over tables."""
+
+    def method(self: Job, data: Any, *, schema: Any = None, lose: float | None = None) -> Any:
+        self._check(name)
+        return self._take_part(data, schema, lose, None)["model"][table]
+
+    method.__name__, method.__qualname__ = name, f"Job.{name}"
+    method.__doc__ = (
+        f"Takes part in a `[{table}]` job with a frame, and returns the result as a dictionary."
+    )
+    return method
+
+
+for _table, _name in METHODS.items():
+    if not hasattr(Job, _name):
+        setattr(Job, _name, _generate_method(_table, _name))

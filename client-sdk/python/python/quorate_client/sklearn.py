@@ -1,4 +1,4 @@
-"""scikit-learn over many banks: estimators that average what they learn after every pass.
+"""scikit-learn estimators that average their parameters over all banks after every pass.
 
 ```python
 model = make_pipeline(StandardScaler(job, schema), Federated(SGDClassifier(loss="log_loss"), job, classes=[0, 1]))
@@ -6,7 +6,7 @@ model.fit(X, y)
 joblib.dump(plain(model), "fraud.joblib")        # scikit-learn alone
 ```
 
-One job of means serves both steps. With `job=None` they learn alone.
+Both steps use the same `Average` job. With `job=None`, they train on local rows only.
 """
 
 from __future__ import annotations
@@ -57,10 +57,10 @@ def _has(name: str) -> Any:
 
 
 class Federated(MetaEstimatorMixin, BaseEstimator):
-    """An estimator with `partial_fit`, whose parameters are averaged over all banks after every pass.
+    """An estimator with `partial_fit` whose parameters are averaged over all banks after every pass.
 
-    `job` is a job of means, whose remaining rounds are the passes; `classes` all labels that any bank has. Every bank
-    gives estimators with the same settings.
+    `job` is an `Average` job, and each of its remaining rounds is one pass. `classes` lists all labels that any bank
+    has. Every bank must use an estimator with the same settings.
     """
 
     def __init__(
@@ -77,7 +77,7 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
         self.passes = passes
 
     def __sklearn_tags__(self) -> Any:
-        """Those of the estimator."""
+        """Returns the tags of the wrapped estimator."""
         tags, own = super().__sklearn_tags__(), get_tags(self.estimator)
         for name in (
             "estimator_type",
@@ -90,12 +90,12 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
         return tags
 
     def __sklearn_clone__(self) -> Self:
-        """A copy that is in the same job, which no copy has of its own."""
+        """Returns an unfitted copy that shares the job."""
         estimator = clone(self.estimator)
         return type(self)(estimator, self.job, classes=self.classes, passes=self.passes)
 
     def fit(self, X: Any, y: Any) -> Self:
-        """Trains on this bank's rows, and with the others."""
+        """Trains on this bank's rows together with the other banks."""
         X, y = validate_data(self, X, y, accept_sparse="csr", y_numeric=self._is_regressor())
         if self.job is not None and getattr(self.estimator, "average", False):
             raise ValueError(
@@ -150,36 +150,35 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
         return validate_data(self, X, accept_sparse="csr", reset=False)
 
     def predict(self, X: Any) -> Array:
-        """As the estimator."""
+        """Returns the wrapped estimator's predictions."""
         rows = self._rows(X)
         found: Array = self.estimator_.predict(rows)
         return found
 
     @_has("predict_proba")
     def predict_proba(self, X: Any) -> Array:
-        """As the estimator."""
+        """Returns the wrapped estimator's probabilities."""
         rows = self._rows(X)
         found: Array = self.estimator_.predict_proba(rows)
         return found
 
     @_has("decision_function")
     def decision_function(self, X: Any) -> Array:
-        """As the estimator."""
+        """Returns the wrapped estimator's decision values."""
         rows = self._rows(X)
         found: Array = self.estimator_.decision_function(rows)
         return found
 
     def score(self, X: Any, y: Any) -> float:
-        """As the estimator."""
+        """Returns the wrapped estimator's score."""
         return float(self.estimator_.score(self._rows(X), y))
 
 
 class StandardScaler(OneToOneFeatureMixin, TransformerMixin, BaseEstimator):
-    """Columns with mean 0 and deviation 1 over the rows of all banks; takes one round of a job of means.
+    """A scaler that gives columns mean 0 and standard deviation 1 over the rows of all banks.
 
-    The schema's ranges bring amounts and shares into one range before they are averaged. A frame's columns are found
-    by name; an array has those of the schema that are numbers, in its order. Without `with_mean` only the deviation
-    is taken to 1.
+    It uses one round of an `Average` job. The schema's ranges bring all columns into one range before they are
+    averaged. Pass the schema's numeric columns in the schema's order. With `with_mean=False`, columns are not centred.
     """
 
     def __init__(
@@ -190,11 +189,11 @@ class StandardScaler(OneToOneFeatureMixin, TransformerMixin, BaseEstimator):
         self.with_mean = with_mean
 
     def __sklearn_clone__(self) -> Self:
-        """A copy that is in the same job."""
+        """Returns an unfitted copy that shares the job."""
         return type(self)(self.job, self.schema, with_mean=self.with_mean)
 
     def fit(self, X: Any, y: Any = None) -> Self:
-        """Learns means and deviations with the others."""
+        """Computes means and standard deviations together with the other banks."""
         names = [str(name) for name in X.columns] if hasattr(X, "columns") else None
         X = validate_data(self, X, dtype=np.float64)
         middle, half = self._ranges(X, names)
@@ -247,28 +246,28 @@ class StandardScaler(OneToOneFeatureMixin, TransformerMixin, BaseEstimator):
         return found[:, 0], found[:, 1]
 
     def transform(self, X: Any) -> Array:
-        """The scaled columns."""
+        """Returns the scaled columns."""
         check_is_fitted(self)
         rows: Array = validate_data(self, X, dtype=np.float64, reset=False)
         return (rows - self.mean_ if self.with_mean else rows) / self.scale_
 
 
 class BoostedTrees(ClassifierMixin, BaseEstimator):
-    """Boosted trees over the rows of all banks; `job` is one of `[boost]`. Rows are frames with the job's columns."""
+    """Boosted trees over the rows of all banks. `job` is a `Boost` job, and rows are frames with its columns."""
 
     def __init__(self, job: Job | None = None) -> None:
         self.job = job
 
     def __sklearn_clone__(self) -> Self:
-        """A copy that is in the same job."""
+        """Returns an unfitted copy that shares the job."""
         return type(self)(self.job)
 
     def __getstate__(self) -> dict[str, Any]:
-        """Without the job, which belongs to its party."""
+        """Returns the state without the job, which cannot be pickled."""
         return dict(super().__getstate__()) | {"job": None}
 
     def fit(self, X: Any, y: Any) -> Self:
-        """Grows the trees with the others."""
+        """Grows the trees together with the other banks."""
         if self.job is None or self.job.kind != "boost":
             raise ValueError("boosted trees need a job of [boost]: BoostedTrees(party.open(job))")
         if not hasattr(X, "columns"):
@@ -300,38 +299,38 @@ class BoostedTrees(ClassifierMixin, BaseEstimator):
         return self.model_.scores(X)
 
     def predict_proba(self, X: Any) -> Array:
-        """The probability of each class."""
+        """Returns the probability of each class."""
         check_is_fitted(self)
         if not len(self.classes_):
             raise ValueError("these trees predict a number, which has no classes: predict(X)")
         return self._scores(X)
 
     def predict(self, X: Any) -> Array:
-        """The most probable class; of a target that is a number the number."""
+        """Returns the most probable class, or the predicted number for a numeric target."""
         check_is_fitted(self)
         scores = self._scores(X)
         found: Array = self.classes_[scores.argmax(1)] if len(self.classes_) else scores[:, 0]
         return found
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
-        """The share of right classes; of a number R^2."""
+        """Returns the accuracy, or R^2 for a numeric target."""
         how = accuracy_score if len(self.classes_) else r2_score
         return float(how(y, self.predict(X), sample_weight=sample_weight))
 
     def to_xgboost(self) -> Any:
-        """The same trees as an `xgboost.Booster`; its rows are those of `model_.features`."""
+        """Returns the trees as an `xgboost.Booster`, which reads the output of `model_.features`."""
         check_is_fitted(self)
         return self.model_.to_xgboost()
 
 
 def _text(value: Any) -> str:
-    """A class as schemas write it."""
+    """Returns a class as schemas write it."""
     whole = isinstance(value, float) and value.is_integer()
     return str(int(value) if whole else value).lower()
 
 
 def _like(name: str, target: Array) -> Any:
-    """A class that this bank has no row of, in the type of its other labels."""
+    """Converts a class that this bank lacks to the type of its other labels."""
     if target.dtype.kind == "b":
         return name.lower() in ("1", "true")
     with suppress(ValueError):
@@ -341,7 +340,7 @@ def _like(name: str, target: Array) -> Any:
 
 
 def plain(model: Any) -> Any:
-    """The same fitted model in which scikit-learn's own classes stand alone: for a file, or a service."""
+    """Returns the fitted model with only scikit-learn classes in it, so that you can save or serve it."""
     if isinstance(model, Pipeline):
         return Pipeline([(name, plain(step)) for name, step in model.steps])
     if isinstance(model, ColumnTransformer):
@@ -366,7 +365,7 @@ def plain(model: Any) -> Any:
 
 
 class ModelColumns(TransformerMixin, BaseEstimator):
-    """The columns of a frame as the features of a finished model, read as `quorate predict` reads them."""
+    """A transformer that turns a frame into a finished model's features, as `quorate predict` does."""
 
     def __init__(self, model: str) -> None:
         self.model = model
@@ -375,18 +374,18 @@ class ModelColumns(TransformerMixin, BaseEstimator):
         return True
 
     def fit(self, X: Any, y: Any = None) -> Self:
-        """Learns nothing: the model is finished."""
+        """Does nothing, because the model is finished."""
         return self
 
     def transform(self, X: Any) -> Array:
-        """The standardised features; a missing number counts as the mean."""
+        """Returns the standardised features. A missing number counts as the mean."""
         frame = to_frame(X)
         found = np.frombuffer(_core.inputs(self.model, frame), dtype=np.float64)
         return found.reshape(frame.shape[0], -1)
 
 
 def from_model(document: Mapping[str, Any]) -> Pipeline:
-    """A logistic model of `Job.fit` as a fitted pipeline, which takes a frame with the job's columns."""
+    """Returns a logistic model from `Job.fit` as a fitted pipeline that reads frames with the job's columns."""
     workload = document["workload"]
     # A training may stand in what is asked of it besides.
     kind = (workload.get("evaluated") or workload.get("fair") or workload).get("train", {})
