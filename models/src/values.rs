@@ -7,7 +7,6 @@ use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Ring;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::payload::Contribution;
-use quorate_protocols::workload::Workload;
 use zeroize::Zeroizing;
 
 use crate::numbers::{BLOCK, Naming, Numbers, plaintext_root};
@@ -21,6 +20,23 @@ pub enum Values<'a> {
     Singles(&'a [f32]),
     /// Reals of double precision.
     Doubles(&'a [f64]),
+}
+
+/// The arrangement of a vector in a job that matches names. The default describes a plain vector.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct VectorLayout {
+    /// Hash of the names and shapes of the vector's parts, which must be equal at all parties.
+    hash: u32,
+    /// Name of the values before they were sorted, so that the reuse guard recognises them in a job that does not sort.
+    unsorted: Option<Numbers>,
+}
+
+impl VectorLayout {
+    /// Returns the layout with this hash of names and shapes. If sorting changed the order, pass the `unsorted` values.
+    #[must_use]
+    pub fn new(hash: u32, unsorted: Option<Values<'_>>) -> Self {
+        Self { hash, unsorted: unsorted.as_ref().map(Numbers::of) }
+    }
 }
 
 /// What a vector becomes for one round, and the name of its numbers.
@@ -162,7 +178,8 @@ fn fit_ring(body: &[i64], ring: Ring) -> bool {
 
 /// Returns the words before the values, with room for `len` values.
 fn plaintext_head(job: &Manifest, rows: u64, len: usize) -> Zeroizing<Vec<u8>> {
-    let words = len.saturating_add(8).saturating_mul(job.ring.word_bytes());
+    // The buffer must never grow, because that would leave a copy of the values in memory.
+    let words = len.saturating_add(8 + u32::BITS as usize).saturating_mul(job.ring.word_bytes());
     let mut out = Zeroizing::new(Vec::with_capacity(words));
     // Words that are 0, and the rows behind the values.
     let words = job.payload(0).map_or(0, |spec| spec.head_words());
@@ -223,11 +240,7 @@ impl Values<'_> {
     /// # Errors
     /// [`ValueError`] with the first value that does not fit. None of an exact job is clipped or rounded to fit.
     pub fn contribution(&self, job: &Manifest, rows: u64) -> Result<Contribution, ValueError> {
-        let (expected, got) = match &job.workload {
-            Workload::Sum { dim, .. } => (*dim, self.len()),
-            Workload::Average(spec) => (spec.dim, self.len()),
-            _ => return Err(ValueError::NoVectors),
-        };
+        let (expected, got) = (job.workload.vector_len().ok_or(ValueError::NoVectors)?, self.len());
         if got as u64 != expected {
             return Err(ValueError::Length { expected, got });
         }
@@ -237,13 +250,13 @@ impl Values<'_> {
     /// As [`Values::contribution`], of whatever length.
     fn body(&self, job: &Manifest, rows: u64) -> Result<Contribution, ValueError> {
         let bends = job.privacy.noise().is_some();
-        match &job.workload {
-            Workload::Sum { max_abs, .. } if bends => {
-                let most = i64::try_from(*max_abs).unwrap_or(i64::MAX);
+        match job.workload.max_abs() {
+            Some(max_abs) if bends => {
+                let most = i64::try_from(max_abs).unwrap_or(i64::MAX);
                 let body = self.whole()?.into_iter().map(|value| value.clamp(-most, most));
                 Ok(Contribution { rows: 1, body: body.collect() })
             }
-            Workload::Average(_) if bends => {
+            None if bends => {
                 let code = |index| job.code.encode_one(self.real(index));
                 let body = (0..self.len()).map(code).collect::<Result<_, _>>();
                 let body = body.map_err(|_| {
@@ -252,12 +265,12 @@ impl Values<'_> {
                 })?;
                 Ok(Contribution { rows: 1, body })
             }
-            Workload::Sum { max_abs, .. } => {
+            Some(max_abs) => {
                 let body = self.whole()?;
-                let beyond = body.iter().position(|value| value.unsigned_abs() > *max_abs);
+                let beyond = body.iter().position(|value| value.unsigned_abs() > max_abs);
                 match beyond {
                     None => Ok(Contribution { rows: 1, body }),
-                    Some(index) => Err(self.beyond(index, *max_abs as f64, "max_abs")),
+                    Some(index) => Err(self.beyond(index, max_abs as f64, "max_abs")),
                 }
             }
             _ => {
@@ -314,7 +327,7 @@ impl Values<'_> {
         if rows == 0 {
             return Err(ValueError::Rows { rows, max: job.workload.max_rows() });
         }
-        let is_sum = matches!(job.workload, Workload::Sum { .. });
+        let is_sum = job.workload.max_abs().is_some();
         (0..self.len()).try_for_each(|index| {
             let value = self.real(index);
             match value.is_finite() {
@@ -334,6 +347,27 @@ impl Values<'_> {
     /// # Errors
     /// [`Unfit`] when the values are beyond the limits of the job.
     pub fn give(&self, job: &Manifest, rows: u64) -> Result<Given, Unfit> {
+        self.give_with_layout(job, rows, VectorLayout::default())
+    }
+
+    /// Encodes a vector that consists of named or shaped parts, like [`Values::give`].
+    ///
+    /// # Errors
+    /// [`Unfit`] if the values are beyond the limits of the job.
+    pub fn give_with_layout(
+        &self,
+        job: &Manifest,
+        rows: u64,
+        layout: VectorLayout,
+    ) -> Result<Given, Unfit> {
+        let mut given = self.encode(job, rows, layout.hash);
+        let (Ok(Given::Plaintext(_, numbers) | Given::Values(_, numbers))
+        | Err(Unfit { numbers, .. })) = &mut given;
+        *numbers = layout.unsorted.unwrap_or(*numbers);
+        given
+    }
+
+    fn encode(&self, job: &Manifest, rows: u64, layout: u32) -> Result<Given, Unfit> {
         if job.privacy.noise().is_some() || job.workload.vector_len().is_none() {
             let given = self.contribution(job, rows).map_err(|error| Unfit::new(error, self))?;
             return Ok(Given::Values(given, Numbers::of(self)));
@@ -341,7 +375,7 @@ impl Values<'_> {
         let expected = job.workload.vector_len().unwrap_or(0);
         let mut fault = (self.len() as u64 != expected)
             .then_some(ValueError::Length { expected, got: self.len() });
-        let counted = if matches!(job.workload, Workload::Sum { .. }) { 1 } else { rows };
+        let counted = if job.workload.max_abs().is_some() { 1 } else { rows };
         let mut out = plaintext_head(job, counted, self.len());
         let (mut naming, mut has_root) = (Naming::default(), true);
         for (index, part) in self.blocks().enumerate() {
@@ -354,6 +388,10 @@ impl Values<'_> {
             to_ring(&given.body, job.ring, &mut out);
             naming.add(&part);
         }
+        let weight = i64::try_from(counted).unwrap_or(i64::MAX);
+        let bits =
+            (0..job.workload.layout_words()).map(|bit| i64::from(layout >> bit & 1) * weight);
+        to_ring(&bits.collect::<Vec<_>>(), job.ring, &mut out);
         let numbers = naming.finish();
         match fault {
             None => Ok(Given::Plaintext(out, numbers)),
@@ -368,10 +406,10 @@ impl Values<'_> {
     fn unlimited_body(&self, job: &Manifest, rows: u64) -> Vec<i64> {
         let factor = i64::try_from(rows).unwrap_or(i64::MAX);
         let code = FixedPoint { clip: f64::INFINITY, ..job.code };
-        let one = |index| match (self, &job.workload) {
-            (Self::Integers(values), Workload::Sum { .. }) => values.get(index).copied(),
+        let one = |index| match (self, job.workload.max_abs()) {
+            (Self::Integers(values), Some(_)) => values.get(index).copied(),
             #[expect(clippy::cast_possible_truncation, reason = "whole, or in no sum")]
-            (_, Workload::Sum { .. }) => Some(self.real(index) as i64),
+            (_, Some(_)) => Some(self.real(index) as i64),
             _ => code.encode_one(self.real(index)).ok().map(|code| code.saturating_mul(factor)),
         };
         (0..self.len()).map(|index| one(index).unwrap_or(i64::MAX)).collect()
@@ -433,7 +471,7 @@ mod tests {
     use quorate_crypto::keys::VerifyKey;
     use quorate_protocols::payload::plaintext_bytes;
     use quorate_protocols::wire::Name;
-    use quorate_protocols::workload::AverageSpec;
+    use quorate_protocols::workload::{AverageSpec, Workload};
 
     use super::*;
 

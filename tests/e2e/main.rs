@@ -3,6 +3,7 @@
 mod average;
 mod boost;
 mod budget;
+mod by_name;
 mod companions;
 mod counted;
 mod endings;

@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError, TryLockError};
 use pyo3::buffer::{Element, PyBuffer, PyUntypedBuffer};
 use pyo3::prelude::*;
 use quorate_client::party::{Mean, PartyError};
-use quorate_client::values::Values;
+use quorate_client::values::{Values, VectorLayout};
 
 use crate::errors::{misused, of_party};
 use crate::waiting::{Waits, threads};
@@ -89,6 +89,22 @@ impl Rounds {
     /// The next round, from 0, and whether the job takes further vectors.
     fn state(&self, py: Python<'_>) -> PyResult<(u32, bool)> {
         self.with(py, |rounds| Ok((rounds.next_round(), rounds.is_open())))
+    }
+
+    /// Sets the hash of the next vector's names and shapes, and its values before they were sorted.
+    #[pyo3(signature = (hash, unsorted=None))]
+    fn set_layout(
+        &self,
+        py: Python<'_>,
+        hash: u32,
+        unsorted: Option<&Bound<'_, PyAny>>,
+    ) -> PyResult<()> {
+        let unsorted = unsorted.map(Numbers::of).transpose()?;
+        let layout = VectorLayout::new(hash, unsorted.as_ref().map(Numbers::values));
+        self.with(py, |rounds| {
+            rounds.set_layout(layout);
+            Ok(())
+        })
     }
 
     /// Gives a vector to a sum and puts the sum into `out`.

@@ -145,7 +145,7 @@ ONES = np.ones(2)
 )
 def test_arrays_that_do_not_belong_together_give_no_mean(other):
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Average(dim=8, parties=3))
+        job = q.create(quorate.Average(dim=8, parties=3, match_names=False))
 
         def bank(party):
             with pytest.raises(ValueError, match="worthless"):

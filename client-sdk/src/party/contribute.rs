@@ -200,12 +200,22 @@ fn numbers(
     if is_exact && let Some(bytes) = trainer.plaintext(job, round, model)? {
         return Ok(Plaintext { bytes, numbers: trainer.numbers(), void: None });
     }
-    let given = trainer.contribution(job, round, model)?;
+    let mut given = trainer.contribution(job, round, model)?;
     // Weak noise hides no vector that is given twice.
     let is_named = job.workload.vector_len().is_some() && !job.hides_records();
     let numbers = is_named
         .then(|| trainer.numbers().unwrap_or_else(|| Numbers::of(&Values::Integers(&given.body))));
     if let Some(numbers) = numbers.filter(|_| is_exact) {
+        if job.workload.layout_words() > 0
+            && job.workload.vector_len() == Some(given.body.len() as u64)
+        {
+            // The layout of a plain vector has the hash 0.
+            let layout = vec![0; usize::try_from(job.workload.layout_words())?];
+            given = crate::trainer::Contribution {
+                rows: given.rows,
+                body: [given.body.as_slice(), &layout].concat(),
+            };
+        }
         let (spec, most) = (job.payload(round)?, job.workload.max_rows());
         let (rows, body) = (given.rows, given.body.as_slice());
         let made = plaintext_bytes(&spec, job.ring, &job.code, most, rows, body);

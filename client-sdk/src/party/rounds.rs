@@ -21,7 +21,7 @@ use crate::machine::StoredMachine;
 use crate::numbers::Numbers;
 use crate::store::StoreError;
 use crate::trainer::LocalTraining;
-use crate::values::{Given, Unfit, ValueError, Values};
+use crate::values::{Given, Unfit, ValueError, Values, VectorLayout};
 use crate::vectors::{EngineError, Real, read_means, read_sum};
 
 /// A mean that was opened.
@@ -46,6 +46,7 @@ pub struct Rounds {
     driver: Option<JoinHandle<Result<Finished, PartyError>>>,
     finished: Option<Finished>,
     next: u32,
+    layout: VectorLayout,
 }
 
 /// Vectors that a program gives, each with its round.
@@ -149,7 +150,16 @@ impl Party {
                 .await
         });
         let (party, driver, finished) = (self.clone(), Some(driver), None);
-        Ok(Rounds { party, manifest, given, opened, driver, finished, next })
+        Ok(Rounds {
+            party,
+            manifest,
+            given,
+            opened,
+            driver,
+            finished,
+            next,
+            layout: VectorLayout::default(),
+        })
     }
 
     /// The last mean of a job of means that this party has taken part in, and its values; `None` before the
@@ -209,6 +219,11 @@ impl Rounds {
     #[must_use]
     pub const fn next_round(&self) -> u32 {
         self.next
+    }
+
+    /// Sets the layout of the next vector, in a job with `match_names`. Without this call, it is a plain vector.
+    pub const fn set_layout(&mut self, layout: VectorLayout) {
+        self.layout = layout;
     }
 
     /// Whether the job takes further vectors, as far as is known here.
@@ -287,9 +302,10 @@ impl Rounds {
 
     /// Hands a vector to the driver, and waits for its round to be opened.
     async fn give(&mut self, values: Values<'_>, rows: u64) -> Result<Opened, PartyError> {
+        let layout = core::mem::take(&mut self.layout);
         let refused = |error: ValueError| PartyError::Config(error.to_string());
         values.check_kind(&self.manifest, rows).map_err(refused)?;
-        let given = values.give(&self.manifest, rows);
+        let given = values.give_with_layout(&self.manifest, rows, layout);
         let unfit = given.as_ref().err().map(ToString::to_string);
         let round = self.next;
         // Without a receiver the driver has ended, as is seen below.

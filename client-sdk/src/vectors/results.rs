@@ -57,9 +57,22 @@ pub async fn read_sum(
     let manifest = Arc::clone(manifest);
     working(bytes.len() <= BRIEF_BYTES, move || {
         let spec = manifest.payload(round)?;
-        checked(&manifest, &spec, members, &bytes)
+        let mut sum = checked(&manifest, &spec, members, &bytes)?;
+        let extra = usize::try_from(manifest.workload.layout_words()).unwrap_or(0);
+        check_layouts(&sum.body.split_off(sum.body.len().saturating_sub(extra)), sum.rows)?;
+        Ok(sum)
     })
     .await?
+}
+
+/// Rejects a sum of vectors with different names or shapes, given the sums of the bits of their hashes.
+fn check_layouts(bits: &[i64], rows: u64) -> Result<(), Refusal> {
+    if bits.iter().all(|sum| *sum == 0 || u64::try_from(*sum) == Ok(rows)) {
+        return Ok(());
+    }
+    let why =
+        "the parties sent arrays with different names, shapes or types, so the result is worthless";
+    Err(Refusal::new(Code::WrongLength, why))
 }
 
 fn checked(
@@ -212,8 +225,9 @@ pub async fn read_means<T: Real>(
 ) -> Result<u64, EngineError> {
     let (spec, word) = (manifest.payload(round)?, manifest.ring.word_bytes());
     let whole = spec.dim().checked_mul(word as u64);
-    if spec.body_len() != out.len() as u64 || whole != Some(sum.bulk().info().len) {
-        let why = format!("{} values are asked for, the mean has {}", out.len(), spec.body_len());
+    let len = spec.body_len().saturating_sub(manifest.workload.layout_words());
+    if len != out.len() as u64 || whole != Some(sum.bulk().info().len) {
+        let why = format!("{} values are asked for, the mean has {len}", out.len());
         return Err(Refusal::new(Code::WrongLength, why).into());
     }
     let no_words = |error: CodecError| Refusal::new(Code::WrongLength, error.to_string());
@@ -230,6 +244,12 @@ pub async fn read_means<T: Real>(
     let divisor = i64::try_from(rows).ok().filter(|rows| *rows > 0);
     let divisor =
         divisor.ok_or_else(|| Refusal::new(Code::CheckSlot, "no rows stand behind it"))?;
+    if len < spec.body_len() {
+        let bits = read_coordinates(sum, &(spec.head_words() + len..spec.dim()), word).await?;
+        words.clear();
+        from_ring(&bits, manifest.ring, &mut words).map_err(no_words)?;
+        check_layouts(&words, rows)?;
+    }
     // A power of two: to multiply by it rounds nothing.
     let unit = manifest.code.decode(1);
     let mut rest = out;
@@ -237,7 +257,7 @@ pub async fn read_means<T: Real>(
         let bytes = read_coordinates(sum, &part, word).await?;
         words.clear();
         from_ring(&bytes, manifest.ring, &mut words).map_err(no_words)?;
-        let (now, later) = rest.split_at_mut(words.len());
+        let (now, later) = rest.split_at_mut(words.len().min(rest.len()));
         for (value, word) in now.iter_mut().zip(&words) {
             *value = T::near(mean(*word, divisor) as f64 * unit);
         }

@@ -9,7 +9,7 @@ use quorate_protocols::json::JobRequest;
 use quorate_protocols::refusal::{Code, Refusal};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
-    NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload, WorkloadTable,
+    ByName, NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload, WorkloadTable,
 };
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeSeed, Error as _, IntoDeserializer as _, MapAccess, Visitor};
@@ -42,6 +42,12 @@ pub struct NewerKeys {
     /// Default: chosen by name, otherwise the last class. Limits: one of two classes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub positive: Option<String>,
+    /// Whether the parties match the arrays and columns of their vectors by name. Python parties then sort them by name. Without
+    /// noise, different names or shapes are an error, and a party that submits a file counts as one flat array. Parties and
+    /// services from before this key reject such a job. Default: false in a job file, true in the Python classes. Limits: only with
+    /// `[sum]` and `[average]`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub match_names: Option<bool>,
     /// The workload, if [`JobSpec`] has no field for its table.
     #[serde(skip)]
     pub workload: Option<Workload>,
@@ -77,7 +83,7 @@ impl JobFile {
         let newer = has_newer_table(&workload).then(|| workload.clone());
         let mut spec = JobSpec::of_workload(title, parties, workload);
         spec.next.take_if(|_| newer.is_some());
-        Self { newer: NewerKeys { workload: newer, positive: None }, spec }
+        Self { newer: NewerKeys { workload: newer, ..NewerKeys::default() }, spec }
     }
 
     /// Reads a job file. `positive` may stand beside the classes, too, as in schema files.
@@ -111,6 +117,18 @@ impl JobFile {
     pub fn into_spec(mut self) -> Result<JobSpec, Refusal> {
         if self.newer.positive.is_some() {
             self.settle_positive()?;
+        }
+        if self.newer.match_names == Some(true) {
+            let by_name =
+                match (self.spec.sum.take(), self.spec.average.take(), &self.newer.workload) {
+                    (Some(sum), None, None) => ByName::new(sum).into(),
+                    (None, Some(average), None) => ByName::new(average).into(),
+                    _ => {
+                        let why = "match_names requires either [sum] or [average]; remove it";
+                        return Err(Refusal::new(Code::BadManifest, why));
+                    }
+                };
+            self.newer.workload = Some(by_name);
         }
         let Some(workload) = self.newer.workload else { return Ok(self.spec) };
         if self.spec.next.is_some() {
@@ -265,6 +283,7 @@ impl<'de, M: MapAccess<'de>> MapAccess<'de> for Keys<'_, M> {
                 None => return Ok(None),
                 Some(Key::Older(key)) => return Ok(Some(key)),
                 Some(Key::Positive) => self.newer.positive = self.map.next_value()?,
+                Some(Key::MatchNames) => self.newer.match_names = self.map.next_value()?,
                 Some(Key::Table(table)) => {
                     if self.newer.workload.replace(self.map.next_value_seed(table)?).is_some() {
                         return Err(M::Error::custom(one_workload_required()));
@@ -282,6 +301,7 @@ impl<'de, M: MapAccess<'de>> MapAccess<'de> for Keys<'_, M> {
 /// A key of a job file.
 enum Key<K> {
     Positive,
+    MatchNames,
     /// A workload table that has no field in [`JobSpec`].
     Table(&'static WorkloadTable),
     /// A field of [`JobSpec`].
@@ -295,8 +315,10 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeySeed<'_, K> {
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
         let key = String::deserialize(deserializer)?;
-        if key == "positive" {
-            return Ok(Key::Positive);
+        match key.as_str() {
+            "positive" => return Ok(Key::Positive),
+            "match_names" => return Ok(Key::MatchNames),
+            _ => {}
         }
         if let Some(table) = newer_tables().find(|table| table.key == key) {
             return Ok(Key::Table(table));
@@ -304,7 +326,9 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeySeed<'_, K> {
         let field = released_key(&key);
         if !SPEC_FIELDS.iter().any(|known| known == field) {
             let known = SPEC_FIELDS.iter().map(|field| standard_key(field));
-            let known = known.chain(["positive"]).chain(newer_tables().map(|table| table.key));
+            let known = known
+                .chain(["positive", "match_names"])
+                .chain(newer_tables().map(|table| table.key));
             let known = known.collect::<Vec<_>>().join("`, `");
             return Err(D::Error::custom(format!(
                 "unknown field `{key}`, expected one of `{known}`"

@@ -413,7 +413,11 @@ impl JobSpec {
             Some(packed) => {
                 let bytes = URL_SAFE_NO_PAD.decode(packed).ok();
                 match bytes.and_then(|bytes| wire::decode::<Workload>(&bytes).ok()) {
-                    Some(next) if next.continued().is_some() || has_newer_table(&next) => {
+                    Some(next)
+                        if next.continued().is_some()
+                            || next.matches_names()
+                            || has_newer_table(&next) =>
+                    {
                         Some(next)
                     }
                     _ => {

@@ -34,6 +34,8 @@ macro_rules! list_workloads {
             Fair(FairSpec) is Train, rows;
             Robust(RobustSpec) is Train, rows;
             Compare(CompareSpec) is Evaluate, rows in compare(CompareSpec);
+            SumByName(ByName<SumSpec>) is Sum, vectors;
+            AverageByName(ByName<AverageSpec>) is Average, vectors;
         }
     };
 }

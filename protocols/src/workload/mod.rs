@@ -27,6 +27,7 @@ mod bayes;
 mod boost;
 mod bounds;
 mod buckets;
+mod by_name;
 mod compare;
 mod evaluate;
 mod next;
@@ -55,6 +56,7 @@ pub use bounds::{
     MAX_ROWS, MIN_TABLE_ROWS, WorkloadError,
 };
 pub use buckets::{BUCKET_RATIO, Buckets, SIDE_BUCKETS};
+pub use by_name::ByName;
 pub use compare::{COMPARED_GROUPS, CompareSpec};
 pub use evaluate::{
     EvaluateSpec, FINE_BINS, FINE_LIMIT, JOINED_BUCKETS, NOISY_BINS, NUMBER_CELLS, ScoredModel,

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from . import _core
-from .jobs import Continue, JobSpec, with_old_keys
+from .jobs import Average, Continue, JobSpec, Sum, with_old_keys
 
 #: Seconds between looks at a job.
 LOOK = 0.5
@@ -42,6 +42,8 @@ class Aggregator:
         if isinstance(spec, Continue):
             earlier = spec.model.document
             path += f"?earlier_job={earlier['job']}&earlier_model={earlier['model_hash']}"
+        if isinstance(spec, Sum | Average) and spec.match_names is None:
+            return self._create_by_name(spec.to_dict())
         if isinstance(spec, JobSpec):
             spec = spec.to_dict()
         elif not isinstance(spec, Mapping):
@@ -51,6 +53,21 @@ class Aggregator:
                 warnings.warn(note, stacklevel=2)
         created = self._ask("POST", path, json.dumps(with_old_keys(spec)))
         return str(created["job"])
+
+    def _create_by_name(self, spec: dict[str, Any]) -> str:
+        """Creates a job with `match_names`, or without it if the aggregator rejects only that key."""
+        try:
+            return self.create({"match_names": True} | spec)
+        except _core.Refused as refused:
+            if refused.code not in ("MALFORMED", "BAD_MANIFEST"):
+                raise
+        job = self.create(spec)
+        warnings.warn(
+            "the aggregator rejected match_names, so all parties must pass their arrays in the same order; upgrade "
+            "the aggregator, or pass match_names=False",
+            stacklevel=3,
+        )
+        return job
 
     def jobs(self) -> list[dict[str, Any]]:
         """All jobs, oldest first."""

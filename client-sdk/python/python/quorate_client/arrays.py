@@ -1,6 +1,6 @@
-"""Models as one vector: arrays, lists and dictionaries of them, tensors of PyTorch among them.
+"""Converts a model to one vector and back. A model consists of arrays or PyTorch tensors in lists and dictionaries.
 
-PyTorch is never imported: its tensors know how to become arrays, and how to make tensors like themselves.
+Neither PyTorch nor pandas is imported, because their objects have the methods that the conversion needs.
 """
 
 from __future__ import annotations
@@ -15,15 +15,16 @@ Vector = npt.NDArray[np.floating[Any]]
 Rebuild = Callable[[Vector], Any]
 
 
-def flatten(values: Any) -> tuple[Vector, Rebuild]:
-    """All real numbers of `values` as one vector, and what puts others in their place.
+def flatten(values: Any, by_name: bool = False) -> tuple[Vector, Rebuild]:
+    """Returns the real numbers of `values` as one vector, and a function that converts such a vector back.
 
-    Whole numbers, such as counters, are not averaged: everybody keeps its own.
+    Integers, such as counters, are not included, so every party keeps its own. With `by_name`, the entries of
+    dictionaries and the labels of pandas objects are sorted.
     """
     parts: list[Vector] = []
-    rebuild = _collect(values, parts)
+    rebuild = _collect(values, parts, by_name)
     if not parts:
-        raise TypeError("there are no real numbers in it: give arrays of float32 or float64")
+        raise TypeError("the values contain no real numbers; pass arrays of float32 or float64")
     wide = any(part.dtype == np.float64 for part in parts)
     vector: Vector = np.concatenate(parts).astype(np.float64 if wide else np.float32, copy=False)
 
@@ -40,32 +41,70 @@ def flatten(values: Any) -> tuple[Vector, Rebuild]:
     return vector, whole
 
 
-def describe_layout(values: Any) -> str:
+def describe_layout(values: Any, by_name: bool = False) -> str:
     """Returns the names and shapes of the real arrays of `values`, in the order of `flatten`."""
     if isinstance(values, Mapping):
-        layouts = ((str(name), describe_layout(value)) for name, value in values.items())
+        items = _items(values, by_name)
+        layouts = ((str(name), describe_layout(value, by_name)) for name, value in items)
         return "".join(f"{name!r}[{layout}]" for name, layout in layouts if layout)
     if isinstance(values, Sequence) and not isinstance(values, str) and not _is_plain(values):
-        return "".join(map(describe_layout, values))
+        return "".join(describe_layout(value, by_name) for value in values)
     if hasattr(values, "detach"):
         return str(tuple(values.shape)) if values.is_floating_point() else ""
-    array = np.asarray(values)
-    return str(array.shape) if array.dtype.kind == "f" else ""
+    return describe_array(values, by_name) if np.asarray(values).dtype.kind == "f" else ""
 
 
-def _collect(values: Any, parts: list[Vector]) -> Callable[[Callable[[int], Vector]], Any]:
-    """Adds the numbers of `values` to `parts`, and returns what takes them back in the same order."""
+def describe_array(values: Any, by_name: bool) -> str:
+    """Returns the shape of an array, followed by its labels if it is a pandas object."""
+    labels = (sorted(axis) if by_name else axis for axis in _labels(values) if axis)
+    return str(np.shape(values)) + "".join(map(str, labels))
+
+
+def label_order(values: Any) -> Any:
+    """Returns the index that sorts the array of a pandas object by its labels, or `...` if it has none."""
+    labels = _labels(values)
+    if not any(labels):
+        return ...
+    axes = zip(labels, values.shape, strict=True)
+    return np.ix_(*(np.argsort(axis, kind="stable") if axis else np.arange(n) for axis, n in axes))
+
+
+def unsort(array: npt.NDArray[Any], order: Any) -> npt.NDArray[Any]:
+    """Reverses `array[order]`."""
+    if order is ...:
+        return array
+    restored = np.empty_like(array)
+    restored[order] = array
+    return restored
+
+
+def _labels(values: Any) -> list[list[str]]:
+    """Returns the labels of each axis of a pandas object. An axis that only numbers its entries has none."""
+    axes = (list(axis) for axis in getattr(values, "axes", ()))
+    return [[] if axis == list(range(len(axis))) else list(map(str, axis)) for axis in axes]
+
+
+def _items(values: Mapping[Any, Any], by_name: bool) -> list[tuple[Any, Any]]:
+    items = list(values.items())
+    return sorted(items, key=lambda item: str(item[0])) if by_name else items
+
+
+def _collect(
+    values: Any, parts: list[Vector], by_name: bool
+) -> Callable[[Callable[[int], Vector]], Any]:
+    """Adds the numbers of `values` to `parts`, and returns a function that rebuilds `values` from them."""
     if isinstance(values, Mapping):
-        made = {name: _collect(value, parts) for name, value in values.items()}
+        made = {name: _collect(value, parts, by_name) for name, value in _items(values, by_name)}
         kind: Any = type(values)
 
         def mapping(take: Callable[[int], Vector]) -> Any:
-            rebuilt = {name: make(take) for name, make in made.items()}
+            taken = {name: make(take) for name, make in made.items()}
+            rebuilt = {name: taken[name] for name in values}
             return rebuilt if kind is dict else kind(rebuilt)
 
         return mapping
     if isinstance(values, Sequence) and not isinstance(values, str) and not _is_plain(values):
-        rows = [_collect(value, parts) for value in values]
+        rows = [_collect(value, parts, by_name) for value in values]
         return lambda take: type(values)(make(take) for make in rows)  # type: ignore[call-arg]
     if hasattr(values, "detach"):
         return _tensor(values, parts)
@@ -73,14 +112,14 @@ def _collect(values: Any, parts: list[Vector]) -> Callable[[Callable[[int], Vect
     is_hidden = array.dtype.kind == "O" and any(isinstance(cell, float) for cell in array.flat)
     if is_hidden or hasattr(values, "toarray") or array.dtype.kind == "c":
         raise TypeError(
-            f"the numbers of a {type(values).__name__} with the type {array.dtype} are not averaged: give a dense "
+            f"the numbers of a {type(values).__name__} with the type {array.dtype} are not averaged; pass a dense "
             "array of float32 or float64"
         )
     if array.dtype.kind != "f":
         return lambda _take: values
-    parts.append(_real(array))
-    shape, dtype = array.shape, array.dtype
-    return lambda take: take(array.size).reshape(shape).astype(dtype)
+    order = label_order(values) if by_name else ...
+    parts.append(_real(array[order]))
+    return lambda take: unsort(take(array.size).reshape(array.shape).astype(array.dtype), order)
 
 
 def _is_plain(values: Sequence[Any]) -> bool:

@@ -293,6 +293,7 @@ class Secure(Strategy):
                 max_rows=MAX_ROWS,
                 clip=self.clip,
                 round_timeout_seconds=self.collect_seconds,
+                match_names=False,
             )
             check = replace(spec, title="Flower: requests", dim=DIGEST + 1, max_rows=1, clip=2.0)
             self._check = self.aggregator.create(check)

@@ -105,6 +105,8 @@ class JobSpec:
         }
         if self.privacy is not None:
             spec["privacy"] = dict(self.privacy)
+        if getattr(self, "match_names", None):
+            spec["match_names"] = True
         return spec | self._general_keys()
 
     def _general_keys(self) -> dict[str, Any]:
@@ -125,11 +127,14 @@ class Sum(JobSpec):
         dim: Number of values in a vector.
         max_abs: Maximum absolute value of one party's value.
         rounds: Number of sums.
+        match_names: Whether parties match arrays and columns by name. The default is `True` if the aggregator supports
+            it. Pass `False` if a party or an authority runs a version without this key.
     """
 
     dim: int
     max_abs: int
     rounds: int = 1
+    match_names: bool | None = None
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[sum]`."""
@@ -148,6 +153,8 @@ class Average(JobSpec):
             leave no room for it. It is 64 with `privacy`, or with settings that change the encoding.
         max_rows: Maximum number of rows behind one party's vector. With 1, all parties have the same weight.
         round_timeout_seconds: Time that a round waits for a party that is away.
+        match_names: Whether parties match arrays and columns by name. The default is `True` if the aggregator supports
+            it. Pass `False` if a party or an authority runs a version without this key.
     """
 
     dim: int
@@ -155,6 +162,7 @@ class Average(JobSpec):
     clip: float = math.nan
     max_rows: int = 1 << 20
     round_timeout_seconds: float = 86_400.0
+    match_names: bool | None = None
 
     def __post_init__(self) -> None:
         if math.isnan(self.clip):

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Self
 import numpy as np
 
 from . import _core
-from .arrays import describe_layout, flatten
+from .arrays import describe_array, describe_layout, flatten, label_order, unsort
 from .frames import to_frame
 from .jobs import WORKLOADS
 from .results import Evaluation, Mean, Model, Opened, Part, Scores, Statistics, Tuned
@@ -187,6 +187,13 @@ def _digest(vector: Any, weight: int) -> bytes:
     ).digest()
 
 
+def _layout_error(layout: str) -> ValueError:
+    return ValueError(
+        "the parties sent arrays with different names, shapes, types or order, so the result is worthless; "
+        f"this party sent {layout[:300]}"
+    )
+
+
 def _close(known: _Open) -> None:
     for job in known.jobs.values():
         job.close()
@@ -202,6 +209,11 @@ class Job:
         #: Its id.
         self.id = job
         self._workload: dict[str, Any] = json.loads(core.workload(job))
+        kind, spec = next(iter(self._workload.items()))
+        #: Whether the job matches arrays and columns by name (`match_names`).
+        self.matches_names = kind.endswith("-by-name")
+        if self.matches_names:
+            self._workload = {kind.removesuffix("-by-name"): spec["workload"]}
         self._keeps_fractions = self.kind == "average" and core.keeps_fractions(job)
         self._rounds: _core.Rounds | None = None
         #: Who is behind the last mean that was returned.
@@ -284,7 +296,11 @@ class Job:
             raise TypeError(f"this job is one of [{self.kind}]: take part in it by job.{call}(...)")
 
     def sum(self, values: Any) -> Opened:
-        """Gives a vector of whole numbers, waits for the others, and returns the sum."""
+        """Submits an array of integers, waits for the other parties, and returns the sum in the same order.
+
+        In a job with `match_names`, the labels of a pandas object can be in any order. Without noise, different labels
+        or shapes raise `ValueError`.
+        """
         self._check("sum")
         vector = np.asarray(values)
         if vector.dtype == np.uint64:
@@ -296,31 +312,51 @@ class Job:
             vector = vector.astype(np.float64)
         shape = vector.shape
         out = np.zeros(vector.size, dtype=np.int64)
-        with self._giving(vector):
-            number, members = self._vectors().sum(np.ascontiguousarray(vector).ravel(), out)
-        return Opened(out.reshape(shape), members, number)
+        order = label_order(values) if self.matches_names else ...
+        unsorted = None if order is ... else np.ascontiguousarray(vector).ravel()
+        vector = np.ascontiguousarray(vector[order]).ravel()
+        with self._comparing(describe_array(values, True), unsorted), self._giving(vector):
+            number, members = self._vectors().sum(vector, out)
+        return Opened(unsort(out.reshape(shape), order), members, number)
+
+    @contextmanager
+    def _comparing(self, layout: str, unsorted: Any) -> Iterator[None]:
+        """Sends a hash of `layout` with the next vector, and raises `ValueError` if the parties' hashes differ."""
+        if self.matches_names:
+            # Parties that submit a file send one flat array, which has the hash 0.
+            is_flat = layout == str((self.spec["dim"],))
+            digest = int.from_bytes(hashlib.sha256(layout.encode()).digest()[:4])
+            self._vectors().set_layout(0 if is_flat else digest or 1, unsorted)
+        try:
+            yield
+        except _core.Error as error:
+            if self.matches_names and error.code == "WRONG_LENGTH":
+                raise _layout_error(layout) from error
+            raise
 
     def average(self, values: Any, weight: int = 1) -> Any:
-        """Gives the parameters of a model and returns their mean over all parties, weighted by `weight` rows.
+        """Submits the parameters of a model and returns their mean over all parties, weighted by `weight` rows.
 
-        `values` is an array, a list or dictionary of arrays, or what a PyTorch module's `state_dict()` returns; the
-        mean has the same form. What is no real number stays this party's own. NaN and infinite values are refused
-        before anything is sent. A value beyond the job's `clip` ends the job for all parties, and only this one learns
-        why (`JobEnded`). When a mean comes out as the one before, the job is done, and that mean is returned from then
-        on.
+        `values` is an array, a list or dictionary of arrays, or the `state_dict()` of a PyTorch module. The mean has
+        the same form. Values that are not real numbers stay unchanged. NaN and infinite values are rejected before
+        anything is sent. A value beyond the job's `clip` ends the job for all parties, and only this party learns why
+        (`JobEnded`). If a mean equals the previous mean, the job ends, and later calls return that mean.
 
-        All parties must give the same names and shapes in the same order. If the job's `dim` leaves four values to
-        spare, a difference raises `ValueError`.
+        In a job with `match_names`, which is the default of `Average`, names can be in any order. Without noise,
+        different names or shapes raise `ValueError`. In other jobs, all parties must use the same order, and a
+        difference is detected only if `dim` leaves four values unused.
         """
         self._check("average")
-        own, rebuild = flatten(values)
-        vector = self._padded(own)
+        own, rebuild = flatten(values, self.matches_names)
+        vector, described = self._padded(own), describe_layout(values, self.matches_names)
+        is_reordered = described != describe_layout(values)
+        unsorted = self._padded(flatten(values)[0]) if is_reordered else None
         spare = vector[own.size : own.size + LAYOUT_VALUES]
-        layout = self._hash_layout(values) if spare.size == LAYOUT_VALUES else None
+        layout = self._hash_layout(described) if spare.size == LAYOUT_VALUES else None
         if layout is not None:
             spare[:] = layout
         try:
-            with self._giving(vector, weight):
+            with self._comparing(described, unsorted), self._giving(vector, weight):
                 number, members, rows = self._vectors().average(vector, weight)
         except _core.JobEnded as ended:
             number, _ = self._vectors().state()
@@ -333,22 +369,19 @@ class Job:
         self.last = Mean(members, rows, number)
         # Parties of earlier versions give zeros there, which scales all of these values alike.
         if layout is not None and np.abs(spare - spare[0] * layout).max() > ROUNDING:
-            raise ValueError(
-                "the parties gave arrays with different names, shapes, types or order, so their mean is worthless. "
-                f"This party gave {describe_layout(values)[:300]}"
-            )
+            raise _layout_error(described)
         return rebuild(vector[: own.size])
 
-    def _hash_layout(self, values: Any) -> Any:
-        """Returns 1 and a hash of the layout of `values`, or `None` if the job's coding would not keep them."""
-        if not self._keeps_fractions:
+    def _hash_layout(self, layout: str) -> Any:
+        """Returns 1 and a hash of `layout`, or `None` if the job compares layouts itself or would lose the hash."""
+        if self.matches_names or not self._keeps_fractions:
             return None
-        found = hashlib.sha256(describe_layout(values).encode()).digest()
+        found = hashlib.sha256(layout.encode()).digest()
         return np.array([2**16, *np.frombuffer(found, dtype="<u2")[: LAYOUT_VALUES - 1]]) / 2.0**16
 
     def latest(self, like: Any) -> Any:
         """The last mean in the form of `like`, for a program that begins again; `None` before the first."""
-        own, rebuild = flatten(like)
+        own, rebuild = flatten(like, self.matches_names)
         found = self._latest(self._padded(own).size)
         return None if found is None else rebuild(found[: own.size])
 

@@ -60,7 +60,7 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
     """An estimator with `partial_fit` whose parameters are averaged over all banks after every pass.
 
     `job` is an `Average` job, and each of its remaining rounds is one pass. `classes` lists all labels that any bank
-    has. Every bank must use an estimator with the same settings.
+    has. Every bank must use an estimator with the same settings. The columns of a frame are matched by name.
     """
 
     def __init__(
@@ -132,15 +132,22 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
             for name in LEARNT
             if hasattr(self.estimator_, name)
         }
-        # The banks compare the names, so that no weight is averaged with that of another column.
-        columns = tuple(map(str, getattr(self, "feature_names_in_", ())))
-        for name, value in self.job.average({columns: learnt}, weight=rows)[columns].items():
-            own = getattr(self.estimator_, name)
-            # In place: some estimators keep another name for the same array.
-            for mine, mean in (
-                [(own, value)] if isinstance(own, np.ndarray) else zip(own, value, strict=True)
-            ):
-                mine[...] = mean
+        # The arrays are updated in place, because some estimators keep a second reference to them.
+        arrays = {
+            (name, layer): array
+            for name, value in learnt.items()
+            for layer, array in enumerate([value] if isinstance(value, np.ndarray) else value)
+        }
+        columns = [str(name) for name in getattr(self, "feature_names_in_", ())]
+        order: dict[tuple[str, int], Any] = {}
+        if columns and self.job.matches_names:
+            by_name = np.argsort(columns)
+            columns, order = sorted(columns), {("coef_", 0): (..., by_name), ("coefs_", 0): by_name}
+        # The banks compare the names, so that no weight is averaged with the weight of another column.
+        own = [array[order.get(key, ...)] for key, array in arrays.items()]
+        means = self.job.average({tuple(columns): own}, weight=rows)[tuple(columns)]
+        for (key, array), mean in zip(arrays.items(), means, strict=True):
+            array[order.get(key, ...)] = mean
 
     def _is_regressor(self) -> bool:
         return bool(get_tags(self.estimator).estimator_type == "regressor")
@@ -211,7 +218,9 @@ class StandardScaler(OneToOneFeatureMixin, TransformerMixin, BaseEstimator):
             )
         moments = np.array([inside.mean(0), (inside**2).mean(0)])
         if self.job is not None:
-            moments = self.job.average(moments, weight=len(X))
+            assert self.schema is not None
+            columns = tuple(names or self.schema.ranges())
+            moments = self.job.average({columns: moments}, weight=len(X))[columns]
         self.mean_ = middle + half * moments[0]
         self.var_ = half**2 * np.maximum(moments[1] - moments[0] ** 2, 0.0)
         # Averages are rounded: what does not vary may seem to, by as much.

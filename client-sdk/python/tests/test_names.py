@@ -1,0 +1,131 @@
+"""Arrays and columns are matched by name, and job keys have standard and old names."""
+
+import json
+from dataclasses import replace
+
+import numpy as np
+import pandas as pd
+import pytest
+from sklearn.linear_model import SGDClassifier
+from sklearn.neural_network import MLPClassifier
+
+import quorate_client as quorate
+from quorate_client.sklearn import Federated
+
+W, B = np.array([1.0, 2.0]), np.array([5.0, 7.0])
+
+
+@pytest.fixture(scope="module")
+def q():
+    with quorate.local(parties=3) as services:
+        yield services
+
+
+def test_a_mean_matches_arrays_by_name_and_keeps_each_order(q):
+    job = q.create(quorate.Average(dim=4, parties=3))
+    models = [{"w": W, "b": B}, {"b": 4 * B, "w": 4 * W}, {"w": W, "b": B}]
+    means = q.run(lambda party: party.open(job).average(models[party.index]))
+    for mean, model in zip(means, models, strict=True):
+        assert list(mean) == list(model)
+        assert (mean["w"].tolist(), mean["b"].tolist()) == ([2.0, 4.0], [10.0, 14.0])
+    assert q.parties[1].open(job).latest(models[1])["b"].tolist() == [10.0, 14.0]
+
+
+@pytest.mark.parametrize(
+    "other",
+    [{"v": W, "b": B}, {"w": W.reshape(2, 1), "b": B}, np.concatenate([B, W])],
+    ids=["name", "shape", "flat"],
+)
+def test_other_names_or_shapes_are_an_error_at_every_party_with_an_exact_dim(other):
+    with quorate.local(parties=3) as q:
+        job = q.create(quorate.Average(dim=4, parties=3))
+
+        def bank(party):
+            values, weight = ({"w": W, "b": B}, 1_000_000) if party.index else (other, 1)
+            with pytest.raises(ValueError, match="different names"):
+                party.open(job).average(values, weight)
+
+        q.run(bank)
+
+
+def test_a_sum_matches_labels_and_rejects_other_labels(q):
+    job, wrong = (q.create(quorate.Sum(dim=3, max_abs=100, parties=3)) for _ in range(2))
+    totals = pd.Series({"c": 1, "a": 10, "b": 30})
+    orders = [["c", "a", "b"], ["a", "b", "c"], ["b", "c", "a"]]
+    sums = q.run(lambda party: party.open(job).sum(totals[orders[party.index]]))
+    assert [one.values.tolist() for one in sums] == [[3, 30, 90], [30, 90, 3], [90, 3, 30]]
+
+    def bank(party):
+        with pytest.raises(ValueError, match="different names"):
+            party.open(wrong).sum(pd.Series({"a": 2, "b": 3, "c" if party.index else "d": 4}))
+
+    q.run(bank)
+
+
+def test_sorting_does_not_hide_a_repeated_vector(q):
+    spec = quorate.Sum(dim=2, max_abs=100, parties=3, round_timeout_seconds=5)
+    first, second = q.create(spec), q.create(replace(spec, match_names=False))
+    values = [pd.Series({"z": 41 + index, "a": 17}) for index in range(3)]
+    q.run(lambda party: party.open(first).sum(values[party.index]))
+
+    def bank(party):
+        own = values[0] if party.index == 0 else values[party.index] + 9
+        with pytest.raises(quorate.Repeated if party.index == 0 else quorate.Error):
+            party.open(second).sum(own)
+        if party.index == 0:
+            q.aggregator.cancel(second)
+
+    q.run(bank)
+
+
+@pytest.mark.parametrize("estimator", [SGDClassifier(random_state=0), MLPClassifier((3,))])
+def test_federated_matches_columns_by_name(estimator):
+    table = pd.DataFrame(np.random.default_rng(0).normal(size=(90, 3)), columns=["c", "a", "b"])
+    orders = [["c", "a", "b"], ["a", "b", "c"], ["b", "c", "a"]]
+    with quorate.local(parties=3) as q:
+        job = q.create(quorate.Average(dim=16, rounds=3, parties=3))
+
+        def bank(party):
+            own = table[orders[party.index]]
+            rows = own.iloc[party.index :: 3]
+            model = Federated(estimator, party.open(job), classes=[False, True])
+            model.fit(rows, rows["c"] > 0)
+            return getattr(model, "predict_proba", None) or model.decision_function, own
+
+        scores = [score(own) for score, own in q.run(bank)]
+    assert np.allclose(scores[0], scores[1]) and np.allclose(scores[0], scores[2])
+
+
+def test_an_aggregator_without_match_names_gets_a_plain_job(q, monkeypatch):
+    ask = q.aggregator._ask
+
+    def released(method, path, body=None):
+        return ask(method, path, body and body.replace("match_names", "unknown_key"))
+
+    monkeypatch.setattr(q.aggregator, "_ask", released)
+    with pytest.warns(UserWarning, match="match_names"):
+        job = q.create(quorate.Sum(dim=1, max_abs=1, parties=3))
+    assert not q.parties[0].open(job).matches_names
+    with pytest.raises(quorate.Refused):
+        q.create(quorate.Sum(dim=1, max_abs=1, parties=3, match_names=True))
+
+
+def test_standard_and_old_arguments_give_the_old_keys():
+    new = quorate.Average(dim=1, parties=3, round_timeout_seconds=8, modulus_bits=32)
+    old = quorate.Average(dim=1, parties=3, collect_seconds=8, settings={"ring": 32})
+    assert new.to_dict() == old.to_dict()
+    assert (new.to_dict()["collect_seconds"], new.to_dict()["ring"], new.clip) == (8, 32, 64.0)
+    assert replace(new, collect_seconds=9).collect_seconds == 9
+
+    frame = pd.DataFrame({"x": np.linspace(0, 1, 200), "y": [0, 1] * 100})
+    schema = quorate.Schema.infer(frame, "y")
+    trees = quorate.Boost(schema, parties=3, validation_fraction=0.2, subsample=0.5, colsample=0.25)
+    options = {"row_share": 0.5, "column_share": 0.25}
+    assert (
+        trees.to_dict() == quorate.Boost(schema, parties=3, held_out=0.2, options=options).to_dict()
+    )
+    assert "sample" not in json.dumps(trees.to_dict())
+    with pytest.raises(ValueError, match="remove ring"):
+        quorate.Sum(
+            dim=1, max_abs=1, parties=3, settings={"ring": 32, "modulus_bits": 64}
+        ).to_dict()
