@@ -142,16 +142,17 @@ fn table(schema: &Schema, odd: &str, seed: u64) -> String {
         "many rows" => 1500,
         _ => 60,
     };
-    let names = schema.columns.iter().map(|column| &column.name).chain([&schema.target]);
-    let mut text = names.cloned().collect::<Vec<_>>().join(",") + "\n";
+    let mut text = schema.column_names().cloned().collect::<Vec<_>>().join(",") + "\n";
     for _ in 0..count {
         let mut cells: Vec<String> =
             schema.columns.iter().map(|column| cell(&column.kind, odd, &mut rng)).collect();
-        cells.push(match odd {
-            "other classes" => "zebra".to_owned(),
-            _ => one_of(&schema.classes, &mut rng)
-                .unwrap_or_else(|| (rng.next_u32() % 90).to_string()),
-        });
+        cells.extend(schema.has_target().then(|| {
+            match odd {
+                "other classes" => "zebra".to_owned(),
+                _ => one_of(&schema.classes, &mut rng)
+                    .unwrap_or_else(|| (rng.next_u32() % 90).to_string()),
+            }
+        }));
         text += &(cells.join(",") + "\n");
     }
     text
@@ -173,6 +174,10 @@ fn cell(kind: &ColumnKind, odd: &str, rng: &mut ChaCha20Rng) -> String {
     match kind {
         ColumnKind::Measure { of: Quantity::Days, .. } | ColumnKind::Weekday => day,
         ColumnKind::Month { .. } => day,
+        // Levels such as `18..30` hold numbers.
+        ColumnKind::Category { levels } if levels.iter().all(|level| level.contains("..")) => {
+            cell(&ColumnKind::Numeric { offset: 0.0, scale_log2: 9 }, odd, rng)
+        }
         ColumnKind::Category { levels } => one_of(levels, rng).unwrap_or_default(),
         ColumnKind::Numeric { offset, scale_log2 }
         | ColumnKind::Measure { offset, scale_log2, .. } => {

@@ -92,7 +92,10 @@ impl Table {
     pub fn doubt(&self, column: &Column) -> Option<String> {
         let position = self.position(&column.name).ok()?;
         match &column.kind {
-            ColumnKind::Category { .. } => None,
+            ColumnKind::Category { levels } => {
+                let has_ranges = levels.iter().any(|level| super::range(level).is_some());
+                has_ranges.then(|| self.doubt_of_numbers(position))?
+            }
             ColumnKind::Numeric { .. } | ColumnKind::Measure { of: Quantity::Number, .. } => {
                 self.doubt_of_numbers(position)
             }
