@@ -133,7 +133,7 @@ impl AuditSpec {
             _ => false,
         };
         if !fits || (&own.target, &own.classes) != (&self.schema.target, &self.schema.classes) {
-            let why = "the columns are those of the training, and one that says which rows were in it, unless it held some out";
+            let why = "the schema must have the columns of the training, and the column `member` unless the training had validation rows";
             return Err(WorkloadError::Missing(why));
         }
         match self.facts().real {
@@ -156,7 +156,9 @@ impl Summed for AuditSpec {
     }
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
-        Some("one row moves the thresholds of all others: an audit opens exact counts")
+        Some(
+            "an audit requires exact counts, because one row moves the thresholds of all other rows; remove [privacy]",
+        )
     }
 
     fn tells(&self) -> String {

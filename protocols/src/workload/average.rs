@@ -86,9 +86,10 @@ impl Summed for AverageSpec {
 
     fn noise_fault(&self, noise: &NoiseSpec) -> Option<&'static str> {
         if self.max_rows > 1 {
-            return Some("with noise every party counts the same: max_rows must be 1");
+            return Some("with noise all parties have the same weight, so max_rows must be 1");
         }
-        (noise.unit == Unit::Record).then_some("means hide parties, not records: unit = \"party\"")
+        (noise.unit == Unit::Record)
+            .then_some("means hide parties, not records; set unit = \"party\"")
     }
 
     fn tells(&self) -> String {

@@ -56,7 +56,7 @@ pub enum WorkloadError {
     #[error("{0} exclude each other")]
     Excluded(&'static str),
     /// A group of columns with one that has no values to count.
-    #[error("rows are counted by {0:?}, which is no category of the schema")]
+    #[error("rows are counted by {0:?}, which is not a category of the schema")]
     Group(String),
     /// The same name twice.
     #[error("{what} {name:?} appears twice")]

@@ -83,7 +83,7 @@ impl CompareSpec {
         old.check()?;
         new.check()?;
         if joined(old, new)? != self.schema {
-            return Err(WorkloadError::Missing("the schema has the columns of both models"));
+            return Err(WorkloadError::Missing("the schema must have the columns of both models"));
         }
         if old.workload.real_target() != new.workload.real_target() {
             let why =
@@ -102,7 +102,8 @@ fn joined(old: &ScoredModel, new: &ScoredModel) -> Result<Schema, WorkloadError>
         return Err(none);
     };
     if (&own.target, &own.classes) != (&other.target, &other.classes) {
-        let why = "models are compared that predict the same column, with the same classes in the same order";
+        let why =
+            "both models must predict the same column, with the same classes in the same order";
         return Err(WorkloadError::Missing(why));
     }
     let mut schema = own.clone();
@@ -123,7 +124,7 @@ impl Summed for CompareSpec {
     }
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
-        Some("noise would hide the difference of two models: compare them without [privacy]")
+        Some("noise would hide the difference of two models; compare them without [privacy]")
     }
 
     fn tells(&self) -> String {

@@ -252,7 +252,7 @@ impl EvaluateSpec {
                         && self.schema.columns.starts_with(&own.columns)
                 });
                 if own.is_none() {
-                    let why = "the schema begins with the model's columns, and has its target and classes";
+                    let why = "the schema must begin with the model's columns, and have its target and classes";
                     return Err(WorkloadError::Missing(why));
                 }
             }
@@ -264,7 +264,7 @@ impl EvaluateSpec {
                     matches!((parts.next(), parts.next()), (Some(Part::Number { .. }), None))
                 });
                 if !is_number || self.schema.classes.len() != 2 {
-                    let why = "score is a column of numbers, the probabilities of the second of two classes";
+                    let why = "score must name a numeric column with the probability of the second of two classes";
                     return Err(WorkloadError::Missing(why));
                 }
             }
@@ -280,7 +280,7 @@ impl EvaluateSpec {
             return Err(WorkloadError::Group(name.clone()));
         }
         if !self.groups.is_empty() && self.schema.classes.len() != 2 {
-            return Err(WorkloadError::Missing("groups are compared where there are two classes"));
+            return Err(WorkloadError::Missing("groups requires a target with two classes"));
         }
         within("bins", u64::from(self.bins), 2, u64::from(FINE_BINS))?;
         real("alert_at", self.alert_at, 1e-6, 1.0 - 1e-6)?;

@@ -614,7 +614,7 @@ impl Workload {
         match self {
             Self::Robust(spec) if spec.norms() > 0 && floor < least => Some(format!(
                 "robust.by = \"legato\" sums how much each party changes the model, and the squares of that: {floor} \
-                 parties are too few to hide what one of them adds. Let quorum be at least {least}, or leave out robust.by"
+                 parties are too few to hide what one of them adds. Set quorum to at least {least}, or remove robust.by"
             )),
             _ => None,
         }

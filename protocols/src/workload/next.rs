@@ -122,7 +122,7 @@ impl NextSpec {
         if fits {
             return Ok(());
         }
-        Err(WorkloadError::Missing("the model to go on from does not fit the training"))
+        Err(WorkloadError::Missing("the model to continue from does not fit the training"))
     }
 }
 
@@ -166,7 +166,7 @@ impl Summed for NextSpec {
     }
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
-        Some("a training with noise begins anew: go on without [privacy]")
+        Some("a training with noise cannot continue from a model; remove [privacy]")
     }
 
     fn tells(&self) -> String {

@@ -320,7 +320,7 @@ impl Summed for TuneSpec {
     }
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
-        Some("losses of so few parties would drown in noise: tune without [privacy]")
+        Some("noise would hide the losses of so few parties; tune without [privacy]")
     }
 
     fn tells(&self) -> String {

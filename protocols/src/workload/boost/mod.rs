@@ -606,7 +606,7 @@ impl Summed for BoostSpec {
             return Some("trees hide records, not parties");
         }
         if self.sketch {
-            return Some("with noise no sketch is opened: sketch = false");
+            return Some("a job with noise cannot use a sketch; set sketch = false");
         }
         if self.held_out_permille > 0 {
             return Some(
@@ -614,9 +614,10 @@ impl Summed for BoostSpec {
             );
         }
         if self.pair_bits > 0 {
-            return Some("with noise each sum has a word of its own: pair_bits = 0");
+            return Some("with noise each sum needs its own word; set pair_bits = 0");
         }
-        (noise.mechanism == Mechanism::Laplace).then_some("sums of gradients take Gaussian noise")
+        (noise.mechanism == Mechanism::Laplace)
+            .then_some("sums of gradients require Gaussian noise")
     }
 
     fn tells(&self) -> String {

@@ -47,7 +47,7 @@ impl EvaluatedSpec {
     pub(in crate::workload) fn check(&self) -> Result<(), WorkloadError> {
         self.train.check()?;
         if self.train.steps.is_some() {
-            return Err(WorkloadError::Excluded("exact counts of held-out rows and steps"));
+            return Err(WorkloadError::Excluded("validation_fraction and steps"));
         }
         within("held_out_permille", u64::from(self.held_out_permille), 10, 500)?;
         within("values of a round", PayloadSpec::exact(self.payload(1)).dim(), 1, MAX_DIM)
@@ -99,7 +99,7 @@ impl Summed for EvaluatedSpec {
     }
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
-        Some("weights and held-out counts carry no noise: let the job take clipped steps")
+        Some("weights and validation counts carry no noise; use clipped steps ([train.steps])")
     }
 
     fn tells(&self) -> String {

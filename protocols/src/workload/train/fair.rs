@@ -85,7 +85,7 @@ impl FairSpec {
         // What pulls a row by a penalty depends on all rows of its party, and the change of a party's weights is no sum of rows.
         let of_records = self.train.steps.is_none_or(|steps| steps.unit == Unit::Record);
         if !of_records || self.train.steps.is_some() && self.fair.by == FairBy::Penalty {
-            let why = "with steps only rows can be weighed: take fair.by = \"weights\" and steps.unit = \"record\"";
+            let why = "with steps only rows can be weighted; set fair.by = \"weights\" and steps.unit = \"record\"";
             return Err(WorkloadError::Missing(why));
         }
         if self.groups().is_none() {
@@ -96,7 +96,8 @@ impl FairSpec {
         let is_two = self.train.schema.classes.len() == 2;
         let has_chances = !matches!(self.train.model, ModelSpec::Svm { .. });
         if self.fair.by == FairBy::Penalty && !(is_two && has_chances) {
-            let why = "the penalty is for probabilities of two classes: take fair.by = \"weights\"";
+            let why =
+                "the penalty requires probabilities of two classes; set fair.by = \"weights\"";
             return Err(WorkloadError::Missing(why));
         }
         Ok(())

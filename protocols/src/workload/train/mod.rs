@@ -443,15 +443,15 @@ impl Summed for TrainSpec {
 
     fn noise_fault(&self, noise: &NoiseSpec) -> Option<&'static str> {
         match &self.steps {
-            None => Some("averaged weights carry no noise: let the job take clipped steps"),
-            Some(steps) if steps.unit != noise.unit => {
-                Some("the steps clip another unit than the one that the noise hides")
-            }
+            None => Some("averaged weights carry no noise; use clipped steps ([train.steps])"),
+            Some(steps) if steps.unit != noise.unit => Some(
+                "the steps clip another unit than the noise hides; set steps.unit to privacy.unit",
+            ),
             Some(steps) if steps.clip != noise.clip => {
                 Some("clip must be the same for the steps and the noise")
             }
             Some(_) if noise.mechanism == Mechanism::Laplace => {
-                Some("steps are clipped by their L2 norm: their noise is Gaussian")
+                Some("steps are clipped by their L2 norm, so their noise must be Gaussian")
             }
             Some(_) => None,
         }

@@ -67,10 +67,12 @@ impl RobustSpec {
         let rounds = u64::from(self.facts().rounds);
         within("rounds of all groups", rounds, 1, u64::from(super::MAX_ROUNDS))?;
         match (self.robust.groups, self.robust.by) {
-            (2, _) => Err(WorkloadError::Missing("two groups have no median: take 3 or more")),
-            (1, RobustBy::TrimmedMean) => {
-                Err(WorkloadError::Missing("a trimmed mean is one of groups: take 3 or more"))
-            }
+            (2, _) => Err(WorkloadError::Missing(
+                "two groups have no median; set robust.groups to 3 or more",
+            )),
+            (1, RobustBy::TrimmedMean) => Err(WorkloadError::Missing(
+                "a trimmed mean requires groups; set robust.groups to 3 or more",
+            )),
             (2.., RobustBy::Legato) => Err(WorkloadError::Excluded("LEGATO and groups")),
             _ => Ok(()),
         }
@@ -262,7 +264,7 @@ impl Summed for RobustSpec {
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
         Some(
-            "averaged weights carry no noise: take steps with unit = \"party\", which are clipped, too",
+            "averaged weights carry no noise; use steps with unit = \"party\", which are clipped, too",
         )
     }
 
