@@ -2,7 +2,6 @@
 
 use anyhow::{Result, ensure};
 use quorate_client::api::JobSpec;
-use quorate_client::trainer::Vectors;
 use quorate_client::values::VectorLayout;
 
 use crate::harness::{Deployment, PATIENCE};
@@ -20,12 +19,12 @@ async fn plain_vectors_keep_their_length() -> Result<()> {
     let mut running = Vec::new();
     for number in 1..=3 {
         let party = world.connect(world.config(&format!("p{number}"))?).await?;
-        let trainer = Vectors(move |_| Ok(vec![number, -1]));
-        running.push(tokio::spawn(async move { party.run(job, trainer).await }));
+        let vector = move |_| Ok(vec![number, -1]);
+        running.push(tokio::spawn(async move { party.sum(job, vector).await }));
     }
     for task in running {
-        let finished = tokio::time::timeout(PATIENCE, task).await???;
-        assert_eq!(finished.sums[0].values, [6, -3]);
+        let sums = tokio::time::timeout(PATIENCE, task).await???;
+        assert_eq!(sums[0].values, [6, -3]);
     }
     Ok(())
 }
