@@ -8,6 +8,7 @@ use pyo3::{PyTypeInfo, create_exception};
 use quorate_client::api::JobOutcome;
 use quorate_client::party::PartyError;
 use quorate_client::transport::CallError;
+use quorate_client::vectors::EngineError;
 use quorate_protocols::refusal::{Code, Refusal};
 
 create_exception!(
@@ -113,6 +114,16 @@ pub(crate) fn of_party(py: Python<'_>, error: &PartyError) -> PyErr {
         PartyError::Call(call) => of_call(py, call),
         PartyError::NameTaken { .. } => coded::<Refused>(py, "NAME_TAKEN", error.to_string()),
         other => misused(py, other),
+    }
+}
+
+/// Converts the error of a round of vectors. Different names or shapes have the code `WRONG_LENGTH`.
+pub(crate) fn of_round(py: Python<'_>, error: &PartyError) -> PyErr {
+    match error {
+        PartyError::Engine(EngineError::Refused(Refusal { code: Code::WrongLength, .. })) => {
+            coded::<Error>(py, Code::WrongLength.as_str(), error.to_string())
+        }
+        other => of_party(py, other),
     }
 }
 

@@ -7,7 +7,7 @@ use pyo3::prelude::*;
 use quorate_client::party::{Mean, PartyError};
 use quorate_client::values::{Values, VectorLayout};
 
-use crate::errors::{misused, of_party};
+use crate::errors::{misused, of_party, of_round};
 use crate::waiting::{Waits, threads};
 
 /// Round, members, and rows behind a mean.
@@ -117,7 +117,7 @@ impl Rounds {
         let (values, out) = (Numbers::of(values)?, PyBuffer::<i64>::get(out)?);
         self.with(py, |rounds| {
             let sum = self.waits.wait(py, rounds.sum(values.values()))?;
-            let sum = sum.map_err(|error| of_party(py, &error))?;
+            let sum = sum.map_err(|error| of_round(py, &error))?;
             out.copy_from_slice(py, &sum.values)?;
             Ok((sum.round, sum.members.iter().map(ToString::to_string).collect()))
         })
@@ -150,7 +150,7 @@ impl Rounds {
                     return Err(misused(py, "a mean is of real numbers: float32 or float64"));
                 }
             };
-            mean.map(told).map_err(|error| of_party(py, &error))
+            mean.map(told).map_err(|error| of_round(py, &error))
         })
     }
 
