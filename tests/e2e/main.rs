@@ -10,6 +10,7 @@ mod endings;
 mod fit;
 mod harness;
 mod held_out;
+mod histogram;
 mod hostile;
 mod jobs;
 mod judged;

@@ -347,6 +347,6 @@ fn one_row_moves_no_sum_further_than_its_noise_is_sized_for() -> Result<()> {
         }
         tried.push(file);
     }
-    ensure!(tried.len() > 3, "{tried:?}");
+    ensure!(tried.len() > 3 && tried.contains(&"histogram".to_owned()), "{tried:?}");
     Ok(())
 }

@@ -36,6 +36,7 @@ macro_rules! list_workloads {
             Compare(CompareSpec) is Evaluate, rows in compare(CompareSpec);
             SumByName(ByName<SumSpec>) is Sum, vectors;
             AverageByName(ByName<AverageSpec>) is Average, vectors;
+            Histogram(HistogramSpec) is Stats, rows mod histogram(HistogramTable);
         }
     };
 }

@@ -25,7 +25,7 @@ Counts are exact, so a combination with few rows reveals those rows. Do not requ
 know. The accuracy of quantiles is relative to the centre of a column's declared range, so use 0 as the centre for
 amounts. A column with missing values has no correlations.
 
-`[privacy]` is rejected. For counts with noise, use `[bayes]`, or a `[sum]` of your own counts.
+`[privacy]` is rejected. For counts with noise, use [`[histogram]`](#histogram), `[bayes]`, or a `[sum]` of your own counts.
 ",
 };
 
@@ -134,7 +134,7 @@ impl Summed for StatsSpec {
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
         Some(
-            "sums of products would need so much noise that no count is left: ask for [bayes] or [sum]",
+            "[stats] does not support [privacy], because its sums of products would need too much noise; use [histogram]",
         )
     }
 
