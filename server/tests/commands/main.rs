@@ -11,6 +11,7 @@ use serde_json::Value;
 mod alerts;
 mod audit;
 mod console;
+mod job_keys;
 mod login;
 mod neighbours;
 mod proxy;

@@ -1,0 +1,81 @@
+//! The standard names of job keys as flags, and a workload that has no command-line code of its own.
+
+use quorate_client::api::RENAMED_KEYS;
+use serde_json::{Value, json};
+
+use super::{Deployment, Running};
+
+/// Creates a job, runs it with three banks, and returns its id and its result.
+fn run_job(world: &Deployment, arguments: &str) -> (String, Value) {
+    for bank in 0..3 {
+        let row =
+            |row: usize| format!("{},{}\n", (row * 7 + bank) % 100, ["no", "no", "yes"][row % 3]);
+        world.file(
+            &format!("{bank}.csv"),
+            &format!("age,fraud\n{}", (0..300).map(row).collect::<String>()),
+        );
+    }
+    world.file("s.toml", &world.run("schema infer 0.csv --target fraud"));
+    let mut job = String::new();
+    world.until(|| {
+        let output = world.attempt(&format!("job create {arguments}"));
+        job = super::text(&output.stdout).trim().to_owned();
+        output.status.success()
+    });
+    let start = |bank| {
+        let data = world.dir.path().join(format!("{bank}.csv"));
+        world.spawn(&format!("bank-{bank}"), &data, &["--job", &job])
+    };
+    assert!([0, 1, 2].map(start).iter_mut().all(Running::ends), "{}", world.status(&job));
+    let result = world.run(&format!("job result {job} --json --out model.json"));
+    (job, serde_json::from_str(&result).unwrap())
+}
+
+#[test]
+fn flags_set_the_standard_keys_and_written_files_use_them() {
+    let world = Deployment::start();
+    let flags = "--subsample 0.5 --colsample 1 --validation-fraction 0.2 --pad-cipher chacha20";
+    let (job, result) = run_job(&world, &format!("--train s.toml --parties 3 --rounds 1 {flags}"));
+    let trees = &result["workload"]["boost"];
+    assert_eq!((&trees["row_share"], &trees["held_out_permille"]), (&json!(0.5), &json!(200)));
+    for command in ["unlearn", "erase"] {
+        world.run(&format!("job {command} {job} --party bank-0 --out {command}.toml"));
+        let written =
+            std::fs::read_to_string(world.dir.path().join(format!("{command}.toml"))).unwrap();
+        assert!(written.contains("\nsubsample = 0.5\n"), "{written}");
+    }
+    for (flag, key) in [
+        ("--modulus-bits 16", "modulus_bits"),
+        ("--pad-cipher rc4", "pad_cipher"),
+        ("--round-timeout-seconds=-1", "round_timeout_seconds"),
+        ("--straggler-grace-seconds=-1", "straggler_grace_seconds"),
+        ("--colsample 2", "colsample"),
+        ("--held-out 0.9", "validation_fraction"),
+    ] {
+        let error = world.fail(&format!("job create --train s.toml --parties 3 {flag}"));
+        assert!(error.contains(key), "{flag}: {error}");
+    }
+    let help = world.run("job create --help");
+    for (old, new) in RENAMED_KEYS {
+        let is_listed = |key: &str| help.contains(&format!("--{} ", key.replace('_', "-")));
+        assert!(is_listed(new) && !is_listed(old), "{new}: {help}");
+    }
+}
+
+#[test]
+fn a_histogram_has_a_result_and_a_card() {
+    let world = Deployment::start();
+    world.file(
+        "h.toml",
+        "title = 'ages'\nmax_parties = 3\nquorum = 3\n[histogram]\ncolumn = 'age'\nedges = [25]",
+    );
+    let (job, result) = run_job(&world, "h.toml");
+    assert_eq!(result["histogram"]["counts"], json!([225, 675, 0]));
+    let shown = world.run(&format!("job result {job}"));
+    assert!(
+        shown.lines().any(|line| line.starts_with("25..") && line.ends_with(" 675")),
+        "{shown}"
+    );
+    let card = world.run("card model.json");
+    assert!(card.contains("Kind: histogram") && !card.contains("Predicts"), "{card}");
+}
