@@ -3,12 +3,14 @@
 mod average;
 mod boost;
 mod budget;
+mod by_name;
 mod companions;
 mod counted;
 mod endings;
 mod fit;
 mod harness;
 mod held_out;
+mod histogram;
 mod hostile;
 mod jobs;
 mod judged;

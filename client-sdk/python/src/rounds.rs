@@ -5,9 +5,9 @@ use std::sync::{Mutex, PoisonError, TryLockError};
 use pyo3::buffer::{Element, PyBuffer, PyUntypedBuffer};
 use pyo3::prelude::*;
 use quorate_client::party::{Mean, PartyError};
-use quorate_client::values::Values;
+use quorate_client::values::{Values, VectorLayout};
 
-use crate::errors::{misused, of_party};
+use crate::errors::{misused, of_party, of_round};
 use crate::waiting::{Waits, threads};
 
 /// Round, members, and rows behind a mean.
@@ -91,6 +91,22 @@ impl Rounds {
         self.with(py, |rounds| Ok((rounds.next_round(), rounds.is_open())))
     }
 
+    /// Sets the hash of the next vector's names and shapes, and its values before they were sorted.
+    #[pyo3(signature = (hash, unsorted=None))]
+    fn set_layout(
+        &self,
+        py: Python<'_>,
+        hash: u32,
+        unsorted: Option<&Bound<'_, PyAny>>,
+    ) -> PyResult<()> {
+        let unsorted = unsorted.map(Numbers::of).transpose()?;
+        let layout = VectorLayout::new(hash, unsorted.as_ref().map(Numbers::values));
+        self.with(py, |rounds| {
+            rounds.set_layout(layout);
+            Ok(())
+        })
+    }
+
     /// Gives a vector to a sum and puts the sum into `out`.
     fn sum(
         &self,
@@ -101,7 +117,7 @@ impl Rounds {
         let (values, out) = (Numbers::of(values)?, PyBuffer::<i64>::get(out)?);
         self.with(py, |rounds| {
             let sum = self.waits.wait(py, rounds.sum(values.values()))?;
-            let sum = sum.map_err(|error| of_party(py, &error))?;
+            let sum = sum.map_err(|error| of_round(py, &error))?;
             out.copy_from_slice(py, &sum.values)?;
             Ok((sum.round, sum.members.iter().map(ToString::to_string).collect()))
         })
@@ -134,7 +150,7 @@ impl Rounds {
                     return Err(misused(py, "a mean is of real numbers: float32 or float64"));
                 }
             };
-            mean.map(told).map_err(|error| of_party(py, &error))
+            mean.map(told).map_err(|error| of_round(py, &error))
         })
     }
 
