@@ -6,8 +6,9 @@
 //!
 //! # Security
 //! The copies lie in the party's store in the clear, as plaintexts do. A row that has left the file, such as that of a customer
-//! who demanded erasure, leaves the copy within 30 days: then the copy loses this row and many others at once.
+//! who demanded erasure, leaves the copy in the first job 30 days after the party noticed it. The copy then loses many other rows, too.
 
+mod agreed;
 mod trained;
 
 use std::ops::Range;
@@ -105,10 +106,8 @@ type Remembered = (Table, Option<String>);
 struct Near {
     at: usize,
     difference: Difference,
-    /// Whether the copy has gained columns since it was stored.
+    /// Whether the table has columns that the copy lacks.
     is_wider: bool,
-    /// Whether all other versions differ in many rows.
-    is_only: bool,
     /// Rows that the table has fewer than the copy.
     deleted: usize,
 }
@@ -120,7 +119,8 @@ const MAY_WAIT: &str = "this table differs from those that the party gave before
 /// What the owner is told if the store has lost its copies.
 const NO_COPIES: &str = "this party took part in earlier sums, but its store has no copy of those tables, for example after a new \
     installation. So this table counts as a changed one, and needs two other parties with changed tables. If it is the same \
-    table as in your last job, there is no change to show, and you can safely add --seen-alone for this job";
+    table as in your last job, there is no change to show, and you can add --seen-alone for this job. That flag also lets the \
+    others continue without this party, which reveals its figures";
 
 impl Near {
     /// Tells the owner that the job gets this copy, which was given so many `days` ago.
@@ -134,7 +134,7 @@ impl Near {
             "{rows} rows of the table have changed since it was given {days} days ago. This job gets the table as it was then, \
              because so small a change would show in the difference of two results.{deleted} The change counts as soon as three \
              parties have {LEAST_ROWS} changed rows each. To let it count now, agree with --seen-alone that the others may learn \
-             these rows"
+             these rows, in all columns"
         )
     }
 }
@@ -211,6 +211,8 @@ impl TableMemory {
         // After a restart, or if the job has asked for an earlier version.
         let of_job = |version: &&Version| Some(version.number) == given.version;
         if let Some(version) = known.all.iter().find(of_job) {
+            let agreed = self.agreed().await?.filter(|_| self.seen_alone);
+            let version = agreed.as_ref().unwrap_or(version);
             let table = if version.hash == hash {
                 table
             } else {
@@ -229,7 +231,8 @@ impl TableMemory {
         let (number, remembered) = match self.nearest(&known.all, &table, hash).await? {
             Some(near) if near.difference.rows == 0 => {
                 if near.is_wider {
-                    self.replace(&mut known, near.at, &table).await?;
+                    let wider = self.read(&known.all[near.at], &table).await?;
+                    self.replace(&mut known, near.at, &wider).await?;
                 }
                 (known.all[near.at].number, (table, None))
             }
@@ -266,16 +269,8 @@ impl TableMemory {
             Some(near) => {
                 let (deleted, number) = (near.deleted, known.all[near.at].number);
                 let note = (deleted > 0).then(|| format!("{deleted} rows that you have deleted do not count in this job. The others may learn them from the results, as you agreed"));
-                // The owner agrees to show this change, so it needs no companions. A new version would stand after all later
-                // tables, and part those of the other parties from their companions.
-                if near.is_only && !self.in_use().await?.contains(&number) {
-                    self.replace(&mut known, near.at, &table).await?;
-                    known.all[near.at].missing_since_ms = 0;
-                    (number, (table, note))
-                } else {
-                    known.all.push(self.keep(next, &table, false).await?);
-                    (next, (table, note))
-                }
+                self.keep_agreed(number, &table).await?;
+                (number, (table, note))
             }
             None => {
                 let has_lost = known.all.is_empty() && self.known.is_some() && !self.seen_alone;
@@ -323,12 +318,17 @@ impl TableMemory {
         Ok(given.unwrap_or_else(|| GivenTable::of(self.id)))
     }
 
-    /// Stores what is known now, and then erases the copies that nobody needs.
-    async fn store(&self, mut known: Versions, given: GivenTable) -> anyhow::Result<()> {
+    /// Stores the versions together with the table that this job gets.
+    async fn store(&self, known: Versions, given: GivenTable) -> anyhow::Result<()> {
+        let batch = self.note_training(given.version).put_record(GIVEN, &self.job, encode(&given));
+        self.store_versions(known, batch).await
+    }
+
+    /// Stores the versions together with `batch`, and then erases the copies that no job needs.
+    async fn store_versions(&self, mut known: Versions, batch: Batch) -> anyhow::Result<()> {
         let write =
             |known: &Versions| Batch::new().put_record(TABLES, &self.data_set, encode(known));
-        let batch = write(&known).put_record(GIVEN, &self.job, encode(&given));
-        self.store.commit(batch.and(self.note_training(given.version))).await?;
+        self.store.commit(write(&known).and(batch)).await?;
         if known.garbage.is_empty() {
             return Ok(());
         }
@@ -375,7 +375,7 @@ impl TableMemory {
         hash: Hash,
     ) -> anyhow::Result<Option<Near>> {
         let least = LEAST_ROWS.min(table.rows()).max(1);
-        let (mut nearest, mut near_ones) = (None::<Near>, 0);
+        let mut nearest = None::<Near>;
         for (at, version) in versions.iter().enumerate().rev() {
             let most = nearest.as_ref().map_or(least, |near| near.difference.rows);
             // A comparison reads the whole copy. Tables differ in at least as many rows as their sizes do.
@@ -387,17 +387,16 @@ impl TableMemory {
                 true => (Difference { rows: 0, removed: 0 }, table.rows()),
                 false => self.compare(version, table).await?,
             };
-            near_ones += usize::from(difference.rows < least);
             if difference.rows < most {
-                let is_wider = version.columns < table.header().len();
+                let is_wider = version.hash != hash && !self.has_columns(version, table).await?;
                 let deleted = rows.saturating_sub(table.rows());
-                nearest = Some(Near { at, difference, is_wider, is_only: false, deleted });
+                nearest = Some(Near { at, difference, is_wider, deleted });
             }
             if difference.rows == 0 {
                 break;
             }
         }
-        Ok(nearest.map(|near| Near { is_only: near_ones == 1, ..near }))
+        Ok(nearest)
     }
 
     /// Returns the number of rows of a version's copy, if it was recorded.
@@ -411,6 +410,13 @@ impl TableMemory {
         let bulk = Bulk::from_record(&version.copy)?;
         let chunks = 0..chunk_count(bulk.info().len);
         Ok((BulkReader::new(self.store.blobs(), &self.space(version), bulk), chunks))
+    }
+
+    /// Returns whether the copy of a version has all columns of `table`, by their names.
+    async fn has_columns(&self, version: &Version, table: &Table) -> anyhow::Result<bool> {
+        let mut decoder = TableCopyDecoder::default();
+        decoder.push(&self.open(version)?.0.chunk(0).await?);
+        Ok(decoder.has_columns_of(table))
     }
 
     /// Returns how `table` differs from the copy of a version, and the number of rows in that copy.
@@ -482,7 +488,7 @@ impl TableMemory {
         Ok(Version { copy: writer.finish().await?.to_record(), ..version })
     }
 
-    /// Stores the copy of a version anew, if it has gained columns or its owner agrees to show a change.
+    /// Replaces the copy of a version by one with more columns.
     async fn replace(&self, known: &mut Versions, at: usize, copy: &Table) -> anyhow::Result<()> {
         let Some(old) = known.all.get(at).cloned() else { return Ok(()) };
         let new = self.keep(old.number, copy, old.erases).await?;

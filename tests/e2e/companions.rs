@@ -19,6 +19,8 @@ use quorate_protocols::workload::{
 
 use crate::harness::{Deployment, PATIENCE, name};
 
+const HEADER: &str = "amount,region,fraud";
+
 type Row = (u32, &'static str, &'static str);
 
 /// Customers of a bank: those of one month and bank are no others'.
@@ -37,6 +39,7 @@ struct Consortium {
     dir: tempfile::TempDir,
     /// The tables as their banks have them.
     tables: Vec<Vec<Row>>,
+    header: &'static str,
     spec: StatsSpec,
 }
 
@@ -63,20 +66,21 @@ impl Consortium {
             world: Deployment::start().await?,
             dir: tempfile::tempdir()?,
             tables: (0..banks).map(|bank| customers(bank, 0, 400)).collect(),
+            header: HEADER,
             spec: StatsSpec { schema, by: Vec::new(), max_rows: 10_000 },
         })
     }
 
-    fn text(rows: &[Row]) -> String {
+    fn text(&self, rows: &[Row]) -> String {
         let lines =
             rows.iter().map(|(amount, region, fraud)| format!("{amount},{region},{fraud}\n"));
-        std::iter::once("amount,region,fraud\n".to_owned()).chain(lines).collect()
+        std::iter::once(format!("{}\n", self.header)).chain(lines).collect()
     }
 
     /// The statistics of some tables on one pile.
     fn pooled(&self, tables: &[&Vec<Row>]) -> Result<Vec<i64>> {
         let all: Vec<Row> = tables.iter().flat_map(|rows| rows.iter().copied()).collect();
-        let table = Table::parse(Self::text(&all).as_bytes())?;
+        let table = Table::parse(self.text(&all).as_bytes())?;
         let rows: Vec<usize> = (0..table.rows()).collect();
         Ok(stats::sums(&self.spec, &Dataset::new(&table, &self.spec.schema, &rows)?)?)
     }
@@ -134,7 +138,7 @@ impl Consortium {
 
     fn file(&self, bank: usize) -> Result<PathBuf> {
         let file = self.dir.path().join(format!("{bank}.csv"));
-        std::fs::write(&file, Self::text(&self.tables[bank]))?;
+        std::fs::write(&file, self.text(&self.tables[bank]))?;
         Ok(file)
     }
 }
@@ -341,4 +345,34 @@ async fn a_party_rejects_an_aggregator_that_turns_old() -> Result<()> {
     let error = brought.err().context("the party takes part")?.to_string();
     ensure!(error.contains("reports an older version"), "{error}");
     Ok(())
+}
+
+/// Consent to show a small change lasts only if a sum has shown the change.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_that_no_sum_has_shown_waits_again() -> Result<()> {
+    let mut banks = Consortium::of(4).await?;
+    let four = [0, 1, 2, 3];
+    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
+    banks.job("first", &four, 4, &[]).await?;
+    banks.tables[0][5].0 += 1;
+    // This job fails, because it would expose bank 3.
+    agree(&banks.job("agreed", &[0, 1, 2], 3, &[0]).await?.1, &[], &before)?;
+    let (_, ends) = banks.job("not agreed", &four, 4, &[]).await?;
+    assert_eq!(notes(&ends), [0]);
+    agree(&ends, &four, &before)
+}
+
+/// A column that takes the place of another one must enter the copy, or its changes would never be noticed.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_in_a_swapped_column_waits() -> Result<()> {
+    let mut banks = Consortium::of(3).await?;
+    let (three, mut narrow) = ([0, 1, 2], banks.spec.clone());
+    narrow.schema.columns.remove(0);
+    banks.header = "note,region,fraud";
+    banks.run("narrow", Workload::Stats(narrow), (&three, 3), &[]).await?;
+    banks.header = HEADER;
+    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
+    agree(&banks.job("first", &three, 3, &[]).await?.1, &three, &before)?;
+    banks.tables[0][5].0 += 1;
+    agree(&banks.job("second", &three, 3, &[]).await?.1, &three, &before)
 }

@@ -203,6 +203,10 @@ impl<'a> Run<'a> {
                     self.check_left_out().await?;
                 }
                 let rounds = self.machine.next_round();
+                if let Some(memory) = &memory {
+                    let has_shown = !self.machine.takes_over();
+                    memory.end_job(has_shown).await.map_err(PartyError::Training)?;
+                }
                 self.sweep().await?;
                 if outcome == Outcome::Done {
                     if self.manifest.workload.holds_out() {

@@ -1,5 +1,6 @@
 //! Generates `docs/old-names.md`, and checks that old names keep working but appear nowhere else.
 
+use quorate_client::api::RENAMED_KEYS;
 use std::collections::BTreeMap;
 
 use clap::{CommandFactory as _, Parser as _};
@@ -8,18 +9,6 @@ use quorate_server::http::observe::METRICS;
 
 use crate::commands::list_commands;
 use crate::{check_page, format_code, format_table, read_file, repository_path};
-
-/// The old and the new name of each renamed job key.
-const RENAMED_KEYS: &[(&str, &str)] = &[
-    ("collect_seconds", "round_timeout_seconds"),
-    ("grace_seconds", "straggler_grace_seconds"),
-    ("suite", "pad_cipher"),
-    ("ring", "modulus_bits"),
-    ("held_out", "validation_fraction"),
-    ("holder", "label_holder"),
-    ("row_share", "subsample"),
-    ("column_share", "colsample"),
-];
 
 /// Coined terms that have no ordinary meaning in the docs, each with its standard term.
 const OLD_TERMS: &[(&str, &str)] = &[

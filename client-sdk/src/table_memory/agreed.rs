@@ -1,0 +1,58 @@
+//! Small changes of a table that the owner has agreed to show in one job.
+//!
+//! Such a change gets no version of its own. A new version would come after all later tables and separate the other parties'
+//! tables from their companions. It could also pass for a companion of other changes, although it hides nothing.
+//!
+//! The changed table is stored for that job only. It replaces the version's copy once a sum has shown the change.
+
+use quorate_protocols::wire::{decode_own, encode};
+
+use super::{TableMemory, Version};
+use crate::store::Batch;
+use crate::table::Table;
+
+/// Kind of the records with the changed table of a job, by the job's id.
+const AGREED: &str = "table-agreed";
+
+impl TableMemory {
+    /// Stores `table` as this job's variant of version `number`.
+    pub(super) async fn keep_agreed(&self, number: u32, table: &Table) -> anyhow::Result<()> {
+        let changed = self.keep(number, table, false).await?;
+        Ok(self.store.commit(Batch::new().put_record(AGREED, &self.job, encode(&changed))).await?)
+    }
+
+    /// Returns this job's changed table, if it has one.
+    pub(super) async fn agreed(&self) -> anyhow::Result<Option<Version>> {
+        let record = self.store.get_record(AGREED, &self.job).await?;
+        Ok(record.map(|record| decode_own(&record)).transpose()?)
+    }
+
+    /// Ends the job's use of its changed table. Later jobs get that table only if this job `has_shown` the change.
+    pub(crate) async fn end_job(&self, has_shown: bool) -> anyhow::Result<()> {
+        let _turn = self.turn.lock().await;
+        let Some(changed) = self.agreed().await? else { return Ok(()) };
+        let mut known = self.versions().await?;
+        // Another running job must keep its table to the end.
+        let jobs = self.in_use().await?.iter().filter(|used| **used == changed.number).count();
+        let old = known.all.iter_mut().find(|version| version.number == changed.number);
+        let unused = match old.filter(|_| has_shown && jobs < 2) {
+            Some(old) => {
+                let new = Version { given_ms: old.given_ms, erases: old.erases, ..changed };
+                std::mem::replace(old, new)
+            }
+            None => changed,
+        };
+        // Equal tables share one copy.
+        let mut needed = known.all.clone();
+        for (job, record) in self.store.list_records(AGREED, "").await? {
+            needed.extend((job != self.job).then(|| decode_own::<Version>(&record)).transpose()?);
+        }
+        if needed
+            .iter()
+            .all(|version| (version.number, version.hash) != (unused.number, unused.hash))
+        {
+            known.garbage.push(self.space(&unused));
+        }
+        self.store_versions(known, Batch::new().del_record(AGREED, &self.job)).await
+    }
+}
