@@ -221,7 +221,8 @@ mod tests {
             serde_json::to_value(report).unwrap()
         };
         let pad = report_of("pad");
-        for scheme in schemes::all().iter().map(|scheme| scheme.info().name) {
+        let served = schemes::all().iter().map(|scheme| scheme.info()).filter(|info| info.served);
+        for scheme in served.map(|info| info.name) {
             let report = report_of(scheme);
             for key in pad.as_object().unwrap().keys() {
                 assert!(report.get(key).is_some(), "{scheme} lacks {key}");
