@@ -245,7 +245,7 @@ mod tests {
             // One that runs already goes on.
             assert_eq!(job.check(), Ok(()));
             let why = job.check_new().unwrap_err().detail;
-            assert!(why.contains(&format!("quorum be at least {}", colluders + 4)), "{why}");
+            assert!(why.contains(&format!("quorum to at least {}", colluders + 4)), "{why}");
             assert_eq!(legato(colluders + 4, colluders).check_new(), Ok(()));
         }
     }
