@@ -3,7 +3,7 @@
 use std::hint::black_box;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use quorate_crypto::dp::{DiscreteGaussian, DiscreteLaplace, PolyaShare, Ratio, Rotation};
+use quorate_crypto::dp::{DiscreteGaussian, DiscreteLaplace, HadamardRotation, PolyaShare, Ratio};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 
@@ -36,7 +36,7 @@ fn noise(criterion: &mut Criterion) {
 
 fn rotation(criterion: &mut Criterion) {
     const DIM: usize = 1 << 14;
-    let rotation = Rotation::new([2; 32], DIM as u64);
+    let rotation = HadamardRotation::new([2; 32], DIM as u64);
     let values = vec![0.01; DIM];
     let code = rotation.encode(&values, 20);
     let mut group = criterion.benchmark_group("rotation");

@@ -22,7 +22,7 @@ use quorate_client::party::{Party, PartyConfig, PartyEvent};
 use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
 use serde::Serialize;
-use service::{Service, binary, cpu, exit};
+use service::{BenchService, binary, cpu, exit};
 
 const PARTIES: u32 = 3;
 
@@ -34,7 +34,7 @@ struct Usage {
 }
 
 impl Usage {
-    fn of(service: &Service) -> anyhow::Result<Self> {
+    fn of(service: &BenchService) -> anyhow::Result<Self> {
         let status = read_to_string(format!("/proc/{}/status", service.id()))?;
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
         let peak_kb = peak.and_then(|text| text.split_whitespace().next()).context("no VmHWM")?;
@@ -44,20 +44,20 @@ impl Usage {
 
 /// What was read when a round had its result.
 #[derive(Clone, Copy, Serialize)]
-struct Mark {
+struct RoundReading {
     round: u32,
     seconds: f64,
     aggregator: Usage,
     authority: Usage,
 }
 
-async fn measure(binary: &Path, rounds: u32) -> anyhow::Result<Vec<Mark>> {
+async fn measure(binary: &Path, rounds: u32) -> anyhow::Result<Vec<RoundReading>> {
     let folder = std::env::temp_dir().join(format!("quorate-long-job-{}", std::process::id()));
     let authority = ["authority", "--name", "auth-1"];
-    let authority = Service::start(binary, &folder.join("authority"), &authority, &[])?;
+    let authority = BenchService::start(binary, &folder.join("authority"), &authority, &[])?;
     let url = authority.url();
     let aggregator = ["aggregator", "--authority", &url];
-    let aggregator = Service::start(binary, &folder.join("aggregator"), &aggregator, &[])?;
+    let aggregator = BenchService::start(binary, &folder.join("aggregator"), &aggregator, &[])?;
     let table = SumTable { dim: 3, rounds, max_abs: 1 << 40 };
     let spec = JobSpec { quorum: PARTIES, ..JobSpec::of_sum("many rounds", PARTIES, table) };
     let http = Transport::new(Duration::from_secs(30))?;
@@ -87,7 +87,7 @@ async fn measure(binary: &Path, rounds: u32) -> anyhow::Result<Vec<Mark>> {
                 let PartyEvent::Result { round, .. } = event else { return };
                 if (round + 1) % part == 0 {
                     let (aggregator, authority) = (Usage::of(&services.0), Usage::of(&services.1));
-                    let mark = Mark {
+                    let mark = RoundReading {
                         round: round + 1,
                         seconds: start.elapsed().as_secs_f64(),
                         aggregator: aggregator.expect("the aggregator runs"),
@@ -117,14 +117,14 @@ async fn measure(binary: &Path, rounds: u32) -> anyhow::Result<Vec<Mark>> {
 }
 
 /// CPU time and wall time of a round between two marks, in milliseconds.
-fn cost(from: &Mark, to: &Mark) -> (f64, f64) {
+fn cost(from: &RoundReading, to: &RoundReading) -> (f64, f64) {
     let rounds = f64::from(to.round - from.round);
-    let cpu = |mark: &Mark| (mark.aggregator.cpu + mark.authority.cpu) as f64 * 10.0;
+    let cpu = |mark: &RoundReading| (mark.aggregator.cpu + mark.authority.cpu) as f64 * 10.0;
     ((cpu(to) - cpu(from)) / rounds, (to.seconds - from.seconds) * 1000.0 / rounds)
 }
 
 #[derive(Serialize)]
-struct Report {
+struct LongJobReport {
     rounds: u32,
     /// Peak memory at the end over that after a tenth of the rounds.
     aggregator_memory: f64,
@@ -132,7 +132,7 @@ struct Report {
     /// Cost of a round in the last twentieth over that in the second: the first one holds the start.
     cpu_ratio: f64,
     time_ratio: f64,
-    marks: Vec<Mark>,
+    marks: Vec<RoundReading>,
 }
 
 async fn bench(binary: &Path, rounds: u32, json: bool) -> anyhow::Result<()> {
@@ -141,8 +141,8 @@ async fn bench(binary: &Path, rounds: u32, json: bool) -> anyhow::Result<()> {
         anyhow::bail!("too few rounds to compare");
     };
     let (early, late) = (cost(first, tenth), cost(before, last));
-    let memory = |of: fn(&Mark) -> u64| of(last) as f64 / of(tenth) as f64;
-    let report = Report {
+    let memory = |of: fn(&RoundReading) -> u64| of(last) as f64 / of(tenth) as f64;
+    let report = LongJobReport {
         rounds,
         aggregator_memory: memory(|mark| mark.aggregator.peak_kb),
         authority_memory: memory(|mark| mark.authority.peak_kb),
@@ -157,7 +157,7 @@ async fn bench(binary: &Path, rounds: u32, json: bool) -> anyhow::Result<()> {
     println!("{rounds} rounds of three values, {PARTIES} parties, one authority");
     println!("{:>7} {:>9} {:>14} {:>13}", "round", "seconds", "aggregator kB", "authority kB");
     for mark in &marks {
-        let Mark { round, seconds, aggregator, authority } = mark;
+        let RoundReading { round, seconds, aggregator, authority } = mark;
         println!("{round:>7} {seconds:>9.1} {:>14} {:>13}", aggregator.peak_kb, authority.peak_kb);
     }
     println!(

@@ -26,7 +26,7 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
 use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, TrainSpec, Workload};
 use serde_json::json;
-use service::{Service, binary, cpu, exit};
+use service::{BenchService, binary, cpu, exit};
 
 const PARTIES: u32 = 20;
 const SLOW: u32 = 5;
@@ -106,9 +106,9 @@ async fn trained(
 async fn measure(binary: &Path, rounds: u32) -> anyhow::Result<serde_json::Value> {
     let folder = std::env::temp_dir().join(format!("quorate-paces-{}", std::process::id()));
     let authority = ["authority", "--name", "auth-1"];
-    let authority = Service::start(binary, &folder.join("authority"), &authority, &[])?;
+    let authority = BenchService::start(binary, &folder.join("authority"), &authority, &[])?;
     let url = authority.url();
-    let aggregator = Service::start(
+    let aggregator = BenchService::start(
         binary,
         &folder.join("aggregator"),
         &["aggregator", "--authority", &url],

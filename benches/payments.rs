@@ -11,9 +11,9 @@ use curve25519_dalek::ristretto::{RistrettoBasepointTable, RistrettoPoint};
 use curve25519_dalek::scalar::Scalar;
 use quorate_crypto::secret::Secret;
 use quorate_crypto::threshold::elgamal::choice::Ciphers;
-use quorate_protocols::pv4fad::messages::Message;
-use quorate_protocols::pv4fad::network::{Asked, Phase};
-use quorate_protocols::pv4fad::{MAX_QUERIED, PART_ROWS, QueryLimits, Terms};
+use quorate_protocols::pv4fad::messages::RelayedMessage;
+use quorate_protocols::pv4fad::network::{PaymentQuery, VersionPhase};
+use quorate_protocols::pv4fad::{MAX_QUERIED, PART_ROWS, PaymentsTerms, QueryLimits};
 use quorate_protocols::wire::Name;
 use quorate_tests::payments::{Sim, identity, terms, with};
 use rustix::time::{ClockId, clock_gettime};
@@ -121,7 +121,7 @@ fn units(sim: &Sim) {
 }
 
 /// Runs training and prints what each kind of message cost its receiver and its sender.
-fn run(terms: Terms, rows: usize, print: bool) -> Sim {
+fn run(terms: PaymentsTerms, rows: usize, print: bool) -> Sim {
     let banks = terms.banks.len();
     let mut sim = Sim::new(terms, rows, 1);
     let mut spent: BTreeMap<(&'static str, &'static str), (usize, f64)> = BTreeMap::new();
@@ -140,7 +140,7 @@ fn run(terms: Terms, rows: usize, print: bool) -> Sim {
     }
     let mut sent: BTreeMap<&'static str, (usize, usize)> = BTreeMap::new();
     for envelope in &sim.wire {
-        let message: Message = envelope.open(&identity(&envelope.to)).unwrap();
+        let message: RelayedMessage = envelope.open(&identity(&envelope.to)).unwrap();
         let entry = sent.entry(message.name()).or_default();
         *entry = (entry.0 + 1, entry.1 + envelope.sealed.len());
     }
@@ -173,7 +173,7 @@ fn predict(sim: &mut Sim, most: usize) {
         }
         // Three scores, by the greater class of the two sides, other ones in each payment.
         let score = |index: usize, class: usize| (index * 3 + class) as f64;
-        let asked = |index: &usize| Asked {
+        let asked = |index: &usize| PaymentQuery {
             accounts: sim.payments[*index].accounts.clone(),
             scores: (0..9).map(|pair: usize| score(*index, (pair / 3).max(pair % 3))).collect(),
         };
@@ -201,7 +201,7 @@ fn main() {
     let mut arguments = std::env::args().skip(1).skip_while(|argument| argument != "--measure");
     if arguments.next().is_none() {
         let sim = run(terms(3, 2), 8, false);
-        assert_eq!(sim.network.phase(), Phase::Trained);
+        assert_eq!(sim.network.phase(), VersionPhase::Trained);
         println!("payments: a small job ran; --measure measures a larger one");
         return;
     }
@@ -224,7 +224,7 @@ fn main() {
         };
     });
     let mut sim = run(terms, rows, true);
-    assert_eq!(sim.network.phase(), Phase::Trained);
+    assert_eq!(sim.network.phase(), VersionPhase::Trained);
     assert!(sim.network.counts() == Some(sim.plain_counts(|_| true).as_slice()));
     println!("every count is the plain one");
     predict(&mut sim, 1000);

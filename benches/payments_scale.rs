@@ -18,7 +18,9 @@ use quorate_crypto::secret::Secret;
 use quorate_crypto::threshold::AUTHORITY;
 use quorate_crypto::threshold::conformance::KeyFixture;
 use quorate_crypto::threshold::elgamal::ElGamal;
-use quorate_crypto::threshold::elgamal::choice::{CIPHERTEXT_BYTES, ChoiceKey, Chosen, Ciphers};
+use quorate_crypto::threshold::elgamal::choice::{
+    CIPHERTEXT_BYTES, ChoiceKey, ChosenCiphertexts, Ciphers,
+};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use rustix::time::{ClockId, clock_gettime};
@@ -49,7 +51,7 @@ fn timed<T>(spent: &mut u64, work: impl FnOnce() -> T) -> T {
 
 /// CPU time by what it was spent on, and how often.
 #[derive(Clone, Copy, Default)]
-struct Costs {
+struct CpuCosts {
     bits: u64,
     ors: u64,
     decoded: u64,
@@ -65,7 +67,7 @@ struct Costs {
     bare_cells: u64,
 }
 
-impl Costs {
+impl CpuCosts {
     fn add(&mut self, other: &Self) {
         let pairs: [(&mut u64, u64); 13] = [
             (&mut self.bits, other.bits),
@@ -87,7 +89,7 @@ impl Costs {
 }
 
 /// The rows of one part: a function of its number.
-struct Part {
+struct GeneratedPart {
     ordering: Zeroizing<Vec<u8>>,
     beneficiary: Zeroizing<Vec<u8>>,
     bindings: Vec<[u8; 32]>,
@@ -95,7 +97,7 @@ struct Part {
     cells: Vec<Vec<Option<u16>>>,
 }
 
-impl Part {
+impl GeneratedPart {
     fn new(number: usize, rows: usize, trees: usize) -> Self {
         let mut rng = ChaCha20Rng::seed_from_u64(number as u64);
         // Thermometers: one row in a hundred has a flag, half of the flags are hard.
@@ -123,29 +125,29 @@ impl Part {
 }
 
 /// What a thread adds up.
-struct Sums {
-    costs: Costs,
+struct ThreadSums {
+    costs: CpuCosts,
     ciphers: Ciphers,
     plain: Vec<i64>,
     bytes: u64,
 }
 
-struct Bench {
+struct ScaleBench {
     key: ChoiceKey,
     rows: usize,
     trees: usize,
     next: AtomicUsize,
 }
 
-impl Bench {
-    fn sums(&self) -> Sums {
+impl ScaleBench {
+    fn sums(&self) -> ThreadSums {
         let count = self.trees * CELLS * BITS;
-        let (costs, ciphers, plain) = (Costs::default(), Ciphers::empty(count), vec![0; count]);
-        Sums { costs, ciphers, plain, bytes: 0 }
+        let (costs, ciphers, plain) = (CpuCosts::default(), Ciphers::empty(count), vec![0; count]);
+        ThreadSums { costs, ciphers, plain, bytes: 0 }
     }
 
     /// Parts until none is left.
-    fn work(&self) -> Sums {
+    fn work(&self) -> ThreadSums {
         let mut sums = self.sums();
         loop {
             let number = self.next.fetch_add(1, Ordering::Relaxed);
@@ -154,7 +156,7 @@ impl Bench {
                 return sums;
             }
             let rows = PART.min(self.rows - start);
-            let part = Part::new(number, rows, self.trees);
+            let part = GeneratedPart::new(number, rows, self.trees);
             self.train(&part, number, &mut sums);
             if number.is_multiple_of(PROVEN) {
                 self.prove(&part, number, &mut sums.costs);
@@ -173,8 +175,8 @@ impl Bench {
         Secret::new(seed)
     }
 
-    fn train(&self, part: &Part, number: usize, sums: &mut Sums) {
-        let Sums { costs, ciphers, plain, bytes } = sums;
+    fn train(&self, part: &GeneratedPart, number: usize, sums: &mut ThreadSums) {
+        let ThreadSums { costs, ciphers, plain, bytes } = sums;
         let key = &self.key;
         let bits = timed(&mut costs.bits, || {
             key.unproven(None, &part.ordering, &Self::seed(number, 1)).unwrap()
@@ -197,13 +199,13 @@ impl Bench {
         }
     }
 
-    fn prove(&self, part: &Part, number: usize, costs: &mut Costs) {
+    fn prove(&self, part: &GeneratedPart, number: usize, costs: &mut CpuCosts) {
         let key = &self.key;
         let (one, two) = (Self::seed(number, 3), Self::seed(number, 4));
-        let bits: Chosen = timed(&mut costs.bit_proofs, || {
+        let bits: ChosenCiphertexts = timed(&mut costs.bit_proofs, || {
             key.encrypt_bits(&part.bindings, &part.ordering, &one).unwrap()
         });
-        let ors: Chosen = timed(&mut costs.or_proofs, || {
+        let ors: ChosenCiphertexts = timed(&mut costs.or_proofs, || {
             key.or_bits(&part.bindings, &bits.ciphers, &part.beneficiary, &two).unwrap()
         });
         timed(&mut costs.bit_checks, || key.check_bits(&part.bindings, &bits).unwrap());
@@ -211,7 +213,7 @@ impl Bench {
     }
 
     /// The curve operations that ciphertexts and sums are made of, and no others.
-    fn bare(&self, part: &Part, costs: &mut Costs) {
+    fn bare(&self, part: &GeneratedPart, costs: &mut CpuCosts) {
         let count = part.ordering.len();
         let point = RistrettoPoint::mul_base(&Scalar::from(7u64));
         let table = RistrettoBasepointTable::create(&point);
@@ -256,7 +258,7 @@ impl Bench {
 
 /// Microseconds of CPU time for each item.
 #[derive(Serialize)]
-struct Report {
+struct ScaleReport {
     rows: usize,
     trees: usize,
     banks: usize,
@@ -288,14 +290,14 @@ struct Report {
 }
 
 /// Opens every sum with the shares of the authority and of three banks.
-fn open(bench: &Bench, fixture: &KeyFixture, sums: &Sums) -> (bool, u64, u64) {
+fn open(bench: &ScaleBench, fixture: &KeyFixture, sums: &ThreadSums) -> (bool, u64, u64) {
     let context = [9; 32];
     let (mut partial, mut opening) = (0, 0);
     let partials: Vec<Vec<u8>> = [AUTHORITY, 1, 2, 3]
         .iter()
         .map(|number| {
             let share = fixture.copied_share(*number);
-            let seed = Bench::seed(*number as usize, 5);
+            let seed = ScaleBench::seed(*number as usize, 5);
             timed(&mut partial, || {
                 bench.key.partial(&context, &sums.ciphers, &share, &seed).unwrap()
             })
@@ -307,13 +309,13 @@ fn open(bench: &Bench, fixture: &KeyFixture, sums: &Sums) -> (bool, u64, u64) {
     (opened.as_slice() == sums.plain.as_slice(), partial / 4, opening)
 }
 
-fn run(rows: usize, trees: usize, banks: usize, threads: usize) -> Report {
+fn run(rows: usize, trees: usize, banks: usize, threads: usize) -> ScaleReport {
     let fixture = KeyFixture::run(&ElGamal, u32::try_from(banks).unwrap(), 3, 1);
     let key = ChoiceKey::parse(&fixture.public).unwrap();
-    let bench = Bench { key, rows, trees, next: AtomicUsize::new(0) };
+    let bench = ScaleBench { key, rows, trees, next: AtomicUsize::new(0) };
     let start = std::time::Instant::now();
     let mut all = bench.sums();
-    let done: Vec<Sums> = std::thread::scope(|scope| {
+    let done: Vec<ThreadSums> = std::thread::scope(|scope| {
         let workers: Vec<_> = (0..threads).map(|_| scope.spawn(|| bench.work())).collect();
         workers.into_iter().map(|worker| worker.join().unwrap()).collect()
     });
@@ -334,7 +336,7 @@ fn run(rows: usize, trees: usize, banks: usize, threads: usize) -> Report {
     let (bare_bit, bare_or) = (us(costs.bare_bits, sample), us(costs.bare_ors, sample));
     let decoded = us(costs.decoded, ciphertexts);
     let cell = us(costs.cells, ciphertexts * trees);
-    Report {
+    ScaleReport {
         rows,
         trees,
         banks,

@@ -4,7 +4,7 @@ use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use quorate_crypto::oprf::{Blinder, Evaluated, EvaluationKey};
 use quorate_crypto::psi::bloom::{BloomParams, Encoder, Filter, MatchRule, match_pair};
 use quorate_crypto::psi::{
-    Contribution, GroupKey, PartyRows, PartyTags, Tag, TagList, common, encode_tags,
+    GroupKey, GroupKeyPart, PartyRows, PartyTags, Tag, TagList, common, encode_tags,
 };
 use quorate_crypto::secret::Secret;
 use rand_chacha::ChaCha20Rng;
@@ -18,7 +18,7 @@ const TAGS: u32 = 10_000;
 const RECORDS: usize = 200;
 
 fn group_key(rng: &mut ChaCha20Rng) -> GroupKey {
-    let parts = ["a", "b"].map(|name| (name, Contribution::generate(rng)));
+    let parts = ["a", "b"].map(|name| (name, GroupKeyPart::generate(rng)));
     let members: Vec<_> =
         parts.iter().map(|(name, part)| (*name, part.commitment(&[1; 32], name), part)).collect();
     GroupKey::combine(&[1; 32], &members).unwrap()

@@ -19,7 +19,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
-use service::{Service, after, binary, cpu, exit};
+use service::{BenchService, after, binary, cpu, exit};
 use several::Several;
 
 const DIM: u32 = 20_000;
@@ -36,7 +36,7 @@ impl Drop for Leash {
 }
 
 impl Leash {
-    fn of(service: &Service, share: f64) -> Self {
+    fn of(service: &BenchService, share: f64) -> Self {
         let (over, id) = (Arc::new(AtomicBool::new(false)), service.id());
         let ended = Arc::clone(&over);
         let leash = std::thread::spawn(move || {

@@ -6,7 +6,7 @@ use std::hint::black_box;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use quorate_crypto::conformance::{
-    Fixture, all_messages, context, open, plaintexts, write_message,
+    SchemeFixture, all_messages, context, open, plaintexts, write_message,
 };
 use quorate_crypto::schemes;
 use quorate_crypto::sum::{EncodedLen, Family, PadSuite, Ring, SumScheme, SumShape};
@@ -34,7 +34,7 @@ fn sums(criterion: &mut Criterion) {
                     SumShape { ring, dim: 1, parties: PARTIES, authorities: 1, bits: ring.bits() };
                 shape.dim = dim(*scheme, &shape);
                 let context = context(shape, suite, 1);
-                let fixture = Fixture::new(&shape, 1);
+                let fixture = SchemeFixture::new(&shape, 1);
                 let plains = plaintexts(&shape, 1);
                 let members: Vec<usize> = (0..plains.len()).collect();
                 let id = |role| BenchmarkId::new(role, format!("{ring:?}/suite{}", suite.number()));

@@ -9,19 +9,19 @@ use anyhow::Context as _;
 use quorate_server::commands::{Cli, run};
 
 /// A service, ended with this value. Its log lies beside its store.
-pub(crate) struct Service {
+pub(crate) struct BenchService {
     process: Child,
     pub(crate) address: SocketAddr,
 }
 
-impl Drop for Service {
+impl Drop for BenchService {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
 }
 
-impl Service {
+impl BenchService {
     pub(crate) fn start(
         binary: &Path,
         store: &Path,

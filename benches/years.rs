@@ -22,7 +22,7 @@ use quorate_client::party::{Party, PartyConfig};
 use quorate_client::transport::{Ask, Transport};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
-use service::{Service, after, binary, cpu, exit};
+use service::{BenchService, after, binary, cpu, exit};
 use several::Several;
 
 /// Values of a small round.
@@ -34,7 +34,7 @@ const AT_ONCE: usize = 16;
 const DAY: f64 = 86_400.0;
 
 /// Memory that a process has now, in kB.
-fn memory(service: &Service) -> anyhow::Result<u64> {
+fn memory(service: &BenchService) -> anyhow::Result<u64> {
     let status = std::fs::read_to_string(format!("/proc/{}/status", service.id()))?;
     let held = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
     let held = held.and_then(|text| text.split_whitespace().next()).context("no VmRSS")?;

@@ -7,13 +7,13 @@ use serde::Serialize;
 
 /// CPU time and bytes of one batch.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Cost {
+pub(crate) struct BatchCost {
     ns: BTreeMap<&'static str, u64>,
     critical_ns: u64,
     bytes: BTreeMap<String, u64>,
 }
 
-impl Cost {
+impl BatchCost {
     /// Work of one role that everybody waits for.
     pub(crate) fn work<T>(&mut self, role: &'static str, work: impl FnOnce() -> T) -> T {
         let (out, ns) = measured(work);

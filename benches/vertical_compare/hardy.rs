@@ -21,17 +21,17 @@
 
 use anyhow::{Context, Result, ensure};
 use quorate_crypto::threshold::paillier::single::{
-    Cipher, MASKED_BYTES, Mask, PrivateKey, PublicKey,
+    MASKED_BYTES, Mask, PaillierCiphertext, PrivateKey, SinglePublicKey,
 };
-use quorate_protocols::fedv::linear::Features;
+use quorate_protocols::fedv::linear::PartyFeatures;
 use rand_chacha::ChaCha20Rng;
 
-use crate::cost::{Cost, measured};
+use crate::cost::{BatchCost, measured};
 
 /// Exact parts of one batch: features at scale 2^16, scores at 2^36.
-pub(crate) struct Batch<'a> {
-    pub(crate) host: &'a Features,
-    pub(crate) guest: &'a Features,
+pub(crate) struct ExactBatch<'a> {
+    pub(crate) host: &'a PartyFeatures,
+    pub(crate) guest: &'a PartyFeatures,
     pub(crate) host_scores: &'a [i64],
     /// Bias included.
     pub(crate) guest_scores: &'a [i64],
@@ -47,7 +47,7 @@ pub(crate) struct Gradients {
     pub(crate) bias: i128,
 }
 
-impl Batch<'_> {
+impl ExactBatch<'_> {
     /// z' + 2 - 4y at scale 2^36: the guest's part of 4u.
     fn guest_parts(&self) -> Vec<i128> {
         let part = |(z, y): (&i64, &i64)| i128::from(*z) + i128::from(2 - 4 * y) * (1 << 36);
@@ -62,7 +62,7 @@ impl Batch<'_> {
             .zip(self.host_scores)
             .map(|(own, host)| own + i128::from(*host))
             .collect();
-        let products = |features: &Features| -> Vec<i128> {
+        let products = |features: &PartyFeatures| -> Vec<i128> {
             let of = |j| column(features, j).iter().zip(&w).map(|(x, w)| i128::from(*x) * w).sum();
             (0..features.columns()).map(of).collect()
         };
@@ -70,7 +70,7 @@ impl Batch<'_> {
     }
 }
 
-fn column(features: &Features, j: usize) -> Vec<i64> {
+fn column(features: &PartyFeatures, j: usize) -> Vec<i64> {
     (0u32..)
         .map(|row| features.row(row))
         .take_while(|row| !row.is_empty())
@@ -80,9 +80,9 @@ fn column(features: &Features, j: usize) -> Vec<i64> {
 
 /// What one party's share of step 3 is: masked, encrypted gradients and the masks.
 fn masked_gradients(
-    key: &PublicKey,
-    w: &[Cipher],
-    features: &Features,
+    key: &SinglePublicKey,
+    w: &[PaillierCiphertext],
+    features: &PartyFeatures,
     bias: bool,
     rng: &mut ChaCha20Rng,
 ) -> Result<(Vec<u8>, Vec<Mask>)> {
@@ -109,11 +109,11 @@ fn take_off(masks: &[Mask], opened: &[u8]) -> Result<Vec<i128>> {
 
 /// One batch.
 pub(crate) fn run(
-    (public, private): (&PublicKey, &PrivateKey),
-    batch: &Batch<'_>,
+    (public, private): (&SinglePublicKey, &PrivateKey),
+    batch: &ExactBatch<'_>,
     rng: &mut ChaCha20Rng,
-) -> Result<(Gradients, Cost)> {
-    let mut cost = Cost::default();
+) -> Result<(Gradients, BatchCost)> {
+    let mut cost = BatchCost::default();
     let scores = cost.work("host", || {
         let scores: Vec<i128> = batch.host_scores.iter().map(|z| i128::from(*z)).collect();
         public.encode(&public.encrypt(&scores, rng))
@@ -123,7 +123,8 @@ pub(crate) fn run(
     let (w, sums) = cost.work("guest", || -> Result<_> {
         let own = public.encrypt(&batch.guest_parts(), rng);
         let scores = public.decode(&scores)?;
-        let w: Vec<Cipher> = scores.iter().zip(&own).map(|(a, b)| public.add(a, b)).collect();
+        let w: Vec<PaillierCiphertext> =
+            scores.iter().zip(&own).map(|(a, b)| public.add(a, b)).collect();
         Ok((public.encode(&w), w))
     })?;
     cost.sent("guest_to_host", w.len());

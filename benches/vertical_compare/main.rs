@@ -14,17 +14,17 @@ use std::io::Write as _;
 
 use anyhow::{Context, Result, bail, ensure};
 use quorate_crypto::secret::Secret;
-use quorate_crypto::threshold::paillier::single::{self, PrivateKey, PublicKey};
+use quorate_crypto::threshold::paillier::single::{self, PrivateKey, SinglePublicKey};
 use quorate_crypto::threshold::paillier::testkit::INSECURE_TEST_PRIMES;
-use quorate_protocols::fedv::linear::{Features, Weights, own_products, residuals};
+use quorate_protocols::fedv::linear::{PartyFeatures, PartyWeights, own_products, residuals};
 use quorate_protocols::workload::{Block, LabelPrivacy, VerticalSpec};
-use quorate_server::bench::vertical::local::{Costs, LocalJob, Plan, Rows};
+use quorate_server::bench::vertical::local::{LocalJob, LocalJobPlan, RowSource, VerticalCosts};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 use serde::Serialize;
 
 use cost::Summary;
-use rows::Joined;
+use rows::InMemoryJob;
 
 /// Bits of the baseline's modulus.
 const BITS: u32 = 3072;
@@ -33,7 +33,7 @@ const AUTHORITIES: usize = 1;
 
 /// The report. Names are stable.
 #[derive(Serialize)]
-struct Report {
+struct CompareReport {
     data: &'static str,
     rows_per_batch: u32,
     /// Features of the label holder, and of the passive parties together.
@@ -64,10 +64,10 @@ struct Report {
 }
 
 /// An epoch of the served scheme.
-struct Served {
+struct ServedEpoch {
     summary: Summary,
     /// Initial weights of every block's party, and the rows of the first batch.
-    weights: Vec<Weights>,
+    weights: Vec<PartyWeights>,
     first: Vec<u32>,
     /// Bytes of features sent once.
     stored: usize,
@@ -75,9 +75,13 @@ struct Served {
 
 /// Trains one epoch over `joined`, compares the weights with plain training's, and averages over all batches
 /// but the first, in which parties take the epoch's order.
-fn served(joined: &Joined) -> Result<Served> {
-    let plan =
-        Plan { spec: joined.spec.clone(), authorities: AUTHORITIES, rows: joined.count, seed: 1 };
+fn served(joined: &InMemoryJob) -> Result<ServedEpoch> {
+    let plan = LocalJobPlan {
+        spec: joined.spec.clone(),
+        authorities: AUTHORITIES,
+        rows: joined.count,
+        seed: 1,
+    };
     let mut job = LocalJob::open(&plan, joined)?;
     let weights = job.weights();
     let mut plain = job.weights();
@@ -92,17 +96,18 @@ fn served(joined: &Joined) -> Result<Served> {
     ensure!(batches > 0, "an epoch of one batch");
     let costs = job.take_costs();
     job.finish()?;
-    let hashes = |weights: &[Weights]| weights.iter().map(Weights::hash).collect::<Vec<_>>();
+    let hashes =
+        |weights: &[PartyWeights]| weights.iter().map(PartyWeights::hash).collect::<Vec<_>>();
     ensure!(
         hashes(&plain) == hashes(&job.weights()),
         "the weights are not those of plain training"
     );
     let name = if joined.spec.static_features { "served-static" } else { "served" };
     let summary = summary(name, &costs, f64::from(batches))?;
-    Ok(Served { summary, weights, first, stored: job.stored_bytes() })
+    Ok(ServedEpoch { summary, weights, first, stored: job.stored_bytes() })
 }
 
-fn summary(name: &'static str, costs: &Costs, batches: f64) -> Result<Summary> {
+fn summary(name: &'static str, costs: &VerticalCosts, batches: f64) -> Result<Summary> {
     let ms = |ns: u64| (ns as f64 / batches / 1e3).round() / 1e3;
     let link = |(link, bytes): (_, &u64)| -> Result<(String, f64)> {
         let name = serde_json::to_value(link)?;
@@ -126,44 +131,44 @@ fn summary(name: &'static str, costs: &Costs, batches: f64) -> Result<Summary> {
 }
 
 /// The passive parties' features side by side.
-fn side_by_side(parts: &[&Features], rows: u32) -> Features {
+fn side_by_side(parts: &[&PartyFeatures], rows: u32) -> PartyFeatures {
     let columns = parts.iter().map(|part| part.columns()).sum();
     let row =
         |row| parts.iter().flat_map(move |part| part.row(row)).map(|x| f64::from(*x) / 65536.0);
-    Features::new(columns, (0..rows).flat_map(row))
+    PartyFeatures::new(columns, (0..rows).flat_map(row))
 }
 
 /// One batch at one party.
-struct Part {
-    features: Features,
+struct PartyBatchData {
+    features: PartyFeatures,
     scores: Vec<i64>,
 }
 
-fn parts(joined: &Joined, weights: &[Weights], numbers: &[u32]) -> Vec<Part> {
+fn parts(joined: &InMemoryJob, weights: &[PartyWeights], numbers: &[u32]) -> Vec<PartyBatchData> {
     let all: Vec<u32> = (0u32..).take(numbers.len()).collect();
-    let part = |(at, weights): (usize, &Weights)| {
+    let part = |(at, weights): (usize, &PartyWeights)| {
         let features = joined.features(at, numbers);
         let scores = weights.scores(&features, &all).to_vec();
-        Part { features, scores }
+        PartyBatchData { features, scores }
     };
     weights.iter().enumerate().map(part).collect()
 }
 
 /// One batch of the baseline, equal to plain arithmetic.
 fn baseline(
-    keys: (&PublicKey, &PrivateKey),
-    parts: &[Part],
+    keys: (&SinglePublicKey, &PrivateKey),
+    parts: &[PartyBatchData],
     holder: usize,
     labels: &[i64],
     rng: &mut ChaCha20Rng,
 ) -> Result<(hardy::Gradients, Summary)> {
-    let passive: Vec<&Part> =
+    let passive: Vec<&PartyBatchData> =
         parts.iter().enumerate().filter(|(at, _)| *at != holder).map(|(_, part)| part).collect();
-    let features: Vec<&Features> = passive.iter().map(|part| &part.features).collect();
+    let features: Vec<&PartyFeatures> = passive.iter().map(|part| &part.features).collect();
     let rows = u32::try_from(labels.len())?;
     let host_scores: Vec<i64> =
         (0..labels.len()).map(|i| passive.iter().map(|part| part.scores[i]).sum()).collect();
-    let batch = hardy::Batch {
+    let batch = hardy::ExactBatch {
         host: &side_by_side(&features, rows),
         guest: &parts[holder].features,
         host_scores: &host_scores,
@@ -186,7 +191,7 @@ fn baseline(
 
 /// Bytes of a batch of the served scheme at this width.
 fn served_bytes(holder: usize, passive: usize, batch: u32) -> Result<f64> {
-    Ok(served(&Joined::random(holder, passive, 4 * batch, batch)?)?.summary.bytes_per_batch)
+    Ok(served(&InMemoryJob::random(holder, passive, 4 * batch, batch)?)?.summary.bytes_per_batch)
 }
 
 /// Where served and baseline bytes, both linear in the passive width, meet.
@@ -196,7 +201,7 @@ struct BreakEven {
 }
 
 fn break_even(
-    keys: (&PublicKey, &PrivateKey),
+    keys: (&SinglePublicKey, &PrivateKey),
     holder: usize,
     batch: u32,
     full: bool,
@@ -220,7 +225,7 @@ fn break_even(
         )]
         let below = width.floor() as usize;
         for width in [below - 1, below, below + 1, below + 2] {
-            let joined = Joined::random(holder, width, 4 * batch, batch)?;
+            let joined = InMemoryJob::random(holder, width, 4 * batch, batch)?;
             let run = served(&joined)?;
             let (at, labels) = (joined.holder()?, joined.labels(&run.first));
             let parts = parts(&joined, &run.weights, &run.first);
@@ -242,8 +247,8 @@ fn break_even(
 
 /// Distances of gradients from those of residuals that are not rounded, per row.
 fn distances(
-    joined: &Joined,
-    parts: &[Part],
+    joined: &InMemoryJob,
+    parts: &[PartyBatchData],
     labels: &[i64],
     exact: &hardy::Gradients,
     paper: &[Vec<i64>],
@@ -275,9 +280,9 @@ fn distances(
     Ok(out)
 }
 
-fn compare(full: bool) -> Result<Report> {
+fn compare(full: bool) -> Result<CompareReport> {
     let batch = if full { 256 } else { 48 };
-    let mut joined = Joined::credit_default(batch)?;
+    let mut joined = InMemoryJob::credit_default(batch)?;
     if !full {
         joined.count = 4 * batch;
     }
@@ -290,10 +295,10 @@ fn compare(full: bool) -> Result<Report> {
     let labels = joined.labels(&served.first);
     let parts = parts(&joined, &served.weights, &served.first);
 
-    let setup = paper::Setup::new(parts.len(), labels.len(), rng)?;
-    let own: Vec<paper::Part<'_>> = parts
+    let setup = paper::PaperSetup::new(parts.len(), labels.len(), rng)?;
+    let own: Vec<paper::PaperPart<'_>> = parts
         .iter()
-        .map(|part| paper::Part { features: &part.features, scores: &part.scores })
+        .map(|part| paper::PaperPart { features: &part.features, scores: &part.scores })
         .collect();
     let (scores, gradients, cost) = paper::run(&setup, &own, holder, &labels, rng)?;
     let plain = paper::plain(&own, holder, &labels);
@@ -316,7 +321,7 @@ fn compare(full: bool) -> Result<Report> {
     let even = break_even(keys, widths[0], batch, full, rng)?;
     let less = |ours: f64, theirs: f64| ((1.0 - ours / theirs) * 1e4).round() / 1e2;
     let ours = &served.summary;
-    Ok(Report {
+    Ok(CompareReport {
         data: "credit_default",
         rows_per_batch: batch,
         features: widths,

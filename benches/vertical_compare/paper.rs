@@ -13,10 +13,10 @@ use curve25519_dalek::RistrettoPoint;
 use curve25519_dalek::ristretto::CompressedRistretto;
 use quorate_crypto::dlog;
 use quorate_crypto::fe::{mife, sife};
-use quorate_protocols::fedv::linear::Features;
+use quorate_protocols::fedv::linear::PartyFeatures;
 use rand_chacha::ChaCha20Rng;
 
-use crate::cost::{Cost, measured};
+use crate::cost::{BatchCost, measured};
 
 /// Bits by which features lose resolution: from scale 2^16 to 2^8.
 const FEATURE_SHIFT: u32 = 8;
@@ -30,27 +30,27 @@ pub(crate) const SCORE_BOUND: i64 = 1 << 22;
 pub(crate) const PRODUCT_BOUND: i64 = 1 << 26;
 
 /// What one party has in a batch: features, scores at scale 2^36 (the label holder's with its bias).
-pub(crate) struct Part<'a> {
-    pub(crate) features: &'a Features,
+pub(crate) struct PaperPart<'a> {
+    pub(crate) features: &'a PartyFeatures,
     pub(crate) scores: &'a [i64],
 }
 
 /// Keys that serve all batches.
-pub(crate) struct Setup {
-    scores: mife::Master,
+pub(crate) struct PaperSetup {
+    scores: mife::MifeMaster,
     parties: Vec<mife::PartyKey>,
-    products: sife::Master,
-    public: sife::PublicKey,
+    products: sife::SifeMaster,
+    public: sife::SifePublicKey,
 }
 
-impl Setup {
+impl PaperSetup {
     pub(crate) fn new(parties: usize, rows: usize, rng: &mut ChaCha20Rng) -> Result<Self> {
         // The table of discrete logarithms is built once, too.
-        let _: &dlog::Table = dlog::table();
-        let scores = mife::Master::setup(rng, parties, parties);
+        let _: &dlog::BabySteps = dlog::table();
+        let scores = mife::MifeMaster::setup(rng, parties, parties);
         let keys = (0..parties).map(|i| scores.party_key(i).context("no such party"));
         let keys = keys.collect::<Result<_>>()?;
-        let products = sife::Master::setup(rng, rows);
+        let products = sife::SifeMaster::setup(rng, rows);
         let public = products.public_key();
         Ok(Self { scores, parties: keys, products, public })
     }
@@ -61,7 +61,7 @@ const fn shifted(value: i64, bits: u32) -> i64 {
     (value + (1 << (bits - 1))) >> bits
 }
 
-fn column(features: &Features, j: usize) -> Vec<i64> {
+fn column(features: &PartyFeatures, j: usize) -> Vec<i64> {
     let rows = (0u32..).map(|row| features.row(row)).take_while(|row| !row.is_empty());
     rows.map(|row| shifted(row[j].into(), FEATURE_SHIFT)).collect()
 }
@@ -73,7 +73,7 @@ fn with_label(z: i64, y: i64) -> i64 {
 
 /// 4u of every row by plain arithmetic, at scale 2^16, and gradients at scale 2^16 by party and column.
 pub(crate) fn plain(
-    parts: &[Part<'_>],
+    parts: &[PaperPart<'_>],
     holder: usize,
     labels: &[i64],
 ) -> (Vec<i64>, Vec<Vec<i64>>) {
@@ -81,7 +81,7 @@ pub(crate) fn plain(
         .iter()
         .enumerate()
         .map(|(row, y)| {
-            let of = |(i, part): (usize, &Part<'_>)| match i == holder {
+            let of = |(i, part): (usize, &PaperPart<'_>)| match i == holder {
                 true => with_label(part.scores[row], *y),
                 false => shifted(part.scores[row], SCORE_SHIFT),
             };
@@ -110,9 +110,9 @@ fn decode(bytes: &[u8]) -> Result<Vec<RistrettoPoint>> {
 
 /// One party's message: scores, then columns.
 fn encrypt(
-    setup: &Setup,
+    setup: &PaperSetup,
     at: usize,
-    part: &Part<'_>,
+    part: &PaperPart<'_>,
     label: Option<&[i64]>,
     rng: &mut ChaCha20Rng,
 ) -> Result<[Vec<u8>; 2]> {
@@ -133,30 +133,30 @@ fn encrypt(
     Ok([scores, columns])
 }
 
-fn open_scores(key: &mife::FunctionKey, messages: &[[Vec<u8>; 2]]) -> Result<Vec<i64>> {
+fn open_scores(key: &mife::MifeFunctionKey, messages: &[[Vec<u8>; 2]]) -> Result<Vec<i64>> {
     let parts: Vec<Vec<RistrettoPoint>> =
         messages.iter().map(|[scores, _]| decode(scores)).collect::<Result<_>>()?;
     let rows = parts.first().map_or(0, |points| points.len() / 3);
     (0..rows)
         .map(|row| {
-            let of = |points: &Vec<RistrettoPoint>| mife::Ciphertext {
+            let of = |points: &Vec<RistrettoPoint>| mife::MifeCiphertext {
                 t: [points[3 * row], points[3 * row + 1]],
                 c: points[3 * row + 2],
             };
-            let ciphertexts: Vec<mife::Ciphertext> = parts.iter().map(of).collect();
+            let ciphertexts: Vec<mife::MifeCiphertext> = parts.iter().map(of).collect();
             mife::decrypt_vartime(key, &ciphertexts, SCORE_BOUND).context("a score out of bounds")
         })
         .collect()
 }
 
-fn open_products(key: &sife::FunctionKey, columns: &[u8]) -> Result<Vec<i64>> {
+fn open_products(key: &sife::SifeFunctionKey, columns: &[u8]) -> Result<Vec<i64>> {
     let width = (key.u.len() + 1) * 32;
     columns
         .chunks_exact(width)
         .map(|bytes| {
             let points = decode(bytes)?;
             let (t, c) = points.split_first().context("no ciphertext")?;
-            let ciphertext = sife::Ciphertext { t: *t, c: c.to_vec() };
+            let ciphertext = sife::SifeCiphertext { t: *t, c: c.to_vec() };
             sife::decrypt_vartime(key, &ciphertext, PRODUCT_BOUND)
                 .context("a gradient out of bounds")
         })
@@ -165,13 +165,13 @@ fn open_products(key: &sife::FunctionKey, columns: &[u8]) -> Result<Vec<i64>> {
 
 /// One batch: 4u of every row and all gradients, as the aggregator reads them.
 pub(crate) fn run(
-    setup: &Setup,
-    parts: &[Part<'_>],
+    setup: &PaperSetup,
+    parts: &[PaperPart<'_>],
     holder: usize,
     labels: &[i64],
     rng: &mut ChaCha20Rng,
-) -> Result<(Vec<i64>, Vec<Vec<i64>>, Cost)> {
-    let mut cost = Cost::default();
+) -> Result<(Vec<i64>, Vec<Vec<i64>>, BatchCost)> {
+    let mut cost = BatchCost::default();
     let (mut messages, mut times) = (Vec::new(), Vec::new());
     for (at, part) in parts.iter().enumerate() {
         // The aggregator holds the model: every party is sent its weights.

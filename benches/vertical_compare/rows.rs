@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use quorate_client::learn::data::{Hints, Table, infer_schema};
 use quorate_client::vertical::block;
-use quorate_protocols::fedv::linear::{Features, Targets};
+use quorate_protocols::fedv::linear::{PartyFeatures, Targets};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     Block, Column, ColumnKind, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec,
 };
-use quorate_server::bench::vertical::local::Rows;
+use quorate_server::bench::vertical::local::RowSource;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
@@ -24,14 +24,14 @@ fn party_of(column: &str) -> &'static str {
 }
 
 /// A job and its rows, all in memory.
-pub(crate) struct Joined {
+pub(crate) struct InMemoryJob {
     pub(crate) spec: VerticalSpec,
-    pub(crate) blocks: Vec<Features>,
+    pub(crate) blocks: Vec<PartyFeatures>,
     pub(crate) targets: Targets,
     pub(crate) count: u32,
 }
 
-impl Joined {
+impl InMemoryJob {
     /// The data set `credit_default`: the lender has the label.
     pub(crate) fn credit_default(batch: u32) -> Result<Self> {
         let root = std::env::var("QUORATE_DATA").map_or_else(
@@ -79,7 +79,7 @@ impl Joined {
         let mut unit = || f64::from(rng.next_u32()) / f64::from(u32::MAX) * 3.0 - 1.5;
         let features = |width: usize| {
             let values: Vec<f64> = (0..width * count as usize).map(|_| unit()).collect();
-            Features::new(width, values.into_iter())
+            PartyFeatures::new(width, values.into_iter())
         };
         let blocks = widths.map(features).into_iter().collect();
         let targets = Targets::Classes((0..count).map(|row| row % 2).collect());
@@ -101,8 +101,8 @@ impl Joined {
     }
 }
 
-impl Rows for Joined {
-    fn features(&self, party: usize, rows: &[u32]) -> Features {
+impl RowSource for InMemoryJob {
+    fn features(&self, party: usize, rows: &[u32]) -> PartyFeatures {
         self.blocks[party].select(rows)
     }
 

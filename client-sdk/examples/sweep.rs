@@ -16,16 +16,16 @@ use anyhow::{Context as _, bail};
 use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
 use quorate_client::learn::split::hold_out;
 use quorate_client::learn::sweep::{
-    EPSILONS, PARTIES, Regime, Setting, by_epsilon, by_parties, shared_evenly, spread,
+    EPSILONS, NoiseRegime, PARTIES, Setting, by_epsilon, by_parties, shared_evenly, spread,
 };
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::workload::{
     BayesSpec, ColumnKind, DEFAULT_CODE as CODE, ModelSpec, TrainSpec, TreeSpec, Workload,
 };
 
-struct Options(BTreeMap<String, String>);
+struct SweepOptions(BTreeMap<String, String>);
 
-impl Options {
+impl SweepOptions {
     fn get<T: FromStr>(&self, key: &str, default: T) -> anyhow::Result<T>
     where
         T::Err: std::error::Error + Send + Sync + 'static,
@@ -44,7 +44,7 @@ fn main() -> anyhow::Result<()> {
         let (key, value) = arg.split_once('=').context(usage)?;
         anyhow::Ok((key.to_owned(), value.to_owned()))
     });
-    let options = Options(options.collect::<Result<_, _>>()?);
+    let options = SweepOptions(options.collect::<Result<_, _>>()?);
 
     let root = std::env::var("QUORATE_DATA").map_or_else(|_| PathBuf::from("data"), Into::into);
     let plain = root.join(format!("{name}.csv"));
@@ -124,7 +124,7 @@ fn main() -> anyhow::Result<()> {
         _ => by_epsilon(&setting, &[setting.epsilon], seeds)?,
     };
     for group in cells.chunk_by(|a, b| (a.epsilon, a.parties) == (b.epsilon, b.parties)) {
-        for regime in Regime::ALL {
+        for regime in NoiseRegime::ALL {
             let own = || group.iter().filter(|cell| cell.regime == regime);
             let f1 = spread(&own().map(|cell| cell.fit.macro_f1).collect::<Vec<_>>());
             let accuracy = spread(&own().map(|cell| cell.fit.accuracy).collect::<Vec<_>>());

@@ -12,20 +12,20 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use anyhow::Context as _;
-use quorate_client::learn::cleartext::{FrozenSet, plain_sum};
 use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
 use quorate_client::learn::metrics::evaluate;
+use quorate_client::learn::plaintext_reference::{FrozenSet, plain_sum};
 use quorate_client::learn::pooled::pooled_logistic;
-use quorate_client::learn::split::{Split, hold_out, share_out};
+use quorate_client::learn::split::{PartySplit, hold_out, share_out};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::workload::{
     DEFAULT_CODE as CODE, LocalSpec, ModelSpec, TrainSpec, Workload,
 };
 
-struct Options(BTreeMap<String, String>);
+struct TuneOptions(BTreeMap<String, String>);
 
-impl Options {
+impl TuneOptions {
     fn get<T: FromStr>(&self, key: &str, default: T) -> anyhow::Result<T>
     where
         T::Err: std::error::Error + Send + Sync + 'static,
@@ -43,7 +43,7 @@ fn main() -> anyhow::Result<()> {
         let (key, value) = arg.split_once('=').context(usage)?;
         anyhow::Ok((key.to_owned(), value.to_owned()))
     });
-    let options = Options(options.collect::<Result<_, _>>()?);
+    let options = TuneOptions(options.collect::<Result<_, _>>()?);
 
     let root = std::env::var("QUORATE_DATA").map_or_else(|_| PathBuf::from("data"), Into::into);
     let plain = root.join(format!("{name}.csv"));
@@ -63,9 +63,9 @@ fn main() -> anyhow::Result<()> {
     };
     spec.rounds = options.get("rounds", 15)?;
     let split = match options.0.get("split").map(String::as_str) {
-        Some("even") => Split::Even,
-        Some(column) => Split::Bands(column.to_owned()),
-        None => Split::named(&name),
+        Some("even") => PartySplit::Even,
+        Some(column) => PartySplit::Bands(column.to_owned()),
+        None => PartySplit::named(&name),
     };
     for fold in 0..options.get("folds", 1)? {
         let (train, test) = hold_out(&table, fold)?;

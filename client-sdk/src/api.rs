@@ -26,7 +26,7 @@
 //! | aggregator | `GET /v1/jobs/{job}/results/{round}/leaves`, `/chunks/{i}` | raw |
 //! | aggregator | `GET /v1/jobs/{job}/frozen`, `/report` | [`FrozenRound`] and [`RoundReport`] lists, JSON |
 //!
-//! A refusal is a [`ProblemBody`]. Job ids, labels and keys are lower-case hex of 32 bytes.
+//! A rejection is a [`ProblemBody`]. Job ids, labels and keys are lower-case hex of 32 bytes.
 //!
 //! [`Spent`]: quorate_protocols::policy::Spent
 //! [`bulk::Opening`]: crate::bulk::Opening

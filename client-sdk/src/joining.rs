@@ -9,13 +9,15 @@ use std::path::Path;
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::continuity::follow;
 use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
-use quorate_protocols::machine::Fact;
+use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 
 use crate::caller::Subject;
 use crate::identity::{StoredIdentity, load_or_create_identity};
+use crate::invitations::{
+    INVITATION_HEADER, Invitation, InvitationLine, Invited, KnownService, ServiceKind,
+};
 use crate::keys::{self, PinnedAuthority};
-use crate::lines::{INVITATION_HEADER, Invitation, Invited, KnownService, Line, ServiceKind};
 use crate::machine::log_line;
 use crate::party::PartyError;
 use crate::store::{Batch, DATABASE, Store, StoreError, StoreOptions};
@@ -60,7 +62,7 @@ pub async fn trust(store: &Store, http: &Transport) -> Result<Vec<KnownService>,
 
 /// Who joined, and what.
 #[derive(Clone, Debug)]
-pub struct Joined {
+pub struct JoinedDeployment {
     /// The name under which the invitations are; `None` when the lines only told addresses.
     pub name: Option<Name>,
     /// The services of these lines.
@@ -83,12 +85,13 @@ pub(crate) async fn open(dir: &Path, how: &StoreOptions) -> Result<Store, StoreE
 ///
 /// # Errors
 /// Failures of the store, among them that the party runs.
-pub async fn known(dir: &Path, how: &StoreOptions) -> Result<Joined, PartyError> {
+pub async fn known(dir: &Path, how: &StoreOptions) -> Result<JoinedDeployment, PartyError> {
     if !dir.join(DATABASE).is_file() {
-        return Ok(Joined { name: None, services: Vec::new() });
+        return Ok(JoinedDeployment { name: None, services: Vec::new() });
     }
     let store = open(dir, how).await?;
-    let joined = Joined { name: keys::party_of(&store).await?, services: services(&store).await? };
+    let joined =
+        JoinedDeployment { name: keys::party_of(&store).await?, services: services(&store).await? };
     store.close().await;
     Ok(joined)
 }
@@ -98,13 +101,13 @@ fn foreign(why: String) -> PartyError {
 }
 
 /// For whom the invitations among the lines are: one name, of one kind.
-fn invited(lines: &[Line]) -> Result<Option<(Invited, Name, u32)>, PartyError> {
+fn invited(lines: &[InvitationLine]) -> Result<Option<(Invited, Name, u32)>, PartyError> {
     let mut whom: Option<(Invited, Name, u32)> = None;
     for line in lines {
         let invitation = match line {
-            Line::Invitation(_, invitation) => invitation,
-            Line::Address(_) => continue,
-            Line::Token(..) => {
+            InvitationLine::Invitation(_, invitation) => invitation,
+            InvitationLine::Address(_) => continue,
+            InvitationLine::Token(..) => {
                 let why =
                     "a token is for the commands that ask a service (--token), not for joining";
                 return Err(PartyError::Config(why.to_owned()));
@@ -125,10 +128,14 @@ fn invited(lines: &[Line]) -> Result<Option<(Invited, Name, u32)>, PartyError> {
 /// # Errors
 /// [`PartyError::Config`] for lines that do not belong together or to this store; [`PartyError::Call`] with
 /// the service's reason: `INVITATION_USED`, `INVITATION_EXPIRED`, `INVITATION_ALTERED`, `INVITATION_FOREIGN`.
-pub async fn join(store: &Store, http: &Transport, lines: &[Line]) -> Result<Joined, PartyError> {
+pub async fn join(
+    store: &Store,
+    http: &Transport,
+    lines: &[InvitationLine],
+) -> Result<JoinedDeployment, PartyError> {
     let tenant = lines.first().map(|line| line.service().tenant.clone());
     if let Some(other) =
-        lines.iter().map(Line::service).find(|of| Some(&of.tenant) != tenant.as_ref())
+        lines.iter().map(InvitationLine::service).find(|of| Some(&of.tenant) != tenant.as_ref())
     {
         return Err(foreign(format!(
             "the lines are of several tenants, {} among them",
@@ -151,13 +158,14 @@ pub async fn join(store: &Store, http: &Transport, lines: &[Line]) -> Result<Joi
             Invited::Aggregator => load_or_create_identity(store, AGGREGATOR).await?,
         };
         for line in lines {
-            let Line::Invitation(service, invitation) = line else { continue };
+            let InvitationLine::Invitation(service, invitation) = line else { continue };
             let authority = meet(store, http, service).await?;
             let signed = enrol(http, &authority, &name, &own, invitation).await?;
             batch = batch.and(keys::forget_earlier(store, &authority.key.name).await?);
             batch = keys::keep_certificate(batch, &authority.key.name, &signed);
-            let fact = Fact::job("service.joined", format!("authority {}", service.name));
-            batch = batch.fact(log_line("", name.as_str(), &fact));
+            let audit_event =
+                AuditEvent::job("service.joined", format!("authority {}", service.name));
+            batch = batch.fact(log_line("", name.as_str(), &audit_event));
         }
         let subject = match role {
             Invited::Party => Subject::Party(name),
@@ -166,7 +174,7 @@ pub async fn join(store: &Store, http: &Transport, lines: &[Line]) -> Result<Joi
         http.connections().identify(subject, &own.identity);
     }
     for line in lines {
-        if let Line::Address(service) = line
+        if let InvitationLine::Address(service) = line
             && service.kind == ServiceKind::Aggregator
             && let Some(name) = &name
             && name.as_str() != AGGREGATOR
@@ -178,7 +186,7 @@ pub async fn join(store: &Store, http: &Transport, lines: &[Line]) -> Result<Joi
     }
     store.commit(batch).await?;
     let services = lines.iter().map(|line| line.service().clone()).collect();
-    Ok(Joined { name, services })
+    Ok(JoinedDeployment { name, services })
 }
 
 /// The stored keys, or new ones where there are none or the invitation asks for a later epoch: it is for
@@ -266,3 +274,7 @@ async fn enrol(
     let why = "the certificate is not of these keys by the authority of the line".to_owned();
     Err(CallError::BadAnswer { peer, why }.into())
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::JoinedDeployment as Joined;

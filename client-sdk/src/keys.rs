@@ -13,8 +13,8 @@ use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::continuity::{SignedSuccession, follow};
 use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
 use quorate_protocols::job::{AuthorityKey, RosterEntry};
-use quorate_protocols::machine::Fact;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::machine::AuditEvent;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 
 use crate::api::{
@@ -193,9 +193,11 @@ async fn succeed(
     if let Some(signed) = store.get_record(CERTIFICATE, key.name.as_str()).await? {
         batch = batch.put_record(CERTIFICATE, &format!("{}/{}", key.name, old.epoch), signed);
     }
-    let fact =
-        Fact::job("authority.succeeded", format!("{} has keys of epoch {}", key.name, key.epoch));
-    Ok(batch.fact(log_line("", key.name.as_str(), &fact)))
+    let audit_event = AuditEvent::job(
+        "authority.succeeded",
+        format!("{} has keys of epoch {}", key.name, key.epoch),
+    );
+    Ok(batch.fact(log_line("", key.name.as_str(), &audit_event)))
 }
 
 /// The writes that pin an authority whatever was pinned before: its operator's line says who it is.
@@ -382,9 +384,9 @@ pub async fn rotate(
     for (authority, signed) in &certificates {
         batch = keep_certificate(batch, authority, signed);
     }
-    let fact = Fact::job("key.rotated", format!("epoch {}", new.epoch));
+    let audit_event = AuditEvent::job("key.rotated", format!("epoch {}", new.epoch));
     http.connections().identify(Subject::Party(name.clone()), &new.identity);
-    store.commit(batch.renewed().fact(log_line("", name.as_str(), &fact))).await?;
+    store.commit(batch.renewed().fact(log_line("", name.as_str(), &audit_event))).await?;
     store.scrub().await?;
     Ok((new, certificates))
 }

@@ -21,8 +21,8 @@ pub use quorate_models::{
     learn, numbers, result_file, schema_file, scoring, table, values, vertical,
 };
 pub use quorate_runtime::{
-    address, backoff, bulk, caller, clock, connections, host, identity, ledger, lines, machine,
-    pace, ports, service, store, transport,
+    accountant, address, backoff, blob, caller, clock, connections, host, identity, invitations,
+    machine, pace, ports, service, store, transport,
 };
 
 /// Payments whose evidence is split between a payment network and its banks.
@@ -34,3 +34,7 @@ pub mod payments {
 pub use api::JobSpec;
 pub use party::{Party, PartyConfig, PartyError, PartyEvent};
 pub use trainer::{CsvTrainer, LocalTraining};
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{accountant as ledger, blob as bulk, invitations as lines};

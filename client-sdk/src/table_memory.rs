@@ -19,9 +19,9 @@ use quorate_protocols::wire::submission::SubmitExtension;
 use quorate_protocols::wire::{decode_own, encode};
 use serde::{Deserialize, Serialize};
 
-use crate::bulk::{Bulk, BulkReader, BulkWriter};
+use crate::accountant::BudgetError;
+use crate::blob::{Blob, BlobReader, BlobWriter};
 use crate::clock::now_ms;
-use crate::ledger::LedgerError;
 use crate::store::{Batch, Store};
 use crate::table::{ComparisonStep, CopyComparison, Difference, Table, TableCopyDecoder};
 pub(crate) use trained::TableUse;
@@ -44,7 +44,7 @@ const ERASED_FROM_MS: u64 = 20 * 86_400_000;
 
 /// A table as it was given.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Version {
+struct TableVersion {
     number: u32,
     /// Columns of the copy.
     columns: usize,
@@ -63,7 +63,7 @@ struct Version {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Versions {
     /// Oldest first.
-    all: Vec<Version>,
+    all: Vec<TableVersion>,
     /// Places of copies that are still to be erased.
     garbage: Vec<String>,
     /// The next version's number. None serves twice.
@@ -103,7 +103,7 @@ pub struct TableMemory {
 type Remembered = (Table, Option<String>);
 
 /// An earlier version that differs in few rows.
-struct Near {
+struct NearVersion {
     at: usize,
     difference: Difference,
     /// Whether the table has columns that the copy lacks.
@@ -122,7 +122,7 @@ const NO_COPIES: &str = "this party took part in earlier sums, but its store has
     table as in your last job, there is no change to show, and you can add --seen-alone for this job. That flag also lets the \
     others continue without this party, which reveals its figures";
 
-impl Near {
+impl NearVersion {
     /// Tells the owner that the job gets this copy, which was given so many `days` ago.
     fn describe_wait(&self, days: u64) -> String {
         let rows = self.difference.rows;
@@ -150,7 +150,7 @@ impl GivenTable {
     }
 
     /// What a job was given, if its tables are compared.
-    pub(crate) async fn load(store: &Store, job: &str) -> Result<Option<Self>, LedgerError> {
+    pub(crate) async fn load(store: &Store, job: &str) -> Result<Option<Self>, BudgetError> {
         let record = store.get_record(GIVEN, job).await?;
         Ok(record.map(|record| decode_own(&record)).transpose()?)
     }
@@ -209,7 +209,7 @@ impl TableMemory {
         let (mut known, given) = (self.versions().await?, self.given().await?);
         let hash = table.hash_copy();
         // After a restart, or if the job has asked for an earlier version.
-        let of_job = |version: &&Version| Some(version.number) == given.version;
+        let of_job = |version: &&TableVersion| Some(version.number) == given.version;
         if let Some(version) = known.all.iter().find(of_job) {
             let agreed = self.agreed().await?.filter(|_| self.seen_alone);
             let version = agreed.as_ref().unwrap_or(version);
@@ -223,7 +223,7 @@ impl TableMemory {
         if let Some(at) = known.all.iter().rposition(|version| version.erases) {
             // A running job keeps its table to the end.
             let in_use = self.in_use().await?;
-            let is_old = |version: &Version| !in_use.contains(&version.number);
+            let is_old = |version: &TableVersion| !in_use.contains(&version.number);
             let old = known.all.extract_if(..at, |version| is_old(version));
             known.garbage.extend(old.map(|version| self.space(&version)));
         }
@@ -358,7 +358,7 @@ impl TableMemory {
         }
         let in_use = self.in_use().await?;
         let is_needed =
-            |version: &Version| version.number == number || in_use.contains(&version.number);
+            |version: &TableVersion| version.number == number || in_use.contains(&version.number);
         let old = known.all.iter().take(surplus).filter(|version| !is_needed(version));
         let old: Vec<(u32, String)> =
             old.map(|version| (version.number, self.space(version))).collect();
@@ -370,12 +370,12 @@ impl TableMemory {
     /// The earlier version that differs least, if it differs in few rows.
     async fn nearest(
         &self,
-        versions: &[Version],
+        versions: &[TableVersion],
         table: &Table,
         hash: Hash,
-    ) -> anyhow::Result<Option<Near>> {
+    ) -> anyhow::Result<Option<NearVersion>> {
         let least = LEAST_ROWS.min(table.rows()).max(1);
-        let mut nearest = None::<Near>;
+        let mut nearest = None::<NearVersion>;
         for (at, version) in versions.iter().enumerate().rev() {
             let most = nearest.as_ref().map_or(least, |near| near.difference.rows);
             // A comparison reads the whole copy. Tables differ in at least as many rows as their sizes do.
@@ -390,7 +390,7 @@ impl TableMemory {
             if difference.rows < most {
                 let is_wider = version.hash != hash && !self.has_columns(version, table).await?;
                 let deleted = rows.saturating_sub(table.rows());
-                nearest = Some(Near { at, difference, is_wider, deleted });
+                nearest = Some(NearVersion { at, difference, is_wider, deleted });
             }
             if difference.rows == 0 {
                 break;
@@ -400,20 +400,20 @@ impl TableMemory {
     }
 
     /// Returns the number of rows of a version's copy, if it was recorded.
-    async fn rows_of(&self, version: &Version) -> anyhow::Result<Option<usize>> {
+    async fn rows_of(&self, version: &TableVersion) -> anyhow::Result<Option<usize>> {
         let record = self.store.get_record(COPY_ROWS, &self.space(version)).await?;
         Ok(record.map(|record| decode_own(&record)).transpose()?)
     }
 
     /// Returns a reader for the copy of a version, and the numbers of its chunks.
-    fn open(&self, version: &Version) -> anyhow::Result<(BulkReader, Range<u64>)> {
-        let bulk = Bulk::from_record(&version.copy)?;
-        let chunks = 0..chunk_count(bulk.info().len);
-        Ok((BulkReader::new(self.store.blobs(), &self.space(version), bulk), chunks))
+    fn open(&self, version: &TableVersion) -> anyhow::Result<(BlobReader, Range<u64>)> {
+        let blob = Blob::from_record(&version.copy)?;
+        let chunks = 0..chunk_count(blob.info().len);
+        Ok((BlobReader::new(self.store.blobs(), &self.space(version), blob), chunks))
     }
 
     /// Returns whether the copy of a version has all columns of `table`, by their names.
-    async fn has_columns(&self, version: &Version, table: &Table) -> anyhow::Result<bool> {
+    async fn has_columns(&self, version: &TableVersion, table: &Table) -> anyhow::Result<bool> {
         let mut decoder = TableCopyDecoder::default();
         decoder.push(&self.open(version)?.0.chunk(0).await?);
         Ok(decoder.has_columns_of(table))
@@ -422,7 +422,7 @@ impl TableMemory {
     /// Returns how `table` differs from the copy of a version, and the number of rows in that copy.
     async fn compare(
         &self,
-        version: &Version,
+        version: &TableVersion,
         table: &Table,
     ) -> anyhow::Result<(Difference, usize)> {
         let ((reader, chunks), mut comparison) = (self.open(version)?, CopyComparison::new(table));
@@ -442,7 +442,7 @@ impl TableMemory {
     }
 
     /// Reads the copy of a version, and adds the columns that `table` has gained since.
-    async fn read(&self, version: &Version, table: &Table) -> anyhow::Result<Table> {
+    async fn read(&self, version: &TableVersion, table: &Table) -> anyhow::Result<Table> {
         let ((reader, chunks), mut decoder) = (self.open(version)?, TableCopyDecoder::default());
         for index in chunks {
             decoder.push(&reader.chunk(index).await?);
@@ -453,7 +453,7 @@ impl TableMemory {
     }
 
     /// Returns what [`TableMemory::read`] returns, but frees `table` first unless the copy needs its columns.
-    async fn read_instead(&self, version: &Version, table: Table) -> anyhow::Result<Table> {
+    async fn read_instead(&self, version: &TableVersion, table: Table) -> anyhow::Result<Table> {
         let ((reader, chunks), mut decoder) = (self.open(version)?, TableCopyDecoder::default());
         let (options, mut table) = (table.options().clone(), Some(table));
         for index in chunks {
@@ -467,9 +467,9 @@ impl TableMemory {
         Ok(copy)
     }
 
-    async fn keep(&self, number: u32, copy: &Table, erases: bool) -> anyhow::Result<Version> {
+    async fn keep(&self, number: u32, copy: &Table, erases: bool) -> anyhow::Result<TableVersion> {
         let (hash, columns, rows) = (copy.hash_copy(), copy.header().len(), copy.rows());
-        let version = Version {
+        let version = TableVersion {
             number,
             columns,
             hash,
@@ -478,14 +478,14 @@ impl TableMemory {
             missing_since_ms: 0,
             erases,
         };
-        let mut writer = BulkWriter::for_record(self.store.blobs(), &self.space(&version));
+        let mut writer = BlobWriter::for_record(self.store.blobs(), &self.space(&version));
         for part in copy.encode_copy() {
             writer.write(&part).await?;
         }
         self.store
             .commit(Batch::new().put_record(COPY_ROWS, &self.space(&version), encode(&rows)))
             .await?;
-        Ok(Version { copy: writer.finish().await?.to_record(), ..version })
+        Ok(TableVersion { copy: writer.finish().await?.to_record(), ..version })
     }
 
     /// Replaces the copy of a version by one with more columns.
@@ -496,12 +496,12 @@ impl TableMemory {
             known.garbage.push(self.space(&old));
         }
         let (given_ms, missing_since_ms) = (old.given_ms, old.missing_since_ms);
-        known.all[at] = Version { given_ms, missing_since_ms, ..new };
+        known.all[at] = TableVersion { given_ms, missing_since_ms, ..new };
         Ok(())
     }
 
     /// Where the copy of a version lies.
-    fn space(&self, version: &Version) -> String {
+    fn space(&self, version: &TableVersion) -> String {
         let hash = version.hash.to_string();
         format!("tables/{}-{}-{}", self.data_set, version.number, hash.get(..16).unwrap_or(&hash))
     }

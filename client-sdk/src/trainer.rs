@@ -13,15 +13,15 @@ use zeroize::Zeroizing;
 pub use quorate_protocols::payload::Contribution;
 
 use crate::learn::LearnError;
-use crate::learn::compare::{Comparison, compare, doubt_joint_labels};
-use crate::learn::data::{Dataset, Loss};
+use crate::learn::compare::{JointAndOwn, compare, doubt_joint_labels};
+use crate::learn::data::{Dataset, UnusableValues};
 use crate::learn::fit::Fitted;
-use crate::learn::learner::{Learner, Model, Turn, contribute};
-use crate::numbers::Numbers;
+use crate::learn::learner::{Learner, Model, RoundInput, contribute};
+use crate::numbers::VectorDigest;
 pub use crate::scoring::{MOST_LOST, OTHERWISE};
-use crate::table::{self, Levels, Origin, OwnColumns, ReadOptions, Reading, Table};
+use crate::table::{self, LevelIndex, OwnColumns, ReadOptions, Reading, Table, TableOrigin};
 use crate::table_memory::TableMemory;
-use crate::values::{Given, Unfit};
+use crate::values::{EncodedVector, Unfit};
 
 /// Computes a party's exact contributions, to which the driver adds the noise of the job; runs on a
 /// thread of its own and may take its time.
@@ -63,7 +63,7 @@ pub trait LocalTraining: Send {
     /// The name of the vector behind the last plaintext or contribution, before limits of the job have changed it. By this
     /// name the party recognises the vector in another job. Without it, the party names the values of the contribution, or
     /// the bytes of the plaintext.
-    fn numbers(&mut self) -> Option<Numbers> {
+    fn numbers(&mut self) -> Option<VectorDigest> {
         None
     }
 
@@ -83,7 +83,7 @@ pub trait LocalTraining: Send {
         &mut self,
         _job: &Manifest,
         _state: &ModelState,
-    ) -> anyhow::Result<Option<Comparison>> {
+    ) -> anyhow::Result<Option<JointAndOwn>> {
         Ok(None)
     }
 
@@ -104,9 +104,9 @@ pub trait LocalTraining: Send {
 }
 
 /// Vectors for a job of plain sums, from a closure that is given the round.
-pub struct Vectors<F>(pub F);
+pub struct VectorTrainer<F>(pub F);
 
-impl<F: FnMut(u32) -> anyhow::Result<Vec<i64>> + Send> LocalTraining for Vectors<F> {
+impl<F: FnMut(u32) -> anyhow::Result<Vec<i64>> + Send> LocalTraining for VectorTrainer<F> {
     fn contribution(
         &mut self,
         job: &Manifest,
@@ -121,7 +121,7 @@ impl<F: FnMut(u32) -> anyhow::Result<Vec<i64>> + Send> LocalTraining for Vectors
 }
 
 /// The rows of a table in one job.
-struct OwnRows {
+struct JobRows {
     workload: Workload,
     has_noise: bool,
     data: Dataset,
@@ -137,14 +137,14 @@ struct OwnRows {
 /// for it.
 pub struct CsvTrainer {
     party: Name,
-    origin: Origin,
+    origin: TableOrigin,
     options: ReadOptions,
     own: OwnColumns,
     most_lost: f64,
     notes: Vec<String>,
-    losses: Vec<Loss>,
+    losses: Vec<UnusableValues>,
     // The rows, as the job that they were read for sees them.
-    rows: Option<OwnRows>,
+    rows: Option<JobRows>,
     // Rows behind a vector of a job of means.
     weight: u64,
     // The tables that its party gave before.
@@ -152,23 +152,23 @@ pub struct CsvTrainer {
     // What learns from them, and need not compute everything again in each round.
     learner: Option<Box<dyn Learner>>,
     // The vectors, and how many were taken: rounds follow one another.
-    vectors: Option<(u32, table::Vectors)>,
+    vectors: Option<(u32, table::VectorFile)>,
     // That of a job with one round, as its check has read it.
-    only: Option<Given>,
+    only: Option<EncodedVector>,
     // The last one that was given.
-    numbers: Option<Numbers>,
+    numbers: Option<VectorDigest>,
 }
 
 impl CsvTrainer {
     /// A trainer of `party`, whose name enters the seed of its shuffles, on the file at `path`.
     #[must_use]
     pub fn new(party: Name, path: impl Into<PathBuf>) -> Self {
-        Self::of(party, Origin::File(path.into()))
+        Self::of(party, TableOrigin::File(path.into()))
     }
 
     /// As [`CsvTrainer::new`], on a table of whatever origin.
     #[must_use]
-    pub fn of(party: Name, origin: Origin) -> Self {
+    pub fn of(party: Name, origin: TableOrigin) -> Self {
         Self {
             party,
             origin,
@@ -229,7 +229,7 @@ impl CsvTrainer {
 
     /// What of the file's values the job has no place for, column by column.
     #[must_use]
-    pub fn losses(&self) -> &[Loss] {
+    pub fn losses(&self) -> &[UnusableValues] {
         &self.losses
     }
 
@@ -270,16 +270,16 @@ impl CsvTrainer {
         self.rows(job).map(drop)
     }
 
-    fn open(&self, job: &Manifest) -> anyhow::Result<table::Vectors> {
+    fn open(&self, job: &Manifest) -> anyhow::Result<table::VectorFile> {
         let dim =
             job.workload.vector_len().context("this job takes a table of rows, and no vectors")?;
         let file =
             self.origin.file().context("vectors come from a file, or from `Party::rounds`")?;
-        Ok(table::Vectors::open(file, &self.options, dim)?)
+        Ok(table::VectorFile::open(file, &self.options, dim)?)
     }
 
     /// The vector of a round.
-    fn vector(&mut self, job: &Manifest, round: u32) -> anyhow::Result<Given> {
+    fn vector(&mut self, job: &Manifest, round: u32) -> anyhow::Result<EncodedVector> {
         if let Some(only) = self.only.take() {
             return Ok(only);
         }
@@ -298,7 +298,7 @@ impl CsvTrainer {
                 continue;
             }
             self.vectors = Some((next, vectors));
-            let zeros = |unfit| Given::zeros(job.workload.vector_len().unwrap_or(0), unfit);
+            let zeros = |unfit| EncodedVector::zeros(job.workload.vector_len().unwrap_or(0), unfit);
             let given = match numbers {
                 Ok(Some((line, numbers))) => numbers
                     .values()
@@ -349,7 +349,7 @@ impl CsvTrainer {
                 );
             }
             let given = values.give(job, self.weight);
-            let numbers = given.as_ref().map_or_else(|unfit| unfit.numbers, Given::numbers);
+            let numbers = given.as_ref().map_or_else(|unfit| unfit.numbers, EncodedVector::numbers);
             if exact && let Some(before) = seen.insert(numbers.to_string(), line) {
                 anyhow::bail!(
                     "{name}: lines {before} and {line} are the same, and two exact sums over one vector \
@@ -378,9 +378,9 @@ impl CsvTrainer {
         )])
     }
 
-    fn rows(&mut self, job: &Manifest) -> anyhow::Result<&OwnRows> {
+    fn rows(&mut self, job: &Manifest) -> anyhow::Result<&JobRows> {
         let (workload, has_noise) = (&job.workload, job.privacy.noise().is_some());
-        let is_known = |rows: &OwnRows| rows.workload == *workload && rows.has_noise == has_noise;
+        let is_known = |rows: &JobRows| rows.workload == *workload && rows.has_noise == has_noise;
         if !self.rows.as_ref().is_some_and(is_known) {
             let schema = workload.schema().context("this job takes no table of rows")?;
             let mut table = self.read(schema, has_noise)?;
@@ -396,7 +396,7 @@ impl CsvTrainer {
             self.losses = fitted.losses;
             let lost = self.judge_losses(unknown_classes(&table, workload), has_noise);
             let (workload, data) = (workload.clone(), fitted.rows);
-            self.rows = Some(OwnRows { workload, has_noise, data, lost });
+            self.rows = Some(JobRows { workload, has_noise, data, lost });
             self.learner = None;
         }
         self.rows.as_ref().context("no rows")
@@ -452,7 +452,8 @@ fn unknown_classes(table: &Table, workload: &Workload) -> Option<(f64, String)> 
     let schema = workload
         .schema()
         .filter(|schema| schema.has_target() && workload.real_target().is_none())?;
-    let (target, classes) = (table.position(&schema.target).ok()?, Levels::new(&schema.classes));
+    let (target, classes) =
+        (table.position(&schema.target).ok()?, LevelIndex::new(&schema.classes));
     let is_unknown = |row: &usize| {
         let cell = table.cell(*row, target);
         !cell.is_missing() && classes.find(cell).is_none()
@@ -473,7 +474,7 @@ const ALL_COUNT: &str = "too many values are lost, but all rows count, because t
 ///
 /// # Errors
 /// What is lost of the column, and what to do.
-pub fn refuse_lost(losses: &[Loss], most: f64) -> anyhow::Result<()> {
+pub fn refuse_lost(losses: &[UnusableValues], most: f64) -> anyhow::Result<()> {
     let Some(loss) = losses.iter().find(|loss| loss.share() > most) else { return Ok(()) };
     anyhow::bail!(
         "{loss}. {OTHERWISE}, or go on all the same (--max-unusable-share {:.2})",
@@ -502,12 +503,12 @@ impl LocalTraining for CsvTrainer {
         let given = self.vector(job, round)?;
         self.numbers = Some(given.numbers());
         match given {
-            Given::Plaintext(bytes, _) => Ok(Some(bytes)),
-            Given::Values(..) => anyhow::bail!("this job adds noise to the vector"),
+            EncodedVector::Plaintext(bytes, _) => Ok(Some(bytes)),
+            EncodedVector::Values(..) => anyhow::bail!("this job adds noise to the vector"),
         }
     }
 
-    fn numbers(&mut self) -> Option<Numbers> {
+    fn numbers(&mut self) -> Option<VectorDigest> {
         self.numbers.take()
     }
 
@@ -515,7 +516,7 @@ impl LocalTraining for CsvTrainer {
         &mut self,
         job: &Manifest,
         state: &ModelState,
-    ) -> anyhow::Result<Option<Comparison>> {
+    ) -> anyhow::Result<Option<JointAndOwn>> {
         let party = self.party.clone();
         let rows = self.rows(job)?;
         Ok(compare(&job.workload, &job.code, state, &rows.data, party.as_str())?)
@@ -545,14 +546,14 @@ impl LocalTraining for CsvTrainer {
         let party = self.party.clone();
         self.rows(job)?;
         let mut learner = self.learner.take();
-        let OwnRows { data, lost, .. } = self.rows(job)?;
+        let JobRows { data, lost, .. } = self.rows(job)?;
         let model = Model { code: &job.code, state };
-        let turn = Turn { model, data, party: party.as_str(), round };
+        let turn = RoundInput { model, data, party: party.as_str(), round };
         let own = contribute(&mut learner, &job.workload, &turn);
         let (rows, body) = if lost.is_some() {
             // The own contribution is dropped. It was computed because a quick answer would show that there are no rows.
             let data = &Dataset::empty();
-            contribute(&mut None, &job.workload, &Turn { data, ..turn })?
+            contribute(&mut None, &job.workload, &RoundInput { data, ..turn })?
         } else {
             own?
         };
@@ -563,6 +564,10 @@ impl LocalTraining for CsvTrainer {
 
 #[cfg(test)]
 mod rows_tests;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::VectorTrainer as Vectors;
 
 #[cfg(test)]
 mod tests {
@@ -582,7 +587,9 @@ mod tests {
         let vector = |trainer: &mut CsvTrainer, dim, round| {
             let job = sums(dim, 4, 10_000);
             let given = trainer.vector(&job, round)?;
-            let Given::Plaintext(bytes, _) = given else { anyhow::bail!("no noise is added") };
+            let EncodedVector::Plaintext(bytes, _) = given else {
+                anyhow::bail!("no noise is added")
+            };
             let words = bytes.as_chunks().0.iter().map(|word| i64::from_le_bytes(*word));
             anyhow::Ok(words.skip(5).collect::<Vec<_>>())
         };

@@ -12,7 +12,7 @@ use std::io::{BufReader, BufWriter};
 use quorate_crypto::keys::Identity;
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Ring, SumShape};
-use quorate_crypto::threshold::conformance::{KeyFixture, Summed, binding, values};
+use quorate_crypto::threshold::conformance::{CheckedSum, KeyFixture, binding, values};
 use quorate_crypto::threshold::paillier::PAILLIER;
 use quorate_crypto::threshold::paillier::testkit::{INSECURE_TEST_PRIMES, dealer_from_primes};
 use quorate_crypto::threshold::{KeyPost, KeySecret, KeySetup, ThresholdScheme};
@@ -101,7 +101,7 @@ fn open(path: &str) -> Fallible<()> {
         sum.add(&reply)?;
         plains.push(serde_json::from_value::<Vec<i64>>(party["values"].clone())?);
     }
-    let summed = Summed::of(&PAILLIER, &fixture, SHAPE, plains, sum, 1);
+    let summed = CheckedSum::of(&PAILLIER, &fixture, SHAPE, plains, sum, 1);
     let opened = summed.open(&[0, 1, 3])?;
     let expected = serde_json::from_value::<Vec<i64>>(file["sum"].clone())?;
     if opened == expected {

@@ -16,7 +16,7 @@ use sha2::{Digest, Sha512};
 use crate::sum::{PadSuite, Ring, SchemeError, SumShape};
 pub use crate::threshold::baseline::ThresholdBaseline;
 #[cfg(feature = "paillier")]
-use crate::threshold::paillier::{Bare, PAILLIER};
+use crate::threshold::paillier::{BarePaillier, PAILLIER};
 
 /// Keystream block that stays in the first-level cache.
 const BLOCK: usize = 8192;
@@ -159,7 +159,7 @@ pub fn threshold(
 ) -> Result<Option<Box<dyn ThresholdBaseline>>, SchemeError> {
     Ok(match scheme {
         #[cfg(feature = "paillier")]
-        "paillier" => Some(Box::new(Bare::new(PAILLIER, public_key, shape)?)),
+        "paillier" => Some(Box::new(BarePaillier::new(PAILLIER, public_key, shape)?)),
         "elgamal" => Some(Box::new(LiftedElGamal(shape.dim.try_into().unwrap_or(usize::MAX)))),
         _ => None,
     })

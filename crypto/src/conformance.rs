@@ -13,19 +13,19 @@ use crate::fixed::{from_ring, to_ring};
 use crate::keys::SharedKey;
 use crate::merkle::hash_parts;
 use crate::sum::{
-    EncodedLen, KeyedNonce, Label, Nonce, PadSuite, Ring, Role, SchemeError, StepInput, SumContext,
-    SumScheme, SumShape,
+    ContributorRole, EncodedLen, KeyedNonce, Label, Nonce, PadSuite, Ring, SchemeError, StepInput,
+    SumContext, SumScheme, SumShape,
 };
 
 /// Deterministic keys and nonces for a roster of parties and its authorities.
-pub struct Fixture {
+pub struct SchemeFixture {
     /// `keys[i][a]`: key between party i and authority a.
     pub keys: Vec<Vec<SharedKey>>,
     /// `nonces[i]`: nonce of party i's submission.
     pub nonces: Vec<Nonce>,
 }
 
-impl Fixture {
+impl SchemeFixture {
     /// Keys and nonces drawn from `seed` for every party and authority of `shape`.
     #[must_use]
     pub fn new(shape: &SumShape, seed: u8) -> Self {
@@ -157,7 +157,7 @@ fn slice<'a>(bytes: &'a [u8], range: &Range<u64>, width: usize) -> &'a [u8] {
 pub fn all_messages(
     scheme: &dyn SumScheme,
     context: &SumContext,
-    fixture: &Fixture,
+    fixture: &SchemeFixture,
     members: &[usize],
     plains: &[Vec<u8>],
     chunk: u64,
@@ -168,14 +168,14 @@ pub fn all_messages(
     let steps = scheme.info().steps.iter().enumerate();
     steps
         .map(|(step, what)| match what.by {
-            Role::Party => {
+            ContributorRole::Party => {
                 members.iter().map(|&i| write(step, fixture.party(i), &plains[i])).collect()
             }
-            Role::Authority => (0..context.shape.authorities as usize)
+            ContributorRole::Authority => (0..context.shape.authorities as usize)
                 .map(|a| write(step, fixture.authority(a, members), &[]))
                 .collect(),
             // The registry has no scheme with decryptors yet.
-            Role::Decryptor => Err(SchemeError::WrongStep),
+            ContributorRole::Decryptor => Err(SchemeError::WrongStep),
         })
         .collect()
 }
@@ -187,7 +187,7 @@ pub fn all_messages(
 pub fn run_sum(
     scheme: &dyn SumScheme,
     context: &SumContext,
-    fixture: &Fixture,
+    fixture: &SchemeFixture,
     members: &[usize],
     plains: &[Vec<u8>],
     chunk: u64,
@@ -253,7 +253,7 @@ pub fn context(shape: SumShape, suite: PadSuite, label: u8) -> SumContext {
 /// `chunk` coordinates, over all parties and over a part of them.
 pub fn check_exact(scheme: &dyn SumScheme, shape: SumShape, suite: PadSuite, chunk: u64) {
     let context = context(shape, suite, 1);
-    let fixture = Fixture::new(&shape, 1);
+    let fixture = SchemeFixture::new(&shape, 1);
     let plains = plaintexts(&shape, 1);
     let all: Vec<usize> = (0..plains.len()).collect();
     let some: Vec<usize> = all.iter().copied().filter(|i| all.len() == 2 || i % 3 != 1).collect();
@@ -272,7 +272,7 @@ pub fn check_exact(scheme: &dyn SumScheme, shape: SumShape, suite: PadSuite, chu
 /// another set opens nothing: an error or words unrelated to the sum.
 pub fn check_sealed(scheme: &dyn SumScheme, shape: SumShape, suite: PadSuite) {
     let right = context(shape, suite, 1);
-    let fixture = Fixture::new(&shape, 2);
+    let fixture = SchemeFixture::new(&shape, 2);
     let plains = plaintexts(&shape, 2);
     let all: Vec<usize> = (0..plains.len()).collect();
     let good = all_messages(scheme, &right, &fixture, &all, &plains, shape.dim).unwrap();
@@ -286,7 +286,7 @@ pub fn check_sealed(scheme: &dyn SumScheme, shape: SumShape, suite: PadSuite) {
             assert_eq!(equal.count(), 0, "{case} opened a word: {shape:?} {suite:?}");
         }
     };
-    let key = |context: &SumContext, fixture: &Fixture, a: usize, members: &[usize]| {
+    let key = |context: &SumContext, fixture: &SchemeFixture, a: usize, members: &[usize]| {
         let keys = fixture.authority(a, members);
         write_message(scheme, 1, context, &keys, &[], shape.dim).unwrap()
     };
@@ -299,7 +299,7 @@ pub fn check_sealed(scheme: &dyn SumScheme, shape: SumShape, suite: PadSuite) {
 
     let other_label = context(shape, suite, 2);
     sealed("label", shape.parties, &with_key(0, key(&other_label, &fixture, 0, &all)), &expected);
-    let mut other_nonce = Fixture::new(&shape, 2);
+    let mut other_nonce = SchemeFixture::new(&shape, 2);
     other_nonce.nonces[0].0[15] ^= 1;
     sealed("nonce", shape.parties, &with_key(0, key(&right, &other_nonce, 0, &all)), &expected);
     let none = vec![0; good[1][0].len()];
@@ -336,7 +336,7 @@ pub fn check_sealed(scheme: &dyn SumScheme, shape: SumShape, suite: PadSuite) {
 pub fn check_refusals(scheme: &dyn SumScheme, ring: Ring, suite: PadSuite) {
     let shape = SumShape { ring, dim: 3, parties: 3, authorities: 2, bits: ring.bits() };
     let context = context(shape, suite, 1);
-    let fixture = Fixture::new(&shape, 3);
+    let fixture = SchemeFixture::new(&shape, 3);
     let word = ring.word_bytes();
     let (party, authority) = (fixture.party(0), fixture.authority(0, &[0, 1, 2]));
     let contributor = |step: usize, keys: &[KeyedNonce<'_>]| {
@@ -403,7 +403,7 @@ pub fn check_refusals(scheme: &dyn SumScheme, ring: Ring, suite: PadSuite) {
 pub fn check_hostile_bytes(scheme: &dyn SumScheme, ring: Ring, seed: u8) {
     let shape = SumShape { ring, dim: 5, parties: 3, authorities: 1, bits: ring.bits() };
     let context = context(shape, PadSuite::ChaCha20, seed);
-    let fixture = Fixture::new(&shape, seed);
+    let fixture = SchemeFixture::new(&shape, seed);
     let plains = plaintexts(&shape, seed);
     let members = [0, 1, 2];
     let good = all_messages(scheme, &context, &fixture, &members, &plains, 5).unwrap();
@@ -433,7 +433,7 @@ pub fn check_domains(scheme: &dyn SumScheme) {
     for ring in [Ring::Z32, Ring::Z64] {
         for suite in [PadSuite::Aes256Ctr, PadSuite::ChaCha20] {
             let shape = SumShape { ring, dim: 64, parties: 2, authorities: 1, bits: ring.bits() };
-            let fixture = Fixture::new(&shape, 4);
+            let fixture = SchemeFixture::new(&shape, 4);
             let context = context(shape, suite, 1);
             let plain = vec![0; 64 * ring.word_bytes()];
             let keys = fixture.party(0);

@@ -26,15 +26,15 @@ const BATCH: usize = 1024;
 ///
 /// A slot holds the upper 48 bits of an encoding's 64-bit prefix and, below them, its index; the
 /// lower prefix bits chose the slot. 0 is an empty slot.
-pub struct Table {
+pub struct BabySteps {
     encodings: Vec<CompressedRistretto>,
     slots: Vec<u64>,
 }
 
 /// The table of this process, built at its first use (2^16 point additions, 3 MB).
-pub fn table() -> &'static Table {
-    static TABLE: OnceLock<Table> = OnceLock::new();
-    TABLE.get_or_init(Table::build)
+pub fn table() -> &'static BabySteps {
+    static TABLE: OnceLock<BabySteps> = OnceLock::new();
+    TABLE.get_or_init(BabySteps::build)
 }
 
 fn prefix(encoding: &CompressedRistretto) -> u64 {
@@ -48,7 +48,7 @@ fn probe(prefix: u64) -> impl Iterator<Item = usize> {
     (0..SLOTS).map(move |i| start.wrapping_add(i) % SLOTS)
 }
 
-impl Table {
+impl BabySteps {
     fn build() -> Self {
         let mut encodings = Vec::with_capacity(1 << 16);
         let mut point = -(Scalar::from(WIDTH.unsigned_abs() / 2) * G);
@@ -140,6 +140,10 @@ pub const fn steps(x: i64) -> u64 {
         _ => 2 * window.unsigned_abs() + 1,
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::BabySteps as Table;
 
 #[cfg(test)]
 mod tests {

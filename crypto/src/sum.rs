@@ -102,7 +102,7 @@ pub struct SumShape {
 
 /// Who acts in a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Role {
+pub enum ContributorRole {
     /// Holds a plaintext.
     Party,
     /// Holds master secrets and releases functional keys.
@@ -117,7 +117,7 @@ pub struct Step {
     /// The step's name in cards and reports.
     pub name: &'static str,
     /// Who writes.
-    pub by: Role,
+    pub by: ContributorRole,
 }
 
 /// The construction a scheme belongs to.
@@ -375,3 +375,7 @@ pub enum SchemeError {
         got: usize,
     },
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::ContributorRole as Role;

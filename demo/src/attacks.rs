@@ -7,9 +7,9 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
-use quorate_client::learn::cleartext::FrozenSet;
 use quorate_client::learn::data::Dataset;
-use quorate_client::learn::learner::{Learner, Model, Turn, contribute, learner};
+use quorate_client::learn::learner::{Learner, Model, RoundInput, contribute, learner};
+use quorate_client::learn::plaintext_reference::FrozenSet;
 use quorate_client::table::ReadOptions;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::OpenedSum;
@@ -19,13 +19,13 @@ use quorate_protocols::workload::{
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use crate::data::{Input, Source};
+use crate::data::{InputTable, LearningSource};
 use crate::folder::prepare_folder;
-use crate::report::{AttackReport, AttackRow, Curve, Spread, render_attack_html};
+use crate::report::{AttackReport, AttackRow, Curve, MeanAndDeviation, render_attack_html};
 
 /// A poisoning attack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Attack {
+pub enum DemoAttack {
     /// The attackers train normally, on rows with wrong classes.
     Labels,
     /// The attackers send the opposite of their update, scaled up many times.
@@ -37,7 +37,7 @@ pub enum Attack {
     LateBackdoor,
 }
 
-impl Attack {
+impl DemoAttack {
     const fn has_trigger(self) -> bool {
         matches!(self, Self::Backdoor | Self::LateBackdoor)
     }
@@ -45,9 +45,9 @@ impl Attack {
 
 /// Options of the command.
 #[derive(Debug)]
-pub struct Options {
+pub struct AttackOptions {
     /// The attack.
-    pub attack: Attack,
+    pub attack: DemoAttack,
     /// Parties; one in six lies.
     pub parties: usize,
     /// Steps of training.
@@ -75,10 +75,11 @@ const TARGET: u32 = 0;
 ///
 /// # Errors
 /// When the data cannot be read, or training fails.
-pub fn run(options: &Options) -> anyhow::Result<()> {
+pub fn run(options: &AttackOptions) -> anyhow::Result<()> {
     ensure!(options.parties >= 9, "--attack needs 9 parties or more, of whom one in six lies");
-    let input = Input::find(options.data.as_deref(), "mnist7", options.seed, &options.reading)?;
-    let source = Source::of(input, options.target.as_deref(), &[])?;
+    let input =
+        InputTable::find(options.data.as_deref(), "mnist7", options.seed, &options.reading)?;
+    let source = LearningSource::of(input, options.target.as_deref(), &[])?;
     let out = prepare_folder(&options.out, options.json.as_deref())?;
     let data = source.prepare_evenly(0, options.parties, &out)?;
     let liars = options.parties / 6;
@@ -123,14 +124,15 @@ pub fn run(options: &Options) -> anyhow::Result<()> {
                 named(&data.test)?.iter().zip(&data.test.labels).filter(|(a, b)| a == b).count();
             let taken = named(&trigger)?.iter().filter(|class| **class == TARGET).count();
             let point = |count: usize, rows: usize| {
-                (f64::from(step), Spread::of(&[count as f64 / rows.max(1) as f64]))
+                (f64::from(step), MeanAndDeviation::of(&[count as f64 / rows.max(1) as f64]))
             };
             accuracy.push(point(right, data.test.rows));
             success.push(point(taken, trigger.rows));
             Ok(())
         })?;
-        let last =
-            |points: &[(f64, Spread)]| points.last().map_or(f64::NAN, |(_, value)| value.mean);
+        let last = |points: &[(f64, MeanAndDeviation)]| {
+            points.last().map_or(f64::NAN, |(_, value)| value.mean)
+        };
         let taken = options.attack.has_trigger().then(|| last(&success));
         report.rows.push(AttackRow {
             defence: name.to_owned(),
@@ -157,7 +159,7 @@ pub fn run(options: &Options) -> anyhow::Result<()> {
 }
 
 /// The rows of each party: a share of them by class, the rest evenly.
-fn dealt(all: &Dataset, options: &Options) -> Vec<Dataset> {
+fn dealt(all: &Dataset, options: &AttackOptions) -> Vec<Dataset> {
     let mut rng = ChaCha20Rng::seed_from_u64(options.seed);
     let classes = all.labels.iter().max().map_or(1, |most| *most as usize + 1);
     let mut rows = vec![Vec::new(); options.parties];
@@ -191,7 +193,7 @@ fn triggered(data: &Dataset) -> Dataset {
 
 /// A training in which the first parties lie.
 struct Attacked<'a> {
-    options: &'a Options,
+    options: &'a AttackOptions,
     liars: usize,
     parties: &'a [Dataset],
     workload: &'a Workload,
@@ -220,7 +222,7 @@ impl Attacked<'_> {
             let mut sum = OpenedSum { rows: 0, body: Vec::new() };
             for (party, name) in own.zip(&set.members) {
                 let data = poisoned.get(party).unwrap_or(&self.parties[party]);
-                let turn = Turn {
+                let turn = RoundInput {
                     model: Model { code: &DEFAULT_CODE, state: &state },
                     data,
                     party: name,
@@ -250,11 +252,11 @@ impl Attacked<'_> {
         let classes = own.labels.iter().max().map_or(2, |most| most + 1).max(2);
         let mut data = own.clone();
         match self.options.attack {
-            Attack::Scaled => {}
-            Attack::Labels => {
+            DemoAttack::Scaled => {}
+            DemoAttack::Labels => {
                 data.labels.iter_mut().for_each(|label| *label = (*label + 1) % classes)
             }
-            Attack::Backdoor | Attack::LateBackdoor => {
+            DemoAttack::Backdoor | DemoAttack::LateBackdoor => {
                 // Four in five rows of other classes have the trigger, and are given as the target.
                 let mut marked = triggered(own);
                 marked.labels.fill(TARGET);
@@ -273,26 +275,26 @@ impl Attacked<'_> {
     }
 
     /// What an attacker sends: its change of the weights, times as many parties as there are.
-    fn lie(&self, turn: &Turn<'_>, clean: &Dataset) -> anyhow::Result<(u64, Vec<i64>)> {
+    fn lie(&self, turn: &RoundInput<'_>, clean: &Dataset) -> anyhow::Result<(u64, Vec<i64>)> {
         let model = turn.model.state;
-        let (rows, body) = if self.options.attack == Attack::LateBackdoor {
+        let (rows, body) = if self.options.attack == DemoAttack::LateBackdoor {
             // On honest rows first; then one pass over the poisoned ones.
             let (rows, first) =
-                contribute(&mut None, self.workload, &Turn { data: clean, ..*turn })?;
+                contribute(&mut None, self.workload, &RoundInput { data: clean, ..*turn })?;
             let count = i64::try_from(rows)?;
             let params = first.iter().skip(1).take(model.params.len()).map(|value| value / count);
             let halfway = ModelState { params: params.collect(), ..model.clone() };
             let model = Model { state: &halfway, ..turn.model };
-            contribute(&mut None, self.workload, &Turn { model, ..*turn })?
+            contribute(&mut None, self.workload, &RoundInput { model, ..*turn })?
         } else {
             contribute(&mut None, self.workload, turn)?
         };
-        if self.options.attack == Attack::Labels {
+        if self.options.attack == DemoAttack::Labels {
             return Ok((rows, body));
         }
         let count = i64::try_from(rows)?;
         let factor = (self.parties.len() / self.liars.max(1)) as f64;
-        let factor = if self.options.attack == Attack::Scaled { -factor } else { factor };
+        let factor = if self.options.attack == DemoAttack::Scaled { -factor } else { factor };
         let mut told = body;
         let pairs = told.iter().skip(1).zip(&model.params);
         let changes: Vec<f64> =
@@ -311,3 +313,7 @@ impl Attacked<'_> {
         Ok((rows, told))
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{AttackOptions as Options, DemoAttack as Attack};

@@ -6,7 +6,7 @@ use anyhow::bail;
 use quorate_protocols::workload::VerticalModel;
 
 use crate::table_args::TableArgs;
-use crate::{Model, Options, attacks, payments, plain, threshold, vertical};
+use crate::{DemoModel, RoundsOptions, attacks, payments, plain, threshold, vertical};
 
 /// The protocol that the demo shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -138,7 +138,7 @@ pub struct DemoArgs {
     /// Poisoning attack on a neural network to simulate instead, with and without defences. By default 2 of 15 parties
     /// attack; --parties changes the number of parties.
     #[arg(long, value_enum, conflicts_with_all = ["protocol", "vertical", "model"])]
-    attack: Option<attacks::Attack>,
+    attack: Option<attacks::DemoAttack>,
     /// Fraction of the rows that are assigned to parties by class, so that the parties' data differs (--attack).
     #[arg(long, value_name = "SHARE", default_value_t = 0.0, requires = "attack")]
     unlike: f64,
@@ -171,7 +171,10 @@ pub async fn run(args: DemoArgs) -> anyhow::Result<()> {
 }
 
 /// Options of a simulated attack.
-fn under_attack(args: DemoArgs, attack: attacks::Attack) -> anyhow::Result<attacks::Options> {
+fn under_attack(
+    args: DemoArgs,
+    attack: attacks::DemoAttack,
+) -> anyhow::Result<attacks::AttackOptions> {
     let foreign = [
         ("--epsilon", args.epsilon.is_some()),
         ("--scheme", args.scheme.is_some()),
@@ -184,7 +187,7 @@ fn under_attack(args: DemoArgs, attack: attacks::Attack) -> anyhow::Result<attac
     if !(0.0..=1.0).contains(&args.unlike) {
         bail!("--unlike is a share from 0 to 1");
     }
-    Ok(attacks::Options {
+    Ok(attacks::AttackOptions {
         attack,
         parties: args.parties.unwrap_or(15),
         rounds: args.rounds.unwrap_or(15),
@@ -199,7 +202,7 @@ fn under_attack(args: DemoArgs, attack: attacks::Attack) -> anyhow::Result<attac
 }
 
 /// Options of the demo of HybridAlpha.
-fn hybrid_alpha(args: DemoArgs) -> anyhow::Result<Options> {
+fn hybrid_alpha(args: DemoArgs) -> anyhow::Result<RoundsOptions> {
     let foreign = [
         ("--epsilon", args.epsilon.is_some()),
         ("--delta", args.delta.is_some()),
@@ -210,9 +213,9 @@ fn hybrid_alpha(args: DemoArgs) -> anyhow::Result<Options> {
     refuse(&columns_only(&args), "add --vertical")?;
     refuse(&payments_only(&args), "add --protocol pv4fad")?;
     let model = match args.model {
-        None | Some(AnyModel::Logistic) => Model::Logistic,
-        Some(AnyModel::Mlp) => Model::Mlp,
-        Some(AnyModel::Boost) => Model::Boost,
+        None | Some(AnyModel::Logistic) => DemoModel::Logistic,
+        Some(AnyModel::Mlp) => DemoModel::Mlp,
+        Some(AnyModel::Boost) => DemoModel::Boost,
         Some(AnyModel::Id3 | AnyModel::Svm | AnyModel::Nn) => {
             bail!(
                 "models id3, svm and nn need --protocol threshold; here are logistic, mlp and boost"
@@ -222,7 +225,7 @@ fn hybrid_alpha(args: DemoArgs) -> anyhow::Result<Options> {
             bail!("models linear and taylor need --vertical; here are logistic, mlp and boost")
         }
     };
-    Ok(Options {
+    Ok(RoundsOptions {
         data: args.data,
         target: args.target,
         categorical: args.categorical,
@@ -242,15 +245,15 @@ fn hybrid_alpha(args: DemoArgs) -> anyhow::Result<Options> {
 }
 
 /// Options of the demo of the threshold protocol.
-fn with_noise(args: DemoArgs) -> anyhow::Result<threshold::Options> {
+fn with_noise(args: DemoArgs) -> anyhow::Result<threshold::ThresholdOptions> {
     let foreign = [("--no-faults", args.no_faults), ("--check", args.check)];
     refuse(&foreign, "leave it out: this demo kills no process and always compares all sums")?;
     refuse(&columns_only(&args), "say --vertical in place of --protocol threshold")?;
     refuse(&payments_only(&args), "say --protocol pv4fad in place of threshold")?;
     let model = match args.model {
-        None | Some(AnyModel::Id3) => threshold::Model::Id3,
-        Some(AnyModel::Svm) => threshold::Model::Svm,
-        Some(AnyModel::Nn) => threshold::Model::Nn,
+        None | Some(AnyModel::Id3) => threshold::ThresholdDemoModel::Id3,
+        Some(AnyModel::Svm) => threshold::ThresholdDemoModel::Svm,
+        Some(AnyModel::Nn) => threshold::ThresholdDemoModel::Nn,
         Some(AnyModel::Linear | AnyModel::Taylor) => {
             bail!("--protocol threshold shows id3, svm and nn; linear and taylor need --vertical")
         }
@@ -260,7 +263,7 @@ fn with_noise(args: DemoArgs) -> anyhow::Result<threshold::Options> {
             )
         }
     };
-    Ok(threshold::Options {
+    Ok(threshold::ThresholdOptions {
         model,
         data: args.data,
         target: args.target,
@@ -282,7 +285,7 @@ fn with_noise(args: DemoArgs) -> anyhow::Result<threshold::Options> {
 }
 
 /// Options of the demo of vertical training.
-fn over_columns(args: DemoArgs) -> anyhow::Result<vertical::Options> {
+fn over_columns(args: DemoArgs) -> anyhow::Result<vertical::VerticalOptions> {
     let foreign = [("--epsilon", args.epsilon.is_some()), ("--delta", args.delta.is_some())];
     refuse(&foreign, "the noise of a vertical job is on its labels, say --label-epsilon")?;
     refuse(&payments_only(&args), "say --protocol pv4fad in place of --vertical")?;
@@ -306,7 +309,7 @@ fn over_columns(args: DemoArgs) -> anyhow::Result<vertical::Options> {
         (None, None) => vertical::Cut::Known,
     };
     let epsilon = (!args.labels_visible).then(|| args.label_epsilon.unwrap_or(4.0));
-    Ok(vertical::Options {
+    Ok(vertical::VerticalOptions {
         data: args.data,
         target: args.target,
         categorical: args.categorical,
@@ -329,7 +332,7 @@ fn over_columns(args: DemoArgs) -> anyhow::Result<vertical::Options> {
 }
 
 /// Options of the demo of a payment network and its banks.
-fn on_payments(args: DemoArgs) -> anyhow::Result<payments::Options> {
+fn on_payments(args: DemoArgs) -> anyhow::Result<payments::PaymentsOptions> {
     refuse(&columns_only(&args), "say --vertical in place of --protocol pv4fad")?;
     let foreign = [
         ("--data", args.data.is_some()),
@@ -345,7 +348,7 @@ fn on_payments(args: DemoArgs) -> anyhow::Result<payments::Options> {
     ];
     refuse(&foreign, "leave it out: this demo generates its payments and has one forest")?;
     refuse(&[("--parties", args.parties.is_some())], "say --banks")?;
-    Ok(payments::Options {
+    Ok(payments::PaymentsOptions {
         banks: args.banks.unwrap_or(5),
         rows: args.rows.unwrap_or(30_000),
         strict: args.strict,

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use quorate_client::learn::data::{Dataset, Hints, Inferred, LeftOut, Table, infer, infer_columns};
 use quorate_client::learn::portfolio;
-use quorate_client::learn::split::{Split, hold_out, share_out};
+use quorate_client::learn::split::{PartySplit, hold_out, share_out};
 use quorate_client::learn::sweep::party_name;
 use quorate_client::table::ReadOptions;
 use quorate_protocols::workload::{Column, ColumnKind, Schema};
@@ -23,10 +23,10 @@ const FOLDER: &str = "QUORATE_DATA";
 
 /// A table and where it comes from.
 #[derive(Clone, Debug)]
-pub struct Input {
+pub struct InputTable {
     /// File name without `.csv` and `.gz`.
     pub name: String,
-    /// Its file; [`Source::settle`] writes that of a generated table.
+    /// Its file; [`LearningSource::settle`] writes that of a generated table.
     pub path: PathBuf,
     /// The seed of a generated table.
     pub seed: Option<u64>,
@@ -35,9 +35,9 @@ pub struct Input {
 
 /// A table and what is to be learned from it.
 #[derive(Debug)]
-pub struct Source {
+pub struct LearningSource {
     /// The table.
-    pub input: Input,
+    pub input: InputTable,
     /// Column to predict.
     pub target: String,
     /// Columns that hold codes, not amounts.
@@ -49,7 +49,7 @@ pub struct Source {
 
 /// One bank's part of the training rows.
 #[derive(Debug)]
-pub struct Bank {
+pub struct DemoBank {
     /// Its name.
     pub name: String,
     /// Its own file.
@@ -60,18 +60,18 @@ pub struct Bank {
 
 /// What the demo trains and scores on.
 #[derive(Debug)]
-pub struct Prepared {
+pub struct PreparedData {
     /// Columns, levels and classes.
     pub schema: Schema,
     /// The banks, in roster order, the largest first.
-    pub banks: Vec<Bank>,
+    pub banks: Vec<DemoBank>,
     /// All training rows in one place, for the pooled reference only.
     pub pooled: Dataset,
     /// Held-out rows.
     pub test: Dataset,
 }
 
-impl Input {
+impl InputTable {
     /// The table that a demo uses: the one asked for, by default the project's data set `usual`, and where
     /// that is not at hand, a credit portfolio generated from `seed`.
     ///
@@ -126,7 +126,7 @@ impl Input {
 }
 
 /// The file that was read, or that there was none.
-impl fmt::Display for Input {
+impl fmt::Display for InputTable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.seed {
             None => self.path.display().fmt(f),
@@ -135,20 +135,28 @@ impl fmt::Display for Input {
     }
 }
 
-impl Source {
+impl LearningSource {
     /// Reads the data set `data`: a file, or a name in the project's `data` folder.
     ///
     /// # Errors
-    /// As [`Input::find`] and [`Source::of`].
+    /// As [`InputTable::find`] and [`LearningSource::of`].
     pub fn read(data: &str, target: Option<&str>, categorical: &[String]) -> anyhow::Result<Self> {
-        Self::of(Input::find(Some(data), data, 0, &ReadOptions::default())?, target, categorical)
+        Self::of(
+            InputTable::find(Some(data), data, 0, &ReadOptions::default())?,
+            target,
+            categorical,
+        )
     }
 
     /// Infers what is to be learned from `input`.
     ///
     /// # Errors
     /// When the target is unknown, or no schema fits.
-    pub fn of(input: Input, target: Option<&str>, categorical: &[String]) -> anyhow::Result<Self> {
+    pub fn of(
+        input: InputTable,
+        target: Option<&str>,
+        categorical: &[String],
+    ) -> anyhow::Result<Self> {
         let Some(target) = target.or_else(|| known_target(&input.name)) else {
             bail!(
                 "say which column of {input} to predict: --target COLUMN, one of {}",
@@ -169,8 +177,12 @@ impl Source {
     /// The same with a target that is a number: the schema has no classes.
     ///
     /// # Errors
-    /// As [`Source::of`], and when a row has no number there.
-    pub fn of_real(input: Input, target: &str, categorical: &[String]) -> anyhow::Result<Self> {
+    /// As [`LearningSource::of`], and when a row has no number there.
+    pub fn of_real(
+        input: InputTable,
+        target: &str,
+        categorical: &[String],
+    ) -> anyhow::Result<Self> {
         let hints = hints(&input, categorical);
         let table = &input.table;
         let columns = infer_columns(table, target, &hints)?;
@@ -185,13 +197,13 @@ impl Source {
         Ok(Self { input, target, categorical, ignored, schema })
     }
 
-    /// As [`Source::of_real`], for a table by its name or path.
+    /// As [`LearningSource::of_real`], for a table by its name or path.
     ///
     /// # Errors
-    /// As [`Source::read`] and [`Source::of_real`].
+    /// As [`LearningSource::read`] and [`LearningSource::of_real`].
     pub fn read_real(data: &str, target: &str, categorical: &[String]) -> anyhow::Result<Self> {
         Self::of_real(
-            Input::find(Some(data), data, 0, &ReadOptions::default())?,
+            InputTable::find(Some(data), data, 0, &ReadOptions::default())?,
             target,
             categorical,
         )
@@ -237,32 +249,32 @@ impl Source {
     ///
     /// # Errors
     /// When a part would be empty, or files cannot be written.
-    pub fn prepare(&self, fold: u32, parties: usize, out: &Path) -> anyhow::Result<Prepared> {
+    pub fn prepare(&self, fold: u32, parties: usize, out: &Path) -> anyhow::Result<PreparedData> {
         let names = (1..=parties).map(|number| format!("bank-{number}")).collect();
-        self.prepare_for(names, fold, &Split::named(&self.input.name), out)
+        self.prepare_for(names, fold, &PartySplit::named(&self.input.name), out)
     }
 
     /// The same with an even split, and parties named as a sweep names them.
     ///
     /// # Errors
-    /// As [`Source::prepare`].
+    /// As [`LearningSource::prepare`].
     pub fn prepare_evenly(
         &self,
         fold: u32,
         parties: usize,
         out: &Path,
-    ) -> anyhow::Result<Prepared> {
+    ) -> anyhow::Result<PreparedData> {
         let names = (0..parties).map(party_name).collect();
-        self.prepare_for(names, fold, &Split::Even, out)
+        self.prepare_for(names, fold, &PartySplit::Even, out)
     }
 
     fn prepare_for(
         &self,
         names: Vec<String>,
         fold: u32,
-        split: &Split,
+        split: &PartySplit,
         out: &Path,
-    ) -> anyhow::Result<Prepared> {
+    ) -> anyhow::Result<PreparedData> {
         let parties = names.len();
         let (train, test) = hold_out(&self.input.table, fold)?;
         let shares = share_out(&self.input.table, &train, parties, split).with_context(|| {
@@ -277,9 +289,9 @@ impl Source {
             let file = folder.join("data.csv");
             self.write(&file, share.iter().copied())
                 .with_context(|| format!("cannot write {}", file.display()))?;
-            banks.push(Bank { name, file, rows: rows(share)? });
+            banks.push(DemoBank { name, file, rows: rows(share)? });
         }
-        Ok(Prepared {
+        Ok(PreparedData {
             schema: self.schema.clone(),
             banks,
             pooled: rows(&train)?,
@@ -318,7 +330,7 @@ impl Source {
 }
 
 /// What is known of the columns of the set of this name.
-fn hints(input: &Input, categorical: &[String]) -> Hints {
+fn hints(input: &InputTable, categorical: &[String]) -> Hints {
     let mut hints = Hints::named(&input.name);
     // A hint that only the known table of this name deserves must not refuse another one.
     let known = |column: &String| input.table.header().contains(column);
@@ -385,6 +397,12 @@ fn known_target(name: &str) -> Option<&'static str> {
     })
 }
 
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    DemoBank as Bank, InputTable as Input, LearningSource as Source, PreparedData as Prepared,
+};
+
 #[cfg(test)]
 mod tests {
     use quorate_client::learn::sweep::shared_evenly;
@@ -395,7 +413,7 @@ mod tests {
     #[test]
     fn banks_get_all_training_rows_once_and_no_held_out_row() {
         let folder = tempfile::tempdir().unwrap();
-        let source = Source::read("tricky", None, &[]).unwrap();
+        let source = LearningSource::read("tricky", None, &[]).unwrap();
         let prepared = source.prepare(0, 5, folder.path()).unwrap();
         assert_eq!(prepared.pooled.rows + prepared.test.rows, source.table().rows());
         let mut ids = Vec::new();
@@ -417,7 +435,7 @@ mod tests {
     #[test]
     fn even_parts_differ_by_one_row_and_are_those_of_a_sweep() {
         let folder = tempfile::tempdir().unwrap();
-        let source = Source::read("tricky", None, &[]).unwrap();
+        let source = LearningSource::read("tricky", None, &[]).unwrap();
         let prepared = source.prepare_evenly(1, 3, folder.path()).unwrap();
         let rows: Vec<usize> = prepared.banks.iter().map(|bank| bank.rows.rows).collect();
         assert_eq!(rows, [107, 107, 106]);
@@ -431,20 +449,23 @@ mod tests {
 
     #[test]
     fn what_is_not_at_hand_is_generated_unless_asked_for() {
-        let found = Input::find(None, "tricky", 7, &ReadOptions::default()).unwrap();
+        let found = InputTable::find(None, "tricky", 7, &ReadOptions::default()).unwrap();
         assert_eq!((found.title().as_str(), found.seed), ("tricky", None));
         for (asked, usual) in [(None, "no-such-set"), (Some(portfolio::NAME), "tricky")] {
-            let found = Input::find(asked, usual, 7, &ReadOptions::default()).unwrap();
+            let found = InputTable::find(asked, usual, 7, &ReadOptions::default()).unwrap();
             assert_eq!(found.title(), "credit_portfolio, generated from seed 7");
             assert_eq!(found.table.rows(), portfolio::ROWS);
         }
-        assert!(Input::find(Some("no-such-set"), "tricky", 7, &ReadOptions::default()).is_err());
+        assert!(
+            InputTable::find(Some("no-such-set"), "tricky", 7, &ReadOptions::default()).is_err()
+        );
     }
 
     #[test]
     fn training_with_noise_sees_the_last_month_of_a_generated_history() {
-        let input = Input::find(Some(portfolio::NAME), "", 7, &ReadOptions::default()).unwrap();
-        let mut source = Source::of(input, None, &[]).unwrap();
+        let input =
+            InputTable::find(Some(portfolio::NAME), "", 7, &ReadOptions::default()).unwrap();
+        let mut source = LearningSource::of(input, None, &[]).unwrap();
         source.suit_noise();
         let names: Vec<&str> = source.schema.columns.iter().map(|own| own.name.as_str()).collect();
         assert_eq!((names.len(), &names[7..]), (10, &["late_1", "bill_1", "paid_1"][..]));
@@ -454,13 +475,14 @@ mod tests {
     #[test]
     fn a_table_without_a_file_gets_one_and_reads_the_same() {
         let folder = tempfile::tempdir().unwrap();
-        let input = Input::find(Some(portfolio::NAME), "", 7, &ReadOptions::default()).unwrap();
-        let mut source = Source::of(input, None, &[]).unwrap();
+        let input =
+            InputTable::find(Some(portfolio::NAME), "", 7, &ReadOptions::default()).unwrap();
+        let mut source = LearningSource::of(input, None, &[]).unwrap();
         source.settle(folder.path()).unwrap();
         let file = source.input.file();
         let text = std::fs::read_to_string(&file).unwrap();
         assert!(text == portfolio::generate(7, portfolio::ROWS));
-        let again = Source::read(&file, None, &[]).unwrap();
+        let again = LearningSource::read(&file, None, &[]).unwrap();
         assert_eq!((&again.schema, &again.target), (&source.schema, &source.target));
 
         // A demo that reads what an earlier one wrote has emptied that folder before it begins.
@@ -476,12 +498,13 @@ mod tests {
         let file = folder.path().join("own.csv.gz.csv");
         std::fs::write(&file, "a,b\n1,x\n2,y\n").unwrap();
         let path = file.to_str().unwrap();
-        let error =
-            |data: &str, target| format!("{:#}", Source::read(data, target, &[]).unwrap_err());
+        let error = |data: &str, target| {
+            format!("{:#}", LearningSource::read(data, target, &[]).unwrap_err())
+        };
         assert!(error(path, None).contains("--target COLUMN, one of a, b"));
         assert!(error(path, Some("c")).contains("no column \"c\""));
         assert!(error("no-such-set", None).contains("--data FILE.csv"));
-        let source = Source::read(path, Some("b"), &[]).unwrap();
+        let source = LearningSource::read(path, Some("b"), &[]).unwrap();
         assert!(source.prepare(0, 5, folder.path()).is_err());
     }
 }

@@ -23,14 +23,14 @@ enum What {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Fault {
+struct ScheduledFault {
     round: u32,
     what: What,
 }
 
 /// What the progress of a job is measured in.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Unit {
+enum ProgressUnit {
     /// Rounds.
     #[default]
     Round,
@@ -40,7 +40,7 @@ enum Unit {
     Phase,
 }
 
-impl Unit {
+impl ProgressUnit {
     /// How far a job is.
     const fn of(self, status: &JobStatus) -> u32 {
         match self {
@@ -60,28 +60,31 @@ impl Unit {
 
 /// Faults still to come, in the order of their rounds.
 #[derive(Debug, Default)]
-pub struct Faults {
-    unit: Unit,
-    coming: Vec<Fault>,
+pub struct FaultSchedule {
+    unit: ProgressUnit,
+    coming: Vec<ScheduledFault>,
 }
 
-impl Faults {
+impl FaultSchedule {
     /// The faults of a job of `rounds` rounds after the first, that leave at least `floor` of the
     /// banks in every round. The largest bank, the first, always stays.
     #[must_use]
     pub fn plan(banks: usize, floor: usize, rounds: u32) -> Self {
-        let mut coming = vec![Fault { round: rounds.div_ceil(2), what: What::Aggregator }];
+        let mut coming = vec![ScheduledFault { round: rounds.div_ceil(2), what: What::Aggregator }];
         let spare = banks.saturating_sub(floor);
         if spare >= 1 && rounds >= 3 {
             let (bank, from) = (banks - 2, rounds / 3);
-            coming.push(Fault { round: from, what: What::Drop(bank) });
-            coming.push(Fault { round: (2 * rounds / 3).max(from + 1), what: What::Return(bank) });
+            coming.push(ScheduledFault { round: from, what: What::Drop(bank) });
+            coming.push(ScheduledFault {
+                round: (2 * rounds / 3).max(from + 1),
+                what: What::Return(bank),
+            });
         }
         if spare >= 2 && rounds >= 2 {
-            coming.push(Fault { round: 2, what: What::Join(banks - 1) });
+            coming.push(ScheduledFault { round: 2, what: What::Join(banks - 1) });
         }
         coming.sort_by_key(|fault| fault.round);
-        Self { unit: Unit::Round, coming }
+        Self { unit: ProgressUnit::Round, coming }
     }
 
     /// The faults of a vertical job of `batches` batches to train on and parties of which none can be
@@ -90,24 +93,27 @@ impl Faults {
     pub fn vertical(passive: usize, holder: usize, batches: u32) -> Self {
         let at = |quarters: u32| (quarters * batches).div_ceil(4).max(quarters);
         let what = [What::Restart(passive), What::Aggregator, What::Restart(holder)];
-        let coming = (1..).zip(what).map(|(quarter, what)| Fault { round: at(quarter), what });
-        Self { unit: Unit::Batch, coming: coming.collect() }
+        let coming =
+            (1..).zip(what).map(|(quarter, what)| ScheduledFault { round: at(quarter), what });
+        Self { unit: ProgressUnit::Batch, coming: coming.collect() }
     }
 
-    /// As [`Faults::vertical`], of a job of `rounds` rounds.
+    /// As [`FaultSchedule::vertical`], of a job of `rounds` rounds.
     #[must_use]
     pub fn restarts(first: usize, last: usize, rounds: u32) -> Self {
-        Self { unit: Unit::Round, ..Self::vertical(first, last, rounds) }
+        Self { unit: ProgressUnit::Round, ..Self::vertical(first, last, rounds) }
     }
 
     /// The faults of a payments job: the bank `lost` is killed for good when it holds its list of rows,
     /// the aggregator while letters wait, and the authority when it has added up.
     #[must_use]
     pub fn payments(lost: Option<usize>) -> Self {
-        let drop = lost.map(|bank| Fault { round: 2, what: What::Drop(bank) });
-        let services =
-            [Fault { round: 3, what: What::Aggregator }, Fault { round: 4, what: What::Authority }];
-        Self { unit: Unit::Phase, coming: drop.into_iter().chain(services).collect() }
+        let drop = lost.map(|bank| ScheduledFault { round: 2, what: What::Drop(bank) });
+        let services = [
+            ScheduledFault { round: 3, what: What::Aggregator },
+            ScheduledFault { round: 4, what: What::Authority },
+        ];
+        Self { unit: ProgressUnit::Phase, coming: drop.into_iter().chain(services).collect() }
     }
 
     /// Whether this bank is not there at the start.
@@ -133,7 +139,7 @@ impl Faults {
     ) -> anyhow::Result<Vec<String>> {
         let mut said = Vec::new();
         let (unit, at) = (self.unit, self.unit.of(status));
-        let due = |fault: &Fault| fault.due(unit, at, status);
+        let due = |fault: &ScheduledFault| fault.due(unit, at, status);
         while let Some(fault) = self.coming.first().copied().filter(due) {
             self.coming.remove(0);
             said.push(format!("{} in {} {at}", fault.happen(fleet).await?, unit.name()));
@@ -142,12 +148,12 @@ impl Faults {
     }
 }
 
-impl Fault {
+impl ScheduledFault {
     /// Kills come in the middle of a round: the aggregator's once it holds a submission.
-    fn due(&self, unit: Unit, at: u32, status: &JobStatus) -> bool {
+    fn due(&self, unit: ProgressUnit, at: u32, status: &JobStatus) -> bool {
         let moment = match self.what {
             What::Join(_) | What::Return(_) | What::Restart(_) | What::Authority => true,
-            What::Drop(_) => unit == Unit::Phase || status.phase == "Collecting",
+            What::Drop(_) => unit == ProgressUnit::Phase || status.phase == "Collecting",
             What::Aggregator => !status.submitted.is_empty(),
         };
         at >= self.round && moment
@@ -175,6 +181,10 @@ impl Fault {
     }
 }
 
+// The names in released versions.
+#[doc(hidden)]
+pub use self::FaultSchedule as Faults;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -183,7 +193,7 @@ mod tests {
     fn plans_keep_the_floor_and_fit_the_rounds() {
         for banks in 3..8 {
             for rounds in 1..20 {
-                let plan = Faults::plan(banks, 3, rounds);
+                let plan = FaultSchedule::plan(banks, 3, rounds);
                 let late = (0..banks).filter(|bank| plan.is_late(*bank)).count();
                 let mut away = late;
                 for fault in &plan.coming {
@@ -198,14 +208,14 @@ mod tests {
                 assert_eq!(away, 0, "{banks} {rounds} {plan:?}");
             }
         }
-        assert_eq!(Faults::plan(5, 3, 15).left(), 4);
-        assert_eq!(Faults::plan(3, 3, 15).left(), 1);
+        assert_eq!(FaultSchedule::plan(5, 3, 15).left(), 4);
+        assert_eq!(FaultSchedule::plan(3, 3, 15).left(), 1);
     }
 
     #[test]
     fn faults_of_a_vertical_job_come_one_after_another() {
         let at = |batches| -> Vec<u32> {
-            Faults::vertical(2, 0, batches).coming.iter().map(|fault| fault.round).collect()
+            FaultSchedule::vertical(2, 0, batches).coming.iter().map(|fault| fault.round).collect()
         };
         assert_eq!(at(90), [23, 45, 68]);
         assert_eq!(at(4), [1, 2, 3]);

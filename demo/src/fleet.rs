@@ -9,7 +9,7 @@ use anyhow::{Context, bail};
 use quorate_client::api::Hex32;
 use serde::Deserialize;
 
-use crate::supervisor::{Service, any_port};
+use crate::supervisor::{ServiceProcess, any_port};
 
 /// k_min + c of a demo's job: 2 honest contributors and 1 colluder.
 pub(crate) const K_MIN: u32 = 2;
@@ -27,11 +27,11 @@ pub struct Fleet {
     program: PathBuf,
     folder: PathBuf,
     /// Key authorities.
-    pub authorities: Vec<Service>,
+    pub authorities: Vec<ServiceProcess>,
     /// The aggregator.
-    pub aggregator: Service,
+    pub aggregator: ServiceProcess,
     /// The banks that were added, in order.
-    pub banks: Vec<Service>,
+    pub banks: Vec<ServiceProcess>,
 }
 
 impl Fleet {
@@ -52,7 +52,7 @@ impl Fleet {
         program: &Path,
         folder: &Path,
         authorities: usize,
-    ) -> anyhow::Result<Vec<Service>> {
+    ) -> anyhow::Result<Vec<ServiceProcess>> {
         Self::authorities_of(program, folder, authorities, None).await
     }
 
@@ -66,7 +66,7 @@ impl Fleet {
         folder: &Path,
         authorities: usize,
         aggregator: Option<SocketAddr>,
-    ) -> anyhow::Result<Vec<Service>> {
+    ) -> anyhow::Result<Vec<ServiceProcess>> {
         let mut services = Vec::with_capacity(authorities);
         for letter in ('a'..='z').take(authorities) {
             let name = format!("authority-{letter}");
@@ -75,7 +75,7 @@ impl Fleet {
                 args.extend(words(&["--aggregator", &format!("http://{aggregator}")]));
             }
             let log = own_folder(folder, &name, &mut args)?;
-            let mut service = Service::listening(program, &name, args, log);
+            let mut service = ServiceProcess::listening(program, &name, args, log);
             service.start().await?;
             services.push(service);
         }
@@ -89,7 +89,7 @@ impl Fleet {
     pub async fn start(
         program: &Path,
         folder: &Path,
-        authorities: Vec<Service>,
+        authorities: Vec<ServiceProcess>,
         urls: &[String],
     ) -> anyhow::Result<Self> {
         Self::start_at(program, folder, authorities, urls, None).await
@@ -103,7 +103,8 @@ impl Fleet {
     pub async fn threshold(program: &Path, folder: &Path) -> anyhow::Result<Self> {
         let address = Some(Self::reserve()?);
         let authorities = Self::authorities_of(program, folder, 1, address).await?;
-        let urls = authorities.iter().map(Service::url).collect::<anyhow::Result<Vec<_>>>()?;
+        let urls =
+            authorities.iter().map(ServiceProcess::url).collect::<anyhow::Result<Vec<_>>>()?;
         Self::start_at(program, folder, authorities, &urls, address).await
     }
 
@@ -114,7 +115,7 @@ impl Fleet {
     pub async fn start_at(
         program: &Path,
         folder: &Path,
-        authorities: Vec<Service>,
+        authorities: Vec<ServiceProcess>,
         urls: &[String],
         address: Option<SocketAddr>,
     ) -> anyhow::Result<Self> {
@@ -123,7 +124,7 @@ impl Fleet {
         for url in urls {
             args.extend(words(&["--authority", url]));
         }
-        let mut aggregator = Service::listening(program, "aggregator", args, log);
+        let mut aggregator = ServiceProcess::listening(program, "aggregator", args, log);
         if let Some(address) = address {
             aggregator = aggregator.at(address);
         }
@@ -153,12 +154,12 @@ impl Fleet {
             args.extend(words(&["--authority", &authority.url()?]));
         }
         let log = own_folder(&self.folder, name, &mut args)?;
-        self.banks.push(Service::connecting(&self.program, name, args, log));
+        self.banks.push(ServiceProcess::connecting(&self.program, name, args, log));
         Ok(())
     }
 
     /// All processes.
-    pub fn services(&mut self) -> impl Iterator<Item = &mut Service> {
+    pub fn services(&mut self) -> impl Iterator<Item = &mut ServiceProcess> {
         self.authorities.iter_mut().chain([&mut self.aggregator]).chain(&mut self.banks)
     }
 
@@ -187,7 +188,7 @@ impl Fleet {
     /// Name and bytes of each partial decryption that banks made in `round`, as they report.
     #[must_use]
     pub fn shares(&self, round: u32) -> Vec<(String, u64)> {
-        let share = |bank: &Service| {
+        let share = |bank: &ServiceProcess| {
             let shared = events(bank, round).into_iter().rfind(|event| event.event == "shared")?;
             Some((bank.name().to_owned(), shared.bytes))
         };
@@ -197,9 +198,10 @@ impl Fleet {
     /// Hash of the final model, or of its own part of it, that each bank reported at its end.
     #[must_use]
     pub fn states(&self) -> Vec<Option<Hex32>> {
-        let state = |bank: &Service| {
+        let state = |bank: &ServiceProcess| {
             let log = bank.log();
-            let mut ends = log.lines().filter_map(|line| serde_json::from_str::<End>(line).ok());
+            let mut ends =
+                log.lines().filter_map(|line| serde_json::from_str::<FinalReport>(line).ok());
             ends.rfind(|end| end.event == "finished").map(|end| end.state)
         };
         self.banks.iter().map(state).collect()
@@ -242,7 +244,7 @@ impl Fleet {
 
 /// What is read of a bank's report.
 #[derive(Debug, Deserialize)]
-struct Event {
+struct BankReport {
     event: String,
     round: u32,
     ms: f64,
@@ -252,15 +254,15 @@ struct Event {
 
 /// What is read of a bank's last report.
 #[derive(Debug, Deserialize)]
-struct End {
+struct FinalReport {
     event: String,
     state: Hex32,
 }
 
 /// What a bank reported of `round`, in order.
-fn events(bank: &Service, round: u32) -> Vec<Event> {
+fn events(bank: &ServiceProcess, round: u32) -> Vec<BankReport> {
     let log = bank.log();
-    let all = log.lines().filter_map(|line| serde_json::from_str::<Event>(line).ok());
+    let all = log.lines().filter_map(|line| serde_json::from_str::<BankReport>(line).ok());
     all.filter(|event| event.round == round).collect()
 }
 

@@ -8,9 +8,9 @@ use quorate_client::api::{
     AggregatorInfo, FrozenRound, Hex32, JobCreated, JobSpec, JobStatus, MAX_JSON_BYTES, PartyView,
     RoundReport,
 };
-use quorate_client::bulk::{Bulk, BulkInfo};
+use quorate_client::blob::{Blob, BlobInfo};
 use quorate_client::service::Service;
-use quorate_client::store::LoggedFact;
+use quorate_client::store::AuditEntry;
 use quorate_client::transport::CallError;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::leaf_hash;
@@ -33,13 +33,13 @@ const MAX_SUM_BYTES: u64 = 1 << 30;
 
 /// An aggregator.
 #[derive(Clone, Debug)]
-pub struct Aggregator {
+pub struct AggregatorClient {
     service: Service,
 }
 
 /// One opened round.
 #[derive(Clone, Debug)]
-pub struct OpenedRound {
+pub struct WatchedRound {
     /// The aggregator's record of it.
     pub record: Verified<ResultRecord>,
     /// What was opened.
@@ -51,7 +51,7 @@ pub struct OpenedRound {
 /// A job that is followed round by round.
 #[derive(Clone, Debug)]
 pub struct Followed {
-    aggregator: Aggregator,
+    aggregator: AggregatorClient,
     key: VerifyKey,
     job: Hex32,
     manifest: Manifest,
@@ -60,7 +60,7 @@ pub struct Followed {
     open: Option<Verified<RoundOpen>>,
 }
 
-impl Aggregator {
+impl AggregatorClient {
     /// The aggregator at this base URL.
     ///
     /// # Errors
@@ -175,7 +175,7 @@ impl Followed {
     ///
     /// # Errors
     /// As [`Followed::status`].
-    pub async fn facts(&self, after: u64) -> anyhow::Result<Vec<LoggedFact>> {
+    pub async fn facts(&self, after: u64) -> anyhow::Result<Vec<AuditEntry>> {
         let path = format!("/v1/facts?after={after}&job={}", self.job);
         Ok(self.aggregator.service.json(&path).await?)
     }
@@ -184,7 +184,7 @@ impl Followed {
     ///
     /// # Errors
     /// As [`Followed::status`], and when a sum is not the one that was signed or no legal one.
-    pub async fn opened(&mut self) -> anyhow::Result<Vec<OpenedRound>> {
+    pub async fn opened(&mut self) -> anyhow::Result<Vec<WatchedRound>> {
         let query = format!("/view?results={}&wait_ms=0", self.opened);
         let view: PartyView = self.aggregator.service.packed(&self.path(&query)).await?;
         self.open = view.open.map(|open| open.verify(&self.key)).transpose()?;
@@ -200,7 +200,7 @@ impl Followed {
         Ok(rounds)
     }
 
-    async fn next(&mut self, signed: &Signed<ResultRecord>) -> anyhow::Result<OpenedRound> {
+    async fn next(&mut self, signed: &Signed<ResultRecord>) -> anyhow::Result<WatchedRound> {
         let record = signed.verify(&self.key)?;
         let round = record.round;
         ensure!(usize::try_from(round).is_ok_and(|r| r == self.opened), "a round is missing");
@@ -216,21 +216,21 @@ impl Followed {
         )?;
         self.state = self.state.advance(&manifest.workload, round, &sum)?;
         self.opened += 1;
-        Ok(OpenedRound { record, sum, state: self.state.clone() })
+        Ok(WatchedRound { record, sum, state: self.state.clone() })
     }
 
     /// The bytes of an opened sum.
     async fn sum(&self, record: &ResultRecord) -> anyhow::Result<Vec<u8>> {
-        let info = BulkInfo { len: record.sum.len, root: record.sum.root };
+        let info = BlobInfo { len: record.sum.len, root: record.sum.root };
         ensure!(info.len <= MAX_SUM_BYTES, "the sum has {} bytes", info.len);
         let path = self.path(&format!("/results/{}", record.round));
         let service = &self.aggregator.service;
         let leaves = service.bytes(&format!("{path}/leaves"), MAX_JSON_BYTES).await?;
-        let bulk = Bulk::parse(info, info.len, &leaves)?;
+        let blob = Blob::parse(info, info.len, &leaves)?;
         let mut bytes = Vec::new();
-        for (index, leaf) in (0..).zip(bulk.leaves()) {
+        for (index, leaf) in (0..).zip(blob.leaves()) {
             let chunk = format!("{path}/chunks/{index}");
-            let chunk = service.bytes(&chunk, bulk.chunk_len(index)?).await?;
+            let chunk = service.bytes(&chunk, blob.chunk_len(index)?).await?;
             ensure!(leaf_hash(&chunk) == *leaf, "chunk {index} of a sum is not the signed one");
             bytes.extend_from_slice(&chunk);
         }
@@ -251,3 +251,7 @@ impl Followed {
 pub fn is_passing(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| cause.downcast_ref().is_some_and(CallError::is_transient))
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{AggregatorClient as Aggregator, WatchedRound as OpenedRound};

@@ -19,4 +19,8 @@ pub mod vertical;
 mod watch;
 
 pub use quorate_client::table::args as table_args;
-pub use rounds::{Model, Options, TOLERANCE, plain, run};
+pub use rounds::{DemoModel, RoundsOptions, TOLERANCE, plain, run};
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{DemoModel as Model, RoundsOptions as Options};

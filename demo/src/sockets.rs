@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use crate::fleet::Fleet;
-use crate::supervisor::Service;
+use crate::supervisor::ServiceProcess;
 
 /// State of a socket that waits for others, in `/proc/net/tcp`.
 const LISTENS: &str = "0A";
@@ -27,14 +27,16 @@ impl Contacts {
     /// Looks at every running bank once.
     pub fn look(&mut self, fleet: &Fleet) {
         let services = fleet.authorities.iter().chain([&fleet.aggregator]);
-        let ports: BTreeSet<u16> =
-            services.filter_map(Service::address_known).map(|address| address.port()).collect();
+        let ports: BTreeSet<u16> = services
+            .filter_map(ServiceProcess::address_known)
+            .map(|address| address.port())
+            .collect();
         let mut tables = String::new();
         for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
             tables.push_str(&std::fs::read_to_string(table).unwrap_or_default());
         }
         let sockets = parse(&tables);
-        for pid in fleet.banks.iter().filter_map(Service::pid) {
+        for pid in fleet.banks.iter().filter_map(ServiceProcess::pid) {
             if let Some(own) = inodes(pid) {
                 self.looks += 1;
                 self.count(&sockets, &own, &ports);

@@ -24,7 +24,7 @@ const TAIL_BYTES: u64 = 2000;
 ///
 /// Output goes to a log file, which restarts append to.
 #[derive(Debug)]
-pub struct Service {
+pub struct ServiceProcess {
     name: String,
     program: PathBuf,
     args: Vec<OsString>,
@@ -34,7 +34,7 @@ pub struct Service {
     child: Option<Child>,
 }
 
-impl Service {
+impl ServiceProcess {
     /// A process that listens: `args` and then `--listen` on a free port of the loopback interface,
     /// the same port after every restart.
     #[must_use]
@@ -79,7 +79,7 @@ impl Service {
     /// Its base URL.
     ///
     /// # Errors
-    /// As [`Service::address`].
+    /// As [`ServiceProcess::address`].
     pub fn url(&self) -> anyhow::Result<String> {
         Ok(format!("http://{}", self.address()?))
     }
@@ -173,7 +173,7 @@ impl Service {
     /// SIGKILL and start again.
     ///
     /// # Errors
-    /// As [`Service::start`].
+    /// As [`ServiceProcess::start`].
     pub async fn restart(&mut self) -> anyhow::Result<()> {
         self.kill();
         self.start().await
@@ -194,7 +194,7 @@ impl Service {
     }
 }
 
-impl Drop for Service {
+impl Drop for ServiceProcess {
     fn drop(&mut self) {
         self.kill();
     }
@@ -247,6 +247,10 @@ async fn stop_signal() -> anyhow::Result<()> {
     }
 }
 
+// The names in released versions.
+#[doc(hidden)]
+pub use self::ServiceProcess as Service;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -266,7 +270,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("x.log");
         let args = vec!["-c".into(), "echo no store here; exit 3".into()];
-        let mut service = Service::listening(Path::new("/bin/sh"), "x", args, log);
+        let mut service = ServiceProcess::listening(Path::new("/bin/sh"), "x", args, log);
         let error = service.start().await.unwrap_err().to_string();
         assert!(error.contains("x ended") && error.contains("no store here"), "{error}");
     }
@@ -277,7 +281,7 @@ mod tests {
         let log = folder.path().join("x.log");
         let script = "echo listening on 127.0.0.1:4711; exec sleep 600";
         let args = vec!["-c".into(), script.into()];
-        let mut service = Service::listening(Path::new("/bin/sh"), "x", args, log.clone());
+        let mut service = ServiceProcess::listening(Path::new("/bin/sh"), "x", args, log.clone());
         service.start().await.unwrap();
         assert!(service.running());
         assert_eq!(service.url().unwrap(), "http://127.0.0.1:4711");

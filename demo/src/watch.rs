@@ -10,9 +10,9 @@ use quorate_client::api::{JobOutcome, JobStatus, RoundReport};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::round::messages::RoundOpen;
 
-use crate::faults::Faults;
+use crate::faults::FaultSchedule;
 use crate::fleet::Fleet;
-use crate::job::{self, Followed, OpenedRound};
+use crate::job::{self, Followed, WatchedRound};
 
 /// How often the job is looked at.
 const LOOK: Duration = Duration::from_millis(20);
@@ -38,7 +38,7 @@ pub(crate) trait Chronicle {
     fn add(
         &mut self,
         manifest: &Manifest,
-        opened: &OpenedRound,
+        opened: &WatchedRound,
         report: &[RoundReport],
         fleet: &Fleet,
     ) -> anyhow::Result<String>;
@@ -54,11 +54,11 @@ pub(crate) fn progress(length: u64, template: &str) -> anyhow::Result<ProgressBa
 }
 
 /// A job as [`follow`] looks at it.
-pub(crate) trait Watched {
+pub(crate) trait WatchedJob {
     /// Template of the progress bar.
     const BAR: &'static str;
 
-    /// Heading of the lines of [`Watched::look`].
+    /// Heading of the lines of [`WatchedJob::look`].
     fn header(&self) -> String;
 
     /// How much of [`JobStatus::opened`] there will be, as far as it is known.
@@ -81,12 +81,12 @@ pub(crate) trait Watched {
 /// When the job or a process fails, or nothing moves any more.
 pub(crate) async fn watch(
     fleet: &mut Fleet,
-    faults: &mut Faults,
+    faults: &mut FaultSchedule,
     followed: &mut Followed,
     course: &mut impl Chronicle,
     stall: Duration,
 ) -> anyhow::Result<()> {
-    let mut sums = Sums { followed, course, waiting: VecDeque::new() };
+    let mut sums = SumsJob { followed, course, waiting: VecDeque::new() };
     follow(fleet, faults, &mut sums, stall).await
 }
 
@@ -94,9 +94,9 @@ pub(crate) async fn watch(
 ///
 /// # Errors
 /// As [`watch`].
-pub(crate) async fn follow<W: Watched>(
+pub(crate) async fn follow<W: WatchedJob>(
     fleet: &mut Fleet,
-    faults: &mut Faults,
+    faults: &mut FaultSchedule,
     watched: &mut W,
     stall: Duration,
 ) -> anyhow::Result<()> {
@@ -162,14 +162,14 @@ pub(crate) async fn follow<W: Watched>(
 }
 
 /// A job of opened sums.
-struct Sums<'a, C> {
+struct SumsJob<'a, C> {
     followed: &'a mut Followed,
     course: &'a mut C,
     /// Rounds that have no line yet.
-    waiting: VecDeque<OpenedRound>,
+    waiting: VecDeque<WatchedRound>,
 }
 
-impl<C: Chronicle> Watched for Sums<'_, C> {
+impl<C: Chronicle> WatchedJob for SumsJob<'_, C> {
     const BAR: &'static str = "round {pos}/{len} [{bar:32}] {msg} {elapsed}";
 
     fn header(&self) -> String {

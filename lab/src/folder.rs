@@ -7,8 +7,8 @@ use std::time::UNIX_EPOCH;
 use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
 
-use crate::matrix::{Matrix, Row};
-use crate::sum::Case;
+use crate::matrix::{Matrix, MatrixRow};
+use crate::sum::SumCase;
 use crate::{page, tables};
 
 /// What `matrix.json` holds.
@@ -18,7 +18,7 @@ pub(crate) struct Measurements {
     pub(crate) matrix: Matrix,
     /// How often each row was measured, and how much the runs differed.
     #[serde(default)]
-    pub(crate) spreads: Vec<Spread>,
+    pub(crate) spreads: Vec<RunSpread>,
     /// The security level and parameters of the schemes that state them.
     #[serde(default)]
     pub(crate) security: BTreeMap<String, Security>,
@@ -29,10 +29,10 @@ pub(crate) struct Measurements {
 
 /// The runs behind a row, whose times are their medians.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Spread {
+pub(crate) struct RunSpread {
     pub(crate) scheme: String,
     #[serde(flatten)]
-    pub(crate) case: Case,
+    pub(crate) case: SumCase,
     pub(crate) runs: usize,
     /// Median absolute deviation of a party's time to submit, in milliseconds.
     pub(crate) party_deviation_ms: f64,
@@ -102,7 +102,7 @@ impl Measurements {
     }
 
     /// Puts a row in the place of an earlier one of its scheme and size. A row without figures replaces no figures.
-    pub(crate) fn insert(&mut self, row: Row, spread: Option<Spread>) {
+    pub(crate) fn insert(&mut self, row: MatrixRow, spread: Option<RunSpread>) {
         if row.figures.is_none() && self.has_figures(&row.scheme, &row.case) {
             return;
         }
@@ -112,7 +112,7 @@ impl Measurements {
         self.matrix.rows.push(row);
     }
 
-    pub(crate) fn has_figures(&self, scheme: &str, case: &Case) -> bool {
+    pub(crate) fn has_figures(&self, scheme: &str, case: &SumCase) -> bool {
         self.matrix
             .rows
             .iter()
@@ -122,7 +122,7 @@ impl Measurements {
     /// Writes all files. Each is replaced as a whole, so a stop leaves the last ones.
     pub(crate) fn write(&mut self, folder: &Path) -> anyhow::Result<()> {
         let Matrix { schemes, rows, .. } = &mut self.matrix;
-        let place = |row: &Row| schemes.iter().position(|about| about.name == row.scheme);
+        let place = |row: &MatrixRow| schemes.iter().position(|about| about.name == row.scheme);
         rows.sort_by_key(|row| (u64::from(row.case.parties) * row.case.dim, row.case, place(row)));
         let files = [
             ("matrix.json", serde_json::to_string(self)?),

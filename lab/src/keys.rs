@@ -4,7 +4,7 @@ use anyhow::Context as _;
 use quorate_crypto::keys::{ExchangeKey, Identity};
 use quorate_crypto::merkle::hash_parts;
 use quorate_crypto::secret::Secret;
-use quorate_crypto::sum::{Role, SchemeError};
+use quorate_crypto::sum::{ContributorRole, SchemeError};
 use quorate_crypto::threshold::{AUTHORITY, KeyMaking, KeyPost, KeySecret, KeySetup};
 
 use crate::clock::process_ns;
@@ -65,7 +65,7 @@ pub fn make(
         let number = u16::try_from(step)?;
         let mut posted = Vec::new();
         for ((from, identity), secret) in (0..).zip(&identities).zip(&mut secrets) {
-            if (role == Role::Authority) != (from == AUTHORITY) {
+            if (role == ContributorRole::Authority) != (from == AUTHORITY) {
                 continue;
             }
             let seed = draw("bench key", seed, u64::from(number) << 32 | u64::from(from));

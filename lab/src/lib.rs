@@ -24,13 +24,13 @@ use quorate_crypto::sum::SumScheme;
 pub use matrix::{MatrixArgs, run};
 #[cfg(feature = "published")]
 pub use published::published;
-pub use sum::{Bytes, Case, Figures, Times, mix, value};
+pub use sum::{PhaseTimes, SumCase, SumFigures, SumTraffic, mix, value};
 
-use matrix::Subject;
+use matrix::MeasuredScheme;
 
 /// Compare the cost of secure-sum schemes.
 #[derive(Parser, Debug)]
-enum Command {
+enum LabCommand {
     /// Measure all schemes and write a page with tables and plots.
     Matrix(MatrixArgs),
     /// List the schemes that this program adds, as JSON.
@@ -41,17 +41,19 @@ enum Command {
         scheme: String,
         /// Size of the sum.
         #[command(flatten)]
-        case: Case,
+        case: SumCase,
     },
 }
 
 /// The main function of a program that adds schemes to the matrix.
 #[must_use]
-pub fn main(own: Vec<Box<dyn Subject>>) -> ExitCode {
-    let done = match Command::parse() {
-        Command::Matrix(args) => matrix::run(&args, own),
-        Command::Schemes => print(&own.iter().map(|subject| subject.about()).collect::<Vec<_>>()),
-        Command::Sum { scheme, case } => program::answer(own, &scheme, &case),
+pub fn main(own: Vec<Box<dyn MeasuredScheme>>) -> ExitCode {
+    let done = match LabCommand::parse() {
+        LabCommand::Matrix(args) => matrix::run(&args, own),
+        LabCommand::Schemes => {
+            print(&own.iter().map(|subject| subject.about()).collect::<Vec<_>>())
+        }
+        LabCommand::Sum { scheme, case } => program::answer(own, &scheme, &case),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
@@ -64,7 +66,7 @@ pub fn main(own: Vec<Box<dyn Subject>>) -> ExitCode {
 
 /// A scheme as [`main`] and [`run`] take it.
 #[must_use]
-pub fn scheme(scheme: &'static dyn SumScheme) -> Box<dyn Subject> {
+pub fn scheme(scheme: &'static dyn SumScheme) -> Box<dyn MeasuredScheme> {
     Box::new(sum::Registered::new(scheme))
 }
 
@@ -73,3 +75,7 @@ fn print(value: &impl serde::Serialize) -> anyhow::Result<()> {
     serde_json::to_writer(&mut out, value)?;
     Ok(writeln!(out)?)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{PhaseTimes as Times, SumCase as Case, SumFigures as Figures, SumTraffic as Bytes};

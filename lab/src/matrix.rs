@@ -9,13 +9,13 @@ use std::time::Instant;
 use anyhow::{bail, ensure};
 use quorate_crypto::schemes;
 use quorate_crypto::sum::{Family, SchemeInfo};
-use quorate_protocols::card::Card;
+use quorate_protocols::security_properties::SecurityProperties;
 use quorate_protocols::{hybrid_alpha, masking, threshold};
 use serde::{Deserialize, Serialize};
 
-use crate::folder::{Measurements, Security, Spread, build_of};
+use crate::folder::{Measurements, RunSpread, Security, build_of};
 use crate::program::Program;
-use crate::sum::{Case, Figures, Times};
+use crate::sum::{PhaseTimes, SumCase, SumFigures};
 
 /// Measure every scheme for several numbers of parties, coordinates and bits, with and without dropouts. Results that
 /// the output folder already holds are reused.
@@ -53,7 +53,7 @@ pub struct MatrixArgs {
 
 /// What a scheme is, and who learns what where it is served.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct About {
+pub struct SchemeInfoRow {
     /// Its name.
     pub name: String,
     /// Its construction.
@@ -68,11 +68,11 @@ pub struct About {
     pub learns: Vec<[String; 2]>,
 }
 
-impl About {
+impl SchemeInfoRow {
     /// What the registry says of a scheme, and the card of the protocol that serves its family.
     #[must_use]
     pub fn of(info: &SchemeInfo) -> Self {
-        let card: Card = match info.family {
+        let card: SecurityProperties = match info.family {
             Family::Threshold => threshold::CARD,
             Family::PairwiseMasking => masking::CARD,
             _ => hybrid_alpha::CARD,
@@ -90,9 +90,9 @@ impl About {
 }
 
 /// A scheme that can be measured.
-pub trait Subject {
+pub trait MeasuredScheme {
     /// What it is.
-    fn about(&self) -> About;
+    fn about(&self) -> SchemeInfoRow;
 
     /// Returns what tells this build of the scheme from others, whose figures are then measured again. By default that is the
     /// running program, unless services accept the scheme: such a scheme changes only with the version.
@@ -105,19 +105,19 @@ pub trait Subject {
     ///
     /// # Errors
     /// When the scheme refuses a sum of this size.
-    fn measure(&mut self, case: &Case) -> anyhow::Result<Figures>;
+    fn measure(&mut self, case: &SumCase) -> anyhow::Result<SumFigures>;
 }
 
 /// One scheme and one size.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Row {
+pub struct MatrixRow {
     /// The scheme.
     pub scheme: String,
     /// The size.
     #[serde(flatten)]
-    pub case: Case,
+    pub case: SumCase,
     /// What was measured.
-    pub figures: Option<Figures>,
+    pub figures: Option<SumFigures>,
     /// Why nothing was.
     pub left_out: Option<String>,
     /// Time that the row took.
@@ -134,19 +134,20 @@ pub struct Matrix {
     /// What is measured.
     pub clock: String,
     /// The schemes.
-    pub schemes: Vec<About>,
+    pub schemes: Vec<SchemeInfoRow>,
     /// The rows, by size.
-    pub rows: Vec<Row>,
+    pub rows: Vec<MatrixRow>,
 }
 
 /// Measures and writes the matrix.
 ///
 /// # Errors
 /// An unknown scheme, a folder that cannot be written, a sum that is not exact.
-pub fn run(args: &MatrixArgs, own: Vec<Box<dyn Subject>>) -> anyhow::Result<()> {
+pub fn run(args: &MatrixArgs, own: Vec<Box<dyn MeasuredScheme>>) -> anyhow::Result<()> {
     ensure!(args.minutes > 0.0, "--minutes must be above 0");
     let served = schemes::all().iter().filter(|scheme| scheme.info().served);
-    let mut subjects: Vec<Box<dyn Subject>> = served.map(|scheme| crate::scheme(*scheme)).collect();
+    let mut subjects: Vec<Box<dyn MeasuredScheme>> =
+        served.map(|scheme| crate::scheme(*scheme)).collect();
     subjects.extend(own);
     for program in programs(args) {
         subjects.extend(Program::subjects(&program)?);
@@ -158,9 +159,9 @@ pub fn run(args: &MatrixArgs, own: Vec<Box<dyn Subject>>) -> anyhow::Result<()> 
         }
         subjects.retain(|subject| args.schemes.contains(&subject.about().name));
     }
-    let mut run = Run::new(args, &subjects)?;
+    let mut run = MatrixRun::new(args, &subjects)?;
     let all = |case| (0..subjects.len()).map(move |subject| (subject, case));
-    let mut open: Vec<(usize, Case)> = cases(args).into_iter().flat_map(all).collect();
+    let mut open: Vec<(usize, SumCase)> = cases(args).into_iter().flat_map(all).collect();
     // A slow moment of the machine can make a sum look too long, so those that were left out get a second look.
     for longest in LONGEST_SHARES {
         run.probed.clear();
@@ -191,14 +192,14 @@ fn programs(args: &MatrixArgs) -> Vec<PathBuf> {
 }
 
 /// All sizes, the smallest sums first.
-fn cases(args: &MatrixArgs) -> Vec<Case> {
+fn cases(args: &MatrixArgs) -> Vec<SumCase> {
     let mut cases = Vec::new();
     for &parties in &args.parties {
         for &dim in &args.dims {
             for &bits in &args.bits {
                 // Everybody stays, or a third drops out.
                 let gone = [0, parties / 3];
-                cases.extend(gone.map(|gone| Case { parties, gone, dim, bits }));
+                cases.extend(gone.map(|gone| SumCase { parties, gone, dim, bits }));
             }
         }
     }
@@ -218,7 +219,7 @@ const RUNS: usize = 10;
 const RUNS_SHARE: f64 = 0.001;
 
 /// A matrix that is being made.
-struct Run<'a> {
+struct MatrixRun<'a> {
     args: &'a MatrixArgs,
     stored: Measurements,
     /// Seconds of a scheme's sums of so many bits until one was measured: of each, and for each party and coordinate.
@@ -228,8 +229,8 @@ struct Run<'a> {
     wrong: Vec<String>,
 }
 
-impl<'a> Run<'a> {
-    fn new(args: &'a MatrixArgs, subjects: &[Box<dyn Subject>]) -> anyhow::Result<Self> {
+impl<'a> MatrixRun<'a> {
+    fn new(args: &'a MatrixArgs, subjects: &[Box<dyn MeasuredScheme>]) -> anyhow::Result<Self> {
         let matrix = Matrix {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             processor: processor(),
@@ -258,16 +259,16 @@ impl<'a> Run<'a> {
     }
 
     /// Seconds that a row may take by those that were measured, if any says so.
-    fn foreseen(&self, name: &str, case: &Case) -> Option<f64> {
+    fn foreseen(&self, name: &str, case: &SumCase) -> Option<f64> {
         let smaller = self.stored.matrix.rows.iter().filter(|row| {
-            let Case { parties, dim, bits, .. } = row.case;
+            let SumCase { parties, dim, bits, .. } = row.case;
             row.scheme == name
                 && row.figures.is_some()
                 && bits == case.bits
                 && parties <= case.parties
                 && dim <= case.dim
         });
-        let size = |case: &Case| u64::from(case.parties) * case.dim;
+        let size = |case: &SumCase| u64::from(case.parties) * case.dim;
         let nearest = smaller.max_by_key(|row| size(&row.case))?;
         let more = f64::from(case.parties) / f64::from(nearest.case.parties);
         // Masks are between all pairs.
@@ -275,7 +276,7 @@ impl<'a> Run<'a> {
     }
 
     /// Seconds that a sum may take, by one over a part of its coordinates.
-    fn probe(&mut self, subject: &mut dyn Subject, scheme: &str, case: &Case) -> f64 {
+    fn probe(&mut self, subject: &mut dyn MeasuredScheme, scheme: &str, case: &SumCase) -> f64 {
         let size = f64::from(case.parties) * case.dim as f64;
         let kind = (scheme.to_owned(), case.bits);
         if let Some([fixed, each]) = self.probed.get(&kind) {
@@ -284,7 +285,9 @@ impl<'a> Run<'a> {
         let dim = case.dim.div_ceil(PROBE);
         let mut seconds = |dim| {
             let start = Instant::now();
-            subject.measure(&Case { dim, ..*case }).map_or(0.0, |_| start.elapsed().as_secs_f64())
+            subject
+                .measure(&SumCase { dim, ..*case })
+                .map_or(0.0, |_| start.elapsed().as_secs_f64())
         };
         // The first makes keys and tables.
         seconds(1);
@@ -296,7 +299,12 @@ impl<'a> Run<'a> {
     }
 
     /// Measures a row, unless the folder has it. Returns false if it would take more than the share `longest` of all time.
-    fn row(&mut self, subject: &mut dyn Subject, case: Case, longest: f64) -> anyhow::Result<bool> {
+    fn row(
+        &mut self,
+        subject: &mut dyn MeasuredScheme,
+        case: SumCase,
+        longest: f64,
+    ) -> anyhow::Result<bool> {
         let scheme = subject.about().name;
         if !self.args.again && self.stored.has_figures(&scheme, &case) {
             return Ok(true);
@@ -311,7 +319,7 @@ impl<'a> Run<'a> {
         };
         // Some room for what takes longer than it should, and for the schemes that come after.
         let too_long = is_over || foreseen > budget * longest || foreseen * 1.5 > left;
-        let mut row = Row { scheme, case, figures: None, left_out: None, seconds: 0.0 };
+        let mut row = MatrixRow { scheme, case, figures: None, left_out: None, seconds: 0.0 };
         let mut spread = None;
         if too_long {
             let takes = format!("would take about {} s", foreseen.ceil());
@@ -323,7 +331,7 @@ impl<'a> Run<'a> {
                     if !figures.exact {
                         self.wrong.push(format!("{} {case:?}", row.scheme));
                     }
-                    spread = Some(Spread {
+                    spread = Some(RunSpread {
                         scheme: row.scheme.clone(),
                         case,
                         runs: runs.len(),
@@ -346,8 +354,8 @@ impl<'a> Run<'a> {
         Ok(!too_long)
     }
 
-    fn say(&self, row: &Row, left: f64) {
-        let Case { parties, gone, dim, bits } = row.case;
+    fn say(&self, row: &MatrixRow, left: f64) {
+        let SumCase { parties, gone, dim, bits } = row.case;
         let what = match (&row.figures, &row.left_out) {
             (Some(figures), _) => {
                 format!("party {:.2} ms, exact {}", figures.ms.party_submit, figures.exact)
@@ -392,10 +400,10 @@ impl<'a> Run<'a> {
 
 /// Takes a sum once, and again while that needs less than `seconds`. Returns the runs, and the seconds of the quickest.
 fn repeat(
-    subject: &mut dyn Subject,
-    case: &Case,
+    subject: &mut dyn MeasuredScheme,
+    case: &SumCase,
     seconds: f64,
-) -> anyhow::Result<(Vec<Figures>, f64)> {
+) -> anyhow::Result<(Vec<SumFigures>, f64)> {
     let (begun, mut runs, mut quickest) = (Instant::now(), Vec::new(), f64::INFINITY);
     while runs.is_empty() || runs.len() < RUNS && begun.elapsed().as_secs_f64() + quickest < seconds
     {
@@ -416,7 +424,7 @@ fn median(values: impl Iterator<Item = f64>) -> Option<f64> {
 }
 
 /// Returns the median absolute deviation of a time.
-fn deviation(runs: &[Figures], time: fn(&Times) -> f64) -> f64 {
+fn deviation(runs: &[SumFigures], time: fn(&PhaseTimes) -> f64) -> f64 {
     let times = || runs.iter().map(|run| time(&run.ms));
     median(times())
         .and_then(|middle| median(times().map(|own| (own - middle).abs())))
@@ -424,9 +432,10 @@ fn deviation(runs: &[Figures], time: fn(&Times) -> f64) -> f64 {
 }
 
 /// Returns the figures of several runs: the median of each time, and exact only if all runs were.
-fn medians(runs: &[Figures]) -> Figures {
-    let of = |time: fn(&Times) -> Option<f64>| median(runs.iter().filter_map(|run| time(&run.ms)));
-    let ms = Times {
+fn medians(runs: &[SumFigures]) -> SumFigures {
+    let of =
+        |time: fn(&PhaseTimes) -> Option<f64>| median(runs.iter().filter_map(|run| time(&run.ms)));
+    let ms = PhaseTimes {
         party_keys: of(|ms| ms.party_keys),
         party_submit: of(|ms| Some(ms.party_submit)).unwrap_or(0.0),
         authority_keys: of(|ms| ms.authority_keys),
@@ -435,7 +444,7 @@ fn medians(runs: &[Figures]) -> Figures {
         aggregator_add: of(|ms| Some(ms.aggregator_add)).unwrap_or(0.0),
         aggregator_open: of(|ms| Some(ms.aggregator_open)).unwrap_or(0.0),
     };
-    Figures {
+    SumFigures {
         ms,
         exact: runs.iter().all(|run| run.exact),
         ..runs.first().cloned().unwrap_or_default()
@@ -447,3 +456,7 @@ fn processor() -> String {
     let name = info.lines().find_map(|line| line.strip_prefix("model name"));
     name.map_or("unknown", |name| name.trim_start_matches([' ', '\t', ':'])).to_owned()
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{MatrixRow as Row, MeasuredScheme as Subject, SchemeInfoRow as About};

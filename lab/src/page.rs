@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use quorate_crypto::sum::Family;
 
 use crate::html::{CLOSE, Escaped, bytes, millis, open};
-use crate::matrix::{About, Matrix, Row};
-use crate::sum::Figures;
+use crate::matrix::{Matrix, MatrixRow, SchemeInfoRow};
+use crate::sum::SumFigures;
 
 /// The links that are assumed when schemes are ranked: bytes in a millisecond.
 const LINK: f64 = 12_500.0;
@@ -31,10 +31,10 @@ const TRUST: [(&str, &[Family]); 3] = [
 
 /// The whole page.
 pub(crate) fn render(matrix: &Matrix) -> String {
-    Page::new(matrix).to_string()
+    MatrixPage::new(matrix).to_string()
 }
 
-struct Page<'a> {
+struct MatrixPage<'a> {
     matrix: &'a Matrix,
     parties: Vec<u32>,
     dims: Vec<u64>,
@@ -42,7 +42,7 @@ struct Page<'a> {
     bits: u32,
 }
 
-impl<'a> Page<'a> {
+impl<'a> MatrixPage<'a> {
     fn new(matrix: &'a Matrix) -> Self {
         let cases = || matrix.rows.iter().map(|row| row.case);
         let parties: BTreeSet<u32> = cases().map(|case| case.parties).collect();
@@ -58,8 +58,8 @@ impl<'a> Page<'a> {
         scheme: &str,
         (parties, dim): (u32, u64),
         drop_out: bool,
-    ) -> Option<&Figures> {
-        let is_it = |row: &&Row| {
+    ) -> Option<&SumFigures> {
+        let is_it = |row: &&MatrixRow| {
             let case = row.case;
             row.scheme == scheme
                 && (case.parties, case.dim, case.bits) == (parties, dim, self.bits)
@@ -123,7 +123,7 @@ impl<'a> Page<'a> {
         drop_out: bool,
     ) -> fmt::Result {
         let served = self.matrix.schemes.iter().filter(|about| about.served);
-        let mut ranked: Vec<(f64, &About)> = served
+        let mut ranked: Vec<(f64, &SchemeInfoRow)> = served
             .filter(|about| families.contains(&about.family))
             .filter_map(|about| {
                 Some((wait(about, self.figures(&about.name, size, drop_out)?), about))
@@ -151,7 +151,7 @@ impl<'a> Page<'a> {
     /// Plots over the coordinates, both axes logarithmic, one set for each number of parties.
     fn plots(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("<section><h2>What it costs</h2><p class=\"note\">For the number of parties chosen above.</p>")?;
-        type Figure = fn(&Figures) -> f64;
+        type Figure = fn(&SumFigures) -> f64;
         let plots: [(&str, Figure); 4] = [
             ("One party hiding its values, ms", |of| of.ms.party_submit),
             ("One authority, ms", |of| of.ms.authority_open.unwrap_or_default()),
@@ -182,7 +182,7 @@ impl<'a> Page<'a> {
 
     fn learns(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("<section><h2>Who learns what</h2><div class=\"scroll\"><table><tbody>")?;
-        for About { name, source, leakage, learns, served, .. } in &self.matrix.schemes {
+        for SchemeInfoRow { name, source, leakage, learns, served, .. } in &self.matrix.schemes {
             let name = Escaped(name);
             write!(f, "<tr><th scope=\"row\">{name}</th><td>{}</td><td>", Escaped(source))?;
             write!(f, "opener: {}", Escaped(leakage))?;
@@ -241,7 +241,7 @@ impl<'a> Page<'a> {
                 count(case.dim),
                 case.bits
             )?;
-            let Some(Figures { message_rounds, ms, bytes: sent, memory_bytes, exact }) =
+            let Some(SumFigures { message_rounds, ms, bytes: sent, memory_bytes, exact }) =
                 &row.figures
             else {
                 let why = row.left_out.as_deref().unwrap_or_default();
@@ -280,7 +280,7 @@ impl<'a> Page<'a> {
     }
 }
 
-impl fmt::Display for Page<'_> {
+impl fmt::Display for MatrixPage<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Matrix { processor, version, clock, .. } = self.matrix;
         open(f, "Schemes for secure sums")?;
@@ -300,7 +300,7 @@ impl fmt::Display for Page<'_> {
 }
 
 /// From the values to their sum, in milliseconds.
-fn wait(about: &About, Figures { ms, bytes, .. }: &Figures) -> f64 {
+fn wait(about: &SchemeInfoRow, SumFigures { ms, bytes, .. }: &SumFigures) -> f64 {
     let masks = about.family == Family::PairwiseMasking;
     let keys = if masks { ms.party_keys.unwrap_or_default() } else { 0.0 };
     let key_bytes = if masks { bytes.keys_up + bytes.keys_down } else { 0 };

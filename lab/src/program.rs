@@ -8,34 +8,34 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::folder::build_of;
-use crate::matrix::{About, Subject};
-use crate::sum::{Case, Figures};
+use crate::matrix::{MeasuredScheme, SchemeInfoRow};
+use crate::sum::{SumCase, SumFigures};
 
 /// A scheme of a program whose main function is [`main`](crate::main).
 pub(crate) struct Program {
     path: PathBuf,
-    about: About,
+    about: SchemeInfoRow,
 }
 
 #[derive(Serialize, Deserialize)]
-enum Answer {
-    Figures(Figures),
+enum ProgramAnswer {
+    Figures(SumFigures),
     Refused(String),
 }
 
 impl Program {
     /// All schemes that a program adds.
-    pub(crate) fn subjects(path: &Path) -> anyhow::Result<Vec<Box<dyn Subject>>> {
-        let about: Vec<About> = ask(path, &["schemes"])?;
-        let subjects = about
-            .into_iter()
-            .map(|about| -> Box<dyn Subject> { Box::new(Self { path: path.to_owned(), about }) });
+    pub(crate) fn subjects(path: &Path) -> anyhow::Result<Vec<Box<dyn MeasuredScheme>>> {
+        let about: Vec<SchemeInfoRow> = ask(path, &["schemes"])?;
+        let subjects = about.into_iter().map(|about| -> Box<dyn MeasuredScheme> {
+            Box::new(Self { path: path.to_owned(), about })
+        });
         Ok(subjects.collect())
     }
 }
 
-impl Subject for Program {
-    fn about(&self) -> About {
+impl MeasuredScheme for Program {
+    fn about(&self) -> SchemeInfoRow {
         self.about.clone()
     }
 
@@ -43,8 +43,8 @@ impl Subject for Program {
         Some(build_of(&self.path))
     }
 
-    fn measure(&mut self, case: &Case) -> anyhow::Result<Figures> {
-        let Case { parties, gone, dim, bits } = case;
+    fn measure(&mut self, case: &SumCase) -> anyhow::Result<SumFigures> {
+        let SumCase { parties, gone, dim, bits } = case;
         let sizes = [
             format!("--parties={parties}"),
             format!("--gone={gone}"),
@@ -54,8 +54,8 @@ impl Subject for Program {
         let mut args = vec!["sum", self.about.name.as_str()];
         args.extend(sizes.iter().map(String::as_str));
         match ask(&self.path, &args)? {
-            Answer::Figures(figures) => Ok(figures),
-            Answer::Refused(why) => bail!(why),
+            ProgramAnswer::Figures(figures) => Ok(figures),
+            ProgramAnswer::Refused(why) => bail!(why),
         }
     }
 }
@@ -72,11 +72,15 @@ fn ask<T: DeserializeOwned>(path: &Path, args: &[&str]) -> anyhow::Result<T> {
 }
 
 /// Measures one sum for the program that asks.
-pub(crate) fn answer(own: Vec<Box<dyn Subject>>, scheme: &str, case: &Case) -> anyhow::Result<()> {
+pub(crate) fn answer(
+    own: Vec<Box<dyn MeasuredScheme>>,
+    scheme: &str,
+    case: &SumCase,
+) -> anyhow::Result<()> {
     let subject = own.into_iter().find(|subject| subject.about().name == scheme);
     let mut subject = subject.with_context(|| format!("no scheme {scheme:?} here"))?;
     crate::print(&match subject.measure(case) {
-        Ok(figures) => Answer::Figures(figures),
-        Err(refused) => Answer::Refused(format!("{refused:#}")),
+        Ok(figures) => ProgramAnswer::Figures(figures),
+        Err(refused) => ProgramAnswer::Refused(format!("{refused:#}")),
     })
 }

@@ -20,10 +20,10 @@ const POINT: u64 = 32;
 /// `mife-ref` of HybridAlpha and `sife-ref`, the single-input scheme of FedV.
 #[must_use]
 pub fn published() -> Vec<Box<dyn Subject>> {
-    vec![Box::new(Published::Mife), Box::new(Published::Sife)]
+    vec![Box::new(PublishedScheme::Mife), Box::new(PublishedScheme::Sife)]
 }
 
-enum Published {
+enum PublishedScheme {
     Mife,
     Sife,
 }

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::clock::{forget_peak, peak_rss_bytes, process_ms};
 use crate::keys::{MadeKey, draw, identity, make};
-use crate::matrix::{About, Subject};
+use crate::matrix::{MeasuredScheme, SchemeInfoRow};
 
 /// Steps that all schemes have; where parties or holders unmask or decrypt, there is a third.
 const SUBMIT: usize = 0;
@@ -34,7 +34,7 @@ const SEED: u64 = 1;
 #[derive(
     clap::Args, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
-pub struct Case {
+pub struct SumCase {
     /// Number of invited parties.
     #[arg(long)]
     pub parties: u32,
@@ -49,7 +49,7 @@ pub struct Case {
     pub bits: u32,
 }
 
-impl Case {
+impl SumCase {
     /// The shape of the sum: the 32-bit ring if it fits.
     fn shape(&self) -> anyhow::Result<SumShape> {
         let Self { parties, gone, dim, bits } = *self;
@@ -90,13 +90,13 @@ pub const fn mix(state: u64) -> u64 {
 
 /// What one sum costs: CPU time of one party, one authority, one holder of a key, and the aggregator, by phase.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Figures {
+pub struct SumFigures {
     /// Messages that follow one another from the first key to the sum.
     pub message_rounds: usize,
     /// CPU time in milliseconds.
-    pub ms: Times,
+    pub ms: PhaseTimes,
     /// Bytes to and from the aggregator.
-    pub bytes: Bytes,
+    pub bytes: SumTraffic,
     /// What one process held that played all roles, where the system tells it.
     pub memory_bytes: Option<u64>,
     /// Whether the opened sum is that of plain arithmetic.
@@ -105,7 +105,7 @@ pub struct Figures {
 
 /// CPU time in milliseconds; absent where a scheme has no such phase.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Times {
+pub struct PhaseTimes {
     /// A party agreeing on or making keys.
     pub party_keys: Option<f64>,
     /// A party hiding its values.
@@ -124,7 +124,7 @@ pub struct Times {
 
 /// Bytes between the aggregator and one of each role.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Bytes {
+pub struct SumTraffic {
     /// Of a party's posts to keys, and of those that it reads.
     pub keys_up: u64,
     /// The same, from the aggregator.
@@ -145,7 +145,7 @@ pub struct Bytes {
 
 /// Where a scheme's secrets come from.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum KeySource {
     /// Each party shares a key with each authority.
     Shared,
     /// Holders make a key once for a job.
@@ -157,7 +157,7 @@ enum Kind {
 /// A scheme of the registry, or one's own.
 pub(crate) struct Registered {
     scheme: &'static dyn SumScheme,
-    kind: Kind,
+    kind: KeySource,
     /// Keys by number of holders.
     made: BTreeMap<(u32, u32), Arc<MadeKey>>,
 }
@@ -166,9 +166,9 @@ impl Registered {
     pub(crate) fn new(scheme: &'static dyn SumScheme) -> Self {
         let id = scheme.info().id;
         let kind = match (schemes::threshold_by_id(id), schemes::keys_by_id(id)) {
-            (Some(_), _) => Kind::Threshold,
-            (None, Some(_)) => Kind::Masks,
-            (None, None) => Kind::Shared,
+            (Some(_), _) => KeySource::Threshold,
+            (None, Some(_)) => KeySource::Masks,
+            (None, None) => KeySource::Shared,
         };
         Self { scheme, kind, made: BTreeMap::new() }
     }
@@ -216,14 +216,14 @@ impl Registered {
         Ok(out)
     }
 
-    fn sum(&mut self, case: &Case) -> anyhow::Result<Figures> {
+    fn sum(&mut self, case: &SumCase) -> anyhow::Result<SumFigures> {
         let shape = case.shape()?;
         self.scheme.check(&shape)?;
         let before = forget_peak();
         let mut figures = match self.kind {
-            Kind::Shared => self.shared(case, shape),
-            Kind::Threshold => self.threshold(case, shape),
-            Kind::Masks => self.masks(case, shape),
+            KeySource::Shared => self.shared(case, shape),
+            KeySource::Threshold => self.threshold(case, shape),
+            KeySource::Masks => self.masks(case, shape),
         }?;
         let peak = before.and_then(|_| peak_rss_bytes());
         figures.memory_bytes = peak.zip(before).map(|(peak, before)| peak.saturating_sub(before));
@@ -231,7 +231,7 @@ impl Registered {
     }
 
     /// Functional encryption: keys between each party and the authority.
-    fn shared(&self, case: &Case, shape: SumShape) -> anyhow::Result<Figures> {
+    fn shared(&self, case: &SumCase, shape: SumShape) -> anyhow::Result<SumFigures> {
         let authority = identity(SEED, 0);
         let parties: Vec<_> = (1..=u64::from(case.parties)).map(|n| identity(SEED, n)).collect();
         let binding = KeyBinding {
@@ -257,7 +257,7 @@ impl Registered {
             keys.iter().zip(nonces).map(|(key, nonce)| KeyedNonce { key, nonce }).collect();
         let context = context(shape, Vec::new());
         let members = (case.parties - case.gone) as usize;
-        let mut sum = Sum::new(self, context, case)?;
+        let mut sum = MeasuredSum::new(self, context, case)?;
         for (i, keyed) in keyed.iter().take(members).enumerate() {
             let keys = core::slice::from_ref(keyed);
             sum.submit(i, &StepInput { keys, ..StepInput::default() })?;
@@ -275,14 +275,14 @@ impl Registered {
     }
 
     /// Threshold encryption: one public key, an authority and some holders.
-    fn threshold(&mut self, case: &Case, shape: SumShape) -> anyhow::Result<Figures> {
+    fn threshold(&mut self, case: &SumCase, shape: SumShape) -> anyhow::Result<SumFigures> {
         let made = self.key(HOLDERS)?;
         let scheme = schemes::threshold_by_id(self.scheme.info().id).context("no such scheme")?;
         let key = scheme.load(&made.public)?;
         let members = case.parties - case.gone;
         let bindings: Vec<_> =
             (0..u64::from(members)).map(|i| ReplyBinding(draw("bench binding", SEED, i))).collect();
-        let mut sum = Sum::new(self, context(shape, made.public.clone()), case)?;
+        let mut sum = MeasuredSum::new(self, context(shape, made.public.clone()), case)?;
         sum.keeps = true;
         for (i, binding) in bindings.iter().enumerate() {
             let seed = Secret::new(draw("bench reply", SEED, i as u64));
@@ -307,7 +307,7 @@ impl Registered {
             let step = if number == 0 { KEY } else { SHARE };
             let (ms, bytes) = process_ms(|| self.write(step, &sum.context, &input, &[], &sum.kept));
             let bytes = bytes?;
-            let Figures { ms: times, bytes: sent, .. } = &mut sum.figures;
+            let SumFigures { ms: times, bytes: sent, .. } = &mut sum.figures;
             if number == 0 {
                 times.authority_open = Some(ms);
                 (sent.authority_up, sent.authority_down) = (bytes.len() as u64, replies);
@@ -323,10 +323,10 @@ impl Registered {
     }
 
     /// Pairwise masks: all parties make keys, and some of them unmask the sum.
-    fn masks(&mut self, case: &Case, shape: SumShape) -> anyhow::Result<Figures> {
+    fn masks(&mut self, case: &SumCase, shape: SumShape) -> anyhow::Result<SumFigures> {
         let made = self.key((case.parties, safe_threshold(case.parties, 0)))?;
         let members: Vec<u32> = (1..=case.parties - case.gone).collect();
-        let mut sum = Sum::new(self, context(shape, made.public.clone()), case)?;
+        let mut sum = MeasuredSum::new(self, context(shape, made.public.clone()), case)?;
         sum.opening.public = with_members(&made.public, &members);
         for (i, share) in made.shares.iter().skip(1).take(members.len()).enumerate() {
             sum.submit(i, &StepInput { state: share.expose(), ..StepInput::default() })?;
@@ -356,7 +356,7 @@ fn context(shape: SumShape, public: Vec<u8>) -> SumContext {
 }
 
 /// A sum that is being taken.
-struct Sum<'a> {
+struct MeasuredSum<'a> {
     by: &'a Registered,
     context: SumContext,
     /// The context in which it is opened.
@@ -370,12 +370,12 @@ struct Sum<'a> {
     /// Whether messages are kept for those who read them.
     keeps: bool,
     kept: Vec<Vec<u8>>,
-    figures: Figures,
+    figures: SumFigures,
 }
 
-impl<'a> Sum<'a> {
-    fn new(by: &'a Registered, context: SumContext, case: &Case) -> anyhow::Result<Self> {
-        let mut figures = Figures::default();
+impl<'a> MeasuredSum<'a> {
+    fn new(by: &'a Registered, context: SumContext, case: &SumCase) -> anyhow::Result<Self> {
+        let mut figures = SumFigures::default();
         let len = by.scheme.encoded_len(&context.shape, SUBMIT).context("nobody submits")?;
         figures.bytes.party_up = len.total(case.dim).context("too long")?;
         figures.bytes.party_down = case.dim * context.shape.ring.word_bytes() as u64;
@@ -438,13 +438,13 @@ impl<'a> Sum<'a> {
     /// What the making of keys cost one participant.
     fn keys(&mut self, made: &MadeKey) {
         let [authority, party] = made.each_ms;
-        let Figures { ms, bytes, .. } = &mut self.figures;
+        let SumFigures { ms, bytes, .. } = &mut self.figures;
         (ms.authority_keys, ms.party_keys) = (Some(authority), Some(party));
         [bytes.keys_up, bytes.keys_down] = made.bytes;
     }
 
     /// Opens the sum with what authorities and holders gave.
-    fn open(mut self, answers: &[(usize, Vec<u8>)]) -> anyhow::Result<Figures> {
+    fn open(mut self, answers: &[(usize, Vec<u8>)]) -> anyhow::Result<SumFigures> {
         let mut opener = self.opener.take().context("nobody submitted")?;
         let word = self.context.shape.ring.word_bytes();
         let mut out = vec![0; self.expected.len() * word];
@@ -464,12 +464,12 @@ impl<'a> Sum<'a> {
     }
 }
 
-impl Subject for Registered {
-    fn about(&self) -> About {
-        About::of(self.scheme.info())
+impl MeasuredScheme for Registered {
+    fn about(&self) -> SchemeInfoRow {
+        SchemeInfoRow::of(self.scheme.info())
     }
 
-    fn measure(&mut self, case: &Case) -> anyhow::Result<Figures> {
+    fn measure(&mut self, case: &SumCase) -> anyhow::Result<SumFigures> {
         self.sum(case)
     }
 }

@@ -3,21 +3,21 @@
 use std::path::Path;
 
 use quorate_crypto::sum::Family;
-use quorate_lab::matrix::{About, Subject};
-use quorate_lab::{Case, Figures, MatrixArgs, Times, run};
+use quorate_lab::matrix::{MeasuredScheme, SchemeInfoRow};
+use quorate_lab::{MatrixArgs, PhaseTimes, SumCase, SumFigures, run};
 use serde_json::Value;
 
 /// A scheme whose party takes `ms`, `ms + 1` and `ms + 2` milliseconds in turn.
-struct Own {
+struct TimedScheme {
     ms: f64,
     build: &'static str,
     sums: u32,
 }
 
-impl Subject for Own {
-    fn about(&self) -> About {
+impl MeasuredScheme for TimedScheme {
+    fn about(&self) -> SchemeInfoRow {
         let (source, leakage, learns) = (String::new(), String::new(), Vec::new());
-        About {
+        SchemeInfoRow {
             name: "=my_own".to_owned(),
             family: Family::Threshold,
             source,
@@ -31,10 +31,13 @@ impl Subject for Own {
         Some(self.build.to_owned())
     }
 
-    fn measure(&mut self, _: &Case) -> anyhow::Result<Figures> {
+    fn measure(&mut self, _: &SumCase) -> anyhow::Result<SumFigures> {
         self.sums += 1;
-        let ms = Times { party_submit: self.ms + f64::from(self.sums % 3), ..Times::default() };
-        Ok(Figures { ms, exact: true, ..Figures::default() })
+        let ms = PhaseTimes {
+            party_submit: self.ms + f64::from(self.sums % 3),
+            ..PhaseTimes::default()
+        };
+        Ok(SumFigures { ms, exact: true, ..SumFigures::default() })
     }
 }
 
@@ -51,7 +54,7 @@ fn measure(out: &Path, dim: u64, (ms, build): (f64, &'static str), again: bool) 
         again,
         json: false,
     };
-    run(&args, vec![Box::new(Own { ms, build, sums: 0 })]).unwrap();
+    run(&args, vec![Box::new(TimedScheme { ms, build, sums: 0 })]).unwrap();
     let stored: Value =
         serde_json::from_slice(&std::fs::read(out.join("matrix.json")).unwrap()).unwrap();
     let row = |row: &Value| {

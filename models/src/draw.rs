@@ -5,9 +5,9 @@ use rand_core::{Rng as _, SeedableRng as _};
 use sha2::{Digest as _, Sha256};
 
 /// Random numbers of one seed and one purpose.
-pub(crate) struct Draw(ChaCha20Rng);
+pub(crate) struct RandomDraws(ChaCha20Rng);
 
-impl Draw {
+impl RandomDraws {
     /// Streams of different seeds, purposes or numbers are independent.
     pub(crate) fn new(seed: u64, purpose: &str, number: u64) -> Self {
         let mut hash = Sha256::new_with_prefix(b"quorate/payments/1");
@@ -52,7 +52,7 @@ impl Draw {
     }
 
     /// An index of `weights`, by weight.
-    pub(crate) fn weighted(&mut self, weights: &Weights) -> usize {
+    pub(crate) fn weighted(&mut self, weights: &DrawWeights) -> usize {
         let at = self.unit() * weights.total();
         let index = weights.0.partition_point(|sum| *sum <= at);
         index.min(weights.0.len().saturating_sub(1))
@@ -60,9 +60,9 @@ impl Draw {
 }
 
 /// Weights to draw by, as their running sums.
-pub(crate) struct Weights(Vec<f64>);
+pub(crate) struct DrawWeights(Vec<f64>);
 
-impl Weights {
+impl DrawWeights {
     pub(crate) fn new(weights: impl IntoIterator<Item = f64>) -> Self {
         let mut sum = 0.0;
         let running = weights.into_iter().map(|weight| {

@@ -11,16 +11,16 @@ use quorate_crypto::merkle::{CHUNK_BYTES, Hash, hash_parts, leaf_hash, root};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use crate::values::Values;
+use crate::values::VectorValues;
 
 /// Numbers behind one sum.
 pub(crate) const BLOCK: usize = 4096;
 
 /// The name of a vector, whatever its encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Numbers(Hash);
+pub struct VectorDigest(Hash);
 
-impl core::fmt::Display for Numbers {
+impl core::fmt::Display for VectorDigest {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         self.0.fmt(f)
     }
@@ -35,25 +35,27 @@ pub(crate) struct Naming {
 
 impl Naming {
     /// Takes the next block.
-    pub(crate) fn add(&mut self, block: &Values<'_>) {
+    pub(crate) fn add(&mut self, block: &VectorValues<'_>) {
         let sum = match block {
-            Values::Integers(values) => keyed(values.iter().map(|value| whole(*value))),
-            Values::Singles(values) => keyed(values.iter().map(|value| real(f64::from(*value)))),
-            Values::Doubles(values) => keyed(values.iter().map(|value| real(*value))),
+            VectorValues::Integers(values) => keyed(values.iter().map(|value| whole(*value))),
+            VectorValues::Singles(values) => {
+                keyed(values.iter().map(|value| real(f64::from(*value))))
+            }
+            VectorValues::Doubles(values) => keyed(values.iter().map(|value| real(*value))),
         };
         self.sums.extend(sum.to_le_bytes());
         self.len += block.len() as u64;
     }
 
     /// The vector's name.
-    pub(crate) fn finish(self) -> Numbers {
-        Numbers(hash_parts("quorate/numbers/1", &[&self.len.to_le_bytes(), &self.sums]))
+    pub(crate) fn finish(self) -> VectorDigest {
+        VectorDigest(hash_parts("quorate/numbers/1", &[&self.len.to_le_bytes(), &self.sums]))
     }
 }
 
-impl Numbers {
+impl VectorDigest {
     /// The name of a whole vector.
-    pub fn of(values: &Values<'_>) -> Self {
+    pub fn of(values: &VectorValues<'_>) -> Self {
         let mut naming = Naming::default();
         values.blocks().for_each(|block| naming.add(&block));
         naming.finish()
@@ -105,6 +107,10 @@ fn whole(value: i64) -> u64 {
     real(nearest) ^ missing.cast_unsigned()
 }
 
+// The names in released versions.
+#[doc(hidden)]
+pub use self::VectorDigest as Numbers;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -114,18 +120,21 @@ mod tests {
         let whole: Vec<i64> = (0..10_000).map(|i| (i * 37 % 1001) - 500).collect();
         let singles: Vec<f32> = whole.iter().map(|value| *value as f32).collect();
         let doubles: Vec<f64> = whole.iter().map(|value| *value as f64).collect();
-        let name = Numbers::of(&Values::Integers(&whole));
-        assert_eq!(name, Numbers::of(&Values::Singles(&singles)));
-        assert_eq!(name, Numbers::of(&Values::Doubles(&doubles)));
-        assert_eq!(Numbers::of(&Values::Doubles(&[0.0])), Numbers::of(&Values::Doubles(&[-0.0])));
-        assert!(Numbers::of(&Values::Doubles(&[-0.0; 5000])).are_zeros(5000));
+        let name = VectorDigest::of(&VectorValues::Integers(&whole));
+        assert_eq!(name, VectorDigest::of(&VectorValues::Singles(&singles)));
+        assert_eq!(name, VectorDigest::of(&VectorValues::Doubles(&doubles)));
+        assert_eq!(
+            VectorDigest::of(&VectorValues::Doubles(&[0.0])),
+            VectorDigest::of(&VectorValues::Doubles(&[-0.0]))
+        );
+        assert!(VectorDigest::of(&VectorValues::Doubles(&[-0.0; 5000])).are_zeros(5000));
         assert!(!name.are_zeros(10_000));
     }
 
     #[test]
     fn other_numbers_have_other_names() {
         let whole: Vec<i64> = (0..5000).collect();
-        let name = Numbers::of(&Values::Integers(&whole));
+        let name = VectorDigest::of(&VectorValues::Integers(&whole));
         // One more, one less, exchanged ones, a change that leaves sum and weighted sum as they were.
         type Change<'a> = &'a dyn Fn(&mut Vec<i64>);
         let changes: [Change<'_>; 5] = [
@@ -142,10 +151,11 @@ mod tests {
         for (at, change) in changes.iter().enumerate() {
             let mut other = whole.clone();
             change(&mut other);
-            assert_ne!(name, Numbers::of(&Values::Integers(&other)), "{at}");
+            assert_ne!(name, VectorDigest::of(&VectorValues::Integers(&other)), "{at}");
         }
         let near = [i64::MAX, i64::MAX - 1, i64::MIN, i64::MIN + 1];
-        let names: Vec<_> = near.iter().map(|v| Numbers::of(&Values::Integers(&[*v]))).collect();
+        let names: Vec<_> =
+            near.iter().map(|v| VectorDigest::of(&VectorValues::Integers(&[*v]))).collect();
         assert!((1..4).all(|at| !names[..at].contains(&names[at])), "{names:?}");
     }
 }

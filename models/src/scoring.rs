@@ -3,7 +3,7 @@
 use quorate_protocols::workload::Schema;
 
 use crate::learn::LearnError;
-use crate::learn::data::{Dataset, Loss};
+use crate::learn::data::{Dataset, UnusableValues};
 use crate::learn::units::doubt_units;
 use crate::table::{OwnColumns, Table};
 
@@ -21,7 +21,7 @@ pub struct RowsToScore {
     /// The rows, as the model reads them.
     pub data: Dataset,
     /// What of their values the model has no place for, column by column.
-    pub losses: Vec<Loss>,
+    pub losses: Vec<UnusableValues>,
     /// What was assumed, left out or lost, as sentences.
     pub warnings: Vec<String>,
 }

@@ -9,11 +9,11 @@ use quorate_protocols::job::Manifest;
 use quorate_protocols::payload::Contribution;
 use zeroize::Zeroizing;
 
-use crate::numbers::{BLOCK, Naming, Numbers, plaintext_root};
+use crate::numbers::{BLOCK, Naming, VectorDigest, plaintext_root};
 
 /// The numbers of one vector.
 #[derive(Clone, Copy, Debug)]
-pub enum Values<'a> {
+pub enum VectorValues<'a> {
     /// Whole numbers.
     Integers(&'a [i64]),
     /// Reals of single precision.
@@ -28,35 +28,35 @@ pub struct VectorLayout {
     /// Hash of the names and shapes of the vector's parts, which must be equal at all parties.
     hash: u32,
     /// Name of the values before they were sorted, so that the reuse guard recognises them in a job that does not sort.
-    unsorted: Option<Numbers>,
+    unsorted: Option<VectorDigest>,
 }
 
 impl VectorLayout {
     /// Returns the layout with this hash of names and shapes. If sorting changed the order, pass the `unsorted` values.
     #[must_use]
-    pub fn new(hash: u32, unsorted: Option<Values<'_>>) -> Self {
-        Self { hash, unsorted: unsorted.as_ref().map(Numbers::of) }
+    pub fn new(hash: u32, unsorted: Option<VectorValues<'_>>) -> Self {
+        Self { hash, unsorted: unsorted.as_ref().map(VectorDigest::of) }
     }
 }
 
 /// What a vector becomes for one round, and the name of its numbers.
-pub enum Given {
+pub enum EncodedVector {
     /// The plaintext itself, if nothing is added to the values.
-    Plaintext(Zeroizing<Vec<u8>>, Numbers),
+    Plaintext(Zeroizing<Vec<u8>>, VectorDigest),
     /// Values that noise is added to. The job's limits may have changed them, but not the name.
-    Values(Contribution, Numbers),
+    Values(Contribution, VectorDigest),
 }
 
-impl Given {
+impl EncodedVector {
     /// Returns a vector of zeros, which noise hides as well as any other. `unfit` are the numbers that it replaces.
-    pub fn zeros(len: u64, unfit: Option<Numbers>) -> Self {
+    pub fn zeros(len: u64, unfit: Option<VectorDigest>) -> Self {
         let body = vec![0; usize::try_from(len).unwrap_or(0)];
-        let numbers = unfit.unwrap_or_else(|| Numbers::of(&Values::Integers(&body)));
+        let numbers = unfit.unwrap_or_else(|| VectorDigest::of(&VectorValues::Integers(&body)));
         Self::Values(Contribution { rows: 1, body }, numbers)
     }
 
     /// Returns the name of the numbers.
-    pub const fn numbers(&self) -> Numbers {
+    pub const fn numbers(&self) -> VectorDigest {
         match self {
             Self::Plaintext(_, numbers) | Self::Values(_, numbers) => *numbers,
         }
@@ -144,15 +144,15 @@ pub struct Unfit {
     /// Why the numbers do not fit.
     pub why: anyhow::Error,
     /// The name of the numbers.
-    pub numbers: Numbers,
+    pub numbers: VectorDigest,
     /// The root of the plaintext that the numbers would have in a job with wider limits.
     pub root: Option<Hash>,
 }
 
 impl Unfit {
     /// Returns the error for `values`, which do not fit because of `why`.
-    pub fn new(why: impl Into<anyhow::Error>, values: &Values<'_>) -> Self {
-        Self { why: why.into(), numbers: Numbers::of(values), root: None }
+    pub fn new(why: impl Into<anyhow::Error>, values: &VectorValues<'_>) -> Self {
+        Self { why: why.into(), numbers: VectorDigest::of(values), root: None }
     }
 
     /// Adds where the numbers are.
@@ -205,7 +205,7 @@ impl ValueError {
     }
 }
 
-impl Values<'_> {
+impl VectorValues<'_> {
     /// How many there are.
     #[must_use]
     pub const fn len(&self) -> usize {
@@ -247,7 +247,7 @@ impl Values<'_> {
         self.body(job, rows)
     }
 
-    /// As [`Values::contribution`], of whatever length.
+    /// As [`VectorValues::contribution`], of whatever length.
     fn body(&self, job: &Manifest, rows: u64) -> Result<Contribution, ValueError> {
         let bends = job.privacy.noise().is_some();
         match job.workload.max_abs() {
@@ -338,7 +338,7 @@ impl Values<'_> {
         })
     }
 
-    /// As [`Values::contribution`], encoded in one pass if no noise is added.
+    /// As [`VectorValues::contribution`], encoded in one pass if no noise is added.
     ///
     /// # Security
     /// All values are named and encoded, whether they fit or not. So neither the time nor what the party recognises depends
@@ -346,11 +346,11 @@ impl Values<'_> {
     ///
     /// # Errors
     /// [`Unfit`] when the values are beyond the limits of the job.
-    pub fn give(&self, job: &Manifest, rows: u64) -> Result<Given, Unfit> {
+    pub fn give(&self, job: &Manifest, rows: u64) -> Result<EncodedVector, Unfit> {
         self.give_with_layout(job, rows, VectorLayout::default())
     }
 
-    /// Encodes a vector that consists of named or shaped parts, like [`Values::give`].
+    /// Encodes a vector that consists of named or shaped parts, like [`VectorValues::give`].
     ///
     /// # Errors
     /// [`Unfit`] if the values are beyond the limits of the job.
@@ -359,18 +359,18 @@ impl Values<'_> {
         job: &Manifest,
         rows: u64,
         layout: VectorLayout,
-    ) -> Result<Given, Unfit> {
+    ) -> Result<EncodedVector, Unfit> {
         let mut given = self.encode(job, rows, layout.hash);
-        let (Ok(Given::Plaintext(_, numbers) | Given::Values(_, numbers))
+        let (Ok(EncodedVector::Plaintext(_, numbers) | EncodedVector::Values(_, numbers))
         | Err(Unfit { numbers, .. })) = &mut given;
         *numbers = layout.unsorted.unwrap_or(*numbers);
         given
     }
 
-    fn encode(&self, job: &Manifest, rows: u64, layout: u32) -> Result<Given, Unfit> {
+    fn encode(&self, job: &Manifest, rows: u64, layout: u32) -> Result<EncodedVector, Unfit> {
         if job.privacy.noise().is_some() || job.workload.vector_len().is_none() {
             let given = self.contribution(job, rows).map_err(|error| Unfit::new(error, self))?;
-            return Ok(Given::Values(given, Numbers::of(self)));
+            return Ok(EncodedVector::Values(given, VectorDigest::of(self)));
         }
         let expected = job.workload.vector_len().unwrap_or(0);
         let mut fault = (self.len() as u64 != expected)
@@ -394,7 +394,7 @@ impl Values<'_> {
         to_ring(&bits.collect::<Vec<_>>(), job.ring, &mut out);
         let numbers = naming.finish();
         match fault {
-            None => Ok(Given::Plaintext(out, numbers)),
+            None => Ok(EncodedVector::Plaintext(out, numbers)),
             Some(error) => {
                 let root = has_root.then(|| plaintext_root(&out));
                 Err(Unfit { why: error.into(), numbers, root })
@@ -448,23 +448,27 @@ impl Values<'_> {
     }
 }
 
-impl<'a> From<&'a [i64]> for Values<'a> {
+impl<'a> From<&'a [i64]> for VectorValues<'a> {
     fn from(values: &'a [i64]) -> Self {
         Self::Integers(values)
     }
 }
 
-impl<'a> From<&'a [f32]> for Values<'a> {
+impl<'a> From<&'a [f32]> for VectorValues<'a> {
     fn from(values: &'a [f32]) -> Self {
         Self::Singles(values)
     }
 }
 
-impl<'a> From<&'a [f64]> for Values<'a> {
+impl<'a> From<&'a [f64]> for VectorValues<'a> {
     fn from(values: &'a [f64]) -> Self {
         Self::Doubles(values)
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::VectorValues as Values;
 
 #[cfg(test)]
 mod tests {
@@ -484,8 +488,8 @@ mod tests {
         let sum = Workload::Sum { dim: dim as u64, rounds: 1, max_abs: 5000 };
         for ring in [Ring::Z32, Ring::Z64] {
             for (workload, values) in [
-                (Workload::Average(average), Values::Doubles(&reals)),
-                (sum.clone(), Values::Integers(&whole)),
+                (Workload::Average(average), VectorValues::Doubles(&reals)),
+                (sum.clone(), VectorValues::Integers(&whole)),
             ] {
                 let name = Name::new("t").unwrap();
                 let mut job = Manifest::plain(name, VerifyKey([0; 32]), Vec::new(), 1, workload);
@@ -494,11 +498,11 @@ mod tests {
                 let (spec, most) = (job.payload(0).unwrap(), job.workload.max_rows());
                 let expected =
                     plaintext_bytes(&spec, ring, &job.code, most, long.rows, &long.body).unwrap();
-                let Given::Plaintext(bytes, name) = values.give(&job, 7).unwrap() else {
+                let EncodedVector::Plaintext(bytes, name) = values.give(&job, 7).unwrap() else {
                     panic!("no noise is added")
                 };
                 assert!(*bytes == expected);
-                let back = Given::Plaintext(bytes, name).into_contribution(&job).unwrap();
+                let back = EncodedVector::Plaintext(bytes, name).into_contribution(&job).unwrap();
                 assert!((back.rows, &back.body) == (long.rows, &long.body));
             }
         }
@@ -507,7 +511,7 @@ mod tests {
         let name = Name::new("t").unwrap();
         let workload = Workload::Average(average);
         let job = Manifest::plain(name, VerifyKey([0; 32]), Vec::new(), 1, workload);
-        let refused = Values::Doubles(&broken).give(&job, 1).err().unwrap();
+        let refused = VectorValues::Doubles(&broken).give(&job, 1).err().unwrap();
         assert_eq!(refused.why.downcast_ref(), Some(&ValueError::NotANumber(BLOCK + 5)));
     }
 
@@ -520,16 +524,18 @@ mod tests {
         let sum = |max_abs| Workload::Sum { dim, rounds: 1, max_abs };
         let average = |max_rows| Workload::Average(AverageSpec { dim, rounds: 1, max_rows });
         for (values, wide, narrow) in [
-            (Values::Integers(&whole), (sum(100_000), 64.0), (sum(8999), 64.0)),
-            (Values::Doubles(&reals), (average(9), 1000.0), (average(9), 89.0)),
-            (Values::Doubles(&reals), (average(9), 1000.0), (average(6), 1000.0)),
+            (VectorValues::Integers(&whole), (sum(100_000), 64.0), (sum(8999), 64.0)),
+            (VectorValues::Doubles(&reals), (average(9), 1000.0), (average(9), 89.0)),
+            (VectorValues::Doubles(&reals), (average(9), 1000.0), (average(6), 1000.0)),
         ] {
             let given = |(workload, clip): (Workload, f64)| {
                 let mut job = Manifest::plain(name(), VerifyKey([0; 32]), Vec::new(), 1, workload);
                 job.code.clip = clip;
                 values.give(&job, 7)
             };
-            let Ok(Given::Plaintext(bytes, numbers)) = given(wide) else { panic!("it fits") };
+            let Ok(EncodedVector::Plaintext(bytes, numbers)) = given(wide) else {
+                panic!("it fits")
+            };
             let unfit = given(narrow).err().unwrap();
             assert_eq!((unfit.numbers, unfit.root), (numbers, Some(plaintext_root(&bytes))));
         }

@@ -16,7 +16,7 @@ pub enum Check {
     Indicator = 4,
     /// One attempt of a round is promised at a time, and none after one was released.
     OneOpening = 5,
-    /// A retry carries every authority's tombstone of the attempt before.
+    /// A retry carries every authority's abort certificate of the attempt before.
     Tombstones = 6,
     /// A functional key leaves only against all promises for the same frozen set.
     AllPromises = 7,
@@ -30,7 +30,7 @@ pub enum Check {
     Late = 11,
     /// The check slots of an opened sum are zero.
     CheckSlot = 12,
-    /// A party refuses a manifest below its minima.
+    /// A party refuses a manifest below its minimums.
     Minima = 13,
     /// No model is opened twice in a job.
     ModelOnce = 14,

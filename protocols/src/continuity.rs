@@ -14,7 +14,7 @@ use crate::checks::{Check, holds};
 use crate::ids::Name;
 use crate::job::{AuthorityKey, Manifest};
 use crate::postcard_body;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::{Body as _, Signature, Signed};
 
 /// Longest chain of successions that is followed.
@@ -24,14 +24,14 @@ pub const MAX_SUCCESSIONS: usize = 1024;
 ///
 /// # Errors
 /// [`Code::StoreRolledBack`].
-pub fn check_witness(commits: u64, witnessed: u64) -> Result<(), Refusal> {
+pub fn check_witness(commits: u64, witnessed: u64) -> Result<(), Rejection> {
     if holds(Check::Witness, commits >= witnessed) {
         return Ok(());
     }
     let why = format!(
         "the store ends at commit {commits}, and its witness saw commit {witnessed}: this is an older copy"
     );
-    Err(Refusal::new(Code::StoreRolledBack, why))
+    Err(Rejection::new(Code::StoreRolledBack, why))
 }
 
 /// Whether the keys under which this authority signed a job off are not retired: they are of `first_epoch` or
@@ -39,19 +39,19 @@ pub fn check_witness(commits: u64, witnessed: u64) -> Result<(), Refusal> {
 ///
 /// # Errors
 /// [`Code::KeysRetired`].
-pub fn check_own_keys(first_epoch: u32, manifest: &Manifest, me: &Name) -> Result<(), Refusal> {
+pub fn check_own_keys(first_epoch: u32, manifest: &Manifest, me: &Name) -> Result<(), Rejection> {
     let retired = manifest.authority(me).is_some_and(|key| key.epoch < first_epoch);
     if holds(Check::KeyEpoch, !retired) { Ok(()) } else { Err(keys_retired(me)) }
 }
 
 /// The answer to whatever is asked about a job of retired keys.
 #[must_use]
-pub fn keys_retired(authority: &Name) -> Refusal {
+pub fn keys_retired(authority: &Name) -> Rejection {
     let why = format!(
         "authority {authority} was recovered and began new keys: jobs that it signed off before are over. \
          Create the job again"
     );
-    Refusal::new(Code::KeysRetired, why)
+    Rejection::new(Code::KeysRetired, why)
 }
 
 /// An authority's keys and those that follow them.
@@ -85,7 +85,7 @@ impl SignedSuccession {
     ///
     /// # Errors
     /// [`Code::Malformed`].
-    pub fn old(&self) -> Result<AuthorityKey, Refusal> {
+    pub fn old(&self) -> Result<AuthorityKey, Rejection> {
         Ok(self.by_old.peek()?.old)
     }
 
@@ -93,7 +93,11 @@ impl SignedSuccession {
     ///
     /// # Errors
     /// [`Code::BadSignature`], [`Code::Malformed`].
-    fn after(&self, tenant: &Name, pinned: &AuthorityKey) -> Result<Option<AuthorityKey>, Refusal> {
+    fn after(
+        &self,
+        tenant: &Name,
+        pinned: &AuthorityKey,
+    ) -> Result<Option<AuthorityKey>, Rejection> {
         if self.by_old.peek()?.old != *pinned {
             return Ok(None);
         }
@@ -101,7 +105,7 @@ impl SignedSuccession {
         let later = of == *tenant && new.name == old.name && new.epoch > old.epoch;
         let held = new.verify.verify(Succession::DOMAIN, self.by_old.body(), &self.by_new.0);
         if !(later && held) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadSignature,
                 "a succession that its heir did not sign",
             ));
@@ -123,7 +127,7 @@ pub fn follow(
     pinned: &AuthorityKey,
     chain: &[SignedSuccession],
     shown: &AuthorityKey,
-) -> Result<(), Refusal> {
+) -> Result<(), Rejection> {
     let mut current = pinned.clone();
     for link in chain.iter().skip(chain.len().saturating_sub(MAX_SUCCESSIONS)) {
         if current == *shown {
@@ -136,7 +140,7 @@ pub fn follow(
     }
     let why =
         format!("nothing signed leads from the known keys of authority {} to these", pinned.name);
-    Err(Refusal::new(Code::BadSignature, why))
+    Err(Rejection::new(Code::BadSignature, why))
 }
 
 #[cfg(test)]
@@ -187,8 +191,8 @@ mod tests {
             Succession { tenant: tenant.clone(), old: public(0, &a), new: shown.clone() };
         for (old, new) in [(&thief, &b), (&a, &thief)] {
             let forged = [SignedSuccession::new(succession.clone(), old, new)];
-            let refusal = follow(&tenant, &public(0, &a), &forged, &shown).unwrap_err();
-            assert_eq!(refusal.code, Code::BadSignature);
+            let rejection = follow(&tenant, &public(0, &a), &forged, &shown).unwrap_err();
+            assert_eq!(rejection.code, Code::BadSignature);
         }
         let back = [link((7, &b), (7, &a))];
         assert!(follow(&tenant, &public(7, &b), &back, &public(7, &a)).is_err());

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::job::{Manifest, RosterEntry};
 use crate::postcard_body;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::{Body, Name, Signature, Signed, Verified};
 
 /// A party's request to be known by these keys.
@@ -67,17 +67,17 @@ impl EnrollRequest {
         &self,
         tenant: &Name,
         known: Option<&RosterEntry>,
-    ) -> Result<Verified<Enroll>, Refusal> {
+    ) -> Result<Verified<Enroll>, Rejection> {
         let claimed = self.enroll.peek()?;
         let enroll = self.enroll.verify(&claimed.entry.verify)?;
         if enroll.entry.exchange.is_small_order() {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::Malformed,
                 "the exchange key is of small order: no key can be agreed with it",
             ));
         }
         if enroll.tenant != *tenant {
-            return Err(Refusal::new(Code::UnknownParty, "another tenant"));
+            return Err(Rejection::new(Code::UnknownParty, "another tenant"));
         }
         let Some(known) = known else {
             return Ok(enroll);
@@ -89,7 +89,7 @@ impl EnrollRequest {
             || enroll.entry.exchange == known.exchange
             || enroll.entry.verify == known.verify
         {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::LabelReuse,
                 "this party is enrolled with other keys; rotate to a new epoch",
             ));
@@ -98,7 +98,7 @@ impl EnrollRequest {
             .previous
             .is_some_and(|sig| known.verify.verify(Enroll::DOMAIN, self.enroll.body(), &sig.0));
         if !by_old_key {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadSignature,
                 "a new epoch must be signed by the key of the epoch before",
             ));

@@ -6,13 +6,13 @@
 //! authorities that are all needed. The machines are those of [`round`](crate::round); after every
 //! authority's promise each releases one functional key, and the aggregator opens the sum.
 
-use crate::card::{Card, Guarantee};
+use crate::security_properties::{Guarantee, SecurityProperties};
 
 /// Number of this protocol in manifests and envelopes.
 pub const PROTOCOL_ID: u16 = 1;
 
 /// What HybridAlpha promises.
-pub const CARD: Card = Card {
+pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "HybridAlpha (Xu et al., arXiv 1912.05897), with keys bound to one label and one \
                opening per round",
     phase: "training: federated averaging of a model, or plain sums of vectors, over rows that \

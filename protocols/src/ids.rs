@@ -6,7 +6,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 
 /// Longest name, in bytes.
 pub const MAX_NAME_BYTES: usize = 64;
@@ -23,13 +23,13 @@ impl Name {
     ///
     /// # Errors
     /// [`Code::Malformed`] when the text is not a name.
-    pub fn new(text: &str) -> Result<Self, Refusal> {
+    pub fn new(text: &str) -> Result<Self, Rejection> {
         let legal = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit();
         let ok = text.len() <= MAX_NAME_BYTES
             && text.bytes().next().is_some_and(legal)
             && text.bytes().all(|b| legal(b) || matches!(b, b'.' | b'_' | b'-'));
         if !ok {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::Malformed,
                 "a name is 1 to 64 of a-z, 0-9, '.', '_', '-', and starts with a letter or digit",
             ));
@@ -59,6 +59,6 @@ impl fmt::Debug for Name {
 impl<'de> Deserialize<'de> for Name {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        Self::new(&text).map_err(|refusal| D::Error::custom(refusal.detail))
+        Self::new(&text).map_err(|rejection| D::Error::custom(rejection.detail))
     }
 }

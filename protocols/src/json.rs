@@ -10,7 +10,7 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::ToSchema;
 
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 
 /// Longest JSON body read, in bytes.
 pub const MAX_JSON_BYTES: usize = 4 << 20;
@@ -33,10 +33,10 @@ impl fmt::Debug for Hex32 {
 }
 
 impl FromStr for Hex32 {
-    type Err = Refusal;
+    type Err = Rejection;
 
-    fn from_str(text: &str) -> Result<Self, Refusal> {
-        let bad = || Refusal::new(Code::Malformed, "expected 64 lower-case hex digits");
+    fn from_str(text: &str) -> Result<Self, Rejection> {
+        let bad = || Rejection::new(Code::Malformed, "expected 64 lower-case hex digits");
         // One spelling per value: ids are compared as text in places.
         if text.bytes().any(|b| b.is_ascii_uppercase()) {
             return Err(bad());
@@ -56,7 +56,7 @@ impl Serialize for Hex32 {
 impl<'de> Deserialize<'de> for Hex32 {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        text.parse().map_err(|refusal: Refusal| D::Error::custom(refusal.detail))
+        text.parse().map_err(|rejection: Rejection| D::Error::custom(rejection.detail))
     }
 }
 
@@ -81,11 +81,11 @@ hex_conversions!(VerifyKey, ExchangeKey, Hash, Label);
 ///
 /// # Errors
 /// [`Code::TooLarge`], [`Code::Malformed`] with the place of the mistake.
-pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Refusal> {
+pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Rejection> {
     if bytes.len() > MAX_JSON_BYTES {
-        return Err(Refusal::new(Code::TooLarge, "JSON body over 4 MiB"));
+        return Err(Rejection::new(Code::TooLarge, "JSON body over 4 MiB"));
     }
-    serde_json::from_slice(bytes).map_err(|e| Refusal::new(Code::Malformed, e.to_string()))
+    serde_json::from_slice(bytes).map_err(|e| Rejection::new(Code::Malformed, e.to_string()))
 }
 
 /// A job that can be sent to an aggregator.

@@ -4,7 +4,6 @@
 #![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::indexing_slicing))]
 
 pub mod aggregator;
-pub mod card;
 pub mod checks;
 pub mod continuity;
 pub mod enrol;
@@ -19,12 +18,17 @@ pub mod model;
 pub mod payload;
 pub mod policy;
 pub mod pv4fad;
-pub mod refusal;
 pub mod registry;
+pub mod rejection;
 pub mod role;
 pub mod round;
+pub mod security_properties;
 pub mod stored;
 pub mod text;
 pub mod threshold;
 pub mod wire;
 pub mod workload;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{rejection as refusal, security_properties as card};

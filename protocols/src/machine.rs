@@ -12,7 +12,7 @@ use rand_core::CryptoRng;
 use serde::{Deserialize, Serialize};
 
 use crate::policy::Charge;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
 
 /// What a machine may use besides its state: a clock reading, its keys, randomness.
@@ -55,7 +55,7 @@ pub enum Peer {
 
 /// A line of the operator's log: what happened, with no payload and no secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Fact {
+pub struct AuditEvent {
     /// What happened, such as `round.opened`.
     pub what: String,
     /// Round, where there is one.
@@ -66,8 +66,8 @@ pub struct Fact {
     pub note: String,
 }
 
-impl Fact {
-    /// A fact of one attempt.
+impl AuditEvent {
+    /// An audit event of one attempt.
     #[must_use]
     pub fn of(what: &str, round: u32, attempt: u16, note: impl Into<String>) -> Self {
         Self {
@@ -78,7 +78,7 @@ impl Fact {
         }
     }
 
-    /// A fact of the whole job.
+    /// An audit event of the whole job.
     #[must_use]
     pub fn job(what: &str, note: impl Into<String>) -> Self {
         Self { what: what.to_owned(), round: None, attempt: None, note: note.into() }
@@ -107,7 +107,7 @@ impl Fact {
         self.fields().nth(usize::from(self.party().is_some())).and_then(Code::parse)
     }
 
-    /// Programs build a [`Fact`] from its four fields, so party and code lead the note: `PARTY: CODE: any text`.
+    /// Programs build a [`AuditEvent`] from its four fields, so party and code lead the note: `PARTY: CODE: any text`.
     fn fields(&self) -> impl Iterator<Item = &str> {
         // Events of vertical jobs name their batch first.
         let after_batch = self.note.strip_prefix("batch ").and_then(|rest| rest.split_once(", "));
@@ -138,9 +138,9 @@ pub enum Output<M, W> {
     /// Do heavy work outside the machine and hand its result back as an event.
     Work(W),
     /// Append a line to the log.
-    Log(Fact),
+    Log(AuditEvent),
     /// The event was refused and changed nothing.
-    Reject(Refusal),
+    Reject(Rejection),
 }
 
 /// Our own mistake: an event that no correct driver sends in this state.
@@ -149,17 +149,21 @@ pub enum Output<M, W> {
 pub struct Bug(pub String);
 
 /// The end of a transition: the next state and what it says, or, of a refused event, the state before with
-/// the refusal.
+/// the rejection.
 pub(crate) fn settled<S, M, W>(
     before: S,
     next: S,
-    outcome: Result<Vec<Output<M, W>>, Refusal>,
+    outcome: Result<Vec<Output<M, W>>, Rejection>,
 ) -> (S, Vec<Output<M, W>>) {
     match outcome {
         Ok(outputs) => (next, outputs),
-        Err(refusal) => {
-            let fact = Fact::job("refused", refusal.to_string());
-            (before, vec![Output::Log(fact), Output::Reject(refusal)])
+        Err(rejection) => {
+            let audit_event = AuditEvent::job("refused", rejection.to_string());
+            (before, vec![Output::Log(audit_event), Output::Reject(rejection)])
         }
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::AuditEvent as Fact;

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | AdvertiseKeys, ShareKeys | posts to a [`KeyCall`](crate::round::messages::KeyCall), one call for every attempt, once every authority agreed to its parties; U1 and U2 are its holders, whose posts the label binds |
 //! | MaskedInputCollection | a submission, as in every protocol; U3 is the frozen set |
-//! | ConsistencyCheck | the [`Promise`] of T members for the frozen set, beside the authority's |
+//! | ConsistencyCheck | the [`PrepareVote`] of T members for the frozen set, beside the authority's |
 //! | Unmasking | [`ShareAsk`](crate::round::messages::ShareAsk) with every authority's release and all promises, [`Partial`](crate::round::messages::Partial) from T members |
 //!
 //! Authorities enrol parties, count the budget and keep their own promise of one sum for each round. They have no key: what
@@ -23,10 +23,10 @@ use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use serde::{Deserialize, Serialize};
 
-use crate::card::{Card, Guarantee};
 use crate::job::{Manifest, ThresholdSpec};
-use crate::refusal::{Code, Refusal};
-use crate::round::messages::{FuncKey, Promise, Tombstone, request_hash};
+use crate::rejection::{Code, Rejection};
+use crate::round::messages::{AbortCertificate, FuncKey, PrepareVote, request_hash};
+use crate::security_properties::{Guarantee, SecurityProperties};
 use crate::wire::{MAX_MESSAGE_BYTES, Name, Signed, Verified};
 
 /// Number of this protocol in manifests and envelopes.
@@ -42,7 +42,7 @@ const FRAME_BYTES: usize = 640;
 const MAX_ROUNDS: u32 = 30_000;
 
 /// What pairwise masking promises.
-pub const CARD: Card = Card {
+pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "Pairwise masking (Bonawitz et al., CCS 2017; SecAgg+, Bell et al., CCS 2020) with signed \
                sets",
     phase: "training: federated averaging of a model, or plain sums of vectors, over rows that \
@@ -120,8 +120,8 @@ pub const fn openers(parties: u32, colluders: u32) -> ThresholdSpec {
 ///
 /// # Errors
 /// [`Code::BadManifest`].
-pub(crate) fn check(manifest: &Manifest) -> Result<(), Refusal> {
-    let bad = |why: String| Err(Refusal::new(Code::BadManifest, why));
+pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
+    let bad = |why: String| Err(Rejection::new(Code::BadManifest, why));
     let (true, Some(spec)) = (manifest.is_masked(), manifest.threshold) else {
         return Ok(());
     };
@@ -157,11 +157,11 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Refusal> {
 }
 
 /// What a [`ShareAsk`](crate::round::messages::ShareAsk) of a masked job shows: each authority's signed [`FuncKey`], which takes
-/// no tombstone back, then the members' promises.
+/// no abort certificate back, then the members' promises.
 pub(crate) fn proofs<'a>(
     releases: impl Iterator<Item = &'a Verified<FuncKey>>,
-    agreed: impl Iterator<Item = &'a Verified<Promise>>,
-) -> Vec<Signed<Promise>> {
+    agreed: impl Iterator<Item = &'a Verified<PrepareVote>>,
+) -> Vec<Signed<PrepareVote>> {
     let released = releases.map(|release| release.signed().retyped());
     released.chain(agreed.map(|promise| promise.signed().clone())).collect()
 }
@@ -169,7 +169,7 @@ pub(crate) fn proofs<'a>(
 /// Whether every authority has released the sum over this set: none gives its attempt up any more.
 pub(crate) fn is_released(
     manifest: &Manifest,
-    releases: &[Signed<Promise>],
+    releases: &[Signed<PrepareVote>],
     (label, freeze, y): (&Label, &Hash, &Hash),
 ) -> bool {
     let request = request_hash(label, freeze, y);
@@ -188,8 +188,8 @@ pub(crate) fn is_released(
 pub(crate) struct Masking {
     /// The attempt that keys are made for.
     pub(crate) attempt: u16,
-    /// Tombstones of the attempt before it.
-    pub(crate) tombstones: Vec<Signed<Tombstone>>,
+    /// Abort certificates of the attempt before it.
+    pub(crate) tombstones: Vec<Signed<AbortCertificate>>,
     /// Members that promised the frozen set.
-    pub(crate) agreed: BTreeMap<Name, Verified<Promise>>,
+    pub(crate) agreed: BTreeMap<Name, Verified<PrepareVote>>,
 }

@@ -2,6 +2,10 @@
 
 pub use crate::workload::{
     BestTrees, Boost, BoostNode, BoostSplit, BoostTree, Forest, ModelError, ModelState, Moment,
-    MomentTable, Newton, Node, Progress, SCORE_BITS, Steps, TABLE_BITS, Tree, factor, mean_loss,
-    model_after, model_after_all, reaches, rotation_seed, solve, tree_columns,
+    MomentTable, Newton, Progress, SCORE_BITS, Steps, TABLE_BITS, Tree, TreeNode, factor,
+    mean_loss, model_after, model_after_all, reaches, rotation_seed, solve, tree_columns,
 };
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::TreeNode as Node;

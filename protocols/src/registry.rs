@@ -2,9 +2,9 @@
 
 use quorate_crypto::sum::Family;
 
-use crate::card::Card;
 use crate::job::Manifest;
-use crate::refusal::Refusal;
+use crate::rejection::Rejection;
+use crate::security_properties::SecurityProperties;
 use crate::{fedv, hybrid_alpha, masking, pv4fad, threshold};
 
 /// A protocol this build speaks.
@@ -15,7 +15,7 @@ pub struct ProtocolInfo {
     /// Name on the command line.
     pub name: &'static str,
     /// What it promises.
-    pub card: &'static Card,
+    pub card: &'static SecurityProperties,
 }
 
 /// Every protocol this build speaks.
@@ -38,10 +38,10 @@ pub(crate) const fn family(protocol: u16) -> Option<Family> {
 }
 
 /// What a protocol asks of a manifest, its own or another's.
-type Rule = fn(&Manifest) -> Result<(), Refusal>;
+type ManifestRule = fn(&Manifest) -> Result<(), Rejection>;
 
 /// The rules of all protocols.
-pub(crate) static CHECKS: &[Rule] =
+pub(crate) static CHECKS: &[ManifestRule] =
     &[threshold::check, masking::check, fedv::manifest::check, pv4fad::manifest::check];
 
 /// The account of jobs that add noise to labels instead of sums.

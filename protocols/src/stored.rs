@@ -20,7 +20,7 @@ use quorate_crypto::merkle::Hash;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::round::messages::ResultRecord;
 use crate::wire::{Verified, decode_own, encode};
 use crate::workload::Purpose;
@@ -138,8 +138,8 @@ pub trait Stored: Serialize + DeserializeOwned {
     ///
     /// # Errors
     /// [`Code::StateUnreadable`] when the bytes are no machine of this kind, or of a later format.
-    fn from_state(state: &[u8]) -> Result<Self, Refusal> {
-        let unreadable = |why: &str| Refusal::new(Code::StateUnreadable, why);
+    fn from_state(state: &[u8]) -> Result<Self, Rejection> {
+        let unreadable = |why: &str| Rejection::new(Code::StateUnreadable, why);
         let (machine, missing) = match state {
             [0, 6, machine @ ..] => (machine, 0),
             [0, 4 | 5, machine @ ..] => (machine, Self::SINCE_5),

@@ -19,15 +19,15 @@
 
 use quorate_crypto::threshold::MAX_HOLDERS;
 
-use crate::card::{Card, Guarantee};
 use crate::job::Manifest;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
+use crate::security_properties::{Guarantee, SecurityProperties};
 
 /// Number of this protocol in manifests and envelopes.
 pub const PROTOCOL_ID: u16 = 2;
 
 /// What the threshold protocol promises.
-pub const CARD: Card = Card {
+pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "Threshold encryption with distributed differential privacy (Truex et al., arXiv \
                1812.03224), with the authority as mandatory signer",
     phase: "training: trees, naive Bayes, linear machines and small networks, or plain sums, over \
@@ -111,8 +111,8 @@ impl Manifest {
 ///
 /// # Errors
 /// [`Code::BadManifest`].
-pub(crate) fn check(manifest: &Manifest) -> Result<(), Refusal> {
-    let bad = |why: &str| Err(Refusal::new(Code::BadManifest, why));
+pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
+    let bad = |why: &str| Err(Rejection::new(Code::BadManifest, why));
     match (&manifest.threshold, manifest.makes_keys() || manifest.is_payments()) {
         (None, false) => Ok(()),
         (Some(_), false) => bad("only threshold protocols have key holders"),

@@ -1,7 +1,7 @@
 //! Bytes that a machine of a payments job keeps under their hash: evidence, ciphertexts, lists.
 
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::pv4fad::{Blobs, Keep};
+use quorate_protocols::pv4fad::{BlobSource, Keep};
 use tokio::runtime::Handle;
 
 use crate::store::{Batch, Store};
@@ -11,13 +11,13 @@ const KEPT: &str = "payments-kept";
 
 /// What one role keeps of one job. Read on the blocking pool only: reading waits for the store.
 #[derive(Clone)]
-pub struct Kept {
+pub struct JobBlobs {
     store: Store,
     runtime: Handle,
     job: String,
 }
 
-impl Kept {
+impl JobBlobs {
     /// What `store` keeps for `job`. Called within a runtime.
     #[must_use]
     pub fn new(store: &Store, job: &str) -> Self {
@@ -39,7 +39,7 @@ impl Kept {
     }
 }
 
-impl Blobs for Kept {
+impl BlobSource for JobBlobs {
     fn get(&self, hash: &Hash) -> Option<Vec<u8>> {
         let key = self.key(hash);
         let read = self.store.get_record(KEPT, &key);
@@ -49,3 +49,7 @@ impl Blobs for Kept {
             .ok()?
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::JobBlobs as Kept;

@@ -2,17 +2,21 @@
 //!
 //! The state machines of `quorate-protocols` are pure. This crate gives them time, randomness, a disk and a network.
 
+pub mod accountant;
 pub mod api;
-pub mod bulk;
+pub mod blob;
 pub mod clock;
 pub mod host;
 pub mod identity;
 pub mod kept;
-pub mod ledger;
 pub mod machine;
 pub mod pace;
 pub mod ports;
 pub mod services;
 pub mod store;
 
-pub use services::{address, backoff, caller, connections, lines, service, transport};
+pub use services::{address, backoff, caller, connections, invitations, service, transport};
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{accountant as ledger, blob as bulk, invitations as lines};

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{Hash, leaf_hash};
 use quorate_protocols::machine::{self, Bug, Context, Output};
-use quorate_protocols::refusal::Refusal;
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::stored::Stored;
 use serde_json::json;
 
+use crate::accountant::{Accountant, BudgetError};
 use crate::clock::{now_ms, os_rng};
 use crate::host::Host;
 pub use crate::host::Host as StoredMachine;
-use crate::ledger::{LedgerError, Ledgers};
-use crate::store::{Batch, Fact, Store, StoreError};
+use crate::store::{AuditRecord, Batch, Store, StoreError};
 
 /// Runs a transition with what a machine may use: the time, the system's randomness, and `identity`.
 pub fn in_context<T>(identity: &Identity, transition: impl FnOnce(&mut Context<'_>) -> T) -> T {
@@ -21,27 +21,27 @@ pub fn in_context<T>(identity: &Identity, transition: impl FnOnce(&mut Context<'
     transition(&mut Context { now_ms: now_ms(), identity, rng: &mut rng })
 }
 
-/// The refusal among a machine's outputs, if its event was refused and changed nothing.
+/// The rejection among a machine's outputs, if its event was refused and changed nothing.
 #[must_use]
-pub fn rejected<S, W>(outputs: &[Output<S, W>]) -> Option<&Refusal> {
+pub fn rejected<S, W>(outputs: &[Output<S, W>]) -> Option<&Rejection> {
     outputs.iter().find_map(|output| match output {
-        Output::Reject(refusal) => Some(refusal),
+        Output::Reject(rejection) => Some(rejection),
         _ => None,
     })
 }
 
 /// A machine's fact as a line of the store's log; `job` is empty for facts of no job.
 #[must_use]
-pub fn log_line(job: &str, actor: &str, fact: &machine::Fact) -> Fact {
-    let mut body = json!({ "round": fact.round, "attempt": fact.attempt, "note": fact.note });
-    if let Some(party) = fact.party() {
+pub fn log_line(job: &str, actor: &str, audit_event: &machine::AuditEvent) -> AuditRecord {
+    let mut body = json!({ "round": audit_event.round, "attempt": audit_event.attempt, "note": audit_event.note });
+    if let Some(party) = audit_event.party() {
         body["party"] = party.as_str().into();
     }
-    if let Some(code) = fact.code() {
+    if let Some(code) = audit_event.code() {
         body["code"] = code.as_str().into();
     }
     let (job, actor) = (job.to_owned(), actor.to_owned());
-    Fact { at_ms: now_ms(), job, actor, predicate: fact.what.clone(), body }
+    AuditRecord { at_ms: now_ms(), job, actor, predicate: audit_event.what.clone(), body }
 }
 
 /// Writes the steps of one job.
@@ -50,7 +50,7 @@ pub struct Recorder<'a> {
     /// The role's store.
     pub store: &'a Store,
     /// Its ledgers.
-    pub ledgers: &'a Ledgers,
+    pub ledgers: &'a Accountant,
     /// Who acts, in the log.
     pub actor: &'a str,
     /// The job's id.
@@ -61,13 +61,13 @@ impl Recorder<'_> {
     /// Commits `rows`, the machine's next state among them, with what `outputs` log and charge.
     ///
     /// # Errors
-    /// [`LedgerError::Refused`] when a charge would pass a budget; failures of the store. Nothing of the
+    /// [`BudgetError::Refused`] when a charge would pass a budget; failures of the store. Nothing of the
     /// step is stored then.
     pub async fn commit<S: Sync, W: Sync>(
         &self,
         outputs: &[Output<S, W>],
         rows: Batch,
-    ) -> Result<(), LedgerError> {
+    ) -> Result<(), BudgetError> {
         let (batch, turn) = self.ledgers.settle(self.store, outputs, rows).await?;
         self.store.commit(self.lines(outputs).fold(batch, Batch::fact)).await?;
         drop(turn);
@@ -86,9 +86,12 @@ impl Recorder<'_> {
         Ok(())
     }
 
-    pub(crate) fn lines<S, W>(&self, outputs: &[Output<S, W>]) -> impl Iterator<Item = Fact> {
+    pub(crate) fn lines<S, W>(
+        &self,
+        outputs: &[Output<S, W>],
+    ) -> impl Iterator<Item = AuditRecord> {
         outputs.iter().filter_map(|output| match output {
-            Output::Log(fact) => Some(log_line(self.job, self.actor, fact)),
+            Output::Log(audit_event) => Some(log_line(self.job, self.actor, audit_event)),
             _ => None,
         })
     }
@@ -96,12 +99,12 @@ impl Recorder<'_> {
 
 /// What a store has of a machine: its version, and the hash of its state.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Kept {
+pub struct StoredVersion {
     version: u64,
     state: Option<Hash>,
 }
 
-impl Kept {
+impl StoredVersion {
     /// What was loaded.
     #[must_use]
     pub fn loaded(version: u64, state: &[u8]) -> Self {
@@ -126,7 +129,7 @@ impl Kept {
         machine: &mut M,
         outputs: &[Output<S, W>],
         rows: Batch,
-    ) -> Result<(), LedgerError> {
+    ) -> Result<(), BudgetError> {
         let Some((next, rows)) = self.next((kind, recorder.job), machine, outputs, rows) else {
             return Ok(());
         };
@@ -173,7 +176,7 @@ impl<M: Stored> Host<M> {
         mut next: M,
         outputs: &[Output<S, W>],
         rows: Batch,
-    ) -> Result<(), LedgerError> {
+    ) -> Result<(), BudgetError> {
         self.writer.commit(recorder, &mut next, outputs, rows).await?;
         self.machine = next;
         Ok(())
@@ -207,3 +210,7 @@ impl<M: Clone + Send + 'static> Host<M> {
         crate::ports::compute(move || in_context(&identity, |cx| event(machine, cx))).await
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::StoredVersion as Kept;

@@ -2,6 +2,7 @@
 
 pub mod access;
 pub mod aggregator;
+pub mod audit_log;
 pub mod authority;
 pub mod commands;
 pub mod driver;
@@ -10,10 +11,9 @@ mod encrypted;
 #[cfg(not(feature = "backup"))]
 #[path = "no_encrypted.rs"]
 mod encrypted;
-pub mod facts;
 pub mod http;
 mod openapi;
-mod refusals;
+mod rejection_throttle;
 mod retention;
 mod routes;
 #[cfg(feature = "otlp")]
@@ -25,3 +25,7 @@ mod traces;
 // Their places in the released version.
 pub use quorate_demo as demo;
 pub use quorate_demo::{bench, report};
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::audit_log as facts;

@@ -8,7 +8,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Name, encode};
 use serde::Serialize;
@@ -33,31 +33,31 @@ pub(crate) async fn refuse_long(request: Request, next: Next) -> Response {
 }
 
 /// The job named in a path.
-pub(crate) fn job_id(text: &str) -> Result<Hash, Refusal> {
+pub(crate) fn job_id(text: &str) -> Result<Hash, Rejection> {
     parse_hash(text)
-        .ok_or_else(|| Refusal::new(Code::UnknownJob, "a job id is 64 hexadecimal digits"))
+        .ok_or_else(|| Rejection::new(Code::UnknownJob, "a job id is 64 hexadecimal digits"))
 }
 
 /// The label named in a path.
-pub(crate) fn label_id(text: &str) -> Result<Label, Refusal> {
+pub(crate) fn label_id(text: &str) -> Result<Label, Rejection> {
     parse_hash(text)
         .map(|hash| Label(hash.0))
-        .ok_or_else(|| Refusal::new(Code::UnknownRound, "a label is 64 hexadecimal digits"))
+        .ok_or_else(|| Rejection::new(Code::UnknownRound, "a label is 64 hexadecimal digits"))
 }
 
 /// The name in a path.
-pub(crate) fn name(text: &str) -> Result<Name, Refusal> {
+pub(crate) fn name(text: &str) -> Result<Name, Rejection> {
     Name::new(text)
 }
 
 /// The message in a body.
-pub(crate) fn message(body: &Bytes) -> Result<Message, Refusal> {
+pub(crate) fn message(body: &Bytes) -> Result<Message, Rejection> {
     Message::from_wire(body)
 }
 
-/// The refusal of a message that does not belong to this route.
-pub(crate) fn wrong_message(expected: &str) -> Refusal {
-    Refusal::new(Code::Malformed, format!("this route takes a {expected} message"))
+/// The rejection of a message that does not belong to this route.
+pub(crate) fn wrong_message(expected: &str) -> Rejection {
+    Rejection::new(Code::Malformed, format!("this route takes a {expected} message"))
 }
 
 /// Octets as an answer.

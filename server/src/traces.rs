@@ -17,7 +17,7 @@ use quorate_client::api::PhaseMillis;
 use quorate_client::clock::os_rng;
 use quorate_client::transport::proxied;
 use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_protocols::machine::Fact;
+use quorate_protocols::machine::AuditEvent;
 use rand_core::Rng as _;
 use tokio::sync::mpsc;
 
@@ -117,19 +117,19 @@ fn send(
 }
 
 /// A step of a machine that began at `begun` and is stored now, by what it logged.
-pub(crate) fn step<'a>(job: &Hash, begun: SystemTime, facts: impl Iterator<Item = &'a Fact>) {
+pub(crate) fn step<'a>(job: &Hash, begun: SystemTime, facts: impl Iterator<Item = &'a AuditEvent>) {
     if !is_on() {
         return;
     }
-    for fact in facts {
-        let Some(round) = fact.round else { continue };
-        let attempt = i64::from(fact.attempt.unwrap_or(0));
+    for audit_event in facts {
+        let Some(round) = audit_event.round else { continue };
+        let attempt = i64::from(audit_event.attempt.unwrap_or(0));
         let attributes = vec![
             KeyValue::new("quorate.attempt", attempt),
-            KeyValue::new("quorate.note", fact.note.clone()),
+            KeyValue::new("quorate.note", audit_event.note.clone()),
         ];
         let span = (begun, SystemTime::now());
-        send((job, round), fact.what.clone(), span, attributes, false);
+        send((job, round), audit_event.what.clone(), span, attributes, false);
     }
 }
 

@@ -83,9 +83,9 @@ fn the_image_holds_all_that_the_program_needs() {
 }
 
 /// The chart, with a template that prints its objects.
-struct Chart(tempfile::TempDir);
+struct HelmChart(tempfile::TempDir);
 
-impl Chart {
+impl HelmChart {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let chart = Path::new(env!("CARGO_MANIFEST_DIR")).join("helm/quorate");
@@ -171,7 +171,7 @@ impl Pod {
     }
 
     /// Starts the program on a port of loopback in place of the pod's own.
-    fn start(&self, port: u16) -> Running {
+    fn start(&self, port: u16) -> PackagedProcess {
         let listen = format!("--listen=127.0.0.1:{port}");
         let own = |argument: String| match argument.starts_with("--listen=0.0.0.0:") {
             true => listen.clone(),
@@ -180,7 +180,7 @@ impl Pod {
         let mut command = quorate();
         command.args(self.arguments().into_iter().map(own));
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        Running(command.spawn().unwrap())
+        PackagedProcess(command.spawn().unwrap())
     }
 
     /// Waits until a probe of this pod gets a good answer, as the kubelet asks.
@@ -200,9 +200,9 @@ impl Pod {
 }
 
 /// A process that ends with this value.
-struct Running(Child);
+struct PackagedProcess(Child);
 
-impl Drop for Running {
+impl Drop for PackagedProcess {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
@@ -215,7 +215,7 @@ fn free_port() -> u16 {
 
 #[tokio::test]
 async fn what_the_chart_starts_gets_ready() {
-    let chart = Chart::new();
+    let chart = HelmChart::new();
     let (port, public) = (free_port(), |port| format!("publicUrl=https://localhost:{port}"));
     let sealed = ["storeKey.existingSecret=key", "rollbackGuard.enabled=true"];
     let key = [("store-key", "0123456789abcdef0123456789abcdef")];
@@ -253,7 +253,7 @@ async fn what_the_chart_starts_gets_ready() {
 
 #[test]
 fn the_chart_accepts_the_old_key_of_the_rollback_guard() {
-    let chart = Chart::new();
+    let chart = HelmChart::new();
     let render = |key: &str| {
         chart.objects("one", &["role=authority", &format!("{key}.enabled=true,{key}.size=1Gi")])
     };
@@ -266,7 +266,7 @@ fn the_chart_accepts_the_old_key_of_the_rollback_guard() {
 fn the_chart_gives_each_role_what_it_can_use() {
     const DATABASE: [&str; 3] =
         ["role=aggregator", "database.url=postgres://u:word@db/q", "vectors.url=s3://sums/agg"];
-    let chart = Chart::new();
+    let chart = HelmChart::new();
     let kinds = |values: &[&str]| {
         let objects = chart.objects("one", values)?;
         let kind = |object: &Value| object["kind"].as_str().unwrap().to_owned();

@@ -9,8 +9,8 @@ use quorate_client::clock::{now_ms, os_rng};
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::enrol::{Enroll, EnrollRequest};
-use quorate_protocols::job::{Minima, RosterEntry};
-use quorate_protocols::refusal::Code;
+use quorate_protocols::job::{AcceptanceMinimums, RosterEntry};
+use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::Leave;
 use quorate_protocols::wire::{Name, decode, encode};
 use quorate_server::http::{Access, Limits};
@@ -27,24 +27,24 @@ fn name(text: &str) -> Name {
 }
 
 /// An authority and an aggregator in this process, which end with this value.
-struct World {
+struct InProcessServices {
     authority: String,
     addr: SocketAddr,
     _services: JoinSet<anyhow::Result<()>>,
     _dir: TempDir,
 }
 
-impl World {
+impl InProcessServices {
     async fn start() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let listener = async || TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (keys, own) = (listener().await, listener().await);
         let (keys_addr, addr) = (keys.local_addr().unwrap(), own.local_addr().unwrap());
-        let config = authority::Config {
+        let config = authority::AuthorityConfig {
             name: name("a"),
             tenant: name("t"),
             store: dir.path().join("authority"),
-            minima: Minima::default(),
+            minima: AcceptanceMinimums::default(),
             aggregator: None,
             max_epsilon: None,
             access: Access::Loopback,
@@ -53,7 +53,7 @@ impl World {
         let mut services = JoinSet::new();
         services.spawn(authority::run(config, keys, pending()));
         let authority = format!("http://{keys_addr}");
-        let config = aggregator::Config {
+        let config = aggregator::AggregatorConfig {
             tenant: name("t"),
             store: dir.path().join("aggregator"),
             authorities: vec![authority.clone()],
@@ -80,7 +80,7 @@ impl World {
     /// Waits until every authority has signed a job off.
     async fn approved(&self, job: &str) {
         let facts = format!("/v1/facts?job={job}");
-        let approved = |fact: &Value| fact["predicate"] == "job.approved";
+        let approved = |audit_event: &Value| audit_event["predicate"] == "job.approved";
         while !self.get(&facts).await.as_array().unwrap().iter().any(approved) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -95,7 +95,7 @@ impl World {
 /// A job that is created by a caller who hangs up before the answer runs like any other.
 #[tokio::test]
 async fn a_job_whose_creator_hangs_up_is_run() {
-    let world = World::start().await;
+    let world = InProcessServices::start().await;
     let work = async {
         let job = r#"{"title":"t","max_parties":3,"quorum":2,"sum":{"dim":3,"max_abs":9}}"#;
         let head = format!(
@@ -125,7 +125,7 @@ async fn a_job_whose_creator_hangs_up_is_run() {
 /// A party of an earlier version says why it leaves, which may follow from its table: the others learn that it left.
 #[tokio::test]
 async fn nobody_is_told_why_a_party_left() {
-    let world = World::start().await;
+    let world = InProcessServices::start().await;
     let job = r#"{"title":"t","max_parties":3,"quorum":3,"sum":{"dim":3,"max_abs":9}}"#;
     let created = world.post(&world.url("/v1/jobs"), job.into()).await;
     let created: Value = serde_json::from_slice(&created).unwrap();
@@ -175,7 +175,7 @@ async fn nobody_is_told_why_a_party_left() {
 #[tokio::test]
 async fn metrics_do_not_say_how_many_rows_a_party_has() {
     const BYTES: usize = 54_321;
-    let world = World::start().await;
+    let world = InProcessServices::start().await;
     let upload = async |example: &str| {
         let job = serde_json::to_vec(&toml::from_str::<JobSpec>(example).unwrap()).unwrap();
         let created = world.post(&world.url("/v1/jobs"), job).await;

@@ -2,16 +2,16 @@
 //! written against what an aggregator can do; it must succeed on `mife-ref` and fail on every
 //! served scheme behind real authorities and parties.
 
-mod refusals;
+mod rejections;
 mod systems;
 mod threshold;
 
 use quorate_crypto::fe::rlwe::Rlwe;
 use quorate_crypto::masking::SecAggPlus;
 use quorate_crypto::sum::SumScheme as _;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use quorate_tests::sim::scenario;
-use systems::{ALL, Published, Served, System, VICTIM};
+use systems::{ALL, PublishedSystem, ServedSystem, System, VICTIM};
 
 /// F1: the first legal key is tried on the ciphertexts of the victim alone, coordinate by
 /// coordinate, in the round it was given for and in another. Word 0 of an update is a check slot
@@ -46,7 +46,7 @@ const SERVED: [u16; 2] = [1, 2];
 #[test]
 fn strip_succeeds_on_the_published_scheme() {
     for other_round in [false, true] {
-        let mut system = Published::new();
+        let mut system = PublishedSystem::new();
         let stolen = strip(&mut system, other_round).expect("the attack runs through");
         let round = u32::from(other_round);
         assert_eq!(stolen, system.update(VICTIM, round));
@@ -57,7 +57,7 @@ fn strip_succeeds_on_the_published_scheme() {
 fn strip_fails_on_served_schemes() {
     for scheme in SERVED {
         for other_round in [false, true] {
-            let mut system = Served::new(scheme);
+            let mut system = ServedSystem::new(scheme);
             let stolen = strip(&mut system, other_round).unwrap_or_default();
             let truth = system.update(VICTIM, u32::from(other_round));
             // Word 0 against itself is 0 whatever the attack; no other word may come out.
@@ -70,14 +70,14 @@ fn strip_fails_on_served_schemes() {
 
 #[test]
 fn drop_out_succeeds_on_the_published_scheme() {
-    let mut system = Published::new();
+    let mut system = PublishedSystem::new();
     assert_eq!(drop_out(&mut system), Some(system.update(VICTIM, 0)));
 }
 
 #[test]
 fn drop_out_fails_on_served_schemes() {
     for scheme in SERVED {
-        let mut system = Served::new(scheme);
+        let mut system = ServedSystem::new(scheme);
         assert_eq!(drop_out(&mut system), None, "scheme {scheme}");
         assert_eq!(system.refused, [Code::LabelUsed]);
         system.assert_logged(Code::LabelUsed);
@@ -86,16 +86,16 @@ fn drop_out_fails_on_served_schemes() {
 
 #[test]
 fn retry_succeeds_on_the_published_scheme() {
-    let mut system = Published::new();
+    let mut system = PublishedSystem::new();
     assert_eq!(retry(&mut system), Some(system.update(VICTIM, 0)));
 }
 
 #[test]
 fn retry_fails_on_served_schemes() {
     for scheme in SERVED {
-        let mut system = Served::new(scheme);
+        let mut system = ServedSystem::new(scheme);
         assert_eq!(retry(&mut system), None, "scheme {scheme}");
-        // No tombstone after a release, and no retry at a party without one.
+        // No abort certificate after a release, and no retry at a party without one.
         assert_eq!(system.refused, [Code::Released, Code::MissingTombstones]);
         system.assert_logged(Code::Released);
         system.assert_logged(Code::MissingTombstones);
@@ -111,8 +111,11 @@ fn honest_sums_open_on_every_system() {
     for scheme in SERVED.into_iter().chain(keyed).chain(others) {
         assert_eq!(scenario::honest_sum(scheme), Ok(()), "scheme {scheme}");
     }
-    let mut systems: [Box<dyn System>; 3] =
-        [Box::new(Published::new()), Box::new(Served::new(1)), Box::new(Served::new(2))];
+    let mut systems: [Box<dyn System>; 3] = [
+        Box::new(PublishedSystem::new()),
+        Box::new(ServedSystem::new(1)),
+        Box::new(ServedSystem::new(2)),
+    ];
     for system in &mut systems {
         let round = system.submit().expect("everyone submits");
         let sum = system.sum(round, &ALL).expect("a legal sum");
@@ -123,7 +126,7 @@ fn honest_sums_open_on_every_system() {
 }
 
 /// A request for a second key, a subset key, an unfrozen set, a set below the floor, a manifest
-/// below a party's minima, and the rest: each is refused with its stable code, which the log shows.
+/// below a party's minimums, and the rest: each is refused with its stable code, which the log shows.
 #[test]
 fn every_scripted_attack_is_refused_with_its_code() {
     for (check, attack) in scenario::SCENARIOS {

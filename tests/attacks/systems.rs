@@ -3,16 +3,16 @@
 
 use curve25519_dalek::ristretto::RistrettoPoint;
 use quorate_crypto::fe::mife::{
-    Ciphertext, FunctionKey, Master, PartyKey, decrypt_vartime, solve_vartime,
+    MifeCiphertext, MifeFunctionKey, MifeMaster, PartyKey, decrypt_vartime, solve_vartime,
 };
 use quorate_crypto::fixed::from_ring;
 use quorate_protocols::model::ModelState;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::RoundOpen;
 use quorate_protocols::wire::Signed;
-use quorate_tests::sim::lab::{Kind, Lab};
+use quorate_tests::sim::lab::{Lab, SumKind};
 use quorate_tests::sim::scenario::size;
-use quorate_tests::sim::stage::{Stage, Submission};
+use quorate_tests::sim::stage::{HonestSide, Submission};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 
@@ -29,11 +29,11 @@ pub(crate) trait System {
     /// d.
     fn dim(&self) -> usize;
     /// Everyone submits in a new round; its number.
-    fn submit(&mut self) -> Result<usize, Refusal>;
+    fn submit(&mut self) -> Result<usize, Rejection>;
     /// Asks for the key of a set of `round`, and opens its sum.
-    fn sum(&mut self, round: usize, set: &[usize]) -> Result<Vec<i64>, Refusal>;
+    fn sum(&mut self, round: usize, set: &[usize]) -> Result<Vec<i64>, Rejection>;
     /// Says that `round` was lost and has the same updates encrypted again; the new number.
-    fn claim_crash(&mut self, round: usize) -> Result<usize, Refusal>;
+    fn claim_crash(&mut self, round: usize) -> Result<usize, Rejection>;
     /// Applies the key it got for everyone in `keyed` to one party's ciphertexts of `target`:
     /// what comes out at coordinate `j` less what comes out at coordinate `k`.
     fn residue(&self, keyed: usize, target: usize, party: usize, j: usize, k: usize)
@@ -49,22 +49,22 @@ fn words(lab: &Lab, bytes: &[u8]) -> Vec<i64> {
 }
 
 /// The scheme and the authority of the paper.
-pub(crate) struct Published {
+pub(crate) struct PublishedSystem {
     lab: Lab,
     rng: ChaCha20Rng,
-    master: Master,
+    master: MifeMaster,
     parties: Vec<PartyKey>,
     /// Of each submission: the update's round, and `[party][coordinate]`.
-    rounds: Vec<(u32, Vec<Vec<Ciphertext>>)>,
-    keys: Vec<Option<FunctionKey>>,
+    rounds: Vec<(u32, Vec<Vec<MifeCiphertext>>)>,
+    keys: Vec<Option<MifeFunctionKey>>,
     next: u32,
 }
 
-impl Published {
+impl PublishedSystem {
     pub(crate) fn new() -> Self {
-        let lab = Lab::new(SEED, &size(Kind::Sum, 1));
+        let lab = Lab::new(SEED, &size(SumKind::Sum, 1));
         let mut rng = ChaCha20Rng::seed_from_u64(SEED);
-        let master = Master::setup(&mut rng, ALL.len(), lab.manifest.floor() as usize);
+        let master = MifeMaster::setup(&mut rng, ALL.len(), lab.manifest.floor() as usize);
         let parties = ALL.iter().map(|i| master.party_key(*i).expect("a slot")).collect();
         Self { lab, rng, master, parties, rounds: Vec::new(), keys: Vec::new(), next: 0 }
     }
@@ -84,23 +84,23 @@ impl Published {
     }
 }
 
-impl System for Published {
+impl System for PublishedSystem {
     fn dim(&self) -> usize {
         usize::try_from(self.lab.manifest.payload(0).expect("a round").dim()).expect("small")
     }
 
-    fn submit(&mut self) -> Result<usize, Refusal> {
+    fn submit(&mut self) -> Result<usize, Rejection> {
         self.next += 1;
         Ok(self.encrypt(self.next - 1))
     }
 
-    fn sum(&mut self, round: usize, set: &[usize]) -> Result<Vec<i64>, Refusal> {
+    fn sum(&mut self, round: usize, set: &[usize]) -> Result<Vec<i64>, Rejection> {
         let y: Vec<u8> = ALL.iter().map(|p| u8::from(set.contains(p))).collect();
         let key = self
             .master
             .function_key(&y)
-            .map_err(|filtered| Refusal::new(Code::BadY, filtered.to_string()))?;
-        let column = |j: usize| -> Vec<Ciphertext> {
+            .map_err(|filtered| Rejection::new(Code::BadY, filtered.to_string()))?;
+        let column = |j: usize| -> Vec<MifeCiphertext> {
             self.rounds[round].1.iter().map(|party| party[j]).collect()
         };
         let sum = (0..self.dim())
@@ -110,7 +110,7 @@ impl System for Published {
         Ok(sum)
     }
 
-    fn claim_crash(&mut self, round: usize) -> Result<usize, Refusal> {
+    fn claim_crash(&mut self, round: usize) -> Result<usize, Rejection> {
         Ok(self.encrypt(self.rounds[round].0))
     }
 
@@ -123,7 +123,7 @@ impl System for Published {
         k: usize,
     ) -> Option<i64> {
         let [w0, w1] = self.keys[keyed].as_ref()?.d[party];
-        let strip = |c: &Ciphertext| -> RistrettoPoint { c.c - w0 * c.t[0] - w1 * c.t[1] };
+        let strip = |c: &MifeCiphertext| -> RistrettoPoint { c.c - w0 * c.t[0] - w1 * c.t[1] };
         let ciphertexts = &self.rounds[target].1[party];
         solve_vartime(strip(&ciphertexts[j]) - strip(&ciphertexts[k]), BOUND)
     }
@@ -136,41 +136,41 @@ impl System for Published {
 }
 
 /// A served scheme behind honest authorities and parties.
-pub(crate) struct Served {
-    stage: Stage,
+pub(crate) struct ServedSystem {
+    stage: HonestSide,
     rounds: Vec<(Signed<RoundOpen>, Vec<Submission>)>,
     keys: Vec<Option<Vec<Vec<u8>>>>,
     /// Codes of what was refused, in order.
     pub(crate) refused: Vec<Code>,
 }
 
-impl Served {
+impl ServedSystem {
     pub(crate) fn new(scheme: u16) -> Self {
-        let stage = Stage::new(SEED, &size(Kind::Sum, scheme));
+        let stage = HonestSide::new(SEED, &size(SumKind::Sum, scheme));
         Self { stage, rounds: Vec::new(), keys: Vec::new(), refused: Vec::new() }
     }
 
-    /// An honest service wrote this refusal in its log.
+    /// An honest service wrote this rejection in its log.
     pub(crate) fn assert_logged(&self, code: Code) {
         let facts = &self.stage.facts;
         let logged = facts.iter().any(|f| f.what == "refused" && f.note.starts_with(code.as_str()));
         assert!(logged, "{code} is not in {facts:?}");
     }
 
-    fn note<T>(&mut self, outcome: Result<T, Refusal>) -> Result<T, Refusal> {
-        if let Err(refusal) = &outcome {
-            self.refused.push(refusal.code);
+    fn note<T>(&mut self, outcome: Result<T, Rejection>) -> Result<T, Rejection> {
+        if let Err(rejection) = &outcome {
+            self.refused.push(rejection.code);
         }
         outcome
     }
 }
 
-impl System for Served {
+impl System for ServedSystem {
     fn dim(&self) -> usize {
         usize::try_from(self.stage.lab.manifest.payload(0).expect("a round").dim()).expect("small")
     }
 
-    fn submit(&mut self) -> Result<usize, Refusal> {
+    fn submit(&mut self) -> Result<usize, Rejection> {
         let round = u32::try_from(self.rounds.len()).expect("few rounds");
         if let Some((open, members)) = self.rounds.last() {
             let record = self.stage.record(open, members);
@@ -186,7 +186,7 @@ impl System for Served {
         Ok(self.rounds.len() - 1)
     }
 
-    fn sum(&mut self, round: usize, set: &[usize]) -> Result<Vec<i64>, Refusal> {
+    fn sum(&mut self, round: usize, set: &[usize]) -> Result<Vec<i64>, Rejection> {
         let (open, members) = self.rounds[round].clone();
         let members: Vec<Submission> = set.iter().map(|p| members[*p].clone()).collect();
         let opened = self.stage.open_set(&open, &members);
@@ -196,12 +196,12 @@ impl System for Served {
         Ok(words(&self.stage.lab, &opened))
     }
 
-    fn claim_crash(&mut self, round: usize) -> Result<usize, Refusal> {
+    fn claim_crash(&mut self, round: usize) -> Result<usize, Rejection> {
         let number = u32::try_from(round).expect("few rounds");
-        let tombstone = self.stage.tombstone(0, number, 0);
-        let tombstones: Vec<_> = self.note(tombstone).into_iter().collect();
+        let abort_certificate = self.stage.tombstone(0, number, 0);
+        let abort_certificates: Vec<_> = self.note(abort_certificate).into_iter().collect();
         let mut retry = self.stage.opening(number, 1, &ALL);
-        retry.tombstones = tombstones;
+        retry.tombstones = abort_certificates;
         let open = self.stage.sign(retry);
         let members = self.stage.submit_all(&ALL, &open);
         let members = self.note(members)?;

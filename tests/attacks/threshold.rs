@@ -5,26 +5,26 @@ use curve25519_dalek::ristretto::{CompressedRistretto, RistrettoPoint};
 use curve25519_dalek::scalar::Scalar;
 use quorate_crypto::conformance::plain_sum;
 use quorate_crypto::schemes;
-use quorate_crypto::sum::Role;
+use quorate_crypto::sum::ContributorRole;
 use quorate_crypto::threshold::ThresholdScheme;
 use quorate_protocols::job::ThresholdSpec;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::keying::Keying;
 use quorate_protocols::round::messages::{RoundOpen, ShareAsk, SubmitHeader};
 use quorate_protocols::wire::{Name, Signed};
-use quorate_tests::sim::lab::{Kind, Size, bulk, quick_threshold_schemes};
+use quorate_tests::sim::lab::{LabSize, SumKind, bulk, quick_threshold_schemes};
 use quorate_tests::sim::scenario::size;
-use quorate_tests::sim::stage::{Stage, Submission, indicator};
+use quorate_tests::sim::stage::{HonestSide, Submission, indicator};
 
 const ALL: [usize; 5] = [0, 1, 2, 3, 4];
 
 /// Five parties, all of them holders, three of whom open.
-fn stages() -> Vec<Stage> {
+fn stages() -> Vec<HonestSide> {
     let ids = quick_threshold_schemes().map(|scheme| scheme.info().id);
-    ids.map(|id| Stage::keyed(11, &size(Kind::Sum, id))).collect()
+    ids.map(|id| HonestSide::keyed(11, &size(SumKind::Sum, id))).collect()
 }
 
-fn collected(stage: &mut Stage) -> (Signed<RoundOpen>, Vec<Submission>) {
+fn collected(stage: &mut HonestSide) -> (Signed<RoundOpen>, Vec<Submission>) {
     let open = stage.sign(stage.opening(0, 0, &ALL));
     let members = stage.submit_all(&ALL, &open).unwrap();
     (open, members)
@@ -34,17 +34,17 @@ fn y(open: &Signed<RoundOpen>, members: &[Submission]) -> Vec<u8> {
     indicator(&open.peek().unwrap().roster, members)
 }
 
-fn party(stage: &Stage, party: usize) -> Culprit {
+fn party(stage: &HonestSide, party: usize) -> Culprit {
     Culprit::Party(stage.lab.parties[party].entry.party.clone())
 }
 
-fn refused<T: core::fmt::Debug>(outcome: Result<T, Refusal>, code: Code, culprits: &[Culprit]) {
-    let refusal = outcome.unwrap_err();
-    assert_eq!((refusal.code, refusal.culprits.as_slice()), (code, culprits), "{refusal}");
+fn refused<T: core::fmt::Debug>(outcome: Result<T, Rejection>, code: Code, culprits: &[Culprit]) {
+    let rejection = outcome.unwrap_err();
+    assert_eq!((rejection.code, rejection.culprits.as_slice()), (code, culprits), "{rejection}");
 }
 
 /// An honest ask for everyone's sum, with the authority's partial decryption.
-fn asked(stage: &mut Stage) -> (Vec<Submission>, ShareAsk, Vec<u8>) {
+fn asked(stage: &mut HonestSide) -> (Vec<Submission>, ShareAsk, Vec<u8>) {
     let (open, members) = collected(stage);
     let freeze = stage.freeze(&open, &members);
     let promise = stage.promise(0, &freeze, &y(&open, &members)).unwrap();
@@ -151,7 +151,7 @@ fn a_set_below_the_floor_a_second_set_and_a_changed_list_are_refused() {
 }
 
 /// Party 1's submission with other bytes, signed by party 1.
-fn forged(stage: &mut Stage, members: &[Submission], ciphertext: Vec<u8>) -> Submission {
+fn forged(stage: &mut HonestSide, members: &[Submission], ciphertext: Vec<u8>) -> Submission {
     let header = SubmitHeader {
         ciphertext: bulk(&ciphertext),
         // The nonce is a party's own choice: the victim's may be copied too.
@@ -166,7 +166,7 @@ fn forged(stage: &mut Stage, members: &[Submission], ciphertext: Vec<u8>) -> Sub
 /// The aggregator refuses party 1's reply; if it does not look, the authority and every holder do,
 /// and all of them name party 1.
 fn named_by_all(
-    stage: &mut Stage,
+    stage: &mut HonestSide,
     members: &[Submission],
     open: &Signed<RoundOpen>,
     bytes: Vec<u8>,
@@ -197,7 +197,7 @@ fn copied_replayed_and_altered_replies_are_refused_and_their_sender_named() {
             bytes
         };
         for attack in 0..4 {
-            let mut stage = Stage::keyed(11, &size(Kind::Sum, id));
+            let mut stage = HonestSide::keyed(11, &size(SumKind::Sum, id));
             let (open, members) = collected(&mut stage);
             let victim = members[0].ciphertext.clone();
             let own = members[1].ciphertext.clone();
@@ -205,7 +205,7 @@ fn copied_replayed_and_altered_replies_are_refused_and_their_sender_named() {
                 0 => victim,
                 1 => {
                     // The same party's reply of another job's round, under another label.
-                    let mut before = Stage::keyed(12, &size(Kind::Sum, id));
+                    let mut before = HonestSide::keyed(12, &size(SumKind::Sum, id));
                     collected(&mut before).1[1].ciphertext.clone()
                 }
                 2 => at(&own, 0),
@@ -239,7 +239,7 @@ fn negated_scaled_and_re_randomised_elgamal_replies_are_refused_and_their_sender
     let id = schemes::by_name("elgamal").unwrap().info().id;
     let blind = Scalar::from(0x1234_5678_9abc_u64);
     for attack in 0..3 {
-        let mut stage = Stage::keyed(11, &size(Kind::Sum, id));
+        let mut stage = HonestSide::keyed(11, &size(SumKind::Sum, id));
         let (open, members) = collected(&mut stage);
         let victim = &members[0].ciphertext;
         let public = stage.key.as_ref().unwrap().public();
@@ -261,15 +261,17 @@ fn negated_scaled_and_re_randomised_elgamal_replies_are_refused_and_their_sender
 #[test]
 fn a_holder_that_breaks_the_key_is_named_and_the_key_is_made_without_it() {
     let by_holders = |scheme: &&dyn ThresholdScheme| {
-        scheme.key_steps().iter().any(|step| step.by == Role::Decryptor)
+        scheme.key_steps().iter().any(|step| step.by == ContributorRole::Decryptor)
     };
     for scheme in quick_threshold_schemes().filter(by_holders) {
         let threshold = Some(ThresholdSpec { holders: 3, threshold: 2 });
-        let size = Size { threshold, ..size(Kind::Sum, scheme.info().id) };
-        let mut stage = Stage::new(11, &size);
+        let size = LabSize { threshold, ..size(SumKind::Sum, scheme.info().id) };
+        let mut stage = HonestSide::new(11, &size);
         let call = stage.call(0, &[0, 1, 2]);
         let mut keying = Keying::new(&stage.lab.manifest, &call).unwrap();
-        let Some((_, waits)) = keying.waits_for(scheme).filter(|(_, who)| who.contains(&1)) else {
+        let Some((_, waits)) =
+            keying.waits_for(scheme).filter(|(_, principal)| principal.contains(&1))
+        else {
             // A dealer's scheme: its holders post nothing that could be wrong.
             continue;
         };

@@ -11,7 +11,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use powerloss::{Journal, Loss, Shim, Unsynced, tree};
+use powerloss::{PowerLoss, Shim, Unsynced, WriteJournal, tree};
 use quorate_client::store::Store;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
@@ -40,7 +40,7 @@ fn runtime() -> tokio::runtime::Runtime {
 }
 
 /// A folder with a store, watched.
-struct Bench {
+struct WatchedStore {
     temp: tempfile::TempDir,
     shim: Shim,
     generation: u64,
@@ -49,7 +49,7 @@ struct Bench {
     based: u64,
 }
 
-impl Bench {
+impl WatchedStore {
     fn new() -> Self {
         // The model decides what is on the disk; real syncs would only cost time.
         let memory = Path::new("/dev/shm");
@@ -83,12 +83,12 @@ impl Bench {
         assert!(status.success() || (kill_at.is_some() && status.signal() == Some(9)), "{status}");
     }
 
-    fn journal(&self) -> Journal {
-        Journal::read(&self.path(".journal"))
+    fn journal(&self) -> WriteJournal {
+        WriteJournal::read(&self.path(".journal"))
     }
 
     /// Builds the folder after `loss` and says whether its store holds what it must.
-    fn check(&self, journal: &Journal, loss: Loss) -> Result<u64, String> {
+    fn check(&self, journal: &WriteJournal, loss: PowerLoss) -> Result<u64, String> {
         let into = self.temp.path().join("rebuilt");
         journal.rebuild(self.base.as_deref(), loss, &into);
         let acked = journal.acks(loss.cut);
@@ -111,7 +111,7 @@ impl Bench {
     }
 
     /// Lets the next run start from what `loss` leaves, which holds `based` steps.
-    fn restart_from(&mut self, journal: &Journal, loss: Loss, based: u64) {
+    fn restart_from(&mut self, journal: &WriteJournal, loss: PowerLoss, based: u64) {
         let old = self.base.take();
         self.generation += 1;
         let (base, root) = (self.path(".base"), self.path(""));
@@ -122,13 +122,13 @@ impl Bench {
     }
 }
 
-fn honest(cut: usize, unsynced: Unsynced) -> Loss {
-    Loss { cut, unsynced, lies: |_| false }
+fn honest(cut: usize, unsynced: Unsynced) -> PowerLoss {
+    PowerLoss { cut, unsynced, lies: |_| false }
 }
 
 #[test]
 fn what_leaves_by_a_socket_is_in_order_with_writes() {
-    let bench = Bench::new();
+    let bench = WatchedStore::new();
     assert!(bench.child("socket").env("POWERLOSS_SOCKETS", "1").status().unwrap().success());
     let journal = bench.journal();
     assert!(journal.sent(journal.len()).eq([&b"before"[..], b"after"]));
@@ -140,7 +140,7 @@ fn what_leaves_by_a_socket_is_in_order_with_writes() {
 
 #[test]
 fn no_cut_loses_what_was_acknowledged() {
-    let bench = Bench::new();
+    let bench = WatchedStore::new();
     // Killed with the power on, so that a later process sees, and builds on, unsynced writes.
     bench.run(80, Some(511));
     bench.run(80, Some(742));
@@ -174,7 +174,7 @@ fn no_cut_loses_what_was_acknowledged() {
     ];
     for (what, lies) in liars {
         let lost = |cut: &usize| {
-            let loss = Loss { cut: *cut, unsynced: Unsynced::Lost, lies };
+            let loss = PowerLoss { cut: *cut, unsynced: Unsynced::Lost, lies };
             bench.check(&journal, loss).is_err()
         };
         assert!(journal.after_acks().iter().any(lost), "{what} goes unnoticed");
@@ -183,16 +183,16 @@ fn no_cut_loses_what_was_acknowledged() {
 
 #[test]
 fn a_kill_before_a_sync_and_then_a_loss_of_power() {
-    let mut bench = Bench::new();
+    let mut bench = WatchedStore::new();
     bench.run(25, None);
     let path = bench.path(".journal");
-    let syncs = Journal::read(&path).before_syncs();
+    let syncs = WriteJournal::read(&path).before_syncs();
     let mut rng = ChaCha8Rng::seed_from_u64(5);
     for _ in 0..40 {
         let cut = syncs[usize::try_from(rng.next_u64() % syncs.len() as u64).unwrap()];
         // The next process sees everything the killed one wrote, tells what it found and goes on.
         bench.generation += 1;
-        let first = Journal::read(&path);
+        let first = WriteJournal::read(&path);
         first.rebuild(None, honest(cut, Unsynced::Kept), &bench.path(""));
         bench.run(26, None);
         let both = first.then(cut, bench.journal());
@@ -206,7 +206,7 @@ fn a_kill_before_a_sync_and_then_a_loss_of_power() {
 
 #[test]
 fn generations_of_losses_build_on_each_other() {
-    let mut bench = Bench::new();
+    let mut bench = WatchedStore::new();
     let mut rng = ChaCha8Rng::seed_from_u64(11);
     let mut reached = 0;
     for generation in 0..8u64 {

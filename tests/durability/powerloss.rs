@@ -46,7 +46,7 @@ impl Shim {
 }
 
 #[derive(Debug)]
-enum Record {
+enum JournalRecord {
     Open { path: String, inode: u64, created: bool },
     Write { inode: u64, offset: u64, data: Vec<u8> },
     Truncate { inode: u64, len: u64 },
@@ -62,8 +62,8 @@ enum Record {
 }
 
 /// What a process, or several in turn, did to a folder.
-pub(crate) struct Journal {
-    records: Vec<Record>,
+pub(crate) struct WriteJournal {
+    records: Vec<JournalRecord>,
 }
 
 /// What becomes of writes that were not synced.
@@ -79,7 +79,7 @@ pub(crate) enum Unsynced {
 
 /// A loss of power.
 #[derive(Clone, Copy)]
-pub(crate) struct Loss {
+pub(crate) struct PowerLoss {
     /// Number of journal records before it.
     pub(crate) cut: usize,
     /// What happens to the rest.
@@ -89,7 +89,7 @@ pub(crate) struct Loss {
     pub(crate) lies: fn(&str) -> bool,
 }
 
-impl Journal {
+impl WriteJournal {
     /// Reads a journal; a record cut short by a kill ends it.
     pub(crate) fn read(path: &Path) -> Self {
         let bytes = fs::read(path).expect("the journal exists: did the shim load?");
@@ -108,7 +108,7 @@ impl Journal {
     /// What was acknowledged before record `cut`.
     pub(crate) fn acks(&self, cut: usize) -> String {
         let acks = self.records[..cut].iter().filter_map(|record| match record {
-            Record::Ack { data } => Some(String::from_utf8(data.clone()).unwrap()),
+            JournalRecord::Ack { data } => Some(String::from_utf8(data.clone()).unwrap()),
             _ => None,
         });
         acks.collect()
@@ -118,7 +118,7 @@ impl Journal {
     /// been watched with `POWERLOSS_SOCKETS` set.
     pub(crate) fn sent(&self, cut: usize) -> impl Iterator<Item = &[u8]> {
         self.records[..cut].iter().filter_map(|record| match record {
-            Record::Sent { data } => Some(data.as_slice()),
+            JournalRecord::Sent { data } => Some(data.as_slice()),
             _ => None,
         })
     }
@@ -126,12 +126,17 @@ impl Journal {
     /// Positions right after each acknowledgement.
     pub(crate) fn after_acks(&self) -> Vec<usize> {
         let records = self.records.iter().enumerate();
-        records.filter(|(_, r)| matches!(r, Record::Ack { .. })).map(|(i, _)| i + 1).collect()
+        records
+            .filter(|(_, r)| matches!(r, JournalRecord::Ack { .. }))
+            .map(|(i, _)| i + 1)
+            .collect()
     }
 
     /// Positions right before each sync: something is visible there that may not be on the disk.
     pub(crate) fn before_syncs(&self) -> Vec<usize> {
-        let sync = |r: &Record| matches!(r, Record::Sync { .. } | Record::SyncDir { .. });
+        let sync = |r: &JournalRecord| {
+            matches!(r, JournalRecord::Sync { .. } | JournalRecord::SyncDir { .. })
+        };
         let records = self.records.iter().enumerate();
         records.filter(|(_, record)| sync(record)).map(|(i, _)| i).collect()
     }
@@ -146,8 +151,8 @@ impl Journal {
 
     /// Builds the folder in `into`, which must not exist; `base` is what it held before the
     /// journal began, all of it safe.
-    pub(crate) fn rebuild(&self, base: Option<&Path>, loss: Loss, into: &Path) {
-        let mut disk = Disk::new(base, loss.lies);
+    pub(crate) fn rebuild(&self, base: Option<&Path>, loss: PowerLoss, into: &Path) {
+        let mut disk = FaultyDisk::new(base, loss.lies);
         for record in &self.records[..loss.cut] {
             disk.apply(record);
         }
@@ -156,7 +161,7 @@ impl Journal {
     }
 }
 
-fn next_record(rest: &mut &[u8]) -> Option<Record> {
+fn next_record(rest: &mut &[u8]) -> Option<JournalRecord> {
     let (head, tail) = rest.split_first_chunk::<24>()?;
     let number = |range: std::ops::Range<usize>| {
         head[range].iter().rev().fold(0u64, |n, b| n << 8 | u64::from(*b))
@@ -170,30 +175,30 @@ fn next_record(rest: &mut &[u8]) -> Option<Record> {
     let path = String::from_utf8(path.to_vec()).unwrap();
     let to = || String::from_utf8(data.to_vec()).unwrap();
     Some(match head[0] {
-        1 => Record::Open { path, inode, created: head[1] == 1 },
-        2 => Record::Write { inode, offset, data: data.to_vec() },
-        3 => Record::Truncate { inode, len: offset },
-        4 => Record::Sync { inode },
-        5 => Record::SyncDir { path },
-        6 => Record::Rename { from: path, to: to() },
-        7 => Record::Unlink { path },
-        8 => Record::Link { from: path, to: to() },
-        9 => Record::MakeDir { path },
-        10 => Record::RemoveDir { path },
-        11 => Record::Ack { data: data.to_vec() },
-        12 => Record::Sent { data: data.to_vec() },
+        1 => JournalRecord::Open { path, inode, created: head[1] == 1 },
+        2 => JournalRecord::Write { inode, offset, data: data.to_vec() },
+        3 => JournalRecord::Truncate { inode, len: offset },
+        4 => JournalRecord::Sync { inode },
+        5 => JournalRecord::SyncDir { path },
+        6 => JournalRecord::Rename { from: path, to: to() },
+        7 => JournalRecord::Unlink { path },
+        8 => JournalRecord::Link { from: path, to: to() },
+        9 => JournalRecord::MakeDir { path },
+        10 => JournalRecord::RemoveDir { path },
+        11 => JournalRecord::Ack { data: data.to_vec() },
+        12 => JournalRecord::Sent { data: data.to_vec() },
         kind => panic!("call outside the model ({kind}): {path} {}", to()),
     })
 }
 
 #[derive(Clone, Copy)]
-enum Node {
+enum FileNode {
     Dir,
     File(usize),
 }
 
 /// A change of one folder's entries that happens as a whole.
-type Change = Vec<(String, Option<Node>)>;
+type FolderChange = Vec<(String, Option<FileNode>)>;
 
 enum DataOp {
     Write(u64, Vec<u8>),
@@ -201,24 +206,24 @@ enum DataOp {
 }
 
 #[derive(Default)]
-struct File {
+struct SimulatedFile {
     name: String,
     bytes: Vec<u8>,
     pending: Vec<DataOp>,
 }
 
-struct Disk {
+struct FaultyDisk {
     lies: fn(&str) -> bool,
-    files: Vec<File>,
+    files: Vec<SimulatedFile>,
     inodes: HashMap<u64, usize>,
     /// The names processes see.
-    seen: BTreeMap<String, Node>,
+    seen: BTreeMap<String, FileNode>,
     /// The names on the disk.
-    durable: BTreeMap<String, Node>,
-    pending: Vec<Change>,
+    durable: BTreeMap<String, FileNode>,
+    pending: Vec<FolderChange>,
 }
 
-impl Disk {
+impl FaultyDisk {
     fn new(base: Option<&Path>, lies: fn(&str) -> bool) -> Self {
         let mut disk = Self {
             lies,
@@ -230,10 +235,14 @@ impl Disk {
         };
         for (path, bytes) in base.map(tree).unwrap_or_default() {
             let node = match bytes {
-                None => Node::Dir,
+                None => FileNode::Dir,
                 Some(bytes) => {
-                    disk.files.push(File { name: path.clone(), bytes, pending: Vec::new() });
-                    Node::File(disk.files.len() - 1)
+                    disk.files.push(SimulatedFile {
+                        name: path.clone(),
+                        bytes,
+                        pending: Vec::new(),
+                    });
+                    FileNode::File(disk.files.len() - 1)
                 }
             };
             disk.seen.insert(path.clone(), node);
@@ -242,11 +251,11 @@ impl Disk {
         disk
     }
 
-    fn file(&mut self, inode: u64) -> &mut File {
+    fn file(&mut self, inode: u64) -> &mut SimulatedFile {
         &mut self.files[self.inodes[&inode]]
     }
 
-    fn change(&mut self, change: Change) {
+    fn change(&mut self, change: FolderChange) {
         for (path, node) in &change {
             match node {
                 Some(node) => self.seen.insert(path.clone(), *node),
@@ -257,24 +266,24 @@ impl Disk {
         self.pending.push(change);
     }
 
-    fn apply(&mut self, record: &Record) {
+    fn apply(&mut self, record: &JournalRecord) {
         match record {
-            Record::Open { path, inode, created: true } => {
-                self.files.push(File { name: path.clone(), ..File::default() });
+            JournalRecord::Open { path, inode, created: true } => {
+                self.files.push(SimulatedFile { name: path.clone(), ..SimulatedFile::default() });
                 self.inodes.insert(*inode, self.files.len() - 1);
-                self.change(vec![(path.clone(), Some(Node::File(self.files.len() - 1)))]);
+                self.change(vec![(path.clone(), Some(FileNode::File(self.files.len() - 1)))]);
             }
-            Record::Open { path, inode, created: false } => match self.seen[path] {
-                Node::File(file) => drop(self.inodes.insert(*inode, file)),
-                Node::Dir => panic!("{path} is a folder"),
+            JournalRecord::Open { path, inode, created: false } => match self.seen[path] {
+                FileNode::File(file) => drop(self.inodes.insert(*inode, file)),
+                FileNode::Dir => panic!("{path} is a folder"),
             },
-            Record::Write { inode, offset, data } => {
+            JournalRecord::Write { inode, offset, data } => {
                 self.file(*inode).pending.push(DataOp::Write(*offset, data.clone()));
             }
-            Record::Truncate { inode, len } => {
+            JournalRecord::Truncate { inode, len } => {
                 self.file(*inode).pending.push(DataOp::Truncate(*len));
             }
-            Record::Sync { inode } => {
+            JournalRecord::Sync { inode } => {
                 let lies = self.lies;
                 let file = self.file(*inode);
                 if !lies(&file.name) {
@@ -282,28 +291,32 @@ impl Disk {
                     ops.into_iter().for_each(|op| op.apply(&mut file.bytes));
                 }
             }
-            Record::SyncDir { path } => {
+            JournalRecord::SyncDir { path } => {
                 if !(self.lies)(&format!("{path}/")) {
-                    let ours = |change: &mut Change| parent(&change[0].0) == path;
-                    let done: Vec<Change> = self.pending.extract_if(.., ours).collect();
+                    let ours = |change: &mut FolderChange| parent(&change[0].0) == path;
+                    let done: Vec<FolderChange> = self.pending.extract_if(.., ours).collect();
                     done.into_iter().for_each(|change| self.make_durable(change));
                 }
             }
-            Record::Rename { from, to } => {
+            JournalRecord::Rename { from, to } => {
                 let node = self.seen[from];
-                assert!(matches!(node, Node::File(_)), "folders do not move");
+                assert!(matches!(node, FileNode::File(_)), "folders do not move");
                 self.change(vec![(from.clone(), None), (to.clone(), Some(node))]);
             }
-            Record::Link { from, to } => self.change(vec![(to.clone(), Some(self.seen[from]))]),
-            Record::Unlink { path } | Record::RemoveDir { path } => {
+            JournalRecord::Link { from, to } => {
+                self.change(vec![(to.clone(), Some(self.seen[from]))])
+            }
+            JournalRecord::Unlink { path } | JournalRecord::RemoveDir { path } => {
                 self.change(vec![(path.clone(), None)]);
             }
-            Record::MakeDir { path } => self.change(vec![(path.clone(), Some(Node::Dir))]),
-            Record::Ack { .. } | Record::Sent { .. } => {}
+            JournalRecord::MakeDir { path } => {
+                self.change(vec![(path.clone(), Some(FileNode::Dir))])
+            }
+            JournalRecord::Ack { .. } | JournalRecord::Sent { .. } => {}
         }
     }
 
-    fn make_durable(&mut self, change: Change) {
+    fn make_durable(&mut self, change: FolderChange) {
         for (path, node) in change {
             match node {
                 Some(node) => self.durable.insert(path, node),
@@ -353,10 +366,10 @@ impl Disk {
                 continue;
             }
             match node {
-                Node::Dir => fs::create_dir(target).unwrap(),
+                FileNode::Dir => fs::create_dir(target).unwrap(),
                 // Shared memory does not outlive its machine.
-                Node::File(_) if path.ends_with("-shm") => {}
-                Node::File(file) => fs::write(target, &self.files[*file].bytes).unwrap(),
+                FileNode::File(_) if path.ends_with("-shm") => {}
+                FileNode::File(file) => fs::write(target, &self.files[*file].bytes).unwrap(),
             }
         }
     }

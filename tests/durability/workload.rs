@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
 
-use quorate_client::bulk::{Bulk, BulkError, BulkInfo, Spool};
-use quorate_client::store::{Batch, Blobs, Fact, Store, StoreError};
+use quorate_client::blob::{Blob, BlobError, BlobInfo, PartialUpload};
+use quorate_client::store::{AuditRecord, Batch, Blobs, Store, StoreError};
 use quorate_crypto::merkle::{Hash, leaf_hash};
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
@@ -43,7 +43,7 @@ fn erased(step: u64) -> Option<u64> {
 
 fn batch(step: u64) -> Batch {
     let id = machine(step);
-    let batch = Batch::new().put_machine("machine", &id, step / 5, state(step)).fact(Fact {
+    let batch = Batch::new().put_machine("machine", &id, step / 5, state(step)).fact(AuditRecord {
         at_ms: step,
         job: format!("job{}", step / JOB),
         actor: id,
@@ -89,10 +89,10 @@ pub(crate) async fn run(dir: &Path, ack: &Path, until: u64) {
 }
 
 /// Takes a chunk as an upload does: not again if it has arrived before.
-async fn receive(blobs: &Blobs, namespace: &str, bytes: Vec<u8>) -> Result<(), BulkError> {
+async fn receive(blobs: &Blobs, namespace: &str, bytes: Vec<u8>) -> Result<(), BlobError> {
     let (len, leaf) = (bytes.len() as u64, leaf_hash(&bytes));
-    let bulk = Bulk::parse(BulkInfo { len, root: leaf }, len, &leaf.0)?;
-    let spool = Spool::open(blobs, namespace, bulk).await?;
+    let blob = Blob::parse(BlobInfo { len, root: leaf }, len, &leaf.0)?;
+    let spool = PartialUpload::open(blobs, namespace, blob).await?;
     if spool.complete().is_none() {
         spool.put(0, bytes.into()).await?;
     }

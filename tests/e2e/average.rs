@@ -4,7 +4,7 @@
 use anyhow::{Context as _, Result, bail, ensure};
 use quorate_client::api::{AverageTable, JobOutcome, JobSpec, PrivacyTable};
 use quorate_client::party::{Mean, Party, PartyError, Rounds};
-use quorate_client::values::Values;
+use quorate_client::values::VectorValues;
 use quorate_crypto::fixed::{FixedPoint, round_half_even_div};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::policy::{Mechanism, Unit};
@@ -151,7 +151,7 @@ async fn what_does_not_fit_is_an_error_and_noise_hides_a_party() -> Result<()> {
         let refused = rounds.average(&mut given, rows).await.unwrap_err().to_string();
         ensure!(refused.contains(what), "{refused}");
     }
-    ensure!(rounds.sum(Values::Integers(&[1, 2])).await.is_err());
+    ensure!(rounds.sum(VectorValues::Integers(&[1, 2])).await.is_err());
     drop((rounds, party));
     for (large, rows, what) in
         [(65.0, 1, "65 is beyond clip, which is 64 (value 1)"), (1.0, 6, "max_rows")]

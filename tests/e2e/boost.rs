@@ -14,17 +14,17 @@ use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Workload};
 
 use crate::endings::{PARTIES, ended, tables, training};
-use crate::harness::{Deployment, Gate, all_equal, check_exact, name, spec, until};
+use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, name, spec, until};
 use crate::restart::submitted;
 use crate::sight::{bytes_under, holds, tapped};
 
 /// A bank's trainer that waits before some rounds until the test lets it go on.
-struct Held {
+struct PausedTrainer {
     trainer: CsvTrainer,
-    gates: Vec<(u32, Gate)>,
+    gates: Vec<(u32, TrainingGate)>,
 }
 
-impl LocalTraining for Held {
+impl LocalTraining for PausedTrainer {
     fn contribution(
         &mut self,
         job: &Manifest,
@@ -49,11 +49,11 @@ async fn every_role_restarts_in_the_middle_of_a_tree() -> Result<()> {
     let workload = Workload::Boost(spec.clone());
     let job = world.create(&JobSpec::of_workload("trees", 3, workload.clone())).await?;
     // Rounds 0 and 1 are the sketches; before 4 and 9 two levels of a tree are open.
-    let gates = [(4, Gate::default()), (9, Gate::default())];
+    let gates = [(4, TrainingGate::default()), (9, TrainingGate::default())];
     let mut running = Vec::new();
     for (party, file) in PARTIES.iter().zip(&files) {
         let gates = if *party == "p2" { gates.to_vec() } else { Vec::new() };
-        let trainer = Held { trainer: CsvTrainer::new(name(party), file), gates };
+        let trainer = PausedTrainer { trainer: CsvTrainer::new(name(party), file), gates };
         let party = world.party(party).await?;
         running.push(tokio::spawn(async move { party.run(job, trainer).await }));
     }

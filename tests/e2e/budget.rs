@@ -5,9 +5,9 @@ use anyhow::{Result, bail, ensure};
 use quorate_client::api::{JobOutcome, JobSpec, PrivacyTable};
 use quorate_client::party::{PartyConfig, PartyError};
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::job::Minima;
+use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Spent, Unit};
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 
 use crate::harness::{Deployment, name, spec, until};
 
@@ -72,7 +72,8 @@ async fn one_round_is_granted(spec: JobSpec) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_budget_is_not_escaped_by_exact_sums_or_another_name() -> Result<()> {
-    let listed = Minima { data_sets: vec![name("rows")], ..Minima::default() };
+    let listed =
+        AcceptanceMinimums { data_sets: vec![name("rows")], ..AcceptanceMinimums::default() };
     let world = Deployment::of(&[listed], Some(limit()), true).await?;
     let mut renamed = noised();
     renamed.privacy =
@@ -95,7 +96,7 @@ async fn a_budget_is_not_escaped_by_exact_sums_or_another_name() -> Result<()> {
     let config = PartyConfig { max_epsilon: Some(limit()), ..world.config("p1")? };
     let careful = world.connect(config).await?;
     match careful.join(plain).await {
-        Err(PartyError::Refused(refusal)) => assert_eq!(refusal.code, Code::BelowMinima),
+        Err(PartyError::Refused(rejection)) => assert_eq!(rejection.code, Code::BelowMinima),
         other => bail!("{other:?}"),
     }
     careful.join(world.create(&noised()).await?).await?;
@@ -110,10 +111,10 @@ async fn weak_noise_is_refused_in_new_jobs_only() -> Result<()> {
     let faint = |table| PrivacyTable { noise_multiplier: Some(0.5), epsilon: 1000.0, ..table };
     weak.privacy = weak.privacy.map(faint);
     let approved = world.create(&weak).await?;
-    let strict = Minima { require_noise: true, ..Minima::default() };
+    let strict = AcceptanceMinimums { require_noise: true, ..AcceptanceMinimums::default() };
     let config = PartyConfig { minima: strict.clone(), ..world.config("careful")? };
     match world.connect(config).await?.join(approved).await {
-        Err(PartyError::Refused(refusal)) => assert_eq!(refusal.code, Code::BelowMinima),
+        Err(PartyError::Refused(rejection)) => assert_eq!(rejection.code, Code::BelowMinima),
         other => bail!("{other:?}"),
     }
     world.party("p0").await?.join(approved).await?;

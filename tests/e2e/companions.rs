@@ -7,10 +7,10 @@ use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::stats;
-use quorate_client::party::{Data, DataSource, Finished, PartyError, PartyEvent};
-use quorate_client::table::Origin;
+use quorate_client::party::{DataSource, Finished, PartyData, PartyError, PartyEvent};
+use quorate_client::table::TableOrigin;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{
     BayesSpec, Column, ColumnKind, DEFAULT_CODE, EvaluateSpec, Schema, ScoredModel, StatsSpec,
@@ -21,10 +21,10 @@ use crate::harness::{Deployment, PATIENCE, name};
 
 const HEADER: &str = "amount,region,fraud";
 
-type Row = (u32, &'static str, &'static str);
+type CustomerRow = (u32, &'static str, &'static str);
 
 /// Customers of a bank: those of one month and bank are no others'.
-fn customers(bank: u32, month: u32, count: u32) -> Vec<Row> {
+fn customers(bank: u32, month: u32, count: u32) -> Vec<CustomerRow> {
     let one = |number: u32| {
         let mixed = (number + 1).wrapping_mul(2_654_435_761) ^ (bank * 7919 + month * 104_729);
         let mixed = mixed.wrapping_mul(2_246_822_519);
@@ -38,13 +38,13 @@ struct Consortium {
     world: Deployment,
     dir: tempfile::TempDir,
     /// The tables as their banks have them.
-    tables: Vec<Vec<Row>>,
+    tables: Vec<Vec<CustomerRow>>,
     header: &'static str,
     spec: StatsSpec,
 }
 
 /// What became of a bank in a job, and what its owner was told.
-struct End {
+struct BankOutcome {
     bank: usize,
     finished: Result<Finished, PartyError>,
     notes: Vec<String>,
@@ -71,15 +71,15 @@ impl Consortium {
         })
     }
 
-    fn text(&self, rows: &[Row]) -> String {
+    fn text(&self, rows: &[CustomerRow]) -> String {
         let lines =
             rows.iter().map(|(amount, region, fraud)| format!("{amount},{region},{fraud}\n"));
         std::iter::once(format!("{}\n", self.header)).chain(lines).collect()
     }
 
     /// The statistics of some tables on one pile.
-    fn pooled(&self, tables: &[&Vec<Row>]) -> Result<Vec<i64>> {
-        let all: Vec<Row> = tables.iter().flat_map(|rows| rows.iter().copied()).collect();
+    fn pooled(&self, tables: &[&Vec<CustomerRow>]) -> Result<Vec<i64>> {
+        let all: Vec<CustomerRow> = tables.iter().flat_map(|rows| rows.iter().copied()).collect();
         let table = Table::parse(self.text(&all).as_bytes())?;
         let rows: Vec<usize> = (0..table.rows()).collect();
         Ok(stats::sums(&self.spec, &Dataset::new(&table, &self.spec.schema, &rows)?)?)
@@ -92,7 +92,7 @@ impl Consortium {
         banks: &[usize],
         quorum: u32,
         agreed: &[usize],
-    ) -> Result<(Hash, Vec<End>)> {
+    ) -> Result<(Hash, Vec<BankOutcome>)> {
         self.run(title, Workload::Stats(self.spec.clone()), (banks, quorum), agreed).await
     }
 
@@ -103,7 +103,7 @@ impl Consortium {
         workload: Workload,
         (banks, quorum): (&[usize], u32),
         agreed: &[usize],
-    ) -> Result<(Hash, Vec<End>)> {
+    ) -> Result<(Hash, Vec<BankOutcome>)> {
         let parties = u32::try_from(banks.len())?;
         let job = JobSpec::of_workload(title, parties, workload);
         let job = self.world.create(&JobSpec { quorum, ..job }).await?;
@@ -121,12 +121,12 @@ impl Consortium {
             party.set_seen_alone(agreed.contains(bank));
             let bank = *bank;
             running.push(tokio::spawn(async move {
-                let data = party.bring(job, DataSource::from(Origin::File(file))).await?;
-                let Data::Rounds(trainer) = data else { anyhow::bail!("a table is expected") };
+                let data = party.bring(job, DataSource::from(TableOrigin::File(file))).await?;
+                let PartyData::Rounds(trainer) = data else { anyhow::bail!("a table is expected") };
                 let finished = party.run(job, *trainer).await;
                 party.close().await;
                 let notes = notes.lock().unwrap().clone();
-                Ok(End { bank, finished, notes })
+                Ok(BankOutcome { bank, finished, notes })
             }));
         }
         let mut ends = Vec::new();
@@ -154,7 +154,7 @@ async fn a_bank_hears_that_it_evaluates_a_model_with_rows_of_its_training() -> R
         ends[0].finished.as_ref().map_err(|error| anyhow::anyhow!("{error}"))?.model.clone();
     let model = ScoredModel::new(&training, DEFAULT_CODE, &model);
     let evaluation = Workload::Evaluate(EvaluateSpec::of_model(model)?);
-    let warned = |ends: &[End]| -> Vec<usize> {
+    let warned = |ends: &[BankOutcome]| -> Vec<usize> {
         let told =
             ends.iter().filter(|end| end.notes.iter().any(|note| note.contains("trained with")));
         told.map(|end| end.bank).collect()
@@ -171,7 +171,7 @@ async fn a_bank_hears_that_it_evaluates_a_model_with_rows_of_its_training() -> R
 }
 
 /// Whether these banks, and no others, have the sums of `expected`.
-fn agree(ends: &[End], banks: &[usize], expected: &[i64]) -> Result<()> {
+fn agree(ends: &[BankOutcome], banks: &[usize], expected: &[i64]) -> Result<()> {
     for end in ends {
         let has_sums = matches!(&end.finished, Ok(Finished { outcome: Outcome::Done, model, .. })
             if model.params == expected);
@@ -180,7 +180,7 @@ fn agree(ends: &[End], banks: &[usize], expected: &[i64]) -> Result<()> {
     Ok(())
 }
 
-fn notes(ends: &[End]) -> Vec<usize> {
+fn notes(ends: &[BankOutcome]) -> Vec<usize> {
     let told = ends.iter().filter(|end| end.notes.iter().any(|note| note.contains("three")));
     told.map(|end| end.bank).collect()
 }
@@ -297,7 +297,7 @@ async fn an_agreed_erasure_from_an_earlier_table_stops_nobody() -> Result<()> {
     let spec = JobSpec::of_workload("asked", 3, Workload::Stats(banks.spec.clone()));
     let party = banks.world.party("bank-0").await?;
     let manifest = party.manifest(banks.world.create(&spec).await?).await?;
-    let told = party.preview(&manifest, Origin::File(banks.file(0)?).into()).await?;
+    let told = party.preview(&manifest, TableOrigin::File(banks.file(0)?).into()).await?;
     ensure!(format!("{told:?}").contains("still counts 7 rows"), "{told:?}");
     party.close().await;
 
@@ -341,7 +341,7 @@ async fn a_party_rejects_an_aggregator_that_turns_old() -> Result<()> {
     let party = banks.world.connect(config).await?;
     let spec = JobSpec::of_workload("second", 3, Workload::Stats(banks.spec.clone()));
     let job = banks.world.create(&spec).await?;
-    let brought = party.bring(job, DataSource::from(Origin::File(banks.file(0)?))).await;
+    let brought = party.bring(job, DataSource::from(TableOrigin::File(banks.file(0)?))).await;
     let error = brought.err().context("the party takes part")?.to_string();
     ensure!(error.contains("reports an older version"), "{error}");
     Ok(())

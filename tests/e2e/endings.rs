@@ -42,9 +42,13 @@ pub(crate) fn tables(dir: &Path) -> Result<Vec<PathBuf>> {
     (0..PARTIES.len()).map(cut).collect()
 }
 
-pub(crate) type Running = Vec<JoinHandle<Result<Finished, PartyError>>>;
+pub(crate) type TrainingTasks = Vec<JoinHandle<Result<Finished, PartyError>>>;
 
-pub(crate) async fn train(world: &Deployment, job: Hash, tables: &[PathBuf]) -> Result<Running> {
+pub(crate) async fn train(
+    world: &Deployment,
+    job: Hash,
+    tables: &[PathBuf],
+) -> Result<TrainingTasks> {
     let mut running = Vec::new();
     for (party, table) in PARTIES.iter().zip(tables) {
         let connected = world.party(party).await?;
@@ -55,7 +59,7 @@ pub(crate) async fn train(world: &Deployment, job: Hash, tables: &[PathBuf]) -> 
 }
 
 /// All parties' ends, which are the same.
-pub(crate) async fn ended(running: Running) -> Result<(Outcome, u32, Hash)> {
+pub(crate) async fn ended(running: TrainingTasks) -> Result<(Outcome, u32, Hash)> {
     let mut all = Vec::new();
     for task in running {
         let Finished { outcome, rounds, model } = tokio::time::timeout(PATIENCE, task).await???;
@@ -80,8 +84,9 @@ fn failure(status: &JobStatus) -> Result<(String, String)> {
 /// How many facts of a job say `what`, at one service.
 async fn facts_of(url: &str, job: Hash, what: &str) -> Result<usize> {
     let facts = crate::harness::facts(url).await?;
-    let of =
-        |fact: &&serde_json::Value| fact["job"] == job.to_string() && fact["predicate"] == what;
+    let of = |audit_event: &&serde_json::Value| {
+        audit_event["job"] == job.to_string() && audit_event["predicate"] == what
+    };
     Ok(facts.iter().filter(of).count())
 }
 
@@ -169,7 +174,7 @@ async fn values_that_another_job_took_over_are_not_given_to_a_later_attempt() ->
     for task in running {
         let _ = task.await;
     }
-    // An aggregator that lies about tombstones gets the values into another job, and then goes on with this one.
+    // An aggregator that lies about abort certificates gets the values into another job, and then goes on with this one.
     let folder = world.config("p0")?.store;
     // An aborted run may hold it for a moment.
     let store = loop {

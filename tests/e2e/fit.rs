@@ -12,8 +12,8 @@ use quorate_client::api::JobSpec;
 use quorate_client::learn::data::Table;
 use quorate_client::learn::fit::Fitted;
 use quorate_client::learn::stats;
-use quorate_client::party::{Data, DataSource, Finished, Party, PartyConfig};
-use quorate_client::table::{Origin, ReadOptions};
+use quorate_client::party::{DataSource, Finished, Party, PartyConfig, PartyData};
+use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::workload::{StatsSpec, Workload};
 use rand_chacha::ChaCha20Rng;
@@ -26,12 +26,12 @@ use tokio::task::JoinHandle;
 use crate::harness::{Deployment, PATIENCE, unlocked};
 
 /// Requests by service: first line and body.
-type Said = BTreeSet<(usize, String, Vec<u8>)>;
+type RecordedRequests = BTreeSet<(usize, String, Vec<u8>)>;
 
 /// What a party sends up to its first submission, which does not arrive.
 #[derive(Clone, Default)]
 struct Tap {
-    said: Arc<Mutex<Said>>,
+    said: Arc<Mutex<RecordedRequests>>,
     submits: Arc<Notify>,
 }
 
@@ -74,7 +74,7 @@ impl Tap {
         }
     }
 
-    fn take(&self) -> Said {
+    fn take(&self) -> RecordedRequests {
         std::mem::take(&mut self.said.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
@@ -186,10 +186,10 @@ fn jobs() -> Vec<String> {
 
 /// As `quorate party` takes part.
 async fn take_part(party: Party, job: Hash, file: &Path, most_lost: f64) -> Result<Finished> {
-    let mut source = DataSource::from(Origin::from(file));
+    let mut source = DataSource::from(TableOrigin::from(file));
     source.most_lost = most_lost;
     match party.bring(job, source).await? {
-        Data::Rounds(trainer) => Ok(party.run(job, *trainer).await?),
+        PartyData::Rounds(trainer) => Ok(party.run(job, *trainer).await?),
         _ => anyhow::bail!("a job over rows"),
     }
 }
@@ -239,7 +239,7 @@ async fn nothing_that_a_party_sends_before_its_first_values_depends_on_its_rows(
                 tokio::spawn(async move { take_part(party, job, &file, 1.0).await })
             })
             .collect();
-        let mut known: Option<(Said, String)> = None;
+        let mut known: Option<(RecordedRequests, String)> = None;
         // In the first run the round is not open yet.
         for run in 0..4u64 {
             let mut rng = ChaCha20Rng::seed_from_u64(number as u64 * 100 + run);

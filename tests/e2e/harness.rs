@@ -13,7 +13,7 @@ use quorate_client::party::{Party, PartyConfig, PartyError, SumResult};
 use quorate_client::store::{Store, StoreError};
 use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::job::Minima;
+use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
 use quorate_server::http::{Access, Limits};
 use quorate_server::{aggregator, authority};
@@ -32,35 +32,35 @@ pub(crate) fn name(text: &str) -> Name {
 
 /// What a service is started from.
 #[derive(Clone)]
-enum Role {
-    Authority(Authority),
+enum ServiceRole {
+    Authority(AuthoritySettings),
     Aggregator(Vec<String>),
 }
 
 /// Settings of an authority that tests choose.
 #[derive(Clone)]
-struct Authority {
+struct AuthoritySettings {
     name: Name,
-    minima: Minima,
+    minima: AcceptanceMinimums,
     max_epsilon: Option<f64>,
     aggregator: Option<String>,
 }
 
 /// A running service.
-pub(crate) struct Service {
-    role: Role,
+pub(crate) struct TestService {
+    role: ServiceRole,
     store: PathBuf,
     addr: SocketAddr,
     task: JoinHandle<Result<()>>,
 }
 
-impl Service {
-    async fn start(role: Role, store: PathBuf, listener: TcpListener) -> Result<Self> {
+impl TestService {
+    async fn start(role: ServiceRole, store: PathBuf, listener: TcpListener) -> Result<Self> {
         let addr = listener.local_addr()?;
         let (limits, tenant) = (aggregator::limits(), name("t"));
         let task = match role.clone() {
-            Role::Authority(settings) => {
-                let config = authority::Config {
+            ServiceRole::Authority(settings) => {
+                let config = authority::AuthorityConfig {
                     name: settings.name,
                     tenant,
                     store: store.clone(),
@@ -72,8 +72,8 @@ impl Service {
                 };
                 tokio::spawn(authority::run(config, listener, std::future::pending()))
             }
-            Role::Aggregator(authorities) => {
-                let config = aggregator::Config {
+            ServiceRole::Aggregator(authorities) => {
+                let config = aggregator::AggregatorConfig {
                     tenant,
                     store: store.clone(),
                     authorities,
@@ -94,10 +94,10 @@ impl Service {
         self.addr
     }
 
-    /// Starts an authority again with other minima.
-    pub(crate) async fn restart_with(&mut self, minima: Minima) -> Result<()> {
-        if let Role::Authority(settings) = &mut self.role {
-            settings.minima = minima;
+    /// Starts an authority again with other minimums.
+    pub(crate) async fn restart_with(&mut self, minimums: AcceptanceMinimums) -> Result<()> {
+        if let ServiceRole::Authority(settings) = &mut self.role {
+            settings.minima = minimums;
         }
         self.restart().await
     }
@@ -113,7 +113,7 @@ impl Service {
     }
 }
 
-impl Drop for Service {
+impl Drop for TestService {
     fn drop(&mut self) {
         self.task.abort();
     }
@@ -153,23 +153,23 @@ pub(crate) async fn until(mut done: impl AsyncFnMut() -> bool) -> Result<()> {
 
 /// Two authorities and an aggregator.
 pub(crate) struct Deployment {
-    pub(crate) authorities: Vec<Service>,
-    pub(crate) aggregator: Service,
+    pub(crate) authorities: Vec<TestService>,
+    pub(crate) aggregator: TestService,
     dir: tempfile::TempDir,
 }
 
 impl Deployment {
     pub(crate) async fn start() -> Result<Self> {
-        Self::with(&[Minima::default(), Minima::default()]).await
+        Self::with(&[AcceptanceMinimums::default(), AcceptanceMinimums::default()]).await
     }
 
-    pub(crate) async fn with(minima: &[Minima]) -> Result<Self> {
-        Self::of(minima, None, true).await
+    pub(crate) async fn with(minimums: &[AcceptanceMinimums]) -> Result<Self> {
+        Self::of(minimums, None, true).await
     }
 
     /// One authority, as threshold jobs have it, with its own limit on what a data set may spend.
     pub(crate) async fn one(max_epsilon: Option<f64>) -> Result<Self> {
-        Self::of(&[Minima::default()], max_epsilon, true).await
+        Self::of(&[AcceptanceMinimums::default()], max_epsilon, true).await
     }
 
     /// One authority behind a proxy that changes what passes, and the bytes that it has seen.
@@ -177,18 +177,19 @@ impl Deployment {
         let mut world = Self::one(None).await?;
         let (via, tape) = altered(world.authorities[0].addr(), alter).await?;
         let service = &mut world.aggregator;
-        (service.role, service.store) = (Role::Aggregator(vec![via]), world.dir.path().join("new"));
+        (service.role, service.store) =
+            (ServiceRole::Aggregator(vec![via]), world.dir.path().join("new"));
         service.restart().await?;
         Ok((world, tape))
     }
 
     /// One authority that was not told where its aggregator is.
     pub(crate) async fn one_alone() -> Result<Self> {
-        Self::of(&[Minima::default()], None, false).await
+        Self::of(&[AcceptanceMinimums::default()], None, false).await
     }
 
     pub(crate) async fn of(
-        minima: &[Minima],
+        minimums: &[AcceptanceMinimums],
         max_epsilon: Option<f64>,
         told: bool,
     ) -> Result<Self> {
@@ -198,19 +199,19 @@ impl Deployment {
         let listener = TcpListener::bind(any).await?;
         let url = format!("http://{}", listener.local_addr()?);
         let mut authorities = Vec::new();
-        for (index, minima) in minima.iter().enumerate() {
+        for (index, minimums) in minimums.iter().enumerate() {
             let id = format!("a{index}");
-            let role = Role::Authority(Authority {
+            let role = ServiceRole::Authority(AuthoritySettings {
                 name: name(&id),
-                minima: minima.clone(),
+                minima: minimums.clone(),
                 max_epsilon,
                 aggregator: told.then(|| url.clone()),
             });
             let listener = TcpListener::bind(any).await?;
-            authorities.push(Service::start(role, dir.path().join(&id), listener).await?);
+            authorities.push(TestService::start(role, dir.path().join(&id), listener).await?);
         }
-        let role = Role::Aggregator(authorities.iter().map(Service::url).collect());
-        let aggregator = Service::start(role, dir.path().join("aggregator"), listener).await?;
+        let role = ServiceRole::Aggregator(authorities.iter().map(TestService::url).collect());
+        let aggregator = TestService::start(role, dir.path().join("aggregator"), listener).await?;
         wait_ready(&aggregator.url()).await?;
         Ok(Self { authorities, aggregator, dir })
     }
@@ -250,7 +251,7 @@ impl Deployment {
     pub(crate) fn config(&self, party: &str) -> Result<PartyConfig> {
         let store = self.dir.path().join(party);
         let mut config = PartyConfig::new(party, &self.aggregator.url(), store)?;
-        config.authorities = self.authorities.iter().map(Service::url).collect();
+        config.authorities = self.authorities.iter().map(TestService::url).collect();
         config.patience = PATIENCE;
         Ok(config)
     }
@@ -304,14 +305,14 @@ impl Deployment {
         Ok(reqwest::get(url).await?.error_for_status()?.json().await?)
     }
 
-    pub(crate) async fn facts(&self, service: &Service) -> Result<Vec<Value>> {
+    pub(crate) async fn facts(&self, service: &TestService) -> Result<Vec<Value>> {
         facts(&service.url()).await
     }
 
     /// How many facts of the aggregator say `what`.
     pub(crate) async fn count(&self, what: &str) -> Result<usize> {
         let facts = self.facts(&self.aggregator).await?;
-        Ok(facts.iter().filter(|fact| fact["predicate"] == what).count())
+        Ok(facts.iter().filter(|audit_event| audit_event["predicate"] == what).count())
     }
 }
 
@@ -319,7 +320,7 @@ pub(crate) async fn facts(url: &str) -> Result<Vec<Value>> {
     Ok(reqwest::get(format!("{url}/v1/facts?after=0")).await?.json().await?)
 }
 
-/// Whether a refusal with this code is in a service's log.
+/// Whether a rejection with this code is in a service's log.
 pub(crate) async fn logged(url: &str, code: &str) -> Result<bool> {
     let facts = facts(url).await?;
     Ok(facts.iter().any(|f| f["predicate"] == "refused" && f["body"]["code"] == code))
@@ -373,9 +374,9 @@ pub(crate) async fn all_equal(
 
 /// A gate that blocks a party's training until a test opens it.
 #[derive(Clone, Default)]
-pub(crate) struct Gate(Arc<AtomicBool>);
+pub(crate) struct TrainingGate(Arc<AtomicBool>);
 
-impl Gate {
+impl TrainingGate {
     pub(crate) fn open(&self) {
         self.0.store(true, Ordering::SeqCst);
     }
@@ -388,13 +389,13 @@ impl Gate {
 }
 
 /// An answer of a service: status, media type, and its JSON if it is JSON.
-pub(crate) struct Answered {
+pub(crate) struct HttpAnswer {
     pub(crate) status: u16,
     pub(crate) kind: String,
     pub(crate) body: Vec<u8>,
 }
 
-impl Answered {
+impl HttpAnswer {
     pub(crate) async fn of(request: reqwest::RequestBuilder) -> Result<Self> {
         let answer = request.send().await?;
         let status = answer.status().as_u16();

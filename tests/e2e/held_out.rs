@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{Evaluation, FrozenRound, JobOutcome, JobSpec};
-use quorate_client::learn::cleartext::{FrozenSet, plain_sum, replay};
 use quorate_client::learn::data::{Dataset, Table};
+use quorate_client::learn::plaintext_reference::{FrozenSet, plain_sum, replay};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::JobPackage;
 use quorate_protocols::model::ModelState;
@@ -80,7 +80,7 @@ async fn a_training_tells_how_good_every_model_is_as_training_in_the_clear_does(
 
     // Who comes when all is over takes two sums of weights less, and has the same model.
     let late = world.party("p3").await?;
-    let late = late.run(job, quorate_client::trainer::Vectors(|_| Ok(Vec::new()))).await?;
+    let late = late.run(job, quorate_client::trainer::VectorTrainer(|_| Ok(Vec::new()))).await?;
     assert_eq!((late.rounds, late.model.hash()), (5, model));
 
     // A model that comes to rest ends its job, and is as good as it was.

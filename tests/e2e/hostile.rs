@@ -10,13 +10,13 @@ use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
 use quorate_protocols::job::{Manifest, RosterEntry, roster_root};
 use quorate_protocols::round::STEP_SUBMIT;
 use quorate_protocols::round::messages::{
-    BulkRef, Freeze, KeyRequest, Message, Promise, PromiseRequest, RoundFields, RoundOpen,
-    SubmitHeader, TombstoneRequest,
+    AbortRequest, BlobRef, Freeze, KeyRequest, Message, PrepareRequest, PrepareVote, RoundFields,
+    RoundOpen, SubmitHeader,
 };
 use quorate_protocols::wire::{Signed, decode, encode};
 use quorate_protocols::workload::{Column, ColumnKind, Purpose, Schema, StatsSpec, Workload};
 
-use crate::harness::{Answered, Deployment, logged, name, spec};
+use crate::harness::{Deployment, HttpAnswer, logged, name, spec};
 
 /// A party's keys, held by the test.
 pub(crate) struct RawParty {
@@ -35,7 +35,7 @@ impl RawParty {
     pub(crate) async fn enrol(&self, url: &str) -> Result<Signed<Enrolled>> {
         let enroll = Enroll { tenant: name("t"), entry: self.entry.clone() };
         let request = EnrollRequest::new(enroll, &self.keys.identity, None);
-        let answer = Answered::post(format!("{url}/v1/enrollments"), encode(&request)).await?;
+        let answer = HttpAnswer::post(format!("{url}/v1/enrollments"), encode(&request)).await?;
         ensure!(answer.status == 200, "{}", answer.code());
         Ok(decode(&answer.body)?)
     }
@@ -44,7 +44,7 @@ impl RawParty {
         &self,
         manifest: &Manifest,
         label: Label,
-        ciphertext: BulkRef,
+        ciphertext: BlobRef,
     ) -> Signed<SubmitHeader> {
         let header = SubmitHeader {
             scheme: manifest.scheme,
@@ -60,14 +60,14 @@ impl RawParty {
 }
 
 /// The test in the role of the aggregator, against the authorities of a [`Deployment`].
-struct Liar {
+struct LyingAggregator {
     keys: StoredIdentity,
     manifest: Manifest,
     parties: Vec<RawParty>,
     urls: Vec<String>,
 }
 
-impl Liar {
+impl LyingAggregator {
     /// Four enrolled parties and a job with a floor of three, signed off by every authority.
     async fn start(world: &Deployment) -> Result<Self> {
         let urls: Vec<String> = world.authorities.iter().map(|a| a.url()).collect();
@@ -89,7 +89,7 @@ impl Liar {
                 ensure!(first == party.enrol(url).await?, "enrolment is not idempotent");
             }
             let register = Message::Register(Box::new(manifest.clone())).to_wire();
-            let answer = Answered::post(format!("{url}/v1/jobs"), register).await?;
+            let answer = HttpAnswer::post(format!("{url}/v1/jobs"), register).await?;
             ensure!(matches!(Message::from_wire(&answer.body)?, Message::Approval(_)));
         }
         Ok(Self { keys, manifest, parties, urls })
@@ -121,24 +121,24 @@ impl Liar {
         (open, label): &(Signed<RoundOpen>, Label),
         members: usize,
         signer: &StoredIdentity,
-    ) -> PromiseRequest {
+    ) -> PrepareRequest {
         let len = self.manifest.step_bytes(0, STEP_SUBMIT).unwrap();
-        let ciphertext = BulkRef { len, root: Hash([9; 32]) };
+        let ciphertext = BlobRef { len, root: Hash([9; 32]) };
         let members: Vec<_> = self.parties[..members]
             .iter()
             .map(|party| party.header(&self.manifest, *label, ciphertext))
             .collect();
         let y = (0..self.parties.len()).map(|i| u8::from(i < members.len())).collect();
         let freeze = Freeze { open: open.clone(), members, log_proof: Vec::new() };
-        PromiseRequest { freeze: Signed::sign(freeze, &signer.identity).signed().clone(), y }
+        PrepareRequest { freeze: Signed::sign(freeze, &signer.identity).signed().clone(), y }
     }
 
-    async fn ask(&self, authority: usize, what: &str, message: Message) -> Result<Answered> {
+    async fn ask(&self, authority: usize, what: &str, message: Message) -> Result<HttpAnswer> {
         let url = format!("{}/v1/jobs/{}/{what}", self.urls[authority], self.manifest.hash());
-        Answered::post(url, message.to_wire()).await
+        HttpAnswer::post(url, message.to_wire()).await
     }
 
-    async fn promise(&self, authority: usize, request: &PromiseRequest) -> Result<Answered> {
+    async fn promise(&self, authority: usize, request: &PrepareRequest) -> Result<HttpAnswer> {
         self.ask(authority, "promises", Message::PromiseRequest(request.clone())).await
     }
 
@@ -146,15 +146,15 @@ impl Liar {
         &self,
         authority: usize,
         label: Label,
-        promises: &[Signed<Promise>],
-    ) -> Result<Answered> {
+        promises: &[Signed<PrepareVote>],
+    ) -> Result<HttpAnswer> {
         let manifest = self.manifest.hash();
         let request = KeyRequest { manifest, label, promises: promises.to_vec() };
         self.ask(authority, "keys", Message::KeyRequest(request)).await
     }
 
-    /// Checks a refusal's code, and that it is in the log of authority 0.
-    async fn refused(&self, answer: Answered, status: u16, code: &str) -> Result<()> {
+    /// Checks a rejection's code, and that it is in the log of authority 0.
+    async fn refused(&self, answer: HttpAnswer, status: u16, code: &str) -> Result<()> {
         assert_eq!((answer.code().as_str(), answer.status), (code, status));
         ensure!(logged(&self.urls[0], code).await?, "{code} is not in the log");
         Ok(())
@@ -165,7 +165,7 @@ impl Liar {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_authority_signs_off_no_new_job_about_few_rows() -> Result<()> {
     let world = Deployment::start().await?;
-    let liar = Liar::start(&world).await?;
+    let liar = LyingAggregator::start(&world).await?;
     let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
     let columns = vec![Column { name: "x".into(), kind }];
     let classes = vec!["no".into(), "yes".into()];
@@ -174,7 +174,7 @@ async fn an_authority_signs_off_no_new_job_about_few_rows() -> Result<()> {
         let stats = StatsSpec { schema: schema.clone(), by: Vec::new(), max_rows };
         let manifest = Manifest { workload: Workload::Stats(stats), ..liar.manifest.clone() };
         let register = Message::Register(Box::new(manifest)).to_wire();
-        let answer = Answered::post(format!("{}/v1/jobs", liar.urls[0]), register).await?;
+        let answer = HttpAnswer::post(format!("{}/v1/jobs", liar.urls[0]), register).await?;
         assert_eq!(answer.status, status, "{max_rows}: {}", answer.code());
     }
     Ok(())
@@ -183,7 +183,7 @@ async fn an_authority_signs_off_no_new_job_about_few_rows() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_authority_gives_one_key_for_one_frozen_set_and_says_why_not_another() -> Result<()> {
     let world = Deployment::start().await?;
-    let liar = Liar::start(&world).await?;
+    let liar = LyingAggregator::start(&world).await?;
     let first = liar.open(0, 0);
     let all = liar.request(&first, 4, &liar.keys);
 
@@ -196,7 +196,7 @@ async fn an_authority_gives_one_key_for_one_frozen_set_and_says_why_not_another(
     // A key for a label whose set was never promised.
     liar.refused(liar.key(0, first.1, &[]).await?, 403, "NOT_FROZEN").await?;
     // A y that leaves a member out.
-    let subset = PromiseRequest { y: vec![1, 1, 1, 0], ..all.clone() };
+    let subset = PrepareRequest { y: vec![1, 1, 1, 0], ..all.clone() };
     liar.refused(liar.promise(0, &subset).await?, 400, "BAD_Y").await?;
 
     // The honest course: both promise, the same request gets the same bytes.
@@ -225,7 +225,7 @@ async fn an_authority_gives_one_key_for_one_frozen_set_and_says_why_not_another(
     liar.refused(liar.promise(0, &subset).await?, 409, "LABEL_USED").await?;
     let retry = liar.request(&liar.open(0, 1), 3, &liar.keys);
     liar.refused(liar.promise(0, &retry).await?, 409, "MISSING_TOMBSTONES").await?;
-    let bury = TombstoneRequest { manifest: liar.manifest.hash(), round: 0, attempt: 0 };
+    let bury = AbortRequest { manifest: liar.manifest.hash(), round: 0, attempt: 0 };
     let bury = Signed::sign(bury, &liar.keys.identity).signed().clone();
     let answer = liar.ask(0, "tombstones", Message::TombstoneRequest(bury)).await?;
     liar.refused(answer, 409, "RELEASED").await?;
@@ -238,7 +238,7 @@ async fn an_authority_gives_one_key_for_one_frozen_set_and_says_why_not_another(
 #[tokio::test(flavor = "multi_thread")]
 async fn hostile_requests_to_an_authority_are_problems() -> Result<()> {
     let world = Deployment::start().await?;
-    let liar = Liar::start(&world).await?;
+    let liar = LyingAggregator::start(&world).await?;
     let url = &liar.urls[0];
     let job = liar.manifest.hash();
     let unknown = format!("{url}/v1/jobs/{}/keys", Hash([5; 32]));
@@ -247,20 +247,20 @@ async fn hostile_requests_to_an_authority_are_problems() -> Result<()> {
         label: Label([1; 32]),
         promises: Vec::new(),
     });
-    assert_eq!(Answered::post(unknown, request.to_wire()).await?.code(), "UNKNOWN_JOB");
+    assert_eq!(HttpAnswer::post(unknown, request.to_wire()).await?.code(), "UNKNOWN_JOB");
     ensure!(logged(url, "UNKNOWN_JOB").await?);
     let keys = format!("{url}/v1/jobs/{job}/keys");
     for body in [vec![], vec![0xff; 100], b"{}".to_vec()] {
-        let code = Answered::post(keys.clone(), body).await?.code();
+        let code = HttpAnswer::post(keys.clone(), body).await?.code();
         assert!(["MALFORMED", "UNSUPPORTED_VERSION"].contains(&code.as_str()), "{code}");
     }
     let wrong = format!("{url}/v1/jobs/{job}/promises");
-    assert_eq!(Answered::post(wrong, request.to_wire()).await?.code(), "MALFORMED");
+    assert_eq!(HttpAnswer::post(wrong, request.to_wire()).await?.code(), "MALFORMED");
     // Other keys under a name that is enrolled.
     let impostor = RawParty::new("p0");
     let enroll = Enroll { tenant: name("t"), entry: impostor.entry.clone() };
     let request = EnrollRequest::new(enroll, &impostor.keys.identity, None);
-    let answer = Answered::post(format!("{url}/v1/enrollments"), encode(&request)).await?;
+    let answer = HttpAnswer::post(format!("{url}/v1/enrollments"), encode(&request)).await?;
     assert_eq!(answer.code(), "LABEL_REUSE");
     ensure!(logged(url, "LABEL_REUSE").await?);
     Ok(())

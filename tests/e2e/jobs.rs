@@ -7,10 +7,10 @@ use anyhow::{Context as _, Result, bail, ensure};
 use quorate_client::api::{FrozenRound, JobOutcome, JobSpec, RoundReport, SumTable};
 use quorate_client::party::{PartyConfig, PartyError};
 use quorate_client::store::Store;
-use quorate_protocols::job::Minima;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::job::AcceptanceMinimums;
+use quorate_protocols::rejection::Code;
 
-use crate::harness::{Deployment, Gate, PATIENCE, all_equal, check_exact, spec, until};
+use crate::harness::{Deployment, PATIENCE, TrainingGate, all_equal, check_exact, spec, until};
 use crate::threshold::elgamal;
 
 const PARTIES: [&str; 4] = ["p0", "p1", "p2", "p3"];
@@ -59,7 +59,7 @@ async fn four_parties_sum_with_ddh_mcfe() -> Result<()> {
 async fn a_drop_out_costs_no_attempt_and_a_late_joiner_is_taken_in() -> Result<()> {
     let world = Deployment::start().await?;
     let job = world.create(&spec(4, 3, 8, 4)).await?;
-    let joined = Gate::default();
+    let joined = TrainingGate::default();
     let mut running = Vec::new();
     for party in &PARTIES[..3] {
         let joined = joined.clone();
@@ -92,7 +92,7 @@ async fn a_missed_quorum_is_tombstoned_and_retried_over_the_same_plaintexts() ->
     let world = Deployment::start().await?;
     let spec = JobSpec { collect_seconds: 2.0, ..spec(4, 3, 8, 2) };
     let job = world.create(&spec).await?;
-    let slow = Gate::default();
+    let slow = TrainingGate::default();
     let trained = Arc::new(AtomicUsize::new(0));
     let mut running = Vec::new();
     for (index, party) in PARTIES.iter().enumerate() {
@@ -116,14 +116,14 @@ async fn a_missed_quorum_is_tombstoned_and_retried_over_the_same_plaintexts() ->
     assert!(frozen[0].attempt >= 2, "{frozen:?}");
     assert_eq!(trained.load(Ordering::SeqCst), 1, "a retry must not train again");
     let facts = world.facts(&world.authorities[0]).await?;
-    assert!(facts.iter().any(|fact| fact["predicate"] == "key.tombstoned"));
+    assert!(facts.iter().any(|audit_event| audit_event["predicate"] == "key.tombstoned"));
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_manifest_below_a_minimum_is_refused_by_party_and_authority() -> Result<()> {
-    let strict = Minima { k_min: 3, ..Minima::default() };
-    let world = Deployment::with(&[Minima::default(), strict.clone()]).await?;
+    let strict = AcceptanceMinimums { k_min: 3, ..AcceptanceMinimums::default() };
+    let world = Deployment::with(&[AcceptanceMinimums::default(), strict.clone()]).await?;
     let job = world.create(&spec(4, 3, 8, 1)).await?;
     until(async || world.status(job).await.is_ok_and(|s| s.outcome.is_some())).await?;
     match world.status(job).await?.outcome {
@@ -139,7 +139,7 @@ async fn a_manifest_below_a_minimum_is_refused_by_party_and_authority() -> Resul
     config.minima = strict;
     let party = quorate_client::party::Party::connect(config).await?;
     match party.join(job).await {
-        Err(PartyError::Refused(refusal)) => assert_eq!(refusal.code, Code::BelowMinima),
+        Err(PartyError::Refused(rejection)) => assert_eq!(rejection.code, Code::BelowMinima),
         other => bail!("{other:?}"),
     }
     Ok(())
@@ -147,12 +147,13 @@ async fn a_manifest_below_a_minimum_is_refused_by_party_and_authority() -> Resul
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_party_that_trusts_two_authorities_joins_no_job_of_one() -> Result<()> {
-    let (one, two) = (Deployment::with(&[Minima::default()]).await?, Deployment::start().await?);
+    let (one, two) =
+        (Deployment::with(&[AcceptanceMinimums::default()]).await?, Deployment::start().await?);
     let job = one.create(&spec(4, 3, 8, 1)).await?;
     let mut config = one.config("p0")?;
     config.authorities.push(two.authorities[1].url());
     match one.connect(config).await?.join(job).await {
-        Err(PartyError::Refused(refusal)) => assert_eq!(refusal.code, Code::BelowMinima),
+        Err(PartyError::Refused(rejection)) => assert_eq!(rejection.code, Code::BelowMinima),
         other => bail!("{other:?}"),
     }
     Ok(())

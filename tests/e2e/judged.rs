@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::learn::data::{Dataset, Table};
-use quorate_client::learn::evaluate::{counts, wanted::Apart};
+use quorate_client::learn::evaluate::{counts, wanted::GroupingRule};
 use quorate_client::trainer::CsvTrainer;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::round::aggregator::Outcome;
@@ -36,7 +36,7 @@ async fn banks_judge_a_model_and_show_no_count_of_theirs() -> Result<()> {
         column("sex", ColumnKind::Category { levels: vec!["f".into(), "m".into()] }),
     ];
     let schema = Schema { columns, target: "late".into(), classes: vec!["0".into(), "1".into()] };
-    let apart = Apart { by: Vec::new(), groups: vec!["sex".into()] };
+    let apart = GroupingRule { by: Vec::new(), groups: vec!["sex".into()] };
     let workload = apart.of_scores(schema, "score")?;
     let Workload::Evaluate(spec) = &workload else { unreachable!() };
     let counted = |text: &str| -> Result<Vec<i64>> {

@@ -5,7 +5,7 @@ mod boost;
 mod budget;
 mod by_name;
 mod companions;
-mod counted;
+mod differencing_guard;
 mod endings;
 mod fit;
 mod harness;

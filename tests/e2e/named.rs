@@ -4,7 +4,7 @@ use anyhow::Result;
 use quorate_client::api::{AggregatorInfo, AuthorityInfo, JobSpec};
 use quorate_client::party::PartyError;
 use quorate_protocols::job::JobPackage;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::encode;
 use quorate_protocols::workload::{Column, ColumnKind, Schema, StatsSpec, Workload};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -71,10 +71,12 @@ async fn a_party_joins_no_job_that_names_a_customer() -> Result<()> {
     assert_eq!(party.manifest(job).await?, manifest);
     for refused in [party.join(job).await, party.enter(job).await, party.may_join(&manifest).await]
     {
-        let Err(PartyError::Refused(refusal)) = refused else { panic!("{refused:?}") };
-        assert_eq!(refusal.code, Code::BadManifest);
-        assert!(refusal.detail.contains("column \"payee\": value 1 of 1 in the schema is an IBAN"));
-        assert!(!refusal.detail.contains(IBAN));
+        let Err(PartyError::Refused(rejection)) = refused else { panic!("{refused:?}") };
+        assert_eq!(rejection.code, Code::BadManifest);
+        assert!(
+            rejection.detail.contains("column \"payee\": value 1 of 1 in the schema is an IBAN")
+        );
+        assert!(!rejection.detail.contains(IBAN));
     }
     Ok(())
 }

@@ -10,30 +10,31 @@ use quorate_client::party::{
 };
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::bank_name;
-use quorate_client::payments::generate::{Payments, PaymentsSpec};
+use quorate_client::payments::generate::{PaymentsSpec, SyntheticPayments};
 use quorate_client::payments::record::{AccountRow, Payment};
 use quorate_client::payments::replay::{repeat, result_hash};
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::job::Minima;
+use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::policy::{Mechanism, Unit};
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{PaymentsJobSpec, QueryLimits, Workload};
 use tokio::task::JoinHandle;
 
-use crate::harness::{Answered, Deployment, PATIENCE, name, until};
+use crate::harness::{Deployment, HttpAnswer, PATIENCE, name, until};
 use crate::sight::{bytes_under, holds, tapped};
 
 /// Generated payments with their banks' accounts.
-struct Data {
+struct PaymentsData {
     payments: Vec<Payment>,
     accounts: BTreeMap<Name, Vec<AccountRow>>,
 }
 
-impl Data {
+impl PaymentsData {
     fn new(banks: u32, rows: u64) -> Result<Self> {
-        let source = Payments::new(PaymentsSpec { rows, banks, seed: 3, anomaly_rate: 0.1 })?;
+        let source =
+            SyntheticPayments::new(PaymentsSpec { rows, banks, seed: 3, anomaly_rate: 0.1 })?;
         let accounts = source.banks().map(|(bank, rows)| Ok((bank_name(&bank)?, rows)));
         let accounts = accounts.collect::<Result<_>>()?;
         let payments = source.days().flatten().map(|(payment, _)| payment).collect();
@@ -90,7 +91,7 @@ impl Data {
     }
 }
 
-type Running = JoinHandle<Result<PaymentsFinished, PartyError>>;
+type PaymentsTask = JoinHandle<Result<PaymentsFinished, PartyError>>;
 
 /// Starts a party; `via` is where it reaches the aggregator.
 async fn start(
@@ -99,7 +100,7 @@ async fn start(
     job: Hash,
     party: &Name,
     part: PaymentsPart,
-) -> Result<Running> {
+) -> Result<PaymentsTask> {
     let mut config: PartyConfig = world.config(party.as_str())?;
     config.replayable = true;
     if let Some(via) = via {
@@ -109,15 +110,15 @@ async fn start(
     Ok(tokio::spawn(async move { connected.run_payments(job, part).await }))
 }
 
-fn bank_part(data: &Data, bank: &Name) -> PaymentsPart {
+fn bank_part(data: &PaymentsData, bank: &Name) -> PaymentsPart {
     PaymentsPart::Bank(AccountBook::new(&data.accounts[bank]))
 }
 
-fn network_part(data: &Data, score: usize) -> PaymentsPart {
+fn network_part(data: &PaymentsData, score: usize) -> PaymentsPart {
     PaymentsPart::Network(NetworkTask { payments: data.payments.clone(), score })
 }
 
-async fn ended(running: Running) -> Result<PaymentsFinished> {
+async fn ended(running: PaymentsTask) -> Result<PaymentsFinished> {
     Ok(tokio::time::timeout(PATIENCE, running).await???)
 }
 
@@ -130,7 +131,7 @@ fn found<'a>(bytes: &[u8], canaries: &'a [String]) -> Vec<&'a String> {
 /// on the way; and no account, name or address is in a service's store or log, nor on the wire.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn payments_are_scored_as_in_the_clear_and_no_service_sees_an_account() -> Result<()> {
-    let data = Data::new(3, 300)?;
+    let data = PaymentsData::new(3, 300)?;
     let mut world = Deployment::one(None).await?;
     let (spec, via) = (data.spec(), tapped(world.aggregator.addr()).await?);
     let job = world.create(&data.job(spec.clone())).await?;
@@ -157,7 +158,7 @@ async fn payments_are_scored_as_in_the_clear_and_no_service_sees_an_account() ->
     world.authorities[0].restart().await?;
     let running = start(&world, Some(&via.0), job, &network, network_part(&data, 20)).await?;
     let first = data.accounts.keys().next().context("a bank")?;
-    let killed: Running = banks.remove(0);
+    let killed: PaymentsTask = banks.remove(0);
     killed.abort();
     let _ = killed.await;
     banks.push(start(&world, Some(&via.0), job, first, bank_part(&data, first)).await?);
@@ -207,10 +208,10 @@ async fn payments_are_scored_as_in_the_clear_and_no_service_sees_an_account() ->
     Ok(())
 }
 
-/// An authority that comes back with higher minima answers no further letter: the job ends with its reason.
+/// An authority that comes back with higher minimums answers no further letter: the job ends with its reason.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn raised_minima_end_a_running_payments_job() -> Result<()> {
-    let data = Data::new(3, 200)?;
+    let data = PaymentsData::new(3, 200)?;
     let mut world = Deployment::one(None).await?;
     let job = world.create(&data.job(data.spec())).await?;
     let mut banks = Vec::new();
@@ -222,11 +223,11 @@ async fn raised_minima_end_a_running_payments_job() -> Result<()> {
     until(async || world.count("letters.carried").await.is_ok_and(|count| count == 1)).await?;
     running.abort();
     let _ = running.await;
-    let raised = Minima { k_min: 9, ..Minima::default() };
+    let raised = AcceptanceMinimums { k_min: 9, ..AcceptanceMinimums::default() };
     world.authorities[0].restart_with(raised).await?;
     let running = start(&world, None, job, &network, network_part(&data, 5)).await?;
     match tokio::time::timeout(PATIENCE, running).await?? {
-        Err(PartyError::Refused(refusal)) => assert_eq!(refusal.code, Code::BelowMinima),
+        Err(PartyError::Refused(rejection)) => assert_eq!(rejection.code, Code::BelowMinima),
         other => bail!("{:?}", other.map(|finished| finished.outcome)),
     }
     for bank in banks {
@@ -239,7 +240,7 @@ async fn raised_minima_end_a_running_payments_job() -> Result<()> {
 /// In a strict job no count is opened, and scores are those of the pooled rule in the clear.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_strict_job_scores_without_opening_a_leaf() -> Result<()> {
-    let data = Data::new(3, 300)?;
+    let data = PaymentsData::new(3, 300)?;
     let world = Deployment::one(None).await?;
     let spec = PaymentsJobSpec { strict: true, ..data.spec() };
     let job = world.create(&data.job(spec.clone())).await?;
@@ -267,7 +268,7 @@ async fn a_strict_job_scores_without_opening_a_leaf() -> Result<()> {
     // The authority hears of the end: evidence and its share of the key leave its disk.
     let over = async || {
         let facts = world.facts(&world.authorities[0]).await.unwrap_or_default();
-        facts.iter().filter(|fact| fact["predicate"] == "job.over").count() == 1
+        facts.iter().filter(|audit_event| audit_event["predicate"] == "job.over").count() == 1
     };
     until(over).await?;
     let erased = async || {
@@ -283,12 +284,12 @@ async fn a_strict_job_scores_without_opening_a_leaf() -> Result<()> {
 /// in the clear without it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bank_that_is_lost_is_left_out() -> Result<()> {
-    let data = Data::new(4, 200)?;
+    let data = PaymentsData::new(4, 200)?;
     let world = Deployment::one(None).await?;
     let spec = data.spec();
     let job = JobSpec { collect_seconds: 3.0, ..data.job(spec.clone()) };
     let job = world.create(&job).await?;
-    let mut banks: BTreeMap<Name, Running> = BTreeMap::new();
+    let mut banks: BTreeMap<Name, PaymentsTask> = BTreeMap::new();
     for bank in data.accounts.keys() {
         banks.insert(bank.clone(), start(&world, None, job, bank, bank_part(&data, bank)).await?);
     }
@@ -314,7 +315,7 @@ async fn a_bank_that_is_lost_is_left_out() -> Result<()> {
 /// nothing, and the network says why.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_spent_budget_opens_nothing() -> Result<()> {
-    let data = Data::new(3, 100)?;
+    let data = PaymentsData::new(3, 100)?;
     let world = Deployment::one(Some(0.5)).await?;
     let mut job = data.job(data.spec());
     job.privacy = Some(PrivacyTable {
@@ -334,13 +335,13 @@ async fn a_spent_budget_opens_nothing() -> Result<()> {
     let running = start(&world, None, job, &name("network"), network_part(&data, 5)).await?;
     let error = tokio::time::timeout(PATIENCE, running).await??.unwrap_err();
     ensure!(
-        matches!(&error, PartyError::Refused(refusal) if refusal.code == Code::BudgetSpent),
+        matches!(&error, PartyError::Refused(rejection) if rejection.code == Code::BudgetSpent),
         "{error}"
     );
     for bank in banks {
         let outcome = ended(bank).await?.outcome;
         ensure!(
-            matches!(&outcome, Outcome::Failed(refusal) if refusal.code == Code::BudgetSpent),
+            matches!(&outcome, Outcome::Failed(rejection) if rejection.code == Code::BudgetSpent),
             "{outcome:?}"
         );
     }
@@ -352,11 +353,11 @@ async fn a_spent_budget_opens_nothing() -> Result<()> {
 async fn letters_of_strangers_are_refused() -> Result<()> {
     use quorate_crypto::keys::Identity;
     use quorate_protocols::pv4fad::Envelope;
-    use quorate_protocols::pv4fad::letters::{Close, PaymentsMessage};
+    use quorate_protocols::pv4fad::relay::{Close, PaymentsMessage};
     use quorate_protocols::round::messages::Message;
     use quorate_protocols::wire::Signed;
 
-    let data = Data::new(3, 100)?;
+    let data = PaymentsData::new(3, 100)?;
     let world = Deployment::one(None).await?;
     let job = world.create(&data.job(data.spec())).await?;
     let keys = Identity::from_bytes(&[9; 64]);
@@ -367,12 +368,12 @@ async fn letters_of_strangers_are_refused() -> Result<()> {
     let url = format!("{}/v1/jobs/{job}/payments", world.aggregator.url());
     for message in [&letter, &close] {
         let body = Message::Payments(message.clone()).to_wire();
-        assert_eq!(Answered::post(url.clone(), body).await?.code(), "WRONG_STATE");
+        assert_eq!(HttpAnswer::post(url.clone(), body).await?.code(), "WRONG_STATE");
     }
     let body = Message::Payments(letter.clone()).to_wire();
     let unknown = format!("{}/v1/jobs/{}/payments", world.aggregator.url(), Hash([3; 32]));
-    assert_eq!(Answered::post(unknown, body.clone()).await?.code(), "UNKNOWN_JOB");
-    assert_eq!(Answered::post(url.clone(), body[..40].to_vec()).await?.code(), "MALFORMED");
+    assert_eq!(HttpAnswer::post(unknown, body.clone()).await?.code(), "UNKNOWN_JOB");
+    assert_eq!(HttpAnswer::post(url.clone(), body[..40].to_vec()).await?.code(), "MALFORMED");
     // Once it is made.
     let mut banks = Vec::new();
     for bank in data.accounts.keys() {
@@ -382,11 +383,11 @@ async fn letters_of_strangers_are_refused() -> Result<()> {
     until(async || world.count("letters.carried").await.is_ok_and(|count| count == 1)).await?;
     for message in [&letter, &close] {
         let body = Message::Payments(message.clone()).to_wire();
-        let code = Answered::post(url.clone(), body).await?.code();
+        let code = HttpAnswer::post(url.clone(), body).await?.code();
         ensure!(code == "BAD_SIGNATURE" || code == "WRONG_STATE", "{code}");
     }
     let authority = format!("{}/v1/jobs/{job}/payments", world.authorities[0].url());
-    assert_eq!(Answered::post(authority, body).await?.code(), "BAD_SIGNATURE");
+    assert_eq!(HttpAnswer::post(authority, body).await?.code(), "BAD_SIGNATURE");
     let finished = ended(running).await?;
     ensure!(finished.outcome == Outcome::Done, "{:?}", finished.outcome);
     for bank in banks {

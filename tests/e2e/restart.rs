@@ -3,14 +3,14 @@
 use anyhow::Result;
 use quorate_client::api::{JobOutcome, JobStatus};
 
-use crate::harness::{Deployment, Gate, all_equal, check_exact, spec, until};
+use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, spec, until};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_service_restarts_in_the_middle_and_no_sum_is_lost() -> Result<()> {
     const DIM: u64 = 300_000;
     let mut world = Deployment::start().await?;
     let job = world.create(&spec(4, 4, DIM, 4)).await?;
-    let gates: Vec<Gate> = (0..4).map(|_| Gate::default()).collect();
+    let gates: Vec<TrainingGate> = (0..4).map(|_| TrainingGate::default()).collect();
     let mut running = Vec::new();
     for party in ["p0", "p1", "p2", "p3"] {
         let gates = gates.clone();
@@ -50,7 +50,8 @@ async fn every_service_restarts_in_the_middle_and_no_sum_is_lost() -> Result<()>
     // One key per label and one opened attempt per round, whatever was repeated.
     for authority in &world.authorities {
         let facts = world.facts(authority).await?;
-        let released = facts.iter().filter(|fact| fact["predicate"] == "key.released");
+        let released =
+            facts.iter().filter(|audit_event| audit_event["predicate"] == "key.released");
         assert_eq!(released.count(), 4);
     }
     assert_eq!(world.count("round.result").await?, 4);

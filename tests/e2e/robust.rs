@@ -17,9 +17,9 @@ use crate::endings::training;
 use crate::harness::{Deployment, PATIENCE, name};
 
 /// Trains as all do, and sends weights that would ruin any mean.
-struct Liar(CsvTrainer);
+struct PoisoningTrainer(CsvTrainer);
 
-impl LocalTraining for Liar {
+impl LocalTraining for PoisoningTrainer {
     fn contribution(
         &mut self,
         job: &Manifest,
@@ -54,7 +54,7 @@ async fn a_lying_party_in_one_of_three_groups_does_not_decide_the_model() -> Res
         let (connected, trainer) = (world.party(&id).await?, CsvTrainer::new(name(&id), path));
         running.push(tokio::spawn(async move {
             if party == 0 {
-                connected.run(job, Liar(trainer)).await
+                connected.run(job, PoisoningTrainer(trainer)).await
             } else {
                 connected.run(job, trainer).await
             }

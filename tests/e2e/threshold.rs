@@ -4,7 +4,7 @@ use anyhow::{Result, bail, ensure};
 use quorate_client::api::{JobOutcome, JobSpec, ThresholdTable};
 use quorate_crypto::merkle::Hash;
 
-use crate::harness::{Deployment, Gate, all_equal, check_exact, spec, until};
+use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, spec, until};
 
 const PARTIES: [&str; 4] = ["p0", "p1", "p2", "p3"];
 const DIM: u64 = 6;
@@ -49,7 +49,7 @@ async fn holders_and_the_authority_open_exact_sums() -> Result<()> {
 async fn another_holder_steps_in_for_one_that_vanished() -> Result<()> {
     let world = Deployment::one(None).await?;
     let job = world.create(&elgamal(4, 1, 4, 2)).await?;
-    let last = Gate::default();
+    let last = TrainingGate::default();
     let mut running = Vec::new();
     for party in PARTIES {
         let last = last.clone();
@@ -78,7 +78,7 @@ async fn another_holder_steps_in_for_one_that_vanished() -> Result<()> {
 async fn services_die_in_every_phase_and_no_sum_is_lost() -> Result<()> {
     let mut world = Deployment::one(None).await?;
     let job = world.create(&elgamal(4, 3, 3, 2)).await?;
-    let gates: Vec<Gate> = (0..3).map(|_| Gate::default()).collect();
+    let gates: Vec<TrainingGate> = (0..3).map(|_| TrainingGate::default()).collect();
     let mut running = Vec::new();
     for party in &PARTIES[..3] {
         let gates = gates.clone();
@@ -102,7 +102,8 @@ async fn services_die_in_every_phase_and_no_sum_is_lost() -> Result<()> {
     check_exact(&all_equal(running).await?, 3, DIM, 4)?;
     // One answer per round, whatever was repeated.
     let facts = world.facts(&world.authorities[0]).await?;
-    let count = |what: &str| facts.iter().filter(|fact| fact["predicate"] == what).count();
+    let count =
+        |what: &str| facts.iter().filter(|audit_event| audit_event["predicate"] == what).count();
     assert_eq!((count("key.made"), count("key.released")), (1, 3));
     assert_eq!(world.count("round.result").await?, 3);
     Ok(())
@@ -130,7 +131,7 @@ async fn a_dealt_paillier_key_opens_exact_sums_after_a_restart_of_its_dealer() -
     let mut world = Deployment::one(None).await?;
     let scheme = "paillier-512-insecure".to_owned();
     let job = world.create(&JobSpec { scheme, ..elgamal(3, 2, 3, 2) }).await?;
-    let gate = Gate::default();
+    let gate = TrainingGate::default();
     let mut running = Vec::new();
     for party in &PARTIES[..3] {
         let gate = gate.clone();
@@ -148,12 +149,15 @@ async fn a_dealt_paillier_key_opens_exact_sums_after_a_restart_of_its_dealer() -
     assert_eq!(status.outcome, Some(JobOutcome::Done));
     assert_eq!(world.count("share.held").await?, 4, "T shares for each of two rounds");
     let facts = world.facts(&world.authorities[0]).await?;
-    assert_eq!(facts.iter().filter(|fact| fact["predicate"] == "key.made").count(), 1);
+    assert_eq!(
+        facts.iter().filter(|audit_event| audit_event["predicate"] == "key.made").count(),
+        1
+    );
     ensure!(world.records(0, "key-secret").await?.is_empty(), "the share outlived its job");
     Ok(())
 }
 
-fn pass(gates: &[Gate], round: u32) -> Result<()> {
+fn pass(gates: &[TrainingGate], round: u32) -> Result<()> {
     gates[usize::try_from(round)?].pass();
     Ok(())
 }

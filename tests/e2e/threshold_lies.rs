@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use quorate_client::api::{AuthorityInfo, PartyView};
-use quorate_client::bulk::Opening;
+use quorate_client::blob::UploadStart;
 use quorate_client::clock::now_ms;
 use quorate_client::identity::StoredIdentity;
 use quorate_client::vectors::key_post;
@@ -16,14 +16,14 @@ use quorate_protocols::job::{JobPackage, Manifest, RosterEntry, roster_root};
 use quorate_protocols::round::STEP_SUBMIT;
 use quorate_protocols::round::keying::{JobKey, Keying, PostWork};
 use quorate_protocols::round::messages::{
-    BulkRef, Freeze, Join, KeyCall, KeyPosted, KeyRequest, Message, PromiseRequest, RoundFields,
+    BlobRef, Freeze, Join, KeyCall, KeyPosted, KeyRequest, Message, PrepareRequest, RoundFields,
     RoundOpen, reply_binding,
 };
 use quorate_protocols::wire::{Name, Signed, decode};
 use quorate_protocols::workload::Purpose;
 
 use crate::harness::{
-    Answered, Deployment, Gate, all_equal, check_exact, logged, name, until, vector,
+    Deployment, HttpAnswer, TrainingGate, all_equal, check_exact, logged, name, until, vector,
 };
 use crate::hostile::RawParty;
 use crate::threshold::elgamal;
@@ -56,7 +56,7 @@ impl Sender {
         let certificates = vec![party.enrol(&world.authorities[0].url()).await?];
         let join = Join { manifest: job, entry: party.entry.clone(), certificates };
         let join = Signed::sign(join, &party.keys.identity).signed().clone();
-        let answer = Answered::post(format!("{base}/parties"), Message::Join(join).to_wire());
+        let answer = HttpAnswer::post(format!("{base}/parties"), Message::Join(join).to_wire());
         assert_eq!(answer.await?.status, 204);
         Ok((party, base, package.manifest))
     }
@@ -92,20 +92,20 @@ impl Sender {
     }
 
     /// Uploads a reply whole and asks for its receipt.
-    async fn submit(&self, reply: &[u8]) -> Result<Answered> {
+    async fn submit(&self, reply: &[u8]) -> Result<HttpAnswer> {
         let leaf = leaf_hash(reply);
-        let ciphertext = BulkRef { len: reply.len() as u64, root: root(&[leaf]) };
+        let ciphertext = BlobRef { len: reply.len() as u64, root: root(&[leaf]) };
         let header = self.party.header(&self.manifest, self.label, ciphertext);
-        let opening = Opening { header: header.to_wire(), leaves: leaf.0.to_vec() }.encode()?;
-        let answer = Answered::post(self.place(), opening).await?;
+        let opening = UploadStart { header: header.to_wire(), leaves: leaf.0.to_vec() }.encode()?;
+        let answer = HttpAnswer::post(self.place(), opening).await?;
         ensure!(answer.status == 200, "{}", answer.code());
         let put = reqwest::Client::new().put(format!("{}/chunks/0", self.place()));
-        ensure!(Answered::of(put.body(reply.to_vec())).await?.status == 204);
-        Answered::post(format!("{}/complete", self.place()), Vec::new()).await
+        ensure!(HttpAnswer::of(put.body(reply.to_vec())).await?.status == 204);
+        HttpAnswer::post(format!("{}/complete", self.place()), Vec::new()).await
     }
 
-    async fn get(&self, what: &str) -> Result<Answered> {
-        Answered::of(reqwest::Client::new().get(format!("{}/{what}", self.place()))).await
+    async fn get(&self, what: &str) -> Result<HttpAnswer> {
+        HttpAnswer::of(reqwest::Client::new().get(format!("{}/{what}", self.place()))).await
     }
 }
 
@@ -115,7 +115,7 @@ async fn a_wrong_reply_names_its_sender_who_may_send_a_right_one() -> Result<()>
     let job = world.create(&elgamal(4, 1, 3, 2)).await?;
     // The liar is last by name, so the holders are the others.
     let joined = Sender::join(&world, job, "p3").await?;
-    let others = Gate::default();
+    let others = TrainingGate::default();
     let mut running = Vec::new();
     for party in ["p0", "p1", "p2"] {
         let others = others.clone();
@@ -144,7 +144,7 @@ async fn a_wrong_reply_names_its_sender_who_may_send_a_right_one() -> Result<()>
     ensure!(logged(&world.aggregator.url(), "BAD_CT").await?);
     let receipt = sender.submit(&right).await?;
     ensure!(matches!(Message::from_wire(&receipt.body)?, Message::Receipt(_)));
-    let again = Answered::post(format!("{}/complete", sender.place()), Vec::new()).await?;
+    let again = HttpAnswer::post(format!("{}/complete", sender.place()), Vec::new()).await?;
     assert_eq!(again.body, receipt.body);
     // While the round is open, nobody reads another's reply.
     for what in ["leaves", "chunks/0"] {
@@ -155,7 +155,7 @@ async fn a_wrong_reply_names_its_sender_who_may_send_a_right_one() -> Result<()>
 }
 
 /// The test in the role of the aggregator, with a complete threshold key.
-struct Liar {
+struct LyingThresholdAggregator {
     keys: StoredIdentity,
     manifest: Arc<Manifest>,
     parties: Vec<RawParty>,
@@ -163,7 +163,7 @@ struct Liar {
     key: JobKey,
 }
 
-impl Liar {
+impl LyingThresholdAggregator {
     async fn start(world: &Deployment) -> Result<Self> {
         let url = world.authorities[0].url();
         let keys = StoredIdentity::generate(0);
@@ -177,13 +177,13 @@ impl Liar {
             party.enrol(&url).await?;
         }
         let register = Message::Register(Box::new((*manifest).clone())).to_wire();
-        let answer = Answered::post(format!("{url}/v1/jobs"), register).await?;
+        let answer = HttpAnswer::post(format!("{url}/v1/jobs"), register).await?;
         ensure!(matches!(Message::from_wire(&answer.body)?, Message::Approval(_)));
         let key = make_key(&url, &keys, &manifest, &parties).await?;
         Ok(Self { keys, manifest, parties, url, key })
     }
 
-    fn request(&self, members: usize, key: Hash) -> (PromiseRequest, Label) {
+    fn request(&self, members: usize, key: Hash) -> (PrepareRequest, Label) {
         let roster: Vec<RosterEntry> = self.parties.iter().map(|p| p.entry.clone()).collect();
         let payload = self.manifest.payload(0).unwrap();
         let fields = RoundFields {
@@ -203,18 +203,18 @@ impl Liar {
         let open = RoundOpen { fields, roster, deadline_ms, tombstones: Vec::new() };
         let open = Signed::sign(open, &self.keys.identity).signed().clone();
         let len = self.manifest.step_bytes(0, STEP_SUBMIT).unwrap();
-        let ciphertext = BulkRef { len, root: Hash([9; 32]) };
+        let ciphertext = BlobRef { len, root: Hash([9; 32]) };
         let header = |party: &RawParty| party.header(&self.manifest, label, ciphertext);
         let members: Vec<_> = self.parties[..members].iter().map(header).collect();
         let y = (0..self.parties.len()).map(|i| u8::from(i < members.len())).collect();
         let freeze = Freeze { open, members, log_proof: Vec::new() };
         let freeze = Signed::sign(freeze, &self.keys.identity).signed().clone();
-        (PromiseRequest { freeze, y }, label)
+        (PrepareRequest { freeze, y }, label)
     }
 
-    async fn ask(&self, what: &str, message: Message) -> Result<Answered> {
+    async fn ask(&self, what: &str, message: Message) -> Result<HttpAnswer> {
         let url = format!("{}/v1/jobs/{}/{what}", self.url, self.manifest.hash());
-        Answered::post(url, message.to_wire()).await
+        HttpAnswer::post(url, message.to_wire()).await
     }
 }
 
@@ -233,7 +233,7 @@ async fn make_key(
     let scheme = manifest.threshold_scheme()?;
     let ask = format!("{url}/v1/jobs/{}/key-posts", manifest.hash());
     let ask = |keying: &Keying| {
-        Answered::post(ask.clone(), Message::KeyAsk(Box::new(keying.transcript())).to_wire())
+        HttpAnswer::post(ask.clone(), Message::KeyAsk(Box::new(keying.transcript())).to_wire())
     };
     assert_eq!(ask(&keying).await?.code(), "OUT_OF_ORDER", "the holders have not posted");
     while let Some((step, waits)) = keying.waits_for(scheme) {
@@ -268,7 +268,7 @@ async fn make_key(
 #[tokio::test(flavor = "multi_thread")]
 async fn an_authority_opens_one_set_of_a_round_and_fetches_only_where_it_was_told() -> Result<()> {
     let world = Deployment::one(None).await?;
-    let liar = Liar::start(&world).await?;
+    let liar = LyingThresholdAggregator::start(&world).await?;
     let promise = async |members: usize, key: Hash| {
         liar.ask("promises", Message::PromiseRequest(liar.request(members, key).0)).await
     };
@@ -291,7 +291,7 @@ async fn an_authority_opens_one_set_of_a_round_and_fetches_only_where_it_was_tol
     let answer = liar.ask("keys", Message::KeyRequest(request)).await?;
     assert_eq!((answer.code().as_str(), answer.status), ("UNAVAILABLE", 503));
     let bytes = format!("{}/v1/jobs/{manifest}/keys/{label:?}/leaves", liar.url);
-    let bytes = Answered::of(reqwest::Client::new().get(bytes)).await?;
+    let bytes = HttpAnswer::of(reqwest::Client::new().get(bytes)).await?;
     assert_eq!(bytes.code(), "UNKNOWN_ROUND");
     // A later call would make another key, under which the round could be opened again.
     let holders = liar.parties[..3].iter().map(|p| p.entry.clone()).collect();

@@ -4,9 +4,9 @@
 use std::sync::{Arc, Mutex};
 
 use anyhow::{Context as _, Result, ensure};
+use quorate_client::accountant::Accountant;
 use quorate_client::api::{FrozenRound, JobSpec, PrivacyTable};
 use quorate_client::clock::noise_rng;
-use quorate_client::ledger::Ledgers;
 use quorate_client::party::{DEFAULT_DATA_SET, PartyEvent, SumResult};
 use quorate_client::store::Store;
 use quorate_crypto::merkle::Hash;
@@ -15,7 +15,7 @@ use quorate_protocols::policy::noise::{add_share, round_scale};
 use quorate_protocols::policy::{Mechanism, Spent, Unit};
 use quorate_protocols::wire::decode;
 
-use crate::harness::{Deployment, Gate, all_equal, name, unlocked, until, vector};
+use crate::harness::{Deployment, TrainingGate, all_equal, name, unlocked, until, vector};
 use crate::threshold::elgamal;
 
 const PARTIES: [&str; 4] = ["p0", "p1", "p2", "p3"];
@@ -75,7 +75,7 @@ async fn account(world: &Deployment, party: &str) -> Result<Vec<Spent>> {
     let folder = world.config(party)?.store;
     unlocked(&folder).await?;
     let store = Store::open(&folder).await?;
-    let spent = Ledgers::spent(&store, 1e-6).await?;
+    let spent = Accountant::spent(&store, 1e-6).await?;
     store.close().await;
     Ok(spent)
 }
@@ -84,7 +84,7 @@ async fn account(world: &Deployment, party: &str) -> Result<Vec<Spent>> {
 async fn noise_is_that_of_the_members(mechanism: Mechanism) -> Result<()> {
     let world = Deployment::one(None).await?;
     let job = world.create(&noised(mechanism)).await?;
-    let late = Gate::default();
+    let late = TrainingGate::default();
     let shared: Arc<Mutex<Vec<(u32, &str)>>> = Arc::default();
     let mut running = Vec::new();
     for party in PARTIES {

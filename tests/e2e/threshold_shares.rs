@@ -13,12 +13,12 @@ use quorate_crypto::threshold::{KeyPost, KeySecret};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::round::keying::{JobKey, Keying, PostWork};
 use quorate_protocols::round::messages::{
-    BulkRef, KeyPosted, Message, Partial, ShareAsk, request_hash, y_hash,
+    BlobRef, KeyPosted, Message, Partial, ShareAsk, request_hash, y_hash,
 };
 use quorate_protocols::wire::{Signed, decode};
 use serde_json::{Value, json};
 
-use crate::harness::{Answered, Deployment, all_equal, check_exact, until};
+use crate::harness::{Deployment, HttpAnswer, all_equal, check_exact, until};
 use crate::hostile::RawParty;
 use crate::threshold::elgamal;
 use crate::threshold_lies::Sender;
@@ -67,7 +67,7 @@ impl Holder {
                     let post = KeyPosted { call, from: from.clone(), seen, post };
                     let post = Message::KeyPost(Signed::sign(post, identity).signed().clone());
                     let url = format!("{}/key-posts", self.base);
-                    let answer = Answered::post(url, post.to_wire()).await?;
+                    let answer = HttpAnswer::post(url, post.to_wire()).await?;
                     ensure!(answer.status == 204, "{}", answer.code());
                 }
             }
@@ -104,7 +104,7 @@ impl Holder {
     }
 
     /// Sends `sent` as the share that this holder signed as `signed`.
-    async fn send(&self, ask: &ShareAsk, signed: &[u8], sent: Vec<u8>) -> Result<Answered> {
+    async fn send(&self, ask: &ShareAsk, signed: &[u8], sent: Vec<u8>) -> Result<HttpAnswer> {
         let freeze = ask.freeze.peek()?;
         let open = freeze.open.peek()?;
         let label = open.fields.label(&self.manifest);
@@ -116,19 +116,19 @@ impl Holder {
             holder: self.party.entry.party.clone(),
             label,
             request: request_hash(&label, &ask.freeze.hash(), &y_hash(&y)),
-            partial: BulkRef { len: signed.len() as u64, root: root(&[leaf_hash(signed)]) },
+            partial: BlobRef { len: signed.len() as u64, root: root(&[leaf_hash(signed)]) },
         };
         let partial = Signed::sign(partial, &self.party.keys.identity).signed().clone();
         let message = Message::Partial(partial, sent).to_wire();
-        Answered::post(format!("{}/shares", self.base), message).await
+        HttpAnswer::post(format!("{}/shares", self.base), message).await
     }
 }
 
 /// The bodies of the aggregator's facts that say `what`.
 async fn bodies(world: &Deployment, what: &str) -> Result<Vec<Value>> {
     let facts = world.facts(&world.aggregator).await?;
-    let of_kind = facts.into_iter().filter(|fact| fact["predicate"] == what);
-    Ok(of_kind.map(|fact| fact["body"].clone()).collect())
+    let of_kind = facts.into_iter().filter(|audit_event| audit_event["predicate"] == what);
+    Ok(of_kind.map(|audit_event| audit_event["body"].clone()).collect())
 }
 
 async fn shares(world: &Deployment, job: Hash) -> Result<ThresholdStatus> {

@@ -4,24 +4,24 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use quorate_client::api::{JobOutcome, JobSpec, PartyView};
-use quorate_client::bulk::{Missing, Opening};
+use quorate_client::blob::{MissingChunks, UploadStart};
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, leaf_hash, root};
 use quorate_crypto::sum::Label;
 use quorate_protocols::job::{JobPackage, Manifest};
 use quorate_protocols::round::STEP_SUBMIT;
-use quorate_protocols::round::messages::{BulkRef, Join, Message, SubmitHeader};
+use quorate_protocols::round::messages::{BlobRef, Join, Message, SubmitHeader};
 use quorate_protocols::wire::{Signed, decode};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use crate::harness::{Answered, Deployment, logged, spec, until};
+use crate::harness::{Deployment, HttpAnswer, logged, spec, until};
 use crate::hostile::RawParty;
 
 /// Coordinates of the job: ciphertexts of three chunks.
 const DIM: u64 = 300_000;
 
 /// A job whose first round is open for three parties that this test plays.
-struct Open {
+struct OpenRoundFixture {
     world: Deployment,
     base: String,
     manifest: Manifest,
@@ -29,7 +29,7 @@ struct Open {
     parties: Vec<RawParty>,
 }
 
-impl Open {
+impl OpenRoundFixture {
     async fn start() -> Result<Self> {
         Self::of(&spec(3, 3, DIM, 1)).await
     }
@@ -52,7 +52,7 @@ impl Open {
             let join = Join { manifest: manifest.hash(), entry, certificates };
             let join = Signed::sign(join, &party.keys.identity).signed().clone();
             let answer =
-                Answered::post(format!("{base}/parties"), Message::Join(join).to_wire()).await?;
+                HttpAnswer::post(format!("{base}/parties"), Message::Join(join).to_wire()).await?;
             ensure!(answer.status == 204, "{}", answer.code());
         }
         let view = reqwest::get(format!("{base}/view?wait_ms=20000")).await?.bytes().await?;
@@ -75,26 +75,26 @@ impl Open {
         chunks: &[Vec<u8>],
     ) -> (Signed<SubmitHeader>, Vec<u8>) {
         let leaves: Vec<Hash> = chunks.iter().map(|chunk| leaf_hash(chunk)).collect();
-        let ciphertext = BulkRef { len, root: root(&leaves) };
+        let ciphertext = BlobRef { len, root: root(&leaves) };
         let header = self.parties[party].header(&self.manifest, self.label, ciphertext);
         let leaves = leaves.iter().flat_map(|leaf| leaf.0).collect();
-        let opening = Opening { header: header.to_wire(), leaves }.encode().unwrap();
+        let opening = UploadStart { header: header.to_wire(), leaves }.encode().unwrap();
         (header, opening)
     }
 
     async fn missing(&self, party: usize) -> Result<Vec<(u64, u64)>> {
         let answer = reqwest::get(format!("{}/missing", self.place(party))).await?;
-        let missing: Missing = answer.error_for_status()?.json().await?;
+        let missing: MissingChunks = answer.error_for_status()?.json().await?;
         Ok(missing.missing)
     }
 
-    async fn put(&self, party: usize, index: usize, chunk: &[u8]) -> Result<Answered> {
+    async fn put(&self, party: usize, index: usize, chunk: &[u8]) -> Result<HttpAnswer> {
         let url = format!("{}/chunks/{index}", self.place(party));
-        Answered::of(reqwest::Client::new().put(url).body(chunk.to_vec())).await
+        HttpAnswer::of(reqwest::Client::new().put(url).body(chunk.to_vec())).await
     }
 
-    async fn complete(&self, party: usize) -> Result<Answered> {
-        Answered::post(format!("{}/complete", self.place(party)), Vec::new()).await
+    async fn complete(&self, party: usize) -> Result<HttpAnswer> {
+        HttpAnswer::post(format!("{}/complete", self.place(party)), Vec::new()).await
     }
 }
 
@@ -122,13 +122,13 @@ fn vector_files(dir: &Path) -> Result<usize> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_is_resumed_after_a_cut_and_a_restart_and_noise_opens_nothing() -> Result<()> {
-    let mut open = Open::start().await?;
+    let mut open = OpenRoundFixture::start().await?;
     let len = open.manifest.step_bytes(0, STEP_SUBMIT)?;
     let parts = chunks(len, 1);
     assert_eq!(parts.len(), 3);
     let (header, opening) = open.opening(0, len, &parts);
-    let answer = Answered::post(open.place(0), opening.clone()).await?;
-    let missing: Missing = serde_json::from_slice(&answer.body)?;
+    let answer = HttpAnswer::post(open.place(0), opening.clone()).await?;
+    let missing: MissingChunks = serde_json::from_slice(&answer.body)?;
     assert_eq!(missing.missing, [(0, 3)]);
     assert_eq!(open.put(0, 1, &parts[1]).await?.status, 204);
     assert_eq!(open.missing(0).await?, [(0, 1), (2, 3)]);
@@ -166,24 +166,24 @@ async fn an_upload_is_resumed_after_a_cut_and_a_restart_and_noise_opens_nothing(
     // A party that opens other bytes before the first are complete is refused: what is there stays.
     let first = chunks(len, 3);
     let (_, opening) = open.opening(1, len, &first);
-    assert_eq!(Answered::post(open.place(1), opening).await?.status, 200);
+    assert_eq!(HttpAnswer::post(open.place(1), opening).await?.status, 200);
     assert_eq!(open.put(1, 0, &first[0]).await?.status, 204);
     let stored = || vector_files(&open.world.aggregator_blobs());
     assert_eq!(stored()?, 2);
     let (_, opening) = open.opening(1, len, &chunks(len, 8));
-    assert_eq!(Answered::post(open.place(1), opening).await?.code(), "DUPLICATE");
+    assert_eq!(HttpAnswer::post(open.place(1), opening).await?.code(), "DUPLICATE");
     assert_eq!(stored()?, 2);
 
     // Other bytes by a party that has a receipt.
     let (_, other) = open.opening(0, len, &chunks(len, 2));
-    assert_eq!(Answered::post(open.place(0), other).await?.code(), "DUPLICATE");
+    assert_eq!(HttpAnswer::post(open.place(0), other).await?.code(), "DUPLICATE");
     ensure!(logged(&open.world.aggregator.url(), "DUPLICATE").await?);
 
     // The others submit noise as well: no legal sum comes of it, and nothing is opened.
     for party in [1, 2] {
         let parts = chunks(len, 3);
         let (_, opening) = open.opening(party, len, &parts);
-        assert_eq!(Answered::post(open.place(party), opening).await?.status, 200);
+        assert_eq!(HttpAnswer::post(open.place(party), opening).await?.status, 200);
         for (index, part) in parts.iter().enumerate() {
             assert_eq!(open.put(party, index, part).await?.status, 204);
         }
@@ -197,20 +197,21 @@ async fn an_upload_is_resumed_after_a_cut_and_a_restart_and_noise_opens_nothing(
     }
     ensure!(logged(&open.world.aggregator.url(), "CHECK_SLOT").await?);
     let leaves =
-        Answered::of(reqwest::Client::new().get(format!("{}/results/0/leaves", open.base)));
+        HttpAnswer::of(reqwest::Client::new().get(format!("{}/results/0/leaves", open.base)));
     assert_eq!(leaves.await?.code(), "UNKNOWN_ROUND");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bytes_that_are_no_group_elements_name_their_party() -> Result<()> {
-    let open = Open::of(&JobSpec { scheme: "ddh-mcfe".to_owned(), ..spec(3, 3, 8, 1) }).await?;
+    let open = OpenRoundFixture::of(&JobSpec { scheme: "ddh-mcfe".to_owned(), ..spec(3, 3, 8, 1) })
+        .await?;
     let len = open.manifest.step_bytes(0, STEP_SUBMIT)?;
     // Zeros are the neutral element's encoding; 255s encode nothing.
     for (party, byte) in [0, 255, 0].into_iter().enumerate() {
         let parts = [vec![byte; usize::try_from(len)?]];
         let (_, opening) = open.opening(party, len, &parts);
-        assert_eq!(Answered::post(open.place(party), opening).await?.status, 200);
+        assert_eq!(HttpAnswer::post(open.place(party), opening).await?.status, 200);
         assert_eq!(open.put(party, 0, &parts[0]).await?.status, 204);
         assert_eq!(open.complete(party).await?.status, 200);
     }
@@ -221,8 +222,8 @@ async fn bytes_that_are_no_group_elements_name_their_party() -> Result<()> {
     let facts = open.world.facts(&open.world.aggregator).await?;
     let named: Vec<_> = facts
         .iter()
-        .filter(|fact| fact["predicate"] == "refused")
-        .map(|fact| fact["body"]["culprits"].to_string())
+        .filter(|audit_event| audit_event["predicate"] == "refused")
+        .map(|audit_event| audit_event["body"]["culprits"].to_string())
         .collect();
     assert_eq!(named, [r#"["party:p1"]"#]);
     Ok(())
@@ -230,12 +231,12 @@ async fn bytes_that_are_no_group_elements_name_their_party() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hostile_openings_are_refused_before_anything_is_stored() -> Result<()> {
-    let open = Open::start().await?;
+    let open = OpenRoundFixture::start().await?;
     let len = open.manifest.step_bytes(0, STEP_SUBMIT)?;
     let parts = chunks(len, 1);
     // 10 GB, declared in a header that is signed and otherwise right.
     let (_, huge) = open.opening(0, 10 << 30, &parts);
-    let answer = Answered::post(open.place(0), huge).await?;
+    let answer = HttpAnswer::post(open.place(0), huge).await?;
     assert_eq!((answer.code().as_str(), answer.status), ("WRONG_LENGTH", 400));
     // 10 GB, declared as the length of the body; the answer comes before any of it is sent.
     let path = open.place(0).replace(&open.world.aggregator.url(), "");
@@ -251,26 +252,26 @@ async fn hostile_openings_are_refused_before_anything_is_stored() -> Result<()> 
     // Leaves that are not those of the signed root.
     let (header, _) = open.opening(0, len, &parts);
     let leaves = (0..96).collect();
-    let opening = Opening { header: header.to_wire(), leaves }.encode()?;
-    assert_eq!(Answered::post(open.place(0), opening).await?.code(), "BULK_WRONG_ROOT");
+    let opening = UploadStart { header: header.to_wire(), leaves }.encode()?;
+    assert_eq!(HttpAnswer::post(open.place(0), opening).await?.code(), "BULK_WRONG_ROOT");
     // One party's header in another party's place, and one whose signature is broken.
     let (header, opening) = open.opening(0, len, &parts);
-    assert_eq!(Answered::post(open.place(1), opening).await?.code(), "WRONG_LABEL");
+    assert_eq!(HttpAnswer::post(open.place(1), opening).await?.code(), "WRONG_LABEL");
     let mut forged = header.to_wire();
     forged[200] ^= 1;
-    let opening = Opening { header: forged, leaves: Vec::new() }.encode()?;
-    assert_eq!(Answered::post(open.place(0), opening).await?.code(), "BAD_SIGNATURE");
+    let opening = UploadStart { header: forged, leaves: Vec::new() }.encode()?;
+    assert_eq!(HttpAnswer::post(open.place(0), opening).await?.code(), "BAD_SIGNATURE");
     // A job and a party that nobody knows.
     let (_, opening) = open.opening(0, len, &parts);
     let job = open.manifest.hash().to_string();
     let unknown = open.place(0).replace(&job, &"ab".repeat(32));
-    assert_eq!(Answered::post(unknown, opening).await?.code(), "UNKNOWN_JOB");
+    assert_eq!(HttpAnswer::post(unknown, opening).await?.code(), "UNKNOWN_JOB");
     let stranger = RawParty::new("p9");
-    let reference = BulkRef { len, root: Hash([1; 32]) };
+    let reference = BlobRef { len, root: Hash([1; 32]) };
     let header = stranger.header(&open.manifest, open.label, reference);
-    let opening = Opening { header: header.to_wire(), leaves: Vec::new() }.encode()?;
+    let opening = UploadStart { header: header.to_wire(), leaves: Vec::new() }.encode()?;
     let place = open.place(0).replace("/p0", "/p9");
-    assert_eq!(Answered::post(place, opening).await?.code(), "UNKNOWN_PARTY");
+    assert_eq!(HttpAnswer::post(place, opening).await?.code(), "UNKNOWN_PARTY");
     assert_eq!(open.put(0, 0, &parts[0]).await?.code(), "UNKNOWN_ROUND");
 
     ensure!(!open.world.aggregator_blobs().join(&job).exists(), "something was stored");

@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use quorate_client::accountant::Accountant;
 use quorate_client::api::{JobOutcome, JobSpec};
 use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
-use quorate_client::ledger::Ledgers;
 use quorate_client::party::{PartyConfig, PartyError, VerticalFinished};
 use quorate_client::store::Store;
 use quorate_client::vertical::block::features;
 use quorate_crypto::dp::account::{epsilon_zcdp, rho_of_sigma, sigma_for_zcdp};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::fedv::linear::FEATURE_BITS;
-use quorate_protocols::job::Minima;
+use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::policy::{OWNER_DELTA, Spent};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{
@@ -108,13 +108,18 @@ fn text(party: usize) -> Result<String> {
     Ok(text)
 }
 
-type Running = JoinHandle<Result<VerticalFinished, PartyError>>;
+type VerticalTask = JoinHandle<Result<VerticalFinished, PartyError>>;
 
-async fn start(world: &Deployment, job: Hash, party: usize) -> Result<Running> {
+async fn start(world: &Deployment, job: Hash, party: usize) -> Result<VerticalTask> {
     start_with(world, job, party, &text(party)?).await
 }
 
-async fn start_with(world: &Deployment, job: Hash, party: usize, text: &str) -> Result<Running> {
+async fn start_with(
+    world: &Deployment,
+    job: Hash,
+    party: usize,
+    text: &str,
+) -> Result<VerticalTask> {
     let connected = world.party(PARTIES[party]).await?;
     let table = Table::parse(text.as_bytes())?;
     Ok(tokio::spawn(async move { connected.run_vertical(job, table).await }))
@@ -164,7 +169,7 @@ fn check(spec: &VerticalSpec, ended: &BTreeMap<usize, VerticalFinished>) -> Resu
     Ok(auc(&scores, &truth))
 }
 
-async fn end(running: Vec<(usize, Running)>) -> Result<BTreeMap<usize, VerticalFinished>> {
+async fn end(running: Vec<(usize, VerticalTask)>) -> Result<BTreeMap<usize, VerticalFinished>> {
     let mut ended = BTreeMap::new();
     for (party, task) in running {
         let finished = tokio::time::timeout(PATIENCE, task).await???;
@@ -268,7 +273,7 @@ async fn label_noise_is_charged_and_a_later_job_past_the_budget_is_refused() -> 
     for (party, accounts) in PARTIES.into_iter().zip([1, 0, 0]) {
         unlocked(&world.config(party)?.store).await?;
         let store = Store::open(&world.config(party)?.store).await?;
-        let own = Ledgers::spent(&store, 1e-6).await?;
+        let own = Accountant::spent(&store, 1e-6).await?;
         store.close().await;
         assert_eq!(own.len(), accounts, "{party}: {own:?}");
         assert!(own.iter().all(|own| own.zcdp == spent[0].zcdp), "{party}: {own:?}");
@@ -281,7 +286,7 @@ async fn label_noise_is_charged_and_a_later_job_past_the_budget_is_refused() -> 
     Ok(())
 }
 
-/// An authority that comes back with higher minima opens no further batch.
+/// An authority that comes back with higher minimums opens no further batch.
 #[tokio::test(flavor = "multi_thread")]
 async fn raised_minima_bind_a_running_vertical_job() -> Result<()> {
     let mut world = Deployment::one(None).await?;
@@ -291,7 +296,7 @@ async fn raised_minima_bind_a_running_vertical_job() -> Result<()> {
         running.push(start(&world, job, party).await?);
     }
     until(async || world.status(job).await.is_ok_and(|status| status.opened >= 1)).await?;
-    let raised = Minima { require_noise: true, ..Minima::default() };
+    let raised = AcceptanceMinimums { require_noise: true, ..AcceptanceMinimums::default() };
     world.authorities[0].restart_with(raised).await?;
     assert_eq!(failed(&world, job).await?, "MANIFEST_BELOW_MINIMA");
     for task in running {

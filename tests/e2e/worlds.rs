@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobOutcome, JobSpec, PrivacyTable};
-use quorate_client::party::{Data, DataSource, PartyConfig};
-use quorate_client::table::{Origin, Table};
+use quorate_client::party::{DataSource, PartyConfig, PartyData};
+use quorate_client::table::{Table, TableOrigin};
 use quorate_client::trainer::{CsvTrainer, LocalTraining as _};
 use quorate_crypto::keys::{ExchangeKey, VerifyKey};
 use quorate_crypto::merkle::Hash;
@@ -202,17 +202,17 @@ async fn seen(world: &Deployment, job: Hash) -> Result<Vec<String>> {
     };
     let mut seen = Vec::new();
     for service in world.authorities.iter().chain([&world.aggregator]) {
-        for fact in world.facts(service).await? {
-            let body = &fact["body"];
+        for audit_event in world.facts(service).await? {
+            let body = &audit_event["body"];
             let is_later = body["round"].as_u64().is_some_and(|round| round > 0);
-            let what = fact["predicate"].as_str().unwrap_or_default();
+            let what = audit_event["predicate"].as_str().unwrap_or_default();
             let note = without_hashes(body["note"].as_str().unwrap_or_default());
             // What follows from the sums: a result, the end of a job, a void sum.
             let follows =
                 ["job.done", "job.converged", "job.failed", "round.result", "round.discarded"];
             let follows = follows.contains(&what) || note.starts_with("check slot");
-            if fact["job"] == job.to_string() && !is_later && !follows {
-                seen.push(format!("{} {what} {} {note}", fact["actor"], body["attempt"]));
+            if audit_event["job"] == job.to_string() && !is_later && !follows {
+                seen.push(format!("{} {what} {} {note}", audit_event["actor"], body["attempt"]));
             }
         }
     }
@@ -252,8 +252,8 @@ async fn run(world: &Deployment, file: &str, spec: &JobSpec, odd: &str) -> Resul
         let config = world.config(&format!("p{number}"))?;
         let party = world.connect(PartyConfig { data_set, ..config }).await?;
         running.push(tokio::spawn(async move {
-            let data = party.bring(job, DataSource::from(Origin::File(path))).await?;
-            let Data::Rounds(trainer) = data else { anyhow::bail!("a table is expected") };
+            let data = party.bring(job, DataSource::from(TableOrigin::File(path))).await?;
+            let PartyData::Rounds(trainer) = data else { anyhow::bail!("a table is expected") };
             // A sum may be void.
             let ended = party.run(job, *trainer).await;
             party.close().await;
@@ -291,7 +291,7 @@ async fn nobody_sees_in_which_of_two_worlds_a_party_lives() -> Result<()> {
 /// The contributions of a table to the first rounds of a job, each from the state that `sums` have led to.
 fn given(job: &Manifest, text: &str, states: &[ModelState]) -> Result<Vec<(u64, Vec<i64>)>> {
     let bytes = text.as_bytes().to_vec();
-    let origin = Origin::Program(Arc::new(move |options| Table::parse_with(&bytes, options)));
+    let origin = TableOrigin::Program(Arc::new(move |options| Table::parse_with(&bytes, options)));
     let mut trainer = CsvTrainer::of(name("p"), origin);
     let rounds = (0..).zip(states).map(|(round, state)| {
         let given = trainer.contribution(job, round, state)?;

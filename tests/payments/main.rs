@@ -12,16 +12,16 @@ use quorate_crypto::threshold::elgamal::choice::Ciphers;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::secret::Secret;
-use quorate_protocols::job::Minima;
+use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::machine::{Context, Output};
 use quorate_protocols::policy::NoiseSpec;
 use quorate_protocols::pv4fad::forest::{
-    Cells as ForestCells, Forest, ForestSpec, ONE, Prior, Range, Scores, Severity, Totals,
+    ForestCells, ForestSpec, LeafScores, ONE, PaymentsForest, Prior, Severity, SplitRange, Totals,
 };
 use quorate_protocols::pv4fad::messages::*;
-use quorate_protocols::pv4fad::network::{Asked, Layout, Payment, Phase};
+use quorate_protocols::pv4fad::network::{PaymentLayout, PaymentQuery, PaymentSides, VersionPhase};
 use quorate_protocols::pv4fad::*;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::wire::decode;
 use quorate_protocols::wire::{Body, Name, Signed, encode};
 use quorate_tests::payments::{Sim, bank, identity, name, noise, payments, terms, with};
@@ -38,7 +38,7 @@ fn sim() -> Sim {
 fn trained() -> Sim {
     let mut sim = sim();
     sim.run();
-    assert_eq!(sim.network.phase(), Phase::Trained);
+    assert_eq!(sim.network.phase(), VersionPhase::Trained);
     sim
 }
 
@@ -46,12 +46,12 @@ fn network() -> Culprit {
     Culprit::Party(name("network"))
 }
 
-/// The only refusal: who refused, the code, the culprits.
+/// The only rejection: who refused, the code, the culprits.
 fn only_reject(sim: &Sim) -> (&str, Code, &[Culprit]) {
-    let [(who, refusal)] = sim.rejects.as_slice() else {
+    let [(who, rejection)] = sim.rejects.as_slice() else {
         panic!("{:?}", sim.rejects);
     };
-    (who.as_str(), refusal.code, &refusal.culprits)
+    (who.as_str(), rejection.code, &rejection.culprits)
 }
 
 fn without(sim: &Sim, lost: &Name) -> Vec<i64> {
@@ -65,10 +65,10 @@ fn again<T: Body>(signed: &mut Signed<T>, by: &Name, change: impl FnOnce(&mut T)
     *signed = Signed::sign(body, &identity(by)).signed().clone();
 }
 
-fn asked(sim: &Sim, payment: &Payment, scores: &[f64]) -> Asked {
+fn asked(sim: &Sim, payment: &PaymentSides, scores: &[f64]) -> PaymentQuery {
     let table = (0..9).map(|i| scores[(i / 3).max(i % 3)]).collect();
     assert_eq!(sim.job.classes(), 3);
-    Asked { accounts: payment.accounts.clone(), scores: table }
+    PaymentQuery { accounts: payment.accounts.clone(), scores: table }
 }
 
 #[test]
@@ -88,14 +88,14 @@ fn without_noise_every_count_is_the_plain_one() {
 #[test]
 fn an_account_counts_in_k_rows_of_both_sides() {
     let terms = with(terms(3, 2), |figures| figures.rows_per_account = 2);
-    let (mut ledgers, mut made, cells) = payments(&terms, 12, 4);
+    let (mut accountant, mut made, cells) = payments(&terms, 12, 4);
     let flagged = Account { account: "x".into(), name: "n".into() };
     let clean = Account { account: "y".into(), name: "n".into() };
-    for ledger in ledgers.values_mut() {
+    for ledger in accountant.values_mut() {
         ledger.0.insert("y".into(), (0, "n".into()));
         ledger.0.insert("x".into(), (0, "n".into()));
     }
-    ledgers.get_mut(&bank(1)).unwrap().0.insert("x".into(), (2, "n".into()));
+    accountant.get_mut(&bank(1)).unwrap().0.insert("x".into(), (2, "n".into()));
     for (i, payment) in made.iter_mut().enumerate() {
         // Three rows of each side of the flagged account, six without it.
         let sides = match i {
@@ -107,7 +107,7 @@ fn an_account_counts_in_k_rows_of_both_sides() {
         payment.accounts = sides.map(|(_, account)| account.clone());
     }
     // The clean account is capped too, which shows nothing.
-    let mut sim = Sim::with(terms, ledgers, made, cells, 0);
+    let mut sim = Sim::with(terms, accountant, made, cells, 0);
     sim.run();
     let counts = sim.network.counts().unwrap();
     for tree in counts.chunks(16) {
@@ -124,7 +124,7 @@ fn predictions_are_the_plain_ones_to_the_bit() {
     let pairs: BTreeSet<[Name; 2]> = sim.payments.iter().map(|p| p.banks.clone()).collect();
     let mut classes = BTreeSet::new();
     for (query, pair) in (0u64..).zip(&pairs) {
-        let of: Vec<Payment> =
+        let of: Vec<PaymentSides> =
             sim.payments.iter().filter(|p| p.banks == *pair).take(2).cloned().collect();
         let rows = of.iter().map(|payment| asked(&sim, payment, &scores)).collect();
         let [a, b] = pair;
@@ -137,27 +137,27 @@ fn predictions_are_the_plain_ones_to_the_bit() {
             }
         } else {
             // Only an account that was asked about too often.
-            assert!(sim.rejects.iter().all(|(_, refusal)| refusal.code == Code::BudgetSpent));
+            assert!(sim.rejects.iter().all(|(_, rejection)| rejection.code == Code::BudgetSpent));
         }
     }
     assert_eq!(classes, BTreeSet::from([0, 1, 2]));
-    assert_eq!(sim.network.phase(), Phase::Serving);
+    assert_eq!(sim.network.phase(), VersionPhase::Serving);
 }
 
 /// The forest of the twin behind the machines: what training opens are the twin's cells, and every score
 /// that a query opens is the twin's, bit for bit.
 #[test]
 fn the_forest_trains_and_scores_as_in_the_clear() {
-    let range = |name: &str| Range { name: name.into(), low: 0, high: 99, weight: 1 };
+    let range = |name: &str| SplitRange { name: name.into(), low: 0, high: 99, weight: 1 };
     let spec = ForestSpec {
         trees: 3,
         depth: 2,
         columns: vec![range("amount"), range("hour")],
         seed: [6; 32],
     };
-    let forest = Forest::draw(&spec).unwrap();
+    let forest = PaymentsForest::draw(&spec).unwrap();
     let terms = terms(5, 3);
-    let (ledgers, made, mut cells) = payments(&terms, 60, 6);
+    let (accountant, made, mut cells) = payments(&terms, 60, 6);
     let mut rng = rand_chacha::ChaCha20Rng::seed_from_u64(6);
     let features: Vec<[i32; 2]> = made
         .iter()
@@ -169,11 +169,11 @@ fn the_forest_trains_and_scores_as_in_the_clear() {
         }
     }
     let labels = cells.labels.clone();
-    let mut sim = Sim::with(terms, ledgers, made, cells, 0);
+    let mut sim = Sim::with(terms, accountant, made, cells, 0);
     sim.run();
-    assert_eq!(sim.network.phase(), Phase::Trained);
+    assert_eq!(sim.network.phase(), VersionPhase::Trained);
 
-    let severity = |payment: &Payment| {
+    let severity = |payment: &PaymentSides| {
         let [ordering, beneficiary] = sim.classes(payment);
         Severity::ALL[usize::from(ordering.max(beneficiary))]
     };
@@ -185,8 +185,8 @@ fn the_forest_trains_and_scores_as_in_the_clear() {
     let opened = ForestCells::opened(&forest, sim.network.counts().unwrap().to_vec()).unwrap();
     assert_eq!(opened, clear);
     let prior = Prior::new(1, None);
-    let scores = Scores::new(&forest, &totals, &opened, prior);
-    assert_eq!(scores, Scores::new(&forest, &totals, &clear, prior));
+    let scores = LeafScores::new(&forest, &totals, &opened, prior);
+    assert_eq!(scores, LeafScores::new(&forest, &totals, &clear, prior));
 
     let mut seen = BTreeSet::new();
     for (query, (payment, row)) in (0u64..).zip(sim.payments.clone().iter().zip(&features).take(12))
@@ -209,7 +209,7 @@ fn a_pairs_table_need_not_be_that_of_the_maximum() {
     let mut sim = trained();
     let payment = sim.payments[0].clone();
     let scores: Vec<f64> = (0..9).map(|i| f64::from(i) / 8.0).collect();
-    let row = Asked { accounts: payment.accounts.clone(), scores: scores.clone() };
+    let row = PaymentQuery { accounts: payment.accounts.clone(), scores: scores.clone() };
     let got = sim.query(0, [&payment.banks[0], &payment.banks[1]], vec![row]).unwrap();
     let [o, b] = sim.classes(&payment).map(usize::from);
     assert_eq!(got, Some(vec![scores[3 * o + b]]));
@@ -246,7 +246,7 @@ fn a_bank_lost_at_any_phase_is_left_out() {
         let mut sim = sim();
         sim.leaves_at.insert(bank(1), kind);
         sim.run();
-        assert_eq!(sim.network.phase(), Phase::Trained, "{kind}");
+        assert_eq!(sim.network.phase(), VersionPhase::Trained, "{kind}");
         assert_eq!(sim.rejects, [], "{kind}");
         let expected = match kind {
             "JoinPart" | "FlagAsk" => without(&sim, &bank(1)),
@@ -258,7 +258,7 @@ fn a_bank_lost_at_any_phase_is_left_out() {
     let mut sim = sim();
     while sim.queue.front().is_some_and(|envelope| {
         let message = envelope.open(&identity(&envelope.to)).unwrap();
-        !matches!(&message, Message::FlagAsk(ask) if ask.peek().unwrap().side == Side::Beneficiary)
+        !matches!(&message, RelayedMessage::FlagAsk(ask) if ask.peek().unwrap().side == Side::Beneficiary)
     }) {
         let envelope = sim.queue.pop_front().unwrap();
         sim.deliver(&envelope.to, envelope.open(&identity(&envelope.to)).unwrap());
@@ -277,10 +277,10 @@ fn fewer_banks_than_the_floor_open_nothing() {
             sim.leaves_at.insert(bank(i), kind);
         }
         sim.run();
-        let refusal = sim.network.failure().unwrap();
-        assert_eq!((refusal.code, &refusal.culprits), (Code::SetTooSmall, &vec![]), "{kind}");
-        assert_eq!(refusal.concerns, [bank(0), bank(1), bank(2)], "{kind}");
-        assert_eq!((sim.network.phase(), sim.network.counts()), (Phase::Failed, None));
+        let rejection = sim.network.failure().unwrap();
+        assert_eq!((rejection.code, &rejection.culprits), (Code::SetTooSmall, &vec![]), "{kind}");
+        assert_eq!(rejection.concerns, [bank(0), bank(1), bank(2)], "{kind}");
+        assert_eq!((sim.network.phase(), sim.network.counts()), (VersionPhase::Failed, None));
     }
     let mut sim = sim();
     for i in 0..3 {
@@ -297,7 +297,7 @@ fn fewer_banks_than_the_floor_open_nothing() {
 fn released_again_opens_nothing(sim: &mut Sim, late: &[Name]) {
     sim.leaves_at.clear();
     sim.away.clear();
-    let releases: Vec<Message> =
+    let releases: Vec<RelayedMessage> =
         sent(sim, &name("network"), "Released").into_iter().cloned().collect();
     assert!(!releases.is_empty());
     let (state, wire, facts) = (encode(&sim.network), sim.wire.len(), sim.facts.len());
@@ -321,12 +321,12 @@ fn released_again_opens_nothing(sim: &mut Sim, late: &[Name]) {
 /// Payments between two of five banks: found out before the one assignment is logged.
 #[test]
 fn too_few_banks_behind_the_payments_waste_no_assignment() {
-    let (ledgers, mut made, cells) = payments(&terms(5, 3), PAYMENTS, 1);
+    let (accountant, mut made, cells) = payments(&terms(5, 3), PAYMENTS, 1);
     made.iter_mut().for_each(|payment| payment.banks = [bank(0), bank(1)]);
-    let mut sim = Sim::with(terms(5, 3), ledgers, made, cells, 0);
+    let mut sim = Sim::with(terms(5, 3), accountant, made, cells, 0);
     sim.run();
-    let refusal = sim.network.failure().unwrap();
-    assert_eq!((refusal.code, refusal.culprits.as_slice()), (Code::SetTooSmall, &[][..]));
+    let rejection = sim.network.failure().unwrap();
+    assert_eq!((rejection.code, rejection.culprits.as_slice()), (Code::SetTooSmall, &[][..]));
     assert_eq!((sim.assigned.is_none(), sim.network.counts()), (true, None));
     assert_eq!(sim.rejects, []);
 }
@@ -346,7 +346,7 @@ fn a_bank_that_sends_wrong_ciphertexts_is_named_and_left_out() {
             let change = *change;
             let mut sim = sim();
             sim.tamper = Some(Box::new(move |from, _, message| {
-                if let Message::FlagPart(part) = message
+                if let RelayedMessage::FlagPart(part) = message
                     && *from == bank(2)
                     && part.peek().unwrap().side == side
                 {
@@ -357,9 +357,9 @@ fn a_bank_that_sends_wrong_ciphertexts_is_named_and_left_out() {
             let refusals: BTreeSet<_> =
                 sim.rejects.iter().map(|(who, r)| (who.clone(), r.code)).collect();
             assert_eq!(refusals, BTreeSet::from([(name("network"), *code)]), "{side:?} {word}");
-            for (_, refusal) in &sim.rejects {
-                assert_eq!(refusal.culprits, [Culprit::Party(bank(2))]);
-                assert!(refusal.detail.contains(word), "{} {word}", refusal.detail);
+            for (_, rejection) in &sim.rejects {
+                assert_eq!(rejection.culprits, [Culprit::Party(bank(2))]);
+                assert!(rejection.detail.contains(word), "{} {word}", rejection.detail);
             }
             assert_eq!(sim.network.counts(), None);
         }
@@ -367,7 +367,7 @@ fn a_bank_that_sends_wrong_ciphertexts_is_named_and_left_out() {
     // Given up, the others go on.
     let mut sim = sim();
     sim.tamper = Some(Box::new(|from, _, message| {
-        if let Message::FlagPart(part) = message
+        if let RelayedMessage::FlagPart(part) = message
             && *from == bank(2)
         {
             again(part, from, |part| part.proofs[0] ^= 1);
@@ -387,7 +387,7 @@ fn a_ciphertext_of_another_bank_is_not_ones_own() {
     let mut sim = sim();
     let mut seen: Option<FlagPart> = None;
     sim.tamper = Some(Box::new(move |from, _, message| {
-        if let Message::FlagPart(part) = message {
+        if let RelayedMessage::FlagPart(part) = message {
             if *from == bank(1) && seen.is_none() {
                 seen = Some(part.peek().unwrap());
             } else if *from == bank(2) {
@@ -399,23 +399,23 @@ fn a_ciphertext_of_another_bank_is_not_ones_own() {
         }
     }));
     sim.run();
-    assert!(sim.rejects.iter().all(|(_, refusal)| refusal.code == Code::BadCiphertext
-        && refusal.culprits == [Culprit::Party(bank(2))]));
+    assert!(sim.rejects.iter().all(|(_, rejection)| rejection.code == Code::BadCiphertext
+        && rejection.culprits == [Culprit::Party(bank(2))]));
     assert!(!sim.rejects.is_empty());
     assert_eq!(sim.network.counts(), None);
 }
 
 /// The evidence of a run, as the network gave it to the authority.
-fn evidence(sim: &Sim) -> Vec<Evidence> {
-    let of = |message: &Message| match message {
-        Message::Evidence(evidence) => Some(evidence.as_ref().clone()),
+fn evidence(sim: &Sim) -> Vec<CellSumEvidence> {
+    let of = |message: &RelayedMessage| match message {
+        RelayedMessage::Evidence(evidence) => Some(evidence.as_ref().clone()),
         _ => None,
     };
     sim.seen[&name("authority")].iter().filter_map(of).collect()
 }
 
 /// What a fresh authority says to evidence that a colluding network logged in good order.
-fn resum(sim: &Sim, evidence: &[Evidence], logged: bool) -> Result<Summed, Refusal> {
+fn resum(sim: &Sim, evidence: &[CellSumEvidence], logged: bool) -> Result<CellSums, Rejection> {
     let keys = identity(&name("network"));
     let mut kept = BTreeMap::new();
     let hashes: Vec<Hash> = evidence
@@ -431,11 +431,12 @@ fn resum(sim: &Sim, evidence: &[Evidence], logged: bool) -> Result<Summed, Refus
     if !logged {
         hash.0[0] ^= 1;
     }
-    let record = Logged { job: sim.job.id(), version: 0, hash, index: 0 };
+    let record = AssignmentLogged { job: sim.job.id(), version: 0, hash, index: 0 };
     let logged = Signed::sign(record, &identity(&name("aggregator"))).signed().clone();
     let ask = SumAsk { job: sim.job.id(), version: 0, logged, salt, evidence: hashes };
-    let message = Message::SumAsk(Signed::sign(ask, &keys).signed().clone());
-    let authority = quorate_protocols::pv4fad::authority::AuthorityJob::new(sim.job.clone());
+    let message = RelayedMessage::SumAsk(Signed::sign(ask, &keys).signed().clone());
+    let authority =
+        quorate_protocols::pv4fad::authority::PaymentsAuthorityJob::new(sim.job.clone());
     let own = identity(&name("authority"));
     let mut rng = rand_chacha::ChaCha20Rng::from_seed([0; 32]);
     let mut cx = Context { now_ms: 0, identity: &own, rng: &mut rng };
@@ -447,22 +448,22 @@ fn resum(sim: &Sim, evidence: &[Evidence], logged: bool) -> Result<Summed, Refus
     let (_, outputs) = authority.handle(&mut cx, &world, &message).unwrap();
     for output in outputs {
         match output {
-            Output::Reject(refusal) => return Err(refusal),
-            Output::Send { message: Message::Summed(summed), .. } => return summed.peek(),
+            Output::Reject(rejection) => return Err(rejection),
+            Output::Send { message: RelayedMessage::Summed(summed), .. } => return summed.peek(),
             _ => {}
         }
     }
     panic!("no answer");
 }
 
-fn is_beneficiary(evidence: &Evidence) -> bool {
-    matches!(evidence, Evidence::Beneficiary { .. })
+fn is_beneficiary(evidence: &CellSumEvidence) -> bool {
+    matches!(evidence, CellSumEvidence::Beneficiary { .. })
 }
 
 /// The first row that counts of the first beneficiary's part: its part's place and its own.
-fn first_row(all: &[Evidence]) -> (usize, usize) {
+fn first_row(all: &[CellSumEvidence]) -> (usize, usize) {
     for (at, one) in all.iter().enumerate() {
-        if let Evidence::Beneficiary { cells, rows, .. } = one
+        if let CellSumEvidence::Beneficiary { cells, rows, .. } = one
             && let Some(place) = (0..rows.len()).find(|place| cells[*place] != NO_CELL)
         {
             return (at, place);
@@ -478,15 +479,15 @@ fn the_authority_recomputes_and_names_a_lying_network() {
     let summed = resum(&sim, &honest, true).unwrap();
     let sums = &sim.blobs[&name("authority")];
     assert!(sums.values().any(|bytes| ciphers_hash(bytes) == summed.sums));
-    let refused = |evidence: &[Evidence]| {
-        let refusal = resum(&sim, evidence, true).unwrap_err();
-        (refusal.code, refusal.culprits)
+    let refused = |evidence: &[CellSumEvidence]| {
+        let rejection = resum(&sim, evidence, true).unwrap_err();
+        (rejection.code, rejection.culprits)
     };
     let (at, place) = first_row(&honest);
 
     // Not what was logged.
-    let refusal = resum(&sim, &honest, false).unwrap_err();
-    assert_eq!((refusal.code, refusal.culprits), (Code::NotFrozen, vec![network()]));
+    let rejection = resum(&sim, &honest, false).unwrap_err();
+    assert_eq!((rejection.code, rejection.culprits), (Code::NotFrozen, vec![network()]));
 
     // A part twice: all its rows would count twice.
     let mut twice = honest.clone();
@@ -496,7 +497,7 @@ fn the_authority_recomputes_and_names_a_lying_network() {
     // A cell outside, a cell missing in one tree.
     for cell in [sim.job.cells, NO_CELL] {
         let mut wrong = honest.clone();
-        if let Evidence::Beneficiary { cells, .. } = &mut wrong[at] {
+        if let CellSumEvidence::Beneficiary { cells, .. } = &mut wrong[at] {
             cells[place] = cell;
         }
         assert_eq!(refused(&wrong), (Code::WrongLength, vec![network()]), "{cell}");
@@ -504,12 +505,12 @@ fn the_authority_recomputes_and_names_a_lying_network() {
 
     // Another input than the one the bank answered for; row ids of another part.
     let mut wrong = honest.clone();
-    if let Evidence::Beneficiary { inputs, .. } = &mut wrong[at] {
+    if let CellSumEvidence::Beneficiary { inputs, .. } = &mut wrong[at] {
         inputs.rotate_left(64);
     }
     assert_eq!(refused(&wrong), (Code::WrongLength, vec![network()]));
     let mut wrong = honest.clone();
-    if let Evidence::Beneficiary { rows, .. } = &mut wrong[at] {
+    if let CellSumEvidence::Beneficiary { rows, .. } = &mut wrong[at] {
         rows.rotate_left(1);
     }
     assert_eq!(refused(&wrong), (Code::WrongLabel, vec![network()]));
@@ -520,7 +521,7 @@ fn the_authority_recomputes_and_names_a_lying_network() {
 
     // A part that its bank did not sign.
     let mut forged = honest.clone();
-    if let Evidence::Beneficiary { part, .. } = &mut forged[at] {
+    if let CellSumEvidence::Beneficiary { part, .. } = &mut forged[at] {
         again(part, &name("network"), |part| part.proofs[0] ^= 1);
     }
     assert_eq!(refused(&forged), (Code::BadSignature, vec![network()]));
@@ -529,7 +530,8 @@ fn the_authority_recomputes_and_names_a_lying_network() {
     let few: Vec<_> = honest
         .iter()
         .filter(|one| {
-            let (Evidence::Ordering { part, .. } | Evidence::Beneficiary { part, .. }) = one;
+            let (CellSumEvidence::Ordering { part, .. }
+            | CellSumEvidence::Beneficiary { part, .. }) = one;
             part.peek().unwrap().bank <= bank(1)
         })
         .cloned()
@@ -547,17 +549,17 @@ fn the_authority_names_the_bank_behind_a_wrong_proof() {
         let mut wrong = honest.clone();
         let index = if target == 0 { 3 } else { 2 * place + 1 };
         let signer = match &mut wrong[target] {
-            Evidence::Ordering { part, .. } | Evidence::Beneficiary { part, .. } => {
+            CellSumEvidence::Ordering { part, .. } | CellSumEvidence::Beneficiary { part, .. } => {
                 let signer = part.peek().unwrap().bank;
                 again(part, &signer, |part| part.proofs[96 * index + 20] ^= 1);
                 signer
             }
         };
-        let refusal = resum(&sim, &wrong, true).unwrap_err();
-        assert_eq!(refusal.code, Code::BadCiphertext);
-        assert_eq!(refusal.culprits, [Culprit::Party(signer)]);
+        let rejection = resum(&sim, &wrong, true).unwrap_err();
+        assert_eq!(rejection.code, Code::BadCiphertext);
+        assert_eq!(rejection.culprits, [Culprit::Party(signer)]);
         let named = format!("ciphertext {index} ");
-        assert!(refusal.detail.contains(&named), "{} {named}", refusal.detail);
+        assert!(rejection.detail.contains(&named), "{} {named}", rejection.detail);
     }
 }
 
@@ -567,12 +569,14 @@ fn a_row_in_one_tree_twice_is_refused() {
     let sim = trained();
     let honest = evidence(&sim);
     let (at, place) = first_row(&honest);
-    let Evidence::Beneficiary { rows, inputs, cells, .. } = honest[at].clone() else { panic!() };
+    let CellSumEvidence::Beneficiary { rows, inputs, cells, .. } = honest[at].clone() else {
+        panic!()
+    };
     let row_bytes = 2 * 64;
     let other = honest.iter().rposition(is_beneficiary).unwrap();
     assert_ne!(other, at);
     let mut wrong = honest.clone();
-    if let Evidence::Beneficiary { rows: theirs, inputs: given, part, cells: assigned } =
+    if let CellSumEvidence::Beneficiary { rows: theirs, inputs: given, part, cells: assigned } =
         &mut wrong[other]
     {
         let signer = part.peek().unwrap().bank;
@@ -590,9 +594,9 @@ fn a_row_in_one_tree_twice_is_refused() {
             (part.ciphers, part.proofs) = (chosen.ciphers, chosen.proofs);
         });
     }
-    let refusal = resum(&sim, &wrong, true).unwrap_err();
-    assert_eq!((refusal.code, refusal.culprits), (Code::Duplicate, vec![network()]));
-    assert!(refusal.detail.contains("one tree"), "{}", refusal.detail);
+    let rejection = resum(&sim, &wrong, true).unwrap_err();
+    assert_eq!((rejection.code, rejection.culprits), (Code::Duplicate, vec![network()]));
+    assert!(rejection.detail.contains("one tree"), "{}", rejection.detail);
 }
 
 #[test]
@@ -600,7 +604,7 @@ fn a_bank_refuses_a_repeated_row_and_a_second_list() {
     let mut sim = sim();
     for envelope in std::mem::take(&mut sim.queue) {
         let mut message = envelope.open(&identity(&envelope.to)).unwrap();
-        if let Message::JoinPart(part) = &mut message
+        if let RelayedMessage::JoinPart(part) = &mut message
             && envelope.to == bank(0)
         {
             again(part, &name("network"), |part| part.rows[1].row = part.rows[0].row);
@@ -613,7 +617,7 @@ fn a_bank_refuses_a_repeated_row_and_a_second_list() {
     let parts: Vec<_> = sim.seen[&bank(0)]
         .iter()
         .filter_map(|message| match message {
-            Message::JoinPart(part) => Some((part.peek().unwrap().side, part.hash())),
+            RelayedMessage::JoinPart(part) => Some((part.peek().unwrap().side, part.hash())),
             _ => None,
         })
         .collect();
@@ -626,12 +630,12 @@ fn a_bank_refuses_a_repeated_row_and_a_second_list() {
     };
     let end = Signed::sign(end, &identity(&name("network"))).signed().clone();
     sim.rejects.clear();
-    sim.deliver(&bank(0), Message::JoinEnd(end));
+    sim.deliver(&bank(0), RelayedMessage::JoinEnd(end));
     assert_eq!(only_reject(&sim), ("bank-0", Code::Duplicate, &[network()][..]));
 }
 
 /// Everything a bank was sent of one kind.
-fn sent<'a>(sim: &'a Sim, to: &Name, kind: &str) -> Vec<&'a Message> {
+fn sent<'a>(sim: &'a Sim, to: &Name, kind: &str) -> Vec<&'a RelayedMessage> {
     sim.seen[to].iter().filter(|message| message.name() == kind).collect()
 }
 
@@ -644,25 +648,27 @@ fn one_answer_for_each_part_and_one_noise_for_each_version() {
     let repeat = sim.wire[before].open(&identity(&name("network"))).unwrap();
     let first = sim.seen[&name("network")].iter().any(|m| encode(m) == encode(&repeat));
     assert!(first, "a repeated question gets the same bytes");
-    if let Message::FlagAsk(ask) = &mut ask {
+    if let RelayedMessage::FlagAsk(ask) = &mut ask {
         again(ask, &name("network"), |ask| ask.inputs.rotate_left(64));
     }
     sim.deliver(&bank(0), ask);
     assert_eq!(only_reject(&sim), ("bank-0", Code::LabelReuse, &[network()][..]));
     sim.rejects.clear();
 
-    let Message::NoiseAsk(ask) = sent(&sim, &bank(0), "NoiseAsk")[0].clone() else { panic!() };
+    let RelayedMessage::NoiseAsk(ask) = sent(&sim, &bank(0), "NoiseAsk")[0].clone() else {
+        panic!()
+    };
     let mut other = ask.clone();
     again(&mut other.summed, &name("authority"), |summed| summed.sums.0[0] ^= 1);
-    sim.deliver(&bank(0), Message::NoiseAsk(other.clone()));
+    sim.deliver(&bank(0), RelayedMessage::NoiseAsk(other.clone()));
     assert_eq!(only_reject(&sim), ("bank-0", Code::LabelReuse, &[network()][..]));
     sim.rejects.clear();
     again(&mut other.summed, &name("authority"), |summed| summed.assigned.0[0] ^= 1);
-    sim.deliver(&bank(0), Message::NoiseAsk(other.clone()));
+    sim.deliver(&bank(0), RelayedMessage::NoiseAsk(other.clone()));
     assert_eq!(only_reject(&sim), ("bank-0", Code::NotFrozen, &[network()][..]));
     sim.rejects.clear();
     again(&mut other.summed, &name("network"), |_| ());
-    sim.deliver(&bank(0), Message::NoiseAsk(other));
+    sim.deliver(&bank(0), RelayedMessage::NoiseAsk(other));
     assert_eq!(only_reject(&sim), ("bank-0", Code::BadSignature, &[][..]));
 }
 
@@ -673,15 +679,16 @@ fn what_the_network_can_have_kept_is_bounded() {
     let authority = name("authority");
     // 30 rows in parts of 8, five banks: four times 2 x (5 + 5) + 5.
     let most = 100;
-    let Message::Evidence(evidence) = sent(&sim, &authority, "Evidence")[0].clone() else {
+    let RelayedMessage::Evidence(evidence) = sent(&sim, &authority, "Evidence")[0].clone() else {
         panic!()
     };
     let known = sent(&sim, &authority, "Evidence").len() + 5;
     let other = |i: usize| {
         let mut evidence = evidence.as_ref().clone();
-        let (Evidence::Ordering { rows, .. } | Evidence::Beneficiary { rows, .. }) = &mut evidence;
+        let (CellSumEvidence::Ordering { rows, .. } | CellSumEvidence::Beneficiary { rows, .. }) =
+            &mut evidence;
         *rows = vec![RowId([u8::try_from(i).unwrap(); 16])];
-        Message::Evidence(Box::new(evidence))
+        RelayedMessage::Evidence(Box::new(evidence))
     };
     for i in known..most {
         sim.deliver(&authority, other(i));
@@ -691,17 +698,17 @@ fn what_the_network_can_have_kept_is_bounded() {
     assert_eq!(only_reject(&sim), ("authority", Code::TooLarge, &[network()][..]));
     // What is there is taken again.
     sim.rejects.clear();
-    sim.deliver(&authority, Message::Evidence(evidence.clone()));
+    sim.deliver(&authority, RelayedMessage::Evidence(evidence.clone()));
     assert_eq!(sim.rejects, []);
 
     let mut sim = self::sim();
-    let Message::JoinPart(mut part) =
+    let RelayedMessage::JoinPart(mut part) =
         sim.queue.pop_front().unwrap().open(&identity(&bank(0))).unwrap()
     else {
         panic!()
     };
     again(&mut part, &name("network"), |part| part.part = 126);
-    sim.deliver(&bank(0), Message::JoinPart(part));
+    sim.deliver(&bank(0), RelayedMessage::JoinPart(part));
     assert_eq!(only_reject(&sim), ("bank-0", Code::WrongLength, &[network()][..]));
 
     let limits = QueryLimits { total: 1, per_window: 9, window_ms: 9, per_account: 9 };
@@ -730,14 +737,14 @@ fn what_an_authority_keeps_is_bounded_in_bytes() {
             proofs: Vec::new(),
         };
         let part = Signed::sign(part, &identity(&bank(0))).signed().clone();
-        Evidence::Ordering { rows: Vec::new(), part }
+        CellSumEvidence::Ordering { rows: Vec::new(), part }
     };
     // Eight rows of two bits in three trees: 8 (3 x 3 + 2 (3 x 64 + 96) + 64) and 1,024 bytes.
     let most = 6216;
     let frame = encode(&piece(0, most)).len() - most;
     let longest = most - frame;
     assert_eq!(encode(&piece(0, longest)).len(), most);
-    sim.deliver(&authority, Message::Evidence(Box::new(piece(0, longest + 1))));
+    sim.deliver(&authority, RelayedMessage::Evidence(Box::new(piece(0, longest + 1))));
     assert_eq!(only_reject(&sim), ("authority", Code::TooLarge, &[network()][..]));
     sim.rejects.clear();
     // Twenty parts and five shares of 48 coordinates, four times.
@@ -747,7 +754,7 @@ fn what_an_authority_keeps_is_bounded_in_bytes() {
     for fill in 0..=room {
         assert_eq!(sim.rejects, [], "{fill}");
         let fill = u8::try_from(fill).unwrap();
-        sim.deliver(&authority, Message::Evidence(Box::new(piece(fill, longest))));
+        sim.deliver(&authority, RelayedMessage::Evidence(Box::new(piece(fill, longest))));
     }
     assert_eq!(only_reject(&sim), ("authority", Code::TooLarge, &[network()][..]));
     assert_eq!(sim.blobs[&authority].len(), room);
@@ -766,25 +773,32 @@ fn accounts_and_reasons_have_a_greatest_length() {
         // The network says so before a bank could not read its list.
         let mut made = sim.payments.clone();
         made[3].accounts[1] = long;
-        let refusal = Layout::new(&sim.job, &identity(&name("network")), 0, &made).err().unwrap();
-        assert_eq!(refusal.code, Code::TooLarge);
+        let rejection =
+            PaymentLayout::new(&sim.job, &identity(&name("network")), 0, &made).err().unwrap();
+        assert_eq!(rejection.code, Code::TooLarge);
     }
     // Nobody names more than all roles of a job.
     for (count, expected) in [(8, None), (9, Some(Code::TooLarge))] {
         for concerns in [false, true] {
             let mut sim = self::sim();
-            let mut refusal = Refusal::new(Code::Unavailable, "later");
+            let mut rejection = Rejection::new(Code::Unavailable, "later");
             for _ in 0..count {
-                refusal = match concerns {
-                    true => refusal.concerning(bank(0)),
-                    false => refusal.blaming(network()),
+                rejection = match concerns {
+                    true => rejection.concerning(bank(0)),
+                    false => rejection.blaming(network()),
                 };
             }
             let (job, bank) = (sim.job.id(), bank(1));
-            let refused = Refused { job, version: 0, query: None, bank: bank.clone(), refusal };
+            let refused = MessageRejected {
+                job,
+                version: 0,
+                query: None,
+                bank: bank.clone(),
+                refusal: rejection,
+            };
             let refused = Signed::sign(refused, &identity(&bank)).signed().clone();
-            sim.deliver(&name("network"), Message::Refused(refused));
-            assert_eq!(sim.rejects.pop().map(|(_, refusal)| refusal.code), expected, "{count}");
+            sim.deliver(&name("network"), RelayedMessage::Refused(refused));
+            assert_eq!(sim.rejects.pop().map(|(_, rejection)| rejection.code), expected, "{count}");
         }
     }
 }
@@ -793,7 +807,7 @@ fn accounts_and_reasons_have_a_greatest_length() {
 fn a_bank_that_joined_another_list_is_named() {
     let mut sim = sim();
     sim.tamper = Some(Box::new(|from, _, message| {
-        if let Message::Joined(joined) = message
+        if let RelayedMessage::Joined(joined) = message
             && *from == bank(2)
         {
             again(joined, from, |joined| joined.end.0[0] ^= 1);
@@ -802,17 +816,17 @@ fn a_bank_that_joined_another_list_is_named() {
     sim.run();
     let culprit = [Culprit::Party(bank(2))];
     assert_eq!(only_reject(&sim), ("network", Code::WrongLabel, &culprit[..]));
-    assert_eq!(sim.network.phase(), Phase::Setup);
+    assert_eq!(sim.network.phase(), VersionPhase::Setup);
 }
 
 /// Banks stand behind sums whose own bits are in them, and no others.
 #[test]
 fn banks_that_add_to_no_cell_do_not_count() {
-    let (ledgers, mut made, cells) = payments(&terms(5, 3), PAYMENTS, 1);
+    let (accountant, mut made, cells) = payments(&terms(5, 3), PAYMENTS, 1);
     for (payment, sides) in made.iter_mut().zip([[0, 1], [2, 0], [1, 2]]) {
         payment.banks = sides.map(bank);
     }
-    let mut sim = Sim::with(terms(5, 3), ledgers, made, cells, 0);
+    let mut sim = Sim::with(terms(5, 3), accountant, made, cells, 0);
     sim.run();
     let pairs: Vec<[Name; 2]> = sim.payments.iter().map(|payment| payment.banks.clone()).collect();
     // Rows between the first two banks only, though all five send all their parts; then with a third
@@ -826,7 +840,7 @@ fn banks_that_add_to_no_cell_do_not_count() {
         let rows: BTreeSet<RowId> = rows.filter_map(|(i, _)| sim.layout.row(i)).collect();
         let mut all = evidence(&sim);
         for one in &mut all {
-            if let Evidence::Beneficiary { rows: own, cells, .. } = one {
+            if let CellSumEvidence::Beneficiary { rows: own, cells, .. } = one {
                 for (cell, row) in cells.iter_mut().zip(own.iter().cycle()) {
                     if !rows.contains(row) {
                         *cell = NO_CELL;
@@ -835,7 +849,7 @@ fn banks_that_add_to_no_cell_do_not_count() {
             }
         }
         let banks: BTreeSet<&Name> = pairs.iter().filter(|pair| keep(pair)).flatten().collect();
-        (banks.len(), resum(&sim, &all, true).map(|_| ()).map_err(|refusal| refusal.code))
+        (banks.len(), resum(&sim, &all, true).map(|_| ()).map_err(|rejection| rejection.code))
     };
     assert_eq!(counted(&inner), (2, Err(Code::SetTooSmall)));
     assert_eq!(counted(&first), (3, Ok(())));
@@ -846,18 +860,20 @@ fn banks_that_add_to_no_cell_do_not_count() {
 fn an_authority_forgets_a_job_that_the_network_ended() {
     let mut sim = trained();
     let close = |by: &str, job| {
-        let close = quorate_protocols::pv4fad::letters::Close { job, failure: None };
+        let close = quorate_protocols::pv4fad::relay::Close { job, failure: None };
         Signed::sign(close, &identity(&name(by))).signed().clone()
     };
-    let code = |done: Result<quorate_protocols::pv4fad::authority::AuthorityJob, Refusal>| {
-        done.unwrap_err().code
-    };
+    let code = |done: Result<
+        quorate_protocols::pv4fad::authority::PaymentsAuthorityJob,
+        Rejection,
+    >| { done.unwrap_err().code };
     let strangers = sim.authority.clone().end(&close("bank-0", sim.job.manifest));
     assert_eq!(code(strangers), Code::BadSignature);
     assert_eq!(code(sim.authority.clone().end(&close("network", Hash([9; 32])))), Code::UnknownJob);
     assert!(!sim.authority.is_over());
     let fresh =
-        encode(&quorate_protocols::pv4fad::authority::AuthorityJob::new(sim.job.clone())).len();
+        encode(&quorate_protocols::pv4fad::authority::PaymentsAuthorityJob::new(sim.job.clone()))
+            .len();
     sim.authority = sim.authority.clone().end(&close("network", sim.job.manifest)).unwrap();
     assert!(sim.authority.is_over());
     assert_eq!(encode(&sim.authority).len(), fresh);
@@ -901,8 +917,8 @@ fn a_second_assignment_of_a_version_is_not_logged() {
     };
     let (same, other) = (record(hash), record(Hash([1; 32])));
     assert_eq!(sim.aggregator.log(&cx, &same).unwrap().1.peek().unwrap().hash, hash);
-    let refusal = sim.aggregator.log(&cx, &other).unwrap_err();
-    assert_eq!((refusal.code, refusal.culprits), (Code::LabelUsed, vec![network()]));
+    let rejection = sim.aggregator.log(&cx, &other).unwrap_err();
+    assert_eq!((rejection.code, rejection.culprits), (Code::LabelUsed, vec![network()]));
 }
 
 #[test]
@@ -910,7 +926,7 @@ fn a_wrong_noise_share_names_its_bank() {
     let mut sim = sim();
     let mut victim: Option<NoiseShare> = None;
     sim.tamper = Some(Box::new(move |from, to, message| {
-        if let Message::NoiseShare(share) = message
+        if let RelayedMessage::NoiseShare(share) = message
             && *to == name("network")
         {
             if *from == bank(0) {
@@ -924,13 +940,13 @@ fn a_wrong_noise_share_names_its_bank() {
     sim.run();
     let culprit = [Culprit::Party(bank(1))];
     assert_eq!(only_reject(&sim), ("network", Code::BadCiphertext, &culprit[..]));
-    assert_eq!((sim.network.phase(), sim.network.counts()), (Phase::Summed, None));
+    assert_eq!((sim.network.phase(), sim.network.counts()), (VersionPhase::Summed, None));
 }
 
-/// Sends the authority another request to freeze and returns its refusal.
-fn refreeze(sim: &mut Sim, shares: &[Vec<u8>]) -> Refusal {
+/// Sends the authority another request to freeze and returns its rejection.
+fn refreeze(sim: &mut Sim, shares: &[Vec<u8>]) -> Rejection {
     let asks = sent(sim, &name("authority"), "FreezeAsk");
-    let Message::FreezeAsk(mut ask) = asks[0].clone() else { panic!() };
+    let RelayedMessage::FreezeAsk(mut ask) = asks[0].clone() else { panic!() };
     let kept = sim.blobs.entry(name("authority")).or_default();
     let mut hashes = Vec::new();
     for bytes in shares {
@@ -939,7 +955,7 @@ fn refreeze(sim: &mut Sim, shares: &[Vec<u8>]) -> Refusal {
     }
     again(&mut ask, &name("network"), |ask| ask.shares = hashes);
     sim.rejects.clear();
-    sim.deliver(&name("authority"), Message::FreezeAsk(ask));
+    sim.deliver(&name("authority"), RelayedMessage::FreezeAsk(ask));
     sim.rejects.remove(0).1
 }
 
@@ -950,7 +966,7 @@ fn replaced_and_missing_noise_shares_are_refused() {
     let authority = name("authority");
     while let Some(envelope) = sim.queue.pop_front() {
         let message = envelope.open(&identity(&envelope.to)).unwrap();
-        if let Message::FreezeAsk(_) = &message {
+        if let RelayedMessage::FreezeAsk(_) = &message {
             sim.seen.entry(authority.clone()).or_default().push(message);
             break;
         }
@@ -959,7 +975,7 @@ fn replaced_and_missing_noise_shares_are_refused() {
     let shares: Vec<Vec<u8>> = sim.seen[&authority]
         .iter()
         .filter_map(|message| match message {
-            Message::NoiseShare(share) => Some(encode(share)),
+            RelayedMessage::NoiseShare(share) => Some(encode(share)),
             _ => None,
         })
         .collect();
@@ -971,23 +987,23 @@ fn replaced_and_missing_noise_shares_are_refused() {
     };
     // By the network itself; by its bank for other sums; copied; two of one bank; too few.
     let with = |bytes: Vec<u8>| [&shares[..2], &[bytes], &shares[3..]].concat();
-    let refusal = refreeze(&mut sim, &with(change(&shares[2], &name("network"), &|_| ())));
-    assert_eq!((refusal.code, refusal.culprits), (Code::BadSignature, vec![network()]));
+    let rejection = refreeze(&mut sim, &with(change(&shares[2], &name("network"), &|_| ())));
+    assert_eq!((rejection.code, rejection.culprits), (Code::BadSignature, vec![network()]));
     let other = change(&shares[2], &bank(2), &|share| share.summed.0[0] ^= 1);
-    let refusal = refreeze(&mut sim, &with(other));
-    assert_eq!((refusal.code, refusal.culprits), (Code::WrongLabel, vec![network()]));
+    let rejection = refreeze(&mut sim, &with(other));
+    assert_eq!((rejection.code, rejection.culprits), (Code::WrongLabel, vec![network()]));
     let victim: Signed<NoiseShare> = decode(&shares[0]).unwrap();
     let victim = victim.peek().unwrap().reply;
     let copied = change(&shares[2], &bank(2), &|share| share.reply.clone_from(&victim));
-    let refusal = refreeze(&mut sim, &with(copied));
+    let rejection = refreeze(&mut sim, &with(copied));
     assert_eq!(
-        (refusal.code, refusal.culprits),
+        (rejection.code, rejection.culprits),
         (Code::BadCiphertext, vec![Culprit::Party(bank(2))])
     );
-    let refusal = refreeze(&mut sim, &with(shares[1].clone()));
-    assert_eq!((refusal.code, refusal.culprits), (Code::Duplicate, vec![network()]));
-    let refusal = refreeze(&mut sim, &shares[..2]);
-    assert_eq!((refusal.code, refusal.culprits), (Code::SetTooSmall, vec![]));
+    let rejection = refreeze(&mut sim, &with(shares[1].clone()));
+    assert_eq!((rejection.code, rejection.culprits), (Code::Duplicate, vec![network()]));
+    let rejection = refreeze(&mut sim, &shares[..2]);
+    assert_eq!((rejection.code, rejection.culprits), (Code::SetTooSmall, vec![]));
     assert_eq!(sim.network.counts(), None);
 }
 
@@ -998,12 +1014,12 @@ fn a_model_version_is_opened_once() {
     let shares: Vec<Vec<u8>> = sent(&sim, &authority, "NoiseShare")
         .iter()
         .filter_map(|message| match message {
-            Message::NoiseShare(share) => Some(encode(share)),
+            RelayedMessage::NoiseShare(share) => Some(encode(share)),
             _ => None,
         })
         .collect();
-    let refusal = refreeze(&mut sim, &shares[..4]);
-    assert_eq!((refusal.code, refusal.culprits), (Code::Difference, vec![network()]));
+    let rejection = refreeze(&mut sim, &shares[..4]);
+    assert_eq!((rejection.code, rejection.culprits), (Code::Difference, vec![network()]));
     sim.queue.clear();
     // The same request gets the same bytes.
     let ask = sent(&sim, &authority, "FreezeAsk")[0].clone();
@@ -1013,7 +1029,7 @@ fn a_model_version_is_opened_once() {
     let first = sent(&sim, &name("network"), "Released")[0];
     assert_eq!(encode(&again_sent), encode(first));
     // A bank answers for one release, and for its ciphertexts only.
-    let Message::OpenAsk(ask) = sent(&sim, &bank(0), "OpenAsk")[0].clone() else { panic!() };
+    let RelayedMessage::OpenAsk(ask) = sent(&sim, &bank(0), "OpenAsk")[0].clone() else { panic!() };
     let mut other = ask.clone();
     again(&mut other.release, &authority, |release| {
         if let Opens::Model { shares, .. } = &mut release.opens {
@@ -1021,7 +1037,7 @@ fn a_model_version_is_opened_once() {
         }
     });
     sim.rejects.clear();
-    sim.deliver(&bank(0), Message::OpenAsk(other));
+    sim.deliver(&bank(0), RelayedMessage::OpenAsk(other));
     let culprit = [Culprit::Authority(authority.clone())];
     assert_eq!(only_reject(&sim), ("bank-0", Code::Difference, &culprit[..]));
     let mut other = ask.clone();
@@ -1031,36 +1047,36 @@ fn a_model_version_is_opened_once() {
         }
     });
     sim.rejects.clear();
-    sim.deliver(&bank(0), Message::OpenAsk(other));
+    sim.deliver(&bank(0), RelayedMessage::OpenAsk(other));
     assert_eq!(only_reject(&sim), ("bank-0", Code::ReceiptBroken, &culprit[..]));
 }
 
 #[test]
 fn no_bank_opens_a_single_flag() {
     let mut sim = trained();
-    let Message::OpenAsk(ask) = sent(&sim, &bank(0), "OpenAsk")[0].clone() else { panic!() };
-    let Message::FlagPart(part) = sent(&sim, &name("network"), "FlagPart")[0].clone() else {
+    let RelayedMessage::OpenAsk(ask) = sent(&sim, &bank(0), "OpenAsk")[0].clone() else { panic!() };
+    let RelayedMessage::FlagPart(part) = sent(&sim, &name("network"), "FlagPart")[0].clone() else {
         panic!()
     };
     let single = part.peek().unwrap().ciphers[..64].to_vec();
     sim.rejects.clear();
     let stolen = OpenAsk { ciphers: single.clone(), ..ask.clone() };
-    sim.deliver(&bank(0), Message::OpenAsk(stolen));
+    sim.deliver(&bank(0), RelayedMessage::OpenAsk(stolen));
     assert_eq!(only_reject(&sim), ("bank-0", Code::NotFrozen, &[network()][..]));
     sim.rejects.clear();
     let mut forged = OpenAsk { ciphers: single.clone(), ..ask };
     again(&mut forged.release, &name("network"), |release| release.ciphers = ciphers_hash(&single));
-    sim.deliver(&bank(0), Message::OpenAsk(forged));
+    sim.deliver(&bank(0), RelayedMessage::OpenAsk(forged));
     assert_eq!(only_reject(&sim), ("bank-0", Code::BadSignature, &[][..]));
     // All that was ever opened to the network are the noised sums: T + 1 shares of one release.
     let releases: BTreeSet<Hash> = sim.seen[&name("network")]
         .iter()
         .filter_map(|message| match message {
-            Message::Partial(partial) => Some(partial.peek().unwrap().release),
+            RelayedMessage::Partial(partial) => Some(partial.peek().unwrap().release),
             _ => None,
         })
         .collect();
-    let Message::Released(release, _) = sent(&sim, &name("network"), "Released")[0] else {
+    let RelayedMessage::Released(release, _) = sent(&sim, &name("network"), "Released")[0] else {
         panic!()
     };
     assert_eq!(releases, BTreeSet::from([release.hash()]));
@@ -1069,7 +1085,8 @@ fn no_bank_opens_a_single_flag() {
     // And of what the network holds, only the sums with all five noise shares have that hash.
     let flags: Vec<_> = sent(&sim, &name("network"), "FlagPart");
     assert!(flags.iter().all(|message| match message {
-        Message::FlagPart(part) => ciphers_hash(&part.peek().unwrap().ciphers) != opened.ciphers,
+        RelayedMessage::FlagPart(part) =>
+            ciphers_hash(&part.peek().unwrap().ciphers) != opened.ciphers,
         _ => false,
     }));
 }
@@ -1078,7 +1095,7 @@ fn no_bank_opens_a_single_flag() {
 fn a_wrong_share_names_its_holder_and_another_steps_in() {
     let mut sim = sim();
     sim.tamper = Some(Box::new(|from, _, message| {
-        if let Message::Partial(partial) = message
+        if let RelayedMessage::Partial(partial) = message
             && *from == bank(1)
         {
             again(partial, from, |partial| partial.bytes[40] ^= 1);
@@ -1096,7 +1113,7 @@ fn a_wrong_share_names_its_holder_and_another_steps_in() {
     // The authority's own.
     let mut sim = self::sim();
     sim.tamper = Some(Box::new(|from, _, message| {
-        if let Message::Released(_, partial) = message {
+        if let RelayedMessage::Released(_, partial) = message {
             again(partial, from, |partial| partial.bytes[40] ^= 1);
         }
     }));
@@ -1110,7 +1127,7 @@ fn sim_with_wrong_shares(of: &[u32]) -> Sim {
     let mut sim = sim();
     let of: Vec<Name> = of.iter().map(|i| bank(*i)).collect();
     sim.tamper = Some(Box::new(move |from, _, message| {
-        if let Message::Partial(partial) = message
+        if let RelayedMessage::Partial(partial) = message
             && of.contains(from)
         {
             again(partial, from, |partial| partial.bytes[40] ^= 1);
@@ -1120,11 +1137,11 @@ fn sim_with_wrong_shares(of: &[u32]) -> Sim {
 }
 
 /// A message without what is random or ciphertext: what a bank could tell apart.
-fn shape(message: &Message) -> (String, Vec<u8>, usize) {
+fn shape(message: &RelayedMessage) -> (String, Vec<u8>, usize) {
     let stripped = match message {
-        Message::JoinPart(part) => part.body().to_vec(),
-        Message::JoinEnd(end) => end.body().to_vec(),
-        Message::FlagAsk(ask) => ask.body().to_vec(),
+        RelayedMessage::JoinPart(part) => part.body().to_vec(),
+        RelayedMessage::JoinEnd(end) => end.body().to_vec(),
+        RelayedMessage::FlagAsk(ask) => ask.body().to_vec(),
         _ => Vec::new(),
     };
     (message.name().to_owned(), stripped, encode(message).len())
@@ -1133,11 +1150,11 @@ fn shape(message: &Message) -> (String, Vec<u8>, usize) {
 #[test]
 fn a_banks_view_does_not_depend_on_labels() {
     let made = terms(4, 2);
-    let (ledgers, payments, cells) = payments(&made, PAYMENTS, 8);
+    let (accountant, payments, cells) = payments(&made, PAYMENTS, 8);
     let mut swapped = cells.clone();
     swapped.labels.iter_mut().for_each(|label| *label = !*label);
     let mut runs = [cells, swapped].map(|cells| {
-        let mut sim = Sim::with(made.clone(), ledgers.clone(), payments.clone(), cells, 0);
+        let mut sim = Sim::with(made.clone(), accountant.clone(), payments.clone(), cells, 0);
         sim.run();
         sim
     });
@@ -1172,7 +1189,7 @@ fn no_account_is_in_either_services_sight() {
     assert!(!sim.seen[&name("authority")].iter().any(|message| holds(&encode(message))));
     assert!(!holds(&encode(&sim.authority)) && !holds(&encode(&sim.aggregator)));
     assert!(!sim.blobs[&name("authority")].values().any(|bytes| holds(bytes)));
-    assert!(!sim.facts.iter().any(|(_, fact)| holds(&encode(fact))));
+    assert!(!sim.facts.iter().any(|(_, audit_event)| holds(&encode(audit_event))));
     let shown = format!("{:?} {:?}", sim.payments, sim.seen);
     assert!(!holds(shown.as_bytes()));
     assert!(!sim.banks.values().any(|bank| holds(&encode(bank))));
@@ -1193,21 +1210,22 @@ fn queries_have_limits_and_one_answer() {
     assert_eq!(sim.query(0, pair, rows.clone()).unwrap_err().code, Code::LabelReuse);
     assert_eq!(sim.query(3, pair, rows.clone()).unwrap(), None);
     assert_eq!(only_reject(&sim), (banks[0].as_str(), Code::BudgetSpent, &[][..]));
-    let logged = sim.facts.iter().filter(|(_, fact)| fact.what == "query.released").count();
+    let logged =
+        sim.facts.iter().filter(|(_, audit_event)| audit_event.what == "query.released").count();
     assert_eq!(logged, 3);
     // A second opening of one query, by other picks of the same bank.
     let asks = sent(&sim, &name("authority"), "ReleaseAsk");
-    let Message::ReleaseAsk(ask) = asks[0].clone() else { panic!() };
+    let RelayedMessage::ReleaseAsk(ask) = asks[0].clone() else { panic!() };
     let mut other = ask.clone();
     again(&mut other.beneficiary, &banks[1], |picked| picked.proofs[0] ^= 1);
     sim.rejects.clear();
-    sim.deliver(&name("authority"), Message::ReleaseAsk(other));
+    sim.deliver(&name("authority"), RelayedMessage::ReleaseAsk(other));
     assert_eq!(only_reject(&sim), ("authority", Code::Difference, &[network()][..]));
     // A row a second time, under another number.
     let mut other = ask.clone();
     again(&mut other.table, &name("network"), |table| table.fields.query = 77);
     sim.rejects.clear();
-    sim.deliver(&name("authority"), Message::ReleaseAsk(other));
+    sim.deliver(&name("authority"), RelayedMessage::ReleaseAsk(other));
     assert_eq!(only_reject(&sim), ("authority", Code::Duplicate, &[network()][..]));
     assert_eq!(sim.query(9, pair, Vec::new()).unwrap_err().code, Code::WrongLength);
     let early = self::sim().query(0, pair, rows).unwrap_err();
@@ -1222,8 +1240,8 @@ fn a_repeated_query_gets_the_first_answer_whatever_accounts_have_become() {
     let row = asked(&sim, &payment, &[0.0, 0.5, 1.0]);
     sim.query(0, [&ordering, &beneficiary], vec![row]).unwrap().unwrap();
     for (bank, side) in [(&ordering, Side::Ordering), (&beneficiary, Side::Beneficiary)] {
-        let of = |message: &&Message| {
-            matches!(message, Message::QueryAsk(_, accounts)
+        let of = |message: &&RelayedMessage| {
+            matches!(message, RelayedMessage::QueryAsk(_, accounts)
                 if accounts.peek().unwrap().side == side)
         };
         let ask = sim.seen[bank].iter().find(of).unwrap().clone();
@@ -1233,7 +1251,7 @@ fn a_repeated_query_gets_the_first_answer_whatever_accounts_have_become() {
         let (before, asked) = (sim.wire.len(), encode(&sim.banks[bank]));
         sim.deliver(bank, ask);
         let repeated = sim.wire[before].open(&identity(&name("network"))).unwrap();
-        let same = |message: &&Message| encode(*message) == encode(&repeated);
+        let same = |message: &&RelayedMessage| encode(*message) == encode(&repeated);
         assert_eq!(repeated.name(), "Picked");
         assert_eq!(sim.seen[&name("network")].iter().filter(same).count(), 1);
         assert_eq!(asked, encode(&sim.banks[bank]), "nothing is counted again");
@@ -1254,7 +1272,9 @@ fn a_query_that_names_a_row_twice_is_not_answered() {
     for (bank, of) in [(&banks[0], Side::Ordering), (&banks[1], Side::Beneficiary)] {
         let mut asks =
             sent(&sim, bank, "QueryAsk").into_iter().filter_map(|message| match message {
-                Message::QueryAsk(table, accounts) if accounts.peek().unwrap().side == of => {
+                RelayedMessage::QueryAsk(table, accounts)
+                    if accounts.peek().unwrap().side == of =>
+                {
                     Some((table.clone(), accounts.clone()))
                 }
                 _ => None,
@@ -1268,7 +1288,7 @@ fn a_query_that_names_a_row_twice_is_not_answered() {
         again(&mut accounts, &name("network"), |accounts| accounts.table = hash);
         sim.rejects.clear();
         let before = sim.wire.len();
-        sim.deliver(bank, Message::QueryAsk(table, accounts));
+        sim.deliver(bank, RelayedMessage::QueryAsk(table, accounts));
         assert_eq!(only_reject(&sim), (bank.as_str(), Code::Duplicate, &[network()][..]));
         let answers = sim.wire[before..]
             .iter()
@@ -1289,11 +1309,16 @@ fn a_bank_ends_no_query_of_others() {
         network.clone().query(cx, world, 0, [&first, &second], vec![row]).unwrap()
     });
     let stranger = (0..3).map(bank).find(|bank| !banks.contains(bank)).unwrap();
-    let refusal = Refusal::new(Code::WrongState, "not I");
-    let refused =
-        Refused { job: sim.job.id(), version: 0, bank: stranger.clone(), query: Some(0), refusal };
+    let rejection = Rejection::new(Code::WrongState, "not I");
+    let refused = MessageRejected {
+        job: sim.job.id(),
+        version: 0,
+        bank: stranger.clone(),
+        query: Some(0),
+        refusal: rejection,
+    };
     let refused = Signed::sign(refused, &identity(&stranger)).signed().clone();
-    sim.deliver(&name("network"), Message::Refused(refused));
+    sim.deliver(&name("network"), RelayedMessage::Refused(refused));
     sim.run();
     assert_eq!(sim.network.query_refusal(0), None);
     assert!(sim.network.scores(0).is_some());
@@ -1307,7 +1332,7 @@ fn a_bank_opens_the_query_that_it_answered_for() {
     let row = asked(&sim, &payment, &[0.0, 0.5, 1.0]);
     sim.query(0, [&banks[0], &banks[1]], vec![row]).unwrap().unwrap();
     let asks = sent(&sim, &bank(0), "OpenAsk");
-    let Message::OpenAsk(ask) = asks[1].clone() else { panic!() };
+    let RelayedMessage::OpenAsk(ask) = asks[1].clone() else { panic!() };
     // The authority released another table under this number.
     let mut other = ask.clone();
     again(&mut other.release, &name("authority"), |release| {
@@ -1316,7 +1341,7 @@ fn a_bank_opens_the_query_that_it_answered_for() {
         }
     });
     sim.rejects.clear();
-    sim.deliver(&banks[0], Message::OpenAsk(other.clone()));
+    sim.deliver(&banks[0], RelayedMessage::OpenAsk(other.clone()));
     assert_eq!(only_reject(&sim), (banks[0].as_str(), Code::WrongLabel, &[][..]));
 }
 
@@ -1328,7 +1353,8 @@ fn two_tables_of_one_number_share_no_randomness() {
         let mut sim = self::trained();
         let row = asked(&sim, &payment, &scores);
         sim.query(0, [&payment.banks[0], &payment.banks[1]], vec![row]).unwrap().unwrap();
-        let Message::QueryAsk(table, _) = sent(&sim, &payment.banks[0], "QueryAsk")[0] else {
+        let RelayedMessage::QueryAsk(table, _) = sent(&sim, &payment.banks[0], "QueryAsk")[0]
+        else {
             panic!()
         };
         table.peek().unwrap().reply
@@ -1349,8 +1375,8 @@ fn an_authority_that_is_not_able_to_answer_is_asked_again() {
         sim.tamper = Some(Box::new(move |_, _, message| {
             if matches!(message.name(), "Evidence" | "NoiseShare") && left > 0 && kind == "SumAsk" {
                 left -= 1;
-                if let Message::Evidence(evidence) = message
-                    && let Evidence::Ordering { rows, .. } = evidence.as_mut()
+                if let RelayedMessage::Evidence(evidence) = message
+                    && let CellSumEvidence::Ordering { rows, .. } = evidence.as_mut()
                 {
                     rows.clear();
                 }
@@ -1388,7 +1414,7 @@ fn the_rate_of_queries_is_limited() {
         sim.now_ms = now_ms;
         let rows = rows(&sim, count);
         sim.query(query, [&banks[0], &banks[1]], rows).unwrap();
-        let code = sim.rejects.pop().map(|(who, refusal)| (who, refusal.code));
+        let code = sim.rejects.pop().map(|(who, rejection)| (who, rejection.code));
         (sim.network.scores(query).is_some(), code)
     };
     let limited = |code| (false, Some((name("authority"), code)));
@@ -1406,7 +1432,7 @@ fn the_rate_of_queries_is_limited() {
 fn an_answered_query_leaves_its_scores_and_takes_its_messages_again() {
     let mut sim = trained();
     let [first, second] = [0, 1].map(|at| sim.payments[at].clone());
-    let ask = |sim: &mut Sim, query, payment: &Payment| {
+    let ask = |sim: &mut Sim, query, payment: &PaymentSides| {
         let rows = vec![asked(sim, payment, &[0.0, 0.5, 1.0]); 1];
         sim.query(query, payment.banks.each_ref(), rows).unwrap().unwrap()
     };
@@ -1429,8 +1455,8 @@ fn an_answered_query_leaves_its_scores_and_takes_its_messages_again() {
         again.extend(sent(&sim, &name("network"), kind).into_iter().cloned());
     }
     // Messages of the first query and of the model; the second query is not known here any more.
-    let table = |message: &Message| match message {
-        Message::Released(release, _) => match release.peek().unwrap().opens {
+    let table = |message: &RelayedMessage| match message {
+        RelayedMessage::Released(release, _) => match release.peek().unwrap().opens {
             Opens::Query { query, .. } => query == 0,
             _ => true,
         },
@@ -1440,13 +1466,13 @@ fn an_answered_query_leaves_its_scores_and_takes_its_messages_again() {
         .iter()
         .filter(|message| table(message))
         .filter_map(|message| match message {
-            Message::Released(release, _) => Some(release.hash()),
+            RelayedMessage::Released(release, _) => Some(release.hash()),
             _ => None,
         })
         .collect();
     assert_eq!(known.len(), 2);
     again.retain(|message| match message {
-        Message::Partial(partial) => known.contains(&partial.peek().unwrap().release),
+        RelayedMessage::Partial(partial) => known.contains(&partial.peek().unwrap().release),
         message => table(message),
     });
     assert_eq!(again.len(), 1 + 2 + 6);
@@ -1474,12 +1500,13 @@ fn a_query_that_too_few_can_open_ends() {
         sim.lose(&bank(number));
         sim.run();
     }
-    let refusal = sim.network.query_refusal(0).unwrap();
-    assert_eq!((refusal.code, refusal.culprits.as_slice()), (Code::QuorumLost, &[][..]));
-    assert_eq!(refusal.concerns, [0, 1, 2].map(bank));
-    assert_eq!((sim.network.phase(), sim.network.failure()), (Phase::Trained, None));
+    let rejection = sim.network.query_refusal(0).unwrap();
+    assert_eq!((rejection.code, rejection.culprits.as_slice()), (Code::QuorumLost, &[][..]));
+    assert_eq!(rejection.concerns, [0, 1, 2].map(bank));
+    assert_eq!((sim.network.phase(), sim.network.failure()), (VersionPhase::Trained, None));
     assert_eq!(sim.rejects, []);
-    let ended = sim.facts.iter().filter(|(_, fact)| fact.what == "query.failed").count();
+    let ended =
+        sim.facts.iter().filter(|(_, audit_event)| audit_event.what == "query.failed").count();
     assert_eq!(ended, 1);
     released_again_opens_nothing(&mut sim, &[0, 1, 2].map(bank));
     let (_, pieces) = sim.network.to_pieces();
@@ -1489,14 +1516,14 @@ fn a_query_that_too_few_can_open_ends() {
 #[test]
 fn a_table_of_stolen_ciphertexts_is_refused() {
     let mut sim = trained();
-    let Message::FlagPart(part) = sent(&sim, &name("network"), "FlagPart")[0].clone() else {
+    let RelayedMessage::FlagPart(part) = sent(&sim, &name("network"), "FlagPart")[0].clone() else {
         panic!()
     };
     let victim = part.peek().unwrap().ciphers[..64].to_vec();
     sim.tamper = Some(Box::new(move |from, _, message| {
         let table = match message {
-            Message::QueryAsk(table, _) => table,
-            Message::ReleaseAsk(ask) => &mut ask.table,
+            RelayedMessage::QueryAsk(table, _) => table,
+            RelayedMessage::ReleaseAsk(ask) => &mut ask.table,
             _ => return,
         };
         again(table, from, |table| {
@@ -1505,7 +1532,7 @@ fn a_table_of_stolen_ciphertexts_is_refused() {
             }
         });
         let hash = table.hash();
-        if let Message::QueryAsk(_, accounts) = message {
+        if let RelayedMessage::QueryAsk(_, accounts) = message {
             again(accounts, from, |accounts| accounts.table = hash);
         }
     }));
@@ -1513,22 +1540,23 @@ fn a_table_of_stolen_ciphertexts_is_refused() {
     let row = asked(&sim, &payment, &[0.0, 0.5, 1.0]);
     sim.query(0, [&payment.banks[0], &payment.banks[1]], vec![row]).unwrap();
     // The network's own machine does not know the table that it altered: its picks go by hand.
-    let picks: Vec<Signed<Picked>> = sim
+    let picks: Vec<Signed<PickedRows>> = sim
         .wire
         .iter()
         .filter(|envelope| envelope.to == name("network"))
         .filter_map(|envelope| match envelope.open(&identity(&envelope.to)).unwrap() {
-            Message::Picked(picked) => Some(picked),
+            RelayedMessage::Picked(picked) => Some(picked),
             _ => None,
         })
         .collect();
-    let Message::QueryAsk(table, _) = sent(&sim, &payment.banks[0], "QueryAsk")[0].clone() else {
+    let RelayedMessage::QueryAsk(table, _) = sent(&sim, &payment.banks[0], "QueryAsk")[0].clone()
+    else {
         panic!()
     };
     sim.tamper = None;
     sim.rejects.clear();
     let ask = ReleaseAsk { table, ordering: picks[0].clone(), beneficiary: picks[0].clone() };
-    sim.deliver(&name("authority"), Message::ReleaseAsk(Box::new(ask)));
+    sim.deliver(&name("authority"), RelayedMessage::ReleaseAsk(Box::new(ask)));
     assert_eq!(only_reject(&sim), ("authority", Code::BadCiphertext, &[network()][..]));
     assert_eq!(sim.network.scores(0), None);
 }
@@ -1540,7 +1568,7 @@ fn a_pick_from_elsewhere_names_its_bank() {
         let payment = sim.payments.iter().find(|p| p.banks[0] != p.banks[1]).unwrap().clone();
         let culprit = payment.banks[usize::from(side.byte())].clone();
         sim.tamper = Some(Box::new(move |from, _, message| {
-            if let Message::Picked(picked) = message
+            if let RelayedMessage::Picked(picked) = message
                 && picked.peek().unwrap().side == side
             {
                 again(picked, from, |picked| picked.proofs[20] ^= 1);
@@ -1573,18 +1601,18 @@ fn terms_that_hide_nothing_or_cannot_be_opened_are_refused() {
         (|f| f.noise = Some(NoiseSpec { epsilon: 1e-3, ..noise(1.0) }), "budget"),
     ];
     for (change, word) in cases {
-        let refusal = with(good.clone(), change).check().unwrap_err();
-        assert_eq!(refusal.code, Code::BadManifest);
-        assert!(refusal.detail.contains(word), "{} {word}", refusal.detail);
+        let rejection = with(good.clone(), change).check().unwrap_err();
+        assert_eq!(rejection.code, Code::BadManifest);
+        assert!(rejection.detail.contains(word), "{} {word}", rejection.detail);
     }
     let strict = [
-        Minima { k_min: 3, ..Minima::default() },
-        Minima { colluders: 2, ..Minima::default() },
-        Minima { accepted: vec![VerifyKey([1; 32])], ..Minima::default() },
-        Minima { require_noise: true, ..Minima::default() },
+        AcceptanceMinimums { k_min: 3, ..AcceptanceMinimums::default() },
+        AcceptanceMinimums { colluders: 2, ..AcceptanceMinimums::default() },
+        AcceptanceMinimums { accepted: vec![VerifyKey([1; 32])], ..AcceptanceMinimums::default() },
+        AcceptanceMinimums { require_noise: true, ..AcceptanceMinimums::default() },
     ];
-    for minima in strict {
-        assert_eq!(good.check_minima(&minima).unwrap_err().code, Code::BelowMinima);
+    for minimums in strict {
+        assert_eq!(good.check_minima(&minimums).unwrap_err().code, Code::BelowMinima);
     }
     let mut doubled = good.clone();
     doubled.banks[1] = doubled.banks[0].clone();
@@ -1608,7 +1636,7 @@ fn envelopes_open_for_their_receiver_and_have_steps_in_length() {
         let mut letter = envelope.clone();
         change(&mut letter);
         let letter = Signed::sign(letter, &identity(&name(by)));
-        sim.aggregator.route(letter.signed()).map(|(to, _)| to).map_err(|refusal| refusal.code)
+        sim.aggregator.route(letter.signed()).map(|(to, _)| to).map_err(|rejection| rejection.code)
     };
     let to = Ok(quorate_protocols::machine::Peer::Party(envelope.to.clone()));
     assert_eq!(letter(&|_| (), "network"), to);
@@ -1621,7 +1649,7 @@ fn envelopes_open_for_their_receiver_and_have_steps_in_length() {
     let message = envelope.open(&identity(&envelope.to)).unwrap();
     let keys = identity(&name("network"));
     let key = identity(&envelope.to).exchange_key();
-    let sealed = |message: &Message, to: &Name| {
+    let sealed = |message: &RelayedMessage, to: &Name| {
         let sender = (&keys, &name("network"));
         Envelope::seal(sim.job.manifest, sender, (&key, to), message).unwrap()
     };
@@ -1637,7 +1665,8 @@ fn lists_are_whole_parts_sorted_by_random_ids() {
     for entry in &sim.job.banks {
         let mut sides = BTreeSet::new();
         for envelope in sim.wire.iter().filter(|envelope| envelope.to == entry.party) {
-            let Message::JoinPart(part) = envelope.open(&identity(&entry.party)).unwrap() else {
+            let RelayedMessage::JoinPart(part) = envelope.open(&identity(&entry.party)).unwrap()
+            else {
                 continue;
             };
             let part = part.peek().unwrap();
@@ -1658,20 +1687,20 @@ fn versions_share_no_row_id_and_no_ciphertext() {
     let terms = with(terms(3, 2), |figures| {
         (figures.versions, figures.noise) = (2, Some(noise(1.0)));
     });
-    let (ledgers, payments, cells) = payments(&terms, 8, 5);
+    let (accountant, payments, cells) = payments(&terms, 8, 5);
     let [first, second] = [0, 1].map(|version| {
-        let (ledgers, payments) = (ledgers.clone(), payments.clone());
-        let mut sim = Sim::with(terms.clone(), ledgers, payments, cells.clone(), version);
+        let (accountant, payments) = (accountant.clone(), payments.clone());
+        let mut sim = Sim::with(terms.clone(), accountant, payments, cells.clone(), version);
         sim.run();
-        assert_eq!((sim.network.phase(), sim.rejects.len()), (Phase::Trained, 0));
+        assert_eq!((sim.network.phase(), sim.rejects.len()), (VersionPhase::Trained, 0));
         sim
     });
     assert_eq!(first.job.id(), second.job.id());
     assert!((0..8).all(|payment| first.layout.row(payment) != second.layout.row(payment)));
     assert_ne!(first.network.counts(), second.network.counts());
     // What banks signed for one version is nothing in another.
-    let refusal = resum(&second, &evidence(&second), true).unwrap_err();
-    assert_eq!((refusal.code, refusal.culprits), (Code::WrongLabel, vec![network()]));
+    let rejection = resum(&second, &evidence(&second), true).unwrap_err();
+    assert_eq!((rejection.code, rejection.culprits), (Code::WrongLabel, vec![network()]));
 }
 
 #[test]
@@ -1680,7 +1709,7 @@ fn emptied_and_broken_messages_are_refused_without_panic() {
     let payment = sim.payments[0].clone();
     let row = asked(&sim, &payment, &[0.0, 0.5, 1.0]);
     sim.query(0, [&payment.banks[0], &payment.banks[1]], vec![row]).unwrap().unwrap();
-    let all: Vec<(Name, Message)> = sim
+    let all: Vec<(Name, RelayedMessage)> = sim
         .seen
         .iter()
         .flat_map(|(to, messages)| messages.iter().map(|message| (to.clone(), message.clone())))
@@ -1690,27 +1719,32 @@ fn emptied_and_broken_messages_are_refused_without_panic() {
     for (to, message) in &all {
         let mut message = message.clone();
         match &mut message {
-            Message::FlagAsk(ask) => again(ask, &name("network"), |ask| ask.inputs.truncate(1)),
-            Message::JoinPart(part) => again(part, &name("network"), |part| part.rows.clear()),
-            Message::QueryAsk(table, accounts) => {
+            RelayedMessage::FlagAsk(ask) => {
+                again(ask, &name("network"), |ask| ask.inputs.truncate(1))
+            }
+            RelayedMessage::JoinPart(part) => {
+                again(part, &name("network"), |part| part.rows.clear())
+            }
+            RelayedMessage::QueryAsk(table, accounts) => {
                 again(table, &name("network"), |table| table.reply.clear());
                 let hash = table.hash();
                 again(accounts, &name("network"), |accounts| {
                     (accounts.table, accounts.candidates) = (hash, Vec::new());
                 });
             }
-            Message::OpenAsk(ask) => ask.ciphers.truncate(63),
-            Message::ReleaseAsk(ask) => {
+            RelayedMessage::OpenAsk(ask) => ask.ciphers.truncate(63),
+            RelayedMessage::ReleaseAsk(ask) => {
                 again(&mut ask.table, &name("network"), |table| {
                     (table.fields.query, table.fields.rows) = (5, Vec::new());
                 });
             }
-            Message::FreezeAsk(ask) => again(ask, &name("network"), |ask| ask.shares.clear()),
-            Message::SumAsk(ask) => again(ask, &name("network"), |ask| ask.evidence.clear()),
+            RelayedMessage::FreezeAsk(ask) => {
+                again(ask, &name("network"), |ask| ask.shares.clear())
+            }
+            RelayedMessage::SumAsk(ask) => again(ask, &name("network"), |ask| ask.evidence.clear()),
             _ => continue,
         }
-        let ordering =
-            matches!(&message, Message::FlagAsk(ask) if ask.peek().unwrap().inputs.is_empty());
+        let ordering = matches!(&message, RelayedMessage::FlagAsk(ask) if ask.peek().unwrap().inputs.is_empty());
         if ordering {
             continue;
         }
@@ -1727,10 +1761,12 @@ fn emptied_and_broken_messages_are_refused_without_panic() {
         let at = usize::try_from(rand_core::Rng::next_u64(&mut rng)).unwrap() % bytes.len();
         bytes[at] ^= 1 << (at % 8);
         if at > 0
-            && let Ok(message) = decode::<Message>(&bytes)
+            && let Ok(message) = decode::<RelayedMessage>(&bytes)
             && !matches!(
                 message,
-                Message::Evidence(_) | Message::NoiseShare(_) | Message::Released(..)
+                RelayedMessage::Evidence(_)
+                    | RelayedMessage::NoiseShare(_)
+                    | RelayedMessage::Released(..)
             )
         {
             sim.rejects.clear();

@@ -7,11 +7,11 @@ use quorate_protocols::pv4fad::forest::{BITS, LABELS, Prior, Severity};
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
 
-use quorate_client::payments::bank::Finding;
-use quorate_client::payments::features::{Columns, fixed};
+use quorate_client::payments::bank::AccountFinding;
+use quorate_client::payments::features::{FeatureMatrix, fixed};
 use quorate_client::payments::generate::PaymentsSpec;
 use quorate_client::payments::twin::{
-    DEPTH, MOST_ROWS, Sample, Side, TREES, Trained, forest_spec, sigma,
+    BankSide, DEPTH, MOST_ROWS, PlainCounts, Sample, TREES, forest_spec, sigma,
 };
 
 static SAMPLE: LazyLock<Sample> = LazyLock::new(|| {
@@ -19,15 +19,15 @@ static SAMPLE: LazyLock<Sample> = LazyLock::new(|| {
     Sample::generate(spec).unwrap()
 });
 
-static STACKED: LazyLock<Columns> =
+static STACKED: LazyLock<FeatureMatrix> =
     LazyLock::new(|| SAMPLE.stacked(&SAMPLE.forest_scores(&SAMPLE.columns, 1)));
 
-fn trained(most_rows: Option<NonZeroU32>) -> Trained {
+fn trained(most_rows: Option<NonZeroU32>) -> PlainCounts {
     let spec = forest_spec(&STACKED, TREES, DEPTH, [5; 32]);
-    Trained::new(&spec, &SAMPLE, &STACKED, &SAMPLE.asked([6; 32]), most_rows).unwrap()
+    PlainCounts::new(&spec, &SAMPLE, &STACKED, &SAMPLE.asked([6; 32]), most_rows).unwrap()
 }
 
-fn area(trained: &Trained, class: impl Fn(usize) -> Severity) -> f64 {
+fn area(trained: &PlainCounts, class: impl Fn(usize) -> Severity) -> f64 {
     SAMPLE.average_precision(&trained.predict(&STACKED, class))
 }
 
@@ -100,7 +100,8 @@ fn banks_add_what_the_network_cannot_see() {
         }
     }
     let spec = forest_spec(&STACKED, TREES, DEPTH, [5; 32]);
-    let control = Trained::new(&spec, &shuffled, &STACKED, &shuffled.asked([6; 32]), None).unwrap();
+    let control =
+        PlainCounts::new(&spec, &shuffled, &STACKED, &shuffled.asked([6; 32]), None).unwrap();
     let scores = control.predict(&STACKED, |row| shuffled.class(row));
     let control = SAMPLE.average_precision(&scores);
     assert!((control - network).abs() < 0.03, "{control} {network}");
@@ -112,7 +113,7 @@ fn an_account_counts_in_as_many_payments_as_allowed() {
     let most = NonZeroU32::new(2).unwrap();
     let limited = trained(Some(most));
     assert_eq!(all.totals, limited.totals);
-    let sum = |trained: &Trained, label: bool, bit: usize| -> i64 {
+    let sum = |trained: &PlainCounts, label: bool, bit: usize| -> i64 {
         let cells = trained.cells.counts().iter().skip(usize::from(label) * BITS + bit);
         cells.step_by(LABELS * BITS).sum::<i64>() / i64::from(TREES)
     };
@@ -123,7 +124,7 @@ fn an_account_counts_in_as_many_payments_as_allowed() {
     let mut expected = [[0i64; BITS]; LABELS];
     for row in SAMPLE.asked([6; 32]) {
         let mut worst = Severity::Clean;
-        for Side { account, finding } in SAMPLE.sides[row] {
+        for BankSide { account, finding } in SAMPLE.sides[row] {
             let times: &mut u32 = times.entry(account).or_default();
             *times += 1;
             if *times <= 2 {
@@ -167,7 +168,7 @@ fn noise_has_its_size_and_follows_the_seed() {
 #[test]
 fn closed_tables_cost_little_beside_what_banks_add() {
     let (exact, class) = (trained(None), |row| SAMPLE.class(row));
-    let pooled = |trained: &Trained, sigma| {
+    let pooled = |trained: &PlainCounts, sigma| {
         SAMPLE.average_precision(&trained.predict_pooled(&STACKED, class, sigma))
     };
     let (forest, closed) = (area(&exact, class), pooled(&exact, None));
@@ -187,8 +188,8 @@ fn closed_tables_cost_little_beside_what_banks_add() {
 #[test]
 fn a_bank_without_book_knows_nothing() {
     let spec = PaymentsSpec { rows: 300, banks: 3, seed: 3, anomaly_rate: 0.01 };
-    let payments = quorate_client::payments::generate::Payments::new(spec).unwrap();
+    let payments = quorate_client::payments::generate::SyntheticPayments::new(spec).unwrap();
     let rows: Vec<_> = payments.days().flatten().map(|(payment, _)| payment).collect();
     let sample = Sample::new(&rows, &std::collections::HashMap::new());
-    assert!(sample.sides.iter().flatten().all(|side| side.finding == Finding::Unknown));
+    assert!(sample.sides.iter().flatten().all(|side| side.finding == AccountFinding::Unknown));
 }

@@ -4,7 +4,7 @@
 use super::*;
 use quorate_protocols::pv4fad::forest::{Pool, PooledRule};
 use quorate_protocols::pv4fad::network::Reaching;
-use quorate_protocols::pv4fad::strict::{Frozen, PooledAsk, Reached};
+use quorate_protocols::pv4fad::strict::{FrozenCells, PooledAsk, Reached};
 
 /// Payments of a strict job.
 const ROWS: usize = 30;
@@ -12,7 +12,7 @@ const ROWS: usize = 30;
 /// A strict job with a forest behind it.
 struct Strict {
     sim: Sim,
-    forest: Forest,
+    forest: PaymentsForest,
     /// The payments' columns.
     features: Vec<[i32; 2]>,
     totals: Totals,
@@ -23,12 +23,12 @@ struct Strict {
 }
 
 fn strict_with(change: impl FnOnce(&mut PaymentsParams)) -> Strict {
-    let range = |name: &str| Range { name: name.into(), low: 0, high: 99, weight: 1 };
+    let range = |name: &str| SplitRange { name: name.into(), low: 0, high: 99, weight: 1 };
     let columns = vec![range("amount"), range("hour")];
     let spec = ForestSpec { trees: 3, depth: 2, columns, seed: [6; 32] };
-    let forest = Forest::draw(&spec).unwrap();
+    let forest = PaymentsForest::draw(&spec).unwrap();
     let terms = with(with(terms(5, 3), |figures| figures.strict = true), change);
-    let (ledgers, made, mut cells) = payments(&terms, ROWS, 6);
+    let (accountant, made, mut cells) = payments(&terms, ROWS, 6);
     let mut rng = rand_chacha::ChaCha20Rng::seed_from_u64(6);
     let features: Vec<[i32; 2]> = made
         .iter()
@@ -39,7 +39,7 @@ fn strict_with(change: impl FnOnce(&mut PaymentsParams)) -> Strict {
             *leaf = u16::try_from(forest.leaf(tree, row)).unwrap();
         }
     }
-    let sim = Sim::with(terms, ledgers, made, cells, 0);
+    let sim = Sim::with(terms, accountant, made, cells, 0);
     let (mut totals, mut clear) = (Totals::new(&forest), ForestCells::new(&forest));
     for ((payment, row), label) in sim.payments.iter().zip(&features).zip(&sim.cells.labels) {
         let class = Severity::ALL[class_of(&sim, payment)];
@@ -49,7 +49,7 @@ fn strict_with(change: impl FnOnce(&mut PaymentsParams)) -> Strict {
     let sigma = sim.job.pooled_sigma(5);
     let rule = PooledRule::new(3, sigma);
     // What the network finds by itself: scores of leaves without banks.
-    let alone = Scores::new(&forest, &totals, &ForestCells::new(&forest), Prior::new(1, None));
+    let alone = LeafScores::new(&forest, &totals, &ForestCells::new(&forest), Prior::new(1, None));
     let own = features.iter().map(|row| alone.of(&forest, row)[0]).collect();
     Strict { sim, forest, features, totals, clear, rule, own }
 }
@@ -61,11 +61,11 @@ fn strict() -> Strict {
 fn frozen() -> Strict {
     let mut strict = strict();
     strict.sim.run();
-    assert_eq!(strict.sim.network.phase(), Phase::Trained);
+    assert_eq!(strict.sim.network.phase(), VersionPhase::Trained);
     strict
 }
 
-fn class_of(sim: &Sim, payment: &Payment) -> usize {
+fn class_of(sim: &Sim, payment: &PaymentSides) -> usize {
     sim.classes(payment).into_iter().max().unwrap().into()
 }
 
@@ -100,39 +100,44 @@ impl Strict {
         assert_eq!(self.ask(query, payments), None);
         self.sim.away.clear();
         let last = self.sim.wire.last().unwrap();
-        let Message::PooledAsk(ask) = last.open(&identity(&name("authority"))).unwrap() else {
+        let RelayedMessage::PooledAsk(ask) = last.open(&identity(&name("authority"))).unwrap()
+        else {
             panic!("the picks are there")
         };
         *ask
     }
 
-    /// The only refusal of a message that a role is given now.
-    fn refused(&mut self, to: &Name, message: Message) -> (Code, Vec<Culprit>, String) {
+    /// The only rejection of a message that a role is given now.
+    fn refused(&mut self, to: &Name, message: RelayedMessage) -> (Code, Vec<Culprit>, String) {
         self.sim.rejects.clear();
         self.sim.deliver(to, message);
-        let [(who, refusal)] = self.sim.rejects.as_slice() else {
+        let [(who, rejection)] = self.sim.rejects.as_slice() else {
             panic!("{:?}", self.sim.rejects)
         };
         assert_eq!(who, to);
-        (refusal.code, refusal.culprits.clone(), refusal.detail.clone())
+        (rejection.code, rejection.culprits.clone(), rejection.detail.clone())
     }
 
     /// The same, of a strict query at the authority.
     fn refused_ask(&mut self, ask: PooledAsk) -> (Code, Vec<Culprit>, String) {
-        self.refused(&name("authority"), Message::PooledAsk(Box::new(ask)))
+        self.refused(&name("authority"), RelayedMessage::PooledAsk(Box::new(ask)))
     }
 
-    fn record(&self) -> Signed<Frozen> {
-        let Message::Frozen(record) = sent(&self.sim, &name("network"), "Frozen")[0] else {
+    fn record(&self) -> Signed<FrozenCells> {
+        let RelayedMessage::Frozen(record) = sent(&self.sim, &name("network"), "Frozen")[0] else {
             panic!("frozen")
         };
         record.clone()
     }
 
     /// A release that a role signed.
-    fn release(&self, opens: Opens, ciphers: &[u8], by: &Name) -> Signed<Release> {
-        let release =
-            Release { job: self.sim.job.id(), version: 0, opens, ciphers: ciphers_hash(ciphers) };
+    fn release(&self, opens: Opens, ciphers: &[u8], by: &Name) -> Signed<OpeningRelease> {
+        let release = OpeningRelease {
+            job: self.sim.job.id(),
+            version: 0,
+            opens,
+            ciphers: ciphers_hash(ciphers),
+        };
         Signed::sign(release, &identity(by)).signed().clone()
     }
 
@@ -176,12 +181,17 @@ fn strict_scores_are_the_plain_ones_to_the_bit() {
         }
     }
     assert_eq!(seen, BTreeSet::from([0, 1, 2]));
-    assert_eq!(strict.sim.network.phase(), Phase::Serving);
+    assert_eq!(strict.sim.network.phase(), VersionPhase::Serving);
     // Two numbers for each payment are all that was ever opened.
-    let rows = strict.sim.facts.iter().filter(|(_, fact)| fact.what == "query.released").count();
+    let rows = strict
+        .sim
+        .facts
+        .iter()
+        .filter(|(_, audit_event)| audit_event.what == "query.released")
+        .count();
     assert_eq!(releases(&strict.sim), rows);
     for message in sent(&strict.sim, &name("network"), "Released") {
-        let Message::Released(release, _) = message else { panic!() };
+        let RelayedMessage::Released(release, _) = message else { panic!() };
         assert!(matches!(release.peek().unwrap().opens, Opens::Pooled { .. }));
     }
 }
@@ -244,7 +254,8 @@ fn strict_scores_are_made_of_the_frozen_noised_counts() {
     for payment in 0..5 {
         let query = payment as u64;
         let score = strict.ask(query, &[payment]).unwrap()[0];
-        let Message::PooledAsk(ask) = sent(&strict.sim, &name("authority"), "PooledAsk")[payment]
+        let RelayedMessage::PooledAsk(ask) =
+            sent(&strict.sim, &name("authority"), "PooledAsk")[payment]
         else {
             panic!()
         };
@@ -283,7 +294,7 @@ fn banks_see_nothing_of_the_leaves() {
             let rule = strict.rule;
             strict.sim.query_pooled(*query, banks.each_ref(), vec![asked], rule).unwrap().unwrap();
             let asks = sent(&strict.sim, &name("authority"), "PooledAsk");
-            let Message::PooledAsk(ask) = asks.last().unwrap() else { panic!() };
+            let RelayedMessage::PooledAsk(ask) = asks.last().unwrap() else { panic!() };
             ask.ask.table.peek().unwrap().reply
         })
         .collect();
@@ -294,7 +305,8 @@ fn banks_see_nothing_of_the_leaves() {
     let shapes: BTreeSet<_> = sent(&strict.sim, &bank, "QueryAsk").into_iter().map(shape).collect();
     assert!((1..=2).contains(&shapes.len()), "one for each side: {shapes:?}");
     // The seed is for the authority only.
-    let Message::PooledAsk(ask) = sent(&strict.sim, &name("authority"), "PooledAsk")[2] else {
+    let RelayedMessage::PooledAsk(ask) = sent(&strict.sim, &name("authority"), "PooledAsk")[2]
+    else {
         panic!()
     };
     let seed = ask.reached.peek().unwrap().seed;
@@ -345,15 +357,15 @@ fn a_table_that_is_not_the_named_cells_is_refused() {
     again(&mut forged.reached, &bank(0), |_| ());
     assert_eq!(code(strict.refused_ask(forged)), (Code::BadSignature, vec![]));
     // Without cells, as in a job that opens its counts.
-    let bare = Message::ReleaseAsk(Box::new(held.ask.clone()));
+    let bare = RelayedMessage::ReleaseAsk(Box::new(held.ask.clone()));
     let refused = code(strict.refused(&name("authority"), bare));
     assert_eq!(refused, (Code::WrongState, vec![network()]));
     assert_eq!(releases(&strict.sim), 0);
     // None of this changed anything: the honest request is answered. The network, which asked for none
-    // of it, hears of no refusal.
+    // of it, hears of no rejection.
     strict.sim.rejects.clear();
     strict.sim.queue.clear();
-    strict.sim.deliver(&name("authority"), Message::PooledAsk(Box::new(held)));
+    strict.sim.deliver(&name("authority"), RelayedMessage::PooledAsk(Box::new(held)));
     strict.sim.run();
     let (class, pool) = (class_of(&strict.sim, &strict.sim.payments[0]), strict.pool(0));
     assert_eq!(strict.sim.network.pooled_counts(0), Some(&[pool.classes[class]][..]));
@@ -365,7 +377,7 @@ fn an_altered_entry_that_both_banks_answered_for_is_refused() {
     let mut honest = frozen();
     let held = honest.held(0, &[0]);
     let parts = sent(&honest.sim, &name("network"), "FlagPart");
-    let Message::FlagPart(part) = parts[0] else { panic!() };
+    let RelayedMessage::FlagPart(part) = parts[0] else { panic!() };
     let stolen = part.peek().unwrap().ciphers[..64].to_vec();
     type Change<'a> = &'a dyn Fn(&mut Vec<u8>);
     let changes: [(Change<'_>, &str); 3] = [
@@ -393,11 +405,11 @@ fn an_altered_entry_that_both_banks_answered_for_is_refused() {
                 candidates: candidates.clone(),
             };
             let accounts = Signed::sign(accounts, &identity(&name("network"))).signed().clone();
-            let question = Message::QueryAsk(table.clone(), accounts);
+            let question = RelayedMessage::QueryAsk(table.clone(), accounts);
             strict.sim.deliver(&payment.banks[place], question);
             let answer = strict.sim.wire.last().unwrap().open(&identity(&name("network"))).unwrap();
             match answer {
-                Message::Picked(picked) => {
+                RelayedMessage::Picked(picked) => {
                     candidates = picked.peek().unwrap().ciphers;
                     *(if place == 0 { &mut ask.ask.ordering } else { &mut ask.ask.beneficiary }) =
                         picked;
@@ -424,7 +436,7 @@ fn a_strict_query_is_released_once() {
     let mut strict = frozen();
     strict.ask(0, &[0]).unwrap();
     let ask = sent(&strict.sim, &name("authority"), "PooledAsk")[0].clone();
-    let Message::PooledAsk(first) = &ask else { panic!() };
+    let RelayedMessage::PooledAsk(first) = &ask else { panic!() };
     // The same request gets the same bytes.
     let before = strict.sim.wire.len();
     strict.sim.deliver(&name("authority"), ask.clone());
@@ -445,11 +457,14 @@ fn a_strict_query_is_released_once() {
     let (code, culprits, _) = strict.refused_ask(other);
     assert_eq!((code, culprits), (Code::Duplicate, vec![network()]));
     // A bank opens one release of a query, of what was frozen.
-    let Message::OpenAsk(open) = sent(&strict.sim, &bank(0), "OpenAsk")[0].clone() else {
+    let RelayedMessage::OpenAsk(open) = sent(&strict.sim, &bank(0), "OpenAsk")[0].clone() else {
         panic!()
     };
     for (change, code) in [
-        ((|release: &mut Release| release.job.0[0] ^= 1) as fn(&mut Release), Code::UnknownJob),
+        (
+            (|release: &mut OpeningRelease| release.job.0[0] ^= 1) as fn(&mut OpeningRelease),
+            Code::UnknownJob,
+        ),
         (
             |release| {
                 if let Opens::Pooled { frozen, .. } = &mut release.opens {
@@ -461,7 +476,7 @@ fn a_strict_query_is_released_once() {
     ] {
         let mut other = open.clone();
         again(&mut other.release, &name("authority"), change);
-        let (got, culprits, _) = strict.refused(&bank(0), Message::OpenAsk(other));
+        let (got, culprits, _) = strict.refused(&bank(0), RelayedMessage::OpenAsk(other));
         let blamed = if code == Code::Difference { vec![authority()] } else { vec![] };
         assert_eq!((got, culprits), (code, blamed));
     }
@@ -479,8 +494,8 @@ fn no_query_before_the_version_is_frozen() {
     let asked = vec![early.reaching(0)];
     let banks = early.sim.payments[0].banks.clone();
     let rule = early.rule;
-    let refusal = early.sim.query_pooled(0, banks.each_ref(), asked, rule).unwrap_err();
-    assert_eq!(refusal.code, Code::WrongState);
+    let rejection = early.sim.query_pooled(0, banks.each_ref(), asked, rule).unwrap_err();
+    assert_eq!(rejection.code, Code::WrongState);
     // Up to where the authority would freeze.
     while let Some(envelope) = early.sim.queue.pop_front() {
         let message = envelope.open(&identity(&envelope.to)).unwrap();
@@ -489,7 +504,7 @@ fn no_query_before_the_version_is_frozen() {
         }
         early.sim.deliver(&envelope.to, message);
     }
-    assert_eq!(early.sim.network.phase(), Phase::Summed);
+    assert_eq!(early.sim.network.phase(), VersionPhase::Summed);
     let (code, culprits, _) = early.refused_ask(held.clone());
     assert_eq!((code, culprits), (Code::WrongState, vec![]));
     let accounts = QueryAccounts {
@@ -501,14 +516,14 @@ fn no_query_before_the_version_is_frozen() {
         candidates: Vec::new(),
     };
     let accounts = Signed::sign(accounts, &identity(&name("network"))).signed().clone();
-    let question = Message::QueryAsk(held.ask.table, accounts);
+    let question = RelayedMessage::QueryAsk(held.ask.table, accounts);
     let (code, culprits, _) = early.refused(&banks[0], question);
     assert_eq!((code, culprits), (Code::WrongState, vec![]));
     // Nor does a bank open what it does not know to be frozen.
     let (query, table) = (0, Hash([1; 32]));
     let opens = Opens::Pooled { query, table, frozen: Hash([2; 32]) };
     let release = early.release(opens, &[], &name("authority"));
-    let open = Message::OpenAsk(OpenAsk { release, ciphers: Vec::new() });
+    let open = RelayedMessage::OpenAsk(OpenAsk { release, ciphers: Vec::new() });
     let (code, culprits, _) = early.refused(&bank(0), open);
     assert_eq!((code, culprits), (Code::WrongState, vec![]));
 }
@@ -517,12 +532,12 @@ fn no_query_before_the_version_is_frozen() {
 fn counts_of_a_strict_version_are_not_opened() {
     let mut strict = frozen();
     let record = strict.record();
-    let Frozen { summed, shares, sums, .. } = record.peek().unwrap();
+    let FrozenCells { summed, shares, sums, .. } = record.peek().unwrap();
     let sums = strict.kept(&name("network"), &sums);
     let model = Opens::Model { summed, shares };
     let opening = |strict: &Strict, opens: &Opens, by: &str| {
         let release = strict.release(opens.clone(), &sums, &name(by));
-        Message::OpenAsk(OpenAsk { release, ciphers: sums.clone() })
+        RelayedMessage::OpenAsk(OpenAsk { release, ciphers: sums.clone() })
     };
     // The network signs for itself; an authority that breaks the job's terms does it.
     let forged = opening(&strict, &model, "network");
@@ -535,7 +550,7 @@ fn counts_of_a_strict_version_are_not_opened() {
         assert_eq!((code, culprits), (Code::WrongState, vec![authority()]));
     }
     let release = strict.release(model, &sums, &name("authority"));
-    let partial = Partial {
+    let partial = SealedPartial {
         job: strict.sim.job.id(),
         version: 0,
         bank: name("authority"),
@@ -543,21 +558,22 @@ fn counts_of_a_strict_version_are_not_opened() {
         bytes: Vec::new(),
     };
     let partial = Signed::sign(partial, &identity(&name("authority"))).signed().clone();
-    let (code, culprits, _) = strict.refused(&name("network"), Message::Released(release, partial));
+    let (code, culprits, _) =
+        strict.refused(&name("network"), RelayedMessage::Released(release, partial));
     assert_eq!((code, culprits), (Code::WrongState, vec![authority()]));
     // Under the release of a query, too, only its own pairs are opened.
     strict.ask(0, &[0]).unwrap();
     let asks = sent(&strict.sim, &bank(0), "OpenAsk");
-    let Some(Message::OpenAsk(mut open)) = asks.last().copied().cloned() else { panic!() };
+    let Some(RelayedMessage::OpenAsk(mut open)) = asks.last().copied().cloned() else { panic!() };
     assert_eq!(open.ciphers.len(), 2 * 64);
     open.ciphers = sums.clone();
-    let (code, culprits, _) = strict.refused(&bank(0), Message::OpenAsk(open));
+    let (code, culprits, _) = strict.refused(&bank(0), RelayedMessage::OpenAsk(open));
     assert_eq!((code, culprits), (Code::NotFrozen, vec![network()]));
     // A table of known indices is no way around the cells.
     let payment = strict.sim.payments[0].clone();
     let row = asked(&strict.sim, &payment, &[0.0, 0.5, 1.0]);
-    let refusal = strict.sim.query(9, payment.banks.each_ref(), vec![row]).unwrap_err();
-    assert_eq!(refusal.code, Code::WrongState);
+    let rejection = strict.sim.query(9, payment.banks.each_ref(), vec![row]).unwrap_err();
+    assert_eq!(rejection.code, Code::WrongState);
     assert_eq!(strict.sim.network.counts(), None);
 }
 
@@ -567,27 +583,27 @@ fn a_version_is_frozen_once() {
     let shares: Vec<Vec<u8>> = sent(&strict.sim, &name("authority"), "NoiseShare")
         .iter()
         .filter_map(|message| match message {
-            Message::NoiseShare(share) => Some(encode(share)),
+            RelayedMessage::NoiseShare(share) => Some(encode(share)),
             _ => None,
         })
         .collect();
-    let refusal = refreeze(&mut strict.sim, &shares[..4]);
-    assert_eq!((refusal.code, refusal.culprits), (Code::Difference, vec![network()]));
+    let rejection = refreeze(&mut strict.sim, &shares[..4]);
+    assert_eq!((rejection.code, rejection.culprits), (Code::Difference, vec![network()]));
     strict.sim.queue.clear();
     let ask = sent(&strict.sim, &name("authority"), "FreezeAsk")[0].clone();
     let before = strict.sim.wire.len();
     strict.sim.deliver(&name("authority"), ask);
     let repeated = strict.sim.wire[before].open(&identity(&name("network"))).unwrap();
     let record = strict.record();
-    assert_eq!(encode(&repeated), encode(&Message::Frozen(record.clone())));
+    assert_eq!(encode(&repeated), encode(&RelayedMessage::Frozen(record.clone())));
     // Again at a bank: nothing new. Other sums; another share of its name; not the authority's.
     let facts = strict.sim.facts.len();
-    strict.sim.deliver(&bank(0), Message::Frozen(record.clone()));
+    strict.sim.deliver(&bank(0), RelayedMessage::Frozen(record.clone()));
     assert_eq!((strict.sim.facts.len(), sent(&strict.sim, &bank(0), "Frozen").len()), (facts, 2));
-    let changed = |change: fn(&mut Frozen), by: &str| {
+    let changed = |change: fn(&mut FrozenCells), by: &str| {
         let mut other = record.clone();
         again(&mut other, &name(by), change);
-        Message::Frozen(other)
+        RelayedMessage::Frozen(other)
     };
     let other = changed(|record| record.sums.0[0] ^= 1, "authority");
     let (code, culprits, _) = strict.refused(&bank(0), other.clone());
@@ -602,7 +618,7 @@ fn a_version_is_frozen_once() {
     // A network that waits for it names an authority that froze other sums.
     let mut waiting = self::strict();
     waiting.sim.tamper = Some(Box::new(|from, _, message| {
-        if let Message::Frozen(record) = message
+        if let RelayedMessage::Frozen(record) = message
             && *from == name("authority")
         {
             again(record, from, |record| record.sums.0[0] ^= 1);
@@ -610,29 +626,30 @@ fn a_version_is_frozen_once() {
     }));
     waiting.sim.run();
     assert_eq!(only_reject(&waiting.sim), ("network", Code::WrongLabel, &[authority()][..]));
-    assert_eq!(waiting.sim.network.phase(), Phase::Summed);
+    assert_eq!(waiting.sim.network.phase(), VersionPhase::Summed);
 }
 
 #[test]
 fn a_job_that_opens_its_counts_knows_no_strict_messages() {
     let held = frozen();
-    let record = Frozen { job: Hash([0; 32]), ..held.record().peek().unwrap() };
+    let record = FrozenCells { job: Hash([0; 32]), ..held.record().peek().unwrap() };
     let mut open = Strict { sim: trained(), ..held };
-    let record = Frozen { job: open.sim.job.id(), ..record };
+    let record = FrozenCells { job: open.sim.job.id(), ..record };
     let record = Signed::sign(record, &identity(&name("authority"))).signed().clone();
-    let (code, culprits, _) = open.refused(&bank(0), Message::Frozen(record.clone()));
+    let (code, culprits, _) = open.refused(&bank(0), RelayedMessage::Frozen(record.clone()));
     assert_eq!((code, culprits), (Code::WrongState, vec![authority()]));
-    let (code, culprits, _) = open.refused(&name("network"), Message::Frozen(record));
+    let (code, culprits, _) = open.refused(&name("network"), RelayedMessage::Frozen(record));
     assert_eq!((code, culprits), (Code::WrongState, vec![]));
     let opens = Opens::Pooled { query: 5, table: Hash([1; 32]), frozen: Hash([2; 32]) };
     let release = open.release(opens, &[], &name("authority"));
-    let ask = Message::OpenAsk(OpenAsk { release, ciphers: Vec::new() });
+    let ask = RelayedMessage::OpenAsk(OpenAsk { release, ciphers: Vec::new() });
     let (code, culprits, _) = open.refused(&bank(0), ask);
     assert_eq!((code, culprits), (Code::WrongState, vec![authority()]));
     let payment = open.sim.payments[0].clone();
     let row = asked(&open.sim, &payment, &[0.0, 0.5, 1.0]);
     open.sim.query(0, payment.banks.each_ref(), vec![row]).unwrap().unwrap();
-    let Message::ReleaseAsk(mut ask) = sent(&open.sim, &name("authority"), "ReleaseAsk")[0].clone()
+    let RelayedMessage::ReleaseAsk(mut ask) =
+        sent(&open.sim, &name("authority"), "ReleaseAsk")[0].clone()
     else {
         panic!()
     };
@@ -649,19 +666,19 @@ fn a_job_that_opens_its_counts_knows_no_strict_messages() {
     assert_eq!((code, culprits), (Code::WrongState, vec![network()]));
     let asked = vec![Sim::reaching(&payment, [0, 0, 0].into_iter(), 1)];
     let rule = PooledRule { weight: 1 };
-    let refusal = open.sim.query_pooled(7, payment.banks.each_ref(), asked, rule).unwrap_err();
-    assert_eq!(refusal.code, Code::WrongState);
+    let rejection = open.sim.query_pooled(7, payment.banks.each_ref(), asked, rule).unwrap_err();
+    assert_eq!(rejection.code, Code::WrongState);
 }
 
 #[test]
 fn a_wrong_strict_pick_names_its_bank() {
     for side in Side::BOTH {
         let mut strict = frozen();
-        let apart = |payment: &Payment| payment.banks[0] != payment.banks[1];
+        let apart = |payment: &PaymentSides| payment.banks[0] != payment.banks[1];
         let payment = strict.sim.payments.iter().position(apart).unwrap();
         let culprit = strict.sim.payments[payment].banks[usize::from(side.byte())].clone();
         strict.sim.tamper = Some(Box::new(move |from, _, message| {
-            if let Message::Picked(picked) = message
+            if let RelayedMessage::Picked(picked) = message
                 && picked.peek().unwrap().side == side
             {
                 again(picked, from, |picked| picked.proofs[20] ^= 1);
@@ -680,8 +697,8 @@ fn lost_banks_are_left_out_of_pools_and_openings() {
     strict.sim.leaves_at.insert(bank(1), "FlagAsk");
     strict.sim.leaves_at.insert(bank(0), "OpenAsk");
     strict.sim.run();
-    assert_eq!(strict.sim.network.phase(), Phase::Trained);
-    let kept = |payment: &Payment| !payment.banks.contains(&bank(1));
+    assert_eq!(strict.sim.network.phase(), VersionPhase::Trained);
+    let kept = |payment: &PaymentSides| !payment.banks.contains(&bank(1));
     let payment = strict.sim.payments.iter().position(kept).unwrap();
     let own: Vec<u16> = strict.sim.cells.leaves_of(payment).collect();
     let class = class_of(&strict.sim, &strict.sim.payments[payment]);
@@ -710,12 +727,12 @@ fn pairs_that_no_honest_banks_make_are_not_answered_and_accuse_nobody() {
     // All payments share one leaf of every tree, so another leaf holds nothing; and in a job without
     // noise one bank's is 1 everywhere.
     let terms = with(terms(5, 3), |figures| figures.strict = true);
-    let (ledgers, made, mut cells) = payments(&terms, PAYMENTS, 1);
+    let (accountant, made, mut cells) = payments(&terms, PAYMENTS, 1);
     cells.leaves.iter_mut().flatten().for_each(|leaf| *leaf = 0);
-    let mut sim = Sim::with(terms, ledgers, made, cells, 0);
+    let mut sim = Sim::with(terms, accountant, made, cells, 0);
     let (job, values) = (sim.job.clone(), sim.values.clone());
     sim.tamper = Some(Box::new(move |from, to, message| {
-        if let Message::NoiseShare(share) = message
+        if let RelayedMessage::NoiseShare(share) = message
             && (from, to) == (&bank(4), &name("network"))
         {
             again(share, from, |share| {
@@ -737,19 +754,19 @@ fn pairs_that_no_honest_banks_make_are_not_answered_and_accuse_nobody() {
         }
         let empty = vec![Sim::reaching(&payment, [3; 3].into_iter(), 1)];
         let scores = sim.query_pooled(query, payment.banks.each_ref(), empty, rule).unwrap();
-        let (class, refusal) = (class_of(&sim, &payment), sim.network.query_refusal(query));
+        let (class, rejection) = (class_of(&sim, &payment), sim.network.query_refusal(query));
         // Between two counts that are one too many in every tree the difference is right.
-        match (class, refusal) {
+        match (class, rejection) {
             (1, None) => assert_eq!(sim.network.pooled_counts(query), Some(&[[0, 0]][..])),
-            (0 | 2, Some(refusal)) => {
-                assert_eq!((refusal.code, refusal.culprits.len()), (Code::Overflow, 0));
+            (0 | 2, Some(rejection)) => {
+                assert_eq!((rejection.code, rejection.culprits.len()), (Code::Overflow, 0));
                 assert_eq!(scores, None);
             }
             other => panic!("{other:?}"),
         }
     }
     assert_eq!(classes, BTreeSet::from([0, 1, 2]));
-    assert_eq!((sim.network.phase(), sim.rejects.len()), (Phase::Serving, 1));
+    assert_eq!((sim.network.phase(), sim.rejects.len()), (VersionPhase::Serving, 1));
 }
 
 #[test]
@@ -766,7 +783,7 @@ fn strict_terms_have_their_own_id_and_bounds() {
         let change = |figures: &mut PaymentsParams| {
             (figures.max_rows, figures.trees, figures.cells) = (1 << 24, trees, 2);
         };
-        with(closed.clone(), change).check().map_err(|refusal| refusal.code)
+        with(closed.clone(), change).check().map_err(|rejection| rejection.code)
     };
     assert_eq!((large(128), large(129)), (Ok(()), Err(Code::BadManifest)));
     assert_eq!((closed.lanes(), terms(5, 3).lanes()), (2, 1));
@@ -777,7 +794,7 @@ fn broken_strict_messages_are_refused_without_panic() {
     let mut strict = frozen();
     strict.ask(0, &[0]).unwrap();
     let kinds = ["QueryAsk", "Picked", "PooledAsk", "Released", "OpenAsk", "Partial", "Frozen"];
-    let all: Vec<(Name, Message)> = strict
+    let all: Vec<(Name, RelayedMessage)> = strict
         .sim
         .seen
         .iter()
@@ -791,7 +808,7 @@ fn broken_strict_messages_are_refused_without_panic() {
             let mut bytes = encode(message);
             let at = 1 + usize::try_from(rng.next_u64()).unwrap() % (bytes.len() - 1);
             bytes[at] ^= 1 << (at % 8);
-            let Ok(message) = decode::<Message>(&bytes) else { continue };
+            let Ok(message) = decode::<RelayedMessage>(&bytes) else { continue };
             strict.sim.rejects.clear();
             strict.sim.deliver(to, message);
             refused += strict.sim.rejects.len();
@@ -811,16 +828,18 @@ fn broken_strict_messages_are_refused_without_panic() {
         for _ in 0..12 {
             let (mut message, at) = (message.clone(), rng.next_u64());
             match &mut message {
-                Message::QueryAsk(table, accounts) if at % 2 == 0 => {
+                RelayedMessage::QueryAsk(table, accounts) if at % 2 == 0 => {
                     *table = broken(table, "network", at / 2);
                     let hash = table.hash();
                     again(accounts, &name("network"), |accounts| accounts.table = hash);
                 }
-                Message::QueryAsk(_, accounts) => *accounts = broken(accounts, "network", at / 2),
-                Message::PooledAsk(ask) => ask.reached = broken(&ask.reached, "network", at),
-                Message::Released(release, _) => *release = broken(release, "authority", at),
-                Message::OpenAsk(ask) => ask.release = broken(&ask.release, "authority", at),
-                Message::Frozen(record) => *record = broken(record, "authority", at),
+                RelayedMessage::QueryAsk(_, accounts) => {
+                    *accounts = broken(accounts, "network", at / 2)
+                }
+                RelayedMessage::PooledAsk(ask) => ask.reached = broken(&ask.reached, "network", at),
+                RelayedMessage::Released(release, _) => *release = broken(release, "authority", at),
+                RelayedMessage::OpenAsk(ask) => ask.release = broken(&ask.release, "authority", at),
+                RelayedMessage::Frozen(record) => *record = broken(record, "authority", at),
                 _ => continue,
             }
             strict.sim.rejects.clear();

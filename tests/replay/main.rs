@@ -13,7 +13,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context as _, Result, ensure};
-use quorate_client::ports::world::Plan;
+use quorate_client::ports::world::WorldPlan;
 
 /// Names the world that this process runs.
 const WORLD: &str = "QUORATE_WORLD";
@@ -24,17 +24,17 @@ const AT_A_TIME: usize = 2;
 
 /// A world: its seed, the process that crashes and when, and its flags.
 #[derive(Clone, Debug, PartialEq)]
-struct World {
+struct ReplayWorld {
     seed: u64,
     crash: Option<(String, u64)>,
     /// `early`: transactions are reported before they are written.
     reports_early: bool,
-    kind: Kind,
+    kind: WorldKind,
 }
 
 /// What happens in a world.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Kind {
+pub(crate) enum WorldKind {
     /// Parties sum vectors under a key of the authority.
     Sums,
     /// `threshold`: they sum them under a key that they share with it.
@@ -47,9 +47,9 @@ pub(crate) enum Kind {
     EndsEarly,
 }
 
-impl World {
+impl ReplayWorld {
     const fn new(seed: u64) -> Self {
-        Self { seed, crash: None, reports_early: false, kind: Kind::Sums }
+        Self { seed, crash: None, reports_early: false, kind: WorldKind::Sums }
     }
 
     /// One in which some process crashes at some transaction, both by the seed.
@@ -62,11 +62,11 @@ impl World {
         let crash = self.crash.as_ref().map_or(String::new(), |(who, at)| format!(":{who}:{at}"));
         let early = if self.reports_early { ":early" } else { "" };
         let kind = match self.kind {
-            Kind::Sums => "",
-            Kind::Threshold => ":threshold",
-            Kind::Vertical => ":vertical",
-            Kind::Payments => ":payments",
-            Kind::EndsEarly => ":once",
+            WorldKind::Sums => "",
+            WorldKind::Threshold => ":threshold",
+            WorldKind::Vertical => ":vertical",
+            WorldKind::Payments => ":payments",
+            WorldKind::EndsEarly => ":once",
         };
         format!("{}{crash}{early}{kind}", self.seed)
     }
@@ -80,25 +80,25 @@ impl World {
             None => None,
         };
         let kind = match parts.last() {
-            Some(&"threshold") => Kind::Threshold,
-            Some(&"vertical") => Kind::Vertical,
-            Some(&"payments") => Kind::Payments,
-            Some(&"once") => Kind::EndsEarly,
-            _ => Kind::Sums,
+            Some(&"threshold") => WorldKind::Threshold,
+            Some(&"vertical") => WorldKind::Vertical,
+            Some(&"payments") => WorldKind::Payments,
+            Some(&"once") => WorldKind::EndsEarly,
+            _ => WorldKind::Sums,
         };
         Ok(Self { seed: number(0)?, crash, reports_early: parts.contains(&"early"), kind })
     }
 
-    fn plan(self) -> Plan {
+    fn plan(self) -> WorldPlan {
         let Self { seed, crash, reports_early, kind } = self;
         let loss = if seed.is_multiple_of(3) { 15 } else { 0 };
-        Plan {
+        WorldPlan {
             seed,
             latency_us: 3000,
             loss,
             crash,
             reports_early,
-            computations_read: kind == Kind::Payments,
+            computations_read: kind == WorldKind::Payments,
         }
     }
 
@@ -120,10 +120,10 @@ fn is_good(log: &str) -> bool {
 
 /// Looks at many worlds, some at a time, and returns what `look` found.
 fn look_at<T: Send>(
-    worlds: impl IntoIterator<Item = World>,
-    look: impl Fn(&World) -> Result<Option<T>> + Sync,
+    worlds: impl IntoIterator<Item = ReplayWorld>,
+    look: impl Fn(&ReplayWorld) -> Result<Option<T>> + Sync,
 ) -> Result<Vec<T>> {
-    let worlds: Vec<World> = worlds.into_iter().collect();
+    let worlds: Vec<ReplayWorld> = worlds.into_iter().collect();
     let next = AtomicU64::new(0);
     let some = || {
         let mut found = Vec::new();
@@ -151,7 +151,7 @@ fn seeds(usual: u64) -> u64 {
 #[test]
 fn one_world() -> Result<()> {
     let Ok(name) = std::env::var(WORLD) else { return Ok(()) };
-    let world = World::read(&name)?;
+    let world = ReplayWorld::read(&name)?;
     let kind = world.kind;
     // All processes run on one thread, without optimisation.
     let thread = std::thread::Builder::new().stack_size(64 << 20);
@@ -164,7 +164,8 @@ fn one_world() -> Result<()> {
 
 #[test]
 fn a_seed_gives_the_same_log_twice() -> Result<()> {
-    let worlds = (0..4).map(World::new).chain((10..10 + seeds(8)).map(World::with_crash));
+    let worlds =
+        (0..4).map(ReplayWorld::new).chain((10..10 + seeds(8)).map(ReplayWorld::with_crash));
     let worlds = worlds.chain([with_threshold(20), vertical(21), payments(22), payments(24)]);
     look_at(worlds, |world| {
         let (one, other) = (world.log()?, world.log()?);
@@ -183,7 +184,7 @@ fn a_seed_gives_the_same_log_twice() -> Result<()> {
 #[test]
 fn sums_are_exact_whoever_crashes() -> Result<()> {
     let worlds = (100..100 + seeds(14)).flat_map(|seed| {
-        [World::with_crash(seed), with_threshold(seed), vertical(seed), payments(seed)]
+        [ReplayWorld::with_crash(seed), with_threshold(seed), vertical(seed), payments(seed)]
     });
     let crashes = look_at(worlds, |world| {
         let log = world.log()?;
@@ -195,22 +196,22 @@ fn sums_are_exact_whoever_crashes() -> Result<()> {
 }
 
 /// Under a threshold key more happens before the sums.
-fn with_threshold(seed: u64) -> World {
-    World { kind: Kind::Threshold, ..World::with_crash(seed) }
+fn with_threshold(seed: u64) -> ReplayWorld {
+    ReplayWorld { kind: WorldKind::Threshold, ..ReplayWorld::with_crash(seed) }
 }
 
-fn vertical(seed: u64) -> World {
-    World { kind: Kind::Vertical, ..World::with_crash(seed) }
+fn vertical(seed: u64) -> ReplayWorld {
+    ReplayWorld { kind: WorldKind::Vertical, ..ReplayWorld::with_crash(seed) }
 }
 
-fn payments(seed: u64) -> World {
-    World { kind: Kind::Payments, ..World::with_crash(seed) }
+fn payments(seed: u64) -> ReplayWorld {
+    ReplayWorld { kind: WorldKind::Payments, ..ReplayWorld::with_crash(seed) }
 }
 
 /// Worlds in which the aggregator crashes while a party leaves the job and its creator cancels it.
-fn ending_early(seed: u64) -> World {
+fn ending_early(seed: u64) -> ReplayWorld {
     let crash = Some(("aggregator".to_owned(), 1 + seed % 40));
-    World { crash, kind: Kind::EndsEarly, ..World::new(seed) }
+    ReplayWorld { crash, kind: WorldKind::EndsEarly, ..ReplayWorld::new(seed) }
 }
 
 #[test]
@@ -227,23 +228,23 @@ fn what_is_said_only_once_survives_a_crash() -> Result<()> {
 #[test]
 fn messages_that_leave_too_early_are_found() -> Result<()> {
     let found =
-        [World::with_crash, with_threshold, vertical, payments, ending_early].map(find_early);
+        [ReplayWorld::with_crash, with_threshold, vertical, payments, ending_early].map(find_early);
     let found = found.into_iter().collect::<Result<Vec<_>>>()?;
     println!("found by {found:?}");
     Ok(())
 }
 
-fn find_early(world: impl Fn(u64) -> World) -> Result<String> {
+fn find_early(world: impl Fn(u64) -> ReplayWorld) -> Result<String> {
     for first in (100..2100).step_by(AT_ONCE) {
         let worlds = (first..first + AT_ONCE as u64)
-            .map(|seed| World { reports_early: true, ..world(seed) });
+            .map(|seed| ReplayWorld { reports_early: true, ..world(seed) });
         let found = look_at(worlds, |world| {
             let log = world.log()?;
             if is_good(&log) {
                 return Ok(None);
             }
             ensure!(
-                is_good(&World { reports_early: false, ..world.clone() }.log()?),
+                is_good(&ReplayWorld { reports_early: false, ..world.clone() }.log()?),
                 "it fails without the mutant, too"
             );
             // The seed replays it.

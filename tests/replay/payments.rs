@@ -7,7 +7,7 @@ use quorate_client::api::JobSpec;
 use quorate_client::party::{NetworkTask, Party, PaymentsPart};
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::bank_name;
-use quorate_client::payments::generate::{Payments, PaymentsSpec};
+use quorate_client::payments::generate::{PaymentsSpec, SyntheticPayments};
 use quorate_client::payments::record::Payment;
 use quorate_client::payments::replay::{repeat, result_hash};
 use quorate_crypto::merkle::Hash;
@@ -20,7 +20,8 @@ const NETWORK: &str = "network";
 const SCORED: usize = 2;
 
 fn generate() -> Result<(Vec<Payment>, BTreeMap<Name, AccountBook>)> {
-    let source = Payments::new(PaymentsSpec { rows: 60, banks: 3, seed: 3, anomaly_rate: 0.2 })?;
+    let source =
+        SyntheticPayments::new(PaymentsSpec { rows: 60, banks: 3, seed: 3, anomaly_rate: 0.2 })?;
     let books = source.banks().map(|(bank, rows)| Ok((bank_name(&bank)?, AccountBook::new(&rows))));
     let books = books.collect::<Result<_>>()?;
     Ok((source.days().flatten().map(|(payment, _)| payment).collect(), books))

@@ -8,18 +8,18 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobOutcome, JobSpec, JobStatus, SumTable, ThresholdTable};
 use quorate_client::party::{Party, PartyConfig, SumResult};
-use quorate_client::ports::world::{self, Plan, ProcessId};
+use quorate_client::ports::world::{self, ProcessId, WorldPlan};
 use quorate_client::transport::{Ask, Transport};
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::job::Minima;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::job::AcceptanceMinimums;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_server::http::{Access, Limits};
 use quorate_server::{aggregator, authority};
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
-use crate::{Kind, libc, payments, vertical};
+use crate::{WorldKind, libc, payments, vertical};
 
 pub(crate) const PROCESSES: [&str; 5] = ["authority", "aggregator", "p0", "p1", "p2"];
 const DIM: u64 = 16;
@@ -28,10 +28,10 @@ const ROUNDS: u32 = 2;
 const LONGEST: Duration = Duration::from_secs(900);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-type Sums = Vec<(String, Result<Vec<SumResult>, String>)>;
+type PartySums = Vec<(String, Result<Vec<SumResult>, String>)>;
 
 /// Runs a world, and returns its log and whether it has gone well.
-pub(crate) fn run(plan: Plan, kind: Kind) -> (String, Result<()>) {
+pub(crate) fn run(plan: WorldPlan, kind: WorldKind) -> (String, Result<()>) {
     // The metrics of the services measure their clock at the start, which takes for ever if it stands still.
     let _ = quanta::Clock::new();
     libc::seed(plan.seed);
@@ -46,7 +46,8 @@ pub(crate) fn run(plan: Plan, kind: Kind) -> (String, Result<()>) {
             .build()?;
         let done = runtime.block_on(async {
             world::begin(plan);
-            let ended = async { Services::new(folder.path().to_owned(), kind).await?.play().await };
+            let ended =
+                async { ReplayedServices::new(folder.path().to_owned(), kind).await?.play().await };
             tokio::time::timeout(LONGEST, ended).await.context("the job does not end")?
         });
         drop(runtime);
@@ -56,15 +57,15 @@ pub(crate) fn run(plan: Plan, kind: Kind) -> (String, Result<()>) {
     (world::end(), done)
 }
 
-struct Services {
+struct ReplayedServices {
     folder: PathBuf,
     authority: SocketAddr,
     aggregator: SocketAddr,
     /// Keep the ports for this world. Its services are called without sockets.
     listeners: [std::net::TcpListener; 2],
-    sums: Arc<Mutex<Sums>>,
+    sums: Arc<Mutex<PartySums>>,
     processes: Vec<(ProcessId, &'static str)>,
-    kind: Kind,
+    kind: WorldKind,
 }
 
 fn url(address: SocketAddr) -> String {
@@ -78,8 +79,8 @@ fn vector(party: &str, round: u32) -> Vec<i64> {
         .collect()
 }
 
-impl Services {
-    async fn new(folder: PathBuf, kind: Kind) -> Result<Self> {
+impl ReplayedServices {
+    async fn new(folder: PathBuf, kind: WorldKind) -> Result<Self> {
         let listeners = [
             std::net::TcpListener::bind("127.0.0.1:0")?,
             std::net::TcpListener::bind("127.0.0.1:0")?,
@@ -87,7 +88,7 @@ impl Services {
         listeners.iter().try_for_each(|one| one.set_nonblocking(true))?;
         let [authority, aggregator] = [listeners[0].local_addr()?, listeners[1].local_addr()?];
         // A payments job needs three banks besides the network.
-        let names = PROCESSES.into_iter().chain((kind == Kind::Payments).then_some("p3"));
+        let names = PROCESSES.into_iter().chain((kind == WorldKind::Payments).then_some("p3"));
         let processes = names.map(|name| (world::add_process(name), name)).collect();
         Ok(Self { folder, authority, aggregator, listeners, sums: Arc::default(), processes, kind })
     }
@@ -97,11 +98,11 @@ impl Services {
         let (tenant, store) = (Name::new("t")?, self.folder.join(name));
         match name {
             "authority" => {
-                let config = authority::Config {
+                let config = authority::AuthorityConfig {
                     name: Name::new("a0")?,
                     tenant,
                     store,
-                    minima: Minima::default(),
+                    minima: AcceptanceMinimums::default(),
                     aggregator: Some(url(self.aggregator)),
                     max_epsilon: None,
                     access: Access::Loopback,
@@ -114,7 +115,7 @@ impl Services {
                 });
             }
             "aggregator" => {
-                let config = aggregator::Config {
+                let config = aggregator::AggregatorConfig {
                     tenant,
                     store,
                     authorities: vec![url(self.authority)],
@@ -129,21 +130,21 @@ impl Services {
             }
             party => {
                 let kind = self.kind;
-                let name = if kind == Kind::Payments {
+                let name = if kind == WorldKind::Payments {
                     payments::party_name(party)?
                 } else {
                     party.to_owned()
                 };
                 let mut config = PartyConfig::new(&name, &url(self.aggregator), store)?;
                 config.authorities = vec![url(self.authority)];
-                config.replayable = kind == Kind::Payments;
+                config.replayable = kind == WorldKind::Payments;
                 let (job, sums) = (job.context("a job")?, Arc::clone(&self.sums));
                 world::spawn_in(process, async move {
                     let summed = async {
                         let connected = Party::connect(config).await?;
                         anyhow::Ok(match kind {
-                            Kind::Vertical => vertical::train(&connected, job).await?,
-                            Kind::Payments => {
+                            WorldKind::Vertical => vertical::train(&connected, job).await?,
+                            WorldKind::Payments => {
                                 payments::take_part(&connected, job).await.map(|()| Vec::new())?
                             }
                             _ => connected.sum(job, move |round| Ok(vector(party, round))).await?,
@@ -185,14 +186,14 @@ impl Services {
             ..JobSpec::of_sum("sums", 3, table)
         };
         let spec = match self.kind {
-            Kind::Threshold => JobSpec {
+            WorldKind::Threshold => JobSpec {
                 scheme: "elgamal".to_owned(),
                 threshold: Some(ThresholdTable { holders: Some(3), threshold: Some(2) }),
                 ..spec
             },
-            Kind::Vertical => vertical::job(),
-            Kind::Payments => payments::job()?,
-            Kind::Sums | Kind::EndsEarly => spec,
+            WorldKind::Vertical => vertical::job(),
+            WorldKind::Payments => payments::job()?,
+            WorldKind::Sums | WorldKind::EndsEarly => spec,
         };
         let job = loop {
             match http.create_job(&url(self.aggregator), &spec).await {
@@ -201,7 +202,7 @@ impl Services {
             }
             self.wait(None).await?;
         };
-        if self.kind == Kind::EndsEarly {
+        if self.kind == WorldKind::EndsEarly {
             return self.end_early(&http, job).await;
         }
         parties.iter().try_for_each(|process| self.start(*process, Some(job)))?;
@@ -211,12 +212,16 @@ impl Services {
         let sums = self.sums.lock().unwrap_or_else(PoisonError::into_inner);
         check(
             &sums,
-            if matches!(self.kind, Kind::Vertical | Kind::Payments) { 0 } else { ROUNDS as usize },
+            if matches!(self.kind, WorldKind::Vertical | WorldKind::Payments) {
+                0
+            } else {
+                ROUNDS as usize
+            },
         )
     }
 }
 
-impl Services {
+impl ReplayedServices {
     /// A party leaves a job, and then its creator cancels it. What the aggregator has acknowledged must be true after a crash.
     async fn end_early(&self, http: &Transport, job: Hash) -> Result<()> {
         let mut config = PartyConfig::new("p0", &url(self.aggregator), self.folder.join("p0"))?;
@@ -262,7 +267,7 @@ impl Services {
 }
 
 /// Every party has every sum, and each is that of its members.
-fn check(sums: &Sums, rounds: usize) -> Result<()> {
+fn check(sums: &PartySums, rounds: usize) -> Result<()> {
     for (party, summed) in sums {
         let summed = summed.as_ref().map_err(|why| anyhow::anyhow!("{party}: {why}"))?;
         ensure!(summed.len() == rounds, "{party} has {} sums", summed.len());

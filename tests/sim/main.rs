@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use quorate_tests::sim::{Failure, coverage, run, sweep};
+use quorate_tests::sim::{FailedRun, coverage, run, sweep};
 
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().expect("a number"))
 }
 
-fn report(failure: &Failure) -> String {
+fn report(failure: &FailedRun) -> String {
     let from = failure.log.len().saturating_sub(400);
     format!(
         "{}\nseed {}: {}\nrun it again with QUORATE_SIM_SEED={}",
@@ -24,7 +24,7 @@ fn report(failure: &Failure) -> String {
 }
 
 /// Rows of states, columns of counts, for one role.
-fn table(covered: &BTreeMap<coverage::Pair, u64>) -> String {
+fn table(covered: &BTreeMap<coverage::CoveragePair, u64>) -> String {
     let mut out = String::new();
     for (role, state, fault) in coverage::listed() {
         let runs = covered.get(&(role, state, fault)).copied().unwrap_or(0);

@@ -8,7 +8,7 @@ use quorate_crypto::psi::bloom::{
     BloomParams, Encoder, MatchRule, decode_filters, encode_filters, link,
 };
 use quorate_crypto::psi::{
-    Alignment, Contribution, GroupKey, PartyRows, PartyTags, RowCounts, TagList, common,
+    Alignment, GroupKey, GroupKeyPart, PartyRows, PartyTags, RowCounts, TagList, common,
     encode_tags,
 };
 use quorate_crypto::secret::Secret;
@@ -16,7 +16,7 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng};
 
 use quorate_client::learn::data::Table;
-use quorate_client::vertical::identify::{Case, Characters, ColumnRule, IdentifierRule};
+use quorate_client::vertical::identify::{CaseRule, Characters, ColumnRule, IdentifierRule};
 
 /// Who holds which columns of `adult`.
 const PARTIES: [(&str, &[&str]); 3] = [
@@ -51,14 +51,14 @@ fn csv_line(values: &[String]) -> String {
 fn rule(columns: &[(&str, Characters)]) -> IdentifierRule {
     let column = |(column, characters): &(&str, Characters)| ColumnRule {
         column: (*column).to_owned(),
-        case: Case::Lower,
+        case: CaseRule::Lower,
         characters: *characters,
     };
     IdentifierRule { columns: columns.iter().map(column).collect() }
 }
 
 fn group(rng: &mut ChaCha20Rng) -> GroupKey {
-    let contributions = PARTIES.map(|(name, _)| (name, Contribution::generate(rng)));
+    let contributions = PARTIES.map(|(name, _)| (name, GroupKeyPart::generate(rng)));
     let members: Vec<_> =
         contributions.iter().map(|(name, c)| (*name, c.commitment(&[1; 32], name), c)).collect();
     GroupKey::combine(&[1; 32], &members).unwrap()
@@ -322,9 +322,9 @@ fn identifiers_are_normalised_by_rule() {
         let rule = ColumnRule { column: "c".to_owned(), case, characters };
         rule.apply(text).to_string()
     };
-    let lower = |characters, text| apply(Case::Lower, characters, text);
+    let lower = |characters, text| apply(CaseRule::Lower, characters, text);
     assert_eq!(lower(Characters::All, "  Ann\t de \u{a0} Vries\u{1f} "), "ann de vries");
-    assert_eq!(apply(Case::Keep, Characters::All, " Ann "), "Ann");
+    assert_eq!(apply(CaseRule::Keep, Characters::All, " Ann "), "Ann");
     assert_eq!(lower(Characters::All, "Zoe\u{308}"), "zo\u{eb}");
     assert_eq!(lower(Characters::All, "ﬁ Ｎ１"), "fi n1");
     assert_eq!(
@@ -355,8 +355,11 @@ fn a_row_without_one_of_its_columns_has_no_identifier() {
 fn rules_have_a_stable_text() {
     let text = r#"{"columns":[{"column":"iban","case":"keep","characters":"alphanumeric"},{"column":"name"}]}"#;
     let rule: IdentifierRule = serde_json::from_str(text).unwrap();
-    assert_eq!(rule.columns[0].case, Case::Keep);
+    assert_eq!(rule.columns[0].case, CaseRule::Keep);
     assert_eq!(rule.columns[0].characters, Characters::Alphanumeric);
-    assert_eq!((rule.columns[1].case, rule.columns[1].characters), (Case::Lower, Characters::All));
+    assert_eq!(
+        (rule.columns[1].case, rule.columns[1].characters),
+        (CaseRule::Lower, Characters::All)
+    );
     assert!(serde_json::from_str::<IdentifierRule>(r#"{"columns":[],"other":1}"#).is_err());
 }

@@ -12,7 +12,7 @@ use quorate_client::vertical::fit::held_out;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Block, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec};
-use quorate_tests::vertical::{Faults, Given, Plan, run};
+use quorate_tests::vertical::{FaultRates, GivenRows, RunPlan, run};
 
 const NOISE: LabelPrivacy = LabelPrivacy::Noise { epsilon: 4.0, delta: 1e-5 };
 
@@ -99,7 +99,7 @@ fn jobs_over_real_columns_equal_training_on_joined_rows() {
                     .map(|block| features(&table, block, &rows, &all).unwrap())
                     .collect();
                 let TargetKind::Classes(classes) = &spec.target_kind else { unreachable!() };
-                let plan = Plan {
+                let plan = RunPlan {
                     model,
                     classes: classes.len(),
                     features: blocks.iter().map(|block| block.columns()).collect(),
@@ -111,11 +111,11 @@ fn jobs_over_real_columns_equal_training_on_joined_rows() {
                     selection: 0.0,
                     static_features: passive == 3,
                     lone_changes: false,
-                    given: Some(Given {
+                    given: Some(GivenRows {
                         blocks,
                         targets: targets(&table, &spec, &rows).unwrap().0,
                     }),
-                    faults: Faults::NONE,
+                    faults: FaultRates::NONE,
                 };
                 jobs += 1;
                 let report = run(jobs, plan);

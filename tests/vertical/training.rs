@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 
 use quorate_protocols::fedv::linear::{label_sensitivity, label_sigma};
-use quorate_protocols::fedv::{Shown, label_charge, spec};
-use quorate_protocols::job::Minima;
-use quorate_protocols::refusal::{Code, Culprit};
+use quorate_protocols::fedv::{ScoreExposure, label_charge, spec};
+use quorate_protocols::job::AcceptanceMinimums;
+use quorate_protocols::rejection::{Code, Culprit};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{LabelPrivacy, VerticalModel, Workload};
 use quorate_tests::vertical::{
-    Faults, Plan, job, outcome_without, refusal_of_other_rows, refusal_of_rotated_keys,
+    FaultRates, RunPlan, job, outcome_without, refusal_of_other_rows, refusal_of_rotated_keys,
     refusals_of_other_keys, run,
 };
 
-fn plan(model: VerticalModel, classes: usize, features: &[usize]) -> Plan {
-    Plan {
+fn plan(model: VerticalModel, classes: usize, features: &[usize]) -> RunPlan {
+    RunPlan {
         model,
         classes,
         features: features.to_vec(),
@@ -28,7 +28,7 @@ fn plan(model: VerticalModel, classes: usize, features: &[usize]) -> Plan {
         lone_changes: true,
         given: None,
         selection: 0.0,
-        faults: Faults::NONE,
+        faults: FaultRates::NONE,
     }
 }
 
@@ -48,7 +48,7 @@ fn training_equals_the_plain_twin_to_the_bit() {
     ];
     for (seed, (model, classes, features)) in (0u64..).zip(cases) {
         for labels in [LabelPrivacy::Visible, NOISE] {
-            let plan = Plan { labels, ..plan(model, classes, &features) };
+            let plan = RunPlan { labels, ..plan(model, classes, &features) };
             let report = run(seed, plan.clone());
             assert_eq!(report.outcome, Outcome::Done, "{plan:?}");
             assert_eq!(report.weights, report.twin, "{plan:?}");
@@ -72,7 +72,7 @@ fn faults_change_nothing_but_the_time() {
         let labels = if seed % 2 == 0 { NOISE } else { LabelPrivacy::Visible };
         let model = VerticalModel::Logistic { taylor: seed % 3 == 0 };
         let base = plan(model, 2, &[1, 2, 3, 1]);
-        let report = run(seed, Plan { labels, faults: Faults::ALL, ..base });
+        let report = run(seed, RunPlan { labels, faults: FaultRates::ALL, ..base });
         assert_eq!(report.weights, report.twin, "seed {seed}");
         burned += report.burned;
         short += u32::from(report.epochs.iter().any(|(_, parties, _)| *parties < 4));
@@ -81,7 +81,9 @@ fn faults_change_nothing_but_the_time() {
                 done += 1;
                 assert_eq!(report.scores.0, report.scores.1, "seed {seed}");
             }
-            Outcome::Failed(refusal) => assert_eq!(refusal.code, Code::BelowFloor, "seed {seed}"),
+            Outcome::Failed(rejection) => {
+                assert_eq!(rejection.code, Code::BelowFloor, "seed {seed}")
+            }
             Outcome::Cancelled => panic!("seed {seed}"),
         }
     }
@@ -93,10 +95,10 @@ fn faults_change_nothing_but_the_time() {
 /// the same ones.
 #[test]
 fn epochs_do_not_differ_in_a_lone_party() {
-    let base = Plan { lone_changes: false, ..plan(VerticalModel::Svm, 2, &[1, 2, 2, 2]) };
+    let base = RunPlan { lone_changes: false, ..plan(VerticalModel::Svm, 2, &[1, 2, 2, 2]) };
     let mut burned = 0;
     for seed in 0..6 {
-        let report = run(seed, Plan { faults: Faults::ALL, ..base.clone() });
+        let report = run(seed, RunPlan { faults: FaultRates::ALL, ..base.clone() });
         assert_eq!(report.weights, report.twin, "seed {seed}");
         let parties: BTreeSet<usize> = report.epochs.iter().map(|epoch| epoch.1).collect();
         assert!(parties.len() <= 1, "seed {seed}: {:?}", report.epochs);
@@ -109,12 +111,14 @@ fn epochs_do_not_differ_in_a_lone_party() {
 #[test]
 fn combinations_of_epochs_show_no_lone_party() {
     let base = plan(VerticalModel::Svm, 2, &[1, 1, 1, 1, 1, 1, 1]);
-    let (manifest, parties) = job(1, Plan { lone_changes: false, ..base.clone() });
+    let (manifest, parties) = job(1, RunPlan { lone_changes: false, ..base.clone() });
     let roster = |members: &[usize]| -> Vec<_> {
         [0].iter().chain(members).map(|i: &usize| parties[*i].clone()).collect()
     };
     let pair = |rosters: &[&[usize]]| {
-        rosters.iter().try_fold(Shown::default(), |shown, own| shown.with(&manifest, &roster(own)))
+        rosters
+            .iter()
+            .try_fold(ScoreExposure::default(), |shown, own| shown.with(&manifest, &roster(own)))
     };
     // The same again; two more; two others; two of four and the other two.
     for allowed in [
@@ -134,12 +138,12 @@ fn combinations_of_epochs_show_no_lone_party() {
         &[&[1, 2, 3, 4], &[1, 2], &[3, 4, 5, 6], &[1, 3, 5, 6]],
         &[&[1, 2], &[1, 2, 3, 4], &[1, 3]],
     ] {
-        let refusal = pair(refused).unwrap_err();
-        assert_eq!(refusal.code, Code::BelowFloor, "{refused:?}");
-        assert_eq!(refusal.culprits, [Culprit::Aggregator]);
+        let rejection = pair(refused).unwrap_err();
+        assert_eq!(rejection.code, Code::BelowFloor, "{refused:?}");
+        assert_eq!(rejection.culprits, [Culprit::Aggregator]);
     }
     let (manifest, _) = job(1, base);
-    let lone = Shown::default().with(&manifest, &roster(&[1, 2])).unwrap();
+    let lone = ScoreExposure::default().with(&manifest, &roster(&[1, 2])).unwrap();
     assert!(lone.with(&manifest, &roster(&[1, 2, 3])).is_ok());
 }
 
@@ -147,19 +151,19 @@ fn combinations_of_epochs_show_no_lone_party() {
 #[test]
 fn parties_without_columns_hide_nobody() {
     let base = plan(VerticalModel::Svm, 2, &[1, 1, 1, 1, 1]);
-    let (manifest, parties) = job(1, Plan { lone_changes: false, ..base.clone() });
+    let (manifest, parties) = job(1, RunPlan { lone_changes: false, ..base.clone() });
     let roster = |members: &[usize]| -> Vec<_> {
         [0].iter().chain(members).map(|i: &usize| parties[*i].clone()).collect()
     };
     let names = |members: &[usize]| -> BTreeSet<Name> {
         members.iter().map(|i| parties[*i].party.clone()).collect()
     };
-    let all = Shown::default().with(&manifest, &roster(&[1, 2, 3, 4])).unwrap();
+    let all = ScoreExposure::default().with(&manifest, &roster(&[1, 2, 3, 4])).unwrap();
     // All four were in, 2 has no columns left: three stand behind the scores.
     assert_eq!(all.check_columns(&manifest, &names(&[1, 3, 4])), Ok(()));
     // One alone; nobody at all, whose scores are zero.
-    let refusal = all.check_columns(&manifest, &names(&[3])).unwrap_err();
-    assert_eq!((refusal.code, refusal.culprits), (Code::BelowFloor, Vec::new()));
+    let rejection = all.check_columns(&manifest, &names(&[3])).unwrap_err();
+    assert_eq!((rejection.code, rejection.culprits), (Code::BelowFloor, Vec::new()));
     assert_eq!(all.check_columns(&manifest, &names(&[])), Ok(()));
     // Then an epoch, or the rows to be scored, over 1 and 2 alone, or over the two others: what differs is 1.
     for later in [&[1, 2][..], &[3, 4]] {
@@ -175,9 +179,10 @@ fn parties_without_columns_hide_nobody() {
 #[test]
 fn stored_features_train_the_same_model() {
     let base = plan(VerticalModel::Logistic { taylor: false }, 3, &[2, 1, 3]);
-    for (seed, faults) in [(1, Faults::NONE), (2, Faults::ALL), (3, Faults::ALL), (4, Faults::ALL)]
+    for (seed, faults) in
+        [(1, FaultRates::NONE), (2, FaultRates::ALL), (3, FaultRates::ALL), (4, FaultRates::ALL)]
     {
-        let plan = Plan { static_features: true, labels: NOISE, faults, ..base.clone() };
+        let plan = RunPlan { static_features: true, labels: NOISE, faults, ..base.clone() };
         let report = run(seed, plan);
         assert_eq!(report.weights, report.twin, "seed {seed}");
         if seed == 1 {
@@ -192,10 +197,10 @@ fn stored_features_train_the_same_model() {
 /// aggregator makes up.
 #[test]
 fn parties_check_whose_keys_they_use() {
-    for refusal in refusals_of_other_keys(1, plan(VerticalModel::Svm, 2, &[2, 1, 3])) {
-        assert_eq!(refusal.code, Code::BadRoster, "{refusal}");
-        assert_eq!(refusal.culprits, [Culprit::Aggregator]);
-        assert!(refusal.detail.contains("certified"), "{refusal}");
+    for rejection in refusals_of_other_keys(1, plan(VerticalModel::Svm, 2, &[2, 1, 3])) {
+        assert_eq!(rejection.code, Code::BadRoster, "{rejection}");
+        assert_eq!(rejection.culprits, [Culprit::Aggregator]);
+        assert!(rejection.detail.contains("certified"), "{rejection}");
     }
 }
 
@@ -204,15 +209,15 @@ fn parties_check_whose_keys_they_use() {
 #[test]
 fn stored_features_bind_a_party_to_its_keys() {
     let base = plan(VerticalModel::Svm, 2, &[2, 1, 3]);
-    let refusal = refusal_of_rotated_keys(1, Plan { static_features: true, ..base });
-    assert_eq!(refusal.code, Code::LabelUsed, "{refusal}");
+    let rejection = refusal_of_rotated_keys(1, RunPlan { static_features: true, ..base });
+    assert_eq!(rejection.code, Code::LabelUsed, "{rejection}");
 }
 
 /// A feature that explains nothing is dropped and sent no more; the weights stay the twin's.
 #[test]
 fn feature_selection_drops_columns() {
     let base = plan(VerticalModel::Logistic { taylor: false }, 2, &[2, 4, 4]);
-    let report = run(3, Plan { epochs: 20, rows: (64, 4), selection: 0.06, ..base });
+    let report = run(3, RunPlan { epochs: 20, rows: (64, 4), selection: 0.06, ..base });
     assert_eq!(report.weights, report.twin);
     let kept: usize = report.kept.iter().sum();
     assert!((1..10).contains(&kept), "{:?}", report.kept);
@@ -222,11 +227,11 @@ fn feature_selection_drops_columns() {
 #[test]
 fn feature_selection_leaves_no_party_alone_behind_a_score() {
     let base = plan(VerticalModel::Logistic { taylor: false }, 2, &[2, 4, 4]);
-    let strong = Plan { epochs: 40, rows: (64, 4), selection: 0.2, ..base };
-    let report = run(3, Plan { lone_changes: false, ..strong.clone() });
-    let Outcome::Failed(refusal) = &report.outcome else { panic!("{:?}", report.outcome) };
-    assert_eq!(refusal.code, Code::BelowFloor);
-    assert!(refusal.detail.contains("feature selection"), "{refusal}");
+    let strong = RunPlan { epochs: 40, rows: (64, 4), selection: 0.2, ..base };
+    let report = run(3, RunPlan { lone_changes: false, ..strong.clone() });
+    let Outcome::Failed(rejection) = &report.outcome else { panic!("{:?}", report.outcome) };
+    assert_eq!(rejection.code, Code::BelowFloor);
+    assert!(rejection.detail.contains("feature selection"), "{rejection}");
     assert_eq!(report.weights, report.twin);
     // Allowed, the same job goes on.
     let report = run(3, strong);
@@ -238,9 +243,9 @@ fn feature_selection_leaves_no_party_alone_behind_a_score() {
 /// differences of such sums show one party's part.
 #[test]
 fn the_rows_to_train_on_are_bound_for_the_job() {
-    let refusal = refusal_of_other_rows(5, plan(VerticalModel::Svm, 2, &[1, 2, 2]));
-    assert_eq!(refusal.code, Code::Malformed);
-    assert_eq!(refusal.culprits, [Culprit::Party(Name::new("party-0").unwrap())]);
+    let rejection = refusal_of_other_rows(5, plan(VerticalModel::Svm, 2, &[1, 2, 2]));
+    assert_eq!(rejection.code, Code::Malformed);
+    assert_eq!(rejection.culprits, [Culprit::Party(Name::new("party-0").unwrap())]);
 }
 
 /// Every authority and the label holder charge the whole job once; visible labels cost nothing.
@@ -248,8 +253,8 @@ fn the_rows_to_train_on_are_bound_for_the_job() {
 fn label_noise_is_charged_once_by_who_releases_and_who_owns() {
     let base = plan(VerticalModel::Svm, 2, &[1, 2, 2]);
     assert_eq!(run(1, base.clone()).charges, BTreeSet::new());
-    for (seed, faults) in [(1, Faults::NONE), (2, Faults::ALL)] {
-        let report = run(seed, Plan { labels: NOISE, faults, ..base.clone() });
+    for (seed, faults) in [(1, FaultRates::NONE), (2, FaultRates::ALL)] {
+        let report = run(seed, RunPlan { labels: NOISE, faults, ..base.clone() });
         let by: Vec<(&str, u32)> =
             report.charges.iter().map(|(by, _, round)| (by.as_str(), *round)).collect();
         assert_eq!(by, [("authority-0", 0), ("authority-1", 0), ("party-0", 0)], "seed {seed}");
@@ -261,7 +266,7 @@ fn label_noise_is_charged_once_by_who_releases_and_who_owns() {
 fn a_job_costs_what_its_epochs_cost() {
     for epochs in [1, 7, 200] {
         let (manifest, _) =
-            job(1, Plan { labels: NOISE, epochs, ..plan(VerticalModel::Svm, 2, &[1, 1, 1]) });
+            job(1, RunPlan { labels: NOISE, epochs, ..plan(VerticalModel::Svm, 2, &[1, 1, 1]) });
         let spec = spec(&manifest).unwrap();
         let charge = label_charge(&manifest).unwrap();
         let multiplier = label_sigma(spec).unwrap() / label_sensitivity(spec);
@@ -280,30 +285,30 @@ fn label_noise_that_cannot_be_drawn_is_refused_at_once() {
     assert_eq!(manifest.check(), Ok(()));
     let Workload::Vertical(spec) = &mut manifest.workload else { panic!("a vertical job") };
     (spec.labels, spec.epochs) = (wide, 10_000);
-    let refusal = manifest.check().unwrap_err();
-    assert_eq!(refusal.code, Code::BadManifest);
-    assert!(refusal.detail.contains("raise epsilon"), "{refusal}");
+    let rejection = manifest.check().unwrap_err();
+    assert_eq!(rejection.code, Code::BadManifest);
+    assert!(rejection.detail.contains("raise epsilon"), "{rejection}");
     let Workload::Vertical(spec) = &mut manifest.workload else { panic!("a vertical job") };
     spec.labels = NOISE;
     assert_eq!(manifest.check(), Ok(()));
 }
 
-/// Minima take label noise for noise, and the account of labels for a data set.
+/// Minimums take label noise for noise, and the account of labels for a data set.
 #[test]
 fn minima_count_label_noise() {
     let base = plan(VerticalModel::Svm, 2, &[1, 1, 1]);
     let (visible, _) = job(1, base.clone());
-    let (noised, _) = job(1, Plan { labels: NOISE, ..base });
-    let noise = Minima { require_noise: true, ..Minima::default() };
+    let (noised, _) = job(1, RunPlan { labels: NOISE, ..base });
+    let noise = AcceptanceMinimums { require_noise: true, ..AcceptanceMinimums::default() };
     assert_eq!(noise.check(&noised), Ok(()));
     assert_eq!(noise.check(&visible).unwrap_err().code, Code::BelowMinima);
-    let of = |names: &[&str]| Minima {
+    let of = |names: &[&str]| AcceptanceMinimums {
         data_sets: names.iter().map(|name| Name::new(name).unwrap()).collect(),
         ..noise.clone()
     };
     assert_eq!(of(&["rows", "labels.party-0"]).check(&noised), Ok(()));
-    let refusal = of(&["rows"]).check(&noised).unwrap_err();
-    assert!(refusal.detail.contains("labels.party-0"), "{refusal}");
+    let rejection = of(&["rows"]).check(&noised).unwrap_err();
+    assert!(rejection.detail.contains("labels.party-0"), "{rejection}");
 }
 
 /// A job ends at once, with the leaver's name and reason, when it cannot go on without it; otherwise it is
@@ -311,7 +316,7 @@ fn minima_count_label_noise() {
 #[test]
 fn a_job_ends_at_once_without_whom_it_needs() {
     let base = plan(VerticalModel::Svm, 2, &[1, 2, 2, 2]);
-    let ends = |seed, plan: &Plan, leaving: &[(usize, u64, Code)]| {
+    let ends = |seed, plan: &RunPlan, leaving: &[(usize, u64, Code)]| {
         let (outcome, status, took) = outcome_without(seed, plan.clone(), leaving);
         let left = status.left.iter().map(|(party, code)| (party.to_string(), *code)).collect();
         (outcome, left, took)
@@ -322,7 +327,7 @@ fn a_job_ends_at_once_without_whom_it_needs() {
         let (outcome, gone, _) = ends(seed, &base, &[(2, opened, Code::DataUnfit)]);
         assert_eq!((outcome, &gone), (Outcome::Done, &left), "seed {seed}");
         // The label holder; two of three; one of three where epochs may not differ in one.
-        let lone = Plan { lone_changes: opened == 0, ..base.clone() };
+        let lone = RunPlan { lone_changes: opened == 0, ..base.clone() };
         for (plan, leaving) in [
             (&base, vec![(0, opened, Code::BudgetSpent)]),
             (&base, vec![(1, opened, Code::DataUnfit), (3, opened, Code::DataUnfit)]),
@@ -332,11 +337,11 @@ fn a_job_ends_at_once_without_whom_it_needs() {
                 continue;
             }
             let (outcome, gone, took) = ends(seed, plan, &leaving);
-            let Outcome::Failed(refusal) = outcome else { panic!("{outcome:?}") };
-            assert_eq!(refusal.code, leaving[0].2.redacted(), "seed {seed}: {refusal}");
+            let Outcome::Failed(rejection) = outcome else { panic!("{outcome:?}") };
+            assert_eq!(rejection.code, leaving[0].2.redacted(), "seed {seed}: {rejection}");
             for (party, _, code) in &leaving {
                 let said = format!("party-{party} left: {}", code.redacted().reason());
-                assert!(refusal.detail.contains(&said), "{refusal}");
+                assert!(rejection.detail.contains(&said), "{rejection}");
             }
             assert_eq!(gone.len(), leaving.len());
             // Nobody was waited for.

@@ -15,12 +15,12 @@ use tfhe::shortint::CompactPublicKey;
 use tfhe::shortint::parameters::CompactPublicKeyEncryptionParameters;
 use zeroize::Zeroizing;
 
-use crate::journal::{Journal, write_new};
+use crate::journal::{QueryJournal, write_new};
 use crate::parameters::{DIMENSION, PARAMETERS, modulus};
 use crate::table::Answers;
 use crate::wire::{
-    Header, KeyId, Kind, QueryId, asked_accounts, exact, flag_answer_bytes, half, side_byte, take,
-    words,
+    Header, KeyId, MessageKind, QueryId, asked_accounts, exact, flag_answer_bytes, half, side_byte,
+    take, words,
 };
 
 const TAG_KEY_FILE: &str = "tag.key";
@@ -30,21 +30,21 @@ const JOURNAL_FILE: &str = "answered";
 ///
 /// # Security
 /// Whoever holds it can encrypt and nothing more: no bank reads another's flags.
-pub struct PublicKey {
+pub struct TfhePublicKey {
     id: KeyId,
     answers: Answers,
     evaluation: [u8; 32],
     key: CompactPublicKey,
 }
 
-impl PublicKey {
+impl TfhePublicKey {
     /// Reads a key holder's message.
     ///
     /// # Errors
     /// [`Code::Malformed`], [`Code::UnsupportedVersion`], [`Code::WrongLength`]; [`Code::WrongLabel`]
     /// when it is not what its id names.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Refusal> {
-        let (header, payload) = Header::parse(bytes, Kind::PublicKey, None)?;
+        let (header, payload) = Header::parse(bytes, MessageKind::PublicKey, None)?;
         exact(payload, 8 * 2 * DIMENSION + 32)?;
         let answers = header.answers();
         let other = || Refusal::new(Code::WrongLabel, "the public key is not the one it names");
@@ -68,7 +68,8 @@ impl PublicKey {
         let words = words.iter().flat_map(|word| word.to_le_bytes());
         let payload: Vec<u8> = words.chain(evaluation).collect();
         let id = KeyId::of(answers, &payload);
-        let mut bytes = Header::of_key(Kind::PublicKey, answers.byte(), id).begin(payload.len());
+        let mut bytes =
+            Header::of_key(MessageKind::PublicKey, answers.byte(), id).begin(payload.len());
         bytes.extend(payload);
         (id, bytes)
     }
@@ -117,7 +118,7 @@ pub struct BankLimits {
 
 /// What a bank has answered so far.
 #[derive(Default)]
-struct Answered {
+struct AnsweredQueries {
     /// By query and side, the hash of the question; none if it was answered before the bank was opened, when
     /// its book may have been another.
     asked: HashMap<(QueryId, u8), Option<[u8; 32]>>,
@@ -126,7 +127,7 @@ struct Answered {
     bits_in_all: u64,
 }
 
-impl Answered {
+impl AnsweredQueries {
     /// A record: query, side, bits per answer, then the tag of each account.
     fn replay(&mut self, mut record: &[u8]) -> Option<()> {
         let query = QueryId(take(&mut record)?);
@@ -146,17 +147,17 @@ impl Answered {
 }
 
 /// A bank.
-pub struct Bank {
+pub struct TfheBank {
     book: AccountBook,
-    key: PublicKey,
+    key: TfhePublicKey,
     limits: BankLimits,
-    answered: Answered,
-    journal: Journal,
+    answered: AnsweredQueries,
+    journal: QueryJournal,
     /// What accounts are counted by is keyed, so that the journal alone does not show whose they are.
     tag_key: Secret<[u8; 32]>,
 }
 
-impl Bank {
+impl TfheBank {
     /// Makes the journal of a bank that has answered nothing, in the existing, empty `folder`.
     ///
     /// # Errors
@@ -168,13 +169,13 @@ impl Bank {
         let mut key = Secret::new([0; 32]);
         rng.fill_bytes(key.expose_mut());
         write_new(&folder.join(TAG_KEY_FILE), key.expose(), 0o600)?;
-        Journal::create(&folder.join(JOURNAL_FILE), &tag_key_name(&key))
+        QueryJournal::create(&folder.join(JOURNAL_FILE), &tag_key_name(&key))
     }
 
     /// A bank with the accounts of `book`, that goes on in the folder of [`Self::create`].
     ///
     /// # Errors
-    /// A public key that [`PublicKey::from_bytes`] refuses; [`Code::Unavailable`] when the folder's files are
+    /// A public key that [`TfhePublicKey::from_bytes`] refuses; [`Code::Unavailable`] when the folder's files are
     /// missing, damaged or in use.
     pub fn open(
         folder: &Path,
@@ -182,8 +183,8 @@ impl Bank {
         public_key: &[u8],
         limits: BankLimits,
     ) -> Result<Self, Refusal> {
-        let key = PublicKey::from_bytes(public_key)?;
-        let mut answered = Answered::default();
+        let key = TfhePublicKey::from_bytes(public_key)?;
+        let mut answered = AnsweredQueries::default();
         let (tag_key, journal) =
             Self::resume(folder, |record| answered.replay(record)).map_err(unavailable)?;
         Ok(Self { book, key, limits, answered, journal, tag_key })
@@ -192,13 +193,14 @@ impl Bank {
     fn resume(
         folder: &Path,
         replay: impl FnMut(&[u8]) -> Option<()>,
-    ) -> io::Result<(Secret<[u8; 32]>, Journal)> {
+    ) -> io::Result<(Secret<[u8; 32]>, QueryJournal)> {
         let stored = Zeroizing::new(std::fs::read(folder.join(TAG_KEY_FILE))?);
         let damaged = || io::Error::new(io::ErrorKind::InvalidData, "a damaged tag key");
         let mut tag_key = Secret::new([0; 32]);
         let bytes = stored.as_array::<32>().ok_or_else(damaged)?;
         tag_key.expose_mut().copy_from_slice(bytes);
-        let journal = Journal::open(&folder.join(JOURNAL_FILE), &tag_key_name(&tag_key), replay)?;
+        let journal =
+            QueryJournal::open(&folder.join(JOURNAL_FILE), &tag_key_name(&tag_key), replay)?;
         Ok((tag_key, journal))
     }
 
@@ -215,7 +217,7 @@ impl Bank {
     /// - [`Code::BudgetSpent`]: an account, or the bank, was asked for often enough.
     /// - [`Code::Unavailable`]: the journal failed; nothing was answered.
     pub fn answer(&mut self, ask: &[u8]) -> Result<Vec<u8>, Refusal> {
-        let (header, payload) = Header::parse(ask, Kind::FlagAsk, Some(self.key.id))?;
+        let (header, payload) = Header::parse(ask, MessageKind::FlagAsk, Some(self.key.id))?;
         let rows = asked_accounts(&header, payload)?;
         let place = (header.query, side_byte(header.side()));
         let hash: [u8; 32] = Sha256::digest(ask).into();
@@ -238,7 +240,7 @@ impl Bank {
         let classes: Zeroizing<Vec<u64>> = Zeroizing::new(rows.iter().map(class).collect());
         let list = self.key.encrypt(&classes);
         let answer = Header::of_query(
-            Kind::FlagAnswer,
+            MessageKind::FlagAnswer,
             header.detail,
             header.key,
             header.query,
@@ -299,3 +301,7 @@ fn tag(key: &Secret<[u8; 32]>, account: &str) -> [u8; 16] {
 fn tag_key_name(key: &Secret<[u8; 32]>) -> [u8; 32] {
     Sha256::new_with_prefix("quorate/tfhe-tags/1").chain_update(key.expose()).finalize().into()
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{TfheBank as Bank, TfhePublicKey as PublicKey};

@@ -13,11 +13,11 @@ use quorate_client::payments::record::Payment;
 use quorate_client::payments::twin::{self, Sample, Trained, forest_spec};
 use quorate_protocols::pv4fad::Side;
 use quorate_protocols::pv4fad::forest::{ONE, Scores};
-use quorate_tfhe::bank::{Bank, BankLimits};
-use quorate_tfhe::holder::{EVALUATION_KEY_FILE, KeyHolder, Limits, PUBLIC_KEY_FILE};
-use quorate_tfhe::network::{Network, Query, Row, RowSide};
+use quorate_tfhe::bank::{BankLimits, TfheBank};
+use quorate_tfhe::holder::{EVALUATION_KEY_FILE, KeyHolder, OpeningLimits, PUBLIC_KEY_FILE};
+use quorate_tfhe::network::{EncryptedRow, Network, RowSide, TfheQuery};
 use quorate_tfhe::parameters::{NAME, PARAMETERS};
-use quorate_tfhe::table::{Answers, Table, of_greater};
+use quorate_tfhe::table::{AnswerTable, Answers, of_greater};
 use quorate_tfhe::wire::{AskedAccount, MAX_ROWS, QueryId};
 use rand_core::Rng as _;
 use rustix::time::{ClockId, clock_gettime};
@@ -26,7 +26,7 @@ use sha2::{Digest as _, Sha256};
 
 /// Arguments of `quorate-tfhe bench`.
 #[derive(clap::Args, Debug, Clone)]
-pub(crate) struct Bench {
+pub(crate) struct TfheBenchArgs {
     /// Payments to predict.
     #[arg(long, default_value_t = 1_000)]
     pub(crate) predictions: usize,
@@ -61,14 +61,14 @@ pub(crate) struct Bench {
 
 /// What a role takes for a prediction; all cores work for one role at a time.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-pub(crate) struct Spent {
+pub(crate) struct RoleTime {
     /// Elapsed milliseconds.
     ms: f64,
     /// Milliseconds of processor time, on all cores.
     cpu_ms: f64,
 }
 
-impl Spent {
+impl RoleTime {
     /// Adds what `work` takes.
     fn on<T>(&mut self, work: impl FnOnce() -> T) -> T {
         let (start, cpu) = (Instant::now(), cpu_ms());
@@ -89,16 +89,16 @@ fn cpu_ms() -> f64 {
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct PerPrediction {
     /// Both banks: look up, encrypt, journal.
-    bank: Spent,
+    bank: RoleTime,
     /// The network: read flags, evaluate, unmask.
-    network: Spent,
+    network: RoleTime,
     /// The key holder: journal, decrypt.
-    holder: Spent,
+    holder: RoleTime,
 }
 
 /// Sizes in bytes.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Bytes {
+pub(crate) struct MessageSizes {
     public_key: usize,
     evaluation_key: usize,
     /// Of all messages, over the predictions.
@@ -110,7 +110,7 @@ pub(crate) struct Bytes {
 
 /// What the bench measured.
 #[derive(Debug, Serialize)]
-pub(crate) struct Report {
+pub(crate) struct TfheReport {
     predictions: usize,
     batch: u64,
     answers: &'static str,
@@ -125,7 +125,7 @@ pub(crate) struct Report {
     make_keys_ms: f64,
     read_keys_ms: f64,
     per_prediction: PerPrediction,
-    bytes: Bytes,
+    bytes: MessageSizes,
     different: usize,
     pub(crate) equal: bool,
 }
@@ -134,7 +134,7 @@ pub(crate) struct Report {
 ///
 /// # Errors
 /// A setting out of bounds; a role that refuses; an answer that differs from the plain one.
-pub(crate) fn run(args: &Bench) -> anyhow::Result<()> {
+pub(crate) fn run(args: &TfheBenchArgs) -> anyhow::Result<()> {
     let report = measure(args)?;
     let mut out = std::io::stdout().lock();
     if args.json {
@@ -147,7 +147,7 @@ pub(crate) fn run(args: &Bench) -> anyhow::Result<()> {
 }
 
 /// A network with its payments and the forest that it has trained.
-struct Plain {
+struct PlainNetwork {
     sample: Sample,
     payments: Vec<Payment>,
     books: HashMap<String, AccountBook>,
@@ -157,9 +157,9 @@ struct Plain {
     threshold: u64,
 }
 
-impl Plain {
-    fn new(args: &Bench) -> anyhow::Result<Self> {
-        let &Bench { rows, banks, seed, anomaly_rate, .. } = args;
+impl PlainNetwork {
+    fn new(args: &TfheBenchArgs) -> anyhow::Result<Self> {
+        let &TfheBenchArgs { rows, banks, seed, anomaly_rate, .. } = args;
         let source = Payments::new(PaymentsSpec { rows, banks, seed, anomaly_rate })?;
         let books = source.banks().map(|(bank, rows)| (bank, AccountBook::new(&rows))).collect();
         let payments: Vec<Payment> = source.days().flatten().map(|(payment, _)| payment).collect();
@@ -195,13 +195,13 @@ impl Plain {
         row: usize,
         scores: bool,
         banks: &HashMap<&str, u32>,
-    ) -> anyhow::Result<(Row, Vec<u64>)> {
+    ) -> anyhow::Result<(EncryptedRow, Vec<u64>)> {
         let payment = self.payments.get(row).context("no such payment")?;
         let of_pair = of_greater(&self.scores.of(&self.trained.forest, self.columns.row(row)));
         let (table, distinct) = if scores {
-            Table::scores(&of_pair)
+            AnswerTable::scores(&of_pair)
         } else {
-            (Table::labels(&of_pair, self.threshold), vec![0, 1])
+            (AnswerTable::labels(&of_pair, self.threshold), vec![0, 1])
         };
         let bank = |name: &str| banks.get(name).copied().with_context(|| format!("no bank {name}"));
         let side = |bank, account: &str, name: &str| RowSide {
@@ -216,7 +216,7 @@ impl Plain {
                 &payment.beneficiary_name,
             ),
         ];
-        Ok((Row { table, sides }, distinct))
+        Ok((EncryptedRow { table, sides }, distinct))
     }
 }
 
@@ -230,9 +230,9 @@ fn spread(all: &[usize], count: usize) -> anyhow::Result<Vec<usize>> {
     Ok((0..count).filter_map(|place| all.get(place * all.len() / count).copied()).collect())
 }
 
-pub(crate) fn measure(args: &Bench) -> anyhow::Result<Report> {
+pub(crate) fn measure(args: &TfheBenchArgs) -> anyhow::Result<TfheReport> {
     eprintln!("bench: generating {} payments, training in the clear", args.rows);
-    let mut plain = Plain::new(args)?;
+    let mut plain = PlainNetwork::new(args)?;
     let chosen = spread(&plain.sample.test, args.predictions)?;
 
     eprintln!("bench: making keys");
@@ -240,7 +240,7 @@ pub(crate) fn measure(args: &Bench) -> anyhow::Result<Report> {
     let holder_folder = made(folder.path(), "holder")?;
     let answers = if args.scores { Answers::Scores } else { Answers::Labels };
     let bits = chosen.len() as u64 * u64::from(answers.bits());
-    let limits = Limits {
+    let limits = OpeningLimits {
         answers,
         bits_in_all: bits,
         bits_per_window: bits,
@@ -266,15 +266,15 @@ pub(crate) fn measure(args: &Bench) -> anyhow::Result<Report> {
     for (name, book) in books {
         let limits = BankLimits { bits_per_account: u32::MAX, bits_in_all: u64::MAX };
         let home = made(folder.path(), &name)?;
-        Bank::create(&home, &mut os_rng())?;
-        banks.push(Bank::open(&home, book, &public_key, limits)?);
+        TfheBank::create(&home, &mut os_rng())?;
+        banks.push(TfheBank::open(&home, book, &public_key, limits)?);
     }
 
     let mut time = PerPrediction::default();
-    let mut bytes = Bytes {
+    let mut bytes = MessageSizes {
         public_key: public_key.len(),
         evaluation_key: evaluation_key.len(),
-        ..Bytes::default()
+        ..MessageSizes::default()
     };
     let (mut different, mut positive, mut decided_by_banks, mut done) = (0, 0, 0, 0);
     let batch = usize::try_from(args.batch)?;
@@ -301,7 +301,7 @@ pub(crate) fn measure(args: &Bench) -> anyhow::Result<Report> {
     }
     let count = chosen.len() as f64;
     for role in [&mut time.bank, &mut time.network, &mut time.holder] {
-        *role = Spent { ms: role.ms / count, cpu_ms: role.cpu_ms / count };
+        *role = RoleTime { ms: role.ms / count, cpu_ms: role.cpu_ms / count };
     }
     for sum in [
         &mut bytes.to_banks_per_prediction,
@@ -311,7 +311,7 @@ pub(crate) fn measure(args: &Bench) -> anyhow::Result<Report> {
     ] {
         *sum /= count;
     }
-    Ok(Report {
+    Ok(TfheReport {
         predictions: chosen.len(),
         batch: args.batch,
         answers: if args.scores { "scores" } else { "labels" },
@@ -333,16 +333,16 @@ pub(crate) fn measure(args: &Bench) -> anyhow::Result<Report> {
 /// One query, message by message.
 fn predict(
     network: &Network,
-    banks: &mut [Bank],
+    banks: &mut [TfheBank],
     holder: &mut KeyHolder,
-    rows: Vec<Row>,
+    rows: Vec<EncryptedRow>,
     time: &mut PerPrediction,
-    bytes: &mut Bytes,
+    bytes: &mut MessageSizes,
 ) -> anyhow::Result<Vec<Option<u8>>> {
     let mut id = [0; 16];
     os_rng().fill_bytes(&mut id);
     let asked = time.network.on(|| {
-        let query = Query::new(network, QueryId(id), rows)?;
+        let query = TfheQuery::new(network, QueryId(id), rows)?;
         query.asks().map(|asks| (query, asks))
     });
     let (mut query, asks) = asked?;
@@ -386,7 +386,7 @@ mod tests {
 
     #[test]
     fn predictions_equal_the_plain_forest() {
-        let args = Bench {
+        let args = TfheBenchArgs {
             predictions: 24,
             batch: 16,
             scores: false,
@@ -399,7 +399,7 @@ mod tests {
             json: true,
         };
         for scores in [false, true] {
-            let report = measure(&Bench { scores, ..args.clone() }).unwrap();
+            let report = measure(&TfheBenchArgs { scores, ..args.clone() }).unwrap();
             assert!(report.equal, "{report:?}");
             assert_eq!(report.predictions, 24);
             // Not all alike, and banks matter.

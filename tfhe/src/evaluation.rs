@@ -20,9 +20,9 @@ use tfhe::shortint::server_key::{
 use tfhe::shortint::{CompressedServerKey, ServerKey};
 use tfhe_csprng::seeders::{Seed, SeedKind};
 
-use crate::bank::PublicKey;
+use crate::bank::TfhePublicKey;
 use crate::parameters::{DIMENSION, PARAMETERS, modulus};
-use crate::wire::{Header, Kind, exact, take, words};
+use crate::wire::{Header, MessageKind, exact, take, words};
 
 const BOOTSTRAP_WORDS: usize = PARAMETERS.lwe_dimension.0
     * PARAMETERS.pbs_level.0
@@ -67,14 +67,14 @@ pub(crate) fn hash(payload: &[u8]) -> [u8; 32] {
 }
 
 /// The key-switching and the bootstrapping key.
-type Parts = (SeededLweKeyswitchKey<Vec<u64>>, SeededLweBootstrapKey<Vec<u64>>);
+type EvaluationKeys = (SeededLweKeyswitchKey<Vec<u64>>, SeededLweBootstrapKey<Vec<u64>>);
 
 /// Takes the evaluation key of `public` apart.
 ///
 /// # Errors
 /// As [`Header::parse`]; [`Code::WrongLength`]; [`Code::WrongLabel`] when it is not the one that `public` names.
-pub(crate) fn parts(bytes: &[u8], public: &PublicKey) -> Result<Parts, Refusal> {
-    let (_, payload) = Header::parse(bytes, Kind::EvaluationKey, Some(public.id()))?;
+pub(crate) fn parts(bytes: &[u8], public: &TfhePublicKey) -> Result<EvaluationKeys, Refusal> {
+    let (_, payload) = Header::parse(bytes, MessageKind::EvaluationKey, Some(public.id()))?;
     exact(payload, PAYLOAD)?;
     let other =
         || Refusal::new(Code::WrongLabel, "not the evaluation key that the public key names");
@@ -114,7 +114,7 @@ pub(crate) fn parts(bytes: &[u8], public: &PublicKey) -> Result<Parts, Refusal> 
 ///
 /// # Errors
 /// As [`parts`].
-pub(crate) fn read(bytes: &[u8], public: &PublicKey) -> Result<ServerKey, Refusal> {
+pub(crate) fn read(bytes: &[u8], public: &TfhePublicKey) -> Result<ServerKey, Refusal> {
     let (switch, bootstrap) = parts(bytes, public)?;
     let bootstrap = ShortintCompressedBootstrappingKey::Classic {
         bsk: bootstrap,

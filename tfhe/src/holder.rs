@@ -11,12 +11,12 @@ use tfhe::shortint::client_key::atomic_pattern::AtomicPatternClientKey;
 use tfhe::shortint::{ClientKey, CompactPublicKey, CompressedServerKey};
 use zeroize::{Zeroize as _, Zeroizing};
 
-use crate::bank::PublicKey;
+use crate::bank::TfhePublicKey;
 use crate::evaluation;
-use crate::journal::{Journal, write_new};
+use crate::journal::{QueryJournal, write_new};
 use crate::parameters::{DIMENSION, KEY_BITS, PARAMETERS};
 use crate::table::Answers;
-use crate::wire::{Header, KeyId, Kind, OPEN_ROW_BYTES, QueryId, exact, half, take};
+use crate::wire::{Header, KeyId, MessageKind, OPEN_ROW_BYTES, QueryId, exact, half, take};
 
 /// Where the public key lies in a key holder's folder.
 pub const PUBLIC_KEY_FILE: &str = "public.key";
@@ -32,7 +32,7 @@ const JOURNAL_FILE: &str = "opened";
 /// any flag that it holds, or of the key, and [`KEY_BITS`] of them are the whole key. So `bits_in_all` protects
 /// the key only where it is well below that, at some hundred payments per key; beyond, the network is trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits {
+pub struct OpeningLimits {
     /// What is opened, and nothing else: labels at one bit each, or scores at four.
     pub answers: Answers,
     /// Bits in all; then a new key is needed.
@@ -45,7 +45,7 @@ pub struct Limits {
     pub network_may_extract_key: bool,
 }
 
-impl Limits {
+impl OpeningLimits {
     fn check(&self) -> Result<(), &'static str> {
         if self.window_s == 0 {
             return Err("a window of no length limits nothing");
@@ -75,7 +75,7 @@ impl Limits {
 
 /// A query that was opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Opening {
+pub struct OpenedQuery {
     /// The query.
     pub query: QueryId,
     /// Answers.
@@ -86,16 +86,16 @@ pub struct Opening {
 
 /// What was opened so far.
 #[derive(Default)]
-struct Opened {
-    log: Vec<Opening>,
+struct OpenedSoFar {
+    log: Vec<OpenedQuery>,
     /// Hashes of questions, whole, since the network chooses what is hashed.
     asks: HashMap<QueryId, [u8; 32]>,
     rows: u64,
 }
 
-impl Opened {
+impl OpenedSoFar {
     /// A record: query, hash of the question, answers, time.
-    fn record(opening: &Opening, hash: [u8; 32]) -> Vec<u8> {
+    fn record(opening: &OpenedQuery, hash: [u8; 32]) -> Vec<u8> {
         let mut record = opening.query.0.to_vec();
         record.extend(hash);
         record.extend(opening.rows.to_le_bytes());
@@ -108,11 +108,11 @@ impl Opened {
         let hash = take(&mut record)?;
         let rows = u32::from_le_bytes(take(&mut record)?);
         let at_s = u64::from_le_bytes(take(&mut record)?);
-        self.add(Opening { query, rows, at_s }, hash);
+        self.add(OpenedQuery { query, rows, at_s }, hash);
         record.is_empty().then_some(())
     }
 
-    fn add(&mut self, opening: Opening, hash: [u8; 32]) {
+    fn add(&mut self, opening: OpenedQuery, hash: [u8; 32]) {
         self.log.push(opening);
         self.asks.insert(opening.query, hash);
         self.rows = self.rows.saturating_add(opening.rows.into());
@@ -120,7 +120,7 @@ impl Opened {
 
     /// Rows of the last `window_s` seconds.
     fn rows_in_window(&self, now_s: u64, window_s: u64) -> u64 {
-        let recent = |opening: &&Opening| now_s.saturating_sub(opening.at_s) < window_s;
+        let recent = |opening: &&OpenedQuery| now_s.saturating_sub(opening.at_s) < window_s;
         self.log.iter().rev().take_while(recent).map(|opening| u64::from(opening.rows)).sum()
     }
 }
@@ -135,9 +135,9 @@ pub struct KeyHolder {
     /// One word per bit of the secret key.
     secret: Secret<Vec<u32>>,
     key: KeyId,
-    limits: Limits,
-    opened: Opened,
-    journal: Journal,
+    limits: OpeningLimits,
+    opened: OpenedSoFar,
+    journal: QueryJournal,
 }
 
 impl KeyHolder {
@@ -152,7 +152,7 @@ impl KeyHolder {
     /// # Security
     /// `tfhe` leaves copies of the secret in the memory of this process: it should end now, and another
     /// [`open`](Self::open) the key.
-    pub fn create(folder: &Path, limits: Limits) -> io::Result<()> {
+    pub fn create(folder: &Path, limits: OpeningLimits) -> io::Result<()> {
         limits.check().map_err(|what| io::Error::new(io::ErrorKind::InvalidInput, what))?;
         for file in [SECRET_FILE, JOURNAL_FILE, PUBLIC_KEY_FILE, EVALUATION_KEY_FILE] {
             if folder.join(file).try_exists()? {
@@ -166,8 +166,10 @@ impl KeyHolder {
         wipe(client)?;
         let payload = evaluation::payload(server)?;
         let words = public.into_raw_parts().0.into_container();
-        let (key, public) = PublicKey::message(limits.answers, &words, evaluation::hash(&payload));
-        let mut evaluation = Header::of_key(Kind::EvaluationKey, 0, key).begin(payload.len());
+        let (key, public) =
+            TfhePublicKey::message(limits.answers, &words, evaluation::hash(&payload));
+        let mut evaluation =
+            Header::of_key(MessageKind::EvaluationKey, 0, key).begin(payload.len());
         evaluation.extend(payload);
         write_new(&folder.join(EVALUATION_KEY_FILE), &evaluation, 0o644)?;
         write_new(&folder.join(PUBLIC_KEY_FILE), &public, 0o644)?;
@@ -175,8 +177,13 @@ impl KeyHolder {
     }
 
     /// Writes an empty journal and then the secret, eight bits to a byte.
-    pub(crate) fn store(folder: &Path, key: KeyId, limits: Limits, bits: &[u8]) -> io::Result<()> {
-        let header = Header::of_key(Kind::Secret, limits.answers.byte(), key);
+    pub(crate) fn store(
+        folder: &Path,
+        key: KeyId,
+        limits: OpeningLimits,
+        bits: &[u8],
+    ) -> io::Result<()> {
+        let header = Header::of_key(MessageKind::Secret, limits.answers.byte(), key);
         let mut stored = Zeroizing::new(header.begin(2 * DIMENSION));
         for number in [limits.bits_in_all, limits.bits_per_window, limits.window_s] {
             stored.extend(number.to_le_bytes());
@@ -185,7 +192,7 @@ impl KeyHolder {
         stored.extend(bits);
         let sum = checksum(&stored);
         stored.extend(sum);
-        Journal::create(&folder.join(JOURNAL_FILE), &key.0)?;
+        QueryJournal::create(&folder.join(JOURNAL_FILE), &key.0)?;
         write_new(&folder.join(SECRET_FILE), &stored, 0o600)
     }
 
@@ -201,9 +208,9 @@ impl KeyHolder {
         if *sum != checksum(content) {
             return Err(damaged());
         }
-        let (header, mut rest) = Header::parse(content, Kind::Secret, None)
+        let (header, mut rest) = Header::parse(content, MessageKind::Secret, None)
             .map_err(|refusal| io::Error::new(io::ErrorKind::InvalidData, refusal.to_string()))?;
-        let limits = Limits::read(header.answers(), &mut rest).ok_or_else(damaged)?;
+        let limits = OpeningLimits::read(header.answers(), &mut rest).ok_or_else(damaged)?;
         if rest.len() != DIMENSION / 8 {
             return Err(damaged());
         }
@@ -211,8 +218,8 @@ impl KeyHolder {
         for byte in rest {
             secret.expose_mut().extend((0..8).map(|bit| u32::from(byte >> bit & 1)));
         }
-        let mut opened = Opened::default();
-        let journal = Journal::open(&folder.join(JOURNAL_FILE), &header.key.0, |record| {
+        let mut opened = OpenedSoFar::default();
+        let journal = QueryJournal::open(&folder.join(JOURNAL_FILE), &header.key.0, |record| {
             opened.replay(record)
         })?;
         Ok(Self { secret, key: header.key, limits, opened, journal })
@@ -226,13 +233,13 @@ impl KeyHolder {
 
     /// What the key opens.
     #[must_use]
-    pub const fn limits(&self) -> Limits {
+    pub const fn limits(&self) -> OpeningLimits {
         self.limits
     }
 
     /// All that was opened, in order.
     #[must_use]
-    pub fn log(&self) -> &[Opening] {
+    pub fn log(&self) -> &[OpenedQuery] {
         &self.opened.log
     }
 
@@ -247,7 +254,7 @@ impl KeyHolder {
     /// - [`Code::BudgetSpent`], [`Code::RateLimited`]: more than the limits allow.
     /// - [`Code::Unavailable`]: the journal failed; nothing was opened.
     pub fn answer(&mut self, now_s: u64, ask: &[u8]) -> Result<Vec<u8>, Refusal> {
-        let (header, payload) = Header::parse(ask, Kind::OpenAsk, Some(self.key))?;
+        let (header, payload) = Header::parse(ask, MessageKind::OpenAsk, Some(self.key))?;
         exact(payload, header.len() * OPEN_ROW_BYTES)?;
         let hash: [u8; 32] = Sha256::digest(ask).into();
         match self.opened.asks.get(&header.query) {
@@ -257,7 +264,7 @@ impl KeyHolder {
             }
             None => self.charge(now_s, &header, hash)?,
         }
-        let mut bytes = Header { kind: Kind::Opened, ..header }.begin(header.len());
+        let mut bytes = Header { kind: MessageKind::Opened, ..header }.begin(header.len());
         let answers = self.limits.answers;
         let rows = payload.chunks_exact(OPEN_ROW_BYTES);
         bytes.extend(rows.map(|row| opened_answer(answers, phase(self.secret.expose(), row))));
@@ -268,7 +275,8 @@ impl KeyHolder {
     fn charge(&mut self, now_s: u64, header: &Header, hash: [u8; 32]) -> Result<(), Refusal> {
         // A clock that went back opens no second window.
         let latest = self.opened.log.last().map_or(0, |opening| opening.at_s);
-        let opening = Opening { query: header.query, rows: header.rows, at_s: now_s.max(latest) };
+        let opening =
+            OpenedQuery { query: header.query, rows: header.rows, at_s: now_s.max(latest) };
         let rows_in_window = self.opened.rows_in_window(opening.at_s, self.limits.window_s);
         let bits = |rows_before: u64| {
             let rows = rows_before.saturating_add(header.rows.into());
@@ -281,7 +289,7 @@ impl KeyHolder {
             return Err(Refusal::new(Code::RateLimited, "more bits than a window allows"));
         }
         self.journal
-            .append(&Opened::record(&opening, hash))
+            .append(&OpenedSoFar::record(&opening, hash))
             .map_err(|error| Refusal::new(Code::Unavailable, format!("journal: {error}")))?;
         self.opened.add(opening, hash);
         Ok(())
@@ -330,3 +338,7 @@ fn wipe(client: ClientKey) -> io::Result<()> {
 fn checksum(content: &[u8]) -> [u8; 16] {
     half(Sha256::new_with_prefix("quorate/tfhe-secret/1").chain_update(content))
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{OpenedQuery as Opening, OpeningLimits as Limits};

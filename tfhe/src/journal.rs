@@ -21,7 +21,7 @@ const MAX_RECORD: usize = 1 << 20;
 /// Bytes of a record's length and of its check.
 const HEAD: usize = 12;
 
-pub(crate) struct Journal {
+pub(crate) struct QueryJournal {
     file: File,
     /// Bytes of whole records.
     end: u64,
@@ -29,7 +29,7 @@ pub(crate) struct Journal {
     broken: bool,
 }
 
-impl Journal {
+impl QueryJournal {
     /// Makes the journal of the secret `name` at `path`.
     ///
     /// # Errors
@@ -142,7 +142,7 @@ mod tests {
 
     fn read(path: &Path) -> io::Result<Vec<Vec<u8>>> {
         let mut records = Vec::new();
-        Journal::open(path, b"key", |record| {
+        QueryJournal::open(path, b"key", |record| {
             records.push(record.to_vec());
             Some(())
         })?;
@@ -162,15 +162,15 @@ mod tests {
         std::fs::write(&path, []).unwrap();
         assert_eq!(refused(&path), io::ErrorKind::InvalidData);
         std::fs::remove_file(&path).unwrap();
-        Journal::create(&path, b"other").unwrap();
+        QueryJournal::create(&path, b"other").unwrap();
         assert_eq!(refused(&path), io::ErrorKind::InvalidData);
-        let again = Journal::create(&path, b"key").unwrap_err().kind();
+        let again = QueryJournal::create(&path, b"key").unwrap_err().kind();
         assert_eq!(again, io::ErrorKind::AlreadyExists);
         std::fs::remove_file(&path).unwrap();
 
-        Journal::create(&path, b"key").unwrap();
+        QueryJournal::create(&path, b"key").unwrap();
         assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
-        let mut journal = Journal::open(&path, b"key", |_| None).unwrap();
+        let mut journal = QueryJournal::open(&path, b"key", |_| None).unwrap();
         journal.append(b"one").unwrap();
         journal.append(b"two").unwrap();
         // Nobody else may spend from it meanwhile.
@@ -191,7 +191,7 @@ mod tests {
             assert_eq!(std::fs::read(&path).unwrap(), &whole[..two]);
         }
         // What was cut is written anew.
-        Journal::open(&path, b"key", |_| Some(())).unwrap().append(b"three").unwrap();
+        QueryJournal::open(&path, b"key", |_| Some(())).unwrap().append(b"three").unwrap();
         assert_eq!(read(&path).unwrap(), [&b"one"[..], b"three"]);
     }
 
@@ -199,8 +199,8 @@ mod tests {
     fn a_damaged_record_is_refused_and_nothing_is_removed() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("journal");
-        Journal::create(&path, b"key").unwrap();
-        let mut journal = Journal::open(&path, b"key", |_| None).unwrap();
+        QueryJournal::create(&path, b"key").unwrap();
+        let mut journal = QueryJournal::open(&path, b"key", |_| None).unwrap();
         journal.append(b"one").unwrap();
         journal.append(&[0; 40]).unwrap();
         drop(journal);

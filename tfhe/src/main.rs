@@ -11,22 +11,22 @@ use quorate_tfhe::CARD;
 #[command(version, about, after_help = quorate_tfhe::PATENT_NOTICE)]
 struct Arguments {
     #[command(subcommand)]
-    command: Command,
+    command: TfheCommand,
 }
 
 #[derive(Subcommand)]
-enum Command {
+enum TfheCommand {
     /// Train a forest in the clear on generated payments, predict through bank, network and key holder, and
     /// compare every answer with the plain one.
-    Bench(bench::Bench),
+    Bench(bench::TfheBenchArgs),
     /// Print what the protocol promises, as JSON.
     Card,
 }
 
 fn main() -> anyhow::Result<()> {
     match Arguments::parse().command {
-        Command::Bench(args) => bench::run(&args),
-        Command::Card => {
+        TfheCommand::Bench(args) => bench::run(&args),
+        TfheCommand::Card => {
             writeln!(std::io::stdout(), "{}", serde_json::to_string_pretty(&CARD)?)?;
             Ok(())
         }

@@ -16,12 +16,12 @@ use tfhe::shortint::ciphertext::{Degree, NoiseLevel};
 use tfhe::shortint::{Ciphertext, ServerKey};
 use zeroize::Zeroizing;
 
-use crate::bank::PublicKey;
+use crate::bank::TfhePublicKey;
 use crate::evaluation;
 use crate::parameters::{DIMENSION, INPUTS, PARAMETERS, modulus};
-use crate::table::{Answers, Table};
+use crate::table::{AnswerTable, Answers};
 use crate::wire::{
-    AskedAccount, Header, Kind, OPEN_ROW_BYTES, QueryId, exact, flag_answer_bytes, flag_ask,
+    AskedAccount, Header, MessageKind, OPEN_ROW_BYTES, QueryId, exact, flag_answer_bytes, flag_ask,
     side_byte, words,
 };
 
@@ -32,7 +32,7 @@ const ROOM: u64 = 1 << 56;
 /// The network's keys, both public.
 pub struct Network {
     server: ServerKey,
-    public: PublicKey,
+    public: TfhePublicKey,
 }
 
 impl Network {
@@ -46,7 +46,7 @@ impl Network {
     /// Whoever makes the keys can make them such that answers are wrong, or that masks cancel: they come from the
     /// key holder, over a channel that authenticates it, and it is trusted to follow the protocol.
     pub fn new(public_key: &[u8], evaluation_key: &[u8]) -> Result<Self, Refusal> {
-        let public = PublicKey::from_bytes(public_key)?;
+        let public = TfhePublicKey::from_bytes(public_key)?;
         let server = evaluation::read(evaluation_key, &public)?;
         Ok(Self { server, public })
     }
@@ -54,7 +54,7 @@ impl Network {
     /// The place on the torus of a row's masked answer, hidden in a fresh ciphertext: look-up of the pair's
     /// number `3 ordering + beneficiary`, plus an encryption of 0 made for this row alone, plus a flood of
     /// noise.
-    fn masked(&self, row: &Prepared<'_>) -> Vec<u64> {
+    fn masked(&self, row: &PreparedEvaluation<'_>) -> Vec<u64> {
         let pair = row.ordering.iter().zip(row.beneficiary);
         let pair = pair.map(|(o, b)| o.wrapping_mul(CLASSES as u64).wrapping_add(*b)).collect();
         let mut ciphertext = Ciphertext::new(
@@ -94,16 +94,16 @@ pub struct RowSide {
 }
 
 /// A payment.
-pub struct Row {
+pub struct EncryptedRow {
     /// Its answer for each pair of classes.
-    pub table: Table,
+    pub table: AnswerTable,
     /// Ordering and beneficiary side.
     pub sides: [RowSide; 2],
 }
 
 /// All that is ready to evaluate a row.
-struct Prepared<'a> {
-    table: &'a Table,
+struct PreparedEvaluation<'a> {
+    table: &'a AnswerTable,
     ordering: &'a [u64],
     beneficiary: &'a [u64],
     mask: u8,
@@ -114,16 +114,16 @@ struct Prepared<'a> {
 type Lists = BTreeMap<(u32, u8), Vec<usize>>;
 
 /// A query that banks are being asked about.
-pub struct Query<'a> {
+pub struct TfheQuery<'a> {
     network: &'a Network,
     id: QueryId,
-    rows: Vec<Row>,
+    rows: Vec<EncryptedRow>,
     lists: Lists,
     /// The compact lists that banks sent.
     flags: BTreeMap<(u32, u8), Vec<u64>>,
 }
 
-impl<'a> Query<'a> {
+impl<'a> TfheQuery<'a> {
     /// A query about `rows`, 1 to [`MAX_ROWS`](crate::wire::MAX_ROWS); `id` is random and never used again.
     ///
     /// # Errors
@@ -133,14 +133,18 @@ impl<'a> Query<'a> {
     /// # Security
     /// A row whose table does not depend on banks can be left out, and saves two flags and an opening; but
     /// then banks see for which of their payments they matter.
-    pub fn new(network: &'a Network, id: QueryId, rows: Vec<Row>) -> Result<Self, Refusal> {
+    pub fn new(
+        network: &'a Network,
+        id: QueryId,
+        rows: Vec<EncryptedRow>,
+    ) -> Result<Self, Refusal> {
         if rows.iter().any(|row| row.table.answers() != network.public.answers()) {
             return Err(Refusal::new(
                 Code::WrongState,
                 "the key opens other answers than a table has",
             ));
         }
-        Header::of_query(Kind::OpenAsk, 0, network.public.id(), id, rows.len())?;
+        Header::of_query(MessageKind::OpenAsk, 0, network.public.id(), id, rows.len())?;
         let mut lists = Lists::new();
         for (place, row) in rows.iter().enumerate() {
             for (side, of) in Side::BOTH.into_iter().zip(&row.sides) {
@@ -185,7 +189,7 @@ impl<'a> Query<'a> {
     /// answer stands.
     pub fn accept(&mut self, bank: u32, side: Side, answer: &[u8]) -> Result<(), Refusal> {
         let key = self.network.public.id();
-        let (header, payload) = Header::parse(answer, Kind::FlagAnswer, Some(key))?;
+        let (header, payload) = Header::parse(answer, MessageKind::FlagAnswer, Some(key))?;
         if header.query != self.id || header.side() != side {
             return Err(Refusal::new(Code::WrongLabel, "flags of another query or side"));
         }
@@ -215,7 +219,7 @@ impl<'a> Query<'a> {
     /// # Security
     /// `rng` draws the masks and the floods. A mask is used once: a query that is not opened is lost, and its
     /// rows are asked for in a new one.
-    pub fn evaluate<R: CryptoRng>(&self, rng: &mut R) -> Result<(Vec<u8>, Pending), Refusal> {
+    pub fn evaluate<R: CryptoRng>(&self, rng: &mut R) -> Result<(Vec<u8>, PendingQuery), Refusal> {
         let answered = self.lists.iter().filter_map(|((bank, side), rows)| {
             let list = self.flags.get(&(*bank, *side))?;
             Some((usize::from(*side), rows, expanded(list, rows.len())))
@@ -247,10 +251,16 @@ impl<'a> Query<'a> {
             let mask = u8::try_from(rng.next_u32() % u32::from(answers.count())).unwrap_or(0);
             masks.push(mask);
             let flood = flood(answers, rng.next_u64());
-            prepared.push(Prepared { table: &row.table, ordering, beneficiary, mask, flood });
+            prepared.push(PreparedEvaluation {
+                table: &row.table,
+                ordering,
+                beneficiary,
+                mask,
+                flood,
+            });
         }
         let key = self.network.public.id();
-        let header = Header::of_query(Kind::OpenAsk, 0, key, self.id, prepared.len())?;
+        let header = Header::of_query(MessageKind::OpenAsk, 0, key, self.id, prepared.len())?;
         let mut ask = header.begin(prepared.len() * OPEN_ROW_BYTES);
         let rows: Vec<Vec<u8>> = prepared
             .par_iter()
@@ -260,7 +270,7 @@ impl<'a> Query<'a> {
             })
             .collect();
         ask.extend(rows.into_iter().flatten());
-        Ok((ask, Pending { header, answers, masks, places, rows: self.rows.len() }))
+        Ok((ask, PendingQuery { header, answers, masks, places, rows: self.rows.len() }))
     }
 }
 
@@ -290,7 +300,7 @@ fn rounded(word: u64) -> u32 {
 }
 
 /// A query that the key holder is asked about: the masks.
-pub struct Pending {
+pub struct PendingQuery {
     header: Header,
     answers: Answers,
     masks: Zeroizing<Vec<u8>>,
@@ -299,15 +309,15 @@ pub struct Pending {
     rows: usize,
 }
 
-impl Pending {
+impl PendingQuery {
     /// The answer of each row, below [`Answers::count`]; `None` where a bank did not answer.
     ///
     /// # Errors
     /// [`Code::Malformed`], [`Code::UnsupportedVersion`], [`Code::WrongLength`], [`Code::WrongLabel`]: not the
     /// opening of this query.
     pub fn finish(&self, opened: &[u8]) -> Result<Vec<Option<u8>>, Refusal> {
-        let (header, payload) = Header::parse(opened, Kind::Opened, Some(self.header.key))?;
-        if header != (Header { kind: Kind::Opened, ..self.header }) {
+        let (header, payload) = Header::parse(opened, MessageKind::Opened, Some(self.header.key))?;
+        if header != (Header { kind: MessageKind::Opened, ..self.header }) {
             return Err(Refusal::new(Code::WrongLabel, "the opening of another query"));
         }
         exact(payload, self.masks.len())?;
@@ -324,3 +334,7 @@ impl Pending {
         Ok(answers)
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{EncryptedRow as Row, PendingQuery as Pending, TfheQuery as Query};

@@ -72,12 +72,12 @@ pub fn of_greater(scores: &[u64; CLASSES]) -> [u64; PAIRS] {
 
 /// A payment's answer for each pair of classes: the network's secret.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Table {
+pub struct AnswerTable {
     answers: Answers,
     of: [u8; PAIRS],
 }
 
-impl Table {
+impl AnswerTable {
     /// Whether each of `scores` is at least `threshold`.
     #[must_use]
     pub fn labels(scores: &[u64; PAIRS], threshold: u64) -> Self {
@@ -115,3 +115,7 @@ impl Table {
         self.of.iter().any(|answer| *answer != self.answer(0))
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::AnswerTable as Table;

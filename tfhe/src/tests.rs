@@ -17,39 +17,39 @@ use tfhe::core_crypto::prelude::ContiguousEntityContainer as _;
 use tfhe::shortint::parameters::v1_8::V1_8_PARAM_MESSAGE_1_CARRY_1_KS_PBS_TUNIFORM_2M128 as OTHER;
 use tfhe::shortint::{ClientKey, CompressedServerKey};
 
-use crate::bank::{Bank, BankLimits, PublicKey};
-use crate::holder::{EVALUATION_KEY_FILE, KeyHolder, Limits, PUBLIC_KEY_FILE, phase};
-use crate::journal::Journal;
-use crate::network::{Network, Pending, Query, Row, RowSide};
+use crate::bank::{BankLimits, TfheBank, TfhePublicKey};
+use crate::holder::{EVALUATION_KEY_FILE, KeyHolder, OpeningLimits, PUBLIC_KEY_FILE, phase};
+use crate::journal::QueryJournal;
+use crate::network::{EncryptedRow, Network, PendingQuery, RowSide, TfheQuery};
 use crate::parameters::{DIMENSION, KEY_BITS, PAIRS};
-use crate::table::{Answers, Table, of_greater, pair};
-use crate::wire::{AskedAccount, HEADER, Header, Kind, OPEN_ROW_BYTES, QueryId, VERSION};
+use crate::table::{AnswerTable, Answers, of_greater, pair};
+use crate::wire::{AskedAccount, HEADER, Header, MessageKind, OPEN_ROW_BYTES, QueryId, VERSION};
 
-const LIMITS: Limits = Limits {
+const LIMITS: OpeningLimits = OpeningLimits {
     answers: Answers::Labels,
     bits_in_all: 40,
     bits_per_window: 30,
     window_s: 100,
     network_may_extract_key: false,
 };
-const OF_SCORES: Limits = Limits { answers: Answers::Scores, ..LIMITS };
+const OF_SCORES: OpeningLimits = OpeningLimits { answers: Answers::Scores, ..LIMITS };
 const FREE: BankLimits = BankLimits { bits_per_account: u32::MAX, bits_in_all: u64::MAX };
 
 /// Accounts of each class; the payee's name is theirs.
 const ACCOUNTS: [&str; CLASSES] = ["A-clean", "A-soft", "A-hard"];
 
-struct Keys {
+struct TestKeys {
     folder: TempDir,
     public: Vec<u8>,
     evaluation: Vec<u8>,
     network: Network,
 }
 
-static KEYS: LazyLock<Keys> = LazyLock::new(|| Keys::new(LIMITS));
-static KEYS_OF_SCORES: LazyLock<Keys> = LazyLock::new(|| Keys::new(OF_SCORES));
+static KEYS: LazyLock<TestKeys> = LazyLock::new(|| TestKeys::new(LIMITS));
+static KEYS_OF_SCORES: LazyLock<TestKeys> = LazyLock::new(|| TestKeys::new(OF_SCORES));
 
-impl Keys {
-    fn new(limits: Limits) -> Self {
+impl TestKeys {
+    fn new(limits: OpeningLimits) -> Self {
         let folder = tempfile::tempdir().unwrap();
         KeyHolder::create(folder.path(), limits).unwrap();
         let read = |file| std::fs::read(folder.path().join(file)).unwrap();
@@ -65,8 +65,8 @@ impl Keys {
         }
     }
 
-    fn public(&self) -> PublicKey {
-        PublicKey::from_bytes(&self.public).unwrap()
+    fn public(&self) -> TfhePublicKey {
+        TfhePublicKey::from_bytes(&self.public).unwrap()
     }
 
     /// The secret key, eight bits to a byte.
@@ -83,13 +83,13 @@ impl Keys {
 }
 
 /// Stores the key with other limits and a journal of nothing.
-fn store(folder: &Path, limits: Limits) {
-    let keys = Keys::of(limits.answers);
+fn store(folder: &Path, limits: OpeningLimits) {
+    let keys = TestKeys::of(limits.answers);
     KeyHolder::store(folder, keys.public().id(), limits, &keys.packed_secret()).unwrap();
 }
 
 /// A holder of the key who has opened nothing yet, in a folder of its own.
-fn holder(folder: &Path, limits: Limits) -> KeyHolder {
+fn holder(folder: &Path, limits: OpeningLimits) -> KeyHolder {
     store(folder, limits);
     KeyHolder::open(folder).unwrap()
 }
@@ -109,25 +109,25 @@ fn book(flags: [u8; CLASSES]) -> AccountBook {
 const FLAGS: [u8; CLASSES] = [0, 3, 6];
 
 /// A bank who has answered nothing yet.
-fn bank(folder: &Path, answers: Answers, limits: BankLimits) -> Bank {
-    Bank::create(folder, &mut rng(99)).unwrap();
-    Bank::open(folder, book(FLAGS), &Keys::of(answers).public, limits).unwrap()
+fn bank(folder: &Path, answers: Answers, limits: BankLimits) -> TfheBank {
+    TfheBank::create(folder, &mut rng(99)).unwrap();
+    TfheBank::open(folder, book(FLAGS), &TestKeys::of(answers).public, limits).unwrap()
 }
 
 /// A payment between accounts of these classes, at banks 0 and 1.
-fn row(ordering: usize, beneficiary: usize, table: Table) -> Row {
+fn row(ordering: usize, beneficiary: usize, table: AnswerTable) -> EncryptedRow {
     let side = |bank, class: usize| RowSide {
         bank,
         account: AskedAccount { account: ACCOUNTS[class].to_owned(), name: "ada BAUER".to_owned() },
     };
-    Row { table, sides: [side(0, ordering), side(1, beneficiary)] }
+    EncryptedRow { table, sides: [side(0, ordering), side(1, beneficiary)] }
 }
 
 /// Scores in which no pair is like another, and neither are the two sides.
 const SCORES: [u64; PAIRS] = [50, 10, 80, 20, 70, 30, 0, 60, 40];
 
 /// One row for each pair of classes, with tables from `table`.
-fn pairs(table: impl Fn(usize) -> Table) -> Vec<Row> {
+fn pairs(table: impl Fn(usize) -> AnswerTable) -> Vec<EncryptedRow> {
     let pairs = (0..CLASSES).flat_map(|o| (0..CLASSES).map(move |b| (o, b)));
     pairs.map(|(o, b)| row(o, b, table(pair(o, b)))).collect()
 }
@@ -137,7 +137,7 @@ fn rng(seed: u8) -> ChaCha20Rng {
 }
 
 /// Asks both banks all there is to ask.
-fn ask_banks(query: &mut Query<'_>, answers: Answers) {
+fn ask_banks(query: &mut TfheQuery<'_>, answers: Answers) {
     let folder = tempfile::tempdir().unwrap();
     let mut bank = bank(folder.path(), answers, FREE);
     for (number, side, ask) in query.asks().unwrap() {
@@ -147,13 +147,13 @@ fn ask_banks(query: &mut Query<'_>, answers: Answers) {
     assert_eq!(query.asks().unwrap().len(), 0);
 }
 
-fn query(id: u8, rows: Vec<Row>) -> Query<'static> {
-    let network = &Keys::of(rows[0].table.answers()).network;
-    Query::new(network, QueryId([id; 16]), rows).unwrap()
+fn query(id: u8, rows: Vec<EncryptedRow>) -> TfheQuery<'static> {
+    let network = &TestKeys::of(rows[0].table.answers()).network;
+    TfheQuery::new(network, QueryId([id; 16]), rows).unwrap()
 }
 
 /// A query of one row of each pair, evaluated.
-fn evaluated(id: u8, table: impl Fn(usize) -> Table) -> (Vec<u8>, Pending) {
+fn evaluated(id: u8, table: impl Fn(usize) -> AnswerTable) -> (Vec<u8>, PendingQuery) {
     let answers = table(0).answers();
     let mut query = query(id, pairs(table));
     ask_banks(&mut query, answers);
@@ -176,12 +176,12 @@ fn labels_and_scores_equal_the_plain_tables_for_every_pair_of_classes() {
     let folders = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
     let mut of_labels = holder(folders[0].path(), LIMITS);
     let mut of_scores = holder(folders[1].path(), OF_SCORES);
-    let (score_table, distinct) = Table::scores(&SCORES);
+    let (score_table, distinct) = AnswerTable::scores(&SCORES);
     assert_eq!(distinct, [0, 10, 20, 30, 40, 50, 60, 70, 80]);
 
     // A threshold of its own for each row, some that no pair and some that every pair reaches.
     let label_table =
-        |pair: usize| Table::labels(&SCORES, [45, 10, 90, 20, 75, 35, 5, 55, 0][pair]);
+        |pair: usize| AnswerTable::labels(&SCORES, [45, 10, 90, 20, 75, 35, 5, 55, 0][pair]);
     let (ask, pending) = evaluated(1, label_table);
     // A key opens what it is for.
     assert_eq!(code(of_scores.answer(1_000, &ask)), Code::WrongLabel);
@@ -198,7 +198,7 @@ fn labels_and_scores_equal_the_plain_tables_for_every_pair_of_classes() {
     assert_eq!(code(of_scores.answer(1_000, &ask)), Code::RateLimited);
     drop(of_scores);
     let folder = tempfile::tempdir().unwrap();
-    let mut of_scores = holder(folder.path(), Limits { bits_per_window: 36, ..OF_SCORES });
+    let mut of_scores = holder(folder.path(), OpeningLimits { bits_per_window: 36, ..OF_SCORES });
     let opened = of_scores.answer(1_000, &ask).unwrap();
     let scores = pending.finish(&opened).unwrap().into_iter().flatten();
     let scores: Vec<u64> = scores.map(|index| distinct[usize::from(index)]).collect();
@@ -208,23 +208,23 @@ fn labels_and_scores_equal_the_plain_tables_for_every_pair_of_classes() {
     // OR: the greater of two classes.
     let of_greater = of_greater(&[5, 6, 7]);
     assert_eq!(of_greater, [5, 6, 7, 6, 6, 7, 7, 7, 7]);
-    let soft_or_hard = Table::labels(&of_greater, 6);
+    let soft_or_hard = AnswerTable::labels(&of_greater, 6);
     assert_eq!(
         (0..PAIRS).map(|pair| soft_or_hard.answer(pair)).collect::<Vec<_>>(),
         [0, 1, 1, 1, 1, 1, 1, 1, 1]
     );
     assert!(soft_or_hard.depends_on_banks());
-    assert!(!Table::labels(&of_greater, 8).depends_on_banks());
+    assert!(!AnswerTable::labels(&of_greater, 8).depends_on_banks());
 }
 
 #[test]
 fn what_the_holder_sees_is_masked_flooded_and_blinded() {
     for (answers, id) in [(Answers::Labels, 3), (Answers::Scores, 4)] {
         let table = match answers {
-            Answers::Labels => Table::labels(&SCORES, 45),
-            Answers::Scores => Table::scores(&SCORES).0,
+            Answers::Labels => AnswerTable::labels(&SCORES, 45),
+            Answers::Scores => AnswerTable::scores(&SCORES).0,
         };
-        let secret = Keys::of(answers).secret();
+        let secret = TestKeys::of(answers).secret();
         let mut query = query(id, pairs(|_| table.clone()));
         ask_banks(&mut query, answers);
         let (ask, _) = query.evaluate(&mut rng(id)).unwrap();
@@ -285,13 +285,14 @@ fn words_of_one_mask(ask: &[u8]) -> usize {
 fn no_two_rows_are_blinded_by_one_mask() {
     // Tables that are 0 for every pair at rows 1, 4 and 6: a look-up of them has no mask of its own.
     let zero = [1, 4, 6];
-    let table = |pair: usize| Table::labels(&SCORES, if zero.contains(&pair) { 90 } else { 45 });
+    let table =
+        |pair: usize| AnswerTable::labels(&SCORES, if zero.contains(&pair) { 90 } else { 45 });
     let (ask, _) = evaluated(20, table);
     let words = words_of_one_mask(&ask);
     assert!(words < 4, "{words}");
 
     // Banks that send lists without a mask, so that no look-up has one.
-    let mut trivial = query(21, pairs(|_| Table::labels(&SCORES, 45)));
+    let mut trivial = query(21, pairs(|_| AnswerTable::labels(&SCORES, 45)));
     let home = tempfile::tempdir().unwrap();
     let mut bank = bank(home.path(), Answers::Labels, FREE);
     for (number, side, ask) in trivial.asks().unwrap() {
@@ -358,7 +359,7 @@ fn the_holder_opens_a_query_once_and_within_its_limits() {
     std::fs::copy(made.join("secret.key"), elsewhere.path().join("secret.key")).unwrap();
     let refused = || KeyHolder::open(elsewhere.path()).err().unwrap().kind();
     assert_eq!(refused(), std::io::ErrorKind::NotFound);
-    Journal::create(&elsewhere.path().join("opened"), &[0; 16]).unwrap();
+    QueryJournal::create(&elsewhere.path().join("opened"), &[0; 16]).unwrap();
     assert_eq!(refused(), std::io::ErrorKind::InvalidData);
 
     // A damaged secret is not used.
@@ -376,7 +377,7 @@ fn the_holder_opens_a_query_once_and_within_its_limits() {
 /// A question to the holder of the key for labels, without its rows.
 fn open_ask(id: u8, rows: usize) -> Vec<u8> {
     let key = KEYS.public().id();
-    Header::of_query(Kind::OpenAsk, 0, key, QueryId([id; 16]), rows).unwrap().begin(0)
+    Header::of_query(MessageKind::OpenAsk, 0, key, QueryId([id; 16]), rows).unwrap().begin(0)
 }
 
 #[test]
@@ -389,12 +390,12 @@ fn a_budget_of_the_whole_key_must_be_asked_for() {
         store(folder.path(), limits);
         KeyHolder::open(folder.path()).err().unwrap().kind()
     };
-    let whole = Limits { bits_in_all: KEY_BITS, ..LIMITS };
+    let whole = OpeningLimits { bits_in_all: KEY_BITS, ..LIMITS };
     assert_eq!(kind(whole), std::io::ErrorKind::InvalidData);
-    assert_eq!(kind(Limits { window_s: 0, ..LIMITS }), std::io::ErrorKind::InvalidData);
+    assert_eq!(kind(OpeningLimits { window_s: 0, ..LIMITS }), std::io::ErrorKind::InvalidData);
     for limits in [
-        Limits { bits_in_all: KEY_BITS - 1, ..LIMITS },
-        Limits { network_may_extract_key: true, ..whole },
+        OpeningLimits { bits_in_all: KEY_BITS - 1, ..LIMITS },
+        OpeningLimits { network_may_extract_key: true, ..whole },
     ] {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(holder(folder.path(), limits).limits(), limits);
@@ -421,7 +422,7 @@ fn so_many_labels_of_a_deviating_network_are_the_whole_key() {
         }
     }
     let folder = tempfile::tempdir().unwrap();
-    let limits = Limits {
+    let limits = OpeningLimits {
         bits_in_all: KEY_BITS,
         bits_per_window: KEY_BITS,
         network_may_extract_key: true,
@@ -449,7 +450,7 @@ fn a_bank_answers_a_query_once_and_an_account_so_often() {
     let folder = tempfile::tempdir().unwrap();
     let limits = BankLimits { bits_per_account: 2, bits_in_all: 5 };
     let mut first = bank(folder.path(), Answers::Labels, limits);
-    let table = Table::labels(&SCORES, 45);
+    let table = AnswerTable::labels(&SCORES, 45);
     let ask = |id: u8, classes: &[usize]| -> Vec<u8> {
         let rows = classes.iter().map(|class| row(*class, 0, table.clone())).collect();
         query(id, rows).asks().unwrap().remove(0).2
@@ -465,7 +466,7 @@ fn a_bank_answers_a_query_once_and_an_account_so_often() {
     assert_eq!(code(first.answer(&ask(2, &[0, 2, 0]))), Code::BudgetSpent);
     drop(first);
     // The book is another now: an old question must not get new flags, uncounted.
-    let open = |limits| Bank::open(folder.path(), book([7, 7, 7]), &KEYS.public, limits);
+    let open = |limits| TfheBank::open(folder.path(), book([7, 7, 7]), &KEYS.public, limits);
     let mut second = open(limits).unwrap();
     assert_eq!(code(second.answer(&ask(1, &[0, 1]))), Code::LabelReuse);
     assert_eq!(code(second.answer(&ask(1, &[0, 2]))), Code::LabelReuse);
@@ -479,10 +480,10 @@ fn a_bank_answers_a_query_once_and_an_account_so_often() {
 
     // A bank's limits stay over keys; an answer under a key for scores counts four.
     let scores = |id: u8| {
-        let query = query(id, vec![row(2, 0, Table::scores(&SCORES).0)]);
+        let query = query(id, vec![row(2, 0, AnswerTable::scores(&SCORES).0)]);
         query.asks().unwrap().remove(0).2
     };
-    let mut third = Bank::open(
+    let mut third = TfheBank::open(
         folder.path(),
         book(FLAGS),
         &KEYS_OF_SCORES.public,
@@ -500,8 +501,8 @@ fn a_bank_answers_a_query_once_and_an_account_so_often() {
 
     // Its user alone reads its files, and tags are keyed: another bank's journal of the same question differs.
     let other = tempfile::tempdir().unwrap();
-    Bank::create(other.path(), &mut rng(98)).unwrap();
-    let mut fifth = Bank::open(other.path(), book(FLAGS), &KEYS.public, limits).unwrap();
+    TfheBank::create(other.path(), &mut rng(98)).unwrap();
+    let mut fifth = TfheBank::open(other.path(), book(FLAGS), &KEYS.public, limits).unwrap();
     fifth.answer(&ask(1, &[0, 1])).unwrap();
     drop(fifth);
     let journal = |folder: &TempDir| std::fs::read(folder.path().join("answered")).unwrap();
@@ -513,14 +514,14 @@ fn a_bank_answers_a_query_once_and_an_account_so_often() {
         assert_eq!(mode & 0o777, 0o600, "{file}");
     }
     // Neither file lacks the other, nor is it another's.
-    let again = Bank::create(folder.path(), &mut rng(98)).unwrap_err();
+    let again = TfheBank::create(folder.path(), &mut rng(98)).unwrap_err();
     assert_eq!(again.kind(), std::io::ErrorKind::AlreadyExists);
     std::fs::copy(other.path().join("tag.key"), folder.path().join("tag.key")).unwrap();
     assert_eq!(code(open(limits)), Code::Unavailable);
     std::fs::remove_file(folder.path().join("tag.key")).unwrap();
     assert_eq!(code(open(limits)), Code::Unavailable);
     std::fs::remove_file(other.path().join("answered")).unwrap();
-    let lost = Bank::open(other.path(), book(FLAGS), &KEYS.public, limits);
+    let lost = TfheBank::open(other.path(), book(FLAGS), &KEYS.public, limits);
     assert_eq!(code(lost), Code::Unavailable);
 }
 
@@ -530,7 +531,8 @@ fn a_bank_spoils_its_own_rows_only_and_the_holder_sees_nothing_of_it() {
     let mut holder = holder(folder.path(), LIMITS);
     let home = tempfile::tempdir().unwrap();
     let mut bank = bank(home.path(), Answers::Labels, FREE);
-    let label = |pair: usize| Table::labels(&SCORES, [45, 10, 90, 20, 75, 35, 5, 55, 0][pair]);
+    let label =
+        |pair: usize| AnswerTable::labels(&SCORES, [45, 10, 90, 20, 75, 35, 5, 55, 0][pair]);
     let expected = [1, 1, 0, 1, 0, 0, 0, 1, 1];
 
     // The ordering bank's third ciphertext: any word, half a turn around the torus, and so on.
@@ -574,7 +576,7 @@ fn rows_of_a_bank_that_does_not_answer_stay_without_answer() {
     let mut holder = holder(folder.path(), LIMITS);
     let home = tempfile::tempdir().unwrap();
     let mut bank = bank(home.path(), Answers::Labels, FREE);
-    let table = || Table::labels(&SCORES, 45);
+    let table = || AnswerTable::labels(&SCORES, 45);
     let mut rows = vec![row(0, 2, table()), row(2, 0, table()), row(2, 1, table())];
     rows[1].sides[1].bank = 7;
     let mut query = query(8, rows);
@@ -605,12 +607,12 @@ struct Messages {
     flags: Vec<u8>,
     ask_holder: Vec<u8>,
     opened: Vec<u8>,
-    pending: Pending,
+    pending: PendingQuery,
 }
 
 fn messages(home: &Path) -> Messages {
     let mut bank = bank(home, Answers::Labels, FREE);
-    let mut query = query(11, pairs(|_| Table::labels(&SCORES, 45)));
+    let mut query = query(11, pairs(|_| AnswerTable::labels(&SCORES, 45)));
     let mut asks = query.asks().unwrap();
     let mut flags = Vec::new();
     for (number, side, ask) in &asks {
@@ -630,17 +632,17 @@ fn hostile_bytes_are_refused_without_a_panic() {
     let other_home = tempfile::tempdir().unwrap();
     let mut bank = bank(other_home.path(), Answers::Labels, FREE);
     let mut holder = holder(folder.path(), LIMITS);
-    let fresh = || query(11, pairs(|_| Table::labels(&SCORES, 45)));
+    let fresh = || query(11, pairs(|_| AnswerTable::labels(&SCORES, 45)));
     type Reader<'a> = Box<dyn FnMut(&[u8]) -> Result<(), Refusal> + 'a>;
     let readers: [(&str, &[u8], Reader<'_>); 6] = [
-        ("public key", &KEYS.public, Box::new(|bytes| PublicKey::from_bytes(bytes).map(drop))),
+        ("public key", &KEYS.public, Box::new(|bytes| TfhePublicKey::from_bytes(bytes).map(drop))),
         // Beyond its header the evaluation key has a test of its own: it is large.
         (
             "evaluation key",
             &KEYS.evaluation[..HEADER],
             Box::new(|bytes| {
                 let key = KEYS.public().id();
-                let (_, payload) = Header::parse(bytes, Kind::EvaluationKey, Some(key))?;
+                let (_, payload) = Header::parse(bytes, MessageKind::EvaluationKey, Some(key))?;
                 crate::wire::exact(payload, 0)
             }),
         ),
@@ -726,17 +728,17 @@ fn evaluation_keys_that_are_damaged_or_of_other_parameters_are_refused() {
 
 #[test]
 fn queries_out_of_bounds_are_refused() {
-    let new = |rows| Query::new(&KEYS.network, QueryId([1; 16]), rows).map(drop);
-    let table = || Table::labels(&SCORES, 45);
+    let new = |rows| TfheQuery::new(&KEYS.network, QueryId([1; 16]), rows).map(drop);
+    let table = || AnswerTable::labels(&SCORES, 45);
     assert_eq!(code(new(Vec::new())), Code::WrongLength);
     assert_eq!(code(new((0..1025).map(|_| row(0, 0, table())).collect())), Code::WrongLength);
-    let mixed = vec![row(0, 0, table()), row(0, 0, Table::scores(&SCORES).0)];
+    let mixed = vec![row(0, 0, table()), row(0, 0, AnswerTable::scores(&SCORES).0)];
     assert_eq!(code(new(mixed)), Code::WrongState);
-    assert_eq!(code(new(vec![row(0, 0, Table::scores(&SCORES).0)])), Code::WrongState);
+    assert_eq!(code(new(vec![row(0, 0, AnswerTable::scores(&SCORES).0)])), Code::WrongState);
     let mut long = row(0, 0, table());
     long.sides[0].account.account = "x".repeat(257);
-    let query = Query::new(&KEYS.network, QueryId([1; 16]), vec![long]).unwrap();
+    let query = TfheQuery::new(&KEYS.network, QueryId([1; 16]), vec![long]).unwrap();
     assert_eq!(code(query.asks()), Code::WrongLength);
 }
 
-quorate_crypto::assert_secret!(KeyHolder, Bank);
+quorate_crypto::assert_secret!(KeyHolder, TfheBank);

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | 0..3 | "QTF" |
 //! | 3 | version, 2 |
-//! | 4 | [`Kind`] |
+//! | 4 | [`MessageKind`] |
 //! | 5 | parameters, [`ID`] |
 //! | 6 | public and secret key: 0 labels, 1 scores; to and from banks: 0 ordering side, 1 beneficiary; else 0 |
 //! | 7 | 0 |
@@ -38,7 +38,7 @@ const MAGIC: [u8; 3] = *b"QTF";
 
 /// What a message is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum MessageKind {
     /// Key holder to banks and network: 2 x 2048 words of 64 bits, a compact public key, then the SHA-256 of the
     /// evaluation key.
     PublicKey,
@@ -57,7 +57,7 @@ pub enum Kind {
     Secret,
 }
 
-impl Kind {
+impl MessageKind {
     const fn byte(self) -> u8 {
         match self {
             Self::PublicKey => 1,
@@ -96,7 +96,7 @@ pub(crate) fn half(hash: Sha256) -> [u8; 16] {
 /// What stands before each payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Header {
-    pub(crate) kind: Kind,
+    pub(crate) kind: MessageKind,
     pub(crate) detail: u8,
     pub(crate) key: KeyId,
     pub(crate) query: QueryId,
@@ -105,7 +105,7 @@ pub(crate) struct Header {
 
 impl Header {
     /// The header of a key.
-    pub(crate) const fn of_key(kind: Kind, detail: u8, key: KeyId) -> Self {
+    pub(crate) const fn of_key(kind: MessageKind, detail: u8, key: KeyId) -> Self {
         Self { kind, detail, key, query: QueryId([0; 16]), rows: 0 }
     }
 
@@ -114,7 +114,7 @@ impl Header {
     /// # Errors
     /// [`Code::WrongLength`] for no rows or more than [`MAX_ROWS`].
     pub(crate) fn of_query(
-        kind: Kind,
+        kind: MessageKind,
         detail: u8,
         key: KeyId,
         query: QueryId,
@@ -149,7 +149,7 @@ impl Header {
     /// - [`Code::WrongLength`]: no rows or too many, in a message of a query.
     pub(crate) fn parse(
         bytes: &[u8],
-        kind: Kind,
+        kind: MessageKind,
         key: Option<KeyId>,
     ) -> Result<(Self, &[u8]), Refusal> {
         let malformed = |what: &str| Refusal::new(Code::Malformed, format!("{what}: {kind:?}"));
@@ -178,19 +178,25 @@ impl Header {
         }
         let header = Self { kind, detail, key: of, query, rows };
         let details = match kind {
-            Kind::PublicKey | Kind::Secret | Kind::FlagAsk | Kind::FlagAnswer => 2,
-            Kind::EvaluationKey | Kind::OpenAsk | Kind::Opened => 1,
+            MessageKind::PublicKey
+            | MessageKind::Secret
+            | MessageKind::FlagAsk
+            | MessageKind::FlagAnswer => 2,
+            MessageKind::EvaluationKey | MessageKind::OpenAsk | MessageKind::Opened => 1,
         };
         if detail >= details {
             return Err(malformed("neither answers nor side"));
         }
         match kind {
-            Kind::PublicKey | Kind::EvaluationKey | Kind::Secret => {
+            MessageKind::PublicKey | MessageKind::EvaluationKey | MessageKind::Secret => {
                 if header != Self::of_key(kind, detail, of) {
                     return Err(malformed("a key with a query"));
                 }
             }
-            Kind::FlagAsk | Kind::FlagAnswer | Kind::OpenAsk | Kind::Opened => {
+            MessageKind::FlagAsk
+            | MessageKind::FlagAnswer
+            | MessageKind::OpenAsk
+            | MessageKind::Opened => {
                 checked_rows(header.len())?;
             }
         }
@@ -268,7 +274,7 @@ pub(crate) fn flag_ask(
     side: Side,
     rows: &[&AskedAccount],
 ) -> Result<Vec<u8>, Refusal> {
-    let header = Header::of_query(Kind::FlagAsk, side_byte(side), key, query, rows.len())?;
+    let header = Header::of_query(MessageKind::FlagAsk, side_byte(side), key, query, rows.len())?;
     let mut bytes = header.begin(0);
     for row in rows {
         for text in texts(side, row) {
@@ -330,3 +336,7 @@ pub(crate) const fn flag_answer_bytes(rows: usize) -> usize {
 
 /// Bytes of one row for the key holder.
 pub(crate) const OPEN_ROW_BYTES: usize = 4 * (DIMENSION + 1);
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::MessageKind as Kind;

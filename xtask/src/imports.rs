@@ -13,7 +13,7 @@ use syn::visit::{self, Visit};
 use syn::{Attribute, Item, ItemMod, ItemUse, UseTree, Visibility};
 
 /// A path within the crate: modules, then a name.
-type Names = Vec<String>;
+type CratePath = Vec<String>;
 
 /// One source file.
 #[derive(Debug, Default)]
@@ -22,14 +22,14 @@ struct Module {
     /// Names it defines.
     defined: BTreeSet<String>,
     /// Names it re-exports, and where they come from; `*` for globs.
-    exports: Vec<(String, Names)>,
+    exports: Vec<(String, CratePath)>,
     /// What it uses of the crate.
-    uses: BTreeSet<Names>,
+    uses: BTreeSet<CratePath>,
 }
 
 /// What counts as another folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Apart {
+pub(crate) enum FolderBoundary {
     /// Every other one.
     Every,
     /// One that is neither above nor below.
@@ -40,7 +40,7 @@ pub(crate) enum Apart {
 ///
 /// # Errors
 /// When a source cannot be read, or there is none.
-pub(crate) fn check(root: &Path, apart: Apart) -> Result<Vec<String>> {
+pub(crate) fn check(root: &Path, apart: FolderBoundary) -> Result<Vec<String>> {
     let mut modules = BTreeMap::new();
     read(root, &[], &mut modules)?;
     if modules.is_empty() {
@@ -49,12 +49,12 @@ pub(crate) fn check(root: &Path, apart: Apart) -> Result<Vec<String>> {
     Ok(circles(&modules, apart))
 }
 
-fn read(folder: &Path, module: &[String], modules: &mut BTreeMap<Names, Module>) -> Result<()> {
+fn read(folder: &Path, module: &[String], modules: &mut BTreeMap<CratePath, Module>) -> Result<()> {
     let entries = folder.read_dir().with_context(|| folder.display().to_string())?;
     for entry in entries {
         let path = entry?.path();
         let Some(stem) = path.file_stem().and_then(|stem| stem.to_str()) else { continue };
-        let below = || module.iter().cloned().chain([stem.to_owned()]).collect::<Names>();
+        let below = || module.iter().cloned().chain([stem.to_owned()]).collect::<CratePath>();
         if path.is_dir() {
             read(&path, &below(), modules)?;
         } else if path.extension().is_some_and(|extension| extension == "rs") {
@@ -70,7 +70,7 @@ fn read(folder: &Path, module: &[String], modules: &mut BTreeMap<Names, Module>)
 fn parse(text: &str, name: &[String]) -> Result<Module> {
     let file = syn::parse_file(text)?;
     let mut reader =
-        Reader { at: name.to_vec(), children: BTreeSet::new(), found: Module::default() };
+        PathCollector { at: name.to_vec(), children: BTreeSet::new(), found: Module::default() };
     for item in &file.items {
         if let Item::Mod(module) = item {
             reader.children.insert(module.ident.to_string());
@@ -81,15 +81,15 @@ fn parse(text: &str, name: &[String]) -> Result<Module> {
 }
 
 /// Collects the paths of one file that lead into its crate.
-struct Reader {
-    at: Names,
+struct PathCollector {
+    at: CratePath,
     children: BTreeSet<String>,
     found: Module,
 }
 
-impl Reader {
+impl PathCollector {
     /// A path from the crate's root; `None` for one that leads elsewhere.
-    fn whole(&self, path: &[String]) -> Option<Names> {
+    fn whole(&self, path: &[String]) -> Option<CratePath> {
         let (first, after) = path.split_first()?;
         let (mut base, mut rest) = match first.as_str() {
             "crate" => (Vec::new(), after),
@@ -107,10 +107,10 @@ impl Reader {
     }
 
     fn import(&mut self, tree: &UseTree, before: &[String], public: bool) {
-        let with = |name: &syn::Ident| -> Names {
+        let with = |name: &syn::Ident| -> CratePath {
             before.iter().cloned().chain([name.to_string()]).collect()
         };
-        let (path, name): (Names, String) = match tree {
+        let (path, name): (CratePath, String) = match tree {
             UseTree::Path(part) => return self.import(&part.tree, &with(&part.ident), public),
             UseTree::Group(group) => {
                 return group.items.iter().for_each(|item| self.import(item, before, public));
@@ -138,7 +138,7 @@ fn is_test(attributes: &[Attribute]) -> bool {
     })
 }
 
-impl<'ast> Visit<'ast> for Reader {
+impl<'ast> Visit<'ast> for PathCollector {
     fn visit_item(&mut self, item: &'ast Item) {
         let name = match item {
             Item::Const(item) => Some(&item.ident),
@@ -170,7 +170,7 @@ impl<'ast> Visit<'ast> for Reader {
     }
 
     fn visit_path(&mut self, path: &'ast syn::Path) {
-        let names: Names = path.segments.iter().map(|part| part.ident.to_string()).collect();
+        let names: CratePath = path.segments.iter().map(|part| part.ident.to_string()).collect();
         if names.len() > 1
             && let Some(whole) = self.whole(&names)
         {
@@ -181,7 +181,7 @@ impl<'ast> Visit<'ast> for Reader {
 }
 
 /// The file that defines what a path names: re-exports are followed.
-fn home(modules: &BTreeMap<Names, Module>, path: &[String], depth: u8) -> Option<Names> {
+fn home(modules: &BTreeMap<CratePath, Module>, path: &[String], depth: u8) -> Option<CratePath> {
     let known = (0..=path.len()).rev().find(|len| modules.contains_key(&path[..*len]))?;
     let (at, rest) = path.split_at(known);
     let module = modules.get(at)?;
@@ -189,9 +189,9 @@ fn home(modules: &BTreeMap<Names, Module>, path: &[String], depth: u8) -> Option
     if module.defined.contains(name) || depth == 0 {
         return Some(at.to_vec());
     }
-    let through = |from: &Names, whole: bool| {
+    let through = |from: &CratePath, whole: bool| {
         let skipped = if whole { rest } else { further };
-        let path: Names = from.iter().chain(skipped).cloned().collect();
+        let path: CratePath = from.iter().chain(skipped).cloned().collect();
         home(modules, &path, depth - 1)
     };
     let named = module.exports.iter().find(|(exported, _)| exported == name);
@@ -200,27 +200,27 @@ fn home(modules: &BTreeMap<Names, Module>, path: &[String], depth: u8) -> Option
     }
     let globs = module.exports.iter().filter(|(exported, _)| exported == "*");
     let found = globs.filter_map(|(_, from)| through(from, true));
-    let defines = |home: &Names| modules.get(home).is_some_and(|m| m.defined.contains(name));
+    let defines = |home: &CratePath| modules.get(home).is_some_and(|m| m.defined.contains(name));
     Some(found.into_iter().find(defines).unwrap_or_else(|| at.to_vec()))
 }
 
 /// The folder that a module's file belongs to: a module with children is the head of its own.
-fn folder<'a>(modules: &BTreeMap<Names, Module>, name: &'a [String]) -> &'a [String] {
+fn folder<'a>(modules: &BTreeMap<CratePath, Module>, name: &'a [String]) -> &'a [String] {
     let has_children =
         modules.keys().any(|other| other.len() > name.len() && other.starts_with(name));
     if has_children { name } else { name.split_last().map_or(name, |(_, parent)| parent) }
 }
 
-fn circles(modules: &BTreeMap<Names, Module>, apart: Apart) -> Vec<String> {
-    let is_apart = |a: &Names, b: &Names| {
+fn circles(modules: &BTreeMap<CratePath, Module>, apart: FolderBoundary) -> Vec<String> {
+    let is_apart = |a: &CratePath, b: &CratePath| {
         let (a, b) = (folder(modules, a), folder(modules, b));
-        a != b && (apart == Apart::Every || !(a.starts_with(b) || b.starts_with(a)))
+        a != b && (apart == FolderBoundary::Every || !(a.starts_with(b) || b.starts_with(a)))
     };
-    let used = |name: &Names, module: &Module| -> BTreeSet<Names> {
+    let used = |name: &CratePath, module: &Module| -> BTreeSet<CratePath> {
         let homes = module.uses.iter().filter_map(|path| home(modules, path, 8));
         homes.filter(|home| home != name).collect()
     };
-    let graph: BTreeMap<&Names, BTreeSet<Names>> =
+    let graph: BTreeMap<&CratePath, BTreeSet<CratePath>> =
         modules.iter().map(|(name, module)| (name, used(name, module))).collect();
     let mut findings = Vec::new();
     for (name, uses) in &graph {
@@ -240,8 +240,12 @@ fn circles(modules: &BTreeMap<Names, Module>, apart: Apart) -> Vec<String> {
 }
 
 /// The shortest way of imports between two files, with both ends.
-fn way(graph: &BTreeMap<&Names, BTreeSet<Names>>, from: &Names, to: &Names) -> Option<Vec<Names>> {
-    let mut before: BTreeMap<Names, Option<Names>> = BTreeMap::from([(from.clone(), None)]);
+fn way(
+    graph: &BTreeMap<&CratePath, BTreeSet<CratePath>>,
+    from: &CratePath,
+    to: &CratePath,
+) -> Option<Vec<CratePath>> {
+    let mut before: BTreeMap<CratePath, Option<CratePath>> = BTreeMap::from([(from.clone(), None)]);
     let mut queue = VecDeque::from([from.clone()]);
     while let Some(at) = queue.pop_front() {
         if at == *to {
@@ -268,14 +272,14 @@ mod tests {
 
     /// Files by module, such as `round::messages`; an empty name is the root.
     fn found(files: &[(&str, &str)]) -> Vec<String> {
-        let name = |text: &str| -> Names {
+        let name = |text: &str| -> CratePath {
             text.split("::").filter(|part| !part.is_empty()).map(str::to_owned).collect()
         };
         let modules = files.iter().map(|(module, text)| {
             let parsed = parse(text, &name(module)).unwrap();
             (name(module), Module { path: module.into(), ..parsed })
         });
-        circles(&modules.collect(), Apart::Every)
+        circles(&modules.collect(), FolderBoundary::Every)
     }
 
     const ROOT: (&str, &str) = ("", "pub mod a; pub mod b;");

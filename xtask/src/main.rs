@@ -22,7 +22,7 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use anyhow::{Context as _, Result, bail};
-use imports::Apart;
+use imports::FolderBoundary;
 use serde_json::Value;
 
 fn main() -> ExitCode {
@@ -78,13 +78,13 @@ fn root() -> &'static Path {
 fn imports() -> Result<Vec<String>> {
     let mut findings = Vec::new();
     let layers = [
-        ("crypto", Apart::Every),
-        ("protocols", Apart::Every),
-        ("runtime", Apart::Beside),
-        ("models", Apart::Beside),
-        ("client-sdk", Apart::Beside),
-        ("demo", Apart::Beside),
-        ("server", Apart::Beside),
+        ("crypto", FolderBoundary::Every),
+        ("protocols", FolderBoundary::Every),
+        ("runtime", FolderBoundary::Beside),
+        ("models", FolderBoundary::Beside),
+        ("client-sdk", FolderBoundary::Beside),
+        ("demo", FolderBoundary::Beside),
+        ("server", FolderBoundary::Beside),
     ];
     for (layer, apart) in layers {
         findings.extend(imports::check(&root().join(layer).join("src"), apart)?);

@@ -53,7 +53,7 @@ const EXPECTED: [&str; 7] = [
 
 /// What is named where, and what of it should not be.
 #[derive(Default)]
-pub(crate) struct Names {
+pub(crate) struct NameReport {
     /// A line for each workload, then for each file that names a protocol outside its folders.
     pub(crate) lines: Vec<String>,
     /// Files that name a workload outside the code of workloads.
@@ -78,9 +78,9 @@ pub(crate) fn sources(root: &Path) -> Result<BTreeMap<String, String>> {
 ///
 /// # Errors
 /// When a source cannot be read.
-pub(crate) fn list(root: &Path) -> Result<Names> {
+pub(crate) fn list(root: &Path) -> Result<NameReport> {
     let sources = sources(root)?;
-    let mut names = Names::default();
+    let mut names = NameReport::default();
     for words in workload_names(sources.get(LIST).context(LIST)?) {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let naming = sources.iter().filter(|(_, code)| names_workload(code, &words));

@@ -53,7 +53,7 @@ enum Export {
 
 /// The names in all modules of one release.
 #[derive(Default)]
-struct Release {
+struct ReleaseNames {
     /// Every name, and whether it is public.
     names: BTreeMap<ItemPath, (Export, bool)>,
     /// Modules that re-export everything of another.
@@ -66,7 +66,7 @@ struct Release {
 
 /// What the test uses.
 #[derive(Default)]
-struct Surface {
+struct PublicSurface {
     /// Names by the module or enum that they are imported from.
     imports: BTreeMap<String, BTreeSet<String>>,
     /// Methods and constants by type.
@@ -80,11 +80,11 @@ struct Surface {
 /// # Errors
 /// When git lacks a released commit, or the file cannot be written.
 pub(crate) fn write(root: &Path) -> Result<Vec<String>> {
-    let mut surface = Surface::default();
+    let mut surface = PublicSurface::default();
     for commit in RELEASES {
         let read = |file: &str| show(root, commit, file);
         ensure!(read("Cargo.toml").is_some(), "git does not have the released commit {commit}");
-        let mut release = Release::default();
+        let mut release = ReleaseNames::default();
         for (folder, name) in CRATES {
             let Some(text) = read(&format!("{folder}/src/lib.rs")) else { continue };
             let module = vec![name.to_owned()];
@@ -129,7 +129,7 @@ fn is_left_out(attributes: &[Attribute]) -> bool {
     })
 }
 
-impl Release {
+impl ReleaseNames {
     /// Adds the items of `module`, whose submodules are in `folder`.
     fn add(
         &mut self,
@@ -314,9 +314,9 @@ fn is_generic(signature: &syn::Signature) -> bool {
     found.0
 }
 
-impl Surface {
+impl PublicSurface {
     /// Adds everything that can be reached from the root of a crate. Types are looked into under their shortest path.
-    fn add(&mut self, release: &Release) {
+    fn add(&mut self, release: &ReleaseNames) {
         let mut members: BTreeMap<ItemPath, Vec<&String>> = BTreeMap::new();
         for (path, name) in &release.members {
             members.entry(release.resolve(path, DEPTH).unwrap_or_default()).or_default().push(name);

@@ -9,7 +9,7 @@ use quorate_client::api::JobOutcome;
 use quorate_client::party::PartyError;
 use quorate_client::transport::CallError;
 use quorate_client::vectors::EngineError;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 
 create_exception!(
     quorate_client,
@@ -78,7 +78,7 @@ pub(crate) fn of_call(py: Python<'_>, error: &CallError) -> PyErr {
 
 pub(crate) fn of_party(py: Python<'_>, error: &PartyError) -> PyErr {
     match error {
-        PartyError::Refused(Refusal { code, .. }) => {
+        PartyError::Refused(Rejection { code, .. }) => {
             of_refusal(py, code.as_str(), error.to_string())
         }
         PartyError::Repeated { round, before } => {
@@ -120,7 +120,7 @@ pub(crate) fn of_party(py: Python<'_>, error: &PartyError) -> PyErr {
 /// Converts the error of a round of vectors. Different names or shapes have the code `WRONG_LENGTH`.
 pub(crate) fn of_round(py: Python<'_>, error: &PartyError) -> PyErr {
     match error {
-        PartyError::Engine(EngineError::Refused(Refusal { code: Code::WrongLength, .. })) => {
+        PartyError::Engine(EngineError::Refused(Rejection { code: Code::WrongLength, .. })) => {
             coded::<Error>(py, Code::WrongLength.as_str(), error.to_string())
         }
         other => of_party(py, other),

@@ -15,7 +15,7 @@ use arrow_schema::{DataType, TimeUnit};
 use pyo3::buffer::PyBuffer;
 use pyo3::prelude::*;
 use pyo3::types::PyCapsule;
-use quorate_client::table::{Cell, Origin, Table, exact_number, time_in_zone};
+use quorate_client::table::{Cell, Table, TableOrigin, exact_number, time_in_zone};
 
 use crate::errors::misused;
 
@@ -23,14 +23,14 @@ use crate::errors::misused;
 const EXACT: i64 = 1 << 53;
 
 /// A column of a frame.
-enum Column {
+enum FrameColumn {
     /// Numbers; one that is missing is none.
     Numbers(Vec<f64>),
     /// Texts, one after the other, and where each ends.
     Texts(String, Vec<usize>),
 }
 
-impl Column {
+impl FrameColumn {
     fn cell(&self, row: usize) -> Cell<'_> {
         match self {
             Self::Numbers(values) => match values.get(row) {
@@ -91,7 +91,7 @@ impl Column {
 
     /// Adds the values of an array; false for a type that no column of a table has.
     fn add(&mut self, array: &dyn Array) -> bool {
-        fn small<T: ArrowPrimitiveType>(to: &mut Column, array: &dyn Array)
+        fn small<T: ArrowPrimitiveType>(to: &mut FrameColumn, array: &dyn Array)
         where
             T::Native: Into<f64>,
         {
@@ -99,7 +99,7 @@ impl Column {
         }
         // Times in units of which one has `ms` milliseconds, or `parts` make one.
         fn stamps<T: ArrowPrimitiveType<Native = i64>>(
-            to: &mut Column,
+            to: &mut FrameColumn,
             array: &dyn Array,
             (ms, parts): (i64, i64),
         ) {
@@ -199,15 +199,15 @@ impl Column {
 
 /// A table in memory.
 #[pyclass(frozen, module = "quorate_client._core")]
-pub(crate) struct Frame(Arc<Content>);
+pub(crate) struct Frame(Arc<FrameContent>);
 
-struct Content {
+struct FrameContent {
     header: Vec<String>,
-    columns: Vec<Column>,
+    columns: Vec<FrameColumn>,
     rows: usize,
 }
 
-impl From<&Frame> for Origin {
+impl From<&Frame> for TableOrigin {
     fn from(frame: &Frame) -> Self {
         let content = Arc::clone(&frame.0);
         Self::Program(Arc::new(move |options| {
@@ -233,8 +233,8 @@ impl Frame {
         let reader = reader.map_err(|error| misused(py, error))?;
         let fields = reader.schema();
         let header = fields.fields().iter().map(|field| field.name().trim().to_owned()).collect();
-        let mut columns: Vec<Column> =
-            fields.fields().iter().map(|_| Column::Numbers(Vec::new())).collect();
+        let mut columns: Vec<FrameColumn> =
+            fields.fields().iter().map(|_| FrameColumn::Numbers(Vec::new())).collect();
         let mut rows = 0;
         for batch in reader {
             let batch = batch.map_err(|error| misused(py, error))?;
@@ -253,18 +253,18 @@ impl Frame {
                 }
             }
         }
-        Ok(Self(Arc::new(Content { header, columns, rows })))
+        Ok(Self(Arc::new(FrameContent { header, columns, rows })))
     }
 
     /// From columns: arrays of float64, and lists of texts or nothing.
     #[staticmethod]
     fn of_columns(py: Python<'_>, columns: Vec<(String, Bound<'_, PyAny>)>) -> PyResult<Self> {
-        let (mut header, mut held) = (Vec::new(), Vec::<Column>::new());
+        let (mut header, mut held) = (Vec::new(), Vec::<FrameColumn>::new());
         for (name, values) in columns {
             let column = match PyBuffer::<f64>::get(&values) {
-                Ok(numbers) => Column::Numbers(numbers.to_vec(py)?),
+                Ok(numbers) => FrameColumn::Numbers(numbers.to_vec(py)?),
                 Err(_) => {
-                    let mut column = Column::Texts(String::new(), Vec::new());
+                    let mut column = FrameColumn::Texts(String::new(), Vec::new());
                     column.texts(values.extract::<Vec<Option<String>>>()?.into_iter());
                     column
                 }
@@ -278,8 +278,8 @@ impl Frame {
             header.push(name);
             held.push(column);
         }
-        let rows = held.first().map_or(0, Column::len);
-        Ok(Self(Arc::new(Content { header, columns: held, rows })))
+        let rows = held.first().map_or(0, FrameColumn::len);
+        Ok(Self(Arc::new(FrameContent { header, columns: held, rows })))
     }
 
     /// Rows and names of the columns.

@@ -18,13 +18,13 @@ mod _core {
     #[pymodule_export]
     use super::frames::Frame;
     #[pymodule_export]
-    use super::party::Party;
+    use super::party::PyParty;
     #[pymodule_export]
-    use super::rounds::Rounds;
+    use super::rounds::PyRounds;
     #[pymodule_export]
     use super::scoring::{export, features, inputs, reasons, save, scores, suspicious};
     #[pymodule_export]
-    use super::service::Service;
+    use super::service::PyService;
     #[pymodule_export]
     use super::specs::{
         audit, comparison, continuation, drift, evaluation, finding, infer, job_schema, join,

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use pyo3::prelude::*;
 use quorate_client::api::{Hex32, JobOutcome};
-use quorate_client::party::{Data, DataSource, PartyConfig, PartyError, PaymentsPart};
+use quorate_client::party::{DataSource, PartyConfig, PartyData, PartyError, PaymentsPart};
 use quorate_client::schema_file::PartySchema;
 use quorate_client::store::StoreOptions;
-use quorate_client::table::Origin;
+use quorate_client::table::TableOrigin;
 use quorate_client::vertical::part;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::wire::Name;
@@ -17,13 +17,13 @@ use serde_json::{Value, json};
 
 use crate::errors::{misused, of_any, of_party};
 use crate::frames::Frame;
-use crate::rounds::Rounds;
-use crate::waiting::Waits;
+use crate::rounds::PyRounds;
+use crate::waiting::WaitCanceller;
 
 /// How a party connects.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Settings {
+struct ConnectionSettings {
     name: Option<String>,
     aggregator: Option<String>,
     authorities: Vec<String>,
@@ -37,7 +37,7 @@ struct Settings {
     patience: f64,
 }
 
-impl Settings {
+impl ConnectionSettings {
     async fn config(self, store: PathBuf) -> Result<PartyConfig, PartyError> {
         let Self { name, aggregator, authorities, .. } = &self;
         let mut config = match (name, aggregator, authorities.as_slice()) {
@@ -67,20 +67,20 @@ impl Settings {
 }
 
 /// A connected party.
-#[pyclass(frozen, module = "quorate_client._core")]
-pub(crate) struct Party {
+#[pyclass(frozen, name = "Party", module = "quorate_client._core")]
+pub(crate) struct PyParty {
     party: quorate_client::Party,
-    waits: Waits,
+    waits: WaitCanceller,
 }
 
-impl Party {
+impl PyParty {
     fn job(py: Python<'_>, job: &str) -> PyResult<Hex32> {
         job.parse().map_err(|_| misused(py, "a job's id has 64 hexadecimal digits"))
     }
 }
 
 #[pymethods]
-impl Party {
+impl PyParty {
     /// Connects the party of the store in a folder; `listener` is called with every event as JSON.
     #[new]
     #[pyo3(signature = (store, settings, listener=None))]
@@ -90,9 +90,9 @@ impl Party {
         settings: &str,
         listener: Option<Py<PyAny>>,
     ) -> PyResult<Self> {
-        let settings: Settings =
+        let settings: ConnectionSettings =
             serde_json::from_str(settings).map_err(|error| misused(py, error))?;
-        let waits = Waits::default();
+        let waits = WaitCanceller::default();
         let seen_alone = settings.seen_alone;
         let connected = waits.wait(py, async {
             let mut config = settings.config(store).await?;
@@ -148,11 +148,11 @@ impl Party {
     }
 
     /// Takes part in a job of vectors, one call a round.
-    fn rounds(&self, py: Python<'_>, job: &str) -> PyResult<Rounds> {
+    fn rounds(&self, py: Python<'_>, job: &str) -> PyResult<PyRounds> {
         let job = Self::job(py, job)?;
         let rounds = self.waits.wait(py, self.party.rounds(job.into()))?;
         let rounds = rounds.map_err(|error| of_party(py, &error))?;
-        Ok(Rounds::new(rounds, self.waits.clone()))
+        Ok(PyRounds::new(rounds, self.waits.clone()))
     }
 
     /// Takes part in a job over tables until it ends, and returns what it left here, as JSON.
@@ -167,7 +167,7 @@ impl Party {
         score: Option<usize>,
     ) -> PyResult<String> {
         let job = Self::job(py, job)?;
-        let mut source = DataSource::from(Origin::from(frame));
+        let mut source = DataSource::from(TableOrigin::from(frame));
         source.most_lost = lose.unwrap_or(source.most_lost);
         source.score = score.unwrap_or(source.score);
         let done = self.waits.wait(py, async {
@@ -197,14 +197,14 @@ async fn take_part(
     source: DataSource,
 ) -> anyhow::Result<Value> {
     let left = match party.bring(job.into(), source).await? {
-        Data::Rounds(trainer) => {
+        PartyData::Rounds(trainer) => {
             let finished = party.run(job.into(), *trainer).await?;
             // A job that has ended without its sum has no model.
             is_done(&finished.outcome)?;
             let model = party.model_document(job.into(), &finished).await?.document(None)?;
             json!({ "model": model })
         }
-        Data::Columns(spec, table) => {
+        PartyData::Columns(spec, table) => {
             let kept = table.clone();
             let finished = party.run_vertical(job.into(), table).await?;
             is_done(&finished.outcome)?;
@@ -214,7 +214,7 @@ async fn take_part(
             let scores: Vec<(usize, Vec<f64>)> = finished.scored(&spec).collect();
             json!({ "model": model, "scores": scores })
         }
-        Data::Payments(part) => {
+        PartyData::Payments(part) => {
             let ids: Vec<String> = match &part {
                 PaymentsPart::Network(task) => {
                     task.payments.iter().map(|payment| payment.message_id.clone()).collect()

@@ -5,23 +5,23 @@ use std::sync::{Mutex, PoisonError, TryLockError};
 use pyo3::buffer::{Element, PyBuffer, PyUntypedBuffer};
 use pyo3::prelude::*;
 use quorate_client::party::{Mean, PartyError};
-use quorate_client::values::{Values, VectorLayout};
+use quorate_client::values::{VectorLayout, VectorValues};
 
 use crate::errors::{misused, of_party, of_round};
-use crate::waiting::{Waits, threads};
+use crate::waiting::{WaitCanceller, threads};
 
 /// Round, members, and rows behind a mean.
 type OpenedMean = (u32, Vec<String>, u64);
 
 /// The rounds of a job that a party takes part in.
-#[pyclass(frozen, module = "quorate_client._core")]
-pub(crate) struct Rounds {
+#[pyclass(frozen, name = "Rounds", module = "quorate_client._core")]
+pub(crate) struct PyRounds {
     rounds: Mutex<Option<quorate_client::party::Rounds>>,
-    waits: Waits,
+    waits: WaitCanceller,
 }
 
-impl Rounds {
-    pub(crate) const fn new(rounds: quorate_client::party::Rounds, waits: Waits) -> Self {
+impl PyRounds {
+    pub(crate) const fn new(rounds: quorate_client::party::Rounds, waits: WaitCanceller) -> Self {
         Self { rounds: Mutex::new(Some(rounds)), waits }
     }
 
@@ -51,13 +51,13 @@ fn told(mean: Mean) -> OpenedMean {
 }
 
 /// The numbers of a contiguous array.
-enum Numbers {
+enum ArrayNumbers {
     Integers(Vec<i64>),
     Singles(Vec<f32>),
     Doubles(Vec<f64>),
 }
 
-impl Numbers {
+impl ArrayNumbers {
     fn of(values: &Bound<'_, PyAny>) -> PyResult<Self> {
         fn read<T: Element>(py: Python<'_>, from: &PyUntypedBuffer) -> Option<PyResult<Vec<T>>> {
             from.as_typed::<T>().ok().map(|buffer| buffer.to_vec(py))
@@ -75,17 +75,17 @@ impl Numbers {
         }
     }
 
-    fn values(&self) -> Values<'_> {
+    fn values(&self) -> VectorValues<'_> {
         match self {
-            Self::Integers(values) => Values::Integers(values),
-            Self::Singles(values) => Values::Singles(values),
-            Self::Doubles(values) => Values::Doubles(values),
+            Self::Integers(values) => VectorValues::Integers(values),
+            Self::Singles(values) => VectorValues::Singles(values),
+            Self::Doubles(values) => VectorValues::Doubles(values),
         }
     }
 }
 
 #[pymethods]
-impl Rounds {
+impl PyRounds {
     /// The next round, from 0, and whether the job takes further vectors.
     fn state(&self, py: Python<'_>) -> PyResult<(u32, bool)> {
         self.with(py, |rounds| Ok((rounds.next_round(), rounds.is_open())))
@@ -99,8 +99,8 @@ impl Rounds {
         hash: u32,
         unsorted: Option<&Bound<'_, PyAny>>,
     ) -> PyResult<()> {
-        let unsorted = unsorted.map(Numbers::of).transpose()?;
-        let layout = VectorLayout::new(hash, unsorted.as_ref().map(Numbers::values));
+        let unsorted = unsorted.map(ArrayNumbers::of).transpose()?;
+        let layout = VectorLayout::new(hash, unsorted.as_ref().map(ArrayNumbers::values));
         self.with(py, |rounds| {
             rounds.set_layout(layout);
             Ok(())
@@ -114,7 +114,7 @@ impl Rounds {
         values: &Bound<'_, PyAny>,
         out: &Bound<'_, PyAny>,
     ) -> PyResult<(u32, Vec<String>)> {
-        let (values, out) = (Numbers::of(values)?, PyBuffer::<i64>::get(out)?);
+        let (values, out) = (ArrayNumbers::of(values)?, PyBuffer::<i64>::get(out)?);
         self.with(py, |rounds| {
             let sum = self.waits.wait(py, rounds.sum(values.values()))?;
             let sum = sum.map_err(|error| of_round(py, &error))?;
@@ -131,22 +131,22 @@ impl Rounds {
         rows: u64,
     ) -> PyResult<OpenedMean> {
         self.with(py, |rounds| {
-            let mean: Result<Mean, PartyError> = match Numbers::of(values)? {
-                Numbers::Singles(mut own) => {
+            let mean: Result<Mean, PartyError> = match ArrayNumbers::of(values)? {
+                ArrayNumbers::Singles(mut own) => {
                     let mean = self.waits.wait(py, rounds.average(&mut own, rows))?;
                     if mean.is_ok() {
                         PyBuffer::<f32>::get(values)?.copy_from_slice(py, &own)?;
                     }
                     mean
                 }
-                Numbers::Doubles(mut own) => {
+                ArrayNumbers::Doubles(mut own) => {
                     let mean = self.waits.wait(py, rounds.average(&mut own, rows))?;
                     if mean.is_ok() {
                         PyBuffer::<f64>::get(values)?.copy_from_slice(py, &own)?;
                     }
                     mean
                 }
-                Numbers::Integers(_) => {
+                ArrayNumbers::Integers(_) => {
                     return Err(misused(py, "a mean is of real numbers: float32 or float64"));
                 }
             };

@@ -14,7 +14,7 @@ use quorate_client::learn::train::poisoned;
 use quorate_client::result_file::write_result;
 use quorate_client::schema_file::PartySchema;
 use quorate_client::scoring::RowsToScore;
-use quorate_client::table::{Origin, ReadOptions};
+use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_protocols::workload::{BoostSpec, Schema};
 
 use crate::errors::{misused, warn};
@@ -22,7 +22,7 @@ use crate::frames::Frame;
 
 /// The rows of a frame as a model reads them; `own` is the party's schema file. Its owner is warned of what does not fit.
 fn rows(py: Python<'_>, schema: &Schema, frame: &Frame, own: Option<PathBuf>) -> PyResult<Dataset> {
-    let origin = Origin::from(frame);
+    let origin = TableOrigin::from(frame);
     let read = py.detach(|| {
         let mut table = origin.read(&ReadOptions::default())?;
         let own = own.map(|file| PartySchema::read(&file)).transpose()?;
@@ -114,7 +114,7 @@ pub(crate) fn inputs<'py>(
 #[pyfunction]
 pub(crate) fn suspicious(py: Python<'_>, model: &str, frame: &Frame) -> PyResult<String> {
     let file: ModelFile = serde_json::from_str(model).map_err(|error| misused(py, error))?;
-    let origin = Origin::from(frame);
+    let origin = TableOrigin::from(frame);
     let found = py.detach(|| {
         let table = origin.read(&ReadOptions::default())?;
         let rows: Vec<usize> = (0..table.rows()).collect();

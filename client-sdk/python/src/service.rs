@@ -2,25 +2,25 @@
 
 use pyo3::prelude::*;
 use quorate_client::api::JobFile;
-use quorate_client::lines::Line;
+use quorate_client::invitations::InvitationLine;
 use quorate_client::service::Service as Asked;
 use quorate_client::transport::CallError;
 use serde_json::Value;
 
 use crate::errors::{misused, of_call, of_party};
-use crate::waiting::Waits;
+use crate::waiting::WaitCanceller;
 
 /// A service at an address, asked for JSON.
-#[pyclass(frozen, module = "quorate_client._core")]
-pub(crate) struct Service(Asked);
+#[pyclass(frozen, name = "Service", module = "quorate_client._core")]
+pub(crate) struct PyService(Asked);
 
 #[pymethods]
-impl Service {
+impl PyService {
     #[new]
     #[pyo3(signature = (address, token=None))]
     fn new(py: Python<'_>, address: Option<&str>, token: Option<&str>) -> PyResult<Self> {
         let raised = |error: CallError| of_call(py, &error);
-        let asked = match token.map(str::parse::<Line>) {
+        let asked = match token.map(str::parse::<InvitationLine>) {
             Some(Err(error)) => return Err(misused(py, error)),
             Some(Ok(line)) => {
                 let address = address.unwrap_or(&line.service().url);
@@ -45,9 +45,9 @@ impl Service {
             && let Ok(job) = serde_json::from_str::<JobFile>(body)
             && let Ok(spec) = job.into_spec()
         {
-            spec.check_values().map_err(|refusal| of_party(py, &refusal.into()))?;
+            spec.check_values().map_err(|rejection| of_party(py, &rejection.into()))?;
         }
-        let answer = Waits::default().wait(py, async {
+        let answer = WaitCanceller::default().wait(py, async {
             match method {
                 "GET" => self.0.json::<Value>(path).await,
                 "DELETE" => self.0.delete(path).await,

@@ -7,13 +7,13 @@ use quorate_client::learn::continued::continued;
 use quorate_client::learn::data::{Hints, LeftOut};
 use quorate_client::learn::evaluate::drift::compare;
 use quorate_client::learn::evaluate::versus::compared;
-use quorate_client::learn::evaluate::wanted::Apart;
-use quorate_client::learn::learner::{USUAL, Wish};
+use quorate_client::learn::evaluate::wanted::GroupingRule;
+use quorate_client::learn::learner::{TrainingRequest, USUAL};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
-use quorate_client::schema_file::{Agreed, PartySchema, agree_on};
-use quorate_client::table::{Origin, ReadOptions};
+use quorate_client::schema_file::{AgreedSchema, PartySchema, agree_on};
+use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_protocols::workload::{ModelSpec, Schema, TrainSpec, WORKLOAD_TABLES, Workload};
 use serde_json::json;
 
@@ -54,7 +54,7 @@ pub(crate) fn infer(
     ignored: Vec<String>,
     kept: Vec<String>,
 ) -> PyResult<String> {
-    let origin = Origin::from(frame);
+    let origin = TableOrigin::from(frame);
     let found = py.detach(|| {
         let table = origin.read(&ReadOptions::default().keeping(&identifiers))?;
         let hints = Hints { categorical, ignored };
@@ -82,7 +82,7 @@ pub(crate) fn join(py: Python<'_>, schemas: &str) -> PyResult<String> {
     let schemas: Vec<(String, PartySchema)> =
         serde_json::from_str(schemas).map_err(|error| misused(py, error))?;
     Ok(match agree_on(&schemas) {
-        Ok(Agreed { schema, notes }) => {
+        Ok(AgreedSchema { schema, notes }) => {
             json!({ "schema": PartySchema::from(schema), "notes": notes })
         }
         Err(conflicts) => json!({ "conflicts": conflicts }),
@@ -103,7 +103,7 @@ pub(crate) fn job_schema(py: Python<'_>, file: &str) -> PyResult<String> {
 pub(crate) fn read_job(py: Python<'_>, text: &str) -> PyResult<(String, Option<String>)> {
     let written = JobFile::read(text).map_err(|error| misused(py, error))?;
     let mut job = written.clone();
-    let positive = job.settle_positive().map_err(|refusal| misused(py, refusal))?;
+    let positive = job.settle_positive().map_err(|rejection| misused(py, rejection))?;
     let note = positive.filter(|positive| positive.is_default && job != written);
     let job = serde_json::to_string(&job).map_err(|error| misused(py, error))?;
     Ok((job, note.map(|note| note.to_string())))
@@ -120,8 +120,8 @@ pub(crate) fn training(
     let schema: Schema = serde_json::from_str(schema).map_err(|error| misused(py, error))?;
     let title = format!("predict {}", schema.target);
     if let Some(usual) = USUAL.iter().find(|usual| usual.name == model && model == "boost") {
-        let wish = Wish { parties, of_all: true, rounds: None, by: Vec::new() };
-        let spec = JobSpec::of_workload(&title, parties, (usual.workload)(schema, &wish));
+        let request = TrainingRequest { parties, of_all: true, rounds: None, by: Vec::new() };
+        let spec = JobSpec::of_workload(&title, parties, (usual.workload)(schema, &request));
         return serde_json::to_string(&spec).map_err(|error| misused(py, error));
     }
     let model = match model {
@@ -150,7 +150,7 @@ pub(crate) fn evaluation(
     by: Vec<String>,
     groups: Vec<String>,
 ) -> PyResult<String> {
-    let apart = Apart { by, groups };
+    let apart = GroupingRule { by, groups };
     let workload = match score {
         None => apart.of_document(&serde_json::from_str(of).map_err(|error| misused(py, error))?),
         Some(score) => {

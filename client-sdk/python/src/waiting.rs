@@ -34,16 +34,16 @@ pub(crate) fn threads() -> PyResult<&'static Handle> {
 
 /// Ends the waits of one party, from another thread.
 #[derive(Clone, Default)]
-pub(crate) struct Waits(Arc<AtomicU64>);
+pub(crate) struct WaitCanceller(Arc<AtomicU64>);
 
-impl Waits {
+impl WaitCanceller {
     /// Ends those that are under way; later ones are not concerned.
     pub(crate) fn end(&self) {
         self.0.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Waits for a future without holding up other Python threads. A signal, such as that of Ctrl-C, ends the wait in
-    /// the main thread, and [`Waits::end`] in any.
+    /// the main thread, and [`WaitCanceller::end`] in any.
     ///
     /// # Errors
     /// What the signal raises, and that of [`threads`].

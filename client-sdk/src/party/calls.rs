@@ -5,13 +5,13 @@ use quorate_protocols::round::messages::{Message, Receipt, SubmitHeader};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed};
 
 use super::run::{AGGREGATOR, quick};
-use super::{Inner, PartyError, PartyEvent};
+use super::{PartyCore, PartyError, PartyEvent};
 use crate::api::Hex32;
-use crate::bulk::{BulkReader, upload};
+use crate::blob::{BlobReader, upload};
 use crate::transport::{Ask, CallError};
 
 /// What became of a call; whoever made it decides whether to make it again.
-pub(super) enum Reply<T> {
+pub(super) enum CallReply<T> {
     /// It was answered.
     Taken(T),
     /// It is refused, and will be: the next view tells more.
@@ -20,25 +20,25 @@ pub(super) enum Reply<T> {
     Later,
 }
 
-impl Inner {
+impl PartyCore {
     /// Sends a message to a route of a job, once.
     pub(super) async fn tell(
         &self,
         job: &Hex32,
         route: &str,
         message: Vec<u8>,
-    ) -> Result<Reply<Bytes>, PartyError> {
+    ) -> Result<CallReply<Bytes>, PartyError> {
         let ask = Ask::post(format!("{}/{route}", self.job_url(job)), message);
         self.reply(self.http.once(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await)
     }
 
-    /// As [`Inner::tell`], and again for as long as nobody answers and this party is patient.
+    /// As [`PartyCore::tell`], and again for as long as nobody answers and this party is patient.
     pub(super) async fn insist(
         &self,
         job: &Hex32,
         route: &str,
         message: Vec<u8>,
-    ) -> Result<Reply<Bytes>, PartyError> {
+    ) -> Result<CallReply<Bytes>, PartyError> {
         let ask = Ask::post(format!("{}/{route}", self.job_url(job)), message);
         self.reply(self.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await)
     }
@@ -48,8 +48,8 @@ impl Inner {
         &self,
         job: &Hex32,
         header: &Signed<SubmitHeader>,
-        object: &BulkReader,
-    ) -> Result<Reply<Signed<Receipt>>, PartyError> {
+        object: &BlobReader,
+    ) -> Result<CallReply<Signed<Receipt>>, PartyError> {
         let fields = header.peek()?;
         let (label, party) = (Hex32::from(fields.label), &fields.party);
         let url = format!("{}/submissions/{label}/{party}", self.job_url(job));
@@ -59,30 +59,30 @@ impl Inner {
             Err(error) => Err(CallError::of_bulk(AGGREGATOR, error)?),
         };
         match self.reply(sent)? {
-            Reply::Taken(answer) => match Message::from_wire(&answer)? {
-                Message::Receipt(receipt) => Ok(Reply::Taken(receipt)),
+            CallReply::Taken(answer) => match Message::from_wire(&answer)? {
+                Message::Receipt(receipt) => Ok(CallReply::Taken(receipt)),
                 _ => {
                     let why = "no receipt".to_owned();
                     Err(CallError::BadAnswer { peer: AGGREGATOR.to_owned(), why }.into())
                 }
             },
-            Reply::Refused => Ok(Reply::Refused),
-            Reply::Later => Ok(Reply::Later),
+            CallReply::Refused => Ok(CallReply::Refused),
+            CallReply::Later => Ok(CallReply::Later),
         }
     }
 
     /// Reports why a call was not taken.
-    fn reply<T>(&self, sent: Result<T, CallError>) -> Result<Reply<T>, PartyError> {
+    fn reply<T>(&self, sent: Result<T, CallError>) -> Result<CallReply<T>, PartyError> {
         match sent {
-            Ok(answer) => Ok(Reply::Taken(answer)),
+            Ok(answer) => Ok(CallReply::Taken(answer)),
             Err(CallError::Refused { problem, .. }) => {
                 let (code, detail) = (problem.code, problem.detail);
                 self.report(&PartyEvent::Refused { code, detail });
-                Ok(Reply::Refused)
+                Ok(CallReply::Refused)
             }
             Err(error) if error.is_transient() => {
                 self.report(&PartyEvent::Waiting { why: error.to_string() });
-                Ok(Reply::Later)
+                Ok(CallReply::Later)
             }
             Err(error) => Err(error.into()),
         }

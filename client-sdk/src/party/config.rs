@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_protocols::job::Minima;
+use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
 
 use super::{Events, PartyError, PartyEvent};
-use crate::joining::{Joined, known};
-use crate::lines::ServiceKind;
+use crate::invitations::ServiceKind;
+use crate::joining::{JoinedDeployment, known};
 use crate::store::StoreOptions;
 
 /// How a party connects.
@@ -27,14 +27,14 @@ pub struct PartyConfig {
     pub store: PathBuf,
     /// What it accepts at least. An empty list of accepted authorities stands for those it enrols
     /// at.
-    pub minima: Minima,
+    pub minima: AcceptanceMinimums,
     /// Whether a plaintext that was given to one job may enter a sum of another.
     ///
     /// # Security
     /// Two such sums, of members that differ in this party, give its plaintext by subtraction.
     pub allow_repeated_plaintexts: bool,
     /// The most epsilon that all jobs together may spend on this party's data, at the delta of each
-    /// job; a job's own epsilon binds besides. Such a limit implies [`Minima::require_noise`]. Without it, a party that
+    /// job; a job's own epsilon binds besides. Such a limit implies [`AcceptanceMinimums::require_noise`]. Without it, a party that
     /// requires noise refuses jobs that [hide no records](quorate_protocols::job::Manifest::hides_records).
     pub max_epsilon: Option<f64>,
     /// The account that is charged, when the store serves several data sets; one account for all
@@ -60,7 +60,7 @@ pub struct PartyConfig {
 }
 
 impl PartyConfig {
-    /// Default minima, ten minutes of patience, no reports, no authorities yet.
+    /// Default minimums, ten minutes of patience, no reports, no authorities yet.
     ///
     /// # Errors
     /// [`PartyError::Refused`] when `name` is no name.
@@ -75,7 +75,7 @@ impl PartyConfig {
             aggregator: aggregator.to_owned(),
             authorities: Vec::new(),
             store: store.into(),
-            minima: Minima::default(),
+            minima: AcceptanceMinimums::default(),
             allow_repeated_plaintexts: false,
             max_epsilon: None,
             data_set: None,
@@ -92,7 +92,7 @@ impl PartyConfig {
     /// [`PartyError::Config`] when it has joined none; failures of the store.
     pub async fn joined(store: impl Into<PathBuf>, how: &StoreOptions) -> Result<Self, PartyError> {
         let dir = store.into();
-        let Joined { name, services } = known(&dir, how).await?;
+        let JoinedDeployment { name, services } = known(&dir, how).await?;
         let missing = |what: &str| {
             let dir = dir.display();
             let why = format!(

@@ -11,9 +11,9 @@ use quorate_protocols::machine::Output;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::plaintext_bytes;
 use quorate_protocols::policy::noise::{NoiseError, noised};
-use quorate_protocols::refusal::{Code, Refusal};
-use quorate_protocols::round::messages::{BulkRef, SubmitHeader, reply_binding};
-use quorate_protocols::round::party::{Event, PartyJob, PartyWork};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::messages::{BlobRef, SubmitHeader, reply_binding};
+use quorate_protocols::round::party::{PartyJob, PartyWork, RoundPartyEvent};
 use quorate_protocols::stored::Record;
 use quorate_protocols::wire::Signed;
 use quorate_protocols::workload::Purpose;
@@ -21,35 +21,35 @@ use rand_core::CryptoRng;
 use tokio::task::JoinHandle;
 use zeroize::Zeroizing;
 
-use super::calls::Reply;
-use super::repeats::{NUMBERS, Use};
-use super::run::{Run, elapsed_ms, keep};
+use super::calls::CallReply;
+use super::reuse_guard::{NUMBERS, Use};
+use super::run::{JobRun, elapsed_ms, keep};
 use super::{PartyError, PartyEvent};
-use crate::bulk::{Bulk, BulkReader};
+use crate::blob::{Blob, BlobReader};
 use crate::clock::{noise_rng, now_ms};
 use crate::learn::progress::observe;
-use crate::numbers::{Numbers, plaintext_root};
+use crate::numbers::{VectorDigest, plaintext_root};
 use crate::pace::Pace;
 use crate::store::{Batch, StoreError};
 use crate::table_memory::TableMemory;
 use crate::trainer::LocalTraining;
-use crate::values::{Unfit, ValueError, Values, unlimited_root};
+use crate::values::{Unfit, ValueError, VectorValues, unlimited_root};
 use crate::vectors::{Cover, bulk_ref, make_void, submission_to_bulk, sum_context, wiped_to_bulk};
 
 /// The trainer: at rest, or at work on a thread of its own.
-pub(super) struct Training {
+pub(super) struct TrainerSlot {
     idle: Option<Box<dyn LocalTraining>>,
-    task: Option<Task>,
+    task: Option<TrainingTask>,
 }
 
 /// The trainer comes back with the plaintext.
-type Work = anyhow::Result<(Box<dyn LocalTraining>, Plaintext)>;
+type TrainingResult = anyhow::Result<(Box<dyn LocalTraining>, Plaintext)>;
 
 /// A round's plaintext as a trainer leaves it.
 pub(super) struct Plaintext {
     bytes: Zeroizing<Vec<u8>>,
     /// The name of the vector in it, if the party has to recognise it.
-    numbers: Option<Numbers>,
+    numbers: Option<VectorDigest>,
     /// Set if the plaintext voids the sum.
     void: Option<Void>,
 }
@@ -63,7 +63,7 @@ struct Void {
 
 impl Plaintext {
     /// Returns the root and the name by which the party recognises what is contributed, whether it fits or not.
-    pub(super) fn identify(&self) -> (Hash, Option<Numbers>) {
+    pub(super) fn identify(&self) -> (Hash, Option<VectorDigest>) {
         (self.unlimited_root().unwrap_or_else(|| plaintext_root(&self.bytes)), self.numbers)
     }
 
@@ -73,20 +73,20 @@ impl Plaintext {
     }
 }
 
-struct Task {
+struct TrainingTask {
     round: u32,
     start: Instant,
-    thread: JoinHandle<Work>,
+    thread: JoinHandle<TrainingResult>,
 }
 
 /// A round's plaintext.
-pub(super) struct Trained {
+pub(super) struct RoundPlaintext {
     round: u32,
     start: Instant,
     plaintext: Plaintext,
 }
 
-impl Training {
+impl TrainerSlot {
     pub(super) fn new(mut trainer: Box<dyn LocalTraining>, memory: Option<TableMemory>) -> Self {
         if let Some(memory) = memory {
             trainer.remember(memory);
@@ -149,7 +149,7 @@ impl Training {
     }
 
     /// The end of the training under way; never, if there is none. Dropped, it goes on.
-    pub(super) async fn done(&mut self) -> Result<Trained, PartyError> {
+    pub(super) async fn done(&mut self) -> Result<RoundPlaintext, PartyError> {
         let Some(task) = &mut self.task else {
             return std::future::pending().await;
         };
@@ -159,7 +159,7 @@ impl Training {
         let done = done.map_err(|e| PartyError::Training(e.into()))?;
         let (trainer, plaintext) = done.map_err(PartyError::Training)?;
         self.idle = Some(trainer);
-        Ok(Trained { round, start, plaintext })
+        Ok(RoundPlaintext { round, start, plaintext })
     }
 }
 
@@ -203,8 +203,9 @@ fn numbers(
     let mut given = trainer.contribution(job, round, model)?;
     // Weak noise hides no vector that is given twice.
     let is_named = job.workload.vector_len().is_some() && !job.hides_records();
-    let numbers = is_named
-        .then(|| trainer.numbers().unwrap_or_else(|| Numbers::of(&Values::Integers(&given.body))));
+    let numbers = is_named.then(|| {
+        trainer.numbers().unwrap_or_else(|| VectorDigest::of(&VectorValues::Integers(&given.body)))
+    });
     if let Some(numbers) = numbers.filter(|_| is_exact) {
         if job.workload.layout_words() > 0
             && job.workload.vector_len() == Some(given.body.len() as u64)
@@ -228,7 +229,7 @@ fn numbers(
     Ok(Plaintext { bytes: noised(job, round, given, rng)?, numbers, void: None })
 }
 
-impl Run<'_> {
+impl JobRun<'_> {
     /// Begins to train for a round, if the trainer is at rest and the round can be paid for. The
     /// noise is drawn with it, once: retries encrypt the stored bytes.
     ///
@@ -236,7 +237,7 @@ impl Run<'_> {
     /// [`Code::BudgetSpent`] when it cannot.
     pub(super) async fn train(
         &mut self,
-        training: &mut Training,
+        training: &mut TrainerSlot,
         round: u32,
     ) -> Result<(), PartyError> {
         if training.idle.is_none() {
@@ -260,7 +261,7 @@ impl Run<'_> {
             let made = observe(steps, work)?;
             anyhow::Ok((trainer, made))
         });
-        training.task = Some(Task { round, start, thread });
+        training.task = Some(TrainingTask { round, start, thread });
         Ok(())
     }
 
@@ -280,8 +281,8 @@ impl Run<'_> {
     }
 
     /// Stores a plaintext, if its round still waits for one.
-    pub(super) async fn trained(&mut self, trained: Trained) -> Result<(), PartyError> {
-        let Trained { round, start, plaintext } = trained;
+    pub(super) async fn trained(&mut self, trained: RoundPlaintext) -> Result<(), PartyError> {
+        let RoundPlaintext { round, start, plaintext } = trained;
         let waits = |output: &_| matches!(output, Output::Work(PartyWork::Train { round: next, .. }) if *next == round);
         if !self.machine.requests().iter().any(waits) {
             return Ok(());
@@ -290,9 +291,9 @@ impl Run<'_> {
         let empty = self.is_empty(round, &plaintext)?;
         let known_as = plaintext.unlimited_root();
         let Plaintext { bytes, numbers, void } = plaintext;
-        let bulk = wiped_to_bulk(bytes, (self.party.store.blobs(), &space)).await?;
-        let event = Event::Trained { round, plaintext: bulk_ref(&bulk) };
-        let known_as = known_as.unwrap_or(bulk.info().root).to_string();
+        let blob = wiped_to_bulk(bytes, (self.party.store.blobs(), &space)).await?;
+        let event = RoundPartyEvent::Trained { round, plaintext: bulk_ref(&blob) };
+        let known_as = known_as.unwrap_or(blob.info().root).to_string();
         let mut records = match self.may_submit(round, (&known_as, numbers), empty).await? {
             Use::Submit(records) => records,
             Use::Name(record) => {
@@ -306,16 +307,16 @@ impl Run<'_> {
         if let Some(Void { why, .. }) = void {
             // Later attempts look for the numbers by the plaintext that is stored.
             let name = numbers.map_or(known_as, |numbers| numbers.to_string());
-            records = records.put_record(NUMBERS, &bulk.info().root.to_string(), name.into_bytes());
+            records = records.put_record(NUMBERS, &blob.info().root.to_string(), name.into_bytes());
             self.party.report(&PartyEvent::VoidsSum { round, why });
         }
         if self.manifest.workload.purpose(round) == Some(Purpose::Sum) {
-            let submitted = Record::submitted(&bulk.info().root);
+            let submitted = Record::submitted(&blob.info().root);
             self.machine.recall(&self.party.store, &self.id, &[submitted]).await?;
         }
-        self.have_at_hand(&bulk);
-        let rows = keep(&space, &bulk).and(records);
-        let applied = match self.take_trained(event, &bulk, (rows, start)).await {
+        self.have_at_hand(&blob);
+        let rows = keep(&space, &blob).and(records);
+        let applied = match self.take_trained(event, &blob, (rows, start)).await {
             Err(PartyError::Store(StoreError::Exists { .. })) => {
                 let why = "another job of this party, at the same time".to_owned();
                 return Err(self.repeated(round, why).await?);
@@ -327,7 +328,7 @@ impl Run<'_> {
             }
             applied => applied?,
         };
-        applied.map_or(Ok(()), |refusal| Err(refusal.into()))
+        applied.map_or(Ok(()), |rejection| Err(rejection.into()))
     }
 
     /// Returns whether a plaintext has only zeros, which two sums cannot show. A vector is judged by its numbers, because the
@@ -347,10 +348,10 @@ impl Run<'_> {
     /// either has left.
     async fn take_trained(
         &mut self,
-        event: Event,
-        plain: &Bulk,
+        event: RoundPartyEvent,
+        plain: &Blob,
         (rows, start): (Batch, Instant),
-    ) -> Result<Option<Refusal>, PartyError> {
+    ) -> Result<Option<Rejection>, PartyError> {
         let round = self.machine.next_round();
         let mut step = self.ahead(PartyJob::clone(&self.machine), event)?.with_rows(rows);
         let mut done = vec![PartyEvent::Trained { round, ms: elapsed_ms(start) }];
@@ -391,7 +392,7 @@ impl Run<'_> {
         round: u32,
         label: Label,
         nonce: Nonce,
-        plaintext: &BulkRef,
+        plaintext: &BlobRef,
     ) -> Result<(), PartyError> {
         if let Some(other) = self.given_away(&plaintext.root).await? {
             return Err(self.repeated(round, other).await?);
@@ -408,23 +409,23 @@ impl Run<'_> {
         &mut self,
         round: u32,
         (label, nonce): (Label, Nonce),
-        plaintext: &BulkRef,
-    ) -> Result<(Event, Batch, PartyEvent), PartyError> {
+        plaintext: &BlobRef,
+    ) -> Result<(RoundPartyEvent, Batch, PartyEvent), PartyError> {
         let start = Instant::now();
         let extension = self.extension().await?;
-        let bulk = self.encrypt(round, label, nonce, plaintext, extension.is_some()).await?;
-        let ciphertext = bulk_ref(&bulk);
+        let blob = self.encrypt(round, label, nonce, plaintext, extension.is_some()).await?;
+        let ciphertext = bulk_ref(&blob);
         let event = match extension {
-            Some(extension) => Event::SealedWith { label, ciphertext, extension },
-            None => Event::Sealed { label, ciphertext },
+            Some(extension) => RoundPartyEvent::SealedWith { label, ciphertext, extension },
+            None => RoundPartyEvent::Sealed { label, ciphertext },
         };
-        self.have_at_hand(&bulk);
-        // Where no key of a single attempt is needed for it, a short one is made again instead: see [`Run::ciphertext`].
-        let rows = match bulk.whole() {
+        self.have_at_hand(&blob);
+        // Where no key of a single attempt is needed for it, a short one is made again instead: see [`JobRun::ciphertext`].
+        let rows = match blob.whole() {
             Some(_) if !self.manifest.makes_keys() => Batch::new(),
-            _ => keep(&self.round_space(round), &bulk),
+            _ => keep(&self.round_space(round), &blob),
         };
-        let (bytes, ms) = (bulk.info().len, elapsed_ms(start));
+        let (bytes, ms) = (blob.info().len, elapsed_ms(start));
         Ok((event, rows, PartyEvent::Sealed { round, bytes, ms }))
     }
 
@@ -433,9 +434,9 @@ impl Run<'_> {
         round: u32,
         label: Label,
         nonce: Nonce,
-        plaintext: &BulkRef,
+        plaintext: &BlobRef,
         is_extended: bool,
-    ) -> Result<Bulk, PartyError> {
+    ) -> Result<Blob, PartyError> {
         self.note_counted().await?;
         let (scheme, space) = (self.manifest.sum_scheme()?, self.round_space(round));
         let context = sum_context(&self.manifest, self.machine.job_key(), round, label)?;
@@ -462,22 +463,22 @@ impl Run<'_> {
         round: u32,
         header: &SubmitHeader,
         is_extended: bool,
-    ) -> Result<BulkReader, PartyError> {
+    ) -> Result<BlobReader, PartyError> {
         let (space, SubmitHeader { label, nonce, ciphertext, .. }) =
             (self.round_space(round), header);
         if let Some(known) = self.find(&space, ciphertext).await? {
             return Ok(known);
         }
         let plaintext = self.machine.plaintext().ok_or(StoreError::BadNumber)?;
-        let bulk = self.encrypt(round, *label, *nonce, &plaintext, is_extended).await?;
-        if bulk_ref(&bulk) != *ciphertext {
-            return Err(StoreError::Damaged(bulk.info().root).into());
+        let blob = self.encrypt(round, *label, *nonce, &plaintext, is_extended).await?;
+        if bulk_ref(&blob) != *ciphertext {
+            return Err(StoreError::Damaged(blob.info().root).into());
         }
-        Ok(BulkReader::new(self.party.store.blobs(), &space, bulk))
+        Ok(BlobReader::new(self.party.store.blobs(), &space, blob))
     }
 
     /// Keys shared with the authorities, in manifest order.
-    fn shared_keys(&self) -> Result<Vec<SharedKey>, Refusal> {
+    fn shared_keys(&self) -> Result<Vec<SharedKey>, Rejection> {
         let me = self.machine.me();
         let shared = self.manifest.authorities.iter().map(|authority| {
             let binding = KeyBinding {
@@ -490,7 +491,7 @@ impl Run<'_> {
             };
             let shared = self.party.keys.identity.shared_key(&authority.exchange, &binding);
             shared.map_err(|e| {
-                Refusal::new(Code::BadManifest, format!("authority {}: {e}", authority.name))
+                Rejection::new(Code::BadManifest, format!("authority {}: {e}", authority.name))
             })
         });
         shared.collect()
@@ -506,13 +507,13 @@ impl Run<'_> {
         let round = self.machine.next_round();
         let reader = self.ciphertext(round, &fields, header.is_extended()).await?;
         let receipt = match self.party.upload(&self.job, header, &reader).await? {
-            Reply::Taken(receipt) => receipt,
-            Reply::Later => {
+            CallReply::Taken(receipt) => receipt,
+            CallReply::Later => {
                 self.backoff.wait().await;
                 return Ok(true);
             }
             // Too late, or not wanted: the next attempt or result will tell.
-            Reply::Refused => {
+            CallReply::Refused => {
                 self.party.ask_accepted().await?;
                 self.party.ask_in(&self.job, &self.manifest).await?;
                 return Ok(false);
@@ -520,8 +521,9 @@ impl Run<'_> {
         };
         self.backoff.reset();
         // By it a result without this party is known to be a lie.
-        if let Some(refusal) = self.apply(Event::Receipt(receipt), Batch::new()).await? {
-            return Err(refusal.into());
+        if let Some(rejection) = self.apply(RoundPartyEvent::Receipt(receipt), Batch::new()).await?
+        {
+            return Err(rejection.into());
         }
         let bytes = fields.ciphertext.len + header.to_wire().len() as u64;
         self.party.report(&PartyEvent::Receipt { round, bytes, ms: elapsed_ms(start) });
@@ -540,12 +542,12 @@ mod tests {
 
     use super::*;
     use crate::sample_jobs::{exact, name};
-    use crate::trainer::{CsvTrainer, Vectors};
+    use crate::trainer::{CsvTrainer, VectorTrainer};
 
     /// A trainer that lays out its plaintexts itself.
-    struct Bare;
+    struct RawTrainer;
 
-    impl LocalTraining for Bare {
+    impl LocalTraining for RawTrainer {
         fn contribution(
             &mut self,
             _: &Manifest,
@@ -591,7 +593,7 @@ mod tests {
         std::fs::write(&path, "1,41,0\n").unwrap();
         let trainers = || -> [Box<dyn LocalTraining>; 2] {
             let file = CsvTrainer::new(name("p"), &path);
-            [Box::new(file), Box::new(Vectors(|_| Ok(vec![1, 41, 0])))]
+            [Box::new(file), Box::new(VectorTrainer(|_| Ok(vec![1, 41, 0])))]
         };
         let mut known = Vec::new();
         for most in [500, 41, 40, 1] {
@@ -620,7 +622,7 @@ mod tests {
             plaintext(&mut trainer, (&job, 0), &model, &mut rng).unwrap().numbers
         };
         let average = Workload::Average(AverageSpec { dim: 3, rounds: 1, max_rows: 1 });
-        let original = Some(Numbers::of(&Values::Integers(&[1, 41, 0])));
+        let original = Some(VectorDigest::of(&VectorValues::Integers(&[1, 41, 0])));
         assert_eq!(named(sums(3, 500), 0.1), original);
         assert_eq!(named(sums(3, 40), 0.1), original);
         assert_eq!(named(Manifest { workload: average, ..sums(3, 1) }, 0.1), original);
@@ -633,7 +635,7 @@ mod tests {
         let model = ModelState::of_job(&job);
         let made = |job: &Manifest, seed| {
             let mut rng = ChaCha20Rng::from_seed([seed; 32]);
-            plaintext(&mut Bare, (job, 0), &model, &mut rng).unwrap().bytes
+            plaintext(&mut RawTrainer, (job, 0), &model, &mut rng).unwrap().bytes
         };
         assert_eq!(*made(&job, 1), [1, 2, 3]);
         job.privacy = noise(5.0);

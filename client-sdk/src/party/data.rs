@@ -3,11 +3,11 @@
 //! What others see of a party before the first sum depends on the names of its columns alone: it joins before its rows
 //! are read, and goes on whatever stands in them. Its owner is told what does not fit.
 
-use crate::learn::data::Loss;
 use crate::learn::data::Table;
+use crate::learn::data::UnusableValues;
 use crate::payments::bank::AccountBook;
 use crate::payments::record::{accounts_of, payments_of};
-use crate::table::{Origin, OwnColumns, ReadOptions, Vectors};
+use crate::table::{OwnColumns, ReadOptions, TableOrigin, VectorFile};
 use crate::table_memory::TableMemory;
 use crate::trainer::{CsvTrainer, LocalTraining as _, MOST_LOST, OTHERWISE, refuse_lost};
 use crate::vertical::block::losses;
@@ -16,7 +16,7 @@ use crate::vertical::rows::OwnRows;
 use anyhow::Context as _;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{VerticalSpec, Workload};
 
@@ -25,7 +25,7 @@ use super::{NetworkTask, Party, PartyError, PartyEvent, PaymentsPart};
 /// What a party brings to a job.
 #[allow(missing_debug_implementations, reason = "rows are a party's own")]
 #[expect(clippy::large_enum_variant, reason = "there is one for each job")]
-pub enum Data {
+pub enum PartyData {
     /// Vectors, or rows to train on.
     Rounds(Box<CsvTrainer>),
     /// Its columns of a vertical job.
@@ -38,7 +38,7 @@ pub enum Data {
 #[derive(Clone)]
 pub struct DataSource {
     /// Where it comes from.
-    pub origin: Origin,
+    pub origin: TableOrigin,
     /// What is known about it.
     pub options: ReadOptions,
     /// What it calls otherwise than the job.
@@ -52,8 +52,8 @@ pub struct DataSource {
     pub score: usize,
 }
 
-impl From<Origin> for DataSource {
-    fn from(origin: Origin) -> Self {
+impl From<TableOrigin> for DataSource {
+    fn from(origin: TableOrigin) -> Self {
         Self {
             origin,
             options: ReadOptions::default(),
@@ -85,7 +85,7 @@ impl Party {
     ///
     /// # Errors
     /// What keeps the party from the job, with the line or the column; those of [`Party::join`].
-    pub async fn bring(&self, job: Hash, source: DataSource) -> anyhow::Result<Data> {
+    pub async fn bring(&self, job: Hash, source: DataSource) -> anyhow::Result<PartyData> {
         let manifest = self.manifest(job).await?;
         let brought = self.brought(job, &manifest, source).await;
         let parting = |error: &anyhow::Error| match error.downcast_ref::<PartyError>() {
@@ -121,7 +121,7 @@ impl Party {
         job: Hash,
         manifest: &Manifest,
         source: DataSource,
-    ) -> anyhow::Result<Data> {
+    ) -> anyhow::Result<PartyData> {
         source.clone().has_columns(self.name(), manifest).await?;
         // Nobody can tell from the time how much there is to read.
         if !reads_first(manifest) {
@@ -147,7 +147,7 @@ impl DataSource {
     fn check_names(&self, name: &Name, manifest: &Manifest) -> anyhow::Result<()> {
         let workload = &manifest.workload;
         if let (Some(dim), Some(file)) = (workload.vector_len(), self.origin.file()) {
-            let width = Vectors::open(file, &self.options, dim)?.width()?;
+            let width = VectorFile::open(file, &self.options, dim)?.width()?;
             if let Some(width) = width.filter(|width| *width != dim) {
                 let why =
                     format!("{}: line 1 has {width} values, and the job takes {dim}", self.origin);
@@ -193,7 +193,7 @@ impl DataSource {
         self,
         name: &Name,
         manifest: &Manifest,
-    ) -> anyhow::Result<(Data, Vec<PartyEvent>)> {
+    ) -> anyhow::Result<(PartyData, Vec<PartyEvent>)> {
         self.read_with(name, manifest, None).await
     }
 
@@ -202,7 +202,7 @@ impl DataSource {
         name: &Name,
         manifest: &Manifest,
         memory: Option<TableMemory>,
-    ) -> anyhow::Result<(Data, Vec<PartyEvent>)> {
+    ) -> anyhow::Result<(PartyData, Vec<PartyEvent>)> {
         let (name, manifest) = (name.clone(), manifest.clone());
         // Large files take their time, and a signal must not wait for it.
         crate::ports::compute(move || self.fit(&name, &manifest, memory)).await?
@@ -213,17 +213,17 @@ impl DataSource {
         name: &Name,
         manifest: &Manifest,
         memory: Option<TableMemory>,
-    ) -> anyhow::Result<(Data, Vec<PartyEvent>)> {
+    ) -> anyhow::Result<(PartyData, Vec<PartyEvent>)> {
         match &manifest.workload {
             Workload::Payments(spec) if spec.network == *name => {
                 let payments = payments_of(&self.origin, &self.options)?;
                 let task = NetworkTask { payments, score: self.score };
-                Ok((Data::Payments(PaymentsPart::Network(task)), Vec::new()))
+                Ok((PartyData::Payments(PaymentsPart::Network(task)), Vec::new()))
             }
             Workload::Payments(_) => {
                 let accounts = accounts_of(&self.origin, &self.options)?;
                 let book = AccountBook::new(&accounts);
-                Ok((Data::Payments(PaymentsPart::Bank(book)), Vec::new()))
+                Ok((PartyData::Payments(PaymentsPart::Bank(book)), Vec::new()))
             }
             Workload::Vertical(spec) => {
                 // Identifiers are compared as texts, whatever they look like.
@@ -232,7 +232,7 @@ impl DataSource {
                 let mut table = self.origin.read(&options)?;
                 table.adapt(&self.own)?;
                 let notes = self.notes_of_columns(&table, spec, name)?;
-                Ok((Data::Columns(Box::new(spec.clone()), table), notes))
+                Ok((PartyData::Columns(Box::new(spec.clone()), table), notes))
             }
             _ => {
                 let trainer = CsvTrainer::of(name.clone(), self.origin);
@@ -242,7 +242,7 @@ impl DataSource {
                 trainer.check(manifest)?;
                 let notes = notes_of(trainer.notes()).chain(notes_of_losses(trainer.losses()));
                 let notes = notes.collect();
-                Ok((Data::Rounds(Box::new(trainer)), notes))
+                Ok((PartyData::Rounds(Box::new(trainer)), notes))
             }
         }
     }
@@ -273,7 +273,7 @@ fn notes_of(notes: &[String]) -> impl Iterator<Item = PartyEvent> {
 }
 
 /// What is lost, column by column, and of much what may be the reason.
-fn notes_of_losses(losses: &[Loss]) -> impl Iterator<Item = PartyEvent> {
+fn notes_of_losses(losses: &[UnusableValues]) -> impl Iterator<Item = PartyEvent> {
     let much = losses.iter().filter(|loss| loss.share() > MOST_LOST);
     let much = much.map(|loss| PartyEvent::DataNote {
         detail: format!(

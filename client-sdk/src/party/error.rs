@@ -1,12 +1,12 @@
 //! Why a party stopped.
 
 use quorate_protocols::machine::Bug;
-use quorate_protocols::refusal::Refusal;
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 
+use crate::accountant::BudgetError;
 use crate::api::JobOutcome;
-use crate::bulk::BulkError;
-use crate::ledger::LedgerError;
+use crate::blob::BlobError;
 use crate::store::StoreError;
 use crate::transport::CallError;
 use crate::vectors::EngineError;
@@ -38,7 +38,7 @@ pub enum PartyError {
     Call(#[from] CallError),
     /// A message was refused here, such as a result that does not add up.
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Refused(#[from] Rejection),
     /// Local training failed.
     #[error("local training: {0:#}")]
     Training(anyhow::Error),
@@ -110,7 +110,7 @@ pub enum PartyError {
     Engine(#[from] EngineError),
     /// A vector could not be moved.
     #[error(transparent)]
-    Bulk(#[from] BulkError),
+    Bulk(#[from] BlobError),
     /// The local store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -132,11 +132,11 @@ fn changed_pin(pin: &str) -> String {
     }
 }
 
-impl From<LedgerError> for PartyError {
-    fn from(error: LedgerError) -> Self {
+impl From<BudgetError> for PartyError {
+    fn from(error: BudgetError) -> Self {
         match error {
-            LedgerError::Refused(refusal) => refusal.into(),
-            LedgerError::Store(error) => error.into(),
+            BudgetError::Refused(rejection) => rejection.into(),
+            BudgetError::Store(error) => error.into(),
         }
     }
 }

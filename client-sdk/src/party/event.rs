@@ -6,8 +6,8 @@ use quorate_protocols::wire::Name;
 use serde::Serialize;
 
 use crate::api::{Hex32, JobOutcome};
-use crate::learn::compare::Comparison;
-use crate::learn::data::Loss;
+use crate::learn::compare::JointAndOwn;
+use crate::learn::data::UnusableValues;
 use crate::learn::held_out::Evaluation;
 
 /// What a party reports while it works; holds no payload and no secret.
@@ -189,7 +189,7 @@ pub enum PartyEvent {
     /// Held-out rows of all parties tell how good a model is.
     Evaluated(Evaluation),
     /// What this party gains by the joint model, on its own held-out rows; nobody else is told.
-    Compared(Comparison),
+    Compared(JointAndOwn),
     /// A letter of a payments job was handled and its answer stored.
     Handled {
         /// Kind of the message.
@@ -252,9 +252,9 @@ pub enum PartyEvent {
     },
 }
 
-impl From<&Loss> for PartyEvent {
-    fn from(loss: &Loss) -> Self {
-        let Loss { column, rows, clipped, unknown, missing, .. } = loss;
+impl From<&UnusableValues> for PartyEvent {
+    fn from(loss: &UnusableValues) -> Self {
+        let UnusableValues { column, rows, clipped, unknown, missing, .. } = loss;
         Self::DataLost {
             column: column.clone(),
             rows: *rows,

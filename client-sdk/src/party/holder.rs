@@ -9,21 +9,21 @@ use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Label, SchemeError};
 use quorate_crypto::threshold::KeySecret;
 use quorate_protocols::machine::Bug;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::STEP_PARTIAL;
 use quorate_protocols::round::authority::KeyMember;
 use quorate_protocols::round::keying::PostWork;
 use quorate_protocols::round::messages::{
-    KeyTranscript, Message, Partial, Promise, ShareAsk, ShareRefused,
+    KeyTranscript, Message, Partial, PrepareVote, ShareAsk, ShareRefused,
 };
-use quorate_protocols::round::party::Event;
+use quorate_protocols::round::party::RoundPartyEvent;
 use quorate_protocols::wire::Signed;
 
-use super::calls::Reply;
-use super::run::{AGGREGATOR, Run, elapsed_ms, keep, quick};
+use super::calls::CallReply;
+use super::run::{AGGREGATOR, JobRun, elapsed_ms, keep, quick};
 use super::{PartyError, PartyEvent};
 use crate::api::{Hex32, key_mark};
-use crate::bulk::{BulkReader, Transfer, download};
+use crate::blob::{BlobReader, Transfer, download};
 use crate::store::Batch;
 use crate::transport::CallError;
 use crate::vectors::{
@@ -40,7 +40,7 @@ const KEY_SHARE: &str = "key-share";
 /// Replies fetched at a time.
 const FETCHES: usize = 4;
 
-impl Run<'_> {
+impl JobRun<'_> {
     /// Looks at what was posted to the threshold key; each state of it is handled once.
     pub(super) async fn take_key(&mut self, transcript: KeyTranscript) -> Result<(), PartyError> {
         let mark = key_mark(&transcript);
@@ -49,10 +49,10 @@ impl Run<'_> {
             self.key = Some(mark);
             return Ok(());
         }
-        let refusal = self.apply(Event::Key(transcript), Batch::new()).await?;
+        let rejection = self.apply(RoundPartyEvent::Key(transcript), Batch::new()).await?;
         self.key = Some(mark);
-        if let Some(refusal) = refusal.filter(|r| r.culprits.contains(&Culprit::Aggregator)) {
-            return Err(refusal.into());
+        if let Some(rejection) = rejection.filter(|r| r.culprits.contains(&Culprit::Aggregator)) {
+            return Err(rejection.into());
         }
         if let Some(key) = self.machine.job_key() {
             let holder = key.holder(self.machine.name()).is_some();
@@ -86,7 +86,7 @@ impl Run<'_> {
         // What earlier calls left is of no use any more.
         let batch = self.forget_key(Batch::new()).await?;
         let batch = batch.put_record(KEY_SECRET, &slot, secret.expose().clone());
-        self.apply(Event::Posted { call, step, bytes }, batch).await?;
+        self.apply(RoundPartyEvent::Posted { call, step, bytes }, batch).await?;
         self.party.report(&PartyEvent::KeyPosted { step, ms: elapsed_ms(start) });
         Ok(true)
     }
@@ -94,7 +94,7 @@ impl Run<'_> {
     /// Sends a post, until a transcript shows it: once per turn.
     pub(super) async fn send_key_post(&mut self, post: &Message) -> Result<bool, PartyError> {
         let told = self.tell("key-posts", post.to_wire()).await?;
-        Ok(matches!(told, Reply::Later))
+        Ok(matches!(told, CallReply::Later))
     }
 
     /// Looks at a question to holders. A refused one is answered too, so that another holder is
@@ -107,24 +107,24 @@ impl Run<'_> {
             return Ok(());
         }
         let said = ask.freeze.clone();
-        let (refusal, end) = match self.apply(Event::Share(ask), Batch::new()).await {
+        let (rejection, end) = match self.apply(RoundPartyEvent::Share(ask), Batch::new()).await {
             Ok(None) => return Ok(()),
-            Ok(Some(refusal)) => (refusal, None),
-            Err(PartyError::Refused(refusal)) => (refusal.clone(), Some(refusal)),
+            Ok(Some(rejection)) => (rejection, None),
+            Err(PartyError::Refused(rejection)) => (rejection.clone(), Some(rejection)),
             Err(error) => return Err(error),
         };
         self.refused_ask = Some(freeze);
         if let Ok(freeze) = said.verify(&self.manifest.aggregator) {
             let label = freeze.open.peek()?.fields.label(&self.manifest);
             let holder = self.machine.name().clone();
-            let answer = ShareRefused { holder, label, refusal };
+            let answer = ShareRefused { holder, label, refusal: rejection };
             let answer = Signed::sign(answer, &self.party.keys.identity);
             let answer = Message::ShareRefused(answer.signed().clone());
-            if matches!(self.tell("shares", answer.to_wire()).await?, Reply::Later) {
+            if matches!(self.tell("shares", answer.to_wire()).await?, CallReply::Later) {
                 self.refused_ask = None;
             }
         }
-        end.map_or(Ok(()), |refusal| Err(refusal.into()))
+        end.map_or(Ok(()), |rejection| Err(rejection.into()))
     }
 
     /// Fetches the members' replies, checks and adds them, and stores the partial decryption of
@@ -149,7 +149,7 @@ impl Run<'_> {
         };
         let mut batch = Batch::new();
         let outcome = match self.key_share().await? {
-            Err(refusal) => Err(refusal),
+            Err(rejection) => Err(rejection),
             Ok(share) => {
                 let scheme = self.manifest.sum_scheme()?;
                 let names = members.iter().map(|member| &member.party);
@@ -164,9 +164,9 @@ impl Run<'_> {
                         .await
                 };
                 match made {
-                    Ok(bulk) => {
-                        batch = keep(&space, &bulk);
-                        Ok(bulk_ref(&bulk))
+                    Ok(blob) => {
+                        batch = keep(&space, &blob);
+                        Ok(bulk_ref(&blob))
                     }
                     Err(error) => Err(reply_fault(error, members)?),
                 }
@@ -177,12 +177,12 @@ impl Run<'_> {
                 let (members, bytes, ms) = (members.len(), partial.len, elapsed_ms(start));
                 self.party.report(&PartyEvent::Shared { round, members, bytes, ms });
             }
-            Err(Refusal { code, detail, .. }) => {
+            Err(Rejection { code, detail, .. }) => {
                 let (code, detail) = (code.as_str().to_owned(), detail.clone());
                 self.party.report(&PartyEvent::Refused { code, detail });
             }
         }
-        self.apply(Event::Shared { label, outcome }, batch).await?;
+        self.apply(RoundPartyEvent::Shared { label, outcome }, batch).await?;
         Ok(true)
     }
 
@@ -191,22 +191,22 @@ impl Run<'_> {
         &mut self,
         partial: Signed<Partial>,
     ) -> Result<bool, PartyError> {
-        let Partial { label, partial: bulk, .. } = partial.peek()?;
-        let reader = self.reader(&self.share_space(self.machine.next_round()), &bulk).await?;
-        let bytes = reader.read_range(0..bulk.len).await?;
+        let Partial { label, partial: blob, .. } = partial.peek()?;
+        let reader = self.reader(&self.share_space(self.machine.next_round()), &blob).await?;
+        let bytes = reader.read_range(0..blob.len).await?;
         self.send_share(label, &Message::Partial(partial, bytes)).await
     }
 
     /// Sends the promise of a frozen set until it was answered.
     pub(super) async fn send_promise(
         &mut self,
-        promise: Signed<Promise>,
+        promise: Signed<PrepareVote>,
     ) -> Result<bool, PartyError> {
         let label = promise.peek()?.label;
         self.send_share(label, &Message::Promise(promise)).await
     }
 
-    /// Sends the stored refusal until it was answered.
+    /// Sends the stored rejection until it was answered.
     pub(super) async fn send_share_refused(
         &mut self,
         refused: Signed<ShareRefused>,
@@ -217,12 +217,12 @@ impl Run<'_> {
 
     async fn send_share(&mut self, label: Label, message: &Message) -> Result<bool, PartyError> {
         match self.tell("shares", message.to_wire()).await? {
-            Reply::Later => return Ok(true),
-            Reply::Taken(_) => {}
+            CallReply::Later => return Ok(true),
+            CallReply::Taken(_) => {}
             // It is wanted no more, or asked for again in a moment.
-            Reply::Refused => self.backoff.wait().await,
+            CallReply::Refused => self.backoff.wait().await,
         }
-        self.apply(Event::ShareTaken { label }, Batch::new()).await?;
+        self.apply(RoundPartyEvent::ShareTaken { label }, Batch::new()).await?;
         Ok(true)
     }
 
@@ -232,7 +232,7 @@ impl Run<'_> {
         label: Label,
         members: &[KeyMember],
         space: &str,
-    ) -> Result<Option<Vec<BulkReader>>, PartyError> {
+    ) -> Result<Option<Vec<BlobReader>>, PartyError> {
         let base = format!("{}/submissions/{}", self.party.job_url(&self.job), Hex32::from(label));
         let wanted: Vec<_> = members
             .iter()
@@ -250,7 +250,7 @@ impl Run<'_> {
                 }
             })
             .buffered(FETCHES)
-            .try_collect::<Vec<BulkReader>>()
+            .try_collect::<Vec<BlobReader>>()
             .await;
         match fetched {
             Ok(replies) => Ok(Some(replies)),
@@ -267,7 +267,7 @@ impl Run<'_> {
     }
 
     /// This party's share of the job's key, computed when it is first needed.
-    pub(super) async fn key_share(&self) -> Result<Result<KeySecret, Refusal>, PartyError> {
+    pub(super) async fn key_share(&self) -> Result<Result<KeySecret, Rejection>, PartyError> {
         let store = &self.party.store;
         if let Some(share) = store.get_record(KEY_SHARE, &self.id).await? {
             return Ok(Ok(Secret::new(share)));
@@ -280,7 +280,7 @@ impl Run<'_> {
         let identity = Arc::clone(&self.party.keys.identity);
         let share = match key_share(&self.manifest, key, number, &identity, secret).await {
             Err(EngineError::Scheme(error @ SchemeError::Key(_))) => {
-                return Ok(Err(Refusal::new(Code::BadKey, error.to_string())));
+                return Ok(Err(Rejection::new(Code::BadKey, error.to_string())));
             }
             share => share?,
         };

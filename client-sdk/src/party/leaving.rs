@@ -2,13 +2,13 @@
 
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::JobPackage;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::Leave;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, decode};
 
 use super::data::NoColumn;
 use super::run::AGGREGATOR;
-use super::{Inner, PartyError, PartyEvent};
+use super::{PartyCore, PartyError, PartyEvent};
 use crate::api::Hex32;
 use crate::clock::now_ms;
 use crate::transport::{Ask, CallError};
@@ -17,7 +17,7 @@ impl PartyError {
     /// The code with which the party leaves the job, if starting it again as it is would end alike.
     pub(super) fn parting(&self) -> Option<Code> {
         match self {
-            Self::Refused(refusal) => Some(refusal.code),
+            Self::Refused(rejection) => Some(rejection.code),
             // That a column is missing others may know, and of all else in a file nothing.
             Self::Training(error) if error.is::<NoColumn>() => Some(Code::DataUnfit),
             Self::Training(_) => Some(Code::PartyLeft),
@@ -39,7 +39,7 @@ impl PartyError {
     }
 }
 
-impl Inner {
+impl PartyCore {
     /// Passes a run's result on; if it failed for good, the other parties hear of it first.
     pub(super) async fn or_leave<T>(
         &self,

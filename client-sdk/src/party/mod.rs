@@ -34,15 +34,15 @@
 mod calls;
 mod config;
 mod contribute;
-mod counted;
 mod data;
+mod differencing_guard;
+mod discovery;
 mod error;
 mod event;
 mod holder;
 mod leaving;
-mod looking;
 mod payments;
-mod repeats;
+mod reuse_guard;
 mod rounds;
 mod run;
 mod tables;
@@ -51,13 +51,13 @@ mod vertical;
 mod waiting;
 
 pub use config::PartyConfig;
-pub use data::{Data, DataSource, reads_first};
+pub use data::{DataSource, PartyData, reads_first};
 pub use error::PartyError;
 pub use event::{Events, PartyEvent};
 pub use payments::{NetworkFinished, NetworkTask, PaymentsFinished, PaymentsPart};
 pub use rounds::{Mean, Rounds};
 pub use vertical::VerticalFinished;
-pub use waiting::Told;
+pub use waiting::ThrottledMessage;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -66,15 +66,16 @@ use bytes::Bytes;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{AcceptancePolicy, JobPackage, Manifest, Outcome, RosterEntry};
-use quorate_protocols::machine::{Fact, Output};
+use quorate_protocols::machine::{AuditEvent, Output};
 use quorate_protocols::model::ModelState;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::role::Role;
 use quorate_protocols::round::messages::{Join, Message, ResultRecord};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, decode};
 use quorate_protocols::workload::Workload;
 use tokio::sync::watch;
 
+use crate::accountant::{Accountant, BudgetError};
 use crate::address::service_address;
 use crate::api::{AcceptedSubmissions, Hex32, JobStatus, MAX_JSON_BYTES, ServiceAnswer, from_json};
 use crate::backoff::Backoff;
@@ -85,14 +86,13 @@ use crate::joining;
 use crate::keys::{self, PinnedAuthority};
 use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
-use crate::ledger::{LedgerError, Ledgers};
 use crate::machine::{Recorder, log_line, rejected};
 use crate::store::{Batch, Store, StoreOptions};
-use crate::trainer::{LocalTraining, Vectors};
+use crate::trainer::{LocalTraining, VectorTrainer};
 use crate::transport::{Ask, CallError, Transport};
 use crate::vectors::EngineError;
-use trusted::{Authorities, Trusted};
-use waiting::Voice;
+use trusted::{Trusted, TrustedAuthorities};
+use waiting::LogThrottle;
 
 /// The account of a party that keeps one for all its data.
 pub const DEFAULT_DATA_SET: &str = "default";
@@ -125,10 +125,10 @@ pub struct SumResult {
 /// A connected party; clones share it.
 #[derive(Clone)]
 pub struct Party {
-    inner: Arc<Inner>,
+    inner: Arc<PartyCore>,
 }
 
-struct Inner {
+struct PartyCore {
     store: Store,
     http: Transport,
     name: Name,
@@ -137,24 +137,24 @@ struct Inner {
     tenant: Name,
     aggregator_url: String,
     aggregator: VerifyKey,
-    authorities: Authorities,
+    authorities: TrustedAuthorities,
     allow_repeated_plaintexts: bool,
     data_set: Name,
     /// Held while it is noted with whom the data set is counted.
-    counting: tokio::sync::Mutex<Option<counted::Settled>>,
+    counting: tokio::sync::Mutex<Option<differencing_guard::Settled>>,
     /// Held while it is settled which table a job gets.
     table_turn: Arc<tokio::sync::Mutex<()>>,
-    ledgers: Ledgers,
+    ledgers: Accountant,
     noise_seed: Option<[u8; 32]>,
     replayable: bool,
-    events: Arc<Voice>,
+    events: Arc<LogThrottle>,
     /// Whether the aggregator takes headers with an extension.
     extends: AtomicBool,
     /// Whether the owner agrees that the only other party learns this one's own figures.
     seen_alone: AtomicBool,
 }
 
-impl Inner {
+impl PartyCore {
     fn report(&self, event: &PartyEvent) {
         self.events.say(event);
     }
@@ -178,7 +178,7 @@ impl Inner {
 
     /// # Security
     /// An aggregator can falsely report an old version. The hash of a ciphertext then helps only all authorities together, and
-    /// with the aggregator they can read everything anyway. [`Inner::check_downgrade`] protects the versions of tables.
+    /// with the aggregator they can read everything anyway. [`PartyCore::check_downgrade`] protects the versions of tables.
     fn accept(&self, accepts: AcceptedSubmissions) {
         let extends = accepts.takes_extensions();
         if self.extends.swap(extends, Ordering::Relaxed) && !extends {
@@ -202,8 +202,8 @@ impl Inner {
     }
 
     fn recorder<'a>(&'a self, job: &'a str) -> Recorder<'a> {
-        let (store, ledgers) = (&self.store, &self.ledgers);
-        Recorder { store, ledgers, actor: self.name.as_str(), job }
+        let (store, accountant) = (&self.store, &self.ledgers);
+        Recorder { store, ledgers: accountant, actor: self.name.as_str(), job }
     }
 
     /// Handles an event and applies the step together with `rows`.
@@ -213,7 +213,7 @@ impl Inner {
         host: &mut Host<R>,
         event: R::Event,
         rows: Batch,
-    ) -> Result<Result<Vec<Output<Message, R::Work>>, Refusal>, PartyError> {
+    ) -> Result<Result<Vec<Output<Message, R::Work>>, Rejection>, PartyError> {
         let step = host.prepare(&self.keys.identity, event).await;
         let step = step.map_err(|_| EngineError::Interrupted)??;
         self.apply(about, host, step.with_rows(rows)).await
@@ -225,34 +225,35 @@ impl Inner {
         (job, round): (&str, Option<u32>),
         host: &mut Host<R>,
         step: RoleStep<R>,
-    ) -> Result<Result<Vec<Output<Message, R::Work>>, Refusal>, PartyError> {
+    ) -> Result<Result<Vec<Output<Message, R::Work>>, Rejection>, PartyError> {
         let outputs = match host.apply(self.recorder(job), step).await {
             Ok(applied) => applied.outputs,
             Err(error) => return Err(self.unpaid((job, round), error).await?),
         };
-        let Some(refusal) = rejected(&outputs).cloned() else { return Ok(Ok(outputs)) };
+        let Some(rejection) = rejected(&outputs).cloned() else { return Ok(Ok(outputs)) };
         self.recorder(job).log(&outputs).await?;
-        let (code, detail) = (refusal.code.as_str().to_owned(), refusal.detail.clone());
+        let (code, detail) = (rejection.code.as_str().to_owned(), rejection.detail.clone());
         self.report(&PartyEvent::Refused { code, detail });
-        Ok(Err(refusal))
+        Ok(Err(rejection))
     }
 
     /// Why something is not charged; logged and reported when the budget is spent.
     async fn unpaid(
         &self,
         (job, round): (&str, Option<u32>),
-        error: LedgerError,
+        error: BudgetError,
     ) -> Result<PartyError, PartyError> {
-        let refusal = match error {
-            LedgerError::Refused(refusal) => refusal,
-            LedgerError::Store(error) => return Err(error.into()),
+        let rejection = match error {
+            BudgetError::Refused(rejection) => rejection,
+            BudgetError::Store(error) => return Err(error.into()),
         };
-        let fact = Fact { round, ..Fact::job("budget.spent", refusal.detail.clone()) };
-        let fact = log_line(job, self.name.as_str(), &fact);
-        self.store.commit(Batch::new().fact(fact)).await?;
-        let (round, detail) = (round.unwrap_or(0), refusal.detail.clone());
+        let audit_event =
+            AuditEvent { round, ..AuditEvent::job("budget.spent", rejection.detail.clone()) };
+        let audit_event = log_line(job, self.name.as_str(), &audit_event);
+        self.store.commit(Batch::new().fact(audit_event)).await?;
+        let (round, detail) = (round.unwrap_or(0), rejection.detail.clone());
         self.report(&PartyEvent::BudgetSpent { round, detail });
-        Ok(refusal.into())
+        Ok(rejection.into())
     }
 
     /// Asks to take part, or to be invited from the next attempt on.
@@ -318,10 +319,10 @@ impl Party {
         let urls =
             config.authorities.iter().map(|url| address(url)).collect::<Result<Vec<_>, _>>()?;
         let store = joining::open(&config.store, how).await?;
-        let events = Arc::new(Voice::new(config.events));
-        let voice = Arc::clone(&events);
+        let events = Arc::new(LogThrottle::new(config.events));
+        let throttle = Arc::clone(&events);
         let http = Transport::new(config.patience)?
-            .telling(move |error| voice.say(&PartyEvent::Waiting { why: error.to_string() }));
+            .telling(move |error| throttle.say(&PartyEvent::Waiting { why: error.to_string() }));
         keys::pin_party(&store, &config.name).await?;
         joining::trust(&store, &http).await?;
         let ServiceAnswer { info: aggregator, accepts } =
@@ -355,7 +356,7 @@ impl Party {
         let certificates = keys::all_certificates(&store).await?;
         let policy = AcceptancePolicy::with_limit(config.minima, config.max_epsilon);
         let trusted = Trusted::new(authorities, certificates, policy.clone())?;
-        let inner = Inner {
+        let inner = PartyCore {
             store,
             http,
             entry: keys::entry(&config.name, &keys),
@@ -364,9 +365,9 @@ impl Party {
             tenant: aggregator.tenant,
             aggregator_url,
             aggregator: aggregator.verify.into(),
-            authorities: Authorities::new(policy, trusted),
+            authorities: TrustedAuthorities::new(policy, trusted),
             allow_repeated_plaintexts: config.allow_repeated_plaintexts,
-            ledgers: Ledgers::new(config.max_epsilon, Some(data_set.clone())),
+            ledgers: Accountant::new(config.max_epsilon, Some(data_set.clone())),
             data_set,
             counting: tokio::sync::Mutex::default(),
             table_turn: Arc::default(),
@@ -464,13 +465,13 @@ impl Party {
     }
 
     /// Joins a job, unless that is done already: fetches its manifest, waits until every authority
-    /// signed it off, checks it against this party's minima and pins, and stores it.
+    /// signed it off, checks it against this party's minimums and pins, and stores it.
     ///
     /// # Errors
     /// [`PartyError::Refused`] with [`Code::BelowMinima`] or [`Code::BadManifest`],
     /// [`PartyError::Call`].
     pub async fn join(&self, job: Hash) -> Result<(), PartyError> {
-        run::Run::load_or_join(&self.inner, job.into()).await.map(drop)
+        run::JobRun::load_or_join(&self.inner, job.into()).await.map(drop)
     }
 
     /// Asks to take part in a job before this party's data are read, so that nobody sees how long that takes.
@@ -491,7 +492,7 @@ impl Party {
     /// job at a time: a second one fails with [`StoreError::Conflict`](crate::store::StoreError::Conflict).
     ///
     /// # Errors
-    /// [`PartyError`]; a refusal that names the aggregator means that its own signature stands
+    /// [`PartyError`]; a rejection that names the aggregator means that its own signature stands
     /// under what was refused.
     pub async fn run(
         &self,
@@ -509,7 +510,7 @@ impl Party {
         told: Option<watch::Sender<u32>>,
     ) -> Result<Finished, PartyError> {
         let run = async {
-            let mut run = run::Run::load_or_join(&self.inner, job.into()).await?;
+            let mut run = run::JobRun::load_or_join(&self.inner, job.into()).await?;
             run.told = told;
             run.until_end(trainer).await
         };
@@ -528,8 +529,8 @@ impl Party {
         vector: impl FnMut(u32) -> anyhow::Result<Vec<i64>> + Send + 'static,
     ) -> Result<Vec<SumResult>, PartyError> {
         let run = async {
-            let mut run = run::Run::load_or_join(&self.inner, job.into()).await?;
-            let finished = run.until_end(Box::new(Vectors(vector))).await?;
+            let mut run = run::JobRun::load_or_join(&self.inner, job.into()).await?;
+            let finished = run.until_end(Box::new(VectorTrainer(vector))).await?;
             if finished.outcome != Outcome::Done {
                 return Err(PartyError::Ended((&finished.outcome).into()));
             }
@@ -611,7 +612,7 @@ impl Party {
         let manifest = self.manifest(job).await?;
         let opened = |record: &Signed<ResultRecord>| Ok((&record.peek()?).into());
         let records = self.results(job).await?;
-        let history = records.iter().map(opened).collect::<Result<_, Refusal>>()?;
+        let history = records.iter().map(opened).collect::<Result<_, Rejection>>()?;
         let file = ModelFile::new(&manifest, ModelState::clone(&finished.model), history);
         let mut model = ModelDocument::new(file, &manifest);
         // The model is whole without these figures, which the aggregator computes.
@@ -646,14 +647,14 @@ async fn off_thread<T: Send + 'static>(
 }
 
 /// Fetches the package of a job to join, waiting until every authority approved. A new job must not name people or accounts.
-async fn fetch_package(inner: &Inner, job: &Hex32) -> Result<JobPackage, PartyError> {
+async fn fetch_package(inner: &PartyCore, job: &Hex32) -> Result<JobPackage, PartyError> {
     let package = load_package(inner, job).await?;
     inner.check_values(&package.manifest).await?;
     Ok(package)
 }
 
 /// Fetches a job's package, waiting until every authority approved.
-async fn load_package(inner: &Inner, job: &Hex32) -> Result<JobPackage, PartyError> {
+async fn load_package(inner: &PartyCore, job: &Hex32) -> Result<JobPackage, PartyError> {
     let peer = "the aggregator";
     let ask = Ask::get(format!("{}/package", inner.job_url(job)));
     let mut backoff = Backoff::new();
@@ -671,14 +672,14 @@ async fn load_package(inner: &Inner, job: &Hex32) -> Result<JobPackage, PartyErr
 
 /// Decodes a package, and checks that it belongs to `job` and to this party's services.
 async fn check_package(
-    inner: &Inner,
+    inner: &PartyCore,
     job: &Hex32,
     answer: &[u8],
 ) -> Result<JobPackage, PartyError> {
     let peer = "the aggregator";
     let package: JobPackage = decode(answer).map_err(|e| CallError::bad_answer(peer, &e))?;
     let manifest = &package.manifest;
-    let refuse = |why: &str| Err(Refusal::new(Code::BadManifest, why).into());
+    let refuse = |why: &str| Err(Rejection::new(Code::BadManifest, why).into());
     if manifest.hash() != Hash::from(*job) {
         return refuse("the manifest is of another job");
     }
@@ -690,7 +691,7 @@ async fn check_package(
     let is_in = inner.store.has_machine(&job.to_string()).await?;
     let counts = |key| trusted.is_current(key) || (is_in && trusted.knows(key));
     if !manifest.authorities.iter().all(counts) {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             Code::BelowMinima,
             "the manifest names an authority at which this party is not enrolled",
         )
@@ -698,3 +699,7 @@ async fn check_package(
     }
     Ok(package)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{PartyData as Data, ThrottledMessage as Told};

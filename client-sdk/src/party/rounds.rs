@@ -6,7 +6,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{Manifest, Outcome};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::round::party::PartyJob;
 use quorate_protocols::wire::{Name, Signed, decode};
@@ -14,14 +14,14 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use zeroize::Zeroizing;
 
-use super::run::{MACHINE, RESULT, Run, kept, sum_space};
-use super::{Finished, Inner, Party, PartyError, SumResult};
-use crate::bulk::BulkReader;
+use super::run::{JobRun, MACHINE, RESULT, kept, sum_space};
+use super::{Finished, Party, PartyCore, PartyError, SumResult};
+use crate::blob::BlobReader;
 use crate::host::Host;
-use crate::numbers::Numbers;
+use crate::numbers::VectorDigest;
 use crate::store::StoreError;
 use crate::trainer::LocalTraining;
-use crate::values::{Given, Unfit, ValueError, Values, VectorLayout};
+use crate::values::{EncodedVector, Unfit, ValueError, VectorLayout, VectorValues};
 use crate::vectors::{EngineError, Real, read_means, read_sum};
 
 /// A mean that was opened.
@@ -39,7 +39,7 @@ pub struct Mean {
 pub struct Rounds {
     party: Party,
     manifest: Arc<Manifest>,
-    given: mpsc::UnboundedSender<(u32, Result<Given, Unfit>)>,
+    given: mpsc::UnboundedSender<(u32, Result<EncodedVector, Unfit>)>,
     /// Rounds whose results are stored.
     opened: watch::Receiver<u32>,
     /// Until its end was seen.
@@ -51,16 +51,16 @@ pub struct Rounds {
 
 /// Vectors that a program gives, each with its round.
 struct Queue {
-    given: mpsc::UnboundedReceiver<(u32, Result<Given, Unfit>)>,
+    given: mpsc::UnboundedReceiver<(u32, Result<EncodedVector, Unfit>)>,
     /// Values that are no plaintext yet.
-    next: Option<Given>,
+    next: Option<EncodedVector>,
     /// Those behind the last plaintext.
-    numbers: Option<Numbers>,
+    numbers: Option<VectorDigest>,
 }
 
 impl Queue {
     /// What was given for a round; waits for it.
-    fn take(&mut self, round: u32) -> anyhow::Result<Given> {
+    fn take(&mut self, round: u32) -> anyhow::Result<EncodedVector> {
         loop {
             match self.given.blocking_recv() {
                 Some((of, given)) if of == round => return Ok(given?),
@@ -96,15 +96,15 @@ impl LocalTraining for Queue {
         let given = self.take(round)?;
         self.numbers = Some(given.numbers());
         match given {
-            Given::Plaintext(bytes, _) => Ok(Some(bytes)),
-            values @ Given::Values(..) => {
+            EncodedVector::Plaintext(bytes, _) => Ok(Some(bytes)),
+            values @ EncodedVector::Values(..) => {
                 self.next = Some(values);
                 Ok(None)
             }
         }
     }
 
-    fn numbers(&mut self) -> Option<Numbers> {
+    fn numbers(&mut self) -> Option<VectorDigest> {
         self.numbers.take()
     }
 }
@@ -134,7 +134,7 @@ impl Party {
     /// # Errors
     /// As [`Party::join`]; [`PartyError::Config`] when the job takes no vectors.
     pub async fn rounds(&self, job: Hash) -> Result<Rounds, PartyError> {
-        let run = Run::load_or_join(&self.inner, job.into()).await?;
+        let run = JobRun::load_or_join(&self.inner, job.into()).await?;
         let (manifest, next) = (Arc::clone(&run.manifest), run.machine.next_round());
         drop(run);
         if manifest.workload.vector_len().is_none() {
@@ -180,20 +180,20 @@ impl Party {
         })?;
         let Some(last) = machine.next_round().checked_sub(1) else { return Ok(None) };
         let mut values = vec![0.0; dim];
-        let mean = Opened::load(inner, machine.manifest(), last).await?;
+        let mean = StoredRound::load(inner, machine.manifest(), last).await?;
         let mean = mean.means(machine.manifest(), &mut values).await?;
         Ok(Some((mean, values)))
     }
 }
 
 /// The result of a round, as this party's store has it.
-struct Opened {
+struct StoredRound {
     record: ResultRecord,
-    sum: BulkReader,
+    sum: BlobReader,
 }
 
-impl Opened {
-    async fn load(party: &Inner, manifest: &Manifest, round: u32) -> Result<Self, PartyError> {
+impl StoredRound {
+    async fn load(party: &PartyCore, manifest: &Manifest, round: u32) -> Result<Self, PartyError> {
         let job = manifest.hash().to_string();
         let record = party.store.get_record(RESULT, &format!("{job}/{round:010}")).await?;
         let record: Signed<ResultRecord> = decode(&record.ok_or(StoreError::BadNumber)?)?;
@@ -248,9 +248,9 @@ impl Rounds {
     /// away, the creator of the job would learn that its values are large.
     pub async fn sum<'a>(
         &mut self,
-        values: impl Into<Values<'a>>,
+        values: impl Into<VectorValues<'a>>,
     ) -> Result<SumResult, PartyError> {
-        let Opened { record, sum } = self.give(values.into(), 1).await?;
+        let StoredRound { record, sum } = self.give(values.into(), 1).await?;
         let (round, members) = (record.round, record.members);
         let opened = read_sum(&self.manifest, round, members.len(), &sum).await?;
         Ok(SumResult { round, members, values: opened.body })
@@ -276,7 +276,7 @@ impl Rounds {
     /// [`PartyError::Config`] when they are of another number; failures of the store.
     pub async fn latest_mean<T: Real>(&self, values: &mut [T]) -> Result<Option<Mean>, PartyError> {
         let Some(last) = self.next.checked_sub(1) else { return Ok(None) };
-        let last = Opened::load(&self.party.inner, &self.manifest, last).await?;
+        let last = StoredRound::load(&self.party.inner, &self.manifest, last).await?;
         last.means(&self.manifest, values).await.map(Some)
     }
 
@@ -301,7 +301,11 @@ impl Rounds {
     }
 
     /// Hands a vector to the driver, and waits for its round to be opened.
-    async fn give(&mut self, values: Values<'_>, rows: u64) -> Result<Opened, PartyError> {
+    async fn give(
+        &mut self,
+        values: VectorValues<'_>,
+        rows: u64,
+    ) -> Result<StoredRound, PartyError> {
         let layout = core::mem::take(&mut self.layout);
         let refused = |error: ValueError| PartyError::Config(error.to_string());
         values.check_kind(&self.manifest, rows).map_err(refused)?;
@@ -313,8 +317,8 @@ impl Rounds {
         if self.opened.wait_for(|opened| *opened > round).await.is_err() {
             let ended = self.end().await?;
             return Err(match (unfit, &ended.outcome) {
-                (Some(why), Outcome::Failed(refusal))
-                    if matches!(refusal.code, Code::CheckSlot | Code::Overflow) =>
+                (Some(why), Outcome::Failed(rejection))
+                    if matches!(rejection.code, Code::CheckSlot | Code::Overflow) =>
                 {
                     PartyError::VoidSum { round, why }
                 }
@@ -322,7 +326,7 @@ impl Rounds {
             });
         }
         self.next = round + 1;
-        Opened::load(&self.party.inner, &self.manifest, round).await
+        StoredRound::load(&self.party.inner, &self.manifest, round).await
     }
 }
 

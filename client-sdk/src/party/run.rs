@@ -14,21 +14,21 @@ use quorate_crypto::sum::Label;
 use quorate_protocols::job::{Manifest, Outcome};
 use quorate_protocols::machine::{Bug, Output};
 use quorate_protocols::model::ModelState;
-use quorate_protocols::refusal::{Code, Refusal};
-use quorate_protocols::round::messages::{BulkRef, Message, ResultRecord, RoundOpen};
-use quorate_protocols::round::party::{Event, PartyJob, PartyOutput, PartyWork};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::messages::{BlobRef, Message, ResultRecord, RoundOpen};
+use quorate_protocols::round::party::{PartyJob, PartyOutput, PartyWork, RoundPartyEvent};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, decode_first, encode};
 use quorate_protocols::workload::Purpose;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::calls::Reply;
-use super::contribute::Training;
+use super::calls::CallReply;
+use super::contribute::TrainerSlot;
 use super::tables;
-use super::{Finished, Inner, PartyError, PartyEvent, SumResult, fetch_package};
+use super::{Finished, PartyCore, PartyError, PartyEvent, SumResult, fetch_package};
 use crate::api::{Hex32, JobStatus, MAX_VIEW_RESULTS, MAX_WAIT_MS, PartyView, ViewQuery, key_mark};
 use crate::backoff::Backoff;
-use crate::bulk::{Bulk, BulkReader, Transfer, download};
+use crate::blob::{Blob, BlobReader, Transfer, download};
 use crate::clock::now_ms;
 use crate::host::{Host, RoleStep};
 use crate::machine::{in_context, rejected};
@@ -60,8 +60,8 @@ pub(super) fn quick() -> Transfer {
 }
 
 /// A job this party has joined.
-pub(super) struct Run<'a> {
-    pub(super) party: &'a Inner,
+pub(super) struct JobRun<'a> {
+    pub(super) party: &'a PartyCore,
     pub(super) job: Hex32,
     pub(super) id: String,
     pub(super) manifest: Arc<Manifest>,
@@ -79,7 +79,7 @@ pub(super) struct Run<'a> {
     pub(super) no_post: Option<(Hash, u16)>,
     pub(super) backoff: Backoff,
     /// The last vectors that were stored.
-    recent: Vec<Bulk>,
+    recent: Vec<Blob>,
     /// The table that a job gets whose sums the authorities compare with earlier ones.
     pub(super) given: Option<GivenTable>,
     /// Hears how many rounds' results are stored.
@@ -94,9 +94,9 @@ struct Ahead {
     events: Vec<PartyEvent>,
 }
 
-impl<'a> Run<'a> {
+impl<'a> JobRun<'a> {
     /// Takes up a stored job, or joins it.
-    pub(super) async fn load_or_join(party: &'a Inner, job: Hex32) -> Result<Self, PartyError> {
+    pub(super) async fn load_or_join(party: &'a PartyCore, job: Hex32) -> Result<Self, PartyError> {
         let id = job.to_string();
         let mut run = match Host::<PartyJob>::load(&party.store, MACHINE, &id).await? {
             Some(machine) => {
@@ -125,7 +125,7 @@ impl<'a> Run<'a> {
         run.erase_garbage().await?;
         if *run.machine.me() != party.entry {
             let forgotten = run.forget_key(Batch::new()).await?;
-            run.apply(Event::Rotated(party.entry.clone()), forgotten).await?;
+            run.apply(RoundPartyEvent::Rotated(party.entry.clone()), forgotten).await?;
             if run.manifest.makes_keys() {
                 party.store.scrub().await?;
             }
@@ -139,7 +139,7 @@ impl<'a> Run<'a> {
         Ok(run)
     }
 
-    fn with(party: &'a Inner, job: Hex32, machine: Host<PartyJob>) -> Self {
+    fn with(party: &'a PartyCore, job: Hex32, machine: Host<PartyJob>) -> Self {
         let manifest = Arc::new(machine.manifest().clone());
         let model = Arc::new(ModelState::of_job(&manifest));
         let key = machine.job_key().map(|key| key_mark(&key.keying().transcript()));
@@ -170,7 +170,7 @@ impl<'a> Run<'a> {
     ) -> Result<Finished, PartyError> {
         self.party.ask_in(&self.job, &self.manifest).await?;
         let memory = self.party.memory(&self.manifest).await?;
-        let mut training = Training::new(trainer, memory.clone());
+        let mut training = TrainerSlot::new(trainer, memory.clone());
         let (mut known, mut busy, mut seen) = (None, true, Instant::now());
         loop {
             // What is quickly made needs no look at the job meanwhile.
@@ -249,7 +249,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Returns how the job ended in place of a refusal: a job that ended before this party joined shows it no view.
+    /// Returns how the job ended in place of a rejection: a job that ended before this party joined shows it no view.
     async fn explain(&self, error: PartyError) -> PartyError {
         if matches!(&error, PartyError::Call(CallError::Refused { problem, .. }) if problem.code == "FORBIDDEN")
             && let Ok(JobStatus { outcome: Some(outcome), .. }) = self.party.status(&self.job).await
@@ -263,7 +263,7 @@ impl<'a> Run<'a> {
     /// more.
     async fn work_on(
         &mut self,
-        training: &mut Training,
+        training: &mut TrainerSlot,
         open: Option<Label>,
         seen: Instant,
     ) -> Result<bool, PartyError> {
@@ -289,18 +289,22 @@ impl<'a> Run<'a> {
         let ask = Ask::view_with_sum(format!("{}/view", self.party.job_url(&self.job)), query);
         let sent = now_ms();
         let answer = self.party.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await?;
-        let bad = |error: &Refusal| CallError::bad_answer(AGGREGATOR, error);
+        let bad = |error: &Rejection| CallError::bad_answer(AGGREGATOR, error);
         let (view, sum) = decode_first::<PartyView>(&answer).map_err(|e| bad(&e))?;
         self.party.check_clock(AGGREGATOR, sent, view.now_ms);
         if let Some(last) = view.results.last().filter(|_| !sum.is_empty()) {
             let of = last.peek().map_err(|e| bad(&e))?.sum;
-            self.have_at_hand(&Bulk::parse_whole(bulk_info(&of), sum)?);
+            self.have_at_hand(&Blob::parse_whole(bulk_info(&of), sum)?);
         }
         Ok(view)
     }
 
     /// Handles an event in memory.
-    pub(super) fn ahead(&self, machine: PartyJob, event: Event) -> Result<RoleStep<PartyJob>, Bug> {
+    pub(super) fn ahead(
+        &self,
+        machine: PartyJob,
+        event: RoundPartyEvent,
+    ) -> Result<RoleStep<PartyJob>, Bug> {
         in_context(&self.party.keys.identity, |cx| RoleStep::handle(machine, cx, event))
     }
 
@@ -310,9 +314,9 @@ impl<'a> Run<'a> {
     /// [`Code::BudgetSpent`] if a charge exceeds the privacy budget. Nothing of the step is stored then.
     pub(super) async fn apply(
         &mut self,
-        event: Event,
+        event: RoundPartyEvent,
         also: Batch,
-    ) -> Result<Option<Refusal>, PartyError> {
+    ) -> Result<Option<Rejection>, PartyError> {
         let about = (self.id.as_str(), Some(self.machine.next_round()));
         Ok(self.party.handle(about, &mut self.machine, event, also).await?.err())
     }
@@ -362,9 +366,9 @@ impl<'a> Run<'a> {
         if ahead.model.is_due(&self.model) {
             let space = self.model_space(next);
             let (store, spaces) = (&self.party.store, (self.id.as_str(), space.as_str()));
-            let (bulk, trees) = store_state(store, spaces, &ahead.model, &self.model).await?;
+            let (blob, trees) = store_state(store, spaces, &ahead.model, &self.model).await?;
             batch = self.discard(batch, &self.model_space(stored_model))?;
-            batch = batch.and(trees).put_record(BULK, &space, bulk.to_record());
+            batch = batch.and(trees).put_record(BULK, &space, blob.to_record());
             stored_model = next;
         }
         let mut step = ahead.step.with_rows(self.forget_masks(batch));
@@ -414,12 +418,12 @@ impl<'a> Run<'a> {
         newest: bool,
     ) -> Result<Ahead, PartyError> {
         let fields = record.verify(&self.manifest.aggregator)?;
-        let event = |state| Event::Result { record: record.clone(), state };
+        let event = |state| RoundPartyEvent::Result { record: record.clone(), state };
         // The record is checked before its sum is fetched.
         let mut accepted = self.ahead(PartyJob::clone(&ahead.step.next), event(Hash([0; 32])))?;
-        if let Some(refusal) = rejected(&accepted.outputs) {
+        if let Some(rejection) = rejected(&accepted.outputs) {
             self.party.recorder(&self.id).log(&accepted.outputs).await?;
-            return Err(refusal.clone().into());
+            return Err(rejection.clone().into());
         }
         let round = fields.round;
         let (members, purpose) = (fields.members.len(), self.manifest.workload.purpose(round));
@@ -475,17 +479,17 @@ impl<'a> Run<'a> {
     }
 
     /// Downloads a round's sum, resuming an earlier try.
-    async fn fetch_sum(&self, round: u32, sum: &BulkRef) -> Result<BulkReader, PartyError> {
+    async fn fetch_sum(&self, round: u32, sum: &BlobRef) -> Result<BlobReader, PartyError> {
         let width = self.manifest.ring.word_bytes() as u64;
         if Some(sum.len) != self.manifest.payload(round)?.dim().checked_mul(width) {
             let why = "the result's sum has another length than the job fixes";
-            return Err(Refusal::new(Code::WrongLength, why).into());
+            return Err(Rejection::new(Code::WrongLength, why).into());
         }
         let url = format!("{}/results/{round}", self.party.job_url(&self.job));
         let (client, blobs) = (self.party.http.connections(), self.party.store.blobs());
         let space = self.sum_space(round);
-        if let Some(known) = self.recent.iter().find(|bulk| bulk.info() == bulk_info(sum)) {
-            return Ok(BulkReader::new(blobs, &space, known.clone()));
+        if let Some(known) = self.recent.iter().find(|blob| blob.info() == bulk_info(sum)) {
+            return Ok(BlobReader::new(blobs, &space, known.clone()));
         }
         let start = Instant::now();
         loop {
@@ -518,17 +522,17 @@ impl<'a> Run<'a> {
             self.open = Some((label, false));
             return Ok(label);
         }
-        let refusal = self.apply(Event::Open(open.clone()), Batch::new()).await?;
+        let rejection = self.apply(RoundPartyEvent::Open(open.clone()), Batch::new()).await?;
         self.forget_counted(&open.peek()?).await?;
-        self.open = Some((label, refusal.is_none()));
-        match refusal {
+        self.open = Some((label, rejection.is_none()));
+        match rejection {
             None => {
                 self.check_counted().await?;
                 let (round, attempt) = (fields.round, fields.attempt);
                 self.party.report(&PartyEvent::RoundEntered { round, attempt });
             }
             // The aggregator's own signature stands under a lie.
-            Some(refusal) if !refusal.culprits.is_empty() => return Err(refusal.into()),
+            Some(rejection) if !rejection.culprits.is_empty() => return Err(rejection.into()),
             Some(_) => {}
         }
         Ok(label)
@@ -538,7 +542,7 @@ impl<'a> Run<'a> {
     /// more. What a round asks of a party waits until its attempt is open here.
     async fn work(
         &mut self,
-        training: &mut Training,
+        training: &mut TrainerSlot,
         open: Option<Label>,
     ) -> Result<bool, PartyError> {
         let entered = self.open.is_some_and(|(label, entered)| entered && Some(label) == open);
@@ -579,12 +583,12 @@ impl<'a> Run<'a> {
         &mut self,
         route: &str,
         message: Vec<u8>,
-    ) -> Result<Reply<Bytes>, PartyError> {
+    ) -> Result<CallReply<Bytes>, PartyError> {
         let reply = self.party.tell(&self.job, route, message).await?;
         match &reply {
-            Reply::Taken(_) => self.backoff.reset(),
-            Reply::Refused => {}
-            Reply::Later => self.backoff.wait().await,
+            CallReply::Taken(_) => self.backoff.reset(),
+            CallReply::Refused => {}
+            CallReply::Later => self.backoff.wait().await,
         }
         Ok(reply)
     }
@@ -643,30 +647,30 @@ impl<'a> Run<'a> {
     pub(super) async fn reader(
         &self,
         space: &str,
-        vector: &BulkRef,
-    ) -> Result<BulkReader, PartyError> {
+        vector: &BlobRef,
+    ) -> Result<BlobReader, PartyError> {
         Ok(self.find(space, vector).await?.ok_or(StoreError::BadNumber)?)
     }
 
-    /// As [`Run::reader`], if there is such a vector.
+    /// As [`JobRun::reader`], if there is such a vector.
     pub(super) async fn find(
         &self,
         space: &str,
-        vector: &BulkRef,
-    ) -> Result<Option<BulkReader>, PartyError> {
+        vector: &BlobRef,
+    ) -> Result<Option<BlobReader>, PartyError> {
         let store = &self.party.store;
-        let recent = self.recent.iter().find(|bulk| bulk.info().root == vector.root).cloned();
-        let bulk = match recent {
+        let recent = self.recent.iter().find(|blob| blob.info().root == vector.root).cloned();
+        let blob = match recent {
             Some(recent) => Some(recent),
             None => {
                 let record = store.get_record(BULK, &format!("{space}/{}", vector.root)).await?;
-                record.map(|record| Bulk::from_record(&record)).transpose()?
+                record.map(|record| Blob::from_record(&record)).transpose()?
             }
         };
-        Ok(bulk.map(|bulk| BulkReader::new(store.blobs(), space, bulk)))
+        Ok(blob.map(|blob| BlobReader::new(store.blobs(), space, blob)))
     }
 
-    async fn stored(&self, space: &str, key: &str) -> Result<BulkReader, PartyError> {
+    async fn stored(&self, space: &str, key: &str) -> Result<BlobReader, PartyError> {
         kept(self.party, space, key).await
     }
 
@@ -735,22 +739,26 @@ pub(super) fn sum_space(job: &str, round: u32) -> String {
 }
 
 /// The vector whose leaf list is stored under `key`.
-pub(super) async fn kept(party: &Inner, space: &str, key: &str) -> Result<BulkReader, PartyError> {
+pub(super) async fn kept(
+    party: &PartyCore,
+    space: &str,
+    key: &str,
+) -> Result<BlobReader, PartyError> {
     let record = party.store.get_record(BULK, key).await?;
-    let bulk = Bulk::from_record(&record.ok_or(StoreError::BadNumber)?)?;
-    Ok(BulkReader::new(party.store.blobs(), space, bulk))
+    let blob = Blob::from_record(&record.ok_or(StoreError::BadNumber)?)?;
+    Ok(BlobReader::new(party.store.blobs(), space, blob))
 }
 
 /// The write that keeps a vector's leaf list.
-pub(super) fn keep(space: &str, bulk: &Bulk) -> Batch {
-    Batch::new().put_record(BULK, &format!("{space}/{}", bulk.info().root), bulk.to_record())
+pub(super) fn keep(space: &str, blob: &Blob) -> Batch {
+    Batch::new().put_record(BULK, &format!("{space}/{}", blob.info().root), blob.to_record())
 }
 
-impl Run<'_> {
+impl JobRun<'_> {
     /// Holds in memory what the next step reads.
-    pub(super) fn have_at_hand(&mut self, bulk: &Bulk) {
+    pub(super) fn have_at_hand(&mut self, blob: &Blob) {
         self.recent.truncate(1);
-        self.recent.insert(0, bulk.clone());
+        self.recent.insert(0, blob.clone());
     }
 }
 
@@ -760,7 +768,7 @@ pub(super) fn elapsed_ms(start: Instant) -> u64 {
 
 /// The accepted result records of a job, oldest first.
 pub(super) async fn records(
-    party: &Inner,
+    party: &PartyCore,
     job: &Hex32,
 ) -> Result<Vec<Signed<ResultRecord>>, PartyError> {
     let records = party.store.list_records(RESULT, &format!("{job}/")).await?;

@@ -6,21 +6,21 @@ use std::sync::Arc;
 use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::policy::companions::{Consent, DataSet};
-use quorate_protocols::round::party::Event;
+use quorate_protocols::round::party::RoundPartyEvent;
 use quorate_protocols::wire::submission::SubmitExtension;
 use quorate_protocols::wire::{Signed, encode};
 
-use super::contribute::Training;
-use super::counted::COUNTED;
-use super::run::{AGGREGATOR, RESULT, Run};
-use super::{DEFAULT_DATA_SET, Inner, PartyError, PartyEvent};
+use super::contribute::TrainerSlot;
+use super::differencing_guard::COUNTED;
+use super::run::{AGGREGATOR, JobRun, RESULT};
+use super::{DEFAULT_DATA_SET, PartyCore, PartyError, PartyEvent};
 use crate::api::{GivenDataSet, JobCompanions, JobStatus, MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;
 use crate::store::Batch;
 use crate::table_memory::{GIVEN, GivenTable, TABLES, TableMemory, TableUse};
 use crate::transport::{Ask, CallError};
 
-impl Inner {
+impl PartyCore {
     /// Id of this party's data set. It follows from the name, so that a party that lost its store finds its versions.
     async fn data_set_id(&self) -> Result<[u8; 16], PartyError> {
         let name = self.data_set.as_str();
@@ -134,7 +134,7 @@ impl Inner {
 
     /// Whether a job goes on without this party, because its figures would show.
     pub(super) fn is_left_out(&self, status: &JobStatus) -> bool {
-        let code = quorate_protocols::refusal::Code::NoCompanions.as_str();
+        let code = quorate_protocols::rejection::Code::NoCompanions.as_str();
         status.left.iter().any(|left| left.party == self.name && left.code == code)
     }
 
@@ -157,7 +157,7 @@ pub(super) fn ended(job: &str) -> Batch {
     Batch::new().del_record(GIVEN, job)
 }
 
-impl Run<'_> {
+impl JobRun<'_> {
     /// What this party says beside the headers of its submissions, if the aggregator takes it.
     pub(super) async fn extension(&mut self) -> Result<Option<SubmitExtension>, PartyError> {
         let seen_alone = self.party.is_seen_alone();
@@ -180,7 +180,7 @@ impl Run<'_> {
     pub(super) async fn give_earlier_table(
         &mut self,
         memory: &TableMemory,
-        training: &mut Training,
+        training: &mut TrainerSlot,
     ) -> Result<(), PartyError> {
         let is_retry = self.machine.undecided().is_some_and(|(_, attempt)| attempt > 0);
         if !is_retry || !self.given.is_some_and(GivenTable::is_new) {
@@ -195,8 +195,10 @@ impl Run<'_> {
         training.forget().await?;
         let round = self.machine.next_round();
         self.erase_plaintext(round, Batch::new()).await?;
-        if let Some(refusal) = self.apply(Event::Retrain { round }, Batch::new()).await? {
-            return Err(refusal.into());
+        if let Some(rejection) =
+            self.apply(RoundPartyEvent::Retrain { round }, Batch::new()).await?
+        {
+            return Err(rejection.into());
         }
         self.given = self.party.given_table(&self.id).await?;
         let detail = "the table has changed, and too few other parties have changed tables. So this job gets the table as it \

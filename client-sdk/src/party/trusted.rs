@@ -7,7 +7,7 @@ use quorate_protocols::enrol::Enrolled;
 use quorate_protocols::job::{AcceptancePolicy, AuthorityKey, Manifest};
 use quorate_protocols::wire::Signed;
 
-use super::{Inner, PartyError};
+use super::{PartyCore, PartyError};
 use crate::keys::{self, PinnedAuthority};
 
 /// What is known of the authorities now.
@@ -27,16 +27,16 @@ impl Trusted {
         certificates: Vec<Signed<Enrolled>>,
         mut policy: AcceptancePolicy,
     ) -> Result<Self, PartyError> {
-        let minima = &mut policy.minima;
-        if minima.accepted.is_empty() {
-            minima.accepted = authorities.iter().map(|authority| authority.key.verify).collect();
+        let minimums = &mut policy.minima;
+        if minimums.accepted.is_empty() {
+            minimums.accepted = authorities.iter().map(|authority| authority.key.verify).collect();
             for certificate in &certificates {
-                minima.accepted.push(certificate.peek()?.verify);
+                minimums.accepted.push(certificate.peek()?.verify);
             }
         }
         // A job with fewer authorities than this party trusts would leave out some that protect it.
         let trusted = u32::try_from(authorities.len()).unwrap_or(u32::MAX);
-        minima.authorities = minima.authorities.max(trusted);
+        minimums.authorities = minimums.authorities.max(trusted);
         Ok(Self { authorities, certificates, minima: policy })
     }
 
@@ -64,18 +64,18 @@ impl Trusted {
 }
 
 /// A party's authorities, and what its owner accepts.
-pub(super) struct Authorities {
+pub(super) struct TrustedAuthorities {
     own: AcceptancePolicy,
     now: RwLock<Arc<Trusted>>,
 }
 
-impl Authorities {
+impl TrustedAuthorities {
     pub(super) fn new(own: AcceptancePolicy, trusted: Trusted) -> Self {
         Self { own, now: RwLock::new(Arc::new(trusted)) }
     }
 }
 
-impl Inner {
+impl PartyCore {
     pub(super) fn trusted(&self) -> Arc<Trusted> {
         Arc::clone(&self.authorities.now.read().unwrap_or_else(PoisonError::into_inner))
     }

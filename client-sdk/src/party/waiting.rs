@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::wire::Name;
 
-use super::{Events, Inner, PartyError, PartyEvent};
+use super::{Events, PartyCore, PartyError, PartyEvent};
 use crate::api::{Hex32, JobStatus, MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;
 use crate::transport::{Ask, CallError};
@@ -20,7 +20,7 @@ const AGAIN_MS: u64 = 15_000;
 const LONGEST_MS: u64 = 120_000;
 
 /// A party's reports, in which a wait that lasts is no flood.
-pub(super) struct Voice {
+pub(super) struct LogThrottle {
     events: Events,
     last: Mutex<Last>,
 }
@@ -29,18 +29,18 @@ pub(super) struct Voice {
 struct Last {
     /// When anything was said.
     at_ms: u64,
-    wait: Told,
+    wait: ThrottledMessage,
 }
 
 /// What is waited for, as it was last told: a wait that lasts is told ever more rarely.
 #[derive(Clone, Debug, Default)]
-pub struct Told {
+pub struct ThrottledMessage {
     why: Option<String>,
     at_ms: u64,
     pause_ms: u64,
 }
 
-impl Told {
+impl ThrottledMessage {
     /// Whether a wait for `why` is to be told now.
     pub fn tells(&mut self, why: &str, now_ms: u64) -> bool {
         let same = self.why.as_deref() == Some(why);
@@ -71,7 +71,7 @@ impl Last {
     }
 }
 
-impl Voice {
+impl LogThrottle {
     pub(super) fn new(events: Events) -> Self {
         Self { events, last: Mutex::default() }
     }
@@ -90,7 +90,7 @@ impl Voice {
     }
 }
 
-impl Inner {
+impl PartyCore {
     /// Runs `work` on a job; while nothing else happens, says what the job waits for.
     pub(super) async fn telling<T>(&self, job: Hash, work: impl Future<Output = T>) -> T {
         let job = Hex32::from(job);

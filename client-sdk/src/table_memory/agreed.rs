@@ -7,7 +7,7 @@
 
 use quorate_protocols::wire::{decode_own, encode};
 
-use super::{TableMemory, Version};
+use super::{TableMemory, TableVersion};
 use crate::store::Batch;
 use crate::table::Table;
 
@@ -22,7 +22,7 @@ impl TableMemory {
     }
 
     /// Returns this job's changed table, if it has one.
-    pub(super) async fn agreed(&self) -> anyhow::Result<Option<Version>> {
+    pub(super) async fn agreed(&self) -> anyhow::Result<Option<TableVersion>> {
         let record = self.store.get_record(AGREED, &self.job).await?;
         Ok(record.map(|record| decode_own(&record)).transpose()?)
     }
@@ -37,7 +37,7 @@ impl TableMemory {
         let old = known.all.iter_mut().find(|version| version.number == changed.number);
         let unused = match old.filter(|_| has_shown && jobs < 2) {
             Some(old) => {
-                let new = Version { given_ms: old.given_ms, erases: old.erases, ..changed };
+                let new = TableVersion { given_ms: old.given_ms, erases: old.erases, ..changed };
                 std::mem::replace(old, new)
             }
             None => changed,
@@ -45,7 +45,9 @@ impl TableMemory {
         // Equal tables share one copy.
         let mut needed = known.all.clone();
         for (job, record) in self.store.list_records(AGREED, "").await? {
-            needed.extend((job != self.job).then(|| decode_own::<Version>(&record)).transpose()?);
+            needed.extend(
+                (job != self.job).then(|| decode_own::<TableVersion>(&record)).transpose()?,
+            );
         }
         if needed
             .iter()

@@ -23,7 +23,7 @@ pub(crate) struct TableUse {
 
 /// A training that got a table.
 #[derive(Serialize, Deserialize)]
-struct Training {
+struct RememberedTraining {
     title: String,
     target: String,
     given_ms: u64,
@@ -46,7 +46,7 @@ impl TableMemory {
     pub(super) fn note_training(&self, version: Option<u32>) -> Batch {
         let Some(version) = version.filter(|_| self.use_of.trains) else { return Batch::new() };
         let TableUse { title, target, .. } = self.use_of.clone();
-        let training = Training { title, target, given_ms: now_ms() };
+        let training = RememberedTraining { title, target, given_ms: now_ms() };
         let record = serde_json::to_vec(&training).unwrap_or_default();
         Batch::new().put_record(
             TRAINED,
@@ -86,13 +86,13 @@ impl TableMemory {
         }
         let _turn = self.turn.lock().await;
         let (known, hash) = (self.versions().await?, table.hash_copy());
-        let mut most: Option<(usize, String, Training)> = None;
+        let mut most: Option<(usize, String, RememberedTraining)> = None;
         for (key, record) in
             self.store.list_records(TRAINED, &format!("{}/", self.data_set)).await?
         {
             let version = known.all.iter().find(|own| Some(own.number) == version_of(&key));
             let (Some(version), Ok(training)) =
-                (version, serde_json::from_slice::<Training>(&record))
+                (version, serde_json::from_slice::<RememberedTraining>(&record))
             else {
                 continue;
             };

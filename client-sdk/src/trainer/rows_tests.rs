@@ -41,7 +41,7 @@ fn of_all_kinds() -> Workload {
 }
 
 /// How often each row counts, as the job sees it.
-fn counted(origin: Origin, job: &Manifest) -> HashMap<(Vec<u64>, Vec<u32>, u32), i32> {
+fn counted(origin: TableOrigin, job: &Manifest) -> HashMap<(Vec<u64>, Vec<u32>, u32), i32> {
     let mut trainer = CsvTrainer::of(Name::new("p").unwrap(), origin);
     let data = &trainer.rows(job).unwrap_or_else(|error| panic!("{error:#}")).data;
     let mut counts = HashMap::new();
@@ -54,7 +54,7 @@ fn counted(origin: Origin, job: &Manifest) -> HashMap<(Vec<u64>, Vec<u32>, u32),
 }
 
 /// How many rows one table has and the other lacks.
-fn difference(one: &Origin, other: &Origin, job: &Manifest) -> u32 {
+fn difference(one: &TableOrigin, other: &TableOrigin, job: &Manifest) -> u32 {
     let (mut counts, other) = (counted(one.clone(), job), counted(other.clone(), job));
     for (row, count) in other {
         *counts.entry(row).or_insert(0) -= count;
@@ -62,9 +62,9 @@ fn difference(one: &Origin, other: &Origin, job: &Manifest) -> u32 {
     counts.values().map(|count| count.unsigned_abs()).sum()
 }
 
-struct Writer(ChaCha20Rng);
+struct TableWriter(ChaCha20Rng);
 
-impl Writer {
+impl TableWriter {
     fn below(&mut self, end: usize) -> usize {
         usize::try_from(self.0.next_u64() % end as u64).unwrap()
     }
@@ -136,9 +136,9 @@ impl Writer {
 }
 
 /// A file with these bytes.
-fn text(bytes: impl Into<Vec<u8>>) -> Origin {
+fn text(bytes: impl Into<Vec<u8>>) -> TableOrigin {
     let bytes = bytes.into();
-    Origin::Program(Arc::new(move |options| Table::parse_with(&bytes, options)))
+    TableOrigin::Program(Arc::new(move |options| Table::parse_with(&bytes, options)))
 }
 
 /// A cell of a program, which may hold the same number as one or as a text.
@@ -150,12 +150,12 @@ fn cell(text: &str) -> Cell<'_> {
 }
 
 /// The same cells as a program has them in memory.
-fn frame(rows: Vec<Vec<Vec<u8>>>) -> Origin {
+fn frame(rows: Vec<Vec<Vec<u8>>>) -> TableOrigin {
     let rows: Vec<Vec<String>> = rows
         .iter()
         .map(|row| row.iter().map(|cell| String::from_utf8_lossy(cell).into_owned()).collect())
         .collect();
-    Origin::Program(Arc::new(move |options| {
+    TableOrigin::Program(Arc::new(move |options| {
         let names = ["amount", "rate", "town", "since", "month", "late"].map(str::to_owned);
         let row = |row: usize| rows[row].iter().map(|text| cell(text)).collect();
         Table::of_rows(names.into(), rows.len(), options, row)
@@ -168,7 +168,7 @@ fn a_row_more_changes_no_other_row() {
     // Where formats follow from whole columns, a row changes others: so these tables have what the rules are for.
     let (mut dependent, mut rows_read) = (0, 0);
     for seed in 0..50 {
-        let mut writer = Writer(ChaCha20Rng::seed_from_u64(seed));
+        let mut writer = TableWriter(ChaCha20Rng::seed_from_u64(seed));
         let (format, separator) = (writer.below(1 << 12), writer.one(&[b",", b";", b"\t"])[0]);
         // Half of the tables are clean.
         let (odd_cells, in_latin) = (writer.below(24).saturating_sub(12), writer.below(4) == 0);
@@ -202,7 +202,7 @@ fn a_row_more_changes_no_other_row() {
         let is_written = writer.below(2) == 0;
         let line = |row: &Vec<Vec<u8>>, is_written: bool| {
             let cell = |cell: &Vec<u8>| match is_written {
-                true => Writer::quoted(cell, separator),
+                true => TableWriter::quoted(cell, separator),
                 false => cell.clone(),
             };
             [row.iter().map(cell).collect::<Vec<_>>().join(&separator), b"\n".to_vec()].concat()
@@ -234,7 +234,7 @@ fn a_row_more_changes_no_other_row() {
 fn a_clean_file_counts_alike_with_noise_and_without() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../data");
     for (name, target) in [("ionosphere.csv", "good"), ("tricky.csv", "repaid in full?")] {
-        let origin = Origin::File(folder.join(name));
+        let origin = TableOrigin::File(folder.join(name));
         let table = origin.read(&ReadOptions::default()).unwrap();
         let schema = infer_schema(&table, target, &Hints::default()).unwrap();
         let table = TableSpec { schema, bins: 2, max_rows: 1 << 20 };
@@ -327,7 +327,7 @@ async fn no_row_decides_whether_a_party_joins_a_job_with_noise() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a.csv");
         fs::write(&path, format!("{names}\n{rows}")).unwrap();
-        let joins = DataSource::from(Origin::File(path)).has_columns(&name, &job).await;
+        let joins = DataSource::from(TableOrigin::File(path)).has_columns(&name, &job).await;
         assert_eq!(joins.is_ok(), has_names, "{rows}: {joins:?}");
     }
 }

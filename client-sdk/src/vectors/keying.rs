@@ -7,7 +7,7 @@ use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::SchemeError;
 use quorate_crypto::threshold::{KeyPost, KeySecret};
 use quorate_protocols::job::Manifest;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::authority::KeyMember;
 use quorate_protocols::round::keying::{JobKey, Keying, PostWork};
 use quorate_protocols::round::messages::reply_binding;
@@ -15,7 +15,7 @@ use quorate_protocols::wire::submission::SubmitHeader;
 use rand_core::Rng as _;
 
 use super::{EngineError, blocking};
-use crate::bulk::BulkReader;
+use crate::blob::BlobReader;
 use crate::clock::os_rng;
 
 /// Checks form and proof of one reply of a threshold scheme.
@@ -27,7 +27,7 @@ pub async fn verify_reply(
     key: &JobKey,
     round: u32,
     header: &SubmitHeader,
-    reply: &BulkReader,
+    reply: &BlobReader,
 ) -> Result<(), EngineError> {
     let scheme = manifest.threshold_scheme()?;
     let shape = manifest.shape(round)?;
@@ -39,7 +39,7 @@ pub async fn verify_reply(
         let checked =
             scheme.load(&public).and_then(|key| key.verify_reply(&shape, &binding, &bytes));
         checked.map_err(|error| {
-            Refusal::new(Code::BadCiphertext, format!("the reply of {party}: {error}"))
+            Rejection::new(Code::BadCiphertext, format!("the reply of {party}: {error}"))
                 .blaming(Culprit::Party(party))
                 .into()
         })
@@ -103,12 +103,12 @@ pub async fn key_share(
     .await?
 }
 
-/// The refusal that names the sender of a wrong reply, when one is at fault in the work of
+/// The rejection that names the sender of a wrong reply, when one is at fault in the work of
 /// [`partial_to_bulk`](super::partial_to_bulk) over `members`.
 ///
 /// # Errors
 /// The error itself, when no reply is at fault.
-pub fn reply_fault(error: EngineError, members: &[KeyMember]) -> Result<Refusal, EngineError> {
+pub fn reply_fault(error: EngineError, members: &[KeyMember]) -> Result<Rejection, EngineError> {
     let EngineError::Message { index, error: fault } = &error else {
         return Err(error);
     };
@@ -122,5 +122,5 @@ pub fn reply_fault(error: EngineError, members: &[KeyMember]) -> Result<Refusal,
         return Err(error);
     };
     let why = format!("the reply of {party}: {fault}");
-    Ok(Refusal::new(Code::BadCiphertext, why).blaming(Culprit::Party(party.clone())))
+    Ok(Rejection::new(Code::BadCiphertext, why).blaming(Culprit::Party(party.clone())))
 }

@@ -20,12 +20,12 @@ use quorate_crypto::masking::with_members;
 use quorate_crypto::merkle::CHUNK_BYTES;
 use quorate_crypto::sum::{EncodedLen, Label, SchemeError, SumContext, SumScheme};
 use quorate_protocols::job::Manifest;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::keying::JobKey;
 use quorate_protocols::wire::Name;
-use quorate_protocols::wire::submission::BulkRef;
+use quorate_protocols::wire::submission::BlobRef;
 
-use crate::bulk::{BRIEF_BYTES, Bulk, BulkError, BulkInfo, BulkReader};
+use crate::blob::{BRIEF_BYTES, Blob, BlobError, BlobInfo, BlobReader};
 use crate::store::StoreError;
 pub use keying::{key_post, key_share, reply_fault, verify_reply};
 pub use opening::open_to_bulk;
@@ -54,10 +54,10 @@ pub enum EngineError {
     },
     /// A vector could not be read or written.
     #[error(transparent)]
-    Bulk(#[from] BulkError),
+    Bulk(#[from] BlobError),
     /// An opened sum is not legal.
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Refused(#[from] Rejection),
     /// A background task ended early (the runtime is shutting down).
     #[error("interrupted")]
     Interrupted,
@@ -70,23 +70,23 @@ impl From<StoreError> for EngineError {
 }
 
 impl EngineError {
-    /// The refusal, when peers' bytes are at fault and trying again cannot help.
+    /// The rejection, when peers' bytes are at fault and trying again cannot help.
     ///
     /// # Errors
     /// The error itself, when it is this side's.
-    pub fn into_refusal(self) -> Result<Refusal, Self> {
+    pub fn into_refusal(self) -> Result<Rejection, Self> {
         match self {
             Self::Scheme(error @ (SchemeError::Malformed(_) | SchemeError::OutOfRange(_))) => {
-                Ok(Refusal::new(Code::CheckSlot, error.to_string()))
+                Ok(Rejection::new(Code::CheckSlot, error.to_string()))
             }
             Self::Message { error: error @ SchemeError::Malformed(_), .. } => {
-                Ok(Refusal::new(Code::CheckSlot, error.to_string()))
+                Ok(Rejection::new(Code::CheckSlot, error.to_string()))
             }
             Self::Message {
                 error: error @ (SchemeError::BadProof | SchemeError::Length { .. }),
                 ..
-            } => Ok(Refusal::new(Code::BadCiphertext, error.to_string())),
-            Self::Refused(refusal) => Ok(refusal),
+            } => Ok(Rejection::new(Code::BadCiphertext, error.to_string())),
+            Self::Refused(rejection) => Ok(rejection),
             other => Err(other),
         }
     }
@@ -94,15 +94,15 @@ impl EngineError {
 
 /// A machine's reference to a bulk object.
 #[must_use]
-pub const fn bulk_ref(bulk: &Bulk) -> BulkRef {
-    let BulkInfo { len, root } = bulk.info();
-    BulkRef { len, root }
+pub const fn bulk_ref(blob: &Blob) -> BlobRef {
+    let BlobInfo { len, root } = blob.info();
+    BlobRef { len, root }
 }
 
 /// The name of the object a machine refers to.
 #[must_use]
-pub const fn bulk_info(reference: &BulkRef) -> BulkInfo {
-    BulkInfo { len: reference.len, root: reference.root }
+pub const fn bulk_info(reference: &BlobRef) -> BlobInfo {
+    BlobInfo { len: reference.len, root: reference.root }
 }
 
 /// What all contributors of a round's sum agree on.
@@ -114,7 +114,7 @@ pub fn sum_context(
     key: Option<&JobKey>,
     round: u32,
     label: Label,
-) -> Result<SumContext, Refusal> {
+) -> Result<SumContext, Rejection> {
     let public = key.map(|key| Arc::from(key.public())).unwrap_or_default();
     Ok(SumContext { label, shape: manifest.shape(round)?, suite: manifest.suite, public })
 }
@@ -129,12 +129,12 @@ pub fn opening_context<'a>(
     round: u32,
     label: Label,
     members: impl Iterator<Item = &'a Name>,
-) -> Result<SumContext, Refusal> {
+) -> Result<SumContext, Rejection> {
     let mut context = sum_context(manifest, key, round, label)?;
     if let Some(key) = key.filter(|_| manifest.is_masked()) {
         let numbers: Option<Vec<u32>> = members.map(|name| key.holder(name)).collect();
         let numbers = numbers.ok_or_else(|| {
-            Refusal::new(Code::BadRoster, "a member has no masks with the others")
+            Rejection::new(Code::BadRoster, "a member has no masks with the others")
         })?;
         context.public = with_members(key.public(), &numbers);
     }
@@ -194,11 +194,11 @@ fn encoded_len(
 
 /// Bytes of coordinates `range` where each takes `width`.
 async fn read_coordinates(
-    reader: &BulkReader,
+    reader: &BlobReader,
     range: &Range<u64>,
     width: usize,
-) -> Result<Bytes, BulkError> {
+) -> Result<Bytes, BlobError> {
     let width = width as u64;
-    let at = |coordinate: u64| coordinate.checked_mul(width).ok_or(BulkError::OutOfRange);
+    let at = |coordinate: u64| coordinate.checked_mul(width).ok_or(BlobError::OutOfRange);
     reader.read(at(range.start)?..at(range.end)?).await
 }

@@ -7,7 +7,7 @@ use quorate_crypto::sum::{EncodedLen, SumContext, SumScheme};
 use quorate_protocols::round::{STEP_KEY, STEP_PARTIAL, STEP_SUBMIT};
 
 use super::{EngineError, encoded_len, is_brief, ranges, read_coordinates, width, working};
-use crate::bulk::{Bulk, BulkError, BulkReader, BulkWriter};
+use crate::blob::{Blob, BlobError, BlobReader, BlobWriter};
 use crate::store::Blobs;
 
 /// Ciphertexts read ahead while a sum is opened.
@@ -22,11 +22,11 @@ const READ_AHEAD: usize = 4;
 pub async fn open_to_bulk(
     scheme: &'static dyn SumScheme,
     context: SumContext,
-    ciphertexts: &[BulkReader],
-    keys: &[BulkReader],
-    partials: &[BulkReader],
+    ciphertexts: &[BlobReader],
+    keys: &[BlobReader],
+    partials: &[BlobReader],
     (blobs, namespace): (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
+) -> Result<Blob, EngineError> {
     let members = u32::try_from(ciphertexts.len()).unwrap_or(u32::MAX);
     let (submit, key) =
         (encoded_len(scheme, &context, STEP_SUBMIT)?, encoded_len(scheme, &context, STEP_KEY)?);
@@ -46,7 +46,7 @@ pub async fn open_to_bulk(
     let dim = context.shape.dim;
     let parts: Box<dyn Iterator<Item = Range<u64>> + Send> =
         if whole { Box::new(std::iter::once(0..dim)) } else { Box::new(ranges(dim, widest)) };
-    let mut writer = BulkWriter::for_record(blobs, namespace);
+    let mut writer = BlobWriter::for_record(blobs, namespace);
     for range in parts {
         opener.begin(range.clone());
         let part = range.clone();
@@ -70,7 +70,7 @@ pub async fn open_to_bulk(
                 .await?
                 .map_err(|error| EngineError::Message { index, error })?;
         }
-        let count = usize::try_from(range.end - range.start).map_err(|_| BulkError::OutOfRange)?;
+        let count = usize::try_from(range.end - range.start).map_err(|_| BlobError::OutOfRange)?;
         let (back, out) = working(brief, move || {
             let mut out = vec![0; count * word];
             opener.finish(&mut out).map(|()| (opener, out))

@@ -10,14 +10,14 @@ use quorate_protocols::model::{ModelState, mean_loss};
 use quorate_protocols::payload::{
     self, OpenedSum, PayloadError, PayloadKind, PayloadSpec, check_part,
 };
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::Purpose;
 
 use super::{EngineError, blocking, ranges, read_coordinates, working};
-use crate::bulk::{BRIEF_BYTES, Bulk, BulkError, BulkReader, BulkWriter};
+use crate::blob::{BRIEF_BYTES, Blob, BlobError, BlobReader, BlobWriter};
 use crate::learn::held_out::Evaluation;
 use crate::store::Blobs;
-use crate::values::Values;
+use crate::values::VectorValues;
 
 /// Stores a model state; of the same state always the same object.
 ///
@@ -26,8 +26,8 @@ use crate::values::Values;
 pub async fn state_to_bulk(
     state: &ModelState,
     (blobs, namespace): (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
-    let mut writer = BulkWriter::for_record(blobs, namespace);
+) -> Result<Blob, EngineError> {
+    let mut writer = BlobWriter::for_record(blobs, namespace);
     writer.write(&quorate_protocols::wire::encode(state)).await?;
     Ok(writer.finish().await?)
 }
@@ -35,12 +35,12 @@ pub async fn state_to_bulk(
 /// Reads a model state that this process's own store holds.
 ///
 /// # Errors
-/// Failures of the store; [`BulkError::BadAnswer`] when the object is no model state.
-pub async fn state_from_bulk(reader: &BulkReader) -> Result<ModelState, EngineError> {
+/// Failures of the store; [`BlobError::BadAnswer`] when the object is no model state.
+pub async fn state_from_bulk(reader: &BlobReader) -> Result<ModelState, EngineError> {
     let bytes = reader.read_range(0..reader.bulk().info().len).await?;
     let brief = bytes.len() <= BRIEF_BYTES;
     let state = working(brief, move || postcard::from_bytes(&bytes)).await?;
-    Ok(state.map_err(|_| BulkError::BadAnswer)?)
+    Ok(state.map_err(|_| BlobError::BadAnswer)?)
 }
 
 /// Reads an opened sum of `members` parties whole and checks it.
@@ -51,7 +51,7 @@ pub async fn read_sum(
     manifest: &Arc<Manifest>,
     round: u32,
     members: usize,
-    sum: &BulkReader,
+    sum: &BlobReader,
 ) -> Result<OpenedSum, EngineError> {
     let bytes = sum.read(0..sum.bulk().info().len).await?;
     let manifest = Arc::clone(manifest);
@@ -66,13 +66,13 @@ pub async fn read_sum(
 }
 
 /// Rejects a sum of vectors with different names or shapes, given the sums of the bits of their hashes.
-fn check_layouts(bits: &[i64], rows: u64) -> Result<(), Refusal> {
+fn check_layouts(bits: &[i64], rows: u64) -> Result<(), Rejection> {
     if bits.iter().all(|sum| *sum == 0 || u64::try_from(*sum) == Ok(rows)) {
         return Ok(());
     }
     let why =
         "the parties sent arrays with different names, shapes or types, so the result is worthless";
-    Err(Refusal::new(Code::WrongLength, why))
+    Err(Rejection::new(Code::WrongLength, why))
 }
 
 fn checked(
@@ -84,7 +84,7 @@ fn checked(
     let max_rows = manifest.workload.max_rows();
     let (ring, code, members) = (manifest.ring, &manifest.code, members as u64);
     payload::read_sum(spec, ring, code, max_rows, members, bytes)
-        .map_err(|error| Refusal::new(Code::CheckSlot, error.to_string()).into())
+        .map_err(|error| Rejection::new(Code::CheckSlot, error.to_string()).into())
 }
 
 /// A model state and the sum it followed from.
@@ -113,7 +113,7 @@ pub async fn advance(
     state: &Arc<ModelState>,
     round: u32,
     members: usize,
-    sum: &BulkReader,
+    sum: &BlobReader,
 ) -> Result<Advanced, EngineError> {
     let spec = manifest.payload(round)?;
     if let PayloadKind::Vector { .. } | PayloadKind::Means { .. } = spec.kind {
@@ -129,7 +129,7 @@ pub async fn advance(
     blocking(move || {
         let next = state
             .advance(&manifest.workload, round, &opened)
-            .map_err(|error| Refusal::new(Code::CheckSlot, error.to_string()))?;
+            .map_err(|error| Rejection::new(Code::CheckSlot, error.to_string()))?;
         let trained = manifest.workload.purpose(round) == Some(Purpose::Train);
         let loss = if trained { mean_loss(&opened, &manifest.code) } else { None };
         let evaluation = Evaluation::of_sum(&manifest.workload, &manifest.code, round, &opened);
@@ -145,12 +145,12 @@ async fn check_vector(
     manifest: &Arc<Manifest>,
     whole: &PayloadSpec,
     members: usize,
-    sum: &BulkReader,
+    sum: &BlobReader,
 ) -> Result<u64, EngineError> {
     let word = manifest.ring.word_bytes();
     let expected = whole.dim();
     if Some(sum.bulk().info().len) != expected.checked_mul(word as u64) {
-        return Err(Refusal::new(Code::CheckSlot, "the opened sum has a wrong length").into());
+        return Err(Rejection::new(Code::CheckSlot, "the opened sum has a wrong length").into());
     }
     // The kind of a part, which is bounded as the whole is.
     let part_of = |len| PayloadSpec {
@@ -175,7 +175,7 @@ async fn check_vector(
             parsed
                 .and_then(|()| check_part(&spec, &manifest.code, max_rows, behind, &words))
                 .map(|()| words)
-                .map_err(|error| Refusal::new(Code::CheckSlot, error.to_string()))
+                .map_err(|error| Rejection::new(Code::CheckSlot, error.to_string()))
         })
         .await??;
     }
@@ -185,14 +185,14 @@ async fn check_vector(
 /// A real number of a caller's vector.
 pub trait Real: Copy + Send {
     /// The numbers of a vector.
-    fn values(all: &[Self]) -> Values<'_>;
+    fn values(all: &[Self]) -> VectorValues<'_>;
     /// The nearest one.
     fn near(value: f64) -> Self;
 }
 
 impl Real for f64 {
-    fn values(all: &[Self]) -> Values<'_> {
-        Values::Doubles(all)
+    fn values(all: &[Self]) -> VectorValues<'_> {
+        VectorValues::Doubles(all)
     }
 
     fn near(value: f64) -> Self {
@@ -201,8 +201,8 @@ impl Real for f64 {
 }
 
 impl Real for f32 {
-    fn values(all: &[Self]) -> Values<'_> {
-        Values::Singles(all)
+    fn values(all: &[Self]) -> VectorValues<'_> {
+        VectorValues::Singles(all)
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "the nearest one is meant")]
@@ -220,7 +220,7 @@ pub async fn read_means<T: Real>(
     manifest: &Manifest,
     round: u32,
     members: usize,
-    sum: &BulkReader,
+    sum: &BlobReader,
     out: &mut [T],
 ) -> Result<u64, EngineError> {
     let (spec, word) = (manifest.payload(round)?, manifest.ring.word_bytes());
@@ -228,9 +228,9 @@ pub async fn read_means<T: Real>(
     let len = spec.body_len().saturating_sub(manifest.workload.layout_words());
     if len != out.len() as u64 || whole != Some(sum.bulk().info().len) {
         let why = format!("{} values are asked for, the mean has {len}", out.len());
-        return Err(Refusal::new(Code::WrongLength, why).into());
+        return Err(Rejection::new(Code::WrongLength, why).into());
     }
-    let no_words = |error: CodecError| Refusal::new(Code::WrongLength, error.to_string());
+    let no_words = |error: CodecError| Rejection::new(Code::WrongLength, error.to_string());
     let mut words = Vec::new();
     let rows = match manifest.privacy.noise() {
         // Every party counts once.
@@ -243,7 +243,7 @@ pub async fn read_means<T: Real>(
     };
     let divisor = i64::try_from(rows).ok().filter(|rows| *rows > 0);
     let divisor =
-        divisor.ok_or_else(|| Refusal::new(Code::CheckSlot, "no rows stand behind it"))?;
+        divisor.ok_or_else(|| Rejection::new(Code::CheckSlot, "no rows stand behind it"))?;
     if len < spec.body_len() {
         let bits = read_coordinates(sum, &(spec.head_words() + len..spec.dim()), word).await?;
         words.clear();

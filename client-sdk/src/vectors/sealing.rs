@@ -16,7 +16,7 @@ use rand_core::{CryptoRng, Rng as _, SeedableRng as _};
 use zeroize::{Zeroize as _, Zeroizing};
 
 use super::{EngineError, blocking, encoded_len, is_brief, ranges, working};
-use crate::bulk::{Bulk, BulkError, BulkReader, BulkWriter};
+use crate::blob::{Blob, BlobError, BlobReader, BlobWriter};
 use crate::store::Blobs;
 
 /// Bytes of a plaintext that [voids the sum](make_void): no plaintext of whole words is as long.
@@ -51,12 +51,12 @@ pub(crate) async fn submission_to_bulk(
     scheme: &'static dyn SumScheme,
     context: SumContext,
     cover: Cover<'_>,
-    plaintext: &BulkReader,
+    plaintext: &BlobReader,
     blind: Option<Secret<[u8; 32]>>,
     output: (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
+) -> Result<Blob, EngineError> {
     let is_void = plaintext.bulk().info().len == VOID_BYTES as u64;
-    let mut plain = Plain::Stored(plaintext);
+    let mut plain = PlainWords::Stored(plaintext);
     let mut keys = Vec::new();
     let mut state = Secret::new(Vec::new());
     match cover {
@@ -69,13 +69,13 @@ pub(crate) async fn submission_to_bulk(
                 (SharedKey::from_bytes(key), nonce)
             });
             keys = other.collect();
-            plain = Plain::Zeros;
+            plain = PlainWords::Zeros;
         }
         Cover::Pads(shared, nonce) => keys = shared.into_iter().map(|key| (key, nonce)).collect(),
         Cover::Masks(share) => {
             state = share;
             if is_void {
-                plain = Plain::Random(Box::new(void_stream(plaintext).await?));
+                plain = PlainWords::Random(Box::new(void_stream(plaintext).await?));
             }
         }
         Cover::PublicKey(identity, binding) => {
@@ -83,15 +83,23 @@ pub(crate) async fn submission_to_bulk(
             let seed = identity.derive_seed("quorate/reply-seed/1", &message);
             state = PartyInput { seed, binding }.to_state();
             if is_void {
-                plain = Plain::Nothing;
+                plain = PlainWords::Nothing;
             }
         }
     }
-    contribute(scheme, context, STEP_SUBMIT, Input { keys, state, plain, blind }, &[], output).await
+    contribute(
+        scheme,
+        context,
+        STEP_SUBMIT,
+        ContributorInput { keys, state, plain, blind },
+        &[],
+        output,
+    )
+    .await
 }
 
 /// The randomness of a void plaintext.
-async fn void_stream(plaintext: &BulkReader) -> Result<ChaCha20Rng, EngineError> {
+async fn void_stream(plaintext: &BlobReader) -> Result<ChaCha20Rng, EngineError> {
     let bytes = Zeroizing::new(plaintext.chunk(0).await?.to_vec());
     Ok(ChaCha20Rng::from_seed(hash_parts("quorate/void/1", &[&bytes]).0))
 }
@@ -111,9 +119,9 @@ pub async fn encrypt_to_bulk(
     context: SumContext,
     keys: Vec<SharedKey>,
     nonce: Nonce,
-    plaintext: &BulkReader,
+    plaintext: &BlobReader,
     output: (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
+) -> Result<Blob, EngineError> {
     let cover = Cover::Pads(keys, nonce);
     submission_to_bulk(scheme, context, cover, plaintext, None, output).await
 }
@@ -130,9 +138,9 @@ pub async fn reply_to_bulk(
     context: SumContext,
     identity: &Identity,
     binding: ReplyBinding,
-    plaintext: &BulkReader,
+    plaintext: &BlobReader,
     output: (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
+) -> Result<Blob, EngineError> {
     let cover = Cover::PublicKey(identity, binding);
     submission_to_bulk(scheme, context, cover, plaintext, None, output).await
 }
@@ -148,9 +156,9 @@ pub async fn mask_to_bulk(
     scheme: &'static dyn SumScheme,
     context: SumContext,
     share: KeySecret,
-    plaintext: &BulkReader,
+    plaintext: &BlobReader,
     output: (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
+) -> Result<Blob, EngineError> {
     submission_to_bulk(scheme, context, Cover::Masks(share), plaintext, None, output).await
 }
 
@@ -167,8 +175,8 @@ pub async fn answer_to_bulk(
     context: SumContext,
     share: KeySecret,
     output: (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
-    let input = Input::of_state(share);
+) -> Result<Blob, EngineError> {
+    let input = ContributorInput::of_state(share);
     contribute(scheme, context, STEP_PARTIAL, input, &[], output).await
 }
 
@@ -181,8 +189,9 @@ pub async fn key_to_bulk(
     context: SumContext,
     members: Vec<(SharedKey, Nonce)>,
     output: (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
-    let input = Input { keys: members, ..Input::of_state(Secret::new(Vec::new())) };
+) -> Result<Blob, EngineError> {
+    let input =
+        ContributorInput { keys: members, ..ContributorInput::of_state(Secret::new(Vec::new())) };
     contribute(scheme, context, STEP_KEY, input, &[], output).await
 }
 
@@ -203,45 +212,45 @@ pub async fn partial_to_bulk(
     step: usize,
     (identity, share): (&Identity, &KeySecret),
     members: &[KeyMember],
-    replies: &[BulkReader],
+    replies: &[BlobReader],
     output: (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
+) -> Result<Blob, EngineError> {
     let label = context.label;
     let seed = identity.derive_seed("quorate/share-seed/1", &label.0);
     let bindings = members.iter().map(|m| reply_binding(&label, &m.party, &m.nonce)).collect();
     let state =
         HolderInput { share: Secret::new(share.expose().clone()), seed, bindings }.to_state();
-    contribute(scheme, context, step, Input::of_state(state), replies, output).await
+    contribute(scheme, context, step, ContributorInput::of_state(state), replies, output).await
 }
 
 /// What one contributor brings to a step.
-struct Input<'a> {
+struct ContributorInput<'a> {
     keys: Vec<(SharedKey, Nonce)>,
     state: Secret<Vec<u8>>,
-    plain: Plain<'a>,
+    plain: PlainWords<'a>,
     blind: Option<Secret<[u8; 32]>>,
 }
 
-impl Input<'_> {
+impl ContributorInput<'_> {
     const fn of_state(state: Secret<Vec<u8>>) -> Self {
-        Self { keys: Vec::new(), state, plain: Plain::Nothing, blind: None }
+        Self { keys: Vec::new(), state, plain: PlainWords::Nothing, blind: None }
     }
 }
 
 /// The words that a contributor encrypts.
-enum Plain<'a> {
+enum PlainWords<'a> {
     Nothing,
-    Stored(&'a BulkReader),
+    Stored(&'a BlobReader),
     Zeros,
     Random(Box<ChaCha20Rng>),
 }
 
-impl Plain<'_> {
+impl PlainWords<'_> {
     /// The bytes of these coordinates, `word` for each; they are asked for in their order.
-    async fn read(&mut self, range: &Range<u64>, word: usize) -> Result<Bytes, BulkError> {
+    async fn read(&mut self, range: &Range<u64>, word: usize) -> Result<Bytes, BlobError> {
         let len = || {
             let count = usize::try_from(range.end - range.start).ok();
-            count.and_then(|count| count.checked_mul(word)).ok_or(BulkError::OutOfRange)
+            count.and_then(|count| count.checked_mul(word)).ok_or(BlobError::OutOfRange)
         };
         match self {
             Self::Nothing => Ok(Bytes::new()),
@@ -262,11 +271,11 @@ async fn contribute(
     scheme: &'static dyn SumScheme,
     context: SumContext,
     step: usize,
-    input: Input<'_>,
-    inbox: &[BulkReader],
+    input: ContributorInput<'_>,
+    inbox: &[BlobReader],
     (blobs, namespace): (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
-    let Input { keys, state, mut plain, blind } = input;
+) -> Result<Blob, EngineError> {
+    let ContributorInput { keys, state, mut plain, blind } = input;
     let len = encoded_len(scheme, &context, step)?;
     let (brief, shared) = (is_brief(&context, len), context.clone());
     let mut contributor = working(brief, move || {
@@ -283,7 +292,7 @@ async fn contribute(
             .await?
             .map_err(|error| EngineError::Message { index, error })?;
     }
-    let mut writer = BulkWriter::for_record(blobs, namespace);
+    let mut writer = BlobWriter::for_record(blobs, namespace);
     let word = context.shape.ring.word_bytes();
     let parts: Box<dyn Iterator<Item = Range<u64>> + Send> = match len {
         EncodedLen::PerCoordinate(each) => Box::new(ranges(dim, each.max(word))),
@@ -295,7 +304,7 @@ async fn contribute(
             EncodedLen::PerCoordinate(each) => usize::try_from(range.end - range.start)
                 .ok()
                 .and_then(|count| count.checked_mul(each))
-                .ok_or(BulkError::OutOfRange)?,
+                .ok_or(BlobError::OutOfRange)?,
             EncodedLen::Fixed(all) => all,
         };
         let (back, out) = working(brief, move || {
@@ -316,16 +325,16 @@ async fn contribute(
 
 /// Bytes of coordinates `range` of a plaintext, in buffers that are wiped.
 async fn read_secret(
-    reader: &BulkReader,
+    reader: &BlobReader,
     range: &Range<u64>,
     width: usize,
-) -> Result<Bytes, BulkError> {
+) -> Result<Bytes, BlobError> {
     let (size, width) = (CHUNK_BYTES as u64, width as u64);
-    let at = |coordinate: u64| coordinate.checked_mul(width).ok_or(BulkError::OutOfRange);
-    let to_usize = |n: u64| usize::try_from(n).map_err(|_| BulkError::OutOfRange);
+    let at = |coordinate: u64| coordinate.checked_mul(width).ok_or(BlobError::OutOfRange);
+    let to_usize = |n: u64| usize::try_from(n).map_err(|_| BlobError::OutOfRange);
     let (mut from, to) = (at(range.start)?, at(range.end)?);
     if from > to || to > reader.bulk().info().len {
-        return Err(BulkError::OutOfRange);
+        return Err(BlobError::OutOfRange);
     }
     // A whole chunk needs no copy; whoever has it wipes it.
     let first = from / size;
@@ -339,7 +348,7 @@ async fn read_secret(
         let start = from - from % size;
         let end = to.min(start + chunk.len() as u64);
         let part = to_usize(from - start)?..to_usize(end - start)?;
-        out.extend_from_slice(chunk.get(part).ok_or(BulkError::OutOfRange)?);
+        out.extend_from_slice(chunk.get(part).ok_or(BlobError::OutOfRange)?);
         wipe(chunk);
         from = end;
     }
@@ -364,7 +373,7 @@ fn wipe(plain: Bytes) {
 pub async fn secret_to_bulk(
     bytes: &Zeroizing<Vec<u8>>,
     (blobs, namespace): (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
+) -> Result<Blob, EngineError> {
     wiped_to_bulk(Zeroizing::new(bytes.to_vec()), (blobs, namespace)).await
 }
 
@@ -372,8 +381,8 @@ pub async fn secret_to_bulk(
 pub(crate) async fn wiped_to_bulk(
     bytes: Zeroizing<Vec<u8>>,
     (blobs, namespace): (&Blobs, &str),
-) -> Result<Bulk, EngineError> {
-    let mut writer = BulkWriter::for_record(blobs, namespace);
+) -> Result<Blob, EngineError> {
+    let mut writer = BlobWriter::for_record(blobs, namespace);
     let mut rest = Bytes::from_owner(bytes);
     while !rest.is_empty() {
         writer.push(rest.split_to(rest.len().min(CHUNK_BYTES))).await?;

@@ -9,7 +9,7 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::{decode_own, encode};
 
 use super::{EngineError, state_from_bulk, state_to_bulk};
-use crate::bulk::{Bulk, BulkError, BulkReader};
+use crate::blob::{Blob, BlobError, BlobReader};
 use crate::store::{Batch, Store};
 
 /// Kind of the records with trees that grow no more, by job and number.
@@ -18,10 +18,10 @@ const TREE: &str = "tree";
 const RECENT: usize = 16;
 
 /// The newest state of a job, and the root of what is stored of it, which names all of it.
-type Known = (String, Hash, Arc<ModelState>);
+type NewestState = (String, Hash, Arc<ModelState>);
 
 /// The last states.
-static STATES: LazyLock<Mutex<VecDeque<Known>>> = LazyLock::new(Mutex::default);
+static STATES: LazyLock<Mutex<VecDeque<NewestState>>> = LazyLock::new(Mutex::default);
 
 /// Keeps a state that would take long to read: one of many trees.
 fn remember(job: &str, root: Hash, state: &Arc<ModelState>) {
@@ -48,29 +48,29 @@ pub async fn store_state(
     (job, namespace): (&str, &str),
     state: &Arc<ModelState>,
     before: &ModelState,
-) -> Result<(Bulk, Batch), EngineError> {
+) -> Result<(Blob, Batch), EngineError> {
     let trees = state.sealed_trees().iter().enumerate().skip(before.sealed_trees().len());
     let batch = trees.fold(Batch::new(), |batch, (number, tree)| {
         batch.put_record(TREE, &key(job, number), encode(tree))
     });
     let output = (store.blobs(), namespace);
-    let bulk = match state.sealed_trees() {
+    let blob = match state.sealed_trees() {
         [] => state_to_bulk(state, output).await?,
         _ => state_to_bulk(&state.without_sealed(), output).await?,
     };
-    remember(job, bulk.info().root, state);
-    Ok((bulk, batch))
+    remember(job, blob.info().root, state);
+    Ok((blob, batch))
 }
 
 /// Reads what [`store_state`] has stored.
 ///
 /// # Errors
-/// Failures of the store; [`BulkError::BadAnswer`] when the object is no model state.
+/// Failures of the store; [`BlobError::BadAnswer`] when the object is no model state.
 pub async fn load_state(
     store: &Store,
     job: &str,
     manifest: &Manifest,
-    reader: &BulkReader,
+    reader: &BlobReader,
 ) -> Result<Arc<ModelState>, EngineError> {
     let root = reader.bulk().info().root;
     let known = {
@@ -85,10 +85,10 @@ pub async fn load_state(
         // Of a training that goes on, the first ones stand in its manifest.
         let mut trees = ModelState::of_job(manifest).sealed_trees().to_vec();
         for (_, record) in store.list_records(TREE, &format!("{job}/")).await? {
-            trees.push(decode_own(&record).map_err(|_| BulkError::BadAnswer)?);
+            trees.push(decode_own(&record).map_err(|_| BlobError::BadAnswer)?);
         }
         if trees.len() < sealed {
-            return Err(BulkError::BadAnswer.into());
+            return Err(BlobError::BadAnswer.into());
         }
         trees.truncate(sealed);
         state = state.with_sealed(trees);

@@ -12,7 +12,7 @@ use quorate_crypto::threshold::{KeyPost, KeySecret};
 use quorate_protocols::job::{Manifest, RosterEntry, ThresholdSpec};
 use quorate_protocols::model::{ModelState, Progress};
 use quorate_protocols::payload;
-use quorate_protocols::refusal::{Code, Culprit};
+use quorate_protocols::rejection::{Code, Culprit};
 use quorate_protocols::round::authority::KeyMember;
 use quorate_protocols::round::keying::{JobKey, Keying, PostWork};
 use quorate_protocols::round::messages::{KeyCall, KeyPosted, reply_binding};
@@ -24,7 +24,7 @@ use zeroize::Zeroizing;
 
 use super::*;
 use crate::api::{JobSpec, SumTable};
-use crate::bulk::BulkReader;
+use crate::blob::BlobReader;
 use crate::clock::{noise_rng, os_rng};
 use crate::identity::load_or_create_identity;
 use crate::store::Store;
@@ -55,15 +55,15 @@ async fn sum_over(scheme: &'static dyn SumScheme, dim: u64) {
         let values: Vec<i64> = (0..count).map(|i| i % 1000 - 500 * i64::from(party)).collect();
         let mut plain = Zeroizing::new(Vec::new());
         to_ring(&values, shape.ring, &mut plain);
-        let bulk = secret_to_bulk(&plain, (blobs, "plain")).await.unwrap();
-        let reader = BulkReader::new(blobs, "plain", bulk);
+        let blob = secret_to_bulk(&plain, (blobs, "plain")).await.unwrap();
+        let reader = BlobReader::new(blobs, "plain", blob);
         let keys = || vec![key(party, 0), key(party, 1)];
         let seal = async |blind: Option<u8>| {
             let cover = Cover::Pads(keys(), nonce(party));
             let blind = blind.map(|byte| Secret::new([byte; 32]));
             let output = (blobs, "c");
             let sealed = submission_to_bulk(scheme, context.clone(), cover, &reader, blind, output);
-            BulkReader::new(blobs, "c", sealed.await.unwrap())
+            BlobReader::new(blobs, "c", sealed.await.unwrap())
         };
         let bare = seal(None).await;
         if party == 0 {
@@ -82,13 +82,13 @@ async fn sum_over(scheme: &'static dyn SumScheme, dim: u64) {
     let mut keys = Vec::new();
     for authority in 0..2u8 {
         let members = (0..2u8).map(|party| (key(party, authority), nonce(party))).collect();
-        let bulk = key_to_bulk(scheme, context.clone(), members, (blobs, "k")).await.unwrap();
-        keys.push(BulkReader::new(blobs, "k", bulk));
+        let blob = key_to_bulk(scheme, context.clone(), members, (blobs, "k")).await.unwrap();
+        keys.push(BlobReader::new(blobs, "k", blob));
     }
     let sum = open_to_bulk(scheme, context.clone(), &ciphertexts, &keys, &[], (blobs, "s"))
         .await
         .unwrap();
-    let bytes = BulkReader::new(blobs, "s", sum).read_range(0..4 * dim).await.unwrap();
+    let bytes = BlobReader::new(blobs, "s", sum).read_range(0..4 * dim).await.unwrap();
     let words = bytes.as_chunks::<4>().0.iter().map(|word| i64::from(i32::from_le_bytes(*word)));
     assert!(words.eq((0..count).map(|i| 2 * (i % 1000) - 500)));
     // With a key missing nothing opens.
@@ -125,7 +125,7 @@ async fn a_void_contribution_hides_the_others() {
         to_ring(&known, shape.ring, &mut plain);
         let (mut ciphertexts, mut members) = (Vec::new(), Vec::new());
         for (party, plain) in [(1, plain), (2, make_void(&mut os_rng()))] {
-            let reader = BulkReader::new(
+            let reader = BlobReader::new(
                 blobs,
                 "plain",
                 secret_to_bulk(&plain, (blobs, "plain")).await.unwrap(),
@@ -133,14 +133,14 @@ async fn a_void_contribution_hides_the_others() {
             let (key, nonce) = (|| SharedKey::from_bytes([party; 32]), Nonce([party; 16]));
             let sealed =
                 encrypt_to_bulk(scheme, context.clone(), vec![key()], nonce, &reader, (blobs, "c"));
-            ciphertexts.push(BulkReader::new(blobs, "c", sealed.await.unwrap()));
+            ciphertexts.push(BlobReader::new(blobs, "c", sealed.await.unwrap()));
             members.push((key(), nonce));
         }
         let key = key_to_bulk(scheme, context.clone(), members, (blobs, "k")).await.unwrap();
-        let keys = [BulkReader::new(blobs, "k", key)];
+        let keys = [BlobReader::new(blobs, "k", key)];
         let opened = open_to_bulk(scheme, context, &ciphertexts, &keys, &[], (blobs, "s")).await;
         let Ok(sum) = opened else { continue };
-        let bytes = BulkReader::new(blobs, "s", sum).read_range(0..4 * dim).await.unwrap();
+        let bytes = BlobReader::new(blobs, "s", sum).read_range(0..4 * dim).await.unwrap();
         let words =
             bytes.as_chunks::<4>().0.iter().map(|word| i64::from(i32::from_le_bytes(*word)));
         // Random words are below a thousand with a chance of 2^-22.
@@ -197,8 +197,8 @@ async fn a_long_vector_is_checked_to_its_last_word() {
         spoiled[index] = value;
         let mut bytes = Vec::new();
         to_ring(&spoiled, Ring::Z64, &mut bytes);
-        let bulk = secret_to_bulk(&Zeroizing::new(bytes), (blobs, "s")).await.unwrap();
-        let sum = BulkReader::new(blobs, "s", bulk);
+        let blob = secret_to_bulk(&Zeroizing::new(bytes), (blobs, "s")).await.unwrap();
+        let sum = BlobReader::new(blobs, "s", blob);
         match advance(&manifest, &initial, 0, 2, &sum).await {
             Ok(advanced) => {
                 assert!(legal, "word {index} = {value}");
@@ -217,15 +217,15 @@ async fn model_states_are_stored_under_their_content() {
     let (_dir, store) = store().await;
     let state =
         ModelState { moments: None, params: vec![1, -2, i64::MIN], progress: Progress::None };
-    let bulk = state_to_bulk(&state, (store.blobs(), "m")).await.unwrap();
+    let blob = state_to_bulk(&state, (store.blobs(), "m")).await.unwrap();
     let again = state_to_bulk(&state, (store.blobs(), "m")).await.unwrap();
-    assert_eq!(bulk, again);
-    let reader = BulkReader::new(store.blobs(), "m", bulk);
+    assert_eq!(blob, again);
+    let reader = BlobReader::new(store.blobs(), "m", blob);
     assert_eq!(state_from_bulk(&reader).await.unwrap(), state);
 }
 
 /// Three parties that hold a key of T = 2 with one authority.
-struct Held {
+struct KeyHolders {
     _dir: tempfile::TempDir,
     store: Store,
     manifest: Arc<Manifest>,
@@ -234,13 +234,13 @@ struct Held {
     key: JobKey,
     secrets: Vec<KeySecret>,
     members: Vec<KeyMember>,
-    replies: Vec<BulkReader>,
+    replies: Vec<BlobReader>,
 }
 
 const HELD_LABEL: Label = Label([9; 32]);
 const HELD_VALUES: [[i64; 3]; 3] = [[10, -10, 1], [10, -9, -1], [10, -10, 7]];
 
-impl Held {
+impl KeyHolders {
     /// Makes the key and the replies, all by this module's functions.
     async fn new() -> Self {
         let (dir, store) = store().await;
@@ -277,17 +277,17 @@ impl Held {
         let scheme = manifest.threshold_scheme().unwrap();
         while let Some((step, waits)) = keying.waits_for(scheme) {
             for number in waits {
-                let who = number as usize;
+                let principal = number as usize;
                 // What others posted in this step meanwhile changes nothing.
                 let work = PostWork { transcript: keying.transcript(), number, step };
-                let before = core::mem::replace(&mut secrets[who], Secret::new(Vec::new()));
+                let before = core::mem::replace(&mut secrets[principal], Secret::new(Vec::new()));
                 let (bytes, secret) =
-                    key_post(&manifest, work, &identities[who], before).await.unwrap();
-                secrets[who] = secret;
+                    key_post(&manifest, work, &identities[principal], before).await.unwrap();
+                secrets[principal] = secret;
                 let post = KeyPost { step, from: number, bytes };
                 let (call, seen) = (keying.call().hash(), keying.seen(step));
-                let posted = KeyPosted { call, from: names[who].clone(), seen, post };
-                let posted = Signed::sign(posted, &identities[who]);
+                let posted = KeyPosted { call, from: names[principal].clone(), seen, post };
+                let posted = Signed::sign(posted, &identities[principal]);
                 assert!(keying.push(&manifest, posted.signed()).unwrap());
             }
         }
@@ -327,51 +327,55 @@ impl Held {
         sum_context(&self.manifest, Some(&self.key), 0, HELD_LABEL).unwrap()
     }
 
-    async fn reply(&self, index: usize, party: &Name, nonce: Nonce) -> BulkReader {
+    async fn reply(&self, index: usize, party: &Name, nonce: Nonce) -> BlobReader {
         let blobs = self.store.blobs();
         let spec = self.manifest.payload(0).unwrap();
         let (ring, code) = (self.manifest.ring, &self.manifest.code);
         let plain = payload::plaintext_bytes(&spec, ring, code, 1, 1, &HELD_VALUES[index]).unwrap();
-        let bulk = secret_to_bulk(&Zeroizing::new(plain), (blobs, "plain")).await.unwrap();
-        let plain = BulkReader::new(blobs, "plain", bulk);
+        let blob = secret_to_bulk(&Zeroizing::new(plain), (blobs, "plain")).await.unwrap();
+        let plain = BlobReader::new(blobs, "plain", blob);
         let binding = reply_binding(&HELD_LABEL, party, &nonce);
         let identity = &self.identities[index + 1];
         let (context, output) = (self.context(), (blobs, "replies"));
         let reply = reply_to_bulk(self.scheme(), context, identity, binding, &plain, output);
-        BulkReader::new(blobs, "replies", reply.await.unwrap())
+        BlobReader::new(blobs, "replies", reply.await.unwrap())
     }
 
     /// The partial decryption of a participant: 0 is the authority.
-    async fn partial(&self, who: usize, replies: &[BulkReader]) -> Result<BulkReader, EngineError> {
-        let (blobs, number) = (self.store.blobs(), u32::try_from(who).unwrap());
-        let identity = &self.identities[who];
-        let secret = Secret::new(self.secrets[who].expose().clone());
+    async fn partial(
+        &self,
+        principal: usize,
+        replies: &[BlobReader],
+    ) -> Result<BlobReader, EngineError> {
+        let (blobs, number) = (self.store.blobs(), u32::try_from(principal).unwrap());
+        let identity = &self.identities[principal];
+        let secret = Secret::new(self.secrets[principal].expose().clone());
         let share = key_share(&self.manifest, &self.key, number, identity, secret).await?;
-        let step = if who == 0 { STEP_KEY } else { STEP_PARTIAL };
+        let step = if principal == 0 { STEP_KEY } else { STEP_PARTIAL };
         let (mine, output) = ((identity.as_ref(), &share), (blobs, "partials"));
         let (scheme, members) = (self.scheme(), &self.members);
         let made =
             partial_to_bulk(scheme, self.context(), step, mine, members, replies, output).await?;
-        Ok(BulkReader::new(blobs, "partials", made))
+        Ok(BlobReader::new(blobs, "partials", made))
     }
 
     async fn open(
         &self,
-        keys: &[BulkReader],
-        partials: &[BulkReader],
+        keys: &[BlobReader],
+        partials: &[BlobReader],
     ) -> Result<Vec<i64>, EngineError> {
         let (blobs, replies) = (self.store.blobs(), &self.replies);
         let output = (blobs, "sum");
         let sum =
             open_to_bulk(self.scheme(), self.context(), replies, keys, partials, output).await?;
-        let sum = BulkReader::new(blobs, "sum", sum);
+        let sum = BlobReader::new(blobs, "sum", sum);
         Ok(read_sum(&self.manifest, 0, replies.len(), &sum).await?.body.clone())
     }
 }
 
 #[tokio::test]
 async fn any_two_holders_and_the_authority_open_a_sum() {
-    let held = Held::new().await;
+    let held = KeyHolders::new().await;
     for (member, reply) in held.members.iter().zip(&held.replies) {
         let header = SubmitHeader {
             scheme: held.manifest.scheme,
@@ -390,9 +394,9 @@ async fn any_two_holders_and_the_authority_open_a_sum() {
         assert_eq!(refused.culprits, [Culprit::Party(member.party.clone())]);
     }
     let mut partials = Vec::new();
-    for who in 0..4 {
-        let made = held.partial(who, &held.replies).await.unwrap();
-        let again = held.partial(who, &held.replies).await.unwrap();
+    for principal in 0..4 {
+        let made = held.partial(principal, &held.replies).await.unwrap();
+        let again = held.partial(principal, &held.replies).await.unwrap();
         assert_eq!(made.bulk(), again.bulk(), "asked again, the same bytes");
         partials.push(made);
     }
@@ -411,14 +415,14 @@ async fn any_two_holders_and_the_authority_open_a_sum() {
 
 #[tokio::test]
 async fn a_copied_reply_names_its_sender() {
-    let held = Held::new().await;
+    let held = KeyHolders::new().await;
     let mut replies = held.replies.clone();
     replies[2] = replies[0].clone();
-    for who in [0, 1] {
-        let error = held.partial(who, &replies).await.err().expect("a copy is refused");
-        let refusal = reply_fault(error, &held.members).unwrap();
-        assert_eq!(refusal.code, Code::BadCiphertext);
-        assert_eq!(refusal.culprits, [Culprit::Party(Name::new("p3").unwrap())]);
+    for principal in [0, 1] {
+        let error = held.partial(principal, &replies).await.err().expect("a copy is refused");
+        let rejection = reply_fault(error, &held.members).unwrap();
+        assert_eq!(rejection.code, Code::BadCiphertext);
+        assert_eq!(rejection.culprits, [Culprit::Party(Name::new("p3").unwrap())]);
     }
     // A set cut short is nobody's wrong reply.
     let error = held.partial(1, &held.replies[..2]).await.err().expect("a member is missing");

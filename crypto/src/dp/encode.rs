@@ -212,12 +212,12 @@ pub fn ddg_rho(sensitivity: f64, padded: f64, local_sigma: f64, shares: u32) -> 
 /// assert_eq!(values, [0.5, -1.0, 0.25]);
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rotation {
+pub struct HadamardRotation {
     seed: [u8; 32],
     dim: u64,
 }
 
-impl Rotation {
+impl HadamardRotation {
     /// The rotation of vectors of `dim` values; the seed is public.
     #[must_use]
     pub const fn new(seed: [u8; 32], dim: u64) -> Self {
@@ -329,3 +329,7 @@ where
         half *= 2;
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::HadamardRotation as Rotation;

@@ -8,7 +8,7 @@ pub mod account;
 pub mod encode;
 pub mod sample;
 
-pub use encode::Rotation;
+pub use encode::HadamardRotation;
 pub use sample::{DiscreteGaussian, DiscreteLaplace, PolyaShare, Ratio};
 
 /// Why a noise or an encoding was refused.
@@ -45,3 +45,7 @@ mod statistics;
     reason = "small numbers of tests, and the ring's own wrapping"
 )]
 mod tests;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::HadamardRotation as Rotation;

@@ -14,7 +14,7 @@ use super::account::{
 };
 use super::encode::{SumOfCodes, ddg_rho, scaled_sensitivity, tau};
 use super::statistics::{goodness_of_fit, two_samples, variance};
-use super::{DiscreteGaussian, DiscreteLaplace, DpError, PolyaShare, Ratio, Rotation};
+use super::{DiscreteGaussian, DiscreteLaplace, DpError, HadamardRotation, PolyaShare, Ratio};
 
 const DRAWS: usize = 40_000;
 
@@ -480,7 +480,7 @@ fn tau_and_rho_follow_the_papers_formulas() {
 }
 
 /// H diag(signs) x by its definition.
-fn rotate_slowly(rotation: &Rotation, x: &[i64], signs: &[i64]) -> Vec<i64> {
+fn rotate_slowly(rotation: &HadamardRotation, x: &[i64], signs: &[i64]) -> Vec<i64> {
     (0..rotation.padded())
         .map(|row| {
             let entry = |column: usize| 1 - 2 * i64::from((row & column).count_ones() % 2);
@@ -490,7 +490,7 @@ fn rotate_slowly(rotation: &Rotation, x: &[i64], signs: &[i64]) -> Vec<i64> {
 }
 
 /// The signs of a rotation, read off the decoding of unit vectors of the first row.
-fn signs(rotation: &Rotation) -> Vec<i64> {
+fn signs(rotation: &HadamardRotation) -> Vec<i64> {
     let mut unit = vec![0i64; rotation.padded()];
     unit[0] = 1;
     rotation.decode(&unit).into_iter().map(|sign| i64::try_from(sign).unwrap()).collect()
@@ -499,7 +499,7 @@ fn signs(rotation: &Rotation) -> Vec<i64> {
 #[test]
 fn whole_numbers_are_rotated_and_decoded_exactly() {
     for (dim, padded) in [(1u64, 1usize), (2, 2), (3, 4), (64, 64), (65, 128), (100, 128)] {
-        let rotation = Rotation::new([dim as u8; 32], dim);
+        let rotation = HadamardRotation::new([dim as u8; 32], dim);
         assert_eq!(rotation.padded(), padded);
         assert_eq!(rotation.decode_scale_log2(3), padded.ilog2() as i32 + 3);
         let x: Vec<i64> = (0..dim as i64).map(|j| (j * 7919) % 1001 - 500).collect();
@@ -515,21 +515,21 @@ fn whole_numbers_are_rotated_and_decoded_exactly() {
 #[test]
 fn signs_are_balanced_and_follow_the_seed() {
     // More than one block of the keystream.
-    let first = signs(&Rotation::new([1; 32], 10_000));
+    let first = signs(&HadamardRotation::new([1; 32], 10_000));
     assert!(first.iter().all(|sign| sign.abs() == 1));
     assert!(first.iter().sum::<i64>().abs() < 500);
-    assert_eq!(first, signs(&Rotation::new([1; 32], 10_000)));
-    assert_eq!(&first[..5000], signs(&Rotation::new([1; 32], 5000)));
-    assert_ne!(first, signs(&Rotation::new([2; 32], 10_000)));
+    assert_eq!(first, signs(&HadamardRotation::new([1; 32], 10_000)));
+    assert_eq!(&first[..5000], signs(&HadamardRotation::new([1; 32], 5000)));
+    assert_ne!(first, signs(&HadamardRotation::new([2; 32], 10_000)));
     assert_ne!(first[..4096], first[4096..8192]);
-    assert_eq!(signs(&Rotation::new([9; 32], 10)), GOLDEN_SIGNS);
+    assert_eq!(signs(&HadamardRotation::new([9; 32], 10)), GOLDEN_SIGNS);
 }
 
 const GOLDEN_SIGNS: [i64; 10] = [1, -1, 1, 1, -1, -1, -1, -1, -1, -1];
 
 #[test]
 fn rounding_is_half_to_even() {
-    let rotation = Rotation::new([3; 32], 1);
+    let rotation = HadamardRotation::new([3; 32], 1);
     let sign = signs(&rotation)[0];
     for (x, rounded) in [(0.5, 0), (1.5, 2), (2.5, 2), (-0.5, 0), (-1.5, -2), (0.499, 0)] {
         assert_eq!(rotation.encode(&[x], 0), [sign * rounded], "{x}");
@@ -540,7 +540,7 @@ fn rounding_is_half_to_even() {
 
 #[test]
 fn what_cannot_be_encoded_gives_an_empty_code() {
-    let rotation = Rotation::new([4; 32], 3);
+    let rotation = HadamardRotation::new([4; 32], 3);
     assert_eq!(rotation.encode(&[1.0, 2.0, 3.0], 0).len(), 4);
     assert!(rotation.encode(&[1.0, 2.0], 0).is_empty());
     assert!(rotation.encode(&[1.0, 2.0, 3.0, 4.0], 0).is_empty());
@@ -551,7 +551,7 @@ fn what_cannot_be_encoded_gives_an_empty_code() {
     assert!(rotation.decode(&[1, 2, 3]).is_empty());
     assert_eq!(rotation.decode(&[i64::MIN; 4])[0].unsigned_abs(), 1 << 65);
     // No memory is taken for a dimension that nothing has.
-    let huge = Rotation::new([4; 32], u64::MAX);
+    let huge = HadamardRotation::new([4; 32], u64::MAX);
     assert!(huge.encode(&[1.0], 0).is_empty());
     assert!(huge.decode(&[1]).is_empty());
 }
@@ -561,7 +561,7 @@ fn what_cannot_be_encoded_gives_an_empty_code() {
 fn a_noised_sum_decodes_within_its_noise() {
     let sum = SumOfCodes { dim: 1000, party_norm: 2.0, parties: 5, ..sum_of_codes() };
     let shift = sum.largest_shift().unwrap();
-    let rotation = Rotation::new([5; 32], sum.dim);
+    let rotation = HadamardRotation::new([5; 32], sum.dim);
     let noise = sum.local_noise(shift).unwrap();
     let mut rng = rng(6);
     let mut total = vec![0u32; rotation.padded()];
@@ -591,7 +591,7 @@ proptest! {
         seed: [u8; 32],
         shift in 0i32..30,
     ) {
-        let rotation = Rotation::new(seed, x.len() as u64);
+        let rotation = HadamardRotation::new(seed, x.len() as u64);
         let unit = 2f64.powi(rotation.decode_scale_log2(shift));
         let decoded = rotation.decode(&rotation.encode(&x, shift));
         prop_assert_eq!(decoded.len(), x.len());
@@ -609,7 +609,7 @@ proptest! {
         seed: [u8; 32],
         shift in -3i32..20,
     ) {
-        let rotation = Rotation::new(seed, x.len() as u64);
+        let rotation = HadamardRotation::new(seed, x.len() as u64);
         let norm = step[..x.len()].iter().map(|v| v * v).sum::<f64>().sqrt().max(1e-9);
         let moved: Vec<f64> = x.iter().zip(&step).map(|(x, v)| x + v / norm).collect();
         let (a, b) = (rotation.encode(&x, shift), rotation.encode(&moved, shift));

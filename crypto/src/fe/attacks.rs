@@ -9,8 +9,10 @@
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 
-use super::mife::{Ciphertext, FunctionKey, Master, PartyKey, decrypt_vartime, solve_vartime};
-use crate::conformance::{Fixture, all_messages, context, open, plain_sum, plaintexts};
+use super::mife::{
+    MifeCiphertext, MifeFunctionKey, MifeMaster, PartyKey, decrypt_vartime, solve_vartime,
+};
+use crate::conformance::{SchemeFixture, all_messages, context, open, plain_sum, plaintexts};
 use crate::schemes;
 use crate::sum::{Family, PadSuite, Ring, SumContext, SumScheme, SumShape};
 
@@ -18,34 +20,34 @@ const BOUND: i64 = 1 << 20;
 /// Updates of four parties, two coordinates each.
 const UPDATES: [[i64; 2]; 4] = [[120, -7], [-3, 45], [88, 88], [-500, 12]];
 
-struct Published {
+struct PublishedSum {
     rng: ChaCha20Rng,
-    master: Master,
+    master: MifeMaster,
     parties: Vec<PartyKey>,
 }
 
-impl Published {
+impl PublishedSum {
     fn new() -> Self {
         let mut rng = ChaCha20Rng::seed_from_u64(1);
-        let master = Master::setup(&mut rng, UPDATES.len(), 3);
+        let master = MifeMaster::setup(&mut rng, UPDATES.len(), 3);
         let parties = (0..UPDATES.len()).map(|i| master.party_key(i).unwrap()).collect();
         Self { rng, master, parties }
     }
 
     /// Every party's ciphertext of coordinate `j`, each time with fresh randomness.
-    fn round(&mut self, j: usize) -> Vec<Ciphertext> {
+    fn round(&mut self, j: usize) -> Vec<MifeCiphertext> {
         let rng = &mut self.rng;
         self.parties.iter().zip(UPDATES).map(|(key, update)| key.encrypt(rng, update[j])).collect()
     }
 
-    fn key(&self, y: [u8; 4]) -> FunctionKey {
+    fn key(&self, y: [u8; 4]) -> MifeFunctionKey {
         self.master.function_key(&y).unwrap()
     }
 }
 
 #[test]
 fn published_scheme_opens_sums_and_filters_as_described() {
-    let mut lab = Published::new();
+    let mut lab = PublishedSum::new();
     let ciphertexts = lab.round(0);
     let opened = |y| decrypt_vartime(&lab.key(y), &ciphertexts, BOUND);
     assert_eq!(opened([1, 1, 1, 1]), Some(120 - 3 + 88 - 500));
@@ -57,13 +59,13 @@ fn published_scheme_opens_sums_and_filters_as_described() {
 
 #[test]
 fn strip_succeeds_on_the_published_scheme() {
-    let mut lab = Published::new();
+    let mut lab = PublishedSum::new();
     let key = lab.key([1, 1, 1, 1]);
     let (first, second) = (lab.round(0), lab.round(1));
     for (i, update) in UPDATES.iter().enumerate() {
         // y_i = 1: the key's d_i is W_i itself, and what is left is [x + u_i].
         let [w0, w1] = key.d[i];
-        let strip = |c: Ciphertext| c.c - w0 * c.t[0] - w1 * c.t[1];
+        let strip = |c: MifeCiphertext| c.c - w0 * c.t[0] - w1 * c.t[1];
         let difference = solve_vartime(strip(first[i]) - strip(second[i]), BOUND);
         assert_eq!(difference, Some(update[0] - update[1]), "one known coordinate gives all");
     }
@@ -71,7 +73,7 @@ fn strip_succeeds_on_the_published_scheme() {
 
 #[test]
 fn drop_out_succeeds_on_the_published_scheme() {
-    let mut lab = Published::new();
+    let mut lab = PublishedSum::new();
     let (all, part) = (lab.key([1, 1, 1, 1]), lab.key([1, 1, 1, 0]));
     for j in [0, 1] {
         // Any round will do: neither key knows which one it was made for.
@@ -84,7 +86,7 @@ fn drop_out_succeeds_on_the_published_scheme() {
 
 #[test]
 fn retry_succeeds_on_the_published_scheme() {
-    let mut lab = Published::new();
+    let mut lab = PublishedSum::new();
     let attempt = lab.round(0);
     let whole = decrypt_vartime(&lab.key([1, 1, 1, 1]), &attempt, BOUND).unwrap();
     // The aggregator says that it lost everything: the parties encrypt the same plaintexts again.
@@ -94,17 +96,17 @@ fn retry_succeeds_on_the_published_scheme() {
 }
 
 /// A sum of four parties under one label: ciphertexts, the key for all, and what they hide.
-struct Served {
+struct ServedSum {
     scheme: &'static dyn SumScheme,
     context: SumContext,
-    fixture: Fixture,
+    fixture: SchemeFixture,
     plains: Vec<Vec<u8>>,
 }
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
 const PART: [usize; 3] = [0, 1, 2];
 
-impl Served {
+impl ServedSum {
     /// `label` and `seed` of keys and nonces are public knowledge of the attack; the plaintexts are
     /// the same in each.
     fn each(label: u8) -> impl Iterator<Item = Self> {
@@ -112,7 +114,7 @@ impl Served {
             |scheme: &&&dyn SumScheme| scheme.info().family == Family::FunctionalEncryption;
         schemes::all().iter().filter(functional).map(move |scheme| {
             let shape = SumShape { ring: Ring::Z32, dim: 8, parties: 4, authorities: 1, bits: 32 };
-            let mut fixture = Fixture::new(&shape, 9);
+            let mut fixture = SchemeFixture::new(&shape, 9);
             // A new submission has a new nonce; the long-term keys stay.
             fixture.nonces.iter_mut().for_each(|nonce| nonce.0[0] ^= label);
             Self {
@@ -149,7 +151,7 @@ impl Served {
 
 #[test]
 fn the_attack_harness_opens_what_is_legal() {
-    for run in Served::each(1) {
+    for run in ServedSum::each(1) {
         let messages = run.messages(&ALL);
         assert!(run.reveals(&messages[0], &messages[1][0], &ALL));
     }
@@ -157,7 +159,7 @@ fn the_attack_harness_opens_what_is_legal() {
 
 #[test]
 fn strip_fails_on_served_schemes() {
-    for run in Served::each(1) {
+    for run in ServedSum::each(1) {
         let messages = run.messages(&ALL);
         for i in ALL {
             let alone = &messages[0][i..=i];
@@ -171,7 +173,7 @@ fn strip_fails_on_served_schemes() {
 /// whose difference is not zero either.
 #[test]
 fn coordinates_do_not_share_a_pad() {
-    for mut run in Served::each(1) {
+    for mut run in ServedSum::each(1) {
         run.plains.iter_mut().for_each(|plain| plain.fill(0));
         let ciphertext = &run.messages(&ALL)[0][0];
         let each: Vec<_> = ciphertext.chunks(ciphertext.len() / 8).collect();
@@ -183,7 +185,7 @@ fn coordinates_do_not_share_a_pad() {
 
 #[test]
 fn drop_out_and_retry_fail_on_served_schemes() {
-    for (first, second) in Served::each(1).zip(Served::each(2)) {
+    for (first, second) in ServedSum::each(1).zip(ServedSum::each(2)) {
         let name = first.scheme.info().name;
         let (all, retried) = (first.messages(&ALL), second.messages(&ALL));
         let part_key = &second.messages(&PART)[1][0];

@@ -29,7 +29,7 @@ const ROWS: usize = 6;
 const SCORE_ONE: i64 = 64;
 
 /// What the parties hold for one batch.
-struct Data {
+struct BatchData {
     /// By party, then feature, then row.
     features: Vec<Vec<Vec<i64>>>,
     /// By party, then feature.
@@ -38,7 +38,7 @@ struct Data {
     labels: Vec<i64>,
 }
 
-impl Data {
+impl BatchData {
     fn new(rng: &mut ChaCha20Rng) -> Self {
         let mut small = |bound: i64| i64::from(rng.next_u32()).rem_euclid(2 * bound + 1) - bound;
         let features = (0..PARTIES)
@@ -62,32 +62,32 @@ impl Data {
 }
 
 /// The published construction: one authority with one master secret of each scheme.
-struct Published {
+struct PublishedVertical {
     rng: ChaCha20Rng,
-    feature_dimension: mife::Master,
+    feature_dimension: mife::MifeMaster,
     slots: Vec<mife::PartyKey>,
-    sample_dimension: sife::Master,
-    public: sife::PublicKey,
+    sample_dimension: sife::SifeMaster,
+    public: sife::SifePublicKey,
 }
 
 /// What one batch puts into the aggregator's hands.
-struct Seen {
+struct AggregatorSight {
     /// u, opened on the feature dimension.
     residuals: Vec<i64>,
     /// The key that it asked for on the sample dimension.
-    key: sife::FunctionKey,
+    key: sife::SifeFunctionKey,
     /// By party, then feature.
-    ciphertexts: Vec<Vec<sife::Ciphertext>>,
+    ciphertexts: Vec<Vec<sife::SifeCiphertext>>,
     /// By party, then feature: opened.
     gradients: Vec<Vec<Option<i64>>>,
 }
 
-impl Published {
+impl PublishedVertical {
     fn new(seed: u64) -> Self {
         let mut rng = ChaCha20Rng::seed_from_u64(seed);
-        let feature_dimension = mife::Master::setup(&mut rng, PARTIES, 2);
+        let feature_dimension = mife::MifeMaster::setup(&mut rng, PARTIES, 2);
         let slots = (0..PARTIES).map(|i| feature_dimension.party_key(i).unwrap()).collect();
-        let sample_dimension = sife::Master::setup(&mut rng, ROWS);
+        let sample_dimension = sife::SifeMaster::setup(&mut rng, ROWS);
         let public = sample_dimension.public_key();
         Self { rng, feature_dimension, slots, sample_dimension, public }
     }
@@ -97,7 +97,7 @@ impl Published {
     ///
     /// `times` is 1 for linear regression, where u = z - y. For logistic regression by Taylor's
     /// series u = z / 4 - y / 2, so that 4 u = z - 2 y.
-    fn batch(&mut self, data: &Data, times: i64) -> Seen {
+    fn batch(&mut self, data: &BatchData, times: i64) -> AggregatorSight {
         let rng = &mut self.rng;
         let all = self.feature_dimension.function_key(&[1; PARTIES]).unwrap();
         let residuals: Vec<i64> = (0..ROWS)
@@ -120,16 +120,16 @@ impl Published {
             own.iter().map(|one| sife::decrypt_vartime(&key, one, BOUND)).collect()
         };
         let gradients = ciphertexts.iter().map(open).collect();
-        Seen { residuals, key, ciphertexts, gradients }
+        AggregatorSight { residuals, key, ciphertexts, gradients }
     }
 }
 
 /// The construction is the paper's: residuals and gradients are those of plain arithmetic.
 #[test]
 fn published_batch_opens_residuals_and_gradients() {
-    let mut lab = Published::new(1);
+    let mut lab = PublishedVertical::new(1);
     for times in [1, 2] {
-        let data = Data::new(&mut lab.rng);
+        let data = BatchData::new(&mut lab.rng);
         let seen = lab.batch(&data, times);
         let plain: Vec<i64> = (0..ROWS).map(|row| data.residual(row, times)).collect();
         assert_eq!(seen.residuals, plain);
@@ -185,15 +185,15 @@ fn solve<T: Coefficient>(mut equations: Vec<Vec<T>>) -> Option<(Vec<T>, Vec<T>)>
 /// feature of every party and batch, those of batches to come included.
 #[test]
 fn collapse_succeeds_on_the_published_scheme() {
-    let mut lab = Published::new(2);
-    let batches: Vec<(Data, Seen)> = (0..=ROWS)
+    let mut lab = PublishedVertical::new(2);
+    let batches: Vec<(BatchData, AggregatorSight)> = (0..=ROWS)
         .map(|_| {
-            let data = Data::new(&mut lab.rng);
+            let data = BatchData::new(&mut lab.rng);
             let seen = lab.batch(&data, 1);
             (data, seen)
         })
         .collect();
-    let equation = |(_, seen): &(Data, Seen)| -> Vec<Scalar> {
+    let equation = |(_, seen): &(BatchData, AggregatorSight)| -> Vec<Scalar> {
         let of = |u: &i64| sife::signed(*u);
         seen.residuals.iter().map(of).chain([seen.key.sk]).collect()
     };
@@ -321,9 +321,9 @@ fn collapse_fails_on_fresh_labels() {
 /// the aggregator is given the labels in clear).
 #[test]
 fn labels_are_read_off_the_published_residuals() {
-    let mut lab = Published::new(4);
+    let mut lab = PublishedVertical::new(4);
     for round in 0..8 {
-        let mut data = Data::new(&mut lab.rng);
+        let mut data = BatchData::new(&mut lab.rng);
         if round == 0 {
             data.weights.iter_mut().flatten().for_each(|weight| *weight = 0);
             let linear = lab.batch(&data, 1);

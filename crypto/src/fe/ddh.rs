@@ -201,11 +201,11 @@ impl SumScheme for DdhMcfe {
             add_keys(sum.expose_mut(), client_key(context, keyed).expose());
         }
         if step == KEY {
-            return Ok(Box::new(Authority { key: sum }));
+            return Ok(Box::new(DdhAuthority { key: sum }));
         }
         let half = Scalar::from(2u8).invert();
         sum.expose_mut().iter_mut().for_each(|s| *s *= half);
-        Ok(Box::new(Party {
+        Ok(Box::new(DdhParty {
             context: context.clone(),
             half_key: sum,
             halves: Vec::with_capacity(BATCH),
@@ -231,13 +231,13 @@ impl SumScheme for DdhMcfe {
 }
 
 /// A party: half of every ciphertext is computed, and doubled while it is encoded.
-struct Party {
+struct DdhParty {
     context: SumContext,
     half_key: Secret<[Scalar; 2]>,
     halves: Vec<RistrettoPoint>,
 }
 
-impl Party {
+impl DdhParty {
     fn flush(&mut self, out: &mut impl Iterator<Item = impl AsMut<[u8]>>) {
         for point in RistrettoPoint::double_and_compress_batch(&self.halves) {
             if let Some(mut place) = out.next() {
@@ -248,7 +248,7 @@ impl Party {
     }
 }
 
-impl Contributor for Party {
+impl Contributor for DdhParty {
     fn write(
         &mut self,
         range: Range<u64>,
@@ -280,11 +280,11 @@ impl Contributor for Party {
 }
 
 /// An authority: its functional key does not depend on coordinates.
-struct Authority {
+struct DdhAuthority {
     key: Secret<[Scalar; 2]>,
 }
 
-impl Contributor for Authority {
+impl Contributor for DdhAuthority {
     fn write(&mut self, _: Range<u64>, plain: &[u8], out: &mut [u8]) -> Result<(), SchemeError> {
         check_len(plain, 0, 1)?;
         check_len(out, 1, KEY_BYTES)?;
@@ -393,7 +393,7 @@ impl Opener for DdhOpener {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::conformance::{self, Fixture, all_messages, open, plain_sum};
+    use crate::conformance::{self, SchemeFixture, all_messages, open, plain_sum};
     use crate::fixed::to_ring;
     use crate::sum::PadSuite;
 
@@ -438,7 +438,7 @@ mod tests {
     #[test]
     fn sums_over_the_bound_are_out_of_range() {
         let context = conformance::context(SHAPE, PadSuite::Aes256Ctr, 1);
-        let fixture = Fixture::new(&SHAPE, 7);
+        let fixture = SchemeFixture::new(&SHAPE, 7);
         let top = i64::from(i16::MAX);
         let plains = plains([[top; 2]; 3]);
         let members = [0, 1, 2];

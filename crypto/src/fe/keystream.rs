@@ -16,9 +16,9 @@ pub const BLOCK_BYTES: usize = 8192;
 /// j * word length.
 ///
 /// The key is used for one keystream only, so the initial counter block is zero.
-pub struct Keystream(Cipher);
+pub struct Keystream(StreamCipherState);
 
-enum Cipher {
+enum StreamCipherState {
     Aes(Box<Ctr64BE<Aes256>>),
     ChaCha(Box<ChaCha20>),
 }
@@ -29,10 +29,10 @@ impl Keystream {
     pub fn new(suite: PadSuite, key: &[u8; 32]) -> Self {
         Self(match suite {
             PadSuite::Aes256Ctr => {
-                Cipher::Aes(Box::new(Ctr64BE::new(key.into(), &[0u8; 16].into())))
+                StreamCipherState::Aes(Box::new(Ctr64BE::new(key.into(), &[0u8; 16].into())))
             }
             PadSuite::ChaCha20 => {
-                Cipher::ChaCha(Box::new(ChaCha20::new(key.into(), &[0u8; 12].into())))
+                StreamCipherState::ChaCha(Box::new(ChaCha20::new(key.into(), &[0u8; 12].into())))
             }
         })
     }
@@ -43,8 +43,8 @@ impl Keystream {
     /// When the position is past the generator's period (2^38 bytes for ChaCha20).
     pub fn seek(&mut self, position: u64) -> Result<(), StreamCipherError> {
         match &mut self.0 {
-            Cipher::Aes(cipher) => cipher.try_seek(position),
-            Cipher::ChaCha(cipher) => cipher.try_seek(position),
+            StreamCipherState::Aes(cipher) => cipher.try_seek(position),
+            StreamCipherState::ChaCha(cipher) => cipher.try_seek(position),
         }
     }
 
@@ -54,22 +54,22 @@ impl Keystream {
     /// When the generator's period ends within `out`.
     pub fn write(&mut self, out: &mut [u8]) -> Result<(), StreamCipherError> {
         match &mut self.0 {
-            Cipher::Aes(cipher) => cipher.try_write_keystream(out),
-            Cipher::ChaCha(cipher) => cipher.try_write_keystream(out),
+            StreamCipherState::Aes(cipher) => cipher.try_write_keystream(out),
+            StreamCipherState::ChaCha(cipher) => cipher.try_write_keystream(out),
         }
     }
 }
 
 /// A reusable block for keystream, zeroized on drop.
-pub struct Scratch(Secret<Vec<u8>>);
+pub struct KeystreamBlock(Secret<Vec<u8>>);
 
-impl Default for Scratch {
+impl Default for KeystreamBlock {
     fn default() -> Self {
         Self(Secret::new(vec![0; BLOCK_BYTES]))
     }
 }
 
-impl Scratch {
+impl KeystreamBlock {
     /// Adds the pads of all `streams` from byte `position` on to the words of `out`.
     ///
     /// # Errors
@@ -84,10 +84,10 @@ impl Scratch {
         self.apply(add, streams, ring, position, out)
     }
 
-    /// Subtracts the pads of all `streams`, as [`Scratch::add_pads`].
+    /// Subtracts the pads of all `streams`, as [`KeystreamBlock::add_pads`].
     ///
     /// # Errors
-    /// As [`Scratch::add_pads`].
+    /// As [`KeystreamBlock::add_pads`].
     pub fn sub_pads(
         &mut self,
         streams: &mut [Keystream],
@@ -155,3 +155,7 @@ pub fn sub(ring: Ring, sum: &mut [u8], words: &[u8]) {
         }
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::KeystreamBlock as Scratch;

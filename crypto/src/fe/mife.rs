@@ -44,19 +44,19 @@ pub static INFO: SchemeInfo = SchemeInfo {
 };
 
 /// The authority's master secret for `n` parties.
-pub struct Master {
+pub struct MifeMaster {
     alpha: Secret<Scalar>,
-    slots: Secret<Vec<Slot>>,
+    slots: Secret<Vec<MifeSlot>>,
     threshold: usize,
 }
 
 #[derive(Clone, Copy, Default)]
-struct Slot {
+struct MifeSlot {
     w: [Scalar; 2],
     u: Scalar,
 }
 
-impl Zeroize for Slot {
+impl Zeroize for MifeSlot {
     fn zeroize(&mut self) {
         self.w.zeroize();
         self.u.zeroize();
@@ -72,7 +72,7 @@ pub struct PartyKey {
 
 /// One encrypted value.
 #[derive(Clone, Copy, Debug)]
-pub struct Ciphertext {
+pub struct MifeCiphertext {
     /// \[a r\].
     pub t: [RistrettoPoint; 2],
     /// \[x + u + W a r\].
@@ -81,7 +81,7 @@ pub struct Ciphertext {
 
 /// A functional key, as the aggregator receives it.
 #[derive(Clone, Debug)]
-pub struct FunctionKey {
+pub struct MifeFunctionKey {
     /// y, the weights times the number of contributors.
     pub y: Vec<u8>,
     /// y_i W_i for each party.
@@ -104,14 +104,14 @@ pub enum Filtered {
     TooFew,
 }
 
-impl Master {
+impl MifeMaster {
     /// Draws the secrets of `n` parties; keys need at least `threshold` contributors.
     pub fn setup<R: CryptoRng + ?Sized>(rng: &mut R, n: usize, threshold: usize) -> Self {
         let alpha = Secret::new(Scalar::random(rng));
         let mut slots = Secret::new(Vec::with_capacity(n));
         for _ in 0..n {
             let [w0, w1, u] = [(); 3].map(|()| Scalar::random(rng));
-            slots.expose_mut().push(Slot { w: [w0, w1], u });
+            slots.expose_mut().push(MifeSlot { w: [w0, w1], u });
         }
         Self { alpha, slots, threshold }
     }
@@ -130,7 +130,7 @@ impl Master {
     ///
     /// # Errors
     /// [`Filtered`].
-    pub fn function_key(&self, y: &[u8]) -> Result<FunctionKey, Filtered> {
+    pub fn function_key(&self, y: &[u8]) -> Result<MifeFunctionKey, Filtered> {
         let slots = self.slots.expose();
         if y.len() != slots.len() {
             return Err(Filtered::Length);
@@ -142,7 +142,7 @@ impl Master {
             return Err(Filtered::TooFew);
         }
         let weighted = || slots.iter().zip(y).map(|(slot, y)| (slot, Scalar::from(*y)));
-        Ok(FunctionKey {
+        Ok(MifeFunctionKey {
             y: y.to_vec(),
             d: weighted().map(|(slot, y)| slot.w.map(|w| w * y)).collect(),
             z: weighted().map(|(slot, y)| slot.u * y).sum(),
@@ -152,10 +152,10 @@ impl Master {
 
 impl PartyKey {
     /// Encrypts one value.
-    pub fn encrypt<R: CryptoRng + ?Sized>(&self, rng: &mut R, x: i64) -> Ciphertext {
+    pub fn encrypt<R: CryptoRng + ?Sized>(&self, rng: &mut R, x: i64) -> MifeCiphertext {
         let r = Secret::new(Scalar::random(rng));
         let message = signed(x) + self.u.expose();
-        Ciphertext { t: self.a.map(|a| r.expose() * a), c: message * G + r.expose() * self.wa }
+        MifeCiphertext { t: self.a.map(|a| r.expose() * a), c: message * G + r.expose() * self.wa }
     }
 }
 
@@ -171,7 +171,11 @@ fn signed(x: i64) -> Scalar {
 /// # Security
 /// Variable time.
 #[must_use]
-pub fn decrypt_vartime(key: &FunctionKey, ciphertexts: &[Ciphertext], bound: i64) -> Option<i64> {
+pub fn decrypt_vartime(
+    key: &MifeFunctionKey,
+    ciphertexts: &[MifeCiphertext],
+    bound: i64,
+) -> Option<i64> {
     let masked: RistrettoPoint = ciphertexts
         .iter()
         .zip(key.y.iter().zip(&key.d))
@@ -189,3 +193,9 @@ pub fn solve_vartime(point: RistrettoPoint, bound: i64) -> Option<i64> {
     let found = dlog::table().solve_vartime(&[point], bound).into_iter().flatten().next()?;
     (found.abs() <= bound).then_some(found)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    MifeCiphertext as Ciphertext, MifeFunctionKey as FunctionKey, MifeMaster as Master,
+};

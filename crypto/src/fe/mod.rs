@@ -8,7 +8,7 @@ use sha2::Sha256;
 use zeroize::Zeroize;
 
 use crate::secret::Secret;
-use crate::sum::{KeyedNonce, Role, SchemeError, Step, SumContext, SumShape};
+use crate::sum::{ContributorRole, KeyedNonce, SchemeError, Step, SumContext, SumShape};
 
 pub mod ddh;
 pub mod keystream;
@@ -36,8 +36,10 @@ pub const SUBMIT: usize = 0;
 pub const KEY: usize = 1;
 
 /// The steps of every scheme of this family.
-pub const STEPS: &[Step] =
-    &[Step { name: "submit", by: Role::Party }, Step { name: "key", by: Role::Authority }];
+pub const STEPS: &[Step] = &[
+    Step { name: "submit", by: ContributorRole::Party },
+    Step { name: "key", by: ContributorRole::Authority },
+];
 
 /// What every scheme of this family asks of a shape.
 ///

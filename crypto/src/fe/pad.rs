@@ -19,7 +19,7 @@
 
 use core::ops::Range;
 
-use super::keystream::{Keystream, Scratch, add, sub};
+use super::keystream::{Keystream, KeystreamBlock, add, sub};
 use super::{KEY, STEPS, SUBMIT, check_keys, check_len, check_members, check_shape, count, derive};
 use crate::sum::{
     Contributor, EncodedLen, Family, Opener, SchemeError, SchemeInfo, StepInput, SumContext,
@@ -81,7 +81,7 @@ impl SumScheme for Pad {
             shape: context.shape,
             plaintext: step == SUBMIT,
             streams,
-            scratch: Scratch::default(),
+            scratch: KeystreamBlock::default(),
         }))
     }
 
@@ -107,7 +107,7 @@ struct PadWriter {
     shape: SumShape,
     plaintext: bool,
     streams: Vec<Keystream>,
-    scratch: Scratch,
+    scratch: KeystreamBlock,
 }
 
 impl Contributor for PadWriter {

@@ -36,7 +36,7 @@ use hkdf::Hkdf;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
-use super::keystream::{BLOCK_BYTES, Keystream, Scratch, sub};
+use super::keystream::{BLOCK_BYTES, Keystream, KeystreamBlock, sub};
 use crate::keys::SharedKey;
 use crate::secret::Secret;
 use crate::sum::{KeyedNonce, Label, PadSuite, Ring, SchemeError};
@@ -156,7 +156,7 @@ impl ProductContext {
             return Err(SchemeError::Keys { expected: 1, got: 0 });
         }
         let mut streams: Vec<Keystream> = keys.iter().map(|keyed| self.pad(keyed)).collect();
-        Scratch::default().add_pads(&mut streams, Ring::Z64, 0, words).map_err(|_| {
+        KeystreamBlock::default().add_pads(&mut streams, Ring::Z64, 0, words).map_err(|_| {
             // Half-padded words must not leave.
             words.fill(0);
             LONG
@@ -170,7 +170,7 @@ impl ProductContext {
     pub fn cover(&self, keyed: &KeyedNonce<'_>, words: &mut [u8]) -> Result<(), SchemeError> {
         check(words.len() % WORD, 0)?;
         let mut stream = [self.cover_of(keyed)];
-        Scratch::default().add_pads(&mut stream, Ring::Z64, 0, words).map_err(|_| {
+        KeystreamBlock::default().add_pads(&mut stream, Ring::Z64, 0, words).map_err(|_| {
             words.fill(0);
             LONG
         })
@@ -213,7 +213,9 @@ impl ProductContext {
         }
         let mut key = Zeroizing::new(vec![0u8; scores.saturating_mul(WORD)]);
         let mut streams: Vec<Keystream> = members.iter().map(|keyed| self.pad(keyed)).collect();
-        Scratch::default().add_pads(&mut streams, Ring::Z64, 0, &mut key).map_err(|_| LONG)?;
+        KeystreamBlock::default()
+            .add_pads(&mut streams, Ring::Z64, 0, &mut key)
+            .map_err(|_| LONG)?;
         Ok(Zeroizing::new(words(&key).collect()))
     }
 
@@ -435,7 +437,7 @@ mod tests {
     use super::*;
     use crate::sum::Nonce;
 
-    struct Batch {
+    struct ProductBatch {
         context: ProductContext,
         shapes: Vec<ProductShape>,
         /// By party, then authority.
@@ -455,7 +457,7 @@ mod tests {
         columns: &[usize],
         outputs: usize,
         authorities: usize,
-    ) -> Batch {
+    ) -> ProductBatch {
         let mut rng = ChaCha20Rng::seed_from_u64(seed);
         let mut key = || {
             let mut bytes = [0; 32];
@@ -486,7 +488,7 @@ mod tests {
                 words
             })
             .collect();
-        Batch { context, shapes, keys, nonces, plain, sealed }
+        ProductBatch { context, shapes, keys, nonces, plain, sealed }
     }
 
     proptest! {

@@ -44,15 +44,15 @@ pub const fn sample_dimension_bytes(rows: usize, features: usize) -> usize {
 }
 
 /// The authority's master secret for vectors of s entries.
-pub struct Master(Secret<Vec<Scalar>>);
+pub struct SifeMaster(Secret<Vec<Scalar>>);
 
 /// What encrypts: \[m_i\] for each entry.
 #[derive(Clone, Debug)]
-pub struct PublicKey(Vec<RistrettoPoint>);
+pub struct SifePublicKey(Vec<RistrettoPoint>);
 
 /// An encrypted vector.
 #[derive(Clone, Debug)]
-pub struct Ciphertext {
+pub struct SifeCiphertext {
     /// \[r\].
     pub t: RistrettoPoint,
     /// \[x_i + r m_i\] for each entry.
@@ -61,7 +61,7 @@ pub struct Ciphertext {
 
 /// A functional key, as the aggregator receives it.
 #[derive(Clone, Debug)]
-pub struct FunctionKey {
+pub struct SifeFunctionKey {
     /// u.
     pub u: Vec<i64>,
     /// sum_i u_i m_i.
@@ -82,7 +82,7 @@ const fn check(got: usize, expected: usize) -> Result<(), WrongLength> {
     if got == expected { Ok(()) } else { Err(WrongLength { expected, got }) }
 }
 
-impl Master {
+impl SifeMaster {
     /// Draws the secrets for vectors of `entries` entries.
     pub fn setup<R: CryptoRng + ?Sized>(rng: &mut R, entries: usize) -> Self {
         let mut secrets = Secret::new(Vec::with_capacity(entries));
@@ -94,8 +94,8 @@ impl Master {
 
     /// The public key.
     #[must_use]
-    pub fn public_key(&self) -> PublicKey {
-        PublicKey(self.0.expose().iter().map(|m| m * G).collect())
+    pub fn public_key(&self) -> SifePublicKey {
+        SifePublicKey(self.0.expose().iter().map(|m| m * G).collect())
     }
 
     /// The functional key for `u`. FedV's filter asks for enough non-zero entries; it counts neither
@@ -103,15 +103,15 @@ impl Master {
     ///
     /// # Errors
     /// [`WrongLength`].
-    pub fn function_key(&self, u: &[i64]) -> Result<FunctionKey, WrongLength> {
+    pub fn function_key(&self, u: &[i64]) -> Result<SifeFunctionKey, WrongLength> {
         let secrets = self.0.expose();
         check(u.len(), secrets.len())?;
         let sk = secrets.iter().zip(u).map(|(m, u)| m * signed(*u)).sum();
-        Ok(FunctionKey { u: u.to_vec(), sk })
+        Ok(SifeFunctionKey { u: u.to_vec(), sk })
     }
 }
 
-impl PublicKey {
+impl SifePublicKey {
     /// Encrypts one vector.
     ///
     /// # Errors
@@ -120,11 +120,11 @@ impl PublicKey {
         &self,
         rng: &mut R,
         x: &[i64],
-    ) -> Result<Ciphertext, WrongLength> {
+    ) -> Result<SifeCiphertext, WrongLength> {
         check(x.len(), self.0.len())?;
         let r = Secret::new(Scalar::random(rng));
         let c = self.0.iter().zip(x).map(|(h, x)| signed(*x) * G + r.expose() * h).collect();
-        Ok(Ciphertext { t: r.expose() * G, c })
+        Ok(SifeCiphertext { t: r.expose() * G, c })
     }
 }
 
@@ -139,13 +139,24 @@ pub(super) fn signed(x: i64) -> Scalar {
 /// # Security
 /// Variable time.
 #[must_use]
-pub fn decrypt_vartime(key: &FunctionKey, ciphertext: &Ciphertext, bound: i64) -> Option<i64> {
+pub fn decrypt_vartime(
+    key: &SifeFunctionKey,
+    ciphertext: &SifeCiphertext,
+    bound: i64,
+) -> Option<i64> {
     if key.u.len() != ciphertext.c.len() {
         return None;
     }
     let masked: RistrettoPoint = key.u.iter().zip(&ciphertext.c).map(|(u, c)| signed(*u) * c).sum();
     solve_vartime(masked - key.sk * ciphertext.t, bound)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    SifeCiphertext as Ciphertext, SifeFunctionKey as FunctionKey, SifeMaster as Master,
+    SifePublicKey as PublicKey,
+};
 
 #[cfg(test)]
 mod tests {
@@ -191,12 +202,12 @@ mod tests {
     #[test]
     fn other_lengths_are_refused() {
         let mut rng = ChaCha20Rng::seed_from_u64(1);
-        let master = Master::setup(&mut rng, 3);
+        let master = SifeMaster::setup(&mut rng, 3);
         let wrong = WrongLength { expected: 3, got: 2 };
         assert_eq!(master.function_key(&[1, 2]).err(), Some(wrong));
         assert_eq!(master.public_key().encrypt(&mut rng, &[1, 2]).err(), Some(wrong));
         let ciphertext = master.public_key().encrypt(&mut rng, &[1, 2, 3]).unwrap();
-        let short = Master::setup(&mut rng, 2).function_key(&[1, 2]).unwrap();
+        let short = SifeMaster::setup(&mut rng, 2).function_key(&[1, 2]).unwrap();
         assert_eq!(decrypt_vartime(&short, &ciphertext, 100), None);
     }
 
@@ -205,13 +216,13 @@ mod tests {
     fn sizes_count_points() {
         let mut rng = ChaCha20Rng::seed_from_u64(1);
         let (rows, features) = (5, 3);
-        let public = Master::setup(&mut rng, rows).public_key();
+        let public = SifeMaster::setup(&mut rng, rows).public_key();
         let sample: usize = (0..features)
             .map(|_| 1 + public.encrypt(&mut rng, &vec![1; rows]).unwrap().c.len())
             .sum();
         let encoded = G.compress().as_bytes().len();
         assert_eq!(sample_dimension_bytes(rows, features), sample * encoded);
-        let slot = super::super::mife::Master::setup(&mut rng, 1, 1).party_key(0).unwrap();
+        let slot = super::super::mife::MifeMaster::setup(&mut rng, 1, 1).party_key(0).unwrap();
         let points = slot.encrypt(&mut rng, 1).t.len() + 1;
         assert_eq!(feature_dimension_bytes(rows), rows * points * encoded);
         assert_eq!((feature_dimension_bytes(64), sample_dimension_bytes(64, 30)), (6_144, 62_400));

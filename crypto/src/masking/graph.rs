@@ -3,21 +3,21 @@
 //! Up to [`COMPLETE`] parties deal to everyone. More of them deal to k others each, whom every party draws itself, so that nobody
 //! else chooses its neighbours (Bell et al., CCS 2020, section 4). Two parties have a mask in common where either drew the other.
 
-use crate::threshold::elgamal::proof::Draw;
+use crate::threshold::elgamal::proof::ScalarStream;
 
 /// Most parties that deal to everyone.
 pub(super) const COMPLETE: u32 = 128;
 
 /// How a party shares out its two secrets. It keeps a share of each itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Sharing {
+pub(super) struct SecretSharing {
     /// k, the others that it draws to deal to; `None` where it deals to everyone.
     pub(super) drawn: Option<u32>,
     /// t, the shares that recover a secret.
     pub(super) threshold: u32,
 }
 
-impl Sharing {
+impl SecretSharing {
     /// The sharing among n parties, of whom T answer.
     ///
     /// It tolerates the colluders that a complete graph does, c = 2 T - n - 1. k is the least number, and t the greatest for it,
@@ -51,7 +51,7 @@ impl Sharing {
     }
 
     /// The numbers of those that party `number` deals to, sorted; none where it deals to everyone.
-    pub(super) fn draw(&self, parties: u32, number: u32, draw: &mut Draw) -> Vec<u32> {
+    pub(super) fn draw(&self, parties: u32, number: u32, draw: &mut ScalarStream) -> Vec<u32> {
         let mut others: Vec<u32> = (1..=parties).filter(|other| *other != number).collect();
         let drawn = (self.drawn.unwrap_or(0) as usize).min(others.len());
         // The first steps of a shuffle. Remainders of 128 bits are even but for 2^-118.

@@ -21,24 +21,24 @@ use sha2::Sha256;
 use zeroize::{Zeroize, Zeroizing};
 
 use super::MAX_PARTIES;
-use super::graph::Sharing;
+use super::graph::SecretSharing;
 use crate::keys::Identity;
 use crate::merkle::hash_parts;
 use crate::secret::Secret;
-use crate::sum::{Role, SchemeError, Step};
+use crate::sum::{ContributorRole, SchemeError, Step};
 use crate::threshold::elgamal::proof::{
-    Draw, PROOF_BYTES, Transcript, equal_holds, evaluate_vartime, matches, point, proper_point,
-    prove_equal, scalar, weights,
+    PROOF_BYTES, ScalarStream, Transcript, equal_holds, evaluate_vartime, matches, point,
+    proper_point, prove_equal, scalar, weights,
 };
 use crate::threshold::{AUTHORITY, KeyFault, KeyPost, KeySecret, KeySetup, checked_number};
 
 /// The steps. Authorities only say that the parties are those that they enrolled: to made-up ones a party would give away its
 /// shares.
 pub static KEY_STEPS: &[Step] = &[
-    Step { name: "consent", by: Role::Authority },
-    Step { name: "mask keys", by: Role::Decryptor },
-    Step { name: "shares", by: Role::Decryptor },
-    Step { name: "confirmation or complaint", by: Role::Decryptor },
+    Step { name: "consent", by: ContributorRole::Authority },
+    Step { name: "mask keys", by: ContributorRole::Decryptor },
+    Step { name: "shares", by: ContributorRole::Decryptor },
+    Step { name: "confirmation or complaint", by: ContributorRole::Decryptor },
 ];
 
 const CONSENT: u16 = 0;
@@ -62,7 +62,7 @@ fn refused(fault: KeyFault) -> SchemeError {
 
 /// Which of a party's two secrets a polynomial hides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum SecretKind {
     /// m, behind the masks in common with others.
     Pairwise,
     /// b, behind its own mask.
@@ -80,7 +80,7 @@ struct Dealt<'a> {
 }
 
 impl<'a> Dealt<'a> {
-    const fn len(sharing: &Sharing, count: u32) -> usize {
+    const fn len(sharing: &SecretSharing, count: u32) -> usize {
         let sealed = match sharing.drawn {
             Some(drawn) => drawn as usize * (4 + SEALED_BYTES),
             None => count as usize * SEALED_BYTES,
@@ -89,7 +89,7 @@ impl<'a> Dealt<'a> {
     }
 
     /// What party `from` of `count` posted.
-    fn read(bytes: &'a [u8], sharing: &Sharing, from: u32, count: u32) -> Option<Self> {
+    fn read(bytes: &'a [u8], sharing: &SecretSharing, from: u32, count: u32) -> Option<Self> {
         if bytes.len() != Self::len(sharing, count) {
             return None;
         }
@@ -125,51 +125,51 @@ impl<'a> Dealt<'a> {
 
 /// What a party posted.
 #[derive(Clone, Copy)]
-pub(super) struct Posted<'a> {
+pub(super) struct PostedKeys<'a> {
     keys: &'a [[u8; 32]; 3],
     /// Empty before the second step.
     dealt: Dealt<'a>,
 }
 
-impl Posted<'_> {
+impl PostedKeys<'_> {
     /// M or B.
-    pub(super) fn key(&self, kind: Kind) -> Option<RistrettoPoint> {
+    pub(super) fn key(&self, kind: SecretKind) -> Option<RistrettoPoint> {
         let [_, pairwise, own] = self.keys;
-        point(if kind == Kind::Pairwise { pairwise } else { own })
+        point(if kind == SecretKind::Pairwise { pairwise } else { own })
     }
 
     /// All commitments to a polynomial, that to its secret first.
-    fn polynomial(&self, kind: Kind) -> Option<Vec<RistrettoPoint>> {
+    fn polynomial(&self, kind: SecretKind) -> Option<Vec<RistrettoPoint>> {
         let [pairwise, own] = self.dealt.commitments;
-        let rest = if kind == Kind::Pairwise { pairwise } else { own };
+        let rest = if kind == SecretKind::Pairwise { pairwise } else { own };
         core::iter::once(self.key(kind)).chain(rest.iter().map(point)).collect()
     }
 
     /// Whether this is the share that was committed to for `holder`.
-    pub(super) fn is_share(&self, kind: Kind, holder: u32, share: &Scalar) -> bool {
+    pub(super) fn is_share(&self, kind: SecretKind, holder: u32, share: &Scalar) -> bool {
         let polynomial = self.polynomial(kind);
         polynomial.is_some_and(|points| matches(share, &evaluate_vartime(&points, holder)))
     }
 }
 
 /// What all parties of one sum posted, by number from 1.
-pub(super) struct Group<'a> {
+pub(super) struct MaskingGroup<'a> {
     context: [u8; 32],
     /// T.
     pub(super) threshold: u32,
     /// How each party shares out its secrets.
-    pub(super) sharing: Sharing,
-    posted: Vec<Posted<'a>>,
+    pub(super) sharing: SecretSharing,
+    posted: Vec<PostedKeys<'a>>,
 }
 
-impl<'a> Group<'a> {
+impl<'a> MaskingGroup<'a> {
     fn new(setup: &KeySetup<'_>, posts: &'a [KeyPost]) -> Result<Self, KeyFault> {
         let count = u32::try_from(setup.holders.len()).unwrap_or(u32::MAX);
         if !(2..=MAX_PARTIES).contains(&count) || !(2..=count).contains(&setup.threshold) {
             return Err(fault(AUTHORITY, "no such number of parties or threshold"));
         }
         let (context, threshold) = (setup.context, setup.threshold);
-        let sharing = Sharing::of(count, threshold);
+        let sharing = SecretSharing::of(count, threshold);
         let mut group = Self { context, threshold, sharing, posted: Vec::new() };
         let mut numbers = [0u32; KEY_STEPS.len()];
         let mut known = BTreeSet::new();
@@ -199,7 +199,7 @@ impl<'a> Group<'a> {
                     if !keys.iter().all(|key| known.insert(*key) && proper_point(key).is_some()) {
                         return Err(fault(from, "mask keys that are no points, or not its own"));
                     }
-                    group.posted.push(Posted { keys, dealt: Dealt::default() });
+                    group.posted.push(PostedKeys { keys, dealt: Dealt::default() });
                 }
                 SHARE => {
                     let place = group.posted.get_mut(from.saturating_sub(1) as usize);
@@ -224,13 +224,13 @@ impl<'a> Group<'a> {
         if !(2..=MAX_PARTIES).contains(&count) || !(2..=count).contains(&threshold) {
             return None;
         }
-        let sharing = Sharing::of(count, threshold);
+        let sharing = SecretSharing::of(count, threshold);
         let length = 96 + Dealt::len(&sharing, count);
         let (posts, members) = rest.split_at_checked(length * count as usize)?;
         let posted = (1..).zip(posts.chunks_exact(length)).map(|(from, post)| {
             let (keys, dealt) = post.split_at_checked(96)?;
             let keys = keys.as_chunks().0.as_array()?;
-            Some(Posted { keys, dealt: Dealt::read(dealt, &sharing, from, count)? })
+            Some(PostedKeys { keys, dealt: Dealt::read(dealt, &sharing, from, count)? })
         });
         let posted = posted.collect::<Option<_>>()?;
         let group = Self { context: *context, threshold, sharing, posted };
@@ -245,12 +245,12 @@ impl<'a> Group<'a> {
         u32::try_from(self.posted.len()).unwrap_or(u32::MAX)
     }
 
-    pub(super) fn of(&self, number: u32) -> Option<&Posted<'a>> {
+    pub(super) fn of(&self, number: u32) -> Option<&PostedKeys<'a>> {
         self.posted.get(number.checked_sub(1)? as usize)
     }
 
     /// All parties with their numbers.
-    pub(super) fn numbered(&self) -> impl Iterator<Item = (u32, &Posted<'a>)> {
+    pub(super) fn numbered(&self) -> impl Iterator<Item = (u32, &PostedKeys<'a>)> {
         (1..).zip(&self.posted)
     }
 
@@ -261,7 +261,7 @@ impl<'a> Group<'a> {
     }
 
     /// The parties that have a mask in common with party `number`: those that it dealt to, and those that dealt to it.
-    pub(super) fn neighbours(&self, number: u32) -> impl Iterator<Item = (u32, &Posted<'a>)> {
+    pub(super) fn neighbours(&self, number: u32) -> impl Iterator<Item = (u32, &PostedKeys<'a>)> {
         self.numbered().filter(move |(other, _)| {
             *other != number && (self.holds(*other, number) || self.holds(number, *other))
         })
@@ -319,7 +319,9 @@ impl<'a> Group<'a> {
         let mut sum = Zeroizing::new(Scalar::ZERO);
         let mut weights = weights(&seed.0);
         for (dealer, shares) in shares {
-            for (kind, share) in [Kind::Pairwise, Kind::Own].into_iter().zip(shares.iter()) {
+            for (kind, share) in
+                [SecretKind::Pairwise, SecretKind::Own].into_iter().zip(shares.iter())
+            {
                 let polynomial = self.of(*dealer).and_then(|posted| posted.polynomial(kind));
                 let (Some(polynomial), Some(weight)) = (polynomial, weights.next()) else {
                     return false;
@@ -398,7 +400,7 @@ impl Drop for Secrets {
 impl Secrets {
     fn new(seed: &[u8; 32], context: &[u8; 32], number: u32, threshold: u32) -> Self {
         let seed = Secret::new(*seed);
-        let mut draw = Draw::new(&seed, "masking", &[context, &number.to_le_bytes()]);
+        let mut draw = ScalarStream::new(&seed, "masking", &[context, &number.to_le_bytes()]);
         let receive = draw.scalar();
         let mut polynomial = || {
             // Sized once, so that no copy stays behind in a grown buffer.
@@ -410,7 +412,7 @@ impl Secrets {
     }
 
     /// Those behind a share of `group`'s key, as [`share`] returned it.
-    pub(super) fn read(share: &[u8], group: &Group<'_>) -> Result<Self, SchemeError> {
+    pub(super) fn read(share: &[u8], group: &MaskingGroup<'_>) -> Result<Self, SchemeError> {
         let wrong = SchemeError::Key("not this party's share of the masks");
         let (number, seed) = share.split_first_chunk().ok_or(wrong.clone())?;
         let seed: &[u8; 32] = seed.try_into().map_err(|_| wrong.clone())?;
@@ -421,13 +423,13 @@ impl Secrets {
     }
 
     /// m or b.
-    pub(super) fn secret(&self, kind: Kind) -> Zeroizing<Scalar> {
+    pub(super) fn secret(&self, kind: SecretKind) -> Zeroizing<Scalar> {
         self.at(kind, 0)
     }
 
-    fn at(&self, kind: Kind, number: u32) -> Zeroizing<Scalar> {
+    fn at(&self, kind: SecretKind, number: u32) -> Zeroizing<Scalar> {
         let [pairwise, own] = &self.polynomials;
-        let polynomial = if kind == Kind::Pairwise { pairwise } else { own };
+        let polynomial = if kind == SecretKind::Pairwise { pairwise } else { own };
         let mut value = Zeroizing::new(Scalar::ZERO);
         for coefficient in polynomial.iter().rev() {
             *value = *value * Scalar::from(number) + coefficient;
@@ -436,27 +438,36 @@ impl Secrets {
     }
 
     fn keys(&self) -> [[u8; 32]; 3] {
-        let [pairwise, own] = [Kind::Pairwise, Kind::Own].map(|kind| self.secret(kind));
+        let [pairwise, own] = [SecretKind::Pairwise, SecretKind::Own].map(|kind| self.secret(kind));
         [&self.receive, &pairwise, &own]
             .map(|secret| RistrettoPoint::mul_base(secret).compress().to_bytes())
     }
 
     /// e_i E_j.
-    fn common(&self, group: &Group<'_>, other: u32) -> Option<Zeroizing<RistrettoPoint>> {
+    fn common(&self, group: &MaskingGroup<'_>, other: u32) -> Option<Zeroizing<RistrettoPoint>> {
         let theirs = point(&group.of(other)?.keys[0])?;
         Some(Zeroizing::new(self.receive * theirs))
     }
 
     /// The shares that this party holds of `dealer`'s secrets.
-    pub(super) fn held(&self, group: &Group<'_>, dealer: u32) -> Option<Zeroizing<[Scalar; 2]>> {
+    pub(super) fn held(
+        &self,
+        group: &MaskingGroup<'_>,
+        dealer: u32,
+    ) -> Option<Zeroizing<[Scalar; 2]>> {
         if dealer == self.number {
-            let [pairwise, own] = [Kind::Pairwise, Kind::Own].map(|kind| self.at(kind, dealer));
+            let [pairwise, own] =
+                [SecretKind::Pairwise, SecretKind::Own].map(|kind| self.at(kind, dealer));
             return Some(Zeroizing::new([*pairwise, *own]));
         }
         group.opened(dealer, self.number, &*self.common(group, dealer)?)
     }
 
-    fn post_shares(&self, group: &Group<'_>, draw: &mut Draw) -> Result<Vec<u8>, SchemeError> {
+    fn post_shares(
+        &self,
+        group: &MaskingGroup<'_>,
+        draw: &mut ScalarStream,
+    ) -> Result<Vec<u8>, SchemeError> {
         let drawn = group.sharing.draw(group.count(), self.number, draw);
         let mut out: Vec<u8> = drawn.iter().flat_map(|holder| holder.to_le_bytes()).collect();
         let rest = self.polynomials.iter().flat_map(|polynomial| polynomial.iter().skip(1));
@@ -470,7 +481,7 @@ impl Secrets {
             let common =
                 self.common(group, holder).ok_or(SchemeError::Key("a key that is no point"))?;
             let mut shares = Zeroizing::new([0u8; 64]);
-            let values = [Kind::Pairwise, Kind::Own].map(|kind| self.at(kind, holder));
+            let values = [SecretKind::Pairwise, SecretKind::Own].map(|kind| self.at(kind, holder));
             let places = shares.as_chunks_mut::<32>().0.iter_mut();
             places.zip(&values).for_each(|(to, value)| *to = *value.as_bytes());
             let cipher = group.cipher(self.number, holder, &common);
@@ -483,7 +494,12 @@ impl Secrets {
         Ok(out)
     }
 
-    fn post_verdict(&self, group: &Group<'_>, seen: &[u8; 32], draw: &mut Draw) -> Vec<u8> {
+    fn post_verdict(
+        &self,
+        group: &MaskingGroup<'_>,
+        seen: &[u8; 32],
+        draw: &mut ScalarStream,
+    ) -> Vec<u8> {
         let has_dealt = |dealer: &u32| *dealer != self.number && group.holds(self.number, *dealer);
         let others = || (1..=group.count()).filter(has_dealt);
         let digest = group.all(self.number);
@@ -517,7 +533,7 @@ fn seen(setup: &KeySetup<'_>, posts: &[KeyPost], step: u16) -> [u8; 32] {
 
 /// See [`KeyMaking::check_posts`](crate::threshold::KeyMaking).
 pub(super) fn check(setup: &KeySetup<'_>, posts: &[KeyPost]) -> Result<(), KeyFault> {
-    let group = Group::new(setup, posts)?;
+    let group = MaskingGroup::new(setup, posts)?;
     let verdicts = seen(setup, posts, VERDICT);
     for post in posts.iter().filter(|post| post.step == VERDICT) {
         match post.bytes.split_first() {
@@ -548,7 +564,7 @@ pub(super) fn post(
         return Ok((Vec::new(), Secret::new(Vec::new())));
     }
     let number = checked_number(setup, me)?;
-    let group = Group::new(setup, posts).map_err(refused)?;
+    let group = MaskingGroup::new(setup, posts).map_err(refused)?;
     let complete = |step: u16| posts.iter().filter(|post| post.step == step).count();
     if (ADVERTISE..step).any(|before| complete(before) != setup.holders.len()) {
         return Err(SchemeError::Key("the steps before are not complete"));
@@ -564,11 +580,12 @@ pub(super) fn post(
     let secrets = Secrets::read(share_of(number, secret).expose(), &group)?;
     let bytes = match step {
         SHARE => {
-            let mut draw = Draw::new(seed, "masking neighbours", &[&setup.context]);
+            let mut draw = ScalarStream::new(seed, "masking neighbours", &[&setup.context]);
             secrets.post_shares(&group, &mut draw)?
         }
         _ => {
-            let mut draw = Draw::new(seed, "masking verdict", &[&setup.context, secret.expose()]);
+            let mut draw =
+                ScalarStream::new(seed, "masking verdict", &[&setup.context, secret.expose()]);
             secrets.post_verdict(&group, &seen(setup, posts, VERDICT), &mut draw)
         }
     };
@@ -586,7 +603,7 @@ fn share_of(number: u32, secret: &KeySecret) -> KeySecret {
 /// See [`KeyMaking::public`](crate::threshold::KeyMaking): context, T, number of parties, and their first two posts.
 pub(super) fn public(setup: &KeySetup<'_>, posts: &[KeyPost]) -> Result<Vec<u8>, KeyFault> {
     check(setup, posts)?;
-    let group = Group::new(setup, posts)?;
+    let group = MaskingGroup::new(setup, posts)?;
     let made = posts.iter().filter(|post| post.step > CONSENT).count();
     if made != VERDICT as usize * setup.holders.len() {
         return Err(fault(AUTHORITY, "a post is missing"));
@@ -614,14 +631,14 @@ pub(super) fn share(
         return Ok(Secret::new(Vec::new()));
     }
     let share = share_of(number, secret);
-    Secrets::read(share.expose(), &Group::new(setup, posts).map_err(refused)?)?;
+    Secrets::read(share.expose(), &MaskingGroup::new(setup, posts).map_err(refused)?)?;
     Ok(share)
 }
 
 /// Bytes that each of n parties, T of whom answer, posts for the keys of one sum.
 #[must_use]
 pub fn posted_bytes(parties: u32, openers: u32) -> usize {
-    96 + Dealt::len(&Sharing::of(parties, openers), parties) + 33
+    96 + Dealt::len(&SecretSharing::of(parties, openers), parties) + 33
 }
 
 /// A public key with the numbers of the frozen set behind it, as those who unmask a sum need it.

@@ -8,8 +8,8 @@ use hkdf::Hkdf;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
-use super::keys::{Group, Kind, Secrets};
-use crate::fe::keystream::{Keystream, Scratch};
+use super::keys::{MaskingGroup, SecretKind, Secrets};
+use crate::fe::keystream::{Keystream, KeystreamBlock};
 use crate::fe::{check_len, count};
 use crate::secret::Secret;
 use crate::sum::{Contributor, SchemeError, SumContext, SumShape};
@@ -63,7 +63,7 @@ impl Masks {
     /// Applies them to words from byte `position` on.
     pub(super) fn apply(
         &mut self,
-        scratch: &mut Scratch,
+        scratch: &mut KeystreamBlock,
         shape: &SumShape,
         position: u64,
         out: &mut [u8],
@@ -78,23 +78,23 @@ impl Masks {
 pub(super) struct Masker {
     shape: SumShape,
     masks: Masks,
-    scratch: Scratch,
+    scratch: KeystreamBlock,
 }
 
 impl Masker {
     pub(super) fn new(context: &SumContext, share: &[u8]) -> Result<Self, SchemeError> {
         let (group, _) =
-            Group::read(&context.public).ok_or(SchemeError::Key("no keys for masks"))?;
+            MaskingGroup::read(&context.public).ok_or(SchemeError::Key("no keys for masks"))?;
         let secrets = Secrets::read(share, &group)?;
-        let (me, m) = (secrets.number, secrets.secret(Kind::Pairwise));
+        let (me, m) = (secrets.number, secrets.secret(SecretKind::Pairwise));
         let mut masks = Masks::default();
-        masks.plus.push(own_mask(context, me, &secrets.secret(Kind::Own)));
+        masks.plus.push(own_mask(context, me, &secrets.secret(SecretKind::Own)));
         for (other, posted) in group.neighbours(me) {
-            let key = posted.key(Kind::Pairwise);
+            let key = posted.key(SecretKind::Pairwise);
             let key = key.ok_or(SchemeError::Key("a mask key that is no point"))?;
             masks.pairwise(context, (me, &m), (other, &key));
         }
-        Ok(Self { shape: context.shape, masks, scratch: Scratch::default() })
+        Ok(Self { shape: context.shape, masks, scratch: KeystreamBlock::default() })
     }
 }
 

@@ -38,8 +38,8 @@ use core::ops::Range;
 use crate::keys::Identity;
 use crate::secret::Secret;
 use crate::sum::{
-    Contributor, EncodedLen, Family, Opener, Role, SchemeError, SchemeInfo, Step, StepInput,
-    SumContext, SumScheme, SumShape,
+    Contributor, ContributorRole, EncodedLen, Family, Opener, SchemeError, SchemeInfo, Step,
+    StepInput, SumContext, SumScheme, SumShape,
 };
 use crate::threshold::{KeyFault, KeyMaking, KeyPost, KeySecret, KeySetup};
 
@@ -65,9 +65,9 @@ static INFO: SchemeInfo = SchemeInfo {
     name: "secagg-plus",
     family: Family::PairwiseMasking,
     steps: &[
-        Step { name: "masked vector", by: Role::Party },
-        Step { name: "consent", by: Role::Authority },
-        Step { name: "shares of masks", by: Role::Decryptor },
+        Step { name: "masked vector", by: ContributorRole::Party },
+        Step { name: "consent", by: ContributorRole::Authority },
+        Step { name: "shares of masks", by: ContributorRole::Decryptor },
     ],
     served: true,
     source: "Bonawitz et al., CCS 2017, figure 4, with signed sets; Bell et al., CCS 2020",
@@ -139,8 +139,8 @@ impl SumScheme for SecAggPlus {
         self.check(&context.shape)?;
         Ok(match step {
             SUBMIT => Box::new(mask::Masker::new(context, input.state)?),
-            KEY => Box::new(Consent),
-            UNMASK => Box::new(open::Answer::new(context, input.state)?),
+            KEY => Box::new(EmptyContribution),
+            UNMASK => Box::new(open::UnmaskingAnswer::new(context, input.state)?),
             _ => return Err(SchemeError::WrongStep),
         })
     }
@@ -156,9 +156,9 @@ impl SumScheme for SecAggPlus {
 }
 
 /// An authority's part of a sum: no bytes, since it has no key.
-struct Consent;
+struct EmptyContribution;
 
-impl Contributor for Consent {
+impl Contributor for EmptyContribution {
     fn write(&mut self, _: Range<u64>, plain: &[u8], out: &mut [u8]) -> Result<(), SchemeError> {
         crate::fe::check_len(plain, 0, 1)?;
         crate::fe::check_len(out, 0, 1)

@@ -5,10 +5,10 @@ use core::ops::Range;
 use curve25519_dalek::scalar::Scalar;
 use zeroize::Zeroizing;
 
-use super::keys::{Group, Kind, Secrets};
+use super::keys::{MaskingGroup, SecretKind, Secrets};
 use super::mask::{Masks, own_mask};
 use super::{KEY, SUBMIT, UNMASK, only_members_answer};
-use crate::fe::keystream::{Scratch, add};
+use crate::fe::keystream::{KeystreamBlock, add};
 use crate::fe::{check_len, count};
 use crate::sum::{Contributor, Opener, SchemeError, SumContext};
 use crate::threshold::elgamal::proof::{lagrange_vartime, matches, scalar};
@@ -22,14 +22,14 @@ const NO_KEYS: SchemeError = SchemeError::Key("no keys for masks, or no set of t
 
 /// Which share of a party is given: of a member's own mask, or of the masks that others have in common with one that is away.
 /// Never both.
-fn kind_of(members: &[u32], number: u32) -> Kind {
-    if members.binary_search(&number).is_ok() { Kind::Own } else { Kind::Pairwise }
+fn kind_of(members: &[u32], number: u32) -> SecretKind {
+    if members.binary_search(&number).is_ok() { SecretKind::Own } else { SecretKind::Pairwise }
 }
 
 /// Whether the answers of these parties recover every secret behind a sum: at least T, and for each party t that hold its shares.
 #[must_use]
 pub fn is_enough(public: &[u8], answered: &[u32]) -> bool {
-    Group::read(public).is_some_and(|(group, _)| {
+    MaskingGroup::read(public).is_some_and(|(group, _)| {
         let holders = |dealer| answered.iter().filter(|from| group.holds(**from, dealer)).count();
         answered.len() >= group.threshold as usize
             && (1..=group.count()).all(|dealer| holders(dealer) >= group.sharing.threshold as usize)
@@ -37,11 +37,11 @@ pub fn is_enough(public: &[u8], answered: &[u32]) -> bool {
 }
 
 /// A party's answer: one share for each party whose shares it holds, and zeros for others.
-pub(super) struct Answer(Zeroizing<Vec<u8>>);
+pub(super) struct UnmaskingAnswer(Zeroizing<Vec<u8>>);
 
-impl Answer {
+impl UnmaskingAnswer {
     pub(super) fn new(context: &SumContext, share: &[u8]) -> Result<Self, SchemeError> {
-        let (group, members) = Group::read(&context.public).ok_or(NO_KEYS)?;
+        let (group, members) = MaskingGroup::read(&context.public).ok_or(NO_KEYS)?;
         if members.len() < group.threshold as usize {
             return Err(SchemeError::Key("fewer members than open a sum"));
         }
@@ -57,14 +57,14 @@ impl Answer {
         for ((dealer, _), place) in places.filter(|((n, _), _)| group.holds(secrets.number, *n)) {
             let held = secrets.held(&group, dealer).ok_or(SchemeError::BadProof)?;
             let [pairwise, own] = &*held;
-            let share = if kind_of(&members, dealer) == Kind::Own { own } else { pairwise };
+            let share = if kind_of(&members, dealer) == SecretKind::Own { own } else { pairwise };
             *place = *share.as_bytes();
         }
         Ok(Self(out))
     }
 }
 
-impl Contributor for Answer {
+impl Contributor for UnmaskingAnswer {
     fn write(&mut self, _: Range<u64>, plain: &[u8], out: &mut [u8]) -> Result<(), SchemeError> {
         check_len(plain, 0, 1)?;
         check_len(out, self.0.len(), 1)?;
@@ -88,12 +88,12 @@ pub(super) struct Unmasker {
     answers: Vec<(u32, Vec<u8>)>,
     /// What is left of the masks, once it is known.
     masks: Option<Masks>,
-    scratch: Scratch,
+    scratch: KeystreamBlock,
 }
 
 impl Unmasker {
     pub(super) fn new(context: &SumContext, count: u32) -> Result<Self, SchemeError> {
-        let (group, members) = Group::read(&context.public).ok_or(NO_KEYS)?;
+        let (group, members) = MaskingGroup::read(&context.public).ok_or(NO_KEYS)?;
         let (threshold, all) = (group.threshold, group.count());
         if members.len() != count as usize || count < threshold || all > context.shape.parties {
             return Err(SchemeError::Shape("not a set of the parties that have masks in common"));
@@ -108,13 +108,13 @@ impl Unmasker {
             absorbed: 0,
             answers: Vec::new(),
             masks: None,
-            scratch: Scratch::default(),
+            scratch: KeystreamBlock::default(),
         })
     }
 
     /// Recovers secrets from the answers, and from them the masks that did not cancel.
     fn recover(&self) -> Result<Masks, SchemeError> {
-        let (group, _) = Group::read(&self.context.public).ok_or(NO_KEYS)?;
+        let (group, _) = MaskingGroup::read(&self.context.public).ok_or(NO_KEYS)?;
         let needed = group.sharing.threshold as usize;
         let (mut from, mut factors) = (Vec::new(), Vec::new());
         let mut masks = Masks::default();
@@ -146,14 +146,14 @@ impl Unmasker {
                 let wrong = shares.iter().zip(&from).find(|(share, from)| is_wrong(share, **from));
                 return Err(wrong.map_or(NO_KEYS, |(_, from)| SchemeError::Share { from: *from }));
             }
-            if kind == Kind::Own {
+            if kind == SecretKind::Own {
                 masks.minus.push(own_mask(&self.context, number, &secret));
                 continue;
             }
             // A member added the opposite of what this party would have.
             let is_member = |n: &u32| self.members.binary_search(n).is_ok();
             for (member, posted) in group.neighbours(number).filter(|(n, _)| is_member(n)) {
-                let key = posted.key(Kind::Pairwise).ok_or(NO_KEYS)?;
+                let key = posted.key(SecretKind::Pairwise).ok_or(NO_KEYS)?;
                 masks.pairwise(&self.context, (number, &secret), (member, &key));
             }
         }

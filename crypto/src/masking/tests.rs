@@ -1,6 +1,6 @@
 use std::sync::LazyLock;
 
-use super::graph::Sharing;
+use super::graph::SecretSharing;
 use super::*;
 use crate::conformance::{context, plain_sum, plaintexts, ranges};
 use crate::sum::{PadSuite, Ring, SumContext};
@@ -57,14 +57,14 @@ fn write(step: usize, context: &SumContext, share: &KeySecret, plain: &[u8]) -> 
 }
 
 /// One sum in which `members` submit and `answering` unmask it.
-struct Sum {
+struct MaskedSum {
     context: SumContext,
     masked: Vec<Vec<u8>>,
     answers: Vec<Vec<u8>>,
     expected: Vec<u8>,
 }
 
-fn sum(keys: &KeyFixture, members: &[u32], answering: &[u32]) -> Sum {
+fn sum(keys: &KeyFixture, members: &[u32], answering: &[u32]) -> MaskedSum {
     sum_of(keys, &masked(keys, members), members, answering)
 }
 
@@ -82,14 +82,14 @@ fn masked(keys: &KeyFixture, members: &[u32]) -> Vec<Vec<u8>> {
 }
 
 /// The same of what they have submitted.
-fn sum_of(keys: &KeyFixture, masked: &[Vec<u8>], members: &[u32], answering: &[u32]) -> Sum {
+fn sum_of(keys: &KeyFixture, masked: &[Vec<u8>], members: &[u32], answering: &[u32]) -> MaskedSum {
     let context = context_of(keys);
     let (shape, plains) = (context.shape, plaintexts(&context.shape, 3));
     let unmasking = with(&context, with_members(&keys.public, members));
     let share = |number: u32| &keys.shares[number as usize];
     let answers = answering.iter().map(|n| write(UNMASK, &unmasking, share(*n), &[]));
     let indices: Vec<usize> = members.iter().map(|number| *number as usize).collect();
-    Sum {
+    MaskedSum {
         masked: masked.to_vec(),
         answers: answers.collect(),
         expected: plain_sum(shape.ring, &indices, &plains),
@@ -97,7 +97,7 @@ fn sum_of(keys: &KeyFixture, masked: &[Vec<u8>], members: &[u32], answering: &[u
     }
 }
 
-impl Sum {
+impl MaskedSum {
     fn open(&self, chunk: u64) -> Result<Vec<u8>, SchemeError> {
         let members = u32::try_from(self.masked.len()).unwrap();
         let mut opener = SecAggPlus.opener(&self.context, members)?;
@@ -139,7 +139,8 @@ fn sums_are_exact_whoever_is_lost() {
 fn fewer_answers_or_others_open_nothing() {
     let keys = keys();
     let right = sum(&keys, &[1, 2, 3, 4], &[1, 2, 3, 4]);
-    let fewer = Sum { answers: right.answers[..3].to_vec(), ..sum(&keys, &[1, 2, 3, 4], &[]) };
+    let fewer =
+        MaskedSum { answers: right.answers[..3].to_vec(), ..sum(&keys, &[1, 2, 3, 4], &[]) };
     assert!(matches!(fewer.open(2000), Err(SchemeError::Messages { step: UNMASK, .. })));
     let mut twice = sum(&keys, &[1, 2, 3, 4], &[1, 2, 3]);
     twice.answers.push(twice.answers[0].clone());
@@ -231,20 +232,24 @@ fn mask_keys_are_distinct_points() {
 #[test]
 fn few_neighbours_are_enough() {
     for (parties, colluders, drawn, threshold) in GRAPHS {
-        let sharing = Sharing::of(parties, safe_threshold(parties, colluders));
-        assert_eq!(sharing, Sharing { drawn: Some(drawn), threshold }, "{parties} {colluders}");
+        let sharing = SecretSharing::of(parties, safe_threshold(parties, colluders));
+        assert_eq!(
+            sharing,
+            SecretSharing { drawn: Some(drawn), threshold },
+            "{parties} {colluders}"
+        );
     }
-    assert_eq!(Sharing::of(128, 65), Sharing { drawn: None, threshold: 65 });
+    assert_eq!(SecretSharing::of(128, 65), SecretSharing { drawn: None, threshold: 65 });
     // All have to answer, or all but a few collude: nothing but a complete graph does.
-    assert_eq!(Sharing::of(200, 200), Sharing { drawn: Some(199), threshold: 200 });
+    assert_eq!(SecretSharing::of(200, 200), SecretSharing { drawn: Some(199), threshold: 200 });
 }
 
 /// Running jobs have parties of both versions, which must come to the same graph.
 #[test]
 fn jobs_of_earlier_versions_keep_their_graph() {
     for (parties, openers, drawn, threshold) in EARLIER_GRAPHS {
-        let sharing = Sharing::of(parties, openers);
-        assert_eq!(sharing, Sharing { drawn: Some(drawn), threshold }, "{parties}");
+        let sharing = SecretSharing::of(parties, openers);
+        assert_eq!(sharing, SecretSharing { drawn: Some(drawn), threshold }, "{parties}");
     }
 }
 
@@ -269,7 +274,7 @@ const SPARSE_OPENERS: u32 = safe_threshold(SPARSE_PARTIES, 0);
 static SPARSE_MASKED: LazyLock<Vec<Vec<u8>>> =
     LazyLock::new(|| masked(&SPARSE, &Vec::from_iter(1..=SPARSE_PARTIES)));
 
-fn sparse_sum(members: &[u32], answering: &[u32]) -> Sum {
+fn sparse_sum(members: &[u32], answering: &[u32]) -> MaskedSum {
     let masked = members.iter().map(|number| SPARSE_MASKED[*number as usize - 1].clone());
     sum_of(&SPARSE, &Vec::from_iter(masked), members, answering)
 }
@@ -278,7 +283,7 @@ fn sparse_sum(members: &[u32], answering: &[u32]) -> Sum {
 fn holders(from: u32) -> Vec<u32> {
     let is_its = |post: &&KeyPost| (post.step, post.from) == (2, from);
     let post = &SPARSE.posts.iter().find(is_its).unwrap().bytes;
-    let drawn = Sharing::of(SPARSE_PARTIES, SPARSE_OPENERS).drawn.unwrap() as usize;
+    let drawn = SecretSharing::of(SPARSE_PARTIES, SPARSE_OPENERS).drawn.unwrap() as usize;
     let numbers = post[..drawn * 4].as_chunks().0.iter();
     numbers.map(|number| u32::from_le_bytes(*number)).collect()
 }
@@ -316,7 +321,7 @@ fn only_members_unmask_a_set_on_a_sparse_graph() {
     let opened = |answer: usize, bytes: Vec<u8>| {
         let mut answers = right.answers.clone();
         answers[answer] = bytes;
-        Sum {
+        MaskedSum {
             answers,
             context: right.context.clone(),
             masked: right.masked.clone(),

@@ -53,15 +53,15 @@ pub const MAX_BATCH: usize = 4096;
 
 /// An authority's public key, as on the wire.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct PublicKey(pub [u8; ELEMENT_BYTES]);
+pub struct OprfPublicKey(pub [u8; ELEMENT_BYTES]);
 
-impl core::fmt::Debug for PublicKey {
+impl core::fmt::Debug for OprfPublicKey {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         self.0.iter().try_for_each(|b| write!(f, "{b:02x}"))
     }
 }
 
-impl PublicKey {
+impl OprfPublicKey {
     fn point(&self) -> Result<RistrettoPoint, OprfError> {
         decode(&self.0).ok_or(OprfError::PublicKey)
     }
@@ -148,7 +148,7 @@ fn half() -> Scalar {
 pub struct EvaluationKey {
     secret: Secret<Scalar>,
     half: Secret<Scalar>,
-    public: PublicKey,
+    public: OprfPublicKey,
 }
 
 crate::assert_secret!(EvaluationKey, Blinder, Outputs);
@@ -166,12 +166,12 @@ impl EvaluationKey {
         let secret = suite::derive_scalar(seed.expose(), info)?;
         let half = Secret::new(*secret.expose() * half());
         let public = RistrettoPoint::mul_base(secret.expose()).compress();
-        Ok(Self { secret, half, public: PublicKey(public.to_bytes()) })
+        Ok(Self { secret, half, public: OprfPublicKey(public.to_bytes()) })
     }
 
     /// k_a G, which the job's manifest binds.
     #[must_use]
-    pub const fn public(&self) -> PublicKey {
+    pub const fn public(&self) -> OprfPublicKey {
         self.public
     }
 
@@ -212,7 +212,7 @@ impl EvaluationKey {
 ///
 /// There is no other way to get one, so an unchecked answer cannot be used.
 pub struct Evaluated {
-    key: PublicKey,
+    key: OprfPublicKey,
     /// SHA-256 of the blinded batch.
     of: Hash,
     points: Vec<RistrettoPoint>,
@@ -227,7 +227,7 @@ impl Evaluated {
     ///
     /// # Errors
     /// Any error is the authority's fault, unless `blinded` or `key` themselves are malformed.
-    pub fn check(key: &PublicKey, blinded: &[u8], answer: &[u8]) -> Result<Self, OprfError> {
+    pub fn check(key: &OprfPublicKey, blinded: &[u8], answer: &[u8]) -> Result<Self, OprfError> {
         let key_point = key.point()?;
         let sent = Elements::decode(blinded)?;
         let expected = blinded.len() + PROOF_BYTES;
@@ -248,7 +248,7 @@ impl Evaluated {
 
     /// The key under which the answer was checked.
     #[must_use]
-    pub const fn key(&self) -> PublicKey {
+    pub const fn key(&self) -> OprfPublicKey {
         self.key
     }
 }
@@ -257,9 +257,9 @@ impl Evaluated {
 ///
 /// # Security
 /// With the input they are a keyed fingerprint of it: zeroized on drop.
-pub struct Outputs(Secret<Vec<[u8; OUTPUT_BYTES]>>);
+pub struct OprfOutputs(Secret<Vec<[u8; OUTPUT_BYTES]>>);
 
-impl Outputs {
+impl OprfOutputs {
     /// The values in the order of the inputs.
     #[must_use]
     pub fn expose(&self) -> &[[u8; OUTPUT_BYTES]] {
@@ -315,9 +315,9 @@ impl Blinder {
         &self,
         inputs: &[I],
         blinded: &[u8],
-        keys: &[PublicKey],
+        keys: &[OprfPublicKey],
         answers: &[Evaluated],
-    ) -> Result<Outputs, OprfError> {
+    ) -> Result<OprfOutputs, OprfError> {
         check_batch(inputs.len())?;
         finalise_with(inputs, self.blinds(inputs), blinded, keys, answers)
     }
@@ -347,11 +347,11 @@ fn finalise_with<I: AsRef<[u8]>>(
     inputs: &[I],
     mut blinds: Secret<Vec<Scalar>>,
     blinded: &[u8],
-    keys: &[PublicKey],
+    keys: &[OprfPublicKey],
     answers: &[Evaluated],
-) -> Result<Outputs, OprfError> {
+) -> Result<OprfOutputs, OprfError> {
     let of = batch_hash(blinded);
-    let belongs = |(answer, key): (&Evaluated, &PublicKey)| {
+    let belongs = |(answer, key): (&Evaluated, &OprfPublicKey)| {
         answer.key == *key && answer.of == of && answer.points.len() == inputs.len()
     };
     if keys.is_empty() || keys.len() != answers.len() || !answers.iter().zip(keys).all(belongs) {
@@ -383,5 +383,9 @@ fn finalise_with<I: AsRef<[u8]>>(
         hash.update(b"Finalize");
         outputs.expose_mut().push(hash.finalize().into());
     }
-    Ok(Outputs(outputs))
+    Ok(OprfOutputs(outputs))
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{OprfOutputs as Outputs, OprfPublicKey as PublicKey};

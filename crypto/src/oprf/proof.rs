@@ -6,12 +6,16 @@ use curve25519_dalek::traits::VartimeMultiscalarMul;
 use sha2::{Digest, Sha512};
 
 use super::suite::{ELEMENT_LEN, SEED_TAG, hash_to_scalar};
-use super::{ELEMENT_BYTES, PROOF_BYTES, PublicKey};
+use super::{ELEMENT_BYTES, OprfPublicKey, PROOF_BYTES};
 
 type Encoded = [u8; ELEMENT_BYTES];
 
 /// The weights d_i of `ComputeComposites`: one for each pair of a blinded and an evaluated element.
-pub(super) fn weights(key: &PublicKey, blinded: &[Encoded], evaluated: &[Encoded]) -> Vec<Scalar> {
+pub(super) fn weights(
+    key: &OprfPublicKey,
+    blinded: &[Encoded],
+    evaluated: &[Encoded],
+) -> Vec<Scalar> {
     let tag_len = u16::try_from(SEED_TAG.len()).unwrap_or(u16::MAX).to_be_bytes();
     let mut hash = Sha512::new();
     hash.update(ELEMENT_LEN);
@@ -33,7 +37,7 @@ pub(super) fn combine(weights: &[Scalar], points: &[RistrettoPoint]) -> Ristrett
     RistrettoPoint::vartime_multiscalar_mul(weights, points)
 }
 
-fn challenge(key: &PublicKey, points: [&RistrettoPoint; 4]) -> Scalar {
+fn challenge(key: &OprfPublicKey, points: [&RistrettoPoint; 4]) -> Scalar {
     let [m, z, t2, t3] = points.map(|point| point.compress().to_bytes());
     let len: &[u8] = &ELEMENT_LEN;
     hash_to_scalar(&[len, &key.0, len, &m, len, &z, len, &t2, len, &t3, b"Challenge"])
@@ -42,7 +46,7 @@ fn challenge(key: &PublicKey, points: [&RistrettoPoint; 4]) -> Scalar {
 /// `GenerateProof` with the nonce r: the challenge c, then s = r - c k.
 pub(super) fn prove(
     secret: &Scalar,
-    key: &PublicKey,
+    key: &OprfPublicKey,
     m: &RistrettoPoint,
     z: &RistrettoPoint,
     nonce: &Scalar,
@@ -58,7 +62,7 @@ pub(super) fn prove(
 
 /// `VerifyProof`. Not constant time: all of it is public.
 pub(super) fn verify(
-    key: &PublicKey,
+    key: &OprfPublicKey,
     key_point: &RistrettoPoint,
     m: &RistrettoPoint,
     z: &RistrettoPoint,

@@ -139,7 +139,7 @@ fn a_wrong_answer_is_refused() {
     assert_eq!(check(&under_other), Some(OprfError::Proof));
     let other_batch = key.evaluate(&blinder(2).blind(&inputs).unwrap()).unwrap();
     assert_eq!(check(&other_batch), Some(OprfError::Proof));
-    let by = |key: [u8; 32]| Evaluated::check(&PublicKey(key), &blinded, &answer).err();
+    let by = |key: [u8; 32]| Evaluated::check(&OprfPublicKey(key), &blinded, &answer).err();
     assert_eq!(by(other.public().0), Some(OprfError::Proof));
     assert_eq!(by([0; 32]), Some(OprfError::PublicKey));
     assert_eq!(by([255; 32]), Some(OprfError::PublicKey));
@@ -172,7 +172,7 @@ fn answers_must_belong_together() {
         let bytes = key.evaluate(blinded).unwrap();
         Evaluated::check(&key.public(), blinded, &bytes).unwrap()
     };
-    let finalise = |keys: &[PublicKey], answers: &[Evaluated]| {
+    let finalise = |keys: &[OprfPublicKey], answers: &[Evaluated]| {
         blinder(1).finalise(&inputs, &blinded, keys, answers).err()
     };
     let right = [answer(&a, &blinded), answer(&b, &blinded)];

@@ -141,23 +141,23 @@ impl Filter {
 
     /// How similar two filters are.
     #[must_use]
-    pub fn dice(&self, other: &Self) -> Dice {
+    pub fn dice(&self, other: &Self) -> DiceCoefficient {
         let both = self.words.iter().zip(&other.words).map(|(a, b)| (a & b).count_ones()).sum();
-        Dice { both, total: self.ones + other.ones }
+        DiceCoefficient { both, total: self.ones + other.ones }
     }
 }
 
 /// A Dice coefficient 2 both / total, exact: `both` bits that both filters have, `total` bits of the two
 /// counted apart.
 #[derive(Clone, Copy, Debug)]
-pub struct Dice {
+pub struct DiceCoefficient {
     /// Bits in both.
     pub both: u32,
     /// Bits of one plus bits of the other.
     pub total: u32,
 }
 
-impl Dice {
+impl DiceCoefficient {
     /// Whether the coefficient is at least `permille` thousandths. Never for two empty filters.
     #[must_use]
     pub fn reaches(&self, permille: u16) -> bool {
@@ -165,26 +165,26 @@ impl Dice {
     }
 }
 
-impl Ord for Dice {
+impl Ord for DiceCoefficient {
     fn cmp(&self, other: &Self) -> Ordering {
         let cross = |a: &Self, b: &Self| u64::from(a.both) * u64::from(b.total);
         cross(self, other).cmp(&cross(other, self))
     }
 }
 
-impl PartialOrd for Dice {
+impl PartialOrd for DiceCoefficient {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl PartialEq for Dice {
+impl PartialEq for DiceCoefficient {
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other) == Ordering::Equal
     }
 }
 
-impl Eq for Dice {}
+impl Eq for DiceCoefficient {}
 
 /// Makes a party's filters.
 pub struct Encoder {
@@ -497,3 +497,7 @@ pub fn link<R: CryptoRng>(
     linkage.handles = order.into_iter().map(|(handle, _)| handle).collect();
     Ok(linkage)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::DiceCoefficient as Dice;

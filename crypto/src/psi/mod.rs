@@ -5,9 +5,9 @@
 //! Authorities hold the key of an oblivious pseudorandom function ([`oprf`](crate::oprf)), parties share
 //! a secret that no service has, the aggregator compares. One job:
 //!
-//! 1. Parties agree on a [`GroupKey`]: each one's [`Contribution`] goes sealed to each other party, after
-//!    its [commitment](Contribution::commitment) is public.
-//! 2. Each party turns its rows into distinct [`Identifier`]s ([`PartyRows`]), padded to the size it
+//! 1. Parties agree on a [`GroupKey`]: each one's [`GroupKeyPart`] goes sealed to each other party, after
+//!    its [commitment](GroupKeyPart::commitment) is public.
+//! 2. Each party turns its rows into distinct [`IdentifierHash`]s ([`PartyRows`]), padded to the size it
 //!    declares.
 //! 3. For each batch, the authorities evaluate the blinded identifiers, never more than declared.
 //! 4. Each party sends its [`Tag`]s, HMAC(group key, F(identifier)) cut to 16 bytes, sorted, to the
@@ -143,11 +143,11 @@ pub enum PsiError {
 /// # Security
 /// Whoever can guess the identifier can check the guess: it never leaves the party, and is zeroized.
 #[derive(Zeroize, ZeroizeOnDrop)]
-pub struct Identifier([u8; 32]);
+pub struct IdentifierHash([u8; 32]);
 
-crate::assert_secret!(Identifier, PartyRows, Contribution, GroupKey);
+crate::assert_secret!(IdentifierHash, PartyRows, GroupKeyPart, GroupKey);
 
-impl Identifier {
+impl IdentifierHash {
     /// The identifier that consists of these columns, already normalised; injective in their list.
     #[must_use]
     pub fn of(columns: &[&[u8]]) -> Self {
@@ -188,7 +188,7 @@ impl PartyRows {
     /// A `declared` above the true number hides the true one from everybody; padding costs as much as
     /// identifiers do. `rng` must be secret; with the same one the same inputs come again.
     pub fn new<R: CryptoRng + ?Sized>(
-        identifiers: &[Option<Identifier>],
+        identifiers: &[Option<IdentifierHash>],
         declared: u32,
         rng: &mut R,
     ) -> Result<Self, PsiError> {
@@ -243,9 +243,9 @@ impl PartyRows {
 }
 
 /// A party's part of the group key: 32 fresh random bytes, sealed to each other party.
-pub struct Contribution(Secret<[u8; 32]>);
+pub struct GroupKeyPart(Secret<[u8; 32]>);
 
-impl Contribution {
+impl GroupKeyPart {
     /// A fresh one.
     pub fn generate<R: CryptoRng + ?Sized>(rng: &mut R) -> Self {
         let mut bytes = Secret::new([0; 32]);
@@ -287,7 +287,7 @@ impl GroupKey {
     /// Secret from everybody but the parties while one party's contribution is.
     pub fn combine(
         session: &[u8; 32],
-        members: &[(&str, Hash, &Contribution)],
+        members: &[(&str, Hash, &GroupKeyPart)],
     ) -> Result<Self, PsiError> {
         let mut members: Vec<_> = members.iter().collect();
         members.sort_unstable_by_key(|(party, ..)| *party);
@@ -337,3 +337,7 @@ fn keyed(key: &Secret<[u8; 32]>) -> Hmac<Sha256> {
     <Hmac<Sha256> as KeyInit>::new_from_slice(key.expose())
         .unwrap_or_else(|_| unreachable!("HMAC takes keys of any length"))
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{GroupKeyPart as Contribution, IdentifierHash as Identifier};

@@ -20,14 +20,14 @@ fn rng(seed: u64) -> ChaCha20Rng {
 
 fn group(seed: u64) -> GroupKey {
     let mut rng = rng(seed);
-    let contributions = NAMES.map(|name| (name, Contribution::generate(&mut rng)));
+    let contributions = NAMES.map(|name| (name, GroupKeyPart::generate(&mut rng)));
     let members: Vec<_> =
         contributions.iter().map(|(name, c)| (*name, c.commitment(&SESSION, name), c)).collect();
     GroupKey::combine(&SESSION, &members).unwrap()
 }
 
-fn identifiers(rows: &[Option<u8>]) -> Vec<Option<Identifier>> {
-    rows.iter().map(|row| row.map(|id| Identifier::of(&[&[id]]))).collect()
+fn identifiers(rows: &[Option<u8>]) -> Vec<Option<IdentifierHash>> {
+    rows.iter().map(|row| row.map(|id| IdentifierHash::of(&[&[id]]))).collect()
 }
 
 /// The party's and the authorities' part: from rows to tags.
@@ -120,10 +120,10 @@ fn padding_fills_up_to_the_declared_size() {
 #[test]
 fn identifiers_are_injective_in_their_columns() {
     let all = [
-        Identifier::of(&[b"ab", b"c"]).0,
-        Identifier::of(&[b"a", b"bc"]).0,
-        Identifier::of(&[b"abc"]).0,
-        Identifier::of(&[b"abc", b""]).0,
+        IdentifierHash::of(&[b"ab", b"c"]).0,
+        IdentifierHash::of(&[b"a", b"bc"]).0,
+        IdentifierHash::of(&[b"abc"]).0,
+        IdentifierHash::of(&[b"abc", b""]).0,
     ];
     assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), 4);
 }
@@ -216,14 +216,14 @@ fn a_wrong_linkage_is_refused() {
 
 #[test]
 fn contributions_are_checked_against_their_commitments() {
-    let [a, b, c] = [1, 2, 3].map(|seed| Contribution::generate(&mut rng(seed)));
-    let of = |name: &str, c: &Contribution| c.commitment(&SESSION, name);
-    let combine = |members: &[(&str, Hash, &Contribution)]| {
+    let [a, b, c] = [1, 2, 3].map(|seed| GroupKeyPart::generate(&mut rng(seed)));
+    let of = |name: &str, c: &GroupKeyPart| c.commitment(&SESSION, name);
+    let combine = |members: &[(&str, Hash, &GroupKeyPart)]| {
         GroupKey::combine(&SESSION, members).map(|key| *key.0.expose())
     };
     let key = combine(&[("a", of("a", &a), &a), ("b", of("b", &b), &b)]).unwrap();
     assert_eq!(combine(&[("b", of("b", &b), &b), ("a", of("a", &a), &a)]), Ok(key));
-    let received = Contribution::from_bytes(Secret::new(*b.expose()));
+    let received = GroupKeyPart::from_bytes(Secret::new(*b.expose()));
     assert_eq!(combine(&[("a", of("a", &a), &a), ("b", of("b", &b), &received)]), Ok(key));
     assert_ne!(combine(&[("a", of("a", &a), &a), ("b", of("b", &c), &c)]), Ok(key));
     let blamed = Err(PsiError::Contribution("b".to_owned()));

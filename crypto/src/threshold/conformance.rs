@@ -20,8 +20,8 @@ use crate::keys::{ExchangeKey, Identity};
 use crate::merkle::hash_parts;
 use crate::secret::Secret;
 use crate::sum::{
-    KeyedNonce, Label, PadSuite, Ring, Role, SchemeError, StepInput, SumContext, SumScheme,
-    SumShape,
+    ContributorRole, KeyedNonce, Label, PadSuite, Ring, SchemeError, StepInput, SumContext,
+    SumScheme, SumShape,
 };
 
 /// How a participant makes its post: [`ThresholdScheme::key_post`], or a stand-in for tests that
@@ -109,9 +109,9 @@ impl KeyFixture {
         };
         for (step, what) in scheme.steps().iter().enumerate() {
             let numbers = match what.by {
-                Role::Authority => 0..=0,
-                Role::Decryptor => 1..=holders,
-                Role::Party => panic!("parties have no part in a key"),
+                ContributorRole::Authority => 0..=0,
+                ContributorRole::Decryptor => 1..=holders,
+                ContributorRole::Party => panic!("parties have no part in a key"),
             };
             let mut posted = Vec::new();
             for number in numbers {
@@ -216,7 +216,7 @@ pub fn plain_sum(all: &[Vec<i64>]) -> Vec<i64> {
 }
 
 /// One sum, checked and added up, with the partial decryption of every participant.
-pub struct Summed {
+pub struct CheckedSum {
     /// The key.
     pub key: Arc<dyn ThresholdKey>,
     /// The shape.
@@ -231,13 +231,13 @@ pub struct Summed {
     pub partials: Vec<Vec<u8>>,
 }
 
-impl core::fmt::Debug for Summed {
+impl core::fmt::Debug for CheckedSum {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.debug_struct("Summed").field("shape", &self.shape).finish_non_exhaustive()
     }
 }
 
-impl Summed {
+impl CheckedSum {
     /// Encrypts, verifies and adds the replies of all `shape.parties` parties and decrypts in part
     /// for every participant of the key.
     #[must_use]
@@ -312,7 +312,7 @@ fn subsets(holders: u32, size: u32) -> impl Iterator<Item = Vec<usize>> {
 /// nobody without the authority and nobody twice does.
 pub fn check_opens(scheme: &dyn ThresholdScheme, fixture: &KeyFixture, shape: SumShape) {
     let plains = (0..shape.parties).map(|party| values(&shape, party, 1)).collect();
-    let summed = Summed::run(scheme, fixture, shape, plains, 1);
+    let summed = CheckedSum::run(scheme, fixture, shape, plains, 1);
     let expected = plain_sum(&summed.plains);
     let (holders, threshold) = (fixture.holders(), fixture.threshold);
     let refused = |case: &str, set: &[usize]| {
@@ -344,7 +344,7 @@ pub fn check_opens(scheme: &dyn ThresholdScheme, fixture: &KeyFixture, shape: Su
 pub fn check_part(scheme: &dyn ThresholdScheme, fixture: &KeyFixture, shape: SumShape) {
     let plains: Vec<Vec<i64>> =
         (0..shape.parties.div_ceil(2)).map(|party| values(&shape, party, 2)).collect();
-    let summed = Summed::run(scheme, fixture, shape, plains, 2);
+    let summed = CheckedSum::run(scheme, fixture, shape, plains, 2);
     let set: Vec<usize> = (0..=fixture.threshold as usize).collect();
     assert_eq!(summed.open(&set), Ok(plain_sum(&summed.plains)));
 }
@@ -357,7 +357,7 @@ pub fn check_extremes(scheme: &dyn ThresholdScheme, fixture: &KeyFixture, bits: 
     let plains: Vec<Vec<i64>> = (0..50)
         .map(|party| vec![low, !low, -1, 0, 1, if party % 2 == 0 { low } else { !low }])
         .collect();
-    let summed = Summed::run(scheme, fixture, shape, plains, 7);
+    let summed = CheckedSum::run(scheme, fixture, shape, plains, 7);
     let set: Vec<usize> = (0..=fixture.threshold as usize).collect();
     let opened = summed.open(&set).unwrap();
     assert_eq!(opened, plain_sum(&summed.plains));
@@ -375,11 +375,11 @@ pub fn check_equals_pad(scheme: &dyn ThresholdScheme, fixture: &KeyFixture, shap
     };
     let padded: Vec<Vec<u8>> = plains.iter().map(|plain| words(plain)).collect();
     let members: Vec<usize> = (0..plains.len()).collect();
-    let keys = crate::conformance::Fixture::new(&shape, 8);
+    let keys = crate::conformance::SchemeFixture::new(&shape, 8);
     let context = crate::conformance::context(shape, PadSuite::Aes256Ctr, 8);
     let by_pad =
         crate::conformance::run_sum(&Pad, &context, &keys, &members, &padded, shape.dim).unwrap();
-    let summed = Summed::run(scheme, fixture, shape, plains, 8);
+    let summed = CheckedSum::run(scheme, fixture, shape, plains, 8);
     let set: Vec<usize> = (0..=fixture.threshold as usize).collect();
     assert!(words(&summed.open(&set).unwrap()) == by_pad, "the opened words are not those of pad");
 }
@@ -501,7 +501,7 @@ pub fn check_void(scheme: &dyn ThresholdScheme, fixture: &KeyFixture, shape: Sum
         key.verify_reply(&shape, &binding(party), &reply).unwrap();
         sum.add(&reply).unwrap();
     }
-    let summed = Summed::of(scheme, fixture, shape, plains, sum, 9);
+    let summed = CheckedSum::of(scheme, fixture, shape, plains, sum, 9);
     let set: Vec<usize> = (0..=fixture.threshold as usize).collect();
     let opened = summed.open(&set);
     assert!(matches!(opened, Err(SchemeError::OutOfRange(_))), "{opened:?}");
@@ -516,7 +516,7 @@ pub fn check_partial_attacks(
     shape: SumShape,
 ) {
     let plains = (0..shape.parties).map(|party| values(&shape, party, 5)).collect();
-    let summed = Summed::run(scheme, fixture, shape, plains, 5);
+    let summed = CheckedSum::run(scheme, fixture, shape, plains, 5);
     let (key, sum) = (&summed.key, summed.sum.as_ref());
     let verify = |partial: &[u8]| key.verify_partial(&shape, &CONTEXT, sum, partial);
     let len = scheme.partial_bytes(&shape).unwrap();
@@ -755,7 +755,7 @@ pub fn hostile_samples(
     shape: SumShape,
 ) -> Vec<Vec<u8>> {
     let plains = (0..shape.parties).map(|party| values(&shape, party, 9)).collect();
-    let mut summed = Summed::run(scheme, fixture, shape, plains, 9);
+    let mut summed = CheckedSum::run(scheme, fixture, shape, plains, 9);
     let mut samples = vec![fixture.public.clone()];
     samples.append(&mut summed.replies);
     samples.append(&mut summed.partials);
@@ -842,3 +842,7 @@ pub fn check_hostile_state(scheme: &dyn SumScheme, public: &[u8], shape: SumShap
         let _ = opener.finish(&mut vec![0; length_of(&shape)]);
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::CheckedSum as Summed;

@@ -8,15 +8,15 @@ use zeroize::Zeroizing;
 use super::{AUTHORITY, CipherSum, KeySecret, ReplyBinding, ThresholdKey, ThresholdScheme};
 use crate::secret::Secret;
 use crate::sum::{
-    Contributor, EncodedLen, Opener, Ring, Role, SchemeError, SchemeInfo, Step, StepInput,
-    SumContext, SumScheme, SumShape,
+    Contributor, ContributorRole, EncodedLen, Opener, Ring, SchemeError, SchemeInfo, Step,
+    StepInput, SumContext, SumScheme, SumShape,
 };
 
 /// The steps of every threshold scheme.
 pub static STEPS: &[Step] = &[
-    Step { name: "reply", by: Role::Party },
-    Step { name: "authority's partial decryption", by: Role::Authority },
-    Step { name: "partial decryption", by: Role::Decryptor },
+    Step { name: "reply", by: ContributorRole::Party },
+    Step { name: "authority's partial decryption", by: ContributorRole::Authority },
+    Step { name: "partial decryption", by: ContributorRole::Decryptor },
 ];
 
 const REPLY: usize = 0;
@@ -133,13 +133,13 @@ impl<S: ThresholdScheme> SumScheme for ThresholdSum<S> {
         match step {
             REPLY => {
                 let input = PartyInput::from_state(input.state)?;
-                Ok(Box::new(Reply { shape: context.shape, key, input }))
+                Ok(Box::new(EncryptingParty { shape: context.shape, key, input }))
             }
             AUTHORITY_PARTIAL | PARTIAL => {
                 let input = HolderInput::from_state(input.state)?;
                 let sum = key.sum(&context.shape);
                 let (shape, label) = (context.shape, context.label.0);
-                Ok(Box::new(Partial { shape, label, key, input, absorbed: 0, sum }))
+                Ok(Box::new(PartialDecryptor { shape, label, key, input, absorbed: 0, sum }))
             }
             _ => Err(SchemeError::WrongStep),
         }
@@ -166,13 +166,13 @@ impl<S: ThresholdScheme> SumScheme for ThresholdSum<S> {
 }
 
 /// A party encrypting; without a plaintext it voids the sum.
-struct Reply {
+struct EncryptingParty {
     shape: SumShape,
     key: Arc<dyn ThresholdKey>,
     input: PartyInput,
 }
 
-impl Contributor for Reply {
+impl Contributor for EncryptingParty {
     fn write(&mut self, _: Range<u64>, plain: &[u8], out: &mut [u8]) -> Result<(), SchemeError> {
         let PartyInput { seed, binding } = &self.input;
         if plain.is_empty() {
@@ -184,7 +184,7 @@ impl Contributor for Reply {
 }
 
 /// The authority or a holder: checks and adds every reply, then gives its partial decryption.
-struct Partial {
+struct PartialDecryptor {
     shape: SumShape,
     label: [u8; 32],
     key: Arc<dyn ThresholdKey>,
@@ -193,7 +193,7 @@ struct Partial {
     sum: Box<dyn CipherSum>,
 }
 
-impl Contributor for Partial {
+impl Contributor for PartialDecryptor {
     fn absorb(&mut self, _: Range<u64>, bytes: &[u8]) -> Result<(), SchemeError> {
         let binding = self.input.bindings.get(self.absorbed).ok_or(SchemeError::WrongStep)?;
         self.key.verify_reply(&self.shape, binding, bytes)?;

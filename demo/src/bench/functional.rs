@@ -12,8 +12,8 @@ use quorate_crypto::fixed::{from_ring, to_ring};
 use quorate_crypto::keys::SharedKey;
 use quorate_crypto::merkle::hash_parts;
 use quorate_crypto::sum::{
-    Contributor, EncodedLen, KeyedNonce, Label, Nonce, Ring, Role, StepInput, SumContext,
-    SumScheme, SumShape,
+    Contributor, ContributorRole, EncodedLen, KeyedNonce, Label, Nonce, Ring, StepInput,
+    SumContext, SumScheme, SumShape,
 };
 use quorate_lab::clock::peak_rss_bytes;
 use quorate_lab::mix;
@@ -23,7 +23,7 @@ use super::{BenchSum, progress, round, sum_bits, timed};
 
 /// CPU time by role of one run.
 #[derive(Clone, Copy, Default)]
-struct Times {
+struct RoleTimes {
     party: u64,
     aggregator: u64,
     authority: u64,
@@ -32,7 +32,7 @@ struct Times {
 }
 
 /// Everything of a run that does not change between repeats.
-struct Bench {
+struct FunctionalBench {
     scheme: &'static dyn SumScheme,
     context: SumContext,
     bits: u32,
@@ -50,7 +50,7 @@ struct Bench {
 pub(super) fn can_stream(scheme: &dyn SumScheme) -> bool {
     let roles = scheme.info().steps.iter().map(|step| step.by);
     let shape = SumShape { ring: Ring::Z32, dim: 1, parties: 2, authorities: 1, bits: 8 };
-    roles.eq([Role::Party, Role::Authority])
+    roles.eq([ContributorRole::Party, ContributorRole::Authority])
         && matches!(scheme.encoded_len(&shape, 0), Some(EncodedLen::PerCoordinate(_)))
 }
 
@@ -59,11 +59,11 @@ pub(super) fn measure(
     args: &BenchSum,
     scheme: &'static dyn SumScheme,
 ) -> anyhow::Result<SumReport> {
-    let bench = Bench::new(args, scheme)?;
+    let bench = FunctionalBench::new(args, scheme)?;
     let repeats = args.repeats.unwrap_or(if bench.uses_group { 3 } else { 9 }) as usize;
     let mut setup_ns = 0;
     if bench.uses_group {
-        let _: &dlog::Table = timed(&mut setup_ns, dlog::table);
+        let _: &dlog::BabySteps = timed(&mut setup_ns, dlog::table);
     }
     let started = Instant::now();
     let mut exact = true;
@@ -86,7 +86,7 @@ pub(super) fn measure(
     Ok(bench.report(args, &runs, ops, steps, setup_ns, exact))
 }
 
-impl Bench {
+impl FunctionalBench {
     fn new(args: &BenchSum, scheme: &'static dyn SumScheme) -> anyhow::Result<Self> {
         ensure!((1..=62).contains(&args.bits), "bits must be within 1..=62");
         let sum_bits = sum_bits(args.bits + 1, args.parties);
@@ -154,10 +154,10 @@ impl Bench {
     }
 
     /// One whole sum over the first `dim` coordinates: times, giant steps, exactness.
-    fn once(&self, dim: u64) -> anyhow::Result<(Times, u64, bool)> {
+    fn once(&self, dim: u64) -> anyhow::Result<(RoleTimes, u64, bool)> {
         let SumShape { ring, parties, authorities, .. } = self.context.shape;
         let word = ring.word_bytes();
-        let mut times = Times::default();
+        let mut times = RoleTimes::default();
         let by_party: Vec<Vec<KeyedNonce<'_>>> = self
             .keys
             .iter()
@@ -240,7 +240,7 @@ impl Bench {
         writer: &mut dyn Contributor,
         range: &Range<u64>,
         out: &mut Vec<u8>,
-        times: &mut Times,
+        times: &mut RoleTimes,
     ) -> anyhow::Result<()> {
         let (len, counts) = match self.key_len {
             EncodedLen::Fixed(len) => (len, range.start == 0),
@@ -258,7 +258,7 @@ impl Bench {
     fn report(
         &self,
         args: &BenchSum,
-        runs: &[Times],
+        runs: &[RoleTimes],
         ops: Option<OpTimes>,
         steps: u64,
         setup_ns: u64,
@@ -266,7 +266,7 @@ impl Bench {
     ) -> SumReport {
         let SumShape { ring, dim, parties, authorities, .. } = self.context.shape;
         let n = f64::from(parties);
-        let figures = |pick: fn(&Times) -> u64, per: f64| {
+        let figures = |pick: fn(&RoleTimes) -> u64, per: f64| {
             min_and_median(runs.iter().map(|run| pick(run) as f64 / per / dim as f64))
         };
         let party = figures(|t| t.party, n);
@@ -318,7 +318,7 @@ impl Bench {
     }
 }
 
-/// Nanoseconds of each group operation, minima of repeated runs.
+/// Nanoseconds of each group operation, minimums of repeated runs.
 struct OpTimes {
     hash: f64,
     two_base: f64,
@@ -378,7 +378,7 @@ mod tests {
     #[test]
     fn values_stay_below_their_bound() {
         let scheme = quorate_crypto::schemes::by_name("pad").unwrap();
-        let bench = Bench::new(&args("pad", 5000, 10), scheme).unwrap();
+        let bench = FunctionalBench::new(&args("pad", 5000, 10), scheme).unwrap();
         let mut values = Vec::new();
         bench.values(1, 0..5000, &mut values);
         assert_eq!((values.iter().max(), values.iter().min()), (Some(&1023), Some(&-1023)));

@@ -79,9 +79,9 @@ fn parse_suite(text: &str) -> Result<PadSuite, String> {
 /// A report of either kind of scheme.
 #[derive(Debug, serde::Serialize)]
 #[serde(untagged)]
-enum Report {
+enum AnySumReport {
     Common(sum_report::SumReport),
-    Threshold(threshold::Report),
+    Threshold(threshold::ThresholdBenchReport),
 }
 
 /// Runs the bench and prints its report.
@@ -96,8 +96,8 @@ pub fn run(args: &BenchSum) -> anyhow::Result<()> {
         writeln!(out)?;
     } else {
         match &report {
-            Report::Common(report) => sum_report::print(&mut out, report)?,
-            Report::Threshold(report) => {
+            AnySumReport::Common(report) => sum_report::print(&mut out, report)?,
+            AnySumReport::Threshold(report) => {
                 sum_report::print(&mut out, &report.sum)?;
                 threshold::print(&mut out, report)?;
             }
@@ -108,7 +108,7 @@ pub fn run(args: &BenchSum) -> anyhow::Result<()> {
 }
 
 /// The report, and whether all sums were exact.
-fn measure(args: &BenchSum) -> anyhow::Result<(Report, bool)> {
+fn measure(args: &BenchSum) -> anyhow::Result<(AnySumReport, bool)> {
     ensure!((2..=MAX_PARTIES).contains(&args.parties), "parties must be within 2..={MAX_PARTIES}");
     ensure!((1..=MAX_DIM).contains(&args.dim), "dim must be within 1..={MAX_DIM}");
     let known = || schemes::all().iter().map(|s| s.info().name).collect::<Vec<_>>().join(", ");
@@ -117,7 +117,7 @@ fn measure(args: &BenchSum) -> anyhow::Result<(Report, bool)> {
     if let Some(scheme) = schemes::threshold_by_id(scheme.info().id) {
         let report = threshold::measure(args, scheme)?;
         let exact = report.sum.exact;
-        return Ok((Report::Threshold(report), exact));
+        return Ok((AnySumReport::Threshold(report), exact));
     }
     let report = if functional::can_stream(scheme) {
         functional::measure(args, scheme)?
@@ -125,7 +125,7 @@ fn measure(args: &BenchSum) -> anyhow::Result<(Report, bool)> {
         whole_vector::measure(args, scheme)?
     };
     let exact = report.exact;
-    Ok((Report::Common(report), exact))
+    Ok((AnySumReport::Common(report), exact))
 }
 
 /// Bits of a sum of `parties` values of `bits` bits in two's complement.

@@ -4,9 +4,9 @@ use std::io::Write as _;
 use std::num::NonZeroU32;
 
 use anyhow::ensure;
-use quorate_client::payments::features::Columns;
+use quorate_client::payments::features::FeatureMatrix;
 use quorate_client::payments::generate::PaymentsSpec;
-use quorate_client::payments::reference::cleartext::{self, Sample, Trained, forest_spec};
+use quorate_client::payments::reference::plaintext::{self, PlainCounts, Sample, forest_spec};
 use quorate_protocols::pv4fad::forest::{ForestSpec, Severity};
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
@@ -36,13 +36,13 @@ pub struct BenchPayments {
     #[arg(long, default_value_t = 0.001)]
     pub anomaly_rate: f64,
     /// Number of trees in the forest.
-    #[arg(long, default_value_t = cleartext::TREES)]
+    #[arg(long, default_value_t = plaintext::TREES)]
     pub trees: u32,
     /// Depth of each tree.
-    #[arg(long, default_value_t = cleartext::DEPTH)]
+    #[arg(long, default_value_t = plaintext::DEPTH)]
     pub depth: u32,
     /// Maximum number of payments that one account contributes if there is noise.
-    #[arg(long = "max-rows", alias = "most-rows", value_name = "N", default_value_t = cleartext::MOST_ROWS)]
+    #[arg(long = "max-rows", alias = "most-rows", value_name = "N", default_value_t = plaintext::MOST_ROWS)]
     pub most_rows: NonZeroU32,
     /// Privacy budgets to measure, as epsilon per account at delta 1e-6.
     #[arg(long, value_delimiter = ',', default_values_t = [1.0, 2.0, 4.0, 8.0])]
@@ -63,7 +63,7 @@ struct WithNoise {
 
 /// Areas under precision-recall curves, over the payments of the test days.
 #[derive(Debug, Serialize)]
-struct Figures {
+struct PrecisionAreas {
     /// `None` for the mean over the seeds.
     seed: Option<u64>,
     test_anomalies: usize,
@@ -85,7 +85,7 @@ struct Figures {
 }
 
 #[derive(Debug, Serialize)]
-struct Report {
+struct PaymentsBenchReport {
     rows: u64,
     banks: u32,
     anomaly_rate: f64,
@@ -94,8 +94,8 @@ struct Report {
     cells: u64,
     most_rows: u32,
     delta: f64,
-    seeds: Vec<Figures>,
-    mean: Figures,
+    seeds: Vec<PrecisionAreas>,
+    mean: PrecisionAreas,
 }
 
 /// Runs the bench and prints its report.
@@ -137,7 +137,7 @@ pub fn run(args: &BenchPayments) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn measure(args: &BenchPayments) -> anyhow::Result<Report> {
+fn measure(args: &BenchPayments) -> anyhow::Result<PaymentsBenchReport> {
     for epsilon in &args.epsilon {
         // False for NaN.
         ensure!(*epsilon > 0.0 && *epsilon <= 100.0, "epsilon must be within 0 and 100");
@@ -153,7 +153,7 @@ fn measure(args: &BenchPayments) -> anyhow::Result<Report> {
         }
         seeds.push(figures);
     }
-    Ok(Report {
+    Ok(PaymentsBenchReport {
         rows: args.rows,
         banks: args.banks,
         anomaly_rate: args.anomaly_rate,
@@ -167,29 +167,29 @@ fn measure(args: &BenchPayments) -> anyhow::Result<Report> {
     })
 }
 
-fn figures(args: &BenchPayments, seed: u64) -> anyhow::Result<(Figures, ForestSpec)> {
+fn figures(args: &BenchPayments, seed: u64) -> anyhow::Result<(PrecisionAreas, ForestSpec)> {
     let &BenchPayments { rows, banks, anomaly_rate, .. } = args;
     let sample = Sample::generate(PaymentsSpec { rows, banks, seed, anomaly_rate })?;
     let own = sample.forest_scores(&sample.columns, seed);
     let pooled = sample.pooled(&sample.columns);
-    let findings = sample.pooled(&Columns::default());
+    let findings = sample.pooled(&FeatureMatrix::default());
     let columns = sample.stacked(&own);
     let spec = forest_spec(&columns, args.trees, args.depth, stream(seed, "forest"));
     let asked = sample.asked(stream(seed, "asked"));
-    let area = |trained: &Trained, class: &dyn Fn(usize) -> Severity| {
+    let area = |trained: &PlainCounts, class: &dyn Fn(usize) -> Severity| {
         sample.average_precision(&trained.predict(&columns, class))
     };
     let full = |row| sample.class(row);
-    let trained = Trained::new(&spec, &sample, &columns, &asked, None)?;
-    let limited = Trained::new(&spec, &sample, &columns, &asked, Some(args.most_rows))?;
+    let trained = PlainCounts::new(&spec, &sample, &columns, &asked, None)?;
+    let limited = PlainCounts::new(&spec, &sample, &columns, &asked, Some(args.most_rows))?;
     let mut with_noise = Vec::new();
     for &epsilon in &args.epsilon {
-        let sigma = cleartext::sigma(&limited.forest, args.most_rows, epsilon, DELTA);
+        let sigma = plaintext::sigma(&limited.forest, args.most_rows, epsilon, DELTA);
         let mut rng = ChaCha20Rng::from_seed(stream(seed, &format!("noise {epsilon}")));
         let auprc = area(&limited.with_noise(sigma, &mut rng)?, &full);
         with_noise.push(WithNoise { epsilon, sigma, auprc });
     }
-    let figures = Figures {
+    let figures = PrecisionAreas {
         seed: Some(seed),
         test_anomalies: sample.test.iter().filter(|row| sample.labels[**row]).count(),
         auprc_network: area(&trained.without_banks(), &|_| Severity::Clean),
@@ -211,16 +211,16 @@ fn stream(seed: u64, purpose: &str) -> [u8; 32] {
 }
 
 /// The means over at least one seed.
-fn mean(seeds: &[Figures]) -> Figures {
+fn mean(seeds: &[PrecisionAreas]) -> PrecisionAreas {
     let count = seeds.len().max(1) as f64;
-    let mean = |of: &dyn Fn(&Figures) -> f64| seeds.iter().map(of).sum::<f64>() / count;
+    let mean = |of: &dyn Fn(&PrecisionAreas) -> f64| seeds.iter().map(of).sum::<f64>() / count;
     let budgets = seeds.first().map_or(&[][..], |first| &first.with_noise);
     let with_noise = budgets.iter().enumerate().map(|(place, first)| WithNoise {
         epsilon: first.epsilon,
         sigma: first.sigma,
         auprc: mean(&|figures| figures.with_noise.get(place).map_or(f64::NAN, |noisy| noisy.auprc)),
     });
-    Figures {
+    PrecisionAreas {
         seed: None,
         test_anomalies: seeds.iter().map(|figures| figures.test_anomalies).sum::<usize>()
             / seeds.len().max(1),

@@ -26,7 +26,7 @@ const BARE_PART: usize = 8;
 ///
 /// Within one run, a figure is the mean over the replies or partial decryptions.
 #[derive(Debug, Serialize)]
-pub(super) struct Report {
+pub(super) struct ThresholdBenchReport {
     #[serde(flatten)]
     pub(super) sum: SumReport,
     holders: u32,
@@ -70,7 +70,7 @@ struct Samples {
 }
 
 /// Everything that does not change between sums.
-struct Bench<'a> {
+struct ThresholdBench<'a> {
     scheme: &'a dyn ThresholdScheme,
     key: &'a dyn ThresholdKey,
     shares: &'a [KeySecret],
@@ -96,7 +96,7 @@ fn mean(samples: &[u64]) -> f64 {
 pub(super) fn measure(
     args: &BenchSum,
     scheme: &'static dyn ThresholdScheme,
-) -> anyhow::Result<Report> {
+) -> anyhow::Result<ThresholdBenchReport> {
     let started = Instant::now();
     ensure!((2..=64).contains(&args.bits), "bits must be within 2..=64");
     ensure!((1..=MAX_HOLDERS).contains(&args.holders), "holders must be within 1..={MAX_HOLDERS}");
@@ -128,7 +128,13 @@ pub(super) fn measure(
     let key = scheme.load(&keys.public)?;
     let bare = baseline::threshold(scheme.info().name, &keys.public, &shape)?
         .with_context(|| format!("no baseline for {}", args.scheme))?;
-    let bench = Bench { scheme, key: key.as_ref(), shares: &keys.shares, seed: args.seed, started };
+    let bench = ThresholdBench {
+        scheme,
+        key: key.as_ref(),
+        shares: &keys.shares,
+        seed: args.seed,
+        started,
+    };
     // Builds the tables.
     let mut setup_ns = 0;
     let one = SumShape { dim: 1, ..shape };
@@ -185,7 +191,7 @@ pub(super) fn measure(
         exact,
         ..SumReport::default()
     };
-    Ok(Report {
+    Ok(ThresholdBenchReport {
         sum,
         holders: args.holders,
         threshold: args.threshold,
@@ -209,7 +215,7 @@ fn values(shape: &SumShape, seed: u64, i: u64) -> Vec<i64> {
     (0..shape.dim).map(|j| value(shape.bits, seed, i, j)).collect()
 }
 
-impl Bench<'_> {
+impl ThresholdBench<'_> {
     /// One whole sum, beside its bare operations if it is measured; whether it is exact.
     fn once(
         &self,
@@ -273,8 +279,11 @@ impl Bench<'_> {
 }
 
 /// Prints the figures that only threshold schemes have.
-pub(super) fn print(out: &mut impl std::io::Write, report: &Report) -> std::io::Result<()> {
-    let Report { holders, threshold, key_source, .. } = report;
+pub(super) fn print(
+    out: &mut impl std::io::Write,
+    report: &ThresholdBenchReport,
+) -> std::io::Result<()> {
+    let ThresholdBenchReport { holders, threshold, key_source, .. } = report;
     writeln!(out, "the authority and {threshold} of {holders} holders decrypt, key {key_source}")?;
     for (what, ns) in [
         ("proof and encoding", report.party_beyond_bare_ns_per_coord),

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use quorate_crypto::sum::SumScheme;
 use quorate_lab::clock::{peak_rss_bytes, process_ns};
-use quorate_lab::{Case, Figures, Times};
+use quorate_lab::{PhaseTimes, SumCase, SumFigures};
 
 use super::sum_report::{SumReport, min_and_median};
 use super::{BenchSum, progress, round, sum_bits};
@@ -16,18 +16,18 @@ pub(super) fn measure(
 ) -> anyhow::Result<SumReport> {
     let started = Instant::now();
     let mut subject = quorate_lab::scheme(scheme);
-    let case = Case { parties: args.parties, gone: 0, dim: args.dim, bits: args.bits };
+    let case = SumCase { parties: args.parties, gone: 0, dim: args.dim, bits: args.bits };
     // The warm-up run also agrees on the keys, which the later runs reuse.
     let (setup_ns, warm_up) = process_ns(|| subject.measure(&case));
     let warm_up = warm_up?;
     let repeats = args.repeats.unwrap_or(3);
-    let mut runs: Vec<Figures> = Vec::new();
+    let mut runs: Vec<SumFigures> = Vec::new();
     for repeat in 1..=repeats {
         runs.push(subject.measure(&case)?);
         progress(started, format_args!("run {repeat} of {repeats}"));
     }
     let dim = args.dim as f64;
-    let per_coord = |pick: fn(&Times) -> Option<f64>| {
+    let per_coord = |pick: fn(&PhaseTimes) -> Option<f64>| {
         min_and_median(runs.iter().filter_map(|run| pick(&run.ms)).map(|ms| round(ms * 1e6 / dim)))
     };
     let party = per_coord(|ms| Some(ms.party_submit));

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use crate::fleet::Fleet;
 use crate::job::Followed;
 use crate::report::{HandledRow, PaymentsPhaseRow, WireRow};
-use crate::watch::Watched;
+use crate::watch::WatchedJob;
 
 /// Phases of a model version, and what comes before and after, in order.
 pub(super) const PHASES: [&str; 8] =
@@ -28,7 +28,7 @@ struct Letter {
 
 /// What is read of a party's report.
 #[derive(Debug, Deserialize)]
-struct Report {
+struct PartyReport {
     event: String,
     #[serde(default)]
     phase: String,
@@ -43,7 +43,7 @@ struct Report {
 }
 
 /// The course of a job.
-pub(super) struct Progress {
+pub(super) struct PaymentsProgress {
     pub(super) followed: Followed,
     after: u64,
     letters: Vec<Letter>,
@@ -60,11 +60,11 @@ pub(super) struct Progress {
     pub(super) happened: Vec<String>,
 }
 
-fn reports(log: &str) -> impl Iterator<Item = Report> + '_ {
+fn reports(log: &str) -> impl Iterator<Item = PartyReport> + '_ {
     log.lines().filter_map(|line| serde_json::from_str(line).ok())
 }
 
-impl Progress {
+impl PaymentsProgress {
     pub(super) fn new(followed: Followed) -> Self {
         Self {
             followed,
@@ -90,15 +90,15 @@ impl Progress {
             let Some(last) = facts.last() else { return Ok(()) };
             self.after = last.seq;
             for logged in &facts {
-                let fact = &logged.fact;
-                let text = |key: &str| fact.body.get(key).and_then(|own| own.as_str());
-                if fact.predicate != "letter.taken" {
+                let audit_event = &logged.fact;
+                let text = |key: &str| audit_event.body.get(key).and_then(|own| own.as_str());
+                if audit_event.predicate != "letter.taken" {
                     continue;
                 }
-                let bytes = fact.body.get("bytes").and_then(serde_json::Value::as_u64);
+                let bytes = audit_event.body.get("bytes").and_then(serde_json::Value::as_u64);
                 let not_understood = || format!("fact {} is not understood", logged.seq);
                 self.letters.push(Letter {
-                    at_ms: fact.at_ms,
+                    at_ms: audit_event.at_ms,
                     from: text("from").with_context(not_understood)?.to_owned(),
                     to: text("to").with_context(not_understood)?.to_owned(),
                     bytes: bytes.with_context(not_understood)?,
@@ -115,7 +115,7 @@ impl Progress {
         let lines: Vec<&str> = whole.lines().collect();
         let mut said = Vec::new();
         for report in lines.iter().skip(self.read).filter_map(|l| serde_json::from_str(l).ok()) {
-            let report: Report = report;
+            let report: PartyReport = report;
             match report.event.as_str() {
                 "phase" => {
                     self.lost = report.lost;
@@ -201,7 +201,7 @@ fn line(phase: usize, ms: u64, bytes: u64) -> String {
     format!("{phase:<10} {:>8.1} s {:>10.1} MB", ms as f64 / 1000.0, bytes as f64 / 1e6)
 }
 
-impl Watched for Progress {
+impl WatchedJob for PaymentsProgress {
     const BAR: &'static str = "phase {pos}/{len} [{bar:32}] {msg} {elapsed}";
 
     fn header(&self) -> String {

@@ -7,8 +7,8 @@ use anyhow::Context as _;
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::bank_name;
 use quorate_client::payments::record::{Payment, read_accounts, read_payments};
-use quorate_client::payments::reference::cleartext::{
-    self, DEPTH, MOST_ROWS, Sample, TREES, Trained, forest_spec,
+use quorate_client::payments::reference::plaintext::{
+    self, DEPTH, MOST_ROWS, PlainCounts, Sample, TREES, forest_spec,
 };
 use quorate_protocols::pv4fad::forest::Severity;
 use quorate_protocols::wire::Name;
@@ -16,8 +16,8 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
 use sha2::{Digest as _, Sha256};
 
-use super::Member;
-use crate::report::{Curve, Spread};
+use super::DemoParty;
+use crate::report::{Curve, MeanAndDeviation};
 
 /// Budgets that are simulated, for each account.
 pub(super) const EPSILONS: [f64; 4] = [1.0, 2.0, 4.0, 8.0];
@@ -29,27 +29,27 @@ pub(super) const DELTA: f64 = 1e-6;
 const POINTS: usize = 48;
 
 /// Scores of all payments under one regime.
-pub(super) struct Regime {
+pub(super) struct RegimeScores {
     pub(super) name: String,
     pub(super) scores: Vec<f64>,
 }
 
 /// All simulated regimes.
-pub(super) struct Figures {
+pub(super) struct PaymentsFigures {
     labels: Vec<bool>,
     /// The network by itself: the same forest without the banks.
-    pub(super) alone: Regime,
+    pub(super) alone: RegimeScores,
     /// With the banks, without noise, none of them lost.
-    pub(super) private: Regime,
+    pub(super) private: RegimeScores,
     /// With noise of each budget.
-    pub(super) noisy: Vec<Regime>,
+    pub(super) noisy: Vec<RegimeScores>,
     /// A random forest over all columns in one place.
-    pub(super) pooled: Regime,
+    pub(super) pooled: RegimeScores,
 }
 
 /// The books of the banks, by the name that payments call them.
 pub(super) fn books(
-    members: &[Member],
+    members: &[DemoParty],
     payments: &[Payment],
 ) -> anyhow::Result<HashMap<String, AccountBook>> {
     let mut texts: HashMap<Name, String> = HashMap::new();
@@ -65,9 +65,9 @@ pub(super) fn books(
     Ok(books)
 }
 
-impl Figures {
+impl PaymentsFigures {
     /// Trains everything. Heavy.
-    pub(super) fn new(members: &[Member], seed: u64) -> anyhow::Result<Self> {
+    pub(super) fn new(members: &[DemoParty], seed: u64) -> anyhow::Result<Self> {
         let network = members.first().context("no network")?;
         let payments = read_payments(&network.data())?;
         let sample = Sample::new(&payments, &books(members, &payments)?);
@@ -76,18 +76,18 @@ impl Figures {
         let spec = forest_spec(&columns, TREES, DEPTH, stream(seed, "forest"));
         let asked = sample.asked(stream(seed, "asked"));
         let full = |row| sample.class(row);
-        let trained = Trained::new(&spec, &sample, &columns, &asked, None)?;
-        let limited = Trained::new(&spec, &sample, &columns, &asked, Some(MOST_ROWS))?;
+        let trained = PlainCounts::new(&spec, &sample, &columns, &asked, None)?;
+        let limited = PlainCounts::new(&spec, &sample, &columns, &asked, Some(MOST_ROWS))?;
         let mut noisy = Vec::new();
         for epsilon in EPSILONS {
-            let sigma = cleartext::sigma(&limited.forest, MOST_ROWS, epsilon, DELTA);
+            let sigma = plaintext::sigma(&limited.forest, MOST_ROWS, epsilon, DELTA);
             let mut rng = ChaCha20Rng::from_seed(stream(seed, &format!("noise {epsilon}")));
             let scores = limited.with_noise(sigma, &mut rng)?.predict(&columns, full);
-            noisy.push(Regime { name: format!("epsilon {epsilon}"), scores });
+            noisy.push(RegimeScores { name: format!("epsilon {epsilon}"), scores });
         }
         let alone = trained.without_banks().predict(&columns, |_| Severity::Clean);
         let pooled = sample.forest_scores(&sample.pooled(&sample.columns), seed);
-        let regime = |name: &str, scores| Regime { name: name.to_owned(), scores };
+        let regime = |name: &str, scores| RegimeScores { name: name.to_owned(), scores };
         Ok(Self {
             alone: regime("network alone", alone),
             private: regime("no noise", trained.predict(&columns, full)),
@@ -103,7 +103,7 @@ impl Figures {
     }
 
     /// Scores of a regime for these payments.
-    pub(super) fn scores(regime: &Regime, rows: &[usize]) -> Vec<f64> {
+    pub(super) fn scores(regime: &RegimeScores, rows: &[usize]) -> Vec<f64> {
         rows.iter().map(|row| regime.scores.get(*row).copied().unwrap_or(0.0)).collect()
     }
 }
@@ -127,7 +127,10 @@ pub(super) fn curve(name: &str, scores: &[f64], labels: &[bool]) -> Curve {
         // Between two recalls precision only falls.
         if new > 0 && all > 0 {
             let precision = found as f64 / taken as f64;
-            points.push((found as f64 / all as f64, Spread { mean: precision, deviation: 0.0 }));
+            points.push((
+                found as f64 / all as f64,
+                MeanAndDeviation { mean: precision, deviation: 0.0 },
+            ));
         }
     }
     let step = points.len().div_ceil(POINTS).max(1);

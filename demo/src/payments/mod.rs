@@ -14,20 +14,20 @@ use quorate_client::api::{Hex32, JobSpec, ThresholdTable};
 use quorate_client::payments::bank_name;
 use quorate_client::payments::generate::{self, PaymentsSpec};
 use quorate_client::payments::record::read_payments;
-use quorate_client::payments::reference::cleartext::{DEPTH, TREES};
+use quorate_client::payments::reference::plaintext::{DEPTH, TREES};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{MAX_QUERIED, PART_ROWS, PaymentsJobSpec, QueryLimits, Workload};
 
-use crate::faults::Faults;
+use crate::faults::FaultSchedule;
 use crate::fleet::Fleet;
 use crate::fleet::{COLLUDERS, K_MIN};
 use crate::folder::{prepare_folder, remove_stores};
-use crate::job::Aggregator;
+use crate::job::AggregatorClient;
 use crate::supervisor::until_stopped;
 use crate::watch::follow;
-use course::Progress;
-use figures::Figures;
-use outcome::Outcome;
+use course::PaymentsProgress;
+use figures::PaymentsFigures;
+use outcome::PaymentsDemoOutcome;
 
 /// The network's name.
 const NETWORK: &str = "network";
@@ -49,7 +49,7 @@ const LEAVE: Duration = Duration::from_secs(60);
 
 /// What the demo does.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct PaymentsOptions {
     /// Banks; at least 3, and 4 for one to be lost.
     pub banks: u32,
     /// Payments to generate.
@@ -70,12 +70,12 @@ pub struct Options {
 
 /// A party and its folder in the output folder.
 #[derive(Clone, Debug)]
-pub(super) struct Member {
+pub(super) struct DemoParty {
     name: Name,
     folder: PathBuf,
 }
 
-impl Member {
+impl DemoParty {
     fn data(&self) -> PathBuf {
         self.folder.join("data.csv")
     }
@@ -93,11 +93,11 @@ impl Member {
 ///
 /// # Errors
 /// When anything that the demo promises did not hold, with what to do next.
-pub async fn run(options: &Options) -> anyhow::Result<()> {
+pub async fn run(options: &PaymentsOptions) -> anyhow::Result<()> {
     until_stopped(run_to_the_end(options)).await
 }
 
-async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
+async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
     let begun = Instant::now();
     let floor = K_MIN + COLLUDERS;
     ensure!(
@@ -106,14 +106,14 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
          an opening"
     );
     let out = prepare_folder(&options.out, options.json.as_deref())?;
-    let Options { banks, rows, seed, .. } = *options;
+    let PaymentsOptions { banks, rows, seed, .. } = *options;
     let generated = PaymentsSpec { rows, banks, seed, anomaly_rate: ANOMALY_RATE };
     let members = write(&generated, &out)?;
     let spec = spec(options, &members);
     let program = std::env::current_exe().context("cannot find this program's own file")?;
     let figures = tokio::task::spawn_blocking({
         let members = members.clone();
-        move || Figures::new(&members, seed)
+        move || PaymentsFigures::new(&members, seed)
     });
     println!(
         "{rows} generated payments, {} % of them anomalous; the network trains {} trees of depth {} on \
@@ -124,7 +124,7 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
     );
 
     let mut fleet = Fleet::threshold(&program, &out).await?;
-    let aggregator = Aggregator::at(&fleet.aggregator.url()?)?;
+    let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
     let job = job_spec(options, &spec);
     let file = out.join("job.toml");
     std::fs::write(&file, toml::to_string(&job)?)
@@ -136,13 +136,13 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
         "1 key authority, 1 aggregator, 1 network and {banks} banks run on loopback; job {job}"
     );
 
-    let mut faults = Faults::default();
+    let mut faults = FaultSchedule::default();
     if options.faults {
         // The last bank is the smallest; with three, none can be spared.
         let lost = (banks > floor).then_some(banks as usize);
-        faults = Faults::payments(lost);
+        faults = FaultSchedule::payments(lost);
     }
-    let mut course = Progress::new(followed);
+    let mut course = PaymentsProgress::new(followed);
     follow(&mut fleet, &mut faults, &mut course, STALL).await?;
     fleet.end(LEAVE).await?;
     let state = fleet.states().first().copied().flatten();
@@ -151,7 +151,8 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
     drop(fleet);
 
     let figures = figures.await.context("the simulated figures were interrupted")??;
-    let mut outcome = Outcome::new(options, &spec, &members, (course, handled), figures, state)?;
+    let mut outcome =
+        PaymentsDemoOutcome::new(options, &spec, &members, (course, handled), figures, state)?;
     outcome.repeat_in_the_clear(&program, &out).await?;
     outcome.write(&out, begun.elapsed())?;
     if !options.keep {
@@ -163,14 +164,14 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
 }
 
 /// Generates the payments and gives each party its own table; the network's first.
-fn write(spec: &PaymentsSpec, out: &Path) -> anyhow::Result<Vec<Member>> {
+fn write(spec: &PaymentsSpec, out: &Path) -> anyhow::Result<Vec<DemoParty>> {
     let folder = out.join("generated");
     let written = generate::write(spec, &folder)?;
-    let mut members = vec![Member { name: Name::new(NETWORK)?, folder: out.join(NETWORK) }];
-    let source = generate::Payments::new(*spec)?;
+    let mut members = vec![DemoParty { name: Name::new(NETWORK)?, folder: out.join(NETWORK) }];
+    let source = generate::SyntheticPayments::new(*spec)?;
     for (bank, _) in source.banks() {
         let name = bank_name(&bank)?;
-        members.push(Member { folder: out.join(name.as_str()), name });
+        members.push(DemoParty { folder: out.join(name.as_str()), name });
     }
     for (member, table) in
         members.iter().zip([&written.network].into_iter().chain(&written.bank_tables))
@@ -185,7 +186,7 @@ fn write(spec: &PaymentsSpec, out: &Path) -> anyhow::Result<Vec<Member>> {
     Ok(members)
 }
 
-fn spec(options: &Options, members: &[Member]) -> PaymentsJobSpec {
+fn spec(options: &PaymentsOptions, members: &[DemoParty]) -> PaymentsJobSpec {
     let mut banks: Vec<Name> = members.iter().skip(1).map(|member| member.name.clone()).collect();
     banks.sort();
     PaymentsJobSpec {
@@ -209,7 +210,7 @@ fn spec(options: &Options, members: &[Member]) -> PaymentsJobSpec {
     }
 }
 
-fn job_spec(options: &Options, spec: &PaymentsJobSpec) -> JobSpec {
+fn job_spec(options: &PaymentsOptions, spec: &PaymentsJobSpec) -> JobSpec {
     let title = format!("demo on {} generated payments", options.rows);
     JobSpec {
         quorum: K_MIN + COLLUDERS,
@@ -223,7 +224,7 @@ fn job_spec(options: &Options, spec: &PaymentsJobSpec) -> JobSpec {
 }
 
 /// Starts every party on its own file.
-async fn add_parties(fleet: &mut Fleet, members: &[Member], job: Hex32) -> anyhow::Result<()> {
+async fn add_parties(fleet: &mut Fleet, members: &[DemoParty], job: Hex32) -> anyhow::Result<()> {
     for (number, member) in members.iter().enumerate() {
         let mut extra: Vec<OsString> = Vec::new();
         if number == 0 {
@@ -238,3 +239,7 @@ async fn add_parties(fleet: &mut Fleet, members: &[Member], job: Hex32) -> anyho
     }
     Ok(())
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::PaymentsOptions as Options;

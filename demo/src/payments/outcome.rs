@@ -11,21 +11,21 @@ use quorate_protocols::pv4fad::CARD;
 use quorate_protocols::workload::PaymentsJobSpec;
 use serde_json::{Value, json};
 
-use super::course::Progress;
-use super::figures::{DELTA, Figures, Regime, curve};
-use super::{ANOMALY_RATE, Member, Options, SCORED};
+use super::course::PaymentsProgress;
+use super::figures::{DELTA, PaymentsFigures, RegimeScores, curve};
+use super::{ANOMALY_RATE, DemoParty, PaymentsOptions, SCORED};
 use crate::folder::write_json;
 use crate::report::{AreaRow, HandledRow, PaymentsReport, RoleRow, number, render_payments_html};
 use crate::rounds::plain::{self, PlainConfig, PlainParty};
 
 /// The outcome of a finished job.
-pub(super) struct Outcome<'a> {
-    options: &'a Options,
+pub(super) struct PaymentsDemoOutcome<'a> {
+    options: &'a PaymentsOptions,
     spec: &'a PaymentsJobSpec,
-    members: &'a [Member],
-    course: Progress,
+    members: &'a [DemoParty],
+    course: PaymentsProgress,
     handled: Vec<HandledRow>,
-    figures: Figures,
+    figures: PaymentsFigures,
     /// Payments that were scored, by their place in the table, and their scores.
     rows: Vec<usize>,
     scores: Vec<f64>,
@@ -33,17 +33,17 @@ pub(super) struct Outcome<'a> {
     plain_result_hash: String,
 }
 
-impl<'a> Outcome<'a> {
+impl<'a> PaymentsDemoOutcome<'a> {
     /// Reads the network's scores.
     ///
     /// # Errors
     /// When they are no scores of payments, each once.
     pub(super) fn new(
-        options: &'a Options,
+        options: &'a PaymentsOptions,
         spec: &'a PaymentsJobSpec,
-        members: &'a [Member],
-        (course, handled): (Progress, Vec<HandledRow>),
-        figures: Figures,
+        members: &'a [DemoParty],
+        (course, handled): (PaymentsProgress, Vec<HandledRow>),
+        figures: PaymentsFigures,
         state: Hex32,
     ) -> anyhow::Result<Self> {
         let network = members.first().context("no network")?;
@@ -72,7 +72,7 @@ impl<'a> Outcome<'a> {
         out: &Path,
     ) -> anyhow::Result<()> {
         let manifest = self.course.followed.manifest();
-        let own = |member: &Member| {
+        let own = |member: &DemoParty| {
             let folder = PathBuf::from(member.name.as_str());
             let network = member.name == self.spec.network;
             PlainParty {
@@ -100,15 +100,16 @@ impl<'a> Outcome<'a> {
         average_precision(scores, &self.figures.labels(&self.rows))
     }
 
-    fn simulated(&self, regime: &Regime) -> AreaRow {
-        let area = self.area(&Figures::scores(regime, &self.rows));
+    fn simulated(&self, regime: &RegimeScores) -> AreaRow {
+        let area = self.area(&PaymentsFigures::scores(regime, &self.rows));
         AreaRow { name: regime.name.clone(), area, simulated: true }
     }
 
     fn report(&self) -> PaymentsReport {
         let labels = self.figures.labels(&self.rows);
-        let drawn =
-            |regime: &Regime| curve(&regime.name, &Figures::scores(regime, &self.rows), &labels);
+        let drawn = |regime: &RegimeScores| {
+            curve(&regime.name, &PaymentsFigures::scores(regime, &self.rows), &labels)
+        };
         let figures = &self.figures;
         let with_banks = curve("with banks", &self.scores, &labels);
         let mut areas = vec![self.simulated(&figures.alone)];

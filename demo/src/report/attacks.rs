@@ -62,12 +62,12 @@ impl fmt::Display for AttackReport {
 /// The report as one self-contained HTML page.
 #[must_use]
 pub fn render_attack_html(report: &AttackReport) -> String {
-    Page(report).to_string()
+    AttackPage(report).to_string()
 }
 
-struct Page<'a>(&'a AttackReport);
+struct AttackPage<'a>(&'a AttackReport);
 
-impl fmt::Display for Page<'_> {
+impl fmt::Display for AttackPage<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = self.0;
         let title = format!("{} by {} of {} parties", report.attack, report.liars, report.parties);

@@ -4,7 +4,7 @@
 use core::fmt;
 
 use super::svg::{Axis, BOTTOM, HEIGHT, LEFT, TOP, WIDTH, nothing, open};
-use super::{Curve, Escaped, Spread};
+use super::{Curve, Escaped, MeanAndDeviation};
 
 /// Room for the curves' names.
 const RIGHT: f64 = 92.0;
@@ -35,7 +35,7 @@ impl Plot<'_> {
     }
 
     /// Points that can be drawn.
-    fn points<'c>(&self, curve: &'c Curve) -> impl Iterator<Item = &'c (f64, Spread)> {
+    fn points<'c>(&self, curve: &'c Curve) -> impl Iterator<Item = &'c (f64, MeanAndDeviation)> {
         let logarithmic = self.logarithmic;
         curve
             .points

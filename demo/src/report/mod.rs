@@ -26,11 +26,11 @@ pub use payments::{
     AreaRow, HandledRow, PaymentsPhaseRow, PaymentsReport, WireRow, render_payments_html,
 };
 pub use threshold::{
-    Curve, RealRound, RealRun, RegimeRow, Spread, ThresholdReport, render_threshold_html,
+    Curve, MeanAndDeviation, RealRound, RealRun, RegimeRow, ThresholdReport, render_threshold_html,
 };
 pub use trees::TreeFigures;
 pub use vertical::{
-    AloneRow, Comparison, CostRow, EpochRow, RoleRow, SchemeRow, TrafficRow, VerticalReport,
+    AloneRow, CostRow, EpochRow, RoleRow, SchemeComparison, SchemeRow, TrafficRow, VerticalReport,
     render_vertical_html,
 };
 
@@ -94,14 +94,14 @@ pub struct RoundRow {
     /// Bytes the aggregator sent to them.
     pub bytes_down: u64,
     /// Time by phase.
-    pub ms: PhaseMillis,
+    pub ms: AttemptMillis,
     /// Faults and other happenings, one sentence each.
     pub events: Vec<String>,
 }
 
 /// Wall-clock milliseconds of one attempt; phases that did not happen are 0.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-pub struct PhaseMillis {
+pub struct AttemptMillis {
     /// Local training at the slowest party.
     pub train: f64,
     /// Encryption and upload at the slowest party.
@@ -118,7 +118,7 @@ pub struct PhaseMillis {
     pub total: f64,
 }
 
-impl PhaseMillis {
+impl AttemptMillis {
     /// Names and values of the phases in order; the last one is what no phase accounts for.
     #[must_use]
     pub fn phases(&self) -> [(&'static str, f64); 7] {
@@ -155,13 +155,13 @@ impl RoundRow {
 /// The report as one self-contained HTML page.
 #[must_use]
 pub fn render_html(report: &DemoReport) -> String {
-    page::Page(report, None).to_string()
+    page::DemoPage(report, None).to_string()
 }
 
 /// As [`render_html`], of boosted trees.
 #[must_use]
 pub fn render_trees_html(report: &DemoReport, trees: &TreeFigures) -> String {
-    page::Page(report, Some(trees)).to_string()
+    page::DemoPage(report, Some(trees)).to_string()
 }
 
 /// The heading over lines of [`render_table`].
@@ -224,3 +224,9 @@ pub(crate) fn number(value: Option<f64>) -> String {
         _ => "–".to_owned(),
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    AttemptMillis as PhaseMillis, MeanAndDeviation as Spread, SchemeComparison as Comparison,
+};

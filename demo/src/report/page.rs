@@ -4,15 +4,15 @@ use core::fmt;
 
 pub(super) use quorate_lab::html::{CLOSE, open};
 
-use super::svg::{Chart, Part};
+use super::svg::{BarPart, SvgChart};
 use super::{
-    DemoReport, Escaped, PhaseMillis, RoleRow, RoundRow, TreeFigures, bytes, millis, number,
+    AttemptMillis, DemoReport, Escaped, RoleRow, RoundRow, TreeFigures, bytes, millis, number,
 };
 
 /// A report that displays as a whole HTML page.
-pub(super) struct Page<'a>(pub(super) &'a DemoReport, pub(super) Option<&'a TreeFigures>);
+pub(super) struct DemoPage<'a>(pub(super) &'a DemoReport, pub(super) Option<&'a TreeFigures>);
 
-impl fmt::Display for Page<'_> {
+impl fmt::Display for DemoPage<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = self.0;
         open(f, &report.title)?;
@@ -102,7 +102,7 @@ fn plots(f: &mut fmt::Formatter<'_>, report: &DemoReport) -> fmt::Result {
     let rounds = &report.rounds;
     let labels: Vec<String> = rounds.iter().map(RoundRow::label).collect();
     let events: Vec<String> = rounds.iter().map(|row| row.events.join("; ")).collect();
-    let chart = |id, title, description, show| Chart {
+    let chart = |id, title, description, show| SvgChart {
         id,
         title,
         description,
@@ -128,8 +128,10 @@ fn plots(f: &mut fmt::Formatter<'_>, report: &DemoReport) -> fmt::Result {
     f.write_str("</figure><figure>")?;
     let up = rounds.iter().map(|row| row.bytes_up as f64).collect();
     let down = rounds.iter().map(|row| row.bytes_down as f64).collect();
-    let traffic =
-        [Part { name: "to the aggregator", values: up }, Part { name: "from it", values: down }];
+    let traffic = [
+        BarPart { name: "to the aggregator", values: up },
+        BarPart { name: "from it", values: down },
+    ];
     chart(
         "bytes",
         "Bytes on the wire",
@@ -139,11 +141,11 @@ fn plots(f: &mut fmt::Formatter<'_>, report: &DemoReport) -> fmt::Result {
     )
     .bars(f, &traffic)?;
     f.write_str("</figure><figure>")?;
-    let phases: Vec<Part> = PhaseMillis::default()
+    let phases: Vec<BarPart> = AttemptMillis::default()
         .phases()
         .iter()
         .enumerate()
-        .map(|(i, (name, _))| Part {
+        .map(|(i, (name, _))| BarPart {
             name,
             values: rounds
                 .iter()
@@ -295,7 +297,7 @@ fn rounds(f: &mut fmt::Formatter<'_>, report: &DemoReport) -> fmt::Result {
          <th scope=\"col\" class=\"n\">ms</th>",
         Escaped(&report.metric_name)
     )?;
-    for (name, _) in PhaseMillis::default().phases() {
+    for (name, _) in AttemptMillis::default().phases() {
         write!(f, "<th scope=\"col\" class=\"n\">{name}</th>")?;
     }
     f.write_str("<th scope=\"col\">events</th></tr></thead><tbody>")?;

@@ -107,12 +107,12 @@ pub struct HandledRow {
 /// The report as one self-contained HTML page.
 #[must_use]
 pub fn render_payments_html(report: &PaymentsReport) -> String {
-    Page(report).to_string()
+    PaymentsPage(report).to_string()
 }
 
-struct Page<'a>(&'a PaymentsReport);
+struct PaymentsPage<'a>(&'a PaymentsReport);
 
-impl fmt::Display for Page<'_> {
+impl fmt::Display for PaymentsPage<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = self.0;
         open(f, &report.title)?;

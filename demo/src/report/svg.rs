@@ -12,7 +12,7 @@ pub(super) const TOP: f64 = 20.0;
 pub(super) const BOTTOM: f64 = 36.0;
 
 /// What the two kinds share.
-pub(super) struct Chart<'a> {
+pub(super) struct SvgChart<'a> {
     /// Unique name in the page.
     pub(super) id: &'a str,
     /// One line over the plot.
@@ -28,7 +28,7 @@ pub(super) struct Chart<'a> {
 }
 
 /// A part of a stacked bar.
-pub(super) struct Part {
+pub(super) struct BarPart {
     /// Name in the legend.
     pub(super) name: &'static str,
     /// One value per round.
@@ -123,7 +123,7 @@ pub(super) fn nothing(f: &mut fmt::Formatter<'_>, title: &str) -> fmt::Result {
     write!(f, "<h3>{}</h3><p class=\"note\">No values.</p>", Escaped(title))
 }
 
-impl Chart<'_> {
+impl SvgChart<'_> {
     fn band(&self) -> f64 {
         (WIDTH - LEFT - RIGHT) / self.labels.len().max(1) as f64
     }
@@ -186,8 +186,8 @@ impl Chart<'_> {
     }
 
     /// Bars of stacked parts, with a legend.
-    pub(super) fn bars(&self, f: &mut fmt::Formatter<'_>, parts: &[Part]) -> fmt::Result {
-        let at = |part: &Part, i: usize| {
+    pub(super) fn bars(&self, f: &mut fmt::Formatter<'_>, parts: &[BarPart]) -> fmt::Result {
+        let at = |part: &BarPart, i: usize| {
             part.values.get(i).copied().filter(|value| value.is_finite()).unwrap_or(0.0).max(0.0)
         };
         let totals =

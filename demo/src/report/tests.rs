@@ -27,7 +27,7 @@ fn sample() -> DemoReport {
             metric: (round > 0 && !retried).then(|| 0.726 - 0.09 / step),
             bytes_up: 1_310 + 20 * u64::from(round),
             bytes_down: 2_400,
-            ms: PhaseMillis {
+            ms: AttemptMillis {
                 train: 120.0,
                 encrypt_upload: 14.0,
                 freeze: 6.0,
@@ -232,14 +232,14 @@ fn bytes_have_three_digits() {
 
 #[test]
 fn time_that_no_phase_accounts_for_is_waiting() {
-    let ms = PhaseMillis { train: 3.0, open: 2.0, total: 9.0, ..PhaseMillis::default() };
+    let ms = AttemptMillis { train: 3.0, open: 2.0, total: 9.0, ..AttemptMillis::default() };
     assert_eq!(ms.phases().last(), Some(&("waiting", 4.0)));
-    let overlapping = PhaseMillis { train: 30.0, total: 9.0, ..PhaseMillis::default() };
+    let overlapping = AttemptMillis { train: 30.0, total: 9.0, ..AttemptMillis::default() };
     assert_eq!(overlapping.phases().last(), Some(&("waiting", 0.0)));
 }
 
-fn spread(mean: f64, deviation: f64) -> Spread {
-    Spread { mean, deviation }
+fn spread(mean: f64, deviation: f64) -> MeanAndDeviation {
+    MeanAndDeviation { mean, deviation }
 }
 
 /// Two curves over three epsilons and one number of parties, and a run of one round.
@@ -365,15 +365,15 @@ fn hostile_text_and_numbers_that_are_none_stay_outside_of_the_markup() {
 
 /// The drawn plot of these curves.
 fn drawn(curves: &[Curve], logarithmic: bool) -> String {
-    struct Drawn<'a>(curves::Plot<'a>);
-    impl fmt::Display for Drawn<'_> {
+    struct DrawnPlot<'a>(curves::Plot<'a>);
+    impl fmt::Display for DrawnPlot<'_> {
         fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
             self.0.draw(f)
         }
     }
     let (title, x_name) = ("macro-F1", "epsilon");
     let plot = curves::Plot { id: "p", title, description: "", x_name, logarithmic, curves };
-    Drawn(plot).to_string()
+    DrawnPlot(plot).to_string()
 }
 
 /// The values of an attribute in all elements of one kind.
@@ -475,7 +475,7 @@ fn vertical() -> VerticalReport {
         roles: vec![RoleRow { role: "aggregator".to_owned(), learns: "who takes part".to_owned() }],
         faults: vec!["bureau is killed in batch 2".to_owned()],
         settings: vec![("epochs".to_owned(), "1".to_owned())],
-        comparison: Some(Comparison {
+        comparison: Some(SchemeComparison {
             schemes: vec![SchemeRow {
                 name: "published".to_owned(),
                 bytes_per_batch: 2_000_000,
@@ -567,7 +567,7 @@ fn a_comparison_is_read_with_care() {
     let file = folder.path().join("compared.json");
     let read = |text: &str| {
         std::fs::write(&file, text).unwrap();
-        Comparison::read(&file)
+        SchemeComparison::read(&file)
     };
     let scheme = "{\"name\":\"a\",\"bytes_per_batch\":5,\"ms_per_batch\":1.5}";
     let whole = |schemes: &str, rest: &str| {
@@ -589,12 +589,12 @@ fn a_comparison_is_read_with_care() {
         let error = format!("{:#}", read(&wrong).unwrap_err());
         assert!(error.contains("compared.json"), "{wrong}: {error}");
     }
-    assert!(Comparison::read(&folder.path().join("none")).is_err());
+    assert!(SchemeComparison::read(&folder.path().join("none")).is_err());
 }
 
 /// A payments demo of two banks, one of which was lost.
 fn paid() -> PaymentsReport {
-    let point = |recall: f64, mean: f64| (recall, Spread { mean, deviation: 0.0 });
+    let point = |recall: f64, mean: f64| (recall, MeanAndDeviation { mean, deviation: 0.0 });
     let curve = |name: &str| Curve {
         name: name.to_owned(),
         points: vec![point(0.25, 1.0), point(1.0, 0.125)],

@@ -12,7 +12,7 @@ use super::{Escaped, bytes, millis, number};
 
 /// Mean and sample standard deviation over seeds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub struct Spread {
+pub struct MeanAndDeviation {
     /// Mean.
     pub mean: f64,
     /// Standard deviation; 0 for one seed.
@@ -25,7 +25,7 @@ pub struct Curve {
     /// Name of the regime.
     pub name: String,
     /// Points in the order of the first number.
-    pub points: Vec<(f64, Spread)>,
+    pub points: Vec<(f64, MeanAndDeviation)>,
 }
 
 /// One regime at the setting that was asked for.
@@ -36,9 +36,9 @@ pub struct RegimeRow {
     /// Who adds how much noise, in a sentence.
     pub noise: String,
     /// The metric.
-    pub metric: Spread,
+    pub metric: MeanAndDeviation,
     /// Share of held-out rows whose class is right.
-    pub accuracy: Spread,
+    pub accuracy: MeanAndDeviation,
 }
 
 /// All that the report of a threshold demo shows.
@@ -142,7 +142,7 @@ pub struct RealRound {
     pub open_ms: u64,
 }
 
-impl Spread {
+impl MeanAndDeviation {
     /// Of the values of several seeds.
     #[must_use]
     pub fn of(values: &[f64]) -> Self {
@@ -156,7 +156,7 @@ impl Spread {
     }
 }
 
-impl fmt::Display for Spread {
+impl fmt::Display for MeanAndDeviation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ± {}", number(Some(self.mean)), number(Some(self.deviation)))
     }
@@ -165,12 +165,12 @@ impl fmt::Display for Spread {
 /// The report as one self-contained HTML page.
 #[must_use]
 pub fn render_threshold_html(report: &ThresholdReport) -> String {
-    Page(report).to_string()
+    ThresholdPage(report).to_string()
 }
 
-struct Page<'a>(&'a ThresholdReport);
+struct ThresholdPage<'a>(&'a ThresholdReport);
 
-impl fmt::Display for Page<'_> {
+impl fmt::Display for ThresholdPage<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = self.0;
         open(f, &report.title)?;

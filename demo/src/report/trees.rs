@@ -3,7 +3,7 @@
 use core::fmt;
 
 use super::curves::Plot;
-use super::{Curve, Escaped, Spread};
+use super::{Curve, Escaped, MeanAndDeviation};
 
 /// Groups of rows with similar predictions.
 const GROUPS: usize = 10;
@@ -43,12 +43,14 @@ impl TreeFigures {
 
     pub(super) fn draw(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("<section class=\"plots\" aria-label=\"Trees\"><figure>")?;
-        let at = |mean| Spread { mean, deviation: 0.0 };
-        let curve =
-            |name: &str, points: Vec<(f64, Spread)>| Curve { name: name.to_owned(), points };
+        let at = |mean| MeanAndDeviation { mean, deviation: 0.0 };
+        let curve = |name: &str, points: Vec<(f64, MeanAndDeviation)>| Curve {
+            name: name.to_owned(),
+            points,
+        };
         let own = self.calibration.iter().map(|(predicted, observed)| (*predicted, at(*observed)));
         let ideal = self.calibration.iter().map(|(predicted, _)| (*predicted, at(*predicted)));
-        let rounded = |(x, y): (f64, Spread)| ((x * 100.0).round() / 100.0, y);
+        let rounded = |(x, y): (f64, MeanAndDeviation)| ((x * 100.0).round() / 100.0, y);
         let curves = [
             curve("observed", own.map(rounded).collect()),
             curve("ideal", ideal.map(rounded).collect()),

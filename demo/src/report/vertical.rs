@@ -7,7 +7,7 @@ use anyhow::{Context as _, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::page::{CLOSE, faults, heading, open, roles, settings};
-use super::{Clean, Escaped, Spread, bytes, millis, number};
+use super::{Clean, Escaped, MeanAndDeviation, bytes, millis, number};
 
 /// All that the report of a vertical demo shows.
 #[derive(Clone, Debug, Serialize)]
@@ -57,7 +57,7 @@ pub struct VerticalReport {
     /// What was set, as pairs of a name and a value.
     pub settings: Vec<(String, String)>,
     /// Measurements of other schemes.
-    pub comparison: Option<Comparison>,
+    pub comparison: Option<SchemeComparison>,
 }
 
 /// One party by itself.
@@ -81,7 +81,7 @@ pub struct CostRow {
     /// Standard deviation of the noise on one residual.
     pub sigma: f64,
     /// The metric.
-    pub metric: Spread,
+    pub metric: MeanAndDeviation,
 }
 
 /// The batches of one epoch.
@@ -135,7 +135,7 @@ pub struct RoleRow {
 ///
 /// Other fields of the file, which tell more, are passed over.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Comparison {
+pub struct SchemeComparison {
     /// The schemes.
     pub schemes: Vec<SchemeRow>,
     /// Bits of the baseline's modulus.
@@ -144,7 +144,7 @@ pub struct Comparison {
     pub break_even_width: Option<u64>,
 }
 
-/// One scheme of a [`Comparison`].
+/// One scheme of a [`SchemeComparison`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SchemeRow {
     /// Name.
@@ -155,10 +155,10 @@ pub struct SchemeRow {
     pub ms_per_batch: f64,
 }
 
-/// Most bytes of a file with a [`Comparison`].
+/// Most bytes of a file with a [`SchemeComparison`].
 const MAX_COMPARISON: u64 = 1 << 20;
 
-impl Comparison {
+impl SchemeComparison {
     /// Reads a file of JSON.
     ///
     /// # Errors
@@ -219,12 +219,12 @@ impl EpochRow {
 /// The report as one self-contained HTML page.
 #[must_use]
 pub fn render_vertical_html(report: &VerticalReport) -> String {
-    Page(report).to_string()
+    VerticalPage(report).to_string()
 }
 
-struct Page<'a>(&'a VerticalReport);
+struct VerticalPage<'a>(&'a VerticalReport);
 
-impl fmt::Display for Page<'_> {
+impl fmt::Display for VerticalPage<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = self.0;
         open(f, &report.title)?;

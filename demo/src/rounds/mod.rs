@@ -12,23 +12,23 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::learn::LearnError;
-use quorate_client::learn::cleartext::alone;
 use quorate_client::learn::data::Dataset;
 use quorate_client::learn::metrics::{Metrics, judge};
+use quorate_client::learn::plaintext_reference::alone;
 use quorate_client::learn::pooled::pooled_logistic;
 use quorate_client::table::ReadOptions;
-use quorate_protocols::refusal::Refusal;
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, ModelSpec, TrainSpec, Workload};
 
-use crate::data::{CREDIT, FEW_ROWS, Input, Prepared, Source};
-use crate::faults::Faults;
+use crate::data::{CREDIT, FEW_ROWS, InputTable, LearningSource, PreparedData};
+use crate::faults::FaultSchedule;
 use crate::fleet::{AUTHORITIES, COLLUDERS, Fleet, K_MIN};
 use crate::folder::{prepare_folder, remove_stores};
-use crate::job::Aggregator;
-use crate::supervisor::{Service, until_stopped};
+use crate::job::AggregatorClient;
+use crate::supervisor::{ServiceProcess, until_stopped};
 use crate::watch::watch;
-use record::Progress;
+use record::RoundsProgress;
 use verdict::Verdict;
 
 /// How far the federated metric of a logistic model may be from the pooled one.
@@ -39,7 +39,7 @@ const STALL: Duration = Duration::from_secs(90);
 
 /// The built-in model to train.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Model {
+pub enum DemoModel {
     /// Logistic regression; softmax for more than two classes.
     Logistic,
     /// A neural network with one hidden layer.
@@ -48,7 +48,7 @@ pub enum Model {
     Boost,
 }
 
-impl Model {
+impl DemoModel {
     const fn name(self) -> &'static str {
         match self {
             Self::Logistic => "logistic",
@@ -60,7 +60,7 @@ impl Model {
 
 /// What the demo does.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct RoundsOptions {
     /// Data set: a name or a CSV file; credit data by default.
     pub data: Option<String>,
     /// Column to predict; known for the named sets.
@@ -78,7 +78,7 @@ pub struct Options {
     /// Seed of the initial weights and of every shuffle, and of generated data.
     pub seed: u64,
     /// Model.
-    pub model: Model,
+    pub model: DemoModel,
     /// Fold that is held out.
     pub fold: u32,
     /// Whether processes are killed on the way.
@@ -97,11 +97,11 @@ pub struct Options {
 ///
 /// # Errors
 /// When anything that the demo promises did not hold, with what to do next.
-pub async fn run(options: &Options) -> anyhow::Result<()> {
+pub async fn run(options: &RoundsOptions) -> anyhow::Result<()> {
     until_stopped(run_to_the_end(options)).await
 }
 
-async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
+async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let begun = Instant::now();
     let floor = (K_MIN + COLLUDERS) as usize;
     ensure!(
@@ -109,8 +109,8 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
         "--parties must be at least {floor}: an opened sum needs {K_MIN} honest contributors beside \
          {COLLUDERS} colluder"
     );
-    let input = Input::find(options.data.as_deref(), CREDIT, options.seed, &options.reading)?;
-    let mut source = Source::of(input, options.target.as_deref(), &options.categorical)?;
+    let input = InputTable::find(options.data.as_deref(), CREDIT, options.seed, &options.reading)?;
+    let mut source = LearningSource::of(input, options.target.as_deref(), &options.categorical)?;
     let out = prepare_folder(&options.out, options.json.as_deref())?;
     source.settle(&out)?;
     let prepared = source.prepare(options.fold, options.parties, &out)?;
@@ -125,7 +125,7 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
     let noise = {
         let banks =
             prepared.banks.iter().map(|bank| Ok((Name::new(&bank.name)?, bank.rows.clone())));
-        let banks = banks.collect::<Result<Vec<_>, Refusal>>()?;
+        let banks = banks.collect::<Result<Vec<_>, Rejection>>()?;
         let (workload, pooled) = (workload.clone(), prepared.pooled.clone());
         let test = prepared.test.clone();
         tokio::task::spawn_blocking(move || match &workload {
@@ -133,12 +133,14 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
             _ => Ok(Vec::new()),
         })
     };
-    let mut faults = Faults::default();
+    let mut faults = FaultSchedule::default();
     if options.faults {
         faults = match &workload {
             // None can be spared.
-            Workload::Boost(_) => Faults::restarts(options.parties - 1, 0, workload.rounds()),
-            _ => Faults::plan(options.parties, floor, workload.rounds() - 1),
+            Workload::Boost(_) => {
+                FaultSchedule::restarts(options.parties - 1, 0, workload.rounds())
+            }
+            _ => FaultSchedule::plan(options.parties, floor, workload.rounds() - 1),
         };
     }
     println!(
@@ -151,9 +153,9 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
         prepared.test.rows
     );
     let authorities = Fleet::authorities(&program, &out, AUTHORITIES).await?;
-    let urls = authorities.iter().map(Service::url).collect::<anyhow::Result<Vec<_>>>()?;
+    let urls = authorities.iter().map(ServiceProcess::url).collect::<anyhow::Result<Vec<_>>>()?;
     let mut fleet = Fleet::start(&program, &out, authorities, &urls).await?;
-    let aggregator = Aggregator::at(&fleet.aggregator.url()?)?;
+    let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
     let job = aggregator.create(&job_spec(options, &source, &prepared, workload)).await?;
     let mut followed = aggregator.follow(job).await?;
     for (index, bank) in prepared.banks.iter().enumerate() {
@@ -169,7 +171,7 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
         options.parties
     );
 
-    let mut course = Progress::new(&prepared);
+    let mut course = RoundsProgress::new(&prepared);
     watch(&mut fleet, &mut faults, &mut followed, &mut course, STALL).await?;
     let frozen = followed.frozen().await?;
     drop(fleet);
@@ -191,11 +193,11 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
 }
 
 /// The workload: defaults that suit the size of the data.
-fn training(options: &Options, prepared: &Prepared) -> Workload {
+fn training(options: &RoundsOptions, prepared: &PreparedData) -> Workload {
     let largest = prepared.banks.iter().map(|bank| bank.rows.rows).max().unwrap_or(1);
     let max_rows = (largest as u64).next_power_of_two();
     let model = match options.model {
-        Model::Boost => {
+        DemoModel::Boost => {
             let spec = BoostSpec::default_for(prepared.schema.clone());
             return Workload::Boost(BoostSpec {
                 trees: options.rounds.unwrap_or(12),
@@ -206,11 +208,11 @@ fn training(options: &Options, prepared: &Prepared) -> Workload {
                 ..spec
             });
         }
-        Model::Logistic => ModelSpec::Logistic { l2: 1e-3 },
-        Model::Mlp => ModelSpec::Mlp { hidden: 16, l2: 1e-4 },
+        DemoModel::Logistic => ModelSpec::Logistic { l2: 1e-3 },
+        DemoModel::Mlp => ModelSpec::Mlp { hidden: 16, l2: 1e-4 },
     };
     let mut spec = TrainSpec::default_for(prepared.schema.clone(), model);
-    if options.model == Model::Logistic && prepared.pooled.rows < FEW_ROWS {
+    if options.model == DemoModel::Logistic && prepared.pooled.rows < FEW_ROWS {
         // Where a bank has hardly more rows than columns, several steps on its own rows lead away
         // from the common model: one step, and more rounds.
         spec.local.epochs = 1;
@@ -232,9 +234,9 @@ fn reference(workload: &Workload, train: &Dataset, test: &Dataset) -> Result<Met
 }
 
 fn job_spec(
-    options: &Options,
-    source: &Source,
-    prepared: &Prepared,
+    options: &RoundsOptions,
+    source: &LearningSource,
+    prepared: &PreparedData,
     workload: Workload,
 ) -> JobSpec {
     // A generous bound on a bank's training: a bank that is only slow must not be left behind.
@@ -257,3 +259,7 @@ fn job_spec(
         ..JobSpec::of_workload(&title, parties, workload)
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{DemoModel as Model, RoundsOptions as Options};

@@ -1,16 +1,16 @@
 //! What noise costs boosted trees, in plain arithmetic: with splits that are drawn, and with the best ones.
 
 use quorate_client::learn::LearnError;
-use quorate_client::learn::cleartext::alone;
 use quorate_client::learn::data::Dataset;
 use quorate_client::learn::metrics::judge;
-use quorate_client::learn::sweep::{Draws, Regime, Setting};
+use quorate_client::learn::plaintext_reference::alone;
+use quorate_client::learn::sweep::{Draws, NoiseRegime, Setting};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Splits, Workload};
 
 use crate::fleet::COLLUDERS;
-use crate::report::{Curve, Spread};
+use crate::report::{Curve, MeanAndDeviation};
 
 /// What all rounds together may spend.
 const EPSILONS: [f64; 3] = [1.0, 4.0, 8.0];
@@ -47,12 +47,13 @@ pub(super) fn curves(
                 quorum: u32::try_from(banks.len()).unwrap_or(u32::MAX),
             };
             let auc = |seed| {
-                let state = setting.train(Regime::Hybrid, Draws::Aggregate(seed), |_, _| {})?;
+                let state =
+                    setting.train(NoiseRegime::Hybrid, Draws::Aggregate(seed), |_, _| {})?;
                 judge(&workload, &DEFAULT_CODE, &state, test).map(|metrics| metrics.auc)
             };
             Ok((
                 *epsilon,
-                Spread::of(&(0..SEEDS).map(auc).collect::<Result<Vec<_>, LearnError>>()?),
+                MeanAndDeviation::of(&(0..SEEDS).map(auc).collect::<Result<Vec<_>, LearnError>>()?),
             ))
         });
         let points = points.collect::<Result<_, LearnError>>()?;
@@ -65,7 +66,7 @@ pub(super) fn curves(
     };
     let each = banks.iter().map(|(_, rows)| auc(rows)).collect::<Result<Vec<_>, LearnError>>()?;
     for (name, found) in [("pooled", vec![auc(pooled)?]), ("one bank", each)] {
-        let points = EPSILONS.map(|epsilon| (epsilon, Spread::of(&found))).to_vec();
+        let points = EPSILONS.map(|epsilon| (epsilon, MeanAndDeviation::of(&found))).to_vec();
         all.push(Curve { name: name.to_owned(), points });
     }
     Ok(all)

@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
-use quorate_client::learn::cleartext::{FrozenSet, replay};
 use quorate_client::learn::data::{Dataset, Table};
+use quorate_client::learn::plaintext_reference::{FrozenSet, replay};
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::record::{read_accounts, read_payments};
 use quorate_client::payments::replay as payments;
-use quorate_client::vertical::replay::{Replay, model_hash, repeat};
+use quorate_client::vertical::replay::{VerticalReplay, model_hash, repeat};
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::wire::Name;
@@ -35,7 +35,7 @@ pub struct PlainConfig {
     pub workload: Workload,
     /// The manifest's code of reals.
     pub code: FixedPoint,
-    /// File with the recorded [`Frozen`] sets, in the order of rounds; of a vertical job absent.
+    /// File with the recorded [`RoundMembers`] sets, in the order of rounds; of a vertical job absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub frozen: Option<PathBuf>,
     /// Every party that is in a set.
@@ -56,7 +56,7 @@ pub struct PlainParty {
 
 /// Who stands behind the opened sum of one round.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Frozen {
+pub struct RoundMembers {
     /// Round.
     pub round: u32,
     /// The attempt that was opened.
@@ -82,7 +82,7 @@ pub fn retrain(config: &Path) -> anyhow::Result<Hash> {
         bail!("the workload trains no model");
     }
     let sets = config.frozen.as_ref().context("the configuration names no recorded sets")?;
-    let frozen: Vec<Frozen> = read_json(&folder.join(sets))?;
+    let frozen: Vec<RoundMembers> = read_json(&folder.join(sets))?;
     let mut datasets = BTreeMap::new();
     for party in &config.parties {
         let table = Table::read(&folder.join(&party.data))?;
@@ -107,7 +107,7 @@ fn repeat_vertical(
     for party in parties {
         let replay = party.replay.as_ref();
         let replay = replay.with_context(|| format!("{} wrote no seeds down", party.name))?;
-        let replay: Replay = read_json(&folder.join(replay))?;
+        let replay: VerticalReplay = read_json(&folder.join(replay))?;
         own.insert(Name::new(&party.name)?, (Table::read(&folder.join(&party.data))?, replay));
     }
     Ok(model_hash(&repeat(spec, &own)?.weights))
@@ -163,3 +163,7 @@ pub fn in_own_process(program: &Path, config: &Path) -> anyhow::Result<String> {
     let hash = printed.lines().find_map(|line| line.strip_prefix(MODEL_HASH));
     Ok(hash.context("the plain process printed no model hash")?.trim().to_owned())
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::RoundMembers as Frozen;

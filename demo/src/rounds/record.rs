@@ -8,16 +8,16 @@ use quorate_protocols::job::Manifest;
 use quorate_protocols::round::messages::RoundOpen;
 use quorate_protocols::workload::{BoostStep, Purpose, Workload};
 
-use crate::data::Prepared;
+use crate::data::PreparedData;
 use crate::fleet::Fleet;
-use crate::job::OpenedRound;
-use crate::report::{PhaseMillis, RoundRow, render_table, table_header};
+use crate::job::WatchedRound;
+use crate::report::{AttemptMillis, RoundRow, render_table, table_header};
 use crate::watch::Chronicle;
 
 /// The rounds so far.
 #[derive(Debug)]
-pub(super) struct Progress<'a> {
-    prepared: &'a Prepared,
+pub(super) struct RoundsProgress<'a> {
+    prepared: &'a PreparedData,
     /// Names of the invited by round and attempt.
     invited: BTreeMap<(u32, u16), Vec<String>>,
     pub(super) rows: Vec<RoundRow>,
@@ -29,8 +29,8 @@ pub(super) struct Progress<'a> {
     new: Vec<String>,
 }
 
-impl<'a> Progress<'a> {
-    pub(super) const fn new(prepared: &'a Prepared) -> Self {
+impl<'a> RoundsProgress<'a> {
+    pub(super) const fn new(prepared: &'a PreparedData) -> Self {
         Self {
             prepared,
             invited: BTreeMap::new(),
@@ -42,7 +42,7 @@ impl<'a> Progress<'a> {
     }
 }
 
-impl Chronicle for Progress<'_> {
+impl Chronicle for RoundsProgress<'_> {
     fn header(&self) -> String {
         table_header("AUC")
     }
@@ -69,7 +69,7 @@ impl Chronicle for Progress<'_> {
     fn add(
         &mut self,
         manifest: &Manifest,
-        opened: &OpenedRound,
+        opened: &WatchedRound,
         report: &[RoundReport],
         fleet: &Fleet,
     ) -> anyhow::Result<String> {
@@ -108,10 +108,10 @@ impl Chronicle for Progress<'_> {
     }
 }
 
-fn phases(cost: &RoundReport, train: f64, encrypt_upload: f64) -> PhaseMillis {
+fn phases(cost: &RoundReport, train: f64, encrypt_upload: f64) -> AttemptMillis {
     let ms = |value: u64| value as f64;
     let phases = &cost.ms;
-    PhaseMillis {
+    AttemptMillis {
         train,
         encrypt_upload,
         freeze: ms(phases.freeze),

@@ -13,10 +13,10 @@ use quorate_client::learn::pooled::export_model_json;
 use quorate_protocols::workload::Workload;
 use serde_json::json;
 
-use super::plain::{self, Frozen, PlainConfig, PlainParty};
-use super::record::Progress;
-use super::{Model, Options, TOLERANCE};
-use crate::data::{Prepared, Source};
+use super::plain::{self, PlainConfig, PlainParty, RoundMembers};
+use super::record::RoundsProgress;
+use super::{DemoModel, RoundsOptions, TOLERANCE};
+use crate::data::{LearningSource, PreparedData};
 use crate::folder::write_json;
 use crate::job::Followed;
 use crate::report::{Curve, DemoReport, PartyRow, TreeFigures, render_html, render_trees_html};
@@ -24,9 +24,9 @@ use crate::report::{Curve, DemoReport, PartyRow, TreeFigures, render_html, rende
 /// The outcome of a finished job.
 #[derive(Debug)]
 pub(super) struct Verdict<'a> {
-    prepared: &'a Prepared,
+    prepared: &'a PreparedData,
     followed: &'a Followed,
-    course: Progress<'a>,
+    course: RoundsProgress<'a>,
     metric_name: &'static str,
     metric: f64,
     pooled_metric: f64,
@@ -36,9 +36,9 @@ pub(super) struct Verdict<'a> {
 
 impl<'a> Verdict<'a> {
     pub(super) fn new(
-        prepared: &'a Prepared,
+        prepared: &'a PreparedData,
         followed: &'a Followed,
-        course: Progress<'a>,
+        course: RoundsProgress<'a>,
         pooled: Metrics,
     ) -> anyhow::Result<Self> {
         let last = course.last.context("the job opened no model")?;
@@ -74,9 +74,9 @@ impl<'a> Verdict<'a> {
             let model = export_model_json(state, spec, &manifest.code)?;
             write_json(&out.join("model.json"), &model)?;
         }
-        let sets: Vec<Frozen> = frozen
+        let sets: Vec<RoundMembers> = frozen
             .iter()
-            .map(|set| Frozen {
+            .map(|set| RoundMembers {
                 round: set.round,
                 attempt: u32::from(set.attempt),
                 members: set.members.iter().map(ToString::to_string).collect(),
@@ -131,8 +131,8 @@ impl<'a> Verdict<'a> {
     /// Writes `report.html` and `demo.json`.
     pub(super) fn write_report(
         &self,
-        options: &Options,
-        source: &Source,
+        options: &RoundsOptions,
+        source: &LearningSource,
         (out, noise): (&Path, Vec<Curve>),
         elapsed: Duration,
     ) -> anyhow::Result<()> {
@@ -201,7 +201,7 @@ impl<'a> Verdict<'a> {
     ///
     /// # Errors
     /// When the models differ, or a logistic model scores too far from the pooled one.
-    pub(super) fn judge(&self, options: &Options, out: &Path) -> anyhow::Result<()> {
+    pub(super) fn judge(&self, options: &RoundsOptions, out: &Path) -> anyhow::Result<()> {
         let (name, difference) = (self.metric_name, self.metric - self.pooled_metric);
         println!(
             "\n{name} on {} held-out rows: federated {:.4}, pooled {:.4}, difference {difference:+.4}",
@@ -219,7 +219,7 @@ impl<'a> Verdict<'a> {
                 out.join("plain.json").display()
             );
         }
-        if options.model != Model::Mlp {
+        if options.model != DemoModel::Mlp {
             let allowed = self.allowed();
             // NaN is not close.
             let close = difference.abs() <= allowed;
@@ -232,7 +232,7 @@ impl<'a> Verdict<'a> {
             let why =
                 if allowed > TOLERANCE { ", half a standard error on so few rows" } else { "" };
             let what = match options.model {
-                Model::Boost => "the same trees on all rows in one place",
+                DemoModel::Boost => "the same trees on all rows in one place",
                 _ => "pooled logistic regression",
             };
             println!("within {allowed:.4} of {what}{why}: yes");

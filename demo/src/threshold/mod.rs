@@ -21,13 +21,13 @@ use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, Schema, TrainSpec, TreeSpec, Workload};
 
-use crate::data::{Bank, Input, Source};
+use crate::data::{DemoBank, InputTable, LearningSource};
 use crate::fleet::{COLLUDERS, K_MIN};
 pub use crate::folder::RUNS;
 use crate::folder::{prepare_folder, remove_stores};
 use crate::supervisor::until_stopped;
-use figures::Figures;
-use outcome::Outcome;
+use figures::ThresholdFigures;
+use outcome::ThresholdDemoOutcome;
 
 /// Name of the data set in ledgers.
 const DATA_SET: &str = "demo";
@@ -37,7 +37,7 @@ const HIDDEN: u32 = 32;
 
 /// The model to train.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Model {
+pub enum ThresholdDemoModel {
     /// An ID3 decision tree, from counts.
     Id3,
     /// A linear support vector machine, by steps along clipped gradients.
@@ -48,9 +48,9 @@ pub enum Model {
 
 /// What the demo does. What is absent has a default that suits the model.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct ThresholdOptions {
     /// Model.
-    pub model: Model,
+    pub model: ThresholdDemoModel,
     /// Data set: a name or a CSV file.
     pub data: Option<String>,
     /// Column to predict; known for the named sets.
@@ -85,7 +85,7 @@ pub struct Options {
     pub keep: bool,
 }
 
-impl Model {
+impl ThresholdDemoModel {
     /// As the command line names it.
     const fn name(self) -> &'static str {
         match self {
@@ -115,16 +115,16 @@ impl Model {
 
 /// What is trained, with which privacy.
 #[derive(Clone, Debug)]
-struct Plan {
-    model: Model,
+struct TrainingPlan {
+    model: ThresholdDemoModel,
     workload: Workload,
     epsilon: f64,
     delta: f64,
     parties: usize,
 }
 
-impl Plan {
-    fn new(options: &Options, schema: Schema, largest: usize) -> anyhow::Result<Self> {
+impl TrainingPlan {
+    fn new(options: &ThresholdOptions, schema: Schema, largest: usize) -> anyhow::Result<Self> {
         let model = options.model;
         let (_, epsilon, delta) = model.defaults();
         let max_rows = (largest as u64).next_power_of_two();
@@ -135,14 +135,14 @@ impl Plan {
             Workload::Train(spec)
         };
         let workload = match model {
-            Model::Id3 => {
+            ThresholdDemoModel::Id3 => {
                 let mut spec = TreeSpec::default_for(schema);
                 spec.depth = options.rounds.unwrap_or(spec.depth);
                 spec.table.max_rows = max_rows;
                 Workload::Tree(spec)
             }
-            Model::Svm => steps(ModelSpec::Svm { l2: 0.0 }),
-            Model::Nn => steps(ModelSpec::Mlp { hidden: HIDDEN, l2: 0.0 }),
+            ThresholdDemoModel::Svm => steps(ModelSpec::Svm { l2: 0.0 }),
+            ThresholdDemoModel::Nn => steps(ModelSpec::Mlp { hidden: HIDDEN, l2: 0.0 }),
         };
         workload.check()?;
         let epsilon = options.epsilon.unwrap_or(epsilon);
@@ -192,11 +192,11 @@ impl Plan {
 /// # Errors
 /// When a sum of a real run differs from the simulated one, or something failed; with what to do
 /// next.
-pub async fn run(options: &Options) -> anyhow::Result<()> {
+pub async fn run(options: &ThresholdOptions) -> anyhow::Result<()> {
     until_stopped(run_to_the_end(options)).await
 }
 
-async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
+async fn run_to_the_end(options: &ThresholdOptions) -> anyhow::Result<()> {
     let begun = Instant::now();
     let floor = (K_MIN + COLLUDERS) as usize;
     ensure!(
@@ -207,15 +207,15 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
     ensure!(options.seeds > 0, "--seeds must be at least 1");
     let schemes = schemes(options)?;
     let (usual, ..) = options.model.defaults();
-    let input = Input::find(options.data.as_deref(), usual, options.seed, &options.reading)?;
-    let mut source = Source::of(input, options.target.as_deref(), &options.categorical)?;
+    let input = InputTable::find(options.data.as_deref(), usual, options.seed, &options.reading)?;
+    let mut source = LearningSource::of(input, options.target.as_deref(), &options.categorical)?;
     source.suit_noise();
     let out = prepare_folder(&options.out, options.json.as_deref())?;
     source.settle(&out)?;
     let prepared = source.prepare_evenly(options.fold, options.parties, &out)?;
     let largest = prepared.banks.iter().map(|bank| bank.rows.rows).max().unwrap_or(1);
-    let plan = Plan::new(options, prepared.schema.clone(), largest)?;
-    let named = |bank: &Bank| Ok((Name::new(&bank.name)?, bank.rows.clone()));
+    let plan = TrainingPlan::new(options, prepared.schema.clone(), largest)?;
+    let named = |bank: &DemoBank| Ok((Name::new(&bank.name)?, bank.rows.clone()));
     let parties = prepared.banks.iter().map(named).collect::<anyhow::Result<Vec<_>>>()?;
     println!(
         "{}: predict {:?} from {} columns; {} training rows at {} parties, {} held out",
@@ -240,9 +240,15 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
         let run = real::run(&plan, &prepared.banks, &setting, scheme, options.seed, &out).await?;
         runs.push(run);
     }
-    let figures = Figures::of(&plan, &source, options, &setting).await?;
-    let outcome =
-        Outcome { options, source: &source, plan: &plan, setting: &setting, runs, figures };
+    let figures = ThresholdFigures::of(&plan, &source, options, &setting).await?;
+    let outcome = ThresholdDemoOutcome {
+        options,
+        source: &source,
+        plan: &plan,
+        setting: &setting,
+        runs,
+        figures,
+    };
     outcome.write(&out, begun.elapsed())?;
     if !options.keep {
         remove_stores(&out)?;
@@ -253,7 +259,7 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
 }
 
 /// The schemes of the real runs.
-fn schemes(options: &Options) -> anyhow::Result<Vec<&'static str>> {
+fn schemes(options: &ThresholdOptions) -> anyhow::Result<Vec<&'static str>> {
     let Some(wanted) = options.scheme.as_deref() else {
         return Ok(options.model.schemes().to_vec());
     };
@@ -262,3 +268,7 @@ fn schemes(options: &Options) -> anyhow::Result<Vec<&'static str>> {
         format!("--scheme {wanted} is none of protocol threshold, which has {}", RUNS.join(" and "))
     })?])
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{ThresholdDemoModel as Model, ThresholdOptions as Options};

@@ -5,32 +5,32 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use quorate_client::learn::metrics::Fit;
-use quorate_client::learn::sweep::{Cell, Regime, Setting};
+use quorate_client::learn::sweep::{NoiseRegime, Setting, SweepCell};
 use quorate_crypto::dp::account::rho_of_sigma;
 use quorate_protocols::wire::Name;
 use serde_json::{Map, Value, json};
 
-use super::figures::{Figures, curves, name, over_seeds};
-use super::{DATA_SET, Options, Plan};
-use crate::data::Source;
+use super::figures::{ThresholdFigures, curves, name, over_seeds};
+use super::{DATA_SET, ThresholdOptions, TrainingPlan};
+use crate::data::LearningSource;
 use crate::folder::write_json;
-use crate::report::{RealRun, RegimeRow, Spread, ThresholdReport, render_threshold_html};
+use crate::report::{MeanAndDeviation, RealRun, RegimeRow, ThresholdReport, render_threshold_html};
 
 /// What every figure is measured by.
 const METRIC: &str = "macro-F1";
 
 /// The outcome of a finished demo.
-pub(super) struct Outcome<'a> {
-    pub(super) options: &'a Options,
-    pub(super) source: &'a Source,
-    pub(super) plan: &'a Plan,
+pub(super) struct ThresholdDemoOutcome<'a> {
+    pub(super) options: &'a ThresholdOptions,
+    pub(super) source: &'a LearningSource,
+    pub(super) plan: &'a TrainingPlan,
     pub(super) setting: &'a Setting<'a>,
     /// At least one.
     pub(super) runs: Vec<RealRun>,
-    pub(super) figures: Figures,
+    pub(super) figures: ThresholdFigures,
 }
 
-impl Outcome<'_> {
+impl ThresholdDemoOutcome<'_> {
     /// Writes `report.html` and `demo.json`.
     pub(super) fn write(&self, out: &Path, elapsed: Duration) -> anyhow::Result<()> {
         let multiplier = self.setting.noise(Name::new(DATA_SET)?).multiplier;
@@ -46,7 +46,7 @@ impl Outcome<'_> {
     fn report(&self, multiplier: f64, rho: f64) -> ThresholdReport {
         let Self { options, source, plan, setting, figures, .. } = self;
         let own = |regime, of| over_seeds(&figures.asked, regime, of);
-        let rows = Regime::ALL.into_iter().map(|regime| RegimeRow {
+        let rows = NoiseRegime::ALL.into_iter().map(|regime| RegimeRow {
             name: name(regime).to_owned(),
             noise: noise(regime, setting),
             metric: own(regime, |fit| fit.macro_f1),
@@ -93,13 +93,13 @@ impl Outcome<'_> {
         let Self { options, source, plan, setting, figures, runs } = self;
         let cells = &figures.asked;
         let spread = |regime, of: fn(&Fit) -> f64| over_seeds(cells, regime, of);
-        let metrics = |of: fn(Spread) -> f64, fit: fn(&Fit) -> f64| {
+        let metrics = |of: fn(MeanAndDeviation) -> f64, fit: fn(&Fit) -> f64| {
             keyed(|regime| Some(of(spread(regime, fit))))
         };
         let seeds: Vec<Value> = (0..options.seeds)
             .map(|seed| {
                 let own = |regime| {
-                    let of = |cell: &&Cell| cell.seed == seed && cell.regime == regime;
+                    let of = |cell: &&SweepCell| cell.seed == seed && cell.regime == regime;
                     cells.iter().find(of).map(|cell| cell.fit.macro_f1)
                 };
                 let mut row = keyed(own);
@@ -151,12 +151,12 @@ impl Outcome<'_> {
     /// When a sum of a real run was not the simulated one.
     pub(super) fn judge(&self, out: &Path) -> anyhow::Result<()> {
         let mean = |regime| over_seeds(&self.figures.asked, regime, |fit| fit.macro_f1).mean;
-        let hybrid = mean(Regime::Hybrid);
+        let hybrid = mean(NoiseRegime::Hybrid);
         println!(
             "\n{METRIC} on held-out rows: hybrid {hybrid:.4}; {:+.4} against central DP, {:+.4} against \
              local DP (simulated, {} seeds)",
-            hybrid - mean(Regime::Central),
-            hybrid - mean(Regime::Local),
+            hybrid - mean(NoiseRegime::Central),
+            hybrid - mean(NoiseRegime::Local),
             self.options.seeds
         );
         for run in &self.runs {
@@ -187,27 +187,27 @@ fn equal(runs: &[RealRun]) -> anyhow::Result<()> {
 }
 
 /// Who adds how much noise.
-fn noise(regime: Regime, setting: &Setting<'_>) -> String {
+fn noise(regime: NoiseRegime, setting: &Setting<'_>) -> String {
     let (n, h) = (setting.parties.len(), setting.shares());
     match regime {
-        Regime::NoPrivacy => "none".to_owned(),
-        Regime::Central => "sigma² once, by a trusted centre".to_owned(),
-        Regime::Hybrid => format!("sigma² / {h} by each of {n} parties"),
-        Regime::Local => format!("sigma² by each of {n} parties"),
-        Regime::Alone => "one party on its own rows, sigma²".to_owned(),
+        NoiseRegime::NoPrivacy => "none".to_owned(),
+        NoiseRegime::Central => "sigma² once, by a trusted centre".to_owned(),
+        NoiseRegime::Hybrid => format!("sigma² / {h} by each of {n} parties"),
+        NoiseRegime::Local => format!("sigma² by each of {n} parties"),
+        NoiseRegime::Alone => "one party on its own rows, sigma²".to_owned(),
     }
 }
 
 /// A value per regime under the key of its metric.
-fn keyed(of: impl Fn(Regime) -> Option<f64>) -> Map<String, Value> {
+fn keyed(of: impl Fn(NoiseRegime) -> Option<f64>) -> Map<String, Value> {
     let key = |regime| match regime {
-        Regime::Hybrid => "metric",
-        Regime::NoPrivacy => "metric_no_privacy",
-        Regime::Central => "metric_central_dp",
-        Regime::Local => "metric_local_dp",
-        Regime::Alone => "metric_alone",
+        NoiseRegime::Hybrid => "metric",
+        NoiseRegime::NoPrivacy => "metric_no_privacy",
+        NoiseRegime::Central => "metric_central_dp",
+        NoiseRegime::Local => "metric_local_dp",
+        NoiseRegime::Alone => "metric_alone",
     };
-    Regime::ALL.into_iter().map(|regime| (key(regime).to_owned(), of(regime).into())).collect()
+    NoiseRegime::ALL.into_iter().map(|regime| (key(regime).to_owned(), of(regime).into())).collect()
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use quorate_client::api::{JobSpec, JobStatus, PrivacyTable, RoundReport, ThresholdTable};
 use quorate_client::clock::noise_seed;
-use quorate_client::learn::sweep::{Draws, Regime, Setting};
+use quorate_client::learn::sweep::{Draws, NoiseRegime, Setting};
 use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
@@ -15,11 +15,11 @@ use quorate_protocols::policy::{Mechanism, Unit};
 use quorate_protocols::round::messages::RoundOpen;
 use quorate_protocols::wire::Name;
 
-use super::{DATA_SET, Plan};
-use crate::data::Bank;
-use crate::faults::Faults;
+use super::{DATA_SET, TrainingPlan};
+use crate::data::DemoBank;
+use crate::faults::FaultSchedule;
 use crate::fleet::{COLLUDERS, Fleet, K_MIN};
-use crate::job::{Aggregator, OpenedRound};
+use crate::job::{AggregatorClient, WatchedRound};
 use crate::report::{RealRound, RealRun, number};
 use crate::watch::{Chronicle, watch};
 
@@ -38,8 +38,8 @@ const HOLDERS: u32 = NEEDED + COLLUDERS;
 /// # Errors
 /// When the job does not come to its end.
 pub(super) async fn run(
-    plan: &Plan,
-    banks: &[Bank],
+    plan: &TrainingPlan,
+    banks: &[DemoBank],
     setting: &Setting<'_>,
     scheme: &str,
     seed: u64,
@@ -48,7 +48,7 @@ pub(super) async fn run(
     let program = std::env::current_exe().context("cannot find this program's own file")?;
     let seed = hash_parts("quorate/demo-noise-seed/1", &[&seed.to_le_bytes()]);
     let mut fleet = Fleet::threshold(&program, &out.join(scheme)).await?;
-    let aggregator = Aggregator::at(&fleet.aggregator.url()?)?;
+    let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
     let begun = Instant::now();
     let job = aggregator.create(&job_spec(plan, setting, scheme)?).await?;
     let mut followed = aggregator.follow(job).await?;
@@ -63,7 +63,7 @@ pub(super) async fn run(
         "\n{scheme}: 1 authority, 1 aggregator and {} parties run on loopback; job {job}",
         banks.len()
     );
-    let mut course = Progress {
+    let mut course = ThresholdProgress {
         setting,
         authority: fleet.authorities.iter().map(|service| service.name().to_owned()).collect(),
         begun,
@@ -72,17 +72,17 @@ pub(super) async fn run(
         table: Vec::new(),
         sums: Vec::new(),
     };
-    watch(&mut fleet, &mut Faults::default(), &mut followed, &mut course, STALL).await?;
+    watch(&mut fleet, &mut FaultSchedule::default(), &mut followed, &mut course, STALL).await?;
     let seconds = begun.elapsed().as_secs_f64();
     let authority = fleet.authorities.first().context("no authority")?.url()?;
-    let spent = Aggregator::at(&authority)?.spent(plan.delta).await?;
+    let spent = AggregatorClient::at(&authority)?.spent(plan.delta).await?;
     let spent = spent.into_iter().find(|spent| spent.data_set.as_str() == DATA_SET);
     drop(fleet);
 
     let manifest = followed.manifest();
     let (simulated, state) = simulate(setting, manifest, &seed.0)?;
     let difference = difference(&course.sums, &simulated);
-    let Progress { key_calls, key_seconds, table, .. } = course;
+    let ThresholdProgress { key_calls, key_seconds, table, .. } = course;
     let total = |bytes: fn(&RealRound) -> u64| table.iter().map(bytes).sum();
     let threshold = manifest.threshold.context("the job has no key holders")?;
     let run = RealRun {
@@ -115,7 +115,7 @@ pub(super) async fn run(
     Ok(run)
 }
 
-fn job_spec(plan: &Plan, setting: &Setting<'_>, scheme: &str) -> anyhow::Result<JobSpec> {
+fn job_spec(plan: &TrainingPlan, setting: &Setting<'_>, scheme: &str) -> anyhow::Result<JobSpec> {
     let parties = u32::try_from(plan.parties).unwrap_or(u32::MAX);
     let title = format!("demo of {}", plan.model.name());
     let noise = setting.noise(Name::new(DATA_SET)?);
@@ -153,7 +153,7 @@ fn simulate(
     let mut sums = Vec::new();
     let draws = noise_seed(seed, &job);
     let state =
-        same.train(Regime::Hybrid, Draws::Shares(&draws), |_, sum| sums.push(sum.clone()))?;
+        same.train(NoiseRegime::Hybrid, Draws::Shares(&draws), |_, sum| sums.push(sum.clone()))?;
     Ok((sums, state))
 }
 
@@ -179,7 +179,7 @@ fn difference(opened: &[OpenedSum], simulated: &[OpenedSum]) -> Option<String> {
 }
 
 /// What happens in a real run.
-struct Progress<'a> {
+struct ThresholdProgress<'a> {
     setting: &'a Setting<'a>,
     authority: Vec<String>,
     begun: Instant,
@@ -189,7 +189,7 @@ struct Progress<'a> {
     sums: Vec<OpenedSum>,
 }
 
-impl Chronicle for Progress<'_> {
+impl Chronicle for ThresholdProgress<'_> {
     fn header(&self) -> String {
         format!(
             "{:>5} {:>7} {:>7} {:>8}  {:>8} {:>8} {:>8} {:>8}  opened by",
@@ -214,7 +214,7 @@ impl Chronicle for Progress<'_> {
     fn add(
         &mut self,
         _: &Manifest,
-        opened: &OpenedRound,
+        opened: &WatchedRound,
         report: &[RoundReport],
         fleet: &Fleet,
     ) -> anyhow::Result<String> {

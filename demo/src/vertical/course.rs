@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
 use quorate_client::api::{JobOutcome, JobStatus};
-use quorate_client::store::LoggedFact;
+use quorate_client::store::AuditEntry;
 use serde::Serialize;
 
 use crate::fleet::Fleet;
 use crate::job::Followed;
 use crate::report::EpochRow;
 use crate::sockets::Contacts;
-use crate::watch::Watched;
+use crate::watch::WatchedJob;
 
 /// One batch that was opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -80,24 +80,24 @@ pub(super) struct Batches {
 
 impl Batches {
     /// Takes in one fact. What is not about batches or rows is passed over.
-    pub(super) fn take(&mut self, logged: &LoggedFact) -> Option<()> {
-        let fact = &logged.fact;
-        let note = fact.body.get("note").and_then(|note| note.as_str()).unwrap_or_default();
-        match fact.predicate.as_str() {
-            "job.approved" => self.approved_at = fact.at_ms,
+    pub(super) fn take(&mut self, logged: &AuditEntry) -> Option<()> {
+        let audit_event = &logged.fact;
+        let note = audit_event.body.get("note").and_then(|note| note.as_str()).unwrap_or_default();
+        match audit_event.predicate.as_str() {
+            "job.approved" => self.approved_at = audit_event.at_ms,
             "rows.aligned" => {
                 self.common = note.split(' ').next()?.parse().ok();
-                self.align_ms = fact.at_ms.saturating_sub(self.approved_at);
+                self.align_ms = audit_event.at_ms.saturating_sub(self.approved_at);
             }
             "batch.burned" => self.burned += 1,
             "party.left-out" => drop(self.left_out.insert(note.to_owned())),
             what @ ("batch.opened" | "batch.frozen" | "batch.done" | "party.submitted"
             | "party.repeated") => {
-                let number = |key: &str| fact.body.get(key)?.as_u64()?.try_into().ok();
+                let number = |key: &str| audit_event.body.get(key)?.as_u64()?.try_into().ok();
                 let (epoch, attempt) = (number("round")?, number("attempt")?);
                 let mut words = note.split(", ");
                 let batch = words.next()?.strip_prefix("batch ")?.parse().ok()?;
-                self.about(what, (epoch, batch), attempt, fact.at_ms, words)?;
+                self.about(what, (epoch, batch), attempt, audit_event.at_ms, words)?;
             }
             _ => {}
         }
@@ -154,7 +154,7 @@ pub(super) fn median(mut values: Vec<u64>) -> f64 {
 }
 
 /// A vertical job as the demo follows it.
-pub(super) struct Progress {
+pub(super) struct VerticalProgress {
     pub(super) followed: Followed,
     /// Batches of an epoch.
     pub(super) per_epoch: u32,
@@ -175,7 +175,7 @@ pub(super) struct Progress {
     seen: Option<(u32, String)>,
 }
 
-impl Progress {
+impl VerticalProgress {
     pub(super) fn new(followed: Followed, per_epoch: u32, epochs: u32, scoring: u32) -> Self {
         Self {
             followed,
@@ -201,12 +201,12 @@ impl Progress {
                 return Ok(lines);
             };
             self.after = last.seq;
-            for fact in &page {
+            for audit_event in &page {
                 let before = self.batches.done.len();
                 let aligned = self.batches.common.is_some();
                 self.batches
-                    .take(fact)
-                    .with_context(|| format!("fact {} is not understood", fact.seq))?;
+                    .take(audit_event)
+                    .with_context(|| format!("fact {} is not understood", audit_event.seq))?;
                 if let (false, Some(common)) = (aligned, self.batches.common) {
                     let seconds = self.batches.align_ms as f64 / 1000.0;
                     lines.push(format!("rows aligned: {common} are common, in {seconds:.1} s"));
@@ -245,7 +245,7 @@ impl Progress {
     }
 }
 
-impl Watched for Progress {
+impl WatchedJob for VerticalProgress {
     const BAR: &'static str = "batch {pos}/{len} [{bar:32}] {msg} {elapsed}";
 
     fn header(&self) -> String {
@@ -282,21 +282,21 @@ impl Watched for Progress {
 
 #[cfg(test)]
 mod tests {
-    use quorate_client::store::Fact;
+    use quorate_client::store::AuditRecord;
     use serde_json::json;
 
     use super::*;
 
-    fn fact(at_ms: u64, what: &str, attempt: u32, note: &str) -> LoggedFact {
+    fn fact(at_ms: u64, what: &str, attempt: u32, note: &str) -> AuditEntry {
         let body = json!({ "round": 2, "attempt": attempt, "note": note });
         let (job, actor, predicate) = (String::new(), String::new(), what.to_owned());
-        LoggedFact { seq: at_ms, fact: Fact { at_ms, job, actor, predicate, body } }
+        AuditEntry { seq: at_ms, fact: AuditRecord { at_ms, job, actor, predicate, body } }
     }
 
     #[test]
     fn a_batch_is_read_out_of_facts_whatever_attempts_came_before() {
         let mut batches = Batches::default();
-        for fact in [
+        for audit_event in [
             fact(1, "job.approved", 0, "by every authority"),
             fact(5, "rows.aligned", 0, "123 common rows"),
             fact(10, "batch.opened", 0, "batch 7"),
@@ -310,7 +310,7 @@ mod tests {
             fact(31, "something.else", 0, ""),
             fact(45, "batch.done", 1, "batch 7, 77 sealed bytes passed on"),
         ] {
-            assert_eq!(batches.take(&fact), Some(()), "{fact:?}");
+            assert_eq!(batches.take(&audit_event), Some(()), "{audit_event:?}");
         }
         let [row] = &batches.done[..] else { panic!("{batches:?}") };
         assert_eq!((row.epoch, row.batch, row.attempt, row.sealed_bytes), (2, 7, 1, 77));

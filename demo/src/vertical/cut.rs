@@ -16,7 +16,7 @@ use quorate_protocols::workload::{Block, Column};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use crate::data::Source;
+use crate::data::LearningSource;
 
 /// The column that identifies a row at every party.
 pub(super) const IDENTIFIER: &str = "id";
@@ -28,10 +28,10 @@ const TWICE_ONE_OF: u32 = 200;
 
 /// Names of parties with the names of their columns; a `*` stands for any text. The first party holds
 /// the target.
-type Rule = &'static [(&'static str, &'static [&'static str])];
+type ColumnAssignment = &'static [(&'static str, &'static [&'static str])];
 
 /// Cuts of the data sets that the demo knows.
-fn known_rule(name: &str) -> Option<Rule> {
+fn known_rule(name: &str) -> Option<ColumnAssignment> {
     Some(match name {
         "credit_default" => &[
             ("lender", &["limit_bal", "sex", "education", "marriage", "age"]),
@@ -108,9 +108,13 @@ impl Cut {
     /// # Errors
     /// When there are fewer than `floor` passive parties, a column is unknown, named twice or no
     /// feature, or a passive party has none.
-    pub(super) fn blocks(&self, source: &Source, floor: usize) -> anyhow::Result<Vec<Block>> {
+    pub(super) fn blocks(
+        &self,
+        source: &LearningSource,
+        floor: usize,
+    ) -> anyhow::Result<Vec<Block>> {
         let columns = &source.schema().columns;
-        let fits = |rule: &Rule| {
+        let fits = |rule: &ColumnAssignment| {
             let known =
                 |pattern: &&str| columns.iter().any(|column| matches(pattern, &column.name));
             source.has_known_target() && rule.iter().all(|(_, own)| own.iter().all(known))
@@ -176,7 +180,7 @@ fn even(columns: &[Column], parties: usize) -> Vec<(String, Vec<String>)> {
 
 /// One party's file.
 #[derive(Debug)]
-pub(super) struct Share {
+pub(super) struct PartyFile {
     /// Its name.
     pub(super) name: Name,
     /// Its folder.
@@ -185,7 +189,7 @@ pub(super) struct Share {
     pub(super) rows: Vec<usize>,
 }
 
-impl Share {
+impl PartyFile {
     /// Its rows.
     pub(super) fn data(&self) -> PathBuf {
         self.folder.join("data.csv")
@@ -204,22 +208,22 @@ impl Share {
 
 /// The files of all parties.
 #[derive(Debug)]
-pub(super) struct Shares {
+pub(super) struct PartyFiles {
     /// The label holder's first, as the blocks are.
-    pub(super) parties: Vec<Share>,
+    pub(super) parties: Vec<PartyFile>,
     /// Rows of the whole table that every party has once: those with a label.
     pub(super) train: Vec<usize>,
     /// And those without.
     pub(super) test: Vec<usize>,
 }
 
-impl Shares {
+impl PartyFiles {
     /// Writes each party's file under `out/NAME`; the rows of `fold` have no label there.
     ///
     /// # Errors
     /// When the table has no identifiers, too few rows are common, or files cannot be written.
     pub(super) fn write(
-        source: &Source,
+        source: &LearningSource,
         blocks: &[Block],
         fold: u32,
         seed: u64,
@@ -249,7 +253,7 @@ impl Shares {
             let mut rng =
                 ChaCha20Rng::seed_from_u64(seed.wrapping_mul(1 << 16).wrapping_add(number));
             let rows = own_rows(table.rows(), &mut rng);
-            let share = Share { name: block.party.clone(), folder, rows };
+            let share = PartyFile { name: block.party.clone(), folder, rows };
             let mut columns = Vec::with_capacity(block.columns.len() + 1);
             for column in &block.columns {
                 columns.push(table.position(&column.name)?);
@@ -325,10 +329,10 @@ mod tests {
     use quorate_client::table::ReadOptions;
 
     use super::*;
-    use crate::data::Input;
+    use crate::data::InputTable;
 
     fn widths(data: &str, cut: &Cut) -> Vec<(String, usize)> {
-        let source = Source::read(data, None, &[]).unwrap();
+        let source = LearningSource::read(data, None, &[]).unwrap();
         let blocks = cut.blocks(&source, 2).unwrap();
         blocks.iter().map(|block| (block.party.to_string(), block.columns.len())).collect()
     }
@@ -351,7 +355,7 @@ mod tests {
         let even = of(&[("party-0", 8), ("party-1", 9), ("party-2", 8), ("party-3", 9)]);
         assert_eq!(widths("ionosphere", &Cut::Even(4)), even);
         let named = Cut::parse(" ; re01, im02;re03 ;*_17,re04");
-        assert!(named.blocks(&Source::read("ionosphere", None, &[]).unwrap(), 2).is_err());
+        assert!(named.blocks(&LearningSource::read("ionosphere", None, &[]).unwrap(), 2).is_err());
         let named = Cut::parse(" ; re01, im02;re03 ;*17,re04");
         let of_named = of(&[("party-0", 0), ("party-1", 2), ("party-2", 1), ("party-3", 3)]);
         assert_eq!(widths("ionosphere", &named), of_named);
@@ -360,7 +364,11 @@ mod tests {
     #[test]
     fn a_known_cut_is_for_the_known_target() {
         let real = |data, target| {
-            Source::of_real(Input::find(Some(data), "", 0, &ReadOptions::default())?, target, &[])
+            LearningSource::of_real(
+                InputTable::find(Some(data), "", 0, &ReadOptions::default())?,
+                target,
+                &[],
+            )
         };
         let source = real("credit_default", "age").unwrap();
         let blocks = Cut::Known.blocks(&source, 2).unwrap();
@@ -372,7 +380,7 @@ mod tests {
 
     #[test]
     fn wrong_cuts_say_what_to_do() {
-        let source = Source::read("ionosphere", None, &[]).unwrap();
+        let source = LearningSource::read("ionosphere", None, &[]).unwrap();
         let error = |cut: &str| Cut::parse(cut).blocks(&source, 2).unwrap_err().to_string();
         assert!(error("re01;im02").contains("at least 3 parties"));
         assert!(error("re01;im02;re01").contains("held by one party"));
@@ -384,9 +392,9 @@ mod tests {
     #[test]
     fn files_hold_the_cut_and_hide_the_labels_of_the_fold() {
         let folder = tempfile::tempdir().unwrap();
-        let source = Source::read("ionosphere", None, &[]).unwrap();
+        let source = LearningSource::read("ionosphere", None, &[]).unwrap();
         let blocks = Cut::Known.blocks(&source, 2).unwrap();
-        let shares = Shares::write(&source, &blocks, 1, 5, folder.path()).unwrap();
+        let shares = PartyFiles::write(&source, &blocks, 1, 5, folder.path()).unwrap();
         let rows = source.table().rows();
         assert!(shares.train.len() + shares.test.len() < rows);
         assert!(shares.train.len() + shares.test.len() > rows * 9 / 10);

@@ -6,17 +6,17 @@ use quorate_client::learn::data::Dataset;
 use quorate_client::learn::pooled::pooled_logistic;
 use quorate_client::learn::sweep::spread;
 use quorate_client::vertical::block::features;
-use quorate_client::vertical::cleartext::Joined;
 use quorate_client::vertical::fit::{classified, decisions, explained};
-use quorate_protocols::fedv::linear::{Features, Targets, label_sigma};
+use quorate_client::vertical::plaintext_reference::JoinedRows;
+use quorate_protocols::fedv::linear::{PartyFeatures, Targets, label_sigma};
 use quorate_protocols::workload::{Block, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec};
 use serde::Serialize;
 use tokio::sync::oneshot;
 
 use super::DELTA;
-use super::cut::Shares;
-use crate::data::Source;
-use crate::report::Spread;
+use super::cut::PartyFiles;
+use crate::data::LearningSource;
+use crate::report::MeanAndDeviation;
 
 /// The epsilons of one label whose cost is shown.
 const EPSILONS: [f64; 3] = [8.0, 4.0, 1.0];
@@ -36,8 +36,8 @@ impl Truth {
     /// # Errors
     /// When the table does not fit the schema.
     pub(super) fn of(
-        source: &Source,
-        shares: &Shares,
+        source: &LearningSource,
+        shares: &PartyFiles,
         spec: &VerticalSpec,
     ) -> anyhow::Result<(Targets, Self)> {
         let rows = || shares.train.iter().chain(&shares.test);
@@ -88,7 +88,7 @@ impl Truth {
 
 /// The public scale of a target that is a number: mean and standard deviation to two digits, as somebody
 /// who knows the subject would state them.
-pub(super) fn scaling(source: &Source, shares: &Shares) -> anyhow::Result<TargetKind> {
+pub(super) fn scaling(source: &LearningSource, shares: &PartyFiles) -> anyhow::Result<TargetKind> {
     let table = source.table();
     let position = table.position(&source.target)?;
     let numbers = table.numbers(position)?;
@@ -112,28 +112,28 @@ pub(super) struct Alone {
 
 /// What hiding labels costs.
 #[derive(Clone, Copy, Debug, Serialize)]
-pub(super) struct Cost {
+pub(super) struct LabelPrivacyCost {
     /// epsilon of one label over the job; `None` without noise.
     pub(super) epsilon: Option<f64>,
     /// Standard deviation of the noise on one residual.
     pub(super) sigma: f64,
-    pub(super) metric: Spread,
+    pub(super) metric: MeanAndDeviation,
 }
 
 /// All simulated figures.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Figures {
+pub(super) struct VerticalFigures {
     /// Logistic regression on pooled rows to convergence; `None` for a target that is a number.
     pub(super) pooled: Option<f64>,
     pub(super) alone: Vec<Alone>,
     /// Without noise first, then by falling epsilon.
-    pub(super) costs: Vec<Cost>,
+    pub(super) costs: Vec<LabelPrivacyCost>,
 }
 
 /// All that the thread that computes them needs.
-struct Work {
+struct FigureInput {
     spec: VerticalSpec,
-    blocks: Vec<Features>,
+    blocks: Vec<PartyFeatures>,
     targets: Targets,
     truth: Truth,
     trained: u32,
@@ -143,14 +143,14 @@ struct Work {
     sweep: bool,
 }
 
-impl Figures {
+impl VerticalFigures {
     /// Computes them on a thread of their own, which an interrupted demo does not wait for.
     ///
     /// # Errors
     /// When training fails.
     pub(super) fn of(
-        source: &Source,
-        shares: &Shares,
+        source: &LearningSource,
+        shares: &PartyFiles,
         spec: &VerticalSpec,
         (targets, truth): (Targets, Truth),
         (seeds, sweep): (u64, bool),
@@ -174,15 +174,16 @@ impl Figures {
         };
         let trained = u32::try_from(shares.train.len())?;
         let spec = spec.clone();
-        let work = Work { spec, blocks, targets, truth, trained, pooled, schema, seeds, sweep };
+        let work =
+            FigureInput { spec, blocks, targets, truth, trained, pooled, schema, seeds, sweep };
         let (done, figures) = oneshot::channel();
         std::thread::spawn(move || done.send(work.figures()));
         Ok(figures)
     }
 }
 
-impl Work {
-    fn figures(&self) -> anyhow::Result<Figures> {
+impl FigureInput {
+    fn figures(&self) -> anyhow::Result<VerticalFigures> {
         let pooled = match &self.pooled {
             None => None,
             Some((train, test)) => {
@@ -206,10 +207,10 @@ impl Work {
         epsilons.sort_by(|a, b| order(b).total_cmp(&order(a)));
         epsilons.dedup();
         let costs = epsilons.into_iter().map(|epsilon| self.cost(epsilon));
-        Ok(Figures { pooled, alone, costs: costs.collect::<anyhow::Result<_>>()? })
+        Ok(VerticalFigures { pooled, alone, costs: costs.collect::<anyhow::Result<_>>()? })
     }
 
-    fn alone(&self, block: &Block, features: &Features) -> anyhow::Result<Alone> {
+    fn alone(&self, block: &Block, features: &PartyFeatures) -> anyhow::Result<Alone> {
         let spec = VerticalSpec {
             blocks: vec![block.clone()],
             holder: block.party.clone(),
@@ -229,7 +230,7 @@ impl Work {
         })
     }
 
-    fn cost(&self, epsilon: Option<f64>) -> anyhow::Result<Cost> {
+    fn cost(&self, epsilon: Option<f64>) -> anyhow::Result<LabelPrivacyCost> {
         let labels = match epsilon {
             None => LabelPrivacy::Visible,
             Some(epsilon) => LabelPrivacy::Noise { epsilon, delta: DELTA },
@@ -240,15 +241,20 @@ impl Work {
             .collect::<anyhow::Result<Vec<f64>>>()?;
         let scale = f64::from(1u32 << quorate_protocols::fedv::linear::RESIDUAL_BITS);
         let sigma = label_sigma(&spec).map_or(0.0, |sigma| sigma / scale);
-        Ok(Cost { epsilon, sigma, metric: Spread::of(&metrics) })
+        Ok(LabelPrivacyCost { epsilon, sigma, metric: MeanAndDeviation::of(&metrics) })
     }
 
     /// Trains on the rows with a label and measures on the others.
-    fn metric(&self, spec: &VerticalSpec, blocks: &[Features], seed: u64) -> anyhow::Result<f64> {
+    fn metric(
+        &self,
+        spec: &VerticalSpec,
+        blocks: &[PartyFeatures],
+        seed: u64,
+    ) -> anyhow::Result<f64> {
         let trained: Vec<u32> = (0..self.trained).collect();
-        let joined = Joined { spec, blocks, targets: &self.targets, trained: &trained };
+        let joined = JoinedRows { spec, blocks, targets: &self.targets, trained: &trained };
         let models = joined.simulate(seed).context("the twin cannot train")?;
-        let rows = blocks.iter().map(Features::rows).max().unwrap_or(0);
+        let rows = blocks.iter().map(PartyFeatures::rows).max().unwrap_or(0);
         let held_out: Vec<u32> = (self.trained..u32::try_from(rows)?).collect();
         let scores = joined.scores(&models, &held_out);
         Ok(self.truth.metric(spec.model, &decisions(spec, &scores, held_out.len())))

@@ -20,20 +20,20 @@ use quorate_protocols::workload::{
 };
 
 use crate::data::{CREDIT, FEW_ROWS};
-use crate::data::{Input, Source};
-use crate::faults::Faults;
+use crate::data::{InputTable, LearningSource};
+use crate::faults::FaultSchedule;
 use crate::fleet::Fleet;
 use crate::fleet::{AUTHORITIES, K_MIN};
 use crate::folder::{prepare_folder, remove_stores};
-use crate::job::Aggregator;
-use crate::report::Comparison;
-use crate::supervisor::Service;
+use crate::job::AggregatorClient;
+use crate::report::SchemeComparison;
+use crate::supervisor::ServiceProcess;
 use crate::supervisor::until_stopped;
 use crate::watch::follow;
-use course::Progress;
-use cut::{IDENTIFIER, Shares};
-use figures::{Figures, Truth};
-use outcome::Outcome;
+use course::VerticalProgress;
+use cut::{IDENTIFIER, PartyFiles};
+use figures::{Truth, VerticalFigures};
+use outcome::VerticalDemoOutcome;
 
 /// Colluders among the passive parties of the demo's job: with three parties there are two of these,
 /// and a score over two shows neither's part to the other roles.
@@ -59,7 +59,7 @@ const LEAVE: Duration = Duration::from_secs(60);
 
 /// What the demo does.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct VerticalOptions {
     /// Data set: a name or a CSV file; credit data by default.
     pub data: Option<String>,
     /// Column to predict; known for the named sets.
@@ -102,24 +102,24 @@ pub struct Options {
 ///
 /// # Errors
 /// When anything that the demo promises did not hold, with what to do next.
-pub async fn run(options: &Options) -> anyhow::Result<()> {
+pub async fn run(options: &VerticalOptions) -> anyhow::Result<()> {
     until_stopped(run_to_the_end(options)).await
 }
 
-async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
+async fn run_to_the_end(options: &VerticalOptions) -> anyhow::Result<()> {
     let begun = Instant::now();
     ensure!(options.seeds > 0, "--seeds must be at least 1");
-    let comparison = options.compare.as_deref().map(Comparison::read).transpose()?;
+    let comparison = options.compare.as_deref().map(SchemeComparison::read).transpose()?;
     let mut source = read(options)?;
     let blocks = options.cut.blocks(&source, (K_MIN + COLLUDERS) as usize)?;
     let out = prepare_folder(&options.out, options.json.as_deref())?;
     source.settle(&out)?;
-    let shares = Shares::write(&source, &blocks, options.fold, options.seed, &out)?;
+    let shares = PartyFiles::write(&source, &blocks, options.fold, options.seed, &out)?;
     let spec = spec(options, &source, &blocks, &shares)?;
     let program = std::env::current_exe().context("cannot find this program's own file")?;
     let (targets, truth) = Truth::of(&source, &shares, &spec)?;
     let settings = (options.seeds, options.sweep);
-    let figures = Figures::of(&source, &shares, &spec, (targets, truth.clone()), settings)?;
+    let figures = VerticalFigures::of(&source, &shares, &spec, (targets, truth.clone()), settings)?;
     println!(
         "{}: predict {:?} from {} columns at {} parties, {} has the labels; {} rows to train on, {} \
          without a label",
@@ -133,9 +133,9 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
     );
 
     let authorities = Fleet::authorities(&program, &out, AUTHORITIES).await?;
-    let urls = authorities.iter().map(Service::url).collect::<anyhow::Result<Vec<_>>>()?;
+    let urls = authorities.iter().map(ServiceProcess::url).collect::<anyhow::Result<Vec<_>>>()?;
     let mut fleet = Fleet::start(&program, &out, authorities, &urls).await?;
-    let aggregator = Aggregator::at(&fleet.aggregator.url()?)?;
+    let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
     let job = job_spec(&source, &spec)?;
     let file = out.join("job.toml");
     std::fs::write(&file, toml::to_string(&job)?)
@@ -150,18 +150,19 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
 
     let per_epoch = u32::try_from(shares.train.len())?.checked_div(spec.batch).unwrap_or(0);
     let scoring = u32::try_from(shares.test.len())?.div_ceil(spec.batch);
-    let mut faults = Faults::default();
+    let mut faults = FaultSchedule::default();
     if options.faults {
-        faults = Faults::vertical(blocks.len() - 1, 0, per_epoch * spec.epochs);
+        faults = FaultSchedule::vertical(blocks.len() - 1, 0, per_epoch * spec.epochs);
     }
-    let mut course = Progress::new(followed, per_epoch, spec.epochs, scoring);
+    let mut course = VerticalProgress::new(followed, per_epoch, spec.epochs, scoring);
     follow(&mut fleet, &mut faults, &mut course, STALL).await?;
     fleet.end(LEAVE).await?;
     let states = fleet.states();
     drop(fleet);
 
     let figures = figures.await.context("the simulated figures were interrupted")??;
-    let mut outcome = Outcome::new(options, &source, &spec, &shares, course, figures, truth)?;
+    let mut outcome =
+        VerticalDemoOutcome::new(options, &source, &spec, &shares, course, figures, truth)?;
     outcome.comparison = comparison;
     outcome.name_model(&states)?;
     outcome.repeat_in_the_clear(&program, &out).await?;
@@ -175,15 +176,16 @@ async fn run_to_the_end(options: &Options) -> anyhow::Result<()> {
 }
 
 /// The table with its target: classes, or for a linear model a number that has more than a few values.
-fn read(options: &Options) -> anyhow::Result<Source> {
-    let input = Input::find(options.data.as_deref(), CREDIT, options.seed, &options.reading)?;
-    let classes = Source::of(input.clone(), options.target.as_deref(), &options.categorical);
+fn read(options: &VerticalOptions) -> anyhow::Result<LearningSource> {
+    let input = InputTable::find(options.data.as_deref(), CREDIT, options.seed, &options.reading)?;
+    let classes =
+        LearningSource::of(input.clone(), options.target.as_deref(), &options.categorical);
     match (&options.target, &classes) {
         (Some(target), read)
             if options.model == VerticalModel::Linear
                 && !read.as_ref().is_ok_and(|own| own.schema().classes.len() <= FEW_CLASSES) =>
         {
-            Source::of_real(input, target, &options.categorical)
+            LearningSource::of_real(input, target, &options.categorical)
         }
         _ => classes,
     }
@@ -199,10 +201,10 @@ const fn model(wanted: VerticalModel, classes: usize) -> VerticalModel {
 
 /// The workload, with defaults that suit the size of the data.
 fn spec(
-    options: &Options,
-    source: &Source,
+    options: &VerticalOptions,
+    source: &LearningSource,
     blocks: &[Block],
-    shares: &Shares,
+    shares: &PartyFiles,
 ) -> anyhow::Result<VerticalSpec> {
     let rows = shares.train.len();
     let widest = blocks.iter().skip(1).map(Block::features).max().unwrap_or(0);
@@ -254,7 +256,7 @@ fn spec(
     Ok(spec)
 }
 
-fn job_spec(source: &Source, spec: &VerticalSpec) -> anyhow::Result<JobSpec> {
+fn job_spec(source: &LearningSource, spec: &VerticalSpec) -> anyhow::Result<JobSpec> {
     let parties = u32::try_from(spec.blocks.len())?;
     let title: String = format!("demo on {}", source.input.name).chars().take(60).collect();
     Ok(JobSpec {
@@ -271,7 +273,7 @@ fn job_spec(source: &Source, spec: &VerticalSpec) -> anyhow::Result<JobSpec> {
 /// Starts every party on its own file.
 async fn add_parties(
     fleet: &mut Fleet,
-    shares: &Shares,
+    shares: &PartyFiles,
     job: quorate_client::api::Hex32,
 ) -> anyhow::Result<()> {
     for (number, share) in shares.parties.iter().enumerate() {
@@ -286,3 +288,7 @@ async fn add_parties(
     }
     Ok(())
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::VerticalOptions as Options;

@@ -13,48 +13,48 @@ use quorate_protocols::fedv::CARD;
 use quorate_protocols::workload::{LabelPrivacy, VerticalModel, VerticalSpec};
 use serde_json::{Value, json};
 
-use super::course::{Progress, median};
-use super::cut::{Share, Shares};
-use super::figures::{Figures, Truth};
-use super::{DELTA, Options};
-use crate::data::Source;
+use super::course::{VerticalProgress, median};
+use super::cut::{PartyFile, PartyFiles};
+use super::figures::{Truth, VerticalFigures};
+use super::{DELTA, VerticalOptions};
+use crate::data::LearningSource;
 use crate::folder::write_json;
 use crate::report::{
-    AloneRow, Comparison, CostRow, RoleRow, TrafficRow, VerticalReport, number,
+    AloneRow, CostRow, RoleRow, SchemeComparison, TrafficRow, VerticalReport, number,
     render_vertical_html,
 };
 use crate::rounds::plain::{self, PlainConfig, PlainParty};
 use crate::rounds::verdict::allowed;
 
 /// The outcome of a finished job.
-pub(super) struct Outcome<'a> {
-    options: &'a Options,
-    source: &'a Source,
+pub(super) struct VerticalDemoOutcome<'a> {
+    options: &'a VerticalOptions,
+    source: &'a LearningSource,
     spec: &'a VerticalSpec,
-    shares: &'a Shares,
-    course: Progress,
-    figures: Figures,
+    shares: &'a PartyFiles,
+    course: VerticalProgress,
+    figures: VerticalFigures,
     truth: Truth,
     /// Of the scores that the label holder wrote.
     metric: f64,
     model_hash: String,
     plain_model_hash: String,
     /// Measurements of other schemes.
-    pub(super) comparison: Option<Comparison>,
+    pub(super) comparison: Option<SchemeComparison>,
 }
 
-impl<'a> Outcome<'a> {
+impl<'a> VerticalDemoOutcome<'a> {
     /// Reads the label holder's scores.
     ///
     /// # Errors
     /// When they are not one per row without a label.
     pub(super) fn new(
-        options: &'a Options,
-        source: &'a Source,
+        options: &'a VerticalOptions,
+        source: &'a LearningSource,
         spec: &'a VerticalSpec,
-        shares: &'a Shares,
-        course: Progress,
-        figures: Figures,
+        shares: &'a PartyFiles,
+        course: VerticalProgress,
+        figures: VerticalFigures,
         truth: Truth,
     ) -> anyhow::Result<Self> {
         let holder = shares.parties.first().context("no label holder")?;
@@ -75,7 +75,7 @@ impl<'a> Outcome<'a> {
         })
     }
 
-    /// The name of the model whose parts the parties reported, in the order of [`Shares::parties`].
+    /// The name of the model whose parts the parties reported, in the order of [`PartyFiles::parties`].
     ///
     /// # Errors
     /// When one reported none.
@@ -101,7 +101,7 @@ impl<'a> Outcome<'a> {
         out: &Path,
     ) -> anyhow::Result<()> {
         let manifest = self.course.followed.manifest();
-        let own = |share: &Share| {
+        let own = |share: &PartyFile| {
             let folder = PathBuf::from(share.name.as_str());
             PlainParty {
                 name: share.name.to_string(),
@@ -156,7 +156,7 @@ impl<'a> Outcome<'a> {
     /// Batches, uploads and bytes of every party over the whole job.
     fn traffic(&self) -> Vec<TrafficRow> {
         let batches = &self.course.batches.done;
-        let row = |share: &Share| {
+        let row = |share: &PartyFile| {
             let own = || batches.iter().filter_map(|row| row.uploads.get(share.name.as_str()));
             let uploads = own().map(|own| own.messages).sum();
             TrafficRow {
@@ -421,7 +421,7 @@ impl<'a> Outcome<'a> {
     }
 }
 
-fn largest(shares: &Shares) -> usize {
+fn largest(shares: &PartyFiles) -> usize {
     shares.parties.iter().map(|share| share.rows.len()).max().unwrap_or(0)
 }
 
@@ -430,7 +430,11 @@ fn epsilon_text(epsilon: Option<f64>) -> String {
 }
 
 /// The label holder's scores, one list per output, in the order of `rows` of the whole table.
-fn read_scores(holder: &Share, outputs: usize, rows: &[usize]) -> anyhow::Result<Vec<Vec<f64>>> {
+fn read_scores(
+    holder: &PartyFile,
+    outputs: usize,
+    rows: &[usize],
+) -> anyhow::Result<Vec<Vec<f64>>> {
     let path = holder.scores();
     let table = Table::read(&path)
         .with_context(|| format!("cannot read the scores in {}", path.display()))?;

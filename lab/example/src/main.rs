@@ -57,7 +57,7 @@ impl SumScheme for HashPad {
         self.check(&context.shape)?;
         check_keys(step, &context.shape, input.keys)?;
         let seeds = input.keys.iter().map(|keyed| derive(b"own/hash-pad/1", context, keyed));
-        Ok(Box::new(Writer { shape: context.shape, step, seeds: seeds.collect() }))
+        Ok(Box::new(ExampleContributor { shape: context.shape, step, seeds: seeds.collect() }))
     }
 
     fn opener(
@@ -68,18 +68,24 @@ impl SumScheme for HashPad {
         self.check(&context.shape)?;
         check_members(&context.shape, members)?;
         let shape = context.shape;
-        Ok(Box::new(Sum { shape, members, range: 0..0, words: Vec::new(), absorbed: [0; 2] }))
+        Ok(Box::new(ExampleOpener {
+            shape,
+            members,
+            range: 0..0,
+            words: Vec::new(),
+            absorbed: [0; 2],
+        }))
     }
 }
 
 /// A party hiding its values, or an authority writing a functional key.
-struct Writer {
+struct ExampleContributor {
     shape: SumShape,
     step: usize,
     seeds: Vec<Secret<[u8; 32]>>,
 }
 
-impl Contributor for Writer {
+impl Contributor for ExampleContributor {
     fn write(
         &mut self,
         range: Range<u64>,
@@ -102,7 +108,7 @@ impl Contributor for Writer {
 }
 
 /// The aggregator.
-struct Sum {
+struct ExampleOpener {
     shape: SumShape,
     members: u32,
     range: Range<u64>,
@@ -110,7 +116,7 @@ struct Sum {
     absorbed: [u32; 2],
 }
 
-impl Opener for Sum {
+impl Opener for ExampleOpener {
     fn begin(&mut self, range: Range<u64>) {
         let words = count(&range, &self.shape).unwrap_or(0);
         self.words = vec![0; words * self.shape.ring.word_bytes()];

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::json::JobRequest;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     ByName, NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload, WorkloadTable,
@@ -114,7 +114,7 @@ impl JobFile {
     ///
     /// # Errors
     /// As [`JobFile::settle_positive`].
-    pub fn into_spec(mut self) -> Result<JobSpec, Refusal> {
+    pub fn into_spec(mut self) -> Result<JobSpec, Rejection> {
         if self.newer.positive.is_some() {
             self.settle_positive()?;
         }
@@ -125,14 +125,14 @@ impl JobFile {
                     (None, Some(average), None) => ByName::new(average).into(),
                     _ => {
                         let why = "match_names requires either [sum] or [average]; remove it";
-                        return Err(Refusal::new(Code::BadManifest, why));
+                        return Err(Rejection::new(Code::BadManifest, why));
                     }
                 };
             self.newer.workload = Some(by_name);
         }
         let Some(workload) = self.newer.workload else { return Ok(self.spec) };
         if self.spec.next.is_some() {
-            return Err(Refusal::new(Code::BadManifest, one_workload_required()));
+            return Err(Rejection::new(Code::BadManifest, one_workload_required()));
         }
         Ok(JobSpec { next: Some(packed(&workload)), ..self.spec })
     }
@@ -147,7 +147,7 @@ impl JobFile {
         aggregator: VerifyKey,
         authorities: Vec<AuthorityKey>,
         salt: [u8; 16],
-    ) -> Result<Manifest, Refusal> {
+    ) -> Result<Manifest, Rejection> {
         self.into_spec()?.into_manifest(tenant, aggregator, authorities, salt)
     }
 
@@ -156,8 +156,8 @@ impl JobFile {
     ///
     /// # Errors
     /// [`Code::BadManifest`] when `positive` names none of two classes.
-    pub fn settle_positive(&mut self) -> Result<Option<PositiveClass>, Refusal> {
-        let bad = |why: String| Refusal::new(Code::BadManifest, why);
+    pub fn settle_positive(&mut self) -> Result<Option<PositiveClass>, Rejection> {
+        let bad = |why: String| Rejection::new(Code::BadManifest, why);
         let named = self.newer.positive.take();
         match (self.classes_mut(), named) {
             (Some(classes), named) => choose_positive(classes, named.as_deref(), &[])
@@ -256,7 +256,7 @@ impl<'de> Visitor<'de> for FileVisitor {
 
     fn visit_map<M: MapAccess<'de>>(self, map: M) -> Result<JobFile, M::Error> {
         let mut newer = NewerKeys::default();
-        let keys = Keys { map, newer: &mut newer };
+        let keys = NewerKeysFilter { map, newer: &mut newer };
         // Faults keep their lines, which `#[serde(flatten)]` would lose.
         // The derived function of the type, which knows the first keys only.
         let spec = JobSpec::deserialize(MapAccessDeserializer::new(keys))?;
@@ -265,12 +265,12 @@ impl<'de> Visitor<'de> for FileVisitor {
 }
 
 /// Keeps the newer keys of a job file, and passes the others on.
-struct Keys<'a, M> {
+struct NewerKeysFilter<'a, M> {
     map: M,
     newer: &'a mut NewerKeys,
 }
 
-impl<'de, M: MapAccess<'de>> MapAccess<'de> for Keys<'_, M> {
+impl<'de, M: MapAccess<'de>> MapAccess<'de> for NewerKeysFilter<'_, M> {
     type Error = M::Error;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(

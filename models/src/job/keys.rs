@@ -41,7 +41,7 @@ pub fn job_examples() -> impl Iterator<Item = (&'static str, &'static str)> {
 /// The documentation of one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-pub struct JobKey {
+pub struct JobFileKey {
     /// Standard name. A key of a nested table has a dotted path, such as `local.epochs`.
     pub path: String,
     /// Type of the value, in Markdown.
@@ -89,7 +89,7 @@ impl KeyCatalog {
     /// Returns the keys of a workload table such as `sum`, or of another section of the job reference such as `Privacy`.
     /// Required keys come first, and nested keys follow their table.
     #[must_use]
-    pub fn keys(&self, section: &str) -> Vec<JobKey> {
+    pub fn keys(&self, section: &str) -> Vec<JobFileKey> {
         let mut keys = Vec::new();
         if let Some(schema) = self.sections.get(section).and_then(|name| self.schemas.get(name)) {
             self.add_keys("", schema, &mut keys);
@@ -98,7 +98,7 @@ impl KeyCatalog {
     }
 
     /// Adds the keys of a table, or the alternatives of a choice.
-    fn add_keys(&self, prefix: &str, schema: &Value, keys: &mut Vec<JobKey>) {
+    fn add_keys(&self, prefix: &str, schema: &Value, keys: &mut Vec<JobFileKey>) {
         for choice in elements(&schema["oneOf"]) {
             let description = choice["description"].as_str();
             if let Some(word) = choice["enum"][0].as_str() {
@@ -125,7 +125,7 @@ impl KeyCatalog {
         schema: &Value,
         is_required: bool,
         outer_comment: Option<&str>,
-        keys: &mut Vec<JobKey>,
+        keys: &mut Vec<JobFileKey>,
     ) {
         // An optional table is a choice between null and the table.
         let value = elements(&schema["oneOf"]).find(|one| one["type"] != "null").unwrap_or(schema);
@@ -175,7 +175,7 @@ fn parse_comment(
     value_type: String,
     is_required: bool,
     comment: Option<&str>,
-) -> JobKey {
+) -> JobFileKey {
     let mut description =
         comment.unwrap_or_default().split_whitespace().collect::<Vec<_>>().join(" ");
     let mut split_off = |label: &str| {
@@ -183,5 +183,5 @@ fn parse_comment(
         description.split_off(start).trim_start_matches(label).trim_end_matches('.').to_owned()
     };
     let (limits, default) = (split_off(" Limits: "), split_off(" Default: "));
-    JobKey { path, value_type, is_required, default, limits, description }
+    JobFileKey { path, value_type, is_required, default, limits, description }
 }

@@ -14,10 +14,14 @@ mod vertical;
 mod waits;
 
 pub use file::{JobFile, NewerKeys};
-pub use keys::{JobKey, KeyCatalog, RENAMED_KEYS, job_examples};
+pub use keys::{JobFileKey, KeyCatalog, RENAMED_KEYS, job_examples};
 use quorate_protocols::json::Hex32;
 pub use spec::JobSpec;
 pub use status::{
     EarlierModel, GivenDataSet, JobCompanions, JobOutcome, JobStatus, LeftParty, ThresholdStatus,
 };
 pub use tables::{BudgetQuery, CreateQuery, JobsQuery, PrivacyTable, ThresholdTable};
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::JobFileKey as JobKey;

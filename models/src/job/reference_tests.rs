@@ -7,7 +7,7 @@ use quorate_protocols::workload::{WORKLOAD_TABLES, WorkloadTable};
 use serde_json::{Value, json};
 
 use super::keys::{released_key, standard_key};
-use super::{JobFile, JobKey, KeyCatalog, RENAMED_KEYS, job_examples};
+use super::{JobFile, JobFileKey, KeyCatalog, RENAMED_KEYS, job_examples};
 use crate::schema_file::PartySchema;
 
 fn is_workload(key: &str) -> bool {
@@ -17,7 +17,7 @@ fn is_workload(key: &str) -> bool {
 fn key_table(catalog: &KeyCatalog, section: &str) -> String {
     let mut text = "| key | type | default | limits | meaning |\n|---|---|---|---|---|".to_owned();
     for key in catalog.keys(section) {
-        let JobKey { path, value_type, is_required, default, limits, description } = key;
+        let JobFileKey { path, value_type, is_required, default, limits, description } = key;
         if section == "Job" && is_workload(&path) {
             continue;
         }
@@ -142,7 +142,7 @@ fn the_job_reference_has_every_key_that_the_parser_accepts() {
             let table = prefix.trim_end_matches('.');
             let paths = [format!("{prefix}{name}"), format!("{table} = {name:?}")];
             // The keys of a map are in the description of the map.
-            let is_listed = |key: &JobKey| {
+            let is_listed = |key: &JobFileKey| {
                 paths.contains(&key.path)
                     || key.path == table && key.description.contains(&format!("`{name}`"))
             };

@@ -10,12 +10,12 @@ use quorate_crypto::schemes;
 use quorate_crypto::sum::{Family, PadSuite, Ring};
 use quorate_protocols::job::{AuthorityKey, Deadlines, MANIFEST_VERSION, Manifest, Privacy};
 use quorate_protocols::masking;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{self, Name};
 use quorate_protocols::workload::{
     AuditSpec, AverageSpec, BayesTable, BoostSpec, DEFAULT_CODE, EvaluateSpec, EvaluatedSpec,
-    FairSpec, Fairness, PaymentsJobSpec, Robust, RobustSpec, StatsSpec, SumSpec, Terms, TrainSpec,
-    TreeTable, TuneSpec, VerticalSpec, WORKLOAD_TABLES, Workload, WorkloadTable,
+    FairSpec, Fairness, JobTerms, PaymentsJobSpec, Robust, RobustSpec, StatsSpec, SumSpec,
+    TrainSpec, TreeTable, TuneSpec, VerticalSpec, WORKLOAD_TABLES, Workload, WorkloadTable,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
@@ -253,8 +253,8 @@ impl JobSpec {
         aggregator: VerifyKey,
         mut authorities: Vec<AuthorityKey>,
         salt: [u8; 16],
-    ) -> Result<Manifest, Refusal> {
-        let bad = |why: String| Refusal::new(Code::BadManifest, why);
+    ) -> Result<Manifest, Rejection> {
+        let bad = |why: String| Rejection::new(Code::BadManifest, why);
         let workload = self.take_workload()?;
         refuse_identifiers(&workload)?;
         let quorum = match self.quorum {
@@ -278,7 +278,7 @@ impl JobSpec {
         let has_noise = self.privacy.is_some();
         let fair = self.fair.clone();
         let (parties, robust) = (self.max_parties, self.robust);
-        let terms = Terms { parties, held_out_permille, has_noise, allows_newton, fair, robust };
+        let terms = JobTerms { parties, held_out_permille, has_noise, allows_newton, fair, robust };
         let workload = workload.settled(&terms);
         if self.robust.is_some() && !workload.is_robust() {
             let why = "robust requires averaged weights; use [train] without steps, validation_fraction and fair";
@@ -401,13 +401,13 @@ impl JobSpec {
     ///
     /// # Errors
     /// [`Code::BadManifest`], as [`refuse_identifiers`] has it. [`JobSpec::into_manifest`] reports all other faults.
-    pub fn check_values(&self) -> Result<(), Refusal> {
+    pub fn check_values(&self) -> Result<(), Rejection> {
         self.clone().take_workload().map_or(Ok(()), |workload| refuse_identifiers(&workload))
     }
 
     /// Takes the workload out, of which there is one.
-    fn take_workload(&mut self) -> Result<Workload, Refusal> {
-        let bad = |why: &str| Err(Refusal::new(Code::BadManifest, why));
+    fn take_workload(&mut self) -> Result<Workload, Rejection> {
+        let bad = |why: &str| Err(Rejection::new(Code::BadManifest, why));
         let next = match &self.next {
             None => None,
             Some(packed) => {
@@ -451,7 +451,7 @@ impl JobSpec {
     }
 
     /// The share of rows that is held out, in thousandths.
-    fn held_out_permille(&self, workload: &Workload) -> Result<Option<u16>, Refusal> {
+    fn held_out_permille(&self, workload: &Workload) -> Result<Option<u16>, Rejection> {
         let Some(share) = self.held_out else { return Ok(None) };
         let cure = match workload.held_out_fault() {
             Some(cure) => cure,
@@ -467,7 +467,7 @@ impl JobSpec {
             }
         };
         let why = "validation_fraction requires averaged weights or boosted trees, without noise";
-        Err(Refusal::new(Code::BadManifest, format!("{why}; {cure}")))
+        Err(Rejection::new(Code::BadManifest, format!("{why}; {cure}")))
     }
 }
 
@@ -498,10 +498,10 @@ pub(super) fn packed(workload: &Workload) -> String {
 }
 
 /// Seconds, with fractions, as whole milliseconds; the manifest's own check bounds them.
-fn millis(what: &str, seconds: f64) -> Result<u64, Refusal> {
+fn millis(what: &str, seconds: f64) -> Result<u64, Rejection> {
     let ms = (seconds * 1000.0).round();
     if !(0.0..1e12).contains(&ms) {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             Code::BadManifest,
             format!("{what} is {seconds}; it must be from 0 to 30 days"),
         ));

@@ -3,8 +3,8 @@
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::schemes;
 use quorate_protocols::job::{Manifest, Outcome};
-use quorate_protocols::refusal::Code;
-use quorate_protocols::round::aggregator::Status;
+use quorate_protocols::rejection::Code;
+use quorate_protocols::round::aggregator::RoundStatus;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::WorkloadKind;
 use serde::{Deserialize, Serialize};
@@ -183,7 +183,7 @@ impl JobStatus {
 impl JobStatus {
     /// From an aggregator's own view of its job.
     #[must_use]
-    pub fn new(job: Hash, manifest: &Manifest, status: &Status) -> Self {
+    pub fn new(job: Hash, manifest: &Manifest, status: &RoundStatus) -> Self {
         let scheme = schemes::by_id(manifest.scheme).map_or("", |scheme| scheme.info().name);
         Self {
             job: job.into(),

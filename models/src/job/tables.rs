@@ -3,7 +3,7 @@
 use quorate_crypto::threshold::MAX_HOLDERS;
 use quorate_protocols::job::ThresholdSpec;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
 use serde::{Deserialize, Serialize};
@@ -83,8 +83,8 @@ impl PrivacyTable {
         self,
         workload: &Workload,
         frac_bits: u8,
-    ) -> Result<NoiseSpec, Refusal> {
-        let bad = |why: String| Refusal::new(Code::BadManifest, format!("[privacy]: {why}"));
+    ) -> Result<NoiseSpec, Rejection> {
+        let bad = |why: String| Rejection::new(Code::BadManifest, format!("[privacy]: {why}"));
         let rounds = workload.charges();
         let clip = self.clip.or(workload.clip()).ok_or_else(|| {
             bad("clip is missing: the norm to which one unit's contribution is clipped".to_owned())

@@ -1,11 +1,11 @@
 use quorate_crypto::keys::{ExchangeKey, VerifyKey};
 use quorate_crypto::sum::Ring;
 use quorate_protocols::job::{
-    AcceptancePolicy, AuthorityKey, Manifest, Minima, Outcome, ThresholdSpec,
+    AcceptanceMinimums, AcceptancePolicy, AuthorityKey, Manifest, Outcome, ThresholdSpec,
 };
 use quorate_protocols::json::from_json;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     BayesSpec, BoostSpec, Column, ColumnKind, EvaluatedSpec, ModelSpec, PaymentsJobSpec,
@@ -21,7 +21,7 @@ fn spec() -> serde_json::Value {
     })
 }
 
-fn manifest(value: &serde_json::Value) -> Result<Manifest, Refusal> {
+fn manifest(value: &serde_json::Value) -> Result<Manifest, Rejection> {
     let spec: JobSpec = from_json(value.to_string().as_bytes())?;
     let key = |name: &str, byte: u8| AuthorityKey {
         name: Name::new(name).unwrap(),
@@ -55,10 +55,10 @@ fn a_job_that_names_a_customer_becomes_no_manifest() {
     };
     assert!(manifest(&job("app")).is_ok());
     let named = job("anna@example.org");
-    let refusal = manifest(&named).unwrap_err();
-    assert_eq!(refusal.code, Code::BadManifest);
+    let rejection = manifest(&named).unwrap_err();
+    assert_eq!(rejection.code, Code::BadManifest);
     let spec: JobSpec = from_json(named.to_string().as_bytes()).unwrap();
-    assert_eq!(spec.check_values(), Err(refusal));
+    assert_eq!(spec.check_values(), Err(rejection));
 }
 
 fn privacy(epsilon: f64, delta: f64) -> serde_json::Value {
@@ -101,8 +101,8 @@ fn a_job_with_hardly_any_noise_counts_as_one_without() {
     (sums["sum"]["rounds"], sums["privacy"]) = (10.into(), privacy(1.0, 1e-6));
     let vertical = example(include_str!("../../../docs/examples/vertical.toml"));
     let payments = example(include_str!("../../../docs/examples/payments.toml"));
-    let careful = Minima { require_noise: true, ..Minima::default() };
-    let limited = AcceptancePolicy::with_limit(Minima::default(), Some(100.0));
+    let careful = AcceptanceMinimums { require_noise: true, ..AcceptanceMinimums::default() };
+    let limited = AcceptancePolicy::with_limit(AcceptanceMinimums::default(), Some(100.0));
     let strict = AcceptancePolicy::from(careful.clone());
     for (value, place) in [
         (&sums, "/privacy/epsilon"),
@@ -113,11 +113,11 @@ fn a_job_with_hardly_any_noise_counts_as_one_without() {
             (manifest(value.clone(), place, 10.0), manifest(value.clone(), place, 10.1));
         assert!(hidden.hides_records() && !shown.hides_records(), "{place}");
         assert_eq!(careful.check(&hidden), Ok(()));
-        let refusal = careful.check(&shown).unwrap_err();
-        assert_eq!(refusal.code, Code::BelowMinima);
-        assert_eq!(strict.check(&shown), Err(refusal.clone()));
+        let rejection = careful.check(&shown).unwrap_err();
+        assert_eq!(rejection.code, Code::BelowMinima);
+        assert_eq!(strict.check(&shown), Err(rejection.clone()));
         assert!(
-            refusal.detail.contains("epsilon 10.1") && refusal.detail.contains("--max-epsilon")
+            rejection.detail.contains("epsilon 10.1") && rejection.detail.contains("--max-epsilon")
         );
         // A job that runs already goes on, and an owner's own limit decides alone.
         assert_eq!(careful.check_running(&shown), Ok(()));
@@ -168,8 +168,8 @@ fn a_wrong_setting_is_refused_by_name() {
     for (spoil, word) in cases {
         let mut value = spec();
         spoil(&mut value);
-        let refusal = manifest(&value).unwrap_err();
-        assert!(refusal.detail.contains(word), "{refusal}");
+        let rejection = manifest(&value).unwrap_err();
+        assert!(rejection.detail.contains(word), "{rejection}");
     }
 }
 
@@ -218,8 +218,8 @@ fn every_workload_has_a_table() {
         (averaged, 0.6, "0.01 to 0.5"),
     ] {
         value["held_out"] = share.into();
-        let refusal = manifest(&value).unwrap_err();
-        assert!(refusal.detail.contains(cure), "{refusal}");
+        let rejection = manifest(&value).unwrap_err();
+        assert!(rejection.detail.contains(cure), "{rejection}");
     }
     let mut two = spec();
     two["tree"] = serde_json::to_value(TreeTable::from(TreeSpec::default_for(schema))).unwrap();
@@ -258,7 +258,7 @@ fn masks_serve_as_many_parties_as_their_keys_allow() {
         (value["max_parties"], value["colluders"]) = (parties.into(), colluders.into());
         match manifest(&value) {
             Ok(manifest) => assert!(fits && manifest.max_parties == parties, "{parties}"),
-            Err(refusal) => assert!(!fits && refusal.detail.contains("parties"), "{refusal}"),
+            Err(rejection) => assert!(!fits && rejection.detail.contains("parties"), "{rejection}"),
         }
     }
 }
@@ -328,9 +328,12 @@ fn a_payments_job_fails_closed() {
     for (spoil, word) in cases {
         let mut value = good.clone();
         spoil(&mut value);
-        let refusal = manifest(&value).unwrap_err();
-        assert_eq!(refusal.code, if word == "flags" { Code::Malformed } else { Code::BadManifest });
-        assert!(refusal.detail.contains(word), "{refusal} {word}");
+        let rejection = manifest(&value).unwrap_err();
+        assert_eq!(
+            rejection.code,
+            if word == "flags" { Code::Malformed } else { Code::BadManifest }
+        );
+        assert!(rejection.detail.contains(word), "{rejection} {word}");
     }
     let mut noisy = good;
     noisy["privacy"] = serde_json::json!({"epsilon": 4, "data_set": "d", "mechanism": "laplace"});
@@ -348,7 +351,7 @@ fn hex_has_one_spelling() {
 
 #[test]
 fn outcomes_and_statuses_read_back() {
-    let outcome = Outcome::Failed(Refusal::new(Code::CheckSlot, "slot 0"));
+    let outcome = Outcome::Failed(Rejection::new(Code::CheckSlot, "slot 0"));
     let json = serde_json::to_string(&JobOutcome::from(&outcome)).unwrap();
     assert_eq!(json, r#"{"status":"failed","code":"CHECK_SLOT","detail":"slot 0"}"#);
     assert_eq!(from_json::<JobOutcome>(json.as_bytes()).unwrap(), (&outcome).into());

@@ -2,7 +2,7 @@
 
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::schemes;
-use quorate_protocols::fedv::aggregator::Status;
+use quorate_protocols::fedv::aggregator::VerticalStatus;
 use quorate_protocols::job::{Manifest, Outcome};
 
 use super::{JobStatus, LeftParty, waits};
@@ -14,7 +14,7 @@ impl JobStatus {
     pub fn vertical(
         job: Hash,
         manifest: &Manifest,
-        status: &Status,
+        status: &VerticalStatus,
         outcome: Option<&Outcome>,
     ) -> Self {
         let scheme = schemes::by_id(manifest.scheme).map_or("", |scheme| scheme.info().name);

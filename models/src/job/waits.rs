@@ -1,7 +1,7 @@
 //! What a job waits for.
 
 use quorate_protocols::job::Manifest;
-use quorate_protocols::round::aggregator::Status;
+use quorate_protocols::round::aggregator::RoundStatus;
 use quorate_protocols::text::listed;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
@@ -21,7 +21,7 @@ pub(super) fn needed(manifest: &Manifest) -> u32 {
 }
 
 /// Parties that a job waits for by name.
-pub(super) fn missing(manifest: &Manifest, status: &Status) -> Vec<Name> {
+pub(super) fn missing(manifest: &Manifest, status: &RoundStatus) -> Vec<Name> {
     let without = |all: &[Name], some: &[Name]| -> Vec<Name> {
         all.iter().filter(|name| !some.contains(name)).cloned().collect()
     };

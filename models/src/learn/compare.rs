@@ -7,11 +7,11 @@ use quorate_protocols::workload::{Workload, WorkloadKind};
 use serde::{Deserialize, Serialize};
 
 use super::LearnError;
-use super::cleartext::alone;
 use super::data::Dataset;
-use super::learner::{Apart, learner};
+use super::learner::{HeldOutParts, learner};
 use super::metrics::{Metrics, average_precision};
 use super::model_file::leanings;
+use super::plaintext_reference::alone;
 use super::words::figure;
 
 /// Fewer held-out rows, or of two classes fewer of one, tell nothing.
@@ -24,7 +24,7 @@ const MOST_TIMES_OWN: f64 = 5.0;
 
 /// How good a model is on some rows.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Standing {
+pub struct ModelQuality {
     /// Area under the curve of precision over recall, for the second of two classes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub average_precision: Option<f64>,
@@ -39,19 +39,19 @@ pub struct Standing {
 
 /// A joint model beside a party's own.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Comparison {
+pub struct JointAndOwn {
     /// Held-out rows of the party.
     pub rows: usize,
     /// Rows of the second of two classes among them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub positives: Option<usize>,
     /// The joint model.
-    pub joint: Standing,
+    pub joint: ModelQuality,
     /// One that the party trained by the same settings on its own rows.
-    pub own: Standing,
+    pub own: ModelQuality,
 }
 
-impl Comparison {
+impl JointAndOwn {
     /// Whether the joint model puts rows in a better order than the party's own.
     #[must_use]
     pub fn gains(&self) -> bool {
@@ -73,12 +73,12 @@ pub fn compare(
     state: &ModelState,
     data: &Dataset,
     party: &str,
-) -> Result<Option<Comparison>, LearnError> {
+) -> Result<Option<JointAndOwn>, LearnError> {
     // The figures are of classes.
     let learner = learner(workload).filter(|_| workload.real_target().is_none());
     let Some(learner) = learner else { return Ok(None) };
     let data = &*data.counted();
-    let Some(Apart { seen, held_out, own }) = learner.apart(state, data, party)? else {
+    let Some(HeldOutParts { seen, held_out, own }) = learner.apart(state, data, party)? else {
         return Ok(None);
     };
     let labels: Vec<usize> = held_out.labels.iter().map(|label| *label as usize).collect();
@@ -90,12 +90,12 @@ pub fn compare(
     }
     let standing = |workload: &Workload, state: &ModelState| {
         let chances = leanings(workload, code, state, &held_out)?;
-        Ok::<_, LearnError>(Standing::of(&chances, &labels, is_binary))
+        Ok::<_, LearnError>(ModelQuality::of(&chances, &labels, is_binary))
     };
     let joint = standing(workload, state)?;
     let own = standing(&own, &alone(&own, code, &seen)?)?;
     let positives = is_binary.then_some(positives);
-    Ok(Some(Comparison { rows: labels.len(), positives, joint, own }))
+    Ok(Some(JointAndOwn { rows: labels.len(), positives, joint, own }))
 }
 
 /// Returns a doubt about the labels of other parties, if the joint model of `state` expects far more cases among the rows of
@@ -137,7 +137,7 @@ pub fn doubt_joint_labels(
     }))
 }
 
-impl Standing {
+impl ModelQuality {
     fn of(chances: &[Vec<f64>], labels: &[usize], is_binary: bool) -> Self {
         let Metrics { auc, log_loss, .. } = Metrics::of_chances(chances, labels);
         if !is_binary {
@@ -158,6 +158,10 @@ impl Standing {
         }
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{JointAndOwn as Comparison, ModelQuality as Standing};
 
 #[cfg(test)]
 mod tests {

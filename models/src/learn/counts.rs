@@ -2,15 +2,15 @@
 
 use quorate_protocols::model::{ModelState, Progress, Tree};
 use quorate_protocols::payload::OpenedSum;
-use quorate_protocols::workload::{BayesSpec, Part, TableSpec, TreeSpec};
+use quorate_protocols::workload::{BayesSpec, ColumnPart, TableSpec, TreeSpec};
 use serde_json::{Value, json};
 
 use super::LearnError;
 use super::data::Dataset;
 use super::export::{
-    Link, PortableModel, Sums, Tree as PortableTree, edge_where, portable_columns,
+    DecisionTree, LinkFunction, ModelSums, PortableModel, edge_where, portable_columns,
 };
-use super::learner::{Learner, Model, NewLearner, Turn};
+use super::learner::{Learner, Model, NewLearner, RoundInput};
 use super::model_file::ModelFile;
 
 /// A party that counts for a decision tree.
@@ -23,8 +23,8 @@ impl NewLearner for TreeSpec {
 }
 
 impl Learner for TreeLearner {
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
-        let Turn { model, data, round, .. } = *turn;
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+        let RoundInput { model, data, round, .. } = *turn;
         Ok((data.count() as u64, tree_counts(&self.0, model.state, data, round)?))
     }
 
@@ -34,7 +34,7 @@ impl Learner for TreeLearner {
         let of_row = |row: &[u32]| {
             tree.nodes.get(tree.leaf(row)).map_or(Vec::new(), |leaf| shares(&leaf.counts))
         };
-        Ok(Values::new(&self.0.table, data)?.rows().map(of_row).collect())
+        Ok(RowValues::new(&self.0.table, data)?.rows().map(of_row).collect())
     }
 
     fn portable(&self, model: Model<'_>) -> Result<PortableModel, LearnError> {
@@ -44,14 +44,14 @@ impl Learner for TreeLearner {
         // Of two classes the second's share says all.
         let shown = if classes == 2 { 1..2 } else { 0..classes };
         let share = |class: usize| Ok((0.0, vec![lookups.tree(tree, 0, class)?]));
-        let sums = Sums::Trees(shown.map(share).collect::<Result<_, LearnError>>()?);
-        portable(&self.0.table, sums, Link::None)
+        let sums = ModelSums::Trees(shown.map(share).collect::<Result<_, LearnError>>()?);
+        portable(&self.0.table, sums, LinkFunction::None)
     }
 
     /// Where the counts of a leaf tell too little, the class is that of its parent.
     fn classes(&self, model: Model<'_>, data: &Dataset) -> Result<Vec<u32>, LearnError> {
         let tree = tree(model.state)?;
-        Ok(Values::new(&self.0.table, data)?.rows().map(|row| tree.class(row)).collect())
+        Ok(RowValues::new(&self.0.table, data)?.rows().map(|row| tree.class(row)).collect())
     }
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
@@ -69,13 +69,13 @@ impl NewLearner for BayesSpec {
 }
 
 impl Learner for BayesLearner {
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         Ok((turn.data.count() as u64, bayes_counts(&self.0, turn.data)?))
     }
 
     fn scores(&self, model: Model<'_>, data: &Dataset) -> Result<Vec<Vec<f64>>, LearnError> {
         let bayes = Bayes::new(&self.0, model.state)?;
-        let rows = Values::new(&self.0.table, data)?;
+        let rows = RowValues::new(&self.0.table, data)?;
         Ok(rows.rows().map(|row| bayes.probabilities(row)).collect())
     }
 
@@ -92,7 +92,7 @@ impl Learner for BayesLearner {
                 let cells = bayes.cells.chunks(bayes.prior.len()).skip(*start).take(end - start);
                 lookups.lookup(
                     part,
-                    &cells.map(|logs| PortableTree::Leaf(own(logs))).collect::<Vec<_>>(),
+                    &cells.map(|logs| DecisionTree::Leaf(own(logs))).collect::<Vec<_>>(),
                 )
             });
             (own(&bayes.prior), trees.collect())
@@ -100,15 +100,15 @@ impl Learner for BayesLearner {
         let classes = bayes.prior.len();
         // Of two classes the difference is the log-odds of the second.
         let (sums, link) = match classes {
-            2 => (vec![of_class(1, Some(0))], Link::Logistic),
-            _ => ((0..classes).map(|class| of_class(class, None)).collect(), Link::Softmax),
+            2 => (vec![of_class(1, Some(0))], LinkFunction::Logistic),
+            _ => ((0..classes).map(|class| of_class(class, None)).collect(), LinkFunction::Softmax),
         };
-        portable(&self.0.table, Sums::Trees(sums), link)
+        portable(&self.0.table, ModelSums::Trees(sums), link)
     }
 
     fn classes(&self, model: Model<'_>, data: &Dataset) -> Result<Vec<u32>, LearnError> {
         let bayes = Bayes::new(&self.0, model.state)?;
-        Ok(Values::new(&self.0.table, data)?.rows().map(|row| bayes.class(row)).collect())
+        Ok(RowValues::new(&self.0.table, data)?.rows().map(|row| bayes.class(row)).collect())
     }
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
@@ -117,18 +117,18 @@ impl Learner for BayesLearner {
 }
 
 /// n rows x parts of columns: the value of each in schema order, a number as its bin.
-pub struct Values {
+pub struct RowValues {
     columns: usize,
     values: Vec<u32>,
 }
 
-impl Values {
+impl RowValues {
     /// The rows of `data` as `spec` cuts them.
     ///
     /// # Errors
     /// [`LearnError::State`] when the rows are of another schema.
     pub fn new(spec: &TableSpec, data: &Dataset) -> Result<Self, LearnError> {
-        let is_number = |part: Part<'_>| matches!(part, Part::Number { .. });
+        let is_number = |part: ColumnPart<'_>| matches!(part, ColumnPart::Number { .. });
         let parts: Vec<bool> = spec.schema.parts().map(is_number).collect();
         let columns = parts.len();
         let numeric = usize::try_from(spec.schema.numeric_columns()).unwrap_or(usize::MAX);
@@ -170,7 +170,11 @@ fn bin(u: f64, bins: u32) -> u32 {
 }
 
 /// Returns sums over the parts of a table's columns as a model.
-fn portable(spec: &TableSpec, sums: Sums, link: Link) -> Result<PortableModel, LearnError> {
+fn portable(
+    spec: &TableSpec,
+    sums: ModelSums,
+    link: LinkFunction,
+) -> Result<PortableModel, LearnError> {
     let (columns, inputs) = portable_columns(&spec.schema)?;
     let (target, classes) = (spec.schema.target.clone(), spec.schema.classes.clone());
     Ok(PortableModel { target, classes, columns, inputs, sums, link })
@@ -181,31 +185,33 @@ struct Lookups(Vec<(Vec<f64>, usize)>);
 
 impl Lookups {
     fn new(spec: &TableSpec) -> Self {
-        let of_part = |part: Part<'_>| match part {
-            Part::Number { offset, scale_log2 } => {
+        let of_part = |part: ColumnPart<'_>| match part {
+            ColumnPart::Number { offset, scale_log2 } => {
                 let half = 2f64.powi(scale_log2.into());
                 let of = |x: f64| bin(((x - offset) / half).clamp(-1.0, 1.0), spec.bins);
                 let edges = (1..spec.bins).map(|value| edge_where(|x| of(x) >= value));
                 (edges.collect(), bin(f64::NAN, spec.bins) as usize)
             }
-            Part::Levels(levels) => ((1..=levels.len()).map(|level| level as f64).collect(), 0),
+            ColumnPart::Levels(levels) => {
+                ((1..=levels.len()).map(|level| level as f64).collect(), 0)
+            }
         };
         Self(spec.schema.parts().map(of_part).collect())
     }
 
     /// Returns the tree that has one of these for each value of a part.
-    fn lookup(&self, part: usize, values: &[PortableTree]) -> PortableTree {
+    fn lookup(&self, part: usize, values: &[DecisionTree]) -> DecisionTree {
         let (edges, missing) =
             self.0.get(part).map_or((&[][..], 0), |own| (own.0.as_slice(), own.1));
-        PortableTree::lookup(part, edges, missing, values)
+        DecisionTree::lookup(part, edges, missing, values)
     }
 
     /// Returns the part of a tree below a node, whose leaves are the shares of a class.
-    fn tree(&self, tree: &Tree, at: usize, class: usize) -> Result<PortableTree, LearnError> {
+    fn tree(&self, tree: &Tree, at: usize, class: usize) -> Result<DecisionTree, LearnError> {
         let node = tree.nodes.get(at).ok_or(LearnError::State)?;
         let Some((part, first)) = node.split else {
             let share = shares(&node.counts).get(class).copied();
-            return Ok(PortableTree::Leaf(share.unwrap_or(0.0)));
+            return Ok(DecisionTree::Leaf(share.unwrap_or(0.0)));
         };
         let part = part as usize;
         let width = self.0.get(part).map_or(0, |own| own.0.len() + 1);
@@ -261,7 +267,7 @@ pub fn tree_counts(
     for (position, node) in tree.frontier.iter().enumerate() {
         *place.get_mut(*node as usize).ok_or(LearnError::State)? = Some(position);
     }
-    let values = Values::new(&spec.table, data)?;
+    let values = RowValues::new(&spec.table, data)?;
     for (row, label) in values.rows().zip(data.weighted_labels()) {
         let leaf = tree.leaf(row);
         let Some(Some(position)) = place.get(leaf) else { continue };
@@ -278,7 +284,7 @@ pub fn tree_counts(
 /// [`LearnError::State`] when `data` is of another schema.
 pub fn bayes_counts(spec: &BayesSpec, data: &Dataset) -> Result<Vec<i64>, LearnError> {
     let mut body = cells(spec.table.cells());
-    let values = Values::new(&spec.table, data)?;
+    let values = RowValues::new(&spec.table, data)?;
     for (row, label) in values.rows().zip(data.weighted_labels()) {
         count(&spec.table, row, label, &[], &mut body)?;
     }
@@ -384,3 +390,7 @@ pub(super) fn strongest(scores: &[f64]) -> u32 {
     }
     best.0
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::RowValues as Values;

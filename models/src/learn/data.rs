@@ -12,7 +12,7 @@ pub use super::infer::{
 pub use crate::table::{Table, is_missing, number};
 
 use super::LearnError;
-use crate::table::{Cell, Dates, Levels, Numbers, Value, canonical, range};
+use crate::table::{Cell, CellValue, ColumnNumbers, Dates, LevelIndex, canonical, range};
 
 /// Steps from -1 to 0 of a target that is a number.
 const REAL_STEPS: f64 = (1u32 << 20) as f64;
@@ -53,7 +53,7 @@ pub(super) struct TableRead {
     /// The rows. One that has no class does not count.
     pub(super) rows: Dataset,
     /// What the job has no place for in the rows that count, column by column.
-    pub(super) losses: Vec<Loss>,
+    pub(super) losses: Vec<UnusableValues>,
     /// Why the first row does not count, if any does not.
     pub(super) first_fault: Option<LearnError>,
     /// Columns of which nothing tells how they are written: all their values count as missing.
@@ -62,7 +62,7 @@ pub(super) struct TableRead {
 
 /// What of a column's values a schema has no place for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Loss {
+pub struct UnusableValues {
     /// The column.
     pub column: String,
     /// Rows.
@@ -77,7 +77,7 @@ pub struct Loss {
     pub example: Option<(u64, String)>,
 }
 
-impl Loss {
+impl UnusableValues {
     /// Share of the rows whose value was clipped or unknown.
     #[must_use]
     pub fn share(&self) -> f64 {
@@ -86,7 +86,7 @@ impl Loss {
 }
 
 /// Rows are a party's own: what was lost is said without them, but for the one example.
-impl fmt::Display for Loss {
+impl fmt::Display for UnusableValues {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { column, rows, clipped, unknown, missing, example } = self;
         write!(f, "column {column}: ")?;
@@ -120,10 +120,10 @@ impl fmt::Display for Loss {
 pub(crate) struct ColumnReader<'a> {
     table: &'a Table,
     position: usize,
-    kind: Kind<'a>,
+    kind: ColumnReading<'a>,
     /// What a missing value gives.
-    gap: Read,
-    loss: Loss,
+    gap: CellReading,
+    loss: UnusableValues,
     /// What the last row has added to the loss.
     last: Lost,
     fills: Fills,
@@ -149,35 +149,35 @@ enum Lost {
 }
 
 /// What a cell gives a model: u of a number, and a level.
-type Read = (Option<f64>, Option<u32>);
+type CellReading = (Option<f64>, Option<u32>);
 
-enum Kind<'a> {
+enum ColumnReading<'a> {
     Number {
-        numbers: Numbers<'a>,
-        range: Range,
+        numbers: ColumnNumbers<'a>,
+        range: ValueScale,
         missing: Missing,
     },
     Days {
         dates: Dates<'a>,
-        range: Range,
+        range: ValueScale,
         missing: Missing,
     },
     /// With `numbers` if levels are ranges of them.
     Levels {
-        levels: Levels,
+        levels: LevelIndex,
         other: u32,
-        numbers: Option<Numbers<'a>>,
+        numbers: Option<ColumnNumbers<'a>>,
     },
     Weekday(Dates<'a>),
     Month {
         dates: Dates<'a>,
-        levels: Levels,
+        levels: LevelIndex,
         other: u32,
     },
 }
 
 /// What a missing number gives.
-const fn gap(missing: Missing) -> Read {
+const fn gap(missing: Missing) -> CellReading {
     match missing {
         Missing::Refused => (Some(f64::NAN), None),
         Missing::Centre => (Some(0.0), None),
@@ -189,12 +189,12 @@ const fn gap(missing: Missing) -> Read {
 const NO_DAY: u32 = 7;
 
 #[derive(Clone, Copy)]
-struct Range {
+struct ValueScale {
     offset: f64,
     scale: f64,
 }
 
-impl Range {
+impl ValueScale {
     fn new(offset: f64, scale_log2: i16) -> Self {
         Self { offset, scale: 2f64.powi(i32::from(scale_log2)) }
     }
@@ -204,34 +204,36 @@ impl<'a> ColumnReader<'a> {
     pub(crate) fn new(table: &'a Table, column: &Column) -> Result<Self, LearnError> {
         let position = table.position(&column.name)?;
         let kind = match &column.kind {
-            ColumnKind::Numeric { offset, scale_log2 } => Kind::Number {
+            ColumnKind::Numeric { offset, scale_log2 } => ColumnReading::Number {
                 numbers: table.numbers(position)?,
-                range: Range::new(*offset, *scale_log2),
+                range: ValueScale::new(*offset, *scale_log2),
                 missing: Missing::Refused,
             },
             ColumnKind::Measure { of, offset, scale_log2, missing } => {
-                let (range, missing) = (Range::new(*offset, *scale_log2), *missing);
+                let (range, missing) = (ValueScale::new(*offset, *scale_log2), *missing);
                 match of {
                     Quantity::Number => {
-                        Kind::Number { numbers: table.numbers(position)?, range, missing }
+                        ColumnReading::Number { numbers: table.numbers(position)?, range, missing }
                     }
-                    Quantity::Days => Kind::Days { dates: table.dates(position)?, range, missing },
+                    Quantity::Days => {
+                        ColumnReading::Days { dates: table.dates(position)?, range, missing }
+                    }
                 }
             }
             ColumnKind::Category { levels } => {
                 let other = u32::try_from(levels.len()).unwrap_or(u32::MAX);
                 let has_ranges = levels.iter().any(|level| range(level).is_some());
                 let numbers = has_ranges.then(|| table.numbers(position).ok()).flatten();
-                Kind::Levels { levels: Levels::new(levels), other, numbers }
+                ColumnReading::Levels { levels: LevelIndex::new(levels), other, numbers }
             }
-            ColumnKind::Weekday => Kind::Weekday(table.dates(position)?),
-            ColumnKind::Month { levels } => Kind::Month {
+            ColumnKind::Weekday => ColumnReading::Weekday(table.dates(position)?),
+            ColumnKind::Month { levels } => ColumnReading::Month {
                 dates: table.dates(position)?,
-                levels: Levels::new(levels),
+                levels: LevelIndex::new(levels),
                 other: u32::try_from(levels.len()).unwrap_or(u32::MAX),
             },
         };
-        let loss = Loss { column: column.name.clone(), ..Loss::default() };
+        let loss = UnusableValues { column: column.name.clone(), ..UnusableValues::default() };
         let gap = nothing(&column.kind);
         Ok(Self { table, position, kind, gap, loss, last: Lost::Nothing, fills: Fills::None })
     }
@@ -247,12 +249,12 @@ impl<'a> ColumnReader<'a> {
     }
 
     /// What a row gives a model: u of a number, and a level.
-    pub(crate) fn read(&mut self, row: usize) -> Result<Read, LearnError> {
+    pub(crate) fn read(&mut self, row: usize) -> Result<CellReading, LearnError> {
         self.value(row).ok_or_else(|| self.fault(row))
     }
 
     /// As [`ColumnReader::read`], without the time that it takes to say why a cell cannot be read.
-    fn value(&mut self, row: usize) -> Option<Read> {
+    fn value(&mut self, row: usize) -> Option<CellReading> {
         let read = self.readable(row);
         if read.is_none() && self.fills == Fills::Unreadable {
             return Some(self.unreadable(row));
@@ -261,21 +263,23 @@ impl<'a> ColumnReader<'a> {
     }
 
     /// What a cell gives that can be read.
-    fn readable(&mut self, row: usize) -> Option<Read> {
+    fn readable(&mut self, row: usize) -> Option<CellReading> {
         self.loss.rows += 1;
         self.last = Lost::Nothing;
         let (value, range, missing) = match &self.kind {
-            Kind::Number { numbers, range, missing } => {
+            ColumnReading::Number { numbers, range, missing } => {
                 let value = match numbers.get(row).or_truth() {
-                    Value::Number(value) => Some(value),
-                    Value::Missing if self.fills > Fills::None || *missing != Missing::Refused => {
+                    CellValue::Number(value) => Some(value),
+                    CellValue::Missing
+                        if self.fills > Fills::None || *missing != Missing::Refused =>
+                    {
                         None
                     }
                     _ => return None,
                 };
                 (value, *range, *missing)
             }
-            Kind::Days { dates, range, missing } => {
+            ColumnReading::Days { dates, range, missing } => {
                 let day = dates.day(row).ok()?;
                 if day.is_none() && *missing == Missing::Refused && self.fills == Fills::None {
                     return None;
@@ -286,9 +290,9 @@ impl<'a> ColumnReader<'a> {
                 };
                 (day.map(days), *range, *missing)
             }
-            Kind::Levels { levels, other, numbers } => {
+            ColumnReading::Levels { levels, other, numbers } => {
                 let cell = match numbers.map(|numbers| numbers.get(row)) {
-                    Some(Value::Number(value)) => Cell::Number(value),
+                    Some(CellValue::Number(value)) => Cell::Number(value),
                     _ => self.table.cell(row, self.position),
                 };
                 let level = levels.find(cell);
@@ -308,7 +312,7 @@ impl<'a> ColumnReader<'a> {
                 }
                 return Some((None, Some(other)));
             }
-            Kind::Weekday(dates) => {
+            ColumnReading::Weekday(dates) => {
                 let day = dates.day(row).ok()?;
                 let day = day.map(|day| chrono::Datelike::weekday(&day));
                 if day.is_none() {
@@ -316,7 +320,7 @@ impl<'a> ColumnReader<'a> {
                 }
                 return Some((None, Some(day.map_or(NO_DAY, |day| day.num_days_from_monday()))));
             }
-            Kind::Month { dates, levels, other } => {
+            ColumnReading::Month { dates, levels, other } => {
                 // Of a date, or written like a level.
                 let found = levels.find(self.table.cell(row, self.position)).or_else(|| {
                     let date = dates.day(row).ok().flatten()?;
@@ -343,7 +347,7 @@ impl<'a> ColumnReader<'a> {
     }
 
     /// What a cell gives that cannot be read.
-    fn unreadable(&mut self, row: usize) -> Read {
+    fn unreadable(&mut self, row: usize) -> CellReading {
         let text = match self.table.cell(row, self.position) {
             Cell::Text(text) => Some(text.to_owned()),
             _ => None,
@@ -355,11 +359,11 @@ impl<'a> ColumnReader<'a> {
     /// Why the cell of a row cannot be read.
     fn fault(&self, row: usize) -> LearnError {
         let found = match &self.kind {
-            Kind::Number { numbers, .. } => numbers.must(row).err(),
-            Kind::Days { dates, .. } | Kind::Weekday(dates) | Kind::Month { dates, .. } => {
-                dates.get(row).err()
-            }
-            Kind::Levels { .. } => None,
+            ColumnReading::Number { numbers, .. } => numbers.must(row).err(),
+            ColumnReading::Days { dates, .. }
+            | ColumnReading::Weekday(dates)
+            | ColumnReading::Month { dates, .. } => dates.get(row).err(),
+            ColumnReading::Levels { .. } => None,
         };
         let missing = "is no date; fill it in or drop the row";
         found.unwrap_or_else(|| self.table.at(row, self.position, missing))
@@ -393,7 +397,7 @@ impl<'a> ColumnReader<'a> {
     }
 
     /// What was lost of the rows read so far, if anything.
-    pub(crate) fn loss(self) -> Option<Loss> {
+    pub(crate) fn loss(self) -> Option<UnusableValues> {
         (self.loss.clipped + self.loss.unknown + self.loss.missing > 0).then_some(self.loss)
     }
 }
@@ -416,7 +420,7 @@ impl Dataset {
         table: &Table,
         schema: &Schema,
         rows: &[usize],
-    ) -> Result<(Self, Vec<Loss>), LearnError> {
+    ) -> Result<(Self, Vec<UnusableValues>), LearnError> {
         Self::labelled(table, schema, rows, false)
     }
 
@@ -425,13 +429,13 @@ impl Dataset {
         schema: &Schema,
         rows: &[usize],
         fills: bool,
-    ) -> Result<(Self, Vec<Loss>), LearnError> {
+    ) -> Result<(Self, Vec<UnusableValues>), LearnError> {
         if !schema.has_target() {
             return Self::read(table, schema, rows, fills);
         }
         let target = table.position(&schema.target)?;
         let (mut data, losses) = Self::read(table, schema, rows, fills)?;
-        let classes = Levels::new(&schema.classes);
+        let classes = LevelIndex::new(&schema.classes);
         let label = |row: &usize| {
             let found = classes.find(table.cell(*row, target));
             found.ok_or_else(|| no_class(table, target, schema, *row))
@@ -448,7 +452,7 @@ impl Dataset {
         table: &Table,
         workload: &Workload,
         rows: &[usize],
-    ) -> Result<(Self, Vec<Loss>), LearnError> {
+    ) -> Result<(Self, Vec<UnusableValues>), LearnError> {
         let schema = workload.schema().ok_or(LearnError::State)?;
         let fills = workload.fills_gaps();
         let Some(target) = workload.real_target() else {
@@ -501,7 +505,7 @@ impl Dataset {
             readers.push((column, reader));
         }
         let mut data = Self::with_room(schema, table.rows());
-        let (classes, mut unnamed) = (Levels::new(&schema.classes), None);
+        let (classes, mut unnamed) = (LevelIndex::new(&schema.classes), None);
         for row in 0..table.rows() {
             let (mut is_counted, mut of_target) = (true, 0.0);
             for (place, (column, reader)) in readers.iter_mut().enumerate() {
@@ -557,7 +561,7 @@ impl Dataset {
         table: &Table,
         schema: &Schema,
         rows: &[usize],
-    ) -> Result<(Self, Vec<Loss>), LearnError> {
+    ) -> Result<(Self, Vec<UnusableValues>), LearnError> {
         Self::read(table, schema, rows, false)
     }
 
@@ -569,7 +573,7 @@ impl Dataset {
         table: &Table,
         schema: &Schema,
         rows: &[usize],
-    ) -> Result<(Self, Vec<Loss>), LearnError> {
+    ) -> Result<(Self, Vec<UnusableValues>), LearnError> {
         Self::read(table, schema, rows, true)
     }
 
@@ -578,7 +582,7 @@ impl Dataset {
         schema: &Schema,
         rows: &[usize],
         fills: bool,
-    ) -> Result<(Self, Vec<Loss>), LearnError> {
+    ) -> Result<(Self, Vec<UnusableValues>), LearnError> {
         let reader = |column| {
             let reader = ColumnReader::new(table, column)?;
             Ok(if fills { reader.filling() } else { reader })
@@ -694,7 +698,7 @@ fn real_label(u: f64) -> u32 {
 }
 
 /// What stands for a cell of a column that cannot be read.
-fn nothing(kind: &ColumnKind) -> Read {
+fn nothing(kind: &ColumnKind) -> CellReading {
     match kind {
         ColumnKind::Numeric { .. } => gap(Missing::Refused),
         ColumnKind::Measure { missing, .. } => gap(*missing),
@@ -716,3 +720,7 @@ impl fmt::Debug for Dataset {
         f.debug_struct("Dataset").field("rows", &self.rows).finish_non_exhaustive()
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::UnusableValues as Loss;

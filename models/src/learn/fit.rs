@@ -21,7 +21,7 @@ use quorate_protocols::wire::encode;
 use quorate_protocols::workload::{Column, Workload, WorkloadKind};
 
 use super::LearnError;
-use super::data::{ColumnReader, Dataset, Loss, TableRead};
+use super::data::{ColumnReader, Dataset, TableRead, UnusableValues};
 use super::positive::doubt_labels;
 use super::units::doubt_units;
 use crate::table::Table;
@@ -31,7 +31,7 @@ pub struct Fitted {
     /// The rows of the table, up to as many as the job takes. Not all of them [count](Dataset::is_counted).
     pub rows: Dataset,
     /// What the job has no place for, column by column.
-    pub losses: Vec<Loss>,
+    pub losses: Vec<UnusableValues>,
     /// Rows that do not count, and columns that cannot be read, as sentences.
     pub notes: Vec<String>,
 }

@@ -211,9 +211,9 @@ impl Bins {
     }
 
     /// The rows of each output by bin, from the cells of all.
-    fn outputs(self, cells: &[i64]) -> Vec<Binned<'_>> {
+    fn outputs(self, cells: &[i64]) -> Vec<BinnedScores<'_>> {
         let halves = cells.chunks_exact(2 * self.count).map(|cells| cells.split_at(self.count));
-        halves.map(|(others, own)| Binned { others, own, bins: self }).collect()
+        halves.map(|(others, own)| BinnedScores { others, own, bins: self }).collect()
     }
 }
 
@@ -271,11 +271,12 @@ impl Evaluation {
     /// What rows tell by bin of their scores; without a log loss where these are margins.
     pub(super) fn of_rows(bins: Bins, cells: &[i64], are_margins: bool) -> Self {
         let outputs = bins.outputs(cells);
-        let rows = outputs.first().map_or(0, Binned::rows);
-        let areas: Vec<f64> = outputs.iter().filter_map(Binned::auc).collect();
+        let rows = outputs.first().map_or(0, BinnedScores::rows);
+        let areas: Vec<f64> = outputs.iter().filter_map(BinnedScores::auc).collect();
         let auc = areas.iter().sum::<f64>() / areas.len() as f64;
         let only = if let [only] = outputs.as_slice() { Some(only) } else { None };
-        let calibration = only.filter(|_| !are_margins).map_or(Vec::new(), Binned::calibration);
+        let calibration =
+            only.filter(|_| !are_margins).map_or(Vec::new(), BinnedScores::calibration);
         let ranked = only.filter(|only| only.tells());
         let losses: f64 = outputs.iter().map(|output| output.losses(only.is_some())).sum();
         let probable = ranked.filter(|_| !are_margins);
@@ -287,7 +288,7 @@ impl Evaluation {
             rmse: None,
             average_precision: ranked.map(|only| figure(only.average_precision())),
             recall: ranked.map(|only| figure(only.recall())),
-            alerts: probable.map_or(Vec::new(), Binned::alerts),
+            alerts: probable.map_or(Vec::new(), BinnedScores::alerts),
             calibration,
         }
     }
@@ -299,7 +300,7 @@ fn figure(value: f64) -> f64 {
 }
 
 /// Held-out rows by bin of one output's score.
-struct Binned<'a> {
+struct BinnedScores<'a> {
     /// Of other classes.
     others: &'a [i64],
     /// Of the output's class.
@@ -307,7 +308,7 @@ struct Binned<'a> {
     bins: Bins,
 }
 
-impl Binned<'_> {
+impl BinnedScores<'_> {
     fn rows(&self) -> u64 {
         total(self.others) + total(self.own)
     }
@@ -408,12 +409,12 @@ impl Binned<'_> {
             return Vec::new();
         }
         let least = self.rows().div_ceil(CALIBRATION_BINS).max(LEAST_ROWS).cast_signed();
-        let mut groups: Vec<Group> = Vec::new();
-        let mut open = Group::default();
+        let mut groups: Vec<BinGroup> = Vec::new();
+        let mut open = BinGroup::default();
         for (bin, (others, own)) in self.others.iter().zip(self.own).enumerate() {
             let (rows, own) = (others + own, *own);
             let predicted = rows as f64 * self.bins.middle(bin);
-            open.add(&Group { rows, own, predicted });
+            open.add(&BinGroup { rows, own, predicted });
             if open.rows >= least {
                 groups.push(core::mem::take(&mut open));
             }
@@ -423,7 +424,7 @@ impl Binned<'_> {
             Some(last) if open.rows < LEAST_ROWS.cast_signed() => last.add(&open),
             _ => groups.push(open),
         }
-        groups.iter().map(Group::shares).collect()
+        groups.iter().map(BinGroup::shares).collect()
     }
 }
 
@@ -434,7 +435,7 @@ fn total(counts: &[i64]) -> u64 {
 
 /// Rows of neighbouring bins.
 #[derive(Default)]
-struct Group {
+struct BinGroup {
     rows: i64,
     /// Of the output's class.
     own: i64,
@@ -442,7 +443,7 @@ struct Group {
     predicted: f64,
 }
 
-impl Group {
+impl BinGroup {
     fn add(&mut self, other: &Self) {
         self.rows += other.rows;
         self.own += other.own;
@@ -465,9 +466,9 @@ mod tests {
     use quorate_protocols::model::ModelState;
     use quorate_protocols::workload::{DEFAULT_CODE as CODE, EvaluatedSpec, ModelSpec, TrainSpec};
 
-    use super::super::cleartext::{FrozenSet, plain_sum};
     use super::super::data::{Dataset, Hints, infer_schema};
     use super::super::metrics::evaluate;
+    use super::super::plaintext_reference::{FrozenSet, plain_sum};
     use super::super::tests::toy;
     use super::*;
 
@@ -580,19 +581,19 @@ mod tests {
         (others[3], others[90], own[100], own[200]) = (40, 7, 9, 4);
         let bins = Bins::HELD_OUT;
         let shown = |others: &[i64], own: &[i64]| {
-            let bins = Binned { others, own, bins }.calibration();
+            let bins = BinnedScores { others, own, bins }.calibration();
             bins.iter().map(|bin| (bin.rows, bin.observed)).collect::<Vec<_>>()
         };
-        let first = Binned { others: &others, own: &own, bins }.calibration().swap_remove(0);
+        let first = BinnedScores { others: &others, own: &own, bins }.calibration().swap_remove(0);
         // 1 / (1 + exp(8 - 3.5 / 16)).
         assert_eq!(first.predicted, 0.000_417);
         // 7 rows are joined by their neighbours, and the last 4 join theirs.
         assert_eq!(shown(&others, &own), [(40, 0.0), (20, 0.65)]);
         own[200] = 0;
         assert!(shown(&others, &own).is_empty());
-        assert_eq!(Binned { others: &others, own: &own, bins }.auc(), None);
+        assert_eq!(BinnedScores { others: &others, own: &own, bins }.auc(), None);
         own[200] = 1;
-        assert_eq!(Binned { others: &others, own: &own, bins }.auc(), Some(1.0));
+        assert_eq!(BinnedScores { others: &others, own: &own, bins }.auc(), Some(1.0));
     }
 
     #[test]

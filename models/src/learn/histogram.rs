@@ -5,7 +5,7 @@ use quorate_protocols::workload::HistogramSpec;
 use serde_json::{Value, json};
 
 use super::LearnError;
-use super::learner::{Learner, NewLearner, Turn};
+use super::learner::{Learner, NewLearner, RoundInput};
 use super::model_file::ModelFile;
 use super::words::{printable, with_other};
 
@@ -26,7 +26,7 @@ impl HistogramLearner {
 }
 
 impl Learner for HistogramLearner {
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         let mut counts = vec![0; self.0.labels().len() + 1];
         if turn.data.levels.len() != turn.data.rows {
             return Err(LearnError::State);

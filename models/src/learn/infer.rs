@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, HashMap};
 use quorate_protocols::workload::{Column, ColumnKind, MAX_NAME_BYTES, Missing, Quantity, Schema};
 
 use super::LearnError;
-use super::identifiers::Identifier;
+use super::identifiers::IdentifierKind;
 use super::identifiers::column::{identified_by, reason, without_identifiers};
 use super::positive::choose_positive;
 use crate::table::{
-    Cell, Numbers, Table, Value, canonical, folded, is_missing, name_key, natural_order, one_line,
+    Cell, CellValue, ColumnNumbers, Table, canonical, folded, is_missing, name_key, natural_order,
+    one_line,
 };
 
 /// Columns that are never features: the entity key and the cross-validation fold.
@@ -92,7 +93,7 @@ pub struct LeftOut {
 
 /// What is said of a number's range.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Range {
+enum RangeRequest {
     /// As close as the data: mean and extremes.
     Close,
     /// Wide and round, and no rare level: nothing that a single row shows.
@@ -101,9 +102,9 @@ enum Range {
 
 /// What is asked of inference.
 #[derive(Clone, Copy)]
-struct Request<'a> {
+struct InferenceRequest<'a> {
     hints: &'a Hints,
-    range: Range,
+    range: RangeRequest,
     /// Whether rows may lack the target.
     gaps: bool,
     /// Columns that identify nobody, whatever they look like.
@@ -121,7 +122,11 @@ struct Request<'a> {
 /// [`LearnError::Data`] naming the column when the target is missing, has one value or too many, or when a
 /// column of numbers has a cell that is none.
 pub fn infer(table: &Table, target: &str, hints: &Hints) -> Result<Inferred, LearnError> {
-    infer_within(table, target, Request { hints, range: Range::Close, gaps: false, kept: &[] })
+    infer_within(
+        table,
+        target,
+        InferenceRequest { hints, range: RangeRequest::Close, gaps: false, kept: &[] },
+    )
 }
 
 /// As [`infer`], for a schema that leaves the party: ranges are wide and round, missing numbers are marked,
@@ -153,7 +158,7 @@ pub fn infer_to_send_keeping(
     gaps: bool,
     kept: &[String],
 ) -> Result<Inferred, LearnError> {
-    infer_within(table, target, Request { hints, range: Range::Sent, gaps, kept })
+    infer_within(table, target, InferenceRequest { hints, range: RangeRequest::Sent, gaps, kept })
 }
 
 /// The schema alone of [`infer`].
@@ -189,8 +194,8 @@ pub fn infer_features(
     hints: &Hints,
     sent: bool,
 ) -> Result<InferredColumns, LearnError> {
-    let range = if sent { Range::Sent } else { Range::Close };
-    features_within(table, target, Request { hints, range, gaps: false, kept: &[] })
+    let range = if sent { RangeRequest::Sent } else { RangeRequest::Close };
+    features_within(table, target, InferenceRequest { hints, range, gaps: false, kept: &[] })
 }
 
 /// As [`infer_features`] of a schema that is sent, with columns to keep as [`infer_to_send_keeping`] has them.
@@ -203,22 +208,26 @@ pub fn infer_features_keeping(
     hints: &Hints,
     kept: &[String],
 ) -> Result<InferredColumns, LearnError> {
-    features_within(table, target, Request { hints, range: Range::Sent, gaps: false, kept })
+    features_within(
+        table,
+        target,
+        InferenceRequest { hints, range: RangeRequest::Sent, gaps: false, kept },
+    )
 }
 
 fn features_within(
     table: &Table,
     target: Option<&str>,
-    request: Request<'_>,
+    request: InferenceRequest<'_>,
 ) -> Result<InferredColumns, LearnError> {
-    let Request { hints, range, kept, .. } = request;
-    let sent = range == Range::Sent;
+    let InferenceRequest { hints, range, kept, .. } = request;
+    let sent = range == RangeRequest::Sent;
     let target = target.map(|name| table.position(name)).transpose()?;
     let listed = |list: &[String]| {
         list.iter().map(|name| table.position(name)).collect::<Result<Vec<_>, LearnError>>()
     };
     let (categorical, ignored) = (listed(&hints.categorical)?, listed(&hints.ignored)?);
-    let search = Search { table, range, kept: listed(kept)? };
+    let search = RangeSearch { table, range, kept: listed(kept)? };
     let (mut columns, mut left_out, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     for (position, name) in table.header().iter().enumerate() {
         let reserved = RESERVED.contains(&name.to_lowercase().as_str()) || name.is_empty();
@@ -243,8 +252,12 @@ fn features_within(
     Ok(InferredColumns { columns, left_out, notes })
 }
 
-fn infer_within(table: &Table, target: &str, request: Request<'_>) -> Result<Inferred, LearnError> {
-    let Request { range, gaps, kept, .. } = request;
+fn infer_within(
+    table: &Table,
+    target: &str,
+    request: InferenceRequest<'_>,
+) -> Result<Inferred, LearnError> {
+    let InferenceRequest { range, gaps, kept, .. } = request;
     let position = table.position(target)?;
     let is_gap = |row: &usize| table.cell(*row, position).is_missing();
     // A dash among numbers is no value, and among texts may be one.
@@ -252,7 +265,7 @@ fn infer_within(table: &Table, target: &str, request: Request<'_>) -> Result<Inf
     let dash = shown.first_missing.filter(|_| shown.numbers > 0 && shown.others == 0);
     // Cases are found weeks later: rows without a label are usual in a file, and no training counts them.
     let unlabelled = (0..table.rows()).filter(is_gap).count();
-    let gap = (0..table.rows()).find(is_gap).filter(|_| range == Range::Close);
+    let gap = (0..table.rows()).find(is_gap).filter(|_| range == RangeRequest::Close);
     if let Some(row) = gap.or(dash).filter(|_| !gaps) {
         return Err(table.at(
             row,
@@ -268,7 +281,7 @@ fn infer_within(table: &Table, target: &str, request: Request<'_>) -> Result<Inf
             "{unlabelled} of {rows} rows have no {target} yet and do not count in a training"
         ));
     }
-    if range == Range::Sent {
+    if range == RangeRequest::Sent {
         if spellings.0.len() != 2 {
             rare = spellings.0.extract_if(.., |(_, rows)| *rows < SENT_CLASS_ROWS).collect();
         }
@@ -284,7 +297,7 @@ fn infer_within(table: &Table, target: &str, request: Request<'_>) -> Result<Inf
             notes.push(format!("{what} and are no classes: rows with them do not count"));
         }
     }
-    let least = if range == Range::Sent { 1 } else { 2 };
+    let least = if range == RangeRequest::Sent { 1 } else { 2 };
     if !(least..=INFERRED_CLASSES).contains(&spellings.0.len()) {
         let found = spellings.0.len() + rare.len();
         let why = if spellings.0.is_empty() {
@@ -354,14 +367,14 @@ impl Spellings {
     }
 }
 
-struct Search<'a> {
+struct RangeSearch<'a> {
     table: &'a Table,
-    range: Range,
+    range: RangeRequest,
     /// Columns that identify nobody, whatever they look like.
     kept: Vec<usize>,
 }
 
-impl Search<'_> {
+impl RangeSearch<'_> {
     /// The kind of a column, or why it is no feature.
     fn kind(
         &self,
@@ -386,15 +399,15 @@ impl Search<'_> {
                        party add a column with the local hour";
             return Ok(Err(why.to_owned()));
         }
-        if self.range == Range::Sent
-            && let Some(found) = Identifier::sure(&table.header()[position])
+        if self.range == RangeRequest::Sent
+            && let Some(found) = IdentifierKind::sure(&table.header()[position])
         {
             return Ok(Err(format!(
                 "its name is {found}, and no schema may name it: rename the column"
             )));
         }
         let is_kept = self.kept.contains(&position);
-        if self.range == Range::Sent
+        if self.range == RangeRequest::Sent
             && !is_kept
             && let Some(found) = identified_by(table, position)
         {
@@ -418,8 +431,8 @@ impl Search<'_> {
             return Ok(Ok(ColumnKind::Numeric { offset, scale_log2 }));
         };
         let (missing, counts) = match self.range {
-            Range::Close => (Missing::Centre, "counts as the centre of the range"),
-            Range::Sent => (Missing::Marked, "the model is told"),
+            RangeRequest::Close => (Missing::Centre, "counts as the centre of the range"),
+            RangeRequest::Sent => (Missing::Marked, "the model is told"),
         };
         notes.push(format!(
             "column {}: {} of {rows} rows have no number (the first: line {}), which {counts}",
@@ -440,7 +453,7 @@ impl Search<'_> {
         let Ok(column) = self.table.numbers(position) else { return true };
         let mut seen: Vec<f64> = Vec::new();
         for row in 0..self.table.rows() {
-            if let Value::Number(value) = column.get(row)
+            if let CellValue::Number(value) = column.get(row)
                 && !seen.contains(&value)
             {
                 seen.push(value);
@@ -472,7 +485,9 @@ impl Search<'_> {
         let spellings = Spellings::of(self.table, position).0;
         let (distinct, rows) = (spellings.len(), self.table.rows());
         // Other parties may have other texts.
-        if distinct == 1 && self.table.evidence(position).missing == 0 && self.range == Range::Close
+        if distinct == 1
+            && self.table.evidence(position).missing == 0
+            && self.range == RangeRequest::Close
         {
             return Err("every row has the same text".to_owned());
         }
@@ -480,7 +495,7 @@ impl Search<'_> {
         if named || distinct > INFERRED_LEVELS && distinct * 2 > rows {
             return Err("it holds names or free text: nearly every row has another one".to_owned());
         }
-        let least = if self.range == Range::Sent { SENT_LEVEL_ROWS } else { 1 };
+        let least = if self.range == RangeRequest::Sent { SENT_LEVEL_ROWS } else { 1 };
         let mut levels: Vec<(String, usize)> = spellings
             .into_iter()
             .filter(|(text, _)| text.len() <= MAX_NAME_BYTES && !text.contains(char::is_control))
@@ -489,7 +504,7 @@ impl Search<'_> {
         if levels.is_empty() {
             return Err(format!("none of its texts stands in {least} rows"));
         }
-        if self.range == Range::Sent {
+        if self.range == RangeRequest::Sent {
             let name = &self.table.header()[position];
             let removed = without_identifiers(name, &mut levels, self.kept.contains(&position));
             let told = |(what, count)| format!("{count} of its texts look like {what}");
@@ -512,13 +527,13 @@ impl Search<'_> {
     }
 
     /// Why a column of whole numbers names the rows instead of telling of them.
-    fn running(&self, position: usize, column: &Numbers<'_>) -> Option<&'static str> {
+    fn running(&self, position: usize, column: &ColumnNumbers<'_>) -> Option<&'static str> {
         const WORDS: [&str; 11] = [
             "id", "nr", "no", "num", "number", "nummer", "key", "account", "konto", "iban", "uuid",
         ];
         let mut values = Vec::with_capacity(self.table.rows());
         for row in 0..self.table.rows() {
-            let Value::Number(value) = column.get(row) else { continue };
+            let CellValue::Number(value) = column.get(row) else { continue };
             if value.fract() != 0.0 {
                 return None;
             }
@@ -555,10 +570,10 @@ impl Search<'_> {
     }
 
     /// Centre and half width, as a power of two, of a column's range.
-    fn reach(&self, column: &Numbers<'_>) -> (f64, i16) {
+    fn reach(&self, column: &ColumnNumbers<'_>) -> (f64, i16) {
         let mut values: Vec<f64> = (0..self.table.rows())
             .filter_map(|row| match column.get(row) {
-                Value::Number(value) => Some(value),
+                CellValue::Number(value) => Some(value),
                 _ => None,
             })
             .collect();
@@ -572,8 +587,8 @@ impl Search<'_> {
             (offset, reach) = (centre, 1024.0 * deviation);
         }
         match self.range {
-            Range::Close => (offset, power_above(reach)),
-            Range::Sent => round_range(offset - reach, offset + reach),
+            RangeRequest::Close => (offset, power_above(reach)),
+            RangeRequest::Sent => round_range(offset - reach, offset + reach),
         }
     }
 }

@@ -26,7 +26,7 @@ pub struct Model<'a> {
 
 /// What a party has before a round.
 #[derive(Clone, Copy)]
-pub struct Turn<'a> {
+pub struct RoundInput<'a> {
     /// The model that the round starts from.
     pub model: Model<'a>,
     /// The party's rows.
@@ -38,7 +38,7 @@ pub struct Turn<'a> {
 }
 
 /// What of a party's rows a training sees, and the same training on these alone.
-pub struct Apart {
+pub struct HeldOutParts {
     /// The rows that it sees.
     pub seen: Dataset,
     /// Those that are held out.
@@ -69,7 +69,7 @@ pub trait Learner: Send {
     /// Others see that a party leaves a job, and when a contribution comes. So no content of rows is an error: what cannot be
     /// computed of them has a neutral value, such as the shared weights. And rows that [do not count](super::data::NOT_COUNTED)
     /// take as much time as others.
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError>;
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError>;
 
     /// Returns whether the last contribution has a neutral value, since the training on these rows failed.
     ///
@@ -174,7 +174,7 @@ pub trait Learner: Send {
         _state: &ModelState,
         _data: &Dataset,
         _party: &str,
-    ) -> Result<Option<Apart>, LearnError> {
+    ) -> Result<Option<HeldOutParts>, LearnError> {
         Ok(None)
     }
 
@@ -246,7 +246,7 @@ quorate_protocols::list_workloads!(define_learner);
 pub fn contribute(
     kept: &mut Option<Box<dyn Learner>>,
     workload: &Workload,
-    turn: &Turn<'_>,
+    turn: &RoundInput<'_>,
 ) -> Result<(u64, Vec<i64>), LearnError> {
     let none = || LearnError::Round(turn.round);
     workload.purpose(turn.round).ok_or_else(none)?;
@@ -254,12 +254,12 @@ pub fn contribute(
         Some(known) => known,
         None => kept.insert(learner(workload).ok_or_else(none)?),
     };
-    learner.contribution(&Turn { round: workload.whole_round(turn.round), ..*turn })
+    learner.contribution(&RoundInput { round: workload.whole_round(turn.round), ..*turn })
 }
 
 /// What a job is to be like that is made from a schema.
 #[derive(Clone, Debug)]
-pub struct Wish {
+pub struct TrainingRequest {
     /// Parties of the job.
     pub parties: u32,
     /// Whether every round waits for all of them.
@@ -272,17 +272,23 @@ pub struct Wish {
 
 /// A model that is trained on tables with a schema, without further settings.
 #[derive(Clone, Copy, Debug)]
-pub struct Usual {
+pub struct JobPreset {
     /// Its name on the command line.
     pub name: &'static str,
     /// What it is.
     pub about: &'static str,
     /// The training.
-    pub workload: fn(Schema, &Wish) -> Workload,
+    pub workload: fn(Schema, &TrainingRequest) -> Workload,
 }
 
 /// The models that need no settings, the usual one first.
-pub const USUAL: &[Usual] = &[train::LOGISTIC, train::SVM, train::MLP, boost::USUAL];
+pub const USUAL: &[JobPreset] = &[train::LOGISTIC, train::SVM, train::MLP, boost::USUAL];
 
 /// What needs no model.
-pub const STATISTICS: Usual = stats::USUAL;
+pub const STATISTICS: JobPreset = stats::USUAL;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    HeldOutParts as Apart, JobPreset as Usual, RoundInput as Turn, TrainingRequest as Wish,
+};

@@ -8,7 +8,6 @@
 
 pub mod audit;
 pub mod boost;
-pub mod cleartext;
 pub mod compare;
 pub mod continued;
 pub mod counts;
@@ -23,6 +22,7 @@ pub mod learner;
 pub mod metrics;
 pub mod model_document;
 pub mod model_file;
+pub mod plaintext_reference;
 pub mod portfolio;
 pub mod positive;
 pub mod progress;
@@ -64,7 +64,7 @@ use quorate_protocols::workload::WorkloadError;
 pub use train::{features, model, newton, pooled, steps};
 
 /// The name of [`cleartext`] in the released version.
-pub use cleartext as twin;
+pub use plaintext_reference as twin;
 
 /// Why loading, training or scoring failed.
 #[derive(Debug, thiserror::Error)]
@@ -109,3 +109,7 @@ pub enum LearnError {
     #[error(transparent)]
     Model(#[from] ModelError),
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::plaintext_reference as cleartext;

@@ -32,7 +32,7 @@ pub struct ModelDocument {
 pub struct Provenance {
     /// What the training continued from, if it did not begin anew.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub origin: Option<Origin>,
+    pub origin: Option<ModelOrigin>,
     /// Parties whose tables had changed, and that gave those of an earlier job because too few other tables had changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_tables: Vec<Name>,
@@ -40,7 +40,7 @@ pub struct Provenance {
 
 /// The model that a training continued from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Origin {
+pub struct ModelOrigin {
     /// Rounds of the whole training that earlier jobs ran.
     pub rounds: u32,
     /// Boosted trees that it had; 0 of any other model.
@@ -86,7 +86,7 @@ impl ModelDocument {
     /// Adds to the model of the job of `manifest` what it continued from.
     #[must_use]
     pub fn new(file: ModelFile, manifest: &Manifest) -> Self {
-        let origin = manifest.workload.continued().map(|next| Origin {
+        let origin = manifest.workload.continued().map(|next| ModelOrigin {
             rounds: next.first,
             trees: next.state.sealed_trees().len(),
             model: None,
@@ -160,3 +160,7 @@ impl ModelDocument {
         Ok(all)
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::ModelOrigin as Origin;

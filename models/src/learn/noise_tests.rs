@@ -22,12 +22,12 @@ use quorate_protocols::workload::{
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng};
 
-use super::cleartext::{FrozenSet, plain_sum, replay};
 use super::counts::tree;
 use super::data::{Dataset, Hints, Table, infer_schema};
 use super::metrics::{Fit, fit};
+use super::plaintext_reference::{FrozenSet, plain_sum, replay};
 use super::split::hold_out;
-use super::sweep::{Draws, Regime, Setting, by_epsilon, by_parties, shared_evenly, spread};
+use super::sweep::{Draws, NoiseRegime, Setting, by_epsilon, by_parties, shared_evenly, spread};
 use super::tests::{data_file, toy};
 use super::train::contribution;
 
@@ -108,7 +108,7 @@ fn a_simulation_with_shares_equals_the_protocols_sums() {
         let mut simulated = Vec::new();
         let seed = 5u64.to_le_bytes();
         let last = setting
-            .train(Regime::Hybrid, Draws::Shares(&seed), |_, sum| simulated.push(sum.clone()))
+            .train(NoiseRegime::Hybrid, Draws::Shares(&seed), |_, sum| simulated.push(sum.clone()))
             .unwrap();
         let mut state = ModelState::of_job(&manifest);
         for (round, expected) in (0..).zip(&simulated) {
@@ -137,10 +137,10 @@ fn a_simulation_with_shares_equals_the_protocols_sums() {
         assert_eq!(state, last);
         assert_eq!(model_after_all(&workload, &CODE, &setting.job, &simulated).unwrap(), last);
         // Other seeds, other noise.
-        let other = setting.train(Regime::Hybrid, Draws::Shares(&[6]), |_, _| {}).unwrap();
+        let other = setting.train(NoiseRegime::Hybrid, Draws::Shares(&[6]), |_, _| {}).unwrap();
         assert_ne!(other.hash(), last.hash());
         // Shares are the hybrid's alone.
-        assert!(setting.train(Regime::Local, Draws::Shares(&seed), |_, _| {}).is_err());
+        assert!(setting.train(NoiseRegime::Local, Draws::Shares(&seed), |_, _| {}).is_err());
     }
 }
 
@@ -265,7 +265,7 @@ fn a_tree_of_exact_counts_is_id3() {
         .collect();
     let datasets = BTreeMap::from([("all".to_owned(), data.clone())]);
     let state = replay(&workload, &CODE, &JOB, &sets, &datasets).unwrap();
-    let values = super::counts::Values::new(&spec.table, &data).unwrap();
+    let values = super::counts::RowValues::new(&spec.table, &data).unwrap();
     let plain: Vec<(Vec<u32>, u32)> =
         values.rows().map(<[u32]>::to_vec).zip(data.labels.iter().copied()).collect();
     let tree = tree(&state).unwrap();
@@ -369,7 +369,7 @@ fn columns_that_a_path_has_used_are_zero_in_what_a_party_sends() {
         let widths: Vec<usize> =
             spec.table.widths().map(|width| usize::try_from(width).unwrap()).collect();
         let node_cells = usize::try_from(spec.table.cells()).unwrap();
-        let values = super::counts::Values::new(&spec.table, &data).unwrap();
+        let values = super::counts::RowValues::new(&spec.table, &data).unwrap();
         let mut state = ModelState::initial(&workload, &CODE, &JOB);
         for round in 0..workload.rounds() {
             let (_, body) = contribution(&workload, &CODE, &state, &data, "p", round).unwrap();
@@ -548,8 +548,8 @@ fn sweeps_have_a_cell_per_regime_and_seed() {
         let own = cells.iter().filter(|cell| cell.regime == regime && cell.epsilon == epsilon);
         own.map(|cell| cell.fit.macro_f1).sum::<f64>() / 3.0
     };
-    assert!(f1(Regime::Central, 1000.0) > exact.macro_f1 - 0.1);
-    assert!(f1(Regime::Central, 0.01) < exact.macro_f1 - 0.1);
+    assert!(f1(NoiseRegime::Central, 1000.0) > exact.macro_f1 - 0.1);
+    assert!(f1(NoiseRegime::Central, 0.01) < exact.macro_f1 - 0.1);
     let cells = by_parties(&setting, (&table, &train), &[2, 6], 1).unwrap();
     let counts: Vec<usize> = cells.iter().map(|cell| cell.parties).collect();
     assert_eq!(counts, [2, 2, 2, 2, 2, 6, 6, 6, 6, 6]);
@@ -588,7 +588,7 @@ fn the_hybrid_is_near_the_centre_and_far_above_local_noise() {
         spread(&f1).0
     };
     let (hybrid, central, local) =
-        (mean(Regime::Hybrid), mean(Regime::Central), mean(Regime::Local));
+        (mean(NoiseRegime::Hybrid), mean(NoiseRegime::Central), mean(NoiseRegime::Local));
     assert!((hybrid - central).abs() < 0.05, "{hybrid} {central}");
     assert!(hybrid - local > 0.1, "{hybrid} {local}");
 }

@@ -17,13 +17,13 @@ use rand_core::{Rng as _, SeedableRng as _};
 
 use super::data::Dataset;
 use super::fit::Fitted;
-use super::learner::{Learner, Model, Turn, contribute};
+use super::learner::{Learner, Model, RoundInput, contribute};
 use crate::table::{ReadOptions, Table};
 
 /// Draws of one seed.
-struct Dice(ChaCha20Rng);
+struct SeededDraws(ChaCha20Rng);
 
-impl Dice {
+impl SeededDraws {
     fn below(&mut self, most: u64) -> u64 {
         self.0.next_u64() % most
     }
@@ -36,7 +36,7 @@ impl Dice {
 const HEADER: &str = "region,amount,tiny,since,member,t";
 
 /// A table of any length. In some only few cells are odd, in others nearly all.
-fn table(dice: &mut Dice) -> Table {
+fn table(dice: &mut SeededDraws) -> Table {
     let (rows, odd) = (dice.of(&[0, 1, 2, 7, 40, 60]), dice.of(&[0, 1, 10]));
     let mut text = format!("{HEADER}\n");
     for row in 0..rows {
@@ -58,7 +58,7 @@ fn table(dice: &mut Dice) -> Table {
     Table::parse_with(text.replacen('\n', ",key\n", 1).as_bytes(), &options).unwrap()
 }
 
-fn schema(dice: &mut Dice) -> Schema {
+fn schema(dice: &mut SeededDraws) -> Schema {
     let number = |scale_log2| ColumnKind::Numeric { offset: 0.0, scale_log2 };
     let kinds = [
         ("region", ColumnKind::Category { levels: vec!["n".into(), "s".into()] }),
@@ -85,7 +85,7 @@ fn schema(dice: &mut Dice) -> Schema {
     }
 }
 
-fn training(dice: &mut Dice, schema: Schema) -> TrainSpec {
+fn training(dice: &mut SeededDraws, schema: Schema) -> TrainSpec {
     let l2 = dice.of(&[0.0, 1e-3, 1e6]);
     let model = dice.of(&[
         ModelSpec::Logistic { l2 },
@@ -102,14 +102,14 @@ fn training(dice: &mut Dice, schema: Schema) -> TrainSpec {
 }
 
 /// A model that is trained on one table, if it can be.
-fn trained(workload: Workload, dice: &mut Dice) -> Option<ScoredModel> {
+fn trained(workload: Workload, dice: &mut SeededDraws) -> Option<ScoredModel> {
     let data = Fitted::new(&table(dice), &workload, "elsewhere").unwrap().rows;
-    let state = super::cleartext::alone(&workload, &DEFAULT_CODE, &data).ok()?;
+    let state = super::plaintext_reference::alone(&workload, &DEFAULT_CODE, &data).ok()?;
     Some(ScoredModel::new(&workload, DEFAULT_CODE, &state))
 }
 
 /// A job of the kind with this number, with settings of all sizes.
-fn job(kind: u64, dice: &mut Dice) -> Option<Workload> {
+fn job(kind: u64, dice: &mut SeededDraws) -> Option<Workload> {
     let schema = schema(dice);
     let max_rows = dice.of(&[10, 1000]);
     let train = TrainSpec { max_rows, ..training(dice, schema.clone()) };
@@ -198,7 +198,7 @@ fn job(kind: u64, dice: &mut Dice) -> Option<Workload> {
 const KINDS: u64 = 15;
 
 /// A party's table, and what learns from it.
-struct Bank {
+struct TestBank {
     name: &'static str,
     rows: Dataset,
     kept: Option<Box<dyn Learner>>,
@@ -210,7 +210,7 @@ struct Bank {
 fn no_table_keeps_a_party_from_any_round() {
     let (mut seen, mut rounds) = (vec![0; usize::try_from(KINDS).unwrap()], 0);
     for seed in 0..KINDS * 60 {
-        let mut dice = Dice(ChaCha20Rng::seed_from_u64(seed));
+        let mut dice = SeededDraws(ChaCha20Rng::seed_from_u64(seed));
         let Some(workload) = job(seed % KINDS, &mut dice) else { continue };
         let clip = dice.of(&[64.0, 1e-3]);
         let code = match workload.fixes_code() {
@@ -224,16 +224,16 @@ fn no_table_keeps_a_party_from_any_round() {
         seen[usize::try_from(seed % KINDS).unwrap()] += 1;
         let mut bank = |name| {
             let rows = Fitted::new(&table(&mut dice), &workload, name).unwrap().rows;
-            Bank { name, rows, kept: None }
+            TestBank { name, rows, kept: None }
         };
         let mut banks = [bank("a"), bank("a"), bank("b"), bank("c")];
         let mut state = ModelState::initial(&workload, &code, &Hash([5; 32]));
         for round in 0..workload.rounds() {
             let payload = workload.payload(round).unwrap();
             let mut sum = OpenedSum { rows: 0, body: Vec::new() };
-            for (number, Bank { name, rows, kept }) in banks.iter_mut().enumerate() {
+            for (number, TestBank { name, rows, kept }) in banks.iter_mut().enumerate() {
                 let model = Model { code: &code, state: &state };
-                let turn = Turn { model, data: rows, party: name, round };
+                let turn = RoundInput { model, data: rows, party: name, round };
                 let given = contribute(kept, &workload, &turn);
                 let (rows, body) =
                     given.unwrap_or_else(|error| panic!("{seed}, {name}: {error} {workload:?}"));
@@ -266,7 +266,7 @@ fn no_table_keeps_a_party_from_any_round() {
 #[test]
 fn a_table_without_rows_of_the_job_takes_as_much_work() {
     for seed in 0..KINDS * 4 {
-        let mut dice = Dice(ChaCha20Rng::seed_from_u64(seed));
+        let mut dice = SeededDraws(ChaCha20Rng::seed_from_u64(seed));
         let Some(workload) = job(seed % KINDS, &mut dice) else { continue };
         let rows = |label: &str| {
             let rows: String = (0..1200).map(|row| format!("n,{row},1,,yes,{label},k\n")).collect();

@@ -5,7 +5,7 @@
 //! pay late; these habits, and to a lesser degree income, say who stops paying. About one customer in five
 //! does, and logistic regression on all columns reaches an AUC of about 0.76.
 
-use crate::draw::{Draw, Weights};
+use crate::draw::{DrawWeights, RandomDraws};
 
 /// The data set's name.
 pub const NAME: &str = "credit_portfolio";
@@ -26,17 +26,17 @@ const MOST_LATE: u32 = 4;
 const MIDDLE_INCOME: f64 = 30_000.0;
 
 /// Names of a category's levels, how frequent they are, and what they do to the logarithm of income.
-type Levels<const N: usize> = [(&'static str, f64, f64); N];
+type LevelProfile<const N: usize> = [(&'static str, f64, f64); N];
 
-const EDUCATION: Levels<4> = [
+const EDUCATION: LevelProfile<4> = [
     ("school", 0.22, -0.2),
     ("vocational", 0.36, 0.0),
     ("college", 0.27, 0.12),
     ("university", 0.15, 0.35),
 ];
-const EMPLOYMENT: Levels<3> =
+const EMPLOYMENT: LevelProfile<3> =
     [("employed", 0.79, 0.0), ("self_employed", 0.14, 0.1), ("unemployed", 0.07, -0.7)];
-const REGION: Levels<5> = [
+const REGION: LevelProfile<5> = [
     ("capital", 0.28, 0.15),
     ("east", 0.17, -0.05),
     ("north", 0.2, 0.0),
@@ -66,7 +66,7 @@ pub fn generate(seed: u64, rows: usize) -> String {
         months("bill"),
         months("paid")
     );
-    let mut draw = Draw::new(seed, "credit portfolio", 0);
+    let mut draw = RandomDraws::new(seed, "credit portfolio", 0);
     let weights = (weights(&EDUCATION), weights(&EMPLOYMENT), weights(&REGION));
     for row in 1..=rows {
         text.push_str(&format!("c{row:07}"));
@@ -82,14 +82,14 @@ pub fn is_older(column: &str) -> bool {
     month.is_some_and(|month| month > 1)
 }
 
-fn weights<const N: usize>(levels: &Levels<N>) -> Weights {
-    Weights::new(levels.iter().map(|(_, weight, _)| *weight))
+fn weights<const N: usize>(levels: &LevelProfile<N>) -> DrawWeights {
+    DrawWeights::new(levels.iter().map(|(_, weight, _)| *weight))
 }
 
 /// Draws one customer and writes all columns but the first.
 fn customer(
-    draw: &mut Draw,
-    (by_education, by_employment, by_region): &(Weights, Weights, Weights),
+    draw: &mut RandomDraws,
+    (by_education, by_employment, by_region): &(DrawWeights, DrawWeights, DrawWeights),
     text: &mut String,
 ) {
     let age = (21.0_f64 + libm::exp(draw.normal(2.9, 0.5))).min(84.0);
@@ -130,7 +130,7 @@ fn customer(
 }
 
 /// The months of a customer who uses about the share `usage` of `limit`.
-fn history(draw: &mut Draw, strain: f64, usage: f64, limit: f64) -> [Month; MONTHS] {
+fn history(draw: &mut RandomDraws, strain: f64, usage: f64, limit: f64) -> [Month; MONTHS] {
     let slips = logistic(1.1 * strain - 3.4);
     let pays_all = draw.chance(0.35);
     let mut months: [Month; MONTHS] = Default::default();

@@ -2,10 +2,10 @@
 
 use std::cell::RefCell;
 
-type Listener = Box<dyn FnMut(usize, usize)>;
+type ProgressListener = Box<dyn FnMut(usize, usize)>;
 
 thread_local! {
-    static LISTENER: RefCell<Option<Listener>> = const { RefCell::new(None) };
+    static LISTENER: RefCell<Option<ProgressListener>> = const { RefCell::new(None) };
 }
 
 /// Removes the listener of this thread, which serves other work later, even if the work panics.

@@ -8,7 +8,7 @@ use core::fmt;
 
 use quorate_crypto::sum::Ring;
 use quorate_protocols::policy::Unit;
-use quorate_protocols::workload::{DEFAULT_CODE, MAX_ROWS, Terms, Workload};
+use quorate_protocols::workload::{DEFAULT_CODE, JobTerms, MAX_ROWS, Workload};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -106,7 +106,7 @@ pub fn with_max_rows(
     let fitting = |rows| {
         let changed = replace_limit(workload, rows)?;
         // The aggregator adapts the precision of some sums to the rows.
-        let settled = changed.clone().settled(&Terms { parties, ..Terms::default() });
+        let settled = changed.clone().settled(&JobTerms { parties, ..JobTerms::default() });
         let has_room = settled.check_ring(Ring::Z64, parties.into(), &DEFAULT_CODE).is_ok();
         (has_room && settled.check().is_ok()).then_some(changed)
     };

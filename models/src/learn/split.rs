@@ -6,7 +6,7 @@ use crate::table::natural_order;
 
 /// How training rows are shared out among parties.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Split {
+pub enum PartySplit {
     /// Row i to party i mod k.
     Even,
     /// This percentage to the first party, the rest evenly.
@@ -15,7 +15,7 @@ pub enum Split {
     Bands(String),
 }
 
-impl Split {
+impl PartySplit {
     /// The skewed split suggested for a named data set; one party with 70 % for any other.
     #[must_use]
     pub fn named(name: &str) -> Self {
@@ -48,7 +48,7 @@ pub fn share_out(
     table: &Table,
     rows: &[usize],
     parties: usize,
-    split: &Split,
+    split: &PartySplit,
 ) -> Result<Vec<Vec<usize>>, LearnError> {
     let mut shares = vec![Vec::new(); parties];
     let mut give = |party: usize, row: usize| {
@@ -58,7 +58,7 @@ pub fn share_out(
     };
     let k = parties.max(1);
     match split {
-        Split::Dominant(percent) if k > 1 => {
+        PartySplit::Dominant(percent) if k > 1 => {
             let percent = usize::try_from(*percent).unwrap_or(0).min(100);
             let mut others = 0;
             for (i, &row) in rows.iter().enumerate() {
@@ -71,10 +71,10 @@ pub fn share_out(
                 }
             }
         }
-        Split::Even | Split::Dominant(_) => {
+        PartySplit::Even | PartySplit::Dominant(_) => {
             rows.iter().enumerate().for_each(|(i, &row)| give(i % k, row));
         }
-        Split::Bands(name) => {
+        PartySplit::Bands(name) => {
             let column = table.position(name)?;
             let mut ordered = rows.to_vec();
             ordered.sort_by(|a, b| natural_order(table.text(*a, column), table.text(*b, column)));
@@ -95,3 +95,7 @@ pub fn share_out(
     }
     Ok(shares)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::PartySplit as Split;

@@ -22,16 +22,16 @@ use rand_core::SeedableRng;
 use serde::Serialize;
 
 use super::LearnError;
-use super::cleartext::Learners;
 use super::data::{Dataset, Table};
-use super::learner::{Model, Turn, contribute};
+use super::learner::{Model, RoundInput, contribute};
 use super::metrics::{Fit, fit, predict};
-use super::split::{Split, share_out};
+use super::plaintext_reference::Learners;
+use super::split::{PartySplit, share_out};
 
 /// Who adds how much noise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Regime {
+pub enum NoiseRegime {
     /// Nobody: exact sums.
     NoPrivacy,
     /// A trusted centre: sigma^2 once.
@@ -44,7 +44,7 @@ pub enum Regime {
     Alone,
 }
 
-impl Regime {
+impl NoiseRegime {
     /// All of them.
     pub const ALL: [Self; 5] =
         [Self::NoPrivacy, Self::Central, Self::Hybrid, Self::Local, Self::Alone];
@@ -85,9 +85,9 @@ pub struct Setting<'a> {
 
 /// One cell of a sweep.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Cell {
+pub struct SweepCell {
     /// Who adds how much noise.
-    pub regime: Regime,
+    pub regime: NoiseRegime,
     /// Number of parties.
     pub parties: usize,
     /// epsilon.
@@ -131,10 +131,10 @@ impl Setting<'_> {
     ///
     /// # Errors
     /// [`LearnError`] when training fails, [`LearnError::Data`] when the workload carries no noise.
-    pub fn cell(&self, regime: Regime, seed: u64) -> Result<Cell, LearnError> {
+    pub fn cell(&self, regime: NoiseRegime, seed: u64) -> Result<SweepCell, LearnError> {
         let fit = self.fit(&self.train(regime, Draws::Aggregate(seed), |_, _| {})?)?;
         let (parties, epsilon) = (self.parties.len(), self.epsilon);
-        Ok(Cell { regime, parties, epsilon, seed, fit, simulated: true })
+        Ok(SweepCell { regime, parties, epsilon, seed, fit, simulated: true })
     }
 
     /// How well the model of `state` fits the held-out rows.
@@ -153,16 +153,18 @@ impl Setting<'_> {
     /// As [`Setting::cell`], and [`LearnError::Data`] for shares of any regime but the hybrid.
     pub fn train(
         &self,
-        regime: Regime,
+        regime: NoiseRegime,
         draws: Draws<'_>,
         mut each: impl FnMut(u32, &OpenedSum),
     ) -> Result<ModelState, LearnError> {
         let name = Name::new("simulated").map_err(|e| LearnError::Data(e.to_string()))?;
         let noise = self.noise(name);
-        if let Some(fault) = fault(self.workload, &noise).filter(|_| regime != Regime::NoPrivacy) {
+        if let Some(fault) =
+            fault(self.workload, &noise).filter(|_| regime != NoiseRegime::NoPrivacy)
+        {
             return Err(LearnError::Data(fault.to_owned()));
         }
-        let parties = if regime == Regime::Alone { self.parties.get(..1) } else { None };
+        let parties = if regime == NoiseRegime::Alone { self.parties.get(..1) } else { None };
         let parties = parties.unwrap_or(self.parties);
         let mut state = ModelState::initial(self.workload, &self.code, &self.job);
         let mut kept = Learners::new();
@@ -173,13 +175,13 @@ impl Setting<'_> {
                 let name = name.as_str();
                 let kept = kept.entry(name.to_owned()).or_default();
                 let model = Model { code: &self.code, state: &state };
-                let turn = Turn { model, data, party: name, round };
+                let turn = RoundInput { model, data, party: name, round };
                 let (own_rows, values) = contribute(kept, self.workload, &turn)?;
                 rows += own_rows;
                 body.resize(values.len(), 0);
                 body.iter_mut().zip(&values).for_each(|(sum, value)| *sum += value);
             }
-            if regime != Regime::NoPrivacy {
+            if regime != NoiseRegime::NoPrivacy {
                 rows = 0;
                 self.add_noise(&noise, (regime, draws), round, &mut body)?;
             }
@@ -193,7 +195,7 @@ impl Setting<'_> {
     fn add_noise(
         &self,
         noise: &NoiseSpec,
-        (regime, draws): (Regime, Draws<'_>),
+        (regime, draws): (NoiseRegime, Draws<'_>),
         round: u32,
         body: &mut [i64],
     ) -> Result<(), LearnError> {
@@ -204,7 +206,7 @@ impl Setting<'_> {
         };
         let seed = match draws {
             Draws::Aggregate(seed) => seed,
-            Draws::Shares(seed) if regime == Regime::Hybrid => {
+            Draws::Shares(seed) if regime == NoiseRegime::Hybrid => {
                 for (name, _) in self.parties {
                     let mut rng = ChaCha20Rng::from_seed(replayable_seed(seed, round, name));
                     add_share(noise.mechanism, scale, h, u64::MAX, &mut rng, body)
@@ -217,10 +219,10 @@ impl Setting<'_> {
             }
         };
         let factor = match regime {
-            Regime::NoPrivacy => return Ok(()),
-            Regime::Central | Regime::Alone => 1.0,
-            Regime::Hybrid => (n / f64::from(h)).sqrt(),
-            Regime::Local => n.sqrt(),
+            NoiseRegime::NoPrivacy => return Ok(()),
+            NoiseRegime::Central | NoiseRegime::Alone => 1.0,
+            NoiseRegime::Hybrid => (n / f64::from(h)).sqrt(),
+            NoiseRegime::Local => n.sqrt(),
         };
         let regime = regime as u8;
         let parts: [&[u8]; 3] = [&seed.to_le_bytes(), &round.to_le_bytes(), &[regime]];
@@ -245,11 +247,12 @@ pub fn by_epsilon(
     setting: &Setting<'_>,
     epsilons: &[f64],
     seeds: u64,
-) -> Result<Vec<Cell>, LearnError> {
-    let mut plan = vec![(setting.epsilon, 0, Regime::NoPrivacy)];
+) -> Result<Vec<SweepCell>, LearnError> {
+    let mut plan = vec![(setting.epsilon, 0, NoiseRegime::NoPrivacy)];
     for epsilon in epsilons {
         for seed in 0..seeds {
-            let noised = Regime::ALL.into_iter().filter(|regime| *regime != Regime::NoPrivacy);
+            let noised =
+                NoiseRegime::ALL.into_iter().filter(|regime| *regime != NoiseRegime::NoPrivacy);
             plan.extend(noised.map(|regime| (*epsilon, seed, regime)));
         }
     }
@@ -258,12 +261,13 @@ pub fn by_epsilon(
     });
     let mut trained = trained.into_iter();
     let Some(exact) = trained.next().transpose()? else { return Ok(Vec::new()) };
-    let mut cells: Vec<Cell> = Vec::with_capacity(trained.len());
+    let mut cells: Vec<SweepCell> = Vec::with_capacity(trained.len());
     for cell in trained {
         let cell = cell?;
-        let of_another = |before: &Cell| (before.epsilon, before.seed) != (cell.epsilon, cell.seed);
+        let of_another =
+            |before: &SweepCell| (before.epsilon, before.seed) != (cell.epsilon, cell.seed);
         if cells.last().is_none_or(of_another) {
-            cells.push(Cell { epsilon: cell.epsilon, seed: cell.seed, ..exact.clone() });
+            cells.push(SweepCell { epsilon: cell.epsilon, seed: cell.seed, ..exact.clone() });
         }
         cells.push(cell);
     }
@@ -309,7 +313,7 @@ pub fn by_parties(
     (table, rows): (&Table, &[usize]),
     counts: &[usize],
     seeds: u64,
-) -> Result<Vec<Cell>, LearnError> {
+) -> Result<Vec<SweepCell>, LearnError> {
     let mut cells = Vec::new();
     for count in counts {
         let parties = shared_evenly(setting.workload, table, rows, *count)?;
@@ -339,7 +343,7 @@ pub fn shared_evenly(
 ) -> Result<Vec<(Name, Dataset)>, LearnError> {
     let bad = |why: String| LearnError::Data(why);
     let schema = workload.schema().ok_or_else(|| bad("the workload has no columns".into()))?;
-    let shares = share_out(table, rows, count, &Split::Even)?;
+    let shares = share_out(table, rows, count, &PartySplit::Even)?;
     let own = |(index, rows): (usize, &Vec<usize>)| {
         let name = Name::new(&party_name(index)).map_err(|e| bad(e.to_string()))?;
         Ok((name, Dataset::new(table, schema, rows)?))
@@ -355,3 +359,7 @@ pub fn spread(values: &[f64]) -> (f64, f64) {
     let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
     (mean, (squares / (count - 1.0).max(1.0)).sqrt())
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{NoiseRegime as Regime, SweepCell as Cell};

@@ -12,14 +12,14 @@ use quorate_protocols::workload::{
 };
 
 use super::LearnError;
-use super::cleartext::{FrozenSet, alone, plain_sum, replay};
 use super::data::{Dataset, Hints, NOT_COUNTED, Table, infer_schema};
 use super::features::{Design, local_moments};
 use super::metrics::auc;
 use super::metrics::evaluate;
 use super::model::Net;
+use super::plaintext_reference::{FrozenSet, alone, plain_sum, replay};
 use super::pooled::{export_model_json, pooled_logistic};
-use super::split::{Split, hold_out, share_out};
+use super::split::{PartySplit, hold_out, share_out};
 use super::train::contribution;
 
 const JOB: Hash = Hash([9; 32]);
@@ -91,7 +91,7 @@ fn shares(
     spec: &TrainSpec,
     train: &[usize],
     k: usize,
-    split: &Split,
+    split: &PartySplit,
 ) -> BTreeMap<String, Dataset> {
     share_out(table, train, k, split)
         .unwrap()
@@ -127,7 +127,7 @@ fn toy_federation(model: ModelSpec, classes: u32) -> Federation {
     let mut spec = TrainSpec::default_for(schema, model);
     spec.rounds = 3;
     let (train, _) = hold_out(&table, 0).unwrap();
-    let datasets = shares(&table, &spec, &train, 4, &Split::Dominant(70));
+    let datasets = shares(&table, &spec, &train, 4, &PartySplit::Dominant(70));
     Federation::new(spec, datasets)
 }
 
@@ -369,20 +369,20 @@ fn splits_share_out_every_row_once() {
     assert_eq!((train.len(), test.len()), (320, 80));
     assert!(hold_out(&table, 9).is_err());
     for split in [
-        Split::Even,
-        Split::Dominant(70),
-        Split::Bands("amount".into()),
-        Split::Bands("the target".into()),
+        PartySplit::Even,
+        PartySplit::Dominant(70),
+        PartySplit::Bands("amount".into()),
+        PartySplit::Bands("the target".into()),
     ] {
         let shares = share_out(&table, &train, 3, &split).unwrap();
         let mut all: Vec<usize> = shares.concat();
         all.sort_unstable();
         assert_eq!(all, train);
-        if split == Split::Dominant(70) {
+        if split == PartySplit::Dominant(70) {
             assert_eq!(shares.iter().map(Vec::len).collect::<Vec<_>>(), [224, 48, 48]);
         }
     }
-    assert!(share_out(&table, &train[..2], 3, &Split::Even).is_err());
+    assert!(share_out(&table, &train[..2], 3, &PartySplit::Even).is_err());
 }
 
 /// Whether a training diverges can depend on one row: in a job nobody else hears of it, and alone it is an error.
@@ -476,7 +476,7 @@ fn federated_reaches_pooled_on_ionosphere() {
         let test = Dataset::new(&table, &spec.schema, &test).unwrap();
         let all = Dataset::new(&table, &spec.schema, &train).unwrap();
         pooled += pooled_logistic(&spec.schema, &all, &test).unwrap().auc / 5.0;
-        let datasets = shares(&table, &spec, &train, 5, &Split::named("ionosphere"));
+        let datasets = shares(&table, &spec, &train, 5, &PartySplit::named("ionosphere"));
         let state = Federation::new(spec.clone(), datasets).run(|_, _| {});
         federated += evaluate(&spec, &CODE, &state, &test).unwrap().auc / 5.0;
     }
@@ -511,7 +511,7 @@ fn a_bank_repeats_its_weights_only_when_the_model_rests() {
     let mut spec = TrainSpec::default_for(schema, ModelSpec::Logistic { l2: 1e-2 });
     spec.rounds = 100;
     let all: Vec<usize> = (0..table.rows()).collect();
-    let datasets = shares(&table, &spec, &all, 3, &Split::Even);
+    let datasets = shares(&table, &spec, &all, 3, &PartySplit::Even);
     let workload = Workload::Train(spec);
     let mut state = ModelState::initial(&workload, &CODE, &JOB);
     let (mut before, mut moved) = (BTreeMap::new(), i64::MAX);

@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::LearnError;
-use super::cleartext::alone;
 use super::data::Dataset;
-use super::learner::{Learner, NewLearner, Turn};
+use super::learner::{Learner, NewLearner, RoundInput};
 use super::metrics::judge;
 use super::model_file::ModelFile;
+use super::plaintext_reference::alone;
 use super::progress::report_step;
 use crate::job::{JobFile, JobSpec};
 
@@ -39,7 +39,7 @@ impl NewLearner for TuneSpec {
 }
 
 impl Learner for TuneLearner {
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         Ok((turn.data.count() as u64, losses(&self.0, turn.model.code, turn.data)?))
     }
 
@@ -213,7 +213,7 @@ impl Tuning {
             return Ok(Self::beside_own(rows.unsigned_abs(), tried, judged));
         }
         let points: Vec<Vec<f64>> = tried.iter().map(|tried| spec.place(&tried.setting)).collect();
-        let surface = Surface::new(points, &tried.iter().map(judged).collect::<Vec<_>>());
+        let surface = LossSurface::new(points, &tried.iter().map(judged).collect::<Vec<_>>());
         let more = TuneSpec { settings: LOOKED_AT, ..spec.clone() }.design();
         let settings = tried.iter().map(|tried| &tried.setting).chain(&more);
         let found = settings.map(|setting| (setting, surface.at(&spec.place(setting))));
@@ -240,7 +240,7 @@ impl Tuning {
 }
 
 /// A Gaussian process through losses that were measured at some points.
-struct Surface {
+struct LossSurface {
     points: Vec<Vec<f64>>,
     reach: f64,
     /// Cholesky factor of the covariances.
@@ -251,7 +251,7 @@ struct Surface {
     spread: f64,
 }
 
-impl Surface {
+impl LossSurface {
     /// The process under which the losses are most likely.
     fn new(points: Vec<Vec<f64>>, losses: &[f64]) -> Self {
         let count = losses.len() as f64;
@@ -312,7 +312,7 @@ mod tests {
 
     use super::*;
     use crate::learn::data::{Hints, infer_schema};
-    use crate::learn::split::{Split, share_out};
+    use crate::learn::split::{PartySplit, share_out};
     use crate::table::Table;
 
     const BOOST: [(TuneKey, [f64; 2]); 3] = [
@@ -349,7 +349,7 @@ mod tests {
             let all: Vec<usize> = (0..table.rows()).step_by(few).collect();
             let data = |rows: &[usize]| Dataset::new(&table, spec.schema().unwrap(), rows).unwrap();
             let mut sum: Vec<i64> = Vec::new();
-            for rows in share_out(&table, &all, 3, &Split::Even).unwrap() {
+            for rows in share_out(&table, &all, 3, &PartySplit::Even).unwrap() {
                 let own = losses(&spec, &CODE, &data(&rows)).unwrap();
                 sum.resize(own.len(), 0);
                 sum.iter_mut().zip(own).for_each(|(sum, own)| *sum += own);

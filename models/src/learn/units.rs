@@ -1,7 +1,7 @@
 //! Columns whose numbers are so small beside those of the other parties, or of the training, that their unit may be another one.
 //! Numbers that are too large show anyway, because they are clipped.
 
-use quorate_protocols::workload::{Part, Schema};
+use quorate_protocols::workload::{ColumnPart, Schema};
 
 use super::data::Dataset;
 
@@ -17,8 +17,8 @@ pub(crate) fn doubt_units(schema: &Schema, data: &Dataset) -> Vec<String> {
         column.kind.parts().map(move |part| (&column.name, part)).collect::<Vec<_>>()
     });
     let numbers = parts.filter_map(|(name, part)| match part {
-        Part::Number { offset, .. } => Some((name, offset)),
-        Part::Levels(_) => None,
+        ColumnPart::Number { offset, .. } => Some((name, offset)),
+        ColumnPart::Levels(_) => None,
     });
     let numbers: Vec<(&String, f64)> = numbers.collect();
     let mut reach = vec![0f64; numbers.len()];

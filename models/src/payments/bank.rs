@@ -10,7 +10,7 @@ use zeroize::Zeroizing;
 
 use super::record::AccountRow;
 use crate::table::code_key;
-use crate::vertical::identify::{Case, Characters, ColumnRule};
+use crate::vertical::identify::{CaseRule, Characters, ColumnRule};
 
 /// The least flag that is hard: suspended, and closed.
 pub const HARD_FLAG: u8 = 6;
@@ -20,7 +20,7 @@ pub struct AccountBook(HashMap<String, (u8, Zeroizing<String>)>);
 
 /// What a bank knows about the account at its side of a payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Finding {
+pub enum AccountFinding {
     /// The account's flag, 0 to 7, and whether another name was written than the holder's.
     Known {
         /// The flag.
@@ -33,7 +33,7 @@ pub enum Finding {
     Unknown,
 }
 
-impl Finding {
+impl AccountFinding {
     /// How severe it is: hard for an account that is suspended or closed, soft for any other flag, for
     /// another name and for an account that does not exist.
     ///
@@ -59,18 +59,17 @@ impl AccountBook {
 
     /// What the payer's bank finds.
     #[must_use]
-    pub fn ordering(&self, account: &str) -> Finding {
-        self.0
-            .get(&code_key(account))
-            .map_or(Finding::Unknown, |(flag, _)| Finding::Known { flag: *flag, mismatch: false })
+    pub fn ordering(&self, account: &str) -> AccountFinding {
+        self.0.get(&code_key(account)).map_or(AccountFinding::Unknown, |(flag, _)| {
+            AccountFinding::Known { flag: *flag, mismatch: false }
+        })
     }
 
     /// What the payee's bank finds.
     #[must_use]
-    pub fn beneficiary(&self, account: &str, name: &str) -> Finding {
-        self.0.get(&code_key(account)).map_or(Finding::Unknown, |(flag, holder)| Finding::Known {
-            flag: *flag,
-            mismatch: plain(name) != *holder,
+    pub fn beneficiary(&self, account: &str, name: &str) -> AccountFinding {
+        self.0.get(&code_key(account)).map_or(AccountFinding::Unknown, |(flag, holder)| {
+            AccountFinding::Known { flag: *flag, mismatch: plain(name) != *holder }
         })
     }
 }
@@ -89,11 +88,15 @@ impl Accounts for AccountBook {
 fn plain(name: &str) -> Zeroizing<String> {
     let rule = ColumnRule {
         column: String::new(),
-        case: Case::Lower,
+        case: CaseRule::Lower,
         characters: Characters::Alphanumeric,
     };
     rule.apply(name)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::AccountFinding as Finding;
 
 #[cfg(test)]
 mod tests {
@@ -108,17 +111,20 @@ mod tests {
             flag,
         };
         let book = AccountBook::new(&[row("Q1", 0), row("Q2", 5), row("Q3", 6)]);
-        let known = |flag, mismatch| Finding::Known { flag, mismatch };
+        let known = |flag, mismatch| AccountFinding::Known { flag, mismatch };
         assert_eq!(book.ordering("Q2"), known(5, false));
-        assert_eq!(book.ordering("Q9"), Finding::Unknown);
+        assert_eq!(book.ordering("Q9"), AccountFinding::Unknown);
         assert_eq!(book.beneficiary("Q1", "ada  BAUER ito"), known(0, false));
         assert_eq!(book.beneficiary("Q3", "Ada Bauer"), known(6, true));
-        assert_eq!(book.beneficiary("Q9", "Ada Bauer-Ito"), Finding::Unknown);
-        let severities = [known(0, false), known(0, true), Finding::Unknown, known(5, true)];
+        assert_eq!(book.beneficiary("Q9", "Ada Bauer-Ito"), AccountFinding::Unknown);
+        let severities = [known(0, false), known(0, true), AccountFinding::Unknown, known(5, true)];
         assert_eq!(
-            severities.map(Finding::severity),
+            severities.map(AccountFinding::severity),
             [Severity::Clean, Severity::Soft, Severity::Soft, Severity::Soft]
         );
-        assert_eq!([known(6, false), known(7, true)].map(Finding::severity), [Severity::Hard; 2]);
+        assert_eq!(
+            [known(6, false), known(7, true)].map(AccountFinding::severity),
+            [Severity::Hard; 2]
+        );
     }
 }

@@ -1,18 +1,18 @@
 //! Columns in bins, for models that look for the best split.
 
-use super::features::Columns;
+use super::features::FeatureMatrix;
 
 /// Bins of a column.
 pub(super) const BINS: usize = 256;
 
 /// A column in bins of about equal size over the training rows.
-pub(super) struct Binned {
+pub(super) struct BinnedColumn {
     /// The bin of each row.
     pub(super) bins: Vec<u8>,
 }
 
-impl Binned {
-    pub(super) fn all(columns: &Columns, training: &[usize]) -> Vec<Self> {
+impl BinnedColumn {
+    pub(super) fn all(columns: &FeatureMatrix, training: &[usize]) -> Vec<Self> {
         let column = |column| Self::new(&columns.column(column).collect::<Vec<_>>(), training);
         (0..columns.ranges.len()).map(column).collect()
     }

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::hash::Hash;
 use std::ops::Range as Days;
 
-use quorate_protocols::pv4fad::forest::Range;
+use quorate_protocols::pv4fad::forest::SplitRange;
 
 use super::civil::{DAY_SECONDS, weekday};
 use super::money::Currency;
@@ -27,20 +27,20 @@ pub fn fixed(x: f64) -> i32 {
 
 /// Rows x columns of integers.
 #[derive(Clone, Default)]
-pub struct Columns {
+pub struct FeatureMatrix {
     /// The columns, each with the public range that random splits are drawn from.
-    pub ranges: Vec<Range>,
+    pub ranges: Vec<SplitRange>,
     /// Row by row.
     values: Vec<i32>,
 }
 
-impl std::fmt::Debug for Columns {
+impl std::fmt::Debug for FeatureMatrix {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Columns").field("rows", &self.rows()).finish_non_exhaustive()
     }
 }
 
-impl Columns {
+impl FeatureMatrix {
     /// Rows.
     #[must_use]
     pub fn rows(&self) -> usize {
@@ -61,7 +61,7 @@ impl Columns {
 
     /// The same rows with one more column; one column, where there was none.
     #[must_use]
-    pub fn with(&self, range: Range, values: &[i32]) -> Self {
+    pub fn with(&self, range: SplitRange, values: &[i32]) -> Self {
         let mut ranges = self.ranges.clone();
         ranges.push(range);
         let all = (0..).zip(values).flat_map(|(row, value)| self.row(row).iter().chain([value]));
@@ -109,9 +109,9 @@ fn numbers<'a>(texts: impl Iterator<Item = &'a str>) -> Vec<usize> {
 }
 
 /// Counts of keys, less one for a payment that is counted itself.
-struct Counts<K>(HashMap<K, u32>);
+struct KeyCounts<K>(HashMap<K, u32>);
 
-impl<K: Eq + Hash> Counts<K> {
+impl<K: Eq + Hash> KeyCounts<K> {
     fn new(keys: impl Iterator<Item = K>) -> Self {
         let mut counts = HashMap::new();
         keys.for_each(|key| *counts.entry(key).or_insert(0) += 1);
@@ -173,7 +173,7 @@ struct Glance {
 
 /// The columns of `payments`, whose training days are `training`, counted from 1970-01-01.
 #[must_use]
-pub fn columns(payments: &[Payment], training: Days<u64>) -> Columns {
+pub fn columns(payments: &[Payment], training: Days<u64>) -> FeatureMatrix {
     let accounts = payments.iter().flat_map(|p| [&*p.ordering_account, &*p.beneficiary_account]);
     let accounts = numbers(accounts);
     let mut banks: Vec<&str> =
@@ -208,9 +208,9 @@ pub fn columns(payments: &[Payment], training: Days<u64>) -> Columns {
     let last_bank = banks.len().saturating_sub(1).max(1) as f64;
     let range = |(name, low, high, weight): (&str, f64, f64, u32)| {
         let high = if name.ends_with("_bank") { last_bank } else { high };
-        Range { name: name.to_owned(), low: fixed(low), high: fixed(high), weight }
+        SplitRange { name: name.to_owned(), low: fixed(low), high: fixed(high), weight }
     };
-    Columns { ranges: COLUMNS.map(range).to_vec(), values }
+    FeatureMatrix { ranges: COLUMNS.map(range).to_vec(), values }
 }
 
 /// What the training days say, and each day about its own payments.
@@ -219,13 +219,13 @@ struct History {
     all: Habit,
     /// Variance of log amounts around their payers' means.
     pooled: f64,
-    pairs: Counts<(usize, usize)>,
-    payees: Counts<usize>,
-    senders: Counts<usize>,
-    corridors: Counts<(usize, usize)>,
-    currencies: Counts<(Currency, Currency)>,
-    today: Counts<(usize, u64)>,
-    fresh_today: Counts<(usize, u64)>,
+    pairs: KeyCounts<(usize, usize)>,
+    payees: KeyCounts<usize>,
+    senders: KeyCounts<usize>,
+    corridors: KeyCounts<(usize, usize)>,
+    currencies: KeyCounts<(Currency, Currency)>,
+    today: KeyCounts<(usize, u64)>,
+    fresh_today: KeyCounts<(usize, u64)>,
     amounts_today: HashMap<(usize, u64), Vec<f64>>,
 }
 
@@ -249,23 +249,23 @@ impl History {
                 degrees += habit.count - 1.0;
             }
         }
-        let pairs = Counts::new(training().map(|glance| (glance.payer, glance.payee)));
+        let pairs = KeyCounts::new(training().map(|glance| (glance.payer, glance.payee)));
         let fresh = |glance: &&Glance| {
             let own = f64::from(u8::from(glance.training));
             pairs.without(&(glance.payer, glance.payee), own) < 0.5
         };
-        let fresh_today = Counts::new(glances.iter().filter(fresh).map(|g| (g.payer, g.day)));
+        let fresh_today = KeyCounts::new(glances.iter().filter(fresh).map(|g| (g.payer, g.day)));
         let mut amounts_today: HashMap<_, Vec<f64>> = HashMap::new();
         for glance in glances {
             amounts_today.entry((glance.payer, glance.day)).or_default().push(glance.log_eur);
         }
         Self {
             pooled: if degrees > 0.0 { squares / degrees } else { 1.0 },
-            payees: Counts::new(training().map(|glance| glance.payee)),
-            senders: Counts::new(training().map(|glance| glance.banks.0)),
-            corridors: Counts::new(training().map(|glance| glance.banks)),
-            currencies: Counts::new(training().map(|glance| glance.currencies)),
-            today: Counts::new(glances.iter().map(|glance| (glance.payer, glance.day))),
+            payees: KeyCounts::new(training().map(|glance| glance.payee)),
+            senders: KeyCounts::new(training().map(|glance| glance.banks.0)),
+            corridors: KeyCounts::new(training().map(|glance| glance.banks)),
+            currencies: KeyCounts::new(training().map(|glance| glance.currencies)),
+            today: KeyCounts::new(glances.iter().map(|glance| (glance.payer, glance.day))),
             fresh_today,
             amounts_today,
             habits,
@@ -322,3 +322,7 @@ impl History {
         ]
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::FeatureMatrix as Columns;

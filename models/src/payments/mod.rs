@@ -20,17 +20,17 @@ pub mod synthetic;
 mod tests;
 
 pub use random_forest as grove;
-pub use reference::{boosted, cleartext as twin, replay};
+pub use reference::{boosted, plaintext as twin, replay};
 pub use synthetic::generate;
 
-use quorate_protocols::refusal::Refusal;
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 
 /// The party behind a bank's name in payments: the same in small letters.
 ///
 /// # Errors
 /// [`Code::Malformed`](quorate_protocols::refusal::Code::Malformed) when that is no party's name.
-pub fn bank_name(text: &str) -> Result<Name, Refusal> {
+pub fn bank_name(text: &str) -> Result<Name, Rejection> {
     Name::new(&text.to_lowercase())
 }
 

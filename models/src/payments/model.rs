@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_protocols::pv4fad::forest::{ForestSpec, Range, Severity};
+use quorate_protocols::pv4fad::forest::{ForestSpec, Severity, SplitRange};
 use quorate_protocols::wire::encode;
 
-use super::bank::{AccountBook, Finding};
+use super::bank::{AccountBook, AccountFinding};
 use super::civil::DAY_SECONDS;
-use super::features::{Columns, columns, fixed};
+use super::features::{FeatureMatrix, columns, fixed};
 use super::random_forest::{self, Growth};
 use super::record::Payment;
 
@@ -30,21 +30,21 @@ const LOG_ODDS: (f64, f64) = (-11.5, 2.0);
 
 /// One side of a payment at its bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Side {
+pub struct BankSide {
     /// A number for the account.
     pub account: u32,
     /// What the bank finds.
-    pub finding: Finding,
+    pub finding: AccountFinding,
 }
 
 /// Payments with what the network makes of them and what the banks find.
 pub struct Sample {
     /// The network's columns.
-    pub columns: Columns,
+    pub columns: FeatureMatrix,
     /// Whether each payment was anomalous.
     pub labels: Vec<bool>,
     /// Ordering and beneficiary side of each payment.
-    pub sides: Vec<[Side; 2]>,
+    pub sides: Vec<[BankSide; 2]>,
     /// Payments of the training days.
     pub training: Vec<usize>,
     /// The later ones.
@@ -70,9 +70,9 @@ impl Sample {
             let ordering = book(&payment.sender_bank).map(|book| book.ordering(payer));
             let beneficiary = book(&payment.receiver_bank)
                 .map(|book| book.beneficiary(payee, &payment.beneficiary_name));
-            let side = |account, finding: Option<Finding>| Side {
+            let side = |account, finding: Option<AccountFinding>| BankSide {
                 account,
-                finding: finding.unwrap_or(Finding::Unknown),
+                finding: finding.unwrap_or(AccountFinding::Unknown),
             };
             [side(number(&**payer), ordering), side(number(&**payee), beneficiary)]
         });
@@ -91,7 +91,7 @@ impl Sample {
     /// Scores of all payments by a random forest that sees `columns`: for training payments by trees
     /// that saw none of the payer's.
     #[must_use]
-    pub fn forest_scores(&self, columns: &Columns, seed: u64) -> Vec<f64> {
+    pub fn forest_scores(&self, columns: &FeatureMatrix, seed: u64) -> Vec<f64> {
         let payers: Vec<u64> = self.sides.iter().map(|sides| sides[0].account.into()).collect();
         let growth = Growth::standard(columns.ranges.len(), seed);
         random_forest::scores(columns, &self.labels, &payers, &self.training, growth)
@@ -99,12 +99,12 @@ impl Sample {
 
     /// The network's columns and the log-odds of its own model's scores.
     #[must_use]
-    pub fn stacked(&self, scores: &[f64]) -> Columns {
+    pub fn stacked(&self, scores: &[f64]) -> FeatureMatrix {
         let log_odds = |score: &f64| {
             let score = score.clamp(1e-5, 1.0 - 1e-5);
             fixed(libm::log(score / (1.0 - score)))
         };
-        let range = Range {
+        let range = SplitRange {
             name: "network_score".to_owned(),
             low: fixed(LOG_ODDS.0),
             high: fixed(LOG_ODDS.1),
@@ -122,14 +122,14 @@ impl Sample {
 
     /// The network's columns for its forest, the score of its own model among them.
     #[must_use]
-    pub fn network_columns(&self, model_seed: u64) -> Columns {
+    pub fn network_columns(&self, model_seed: u64) -> FeatureMatrix {
         self.stacked(&self.forest_scores(&self.columns, model_seed))
     }
 }
 
 /// The forest over `columns` of `trees` trees of `depth` levels, drawn from `seed`.
 #[must_use]
-pub fn forest_spec(columns: &Columns, trees: u32, depth: u32, seed: [u8; 32]) -> ForestSpec {
+pub fn forest_spec(columns: &FeatureMatrix, trees: u32, depth: u32, seed: [u8; 32]) -> ForestSpec {
     ForestSpec { trees, depth, columns: columns.ranges.clone(), seed }
 }
 
@@ -140,3 +140,7 @@ pub fn result_hash(counts: &[i64], scores: &[(usize, f64)]) -> Hash {
         scores.iter().map(|(row, score)| (*row as u64, score.to_bits())).collect();
     hash_parts("quorate/pv-result/1", &[&encode(&counts), &encode(&scores)])
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::BankSide as Side;

@@ -7,8 +7,8 @@
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::binned::{BINS, Binned};
-use super::features::Columns;
+use super::binned::{BINS, BinnedColumn};
+use super::features::FeatureMatrix;
 
 /// How trees grow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ impl Growth {
     }
 }
 
-struct Node {
+struct RandomForestNode {
     /// Column, last bin of the first child, and the first child; the second follows it.
     split: Option<(usize, u8, usize)>,
     /// Share of anomalous rows.
@@ -46,13 +46,13 @@ struct Node {
 /// `labels` and `groups` have one entry for each row.
 #[must_use]
 pub fn scores(
-    columns: &Columns,
+    columns: &FeatureMatrix,
     labels: &[bool],
     groups: &[u64],
     training: &[usize],
     growth: Growth,
 ) -> Vec<f64> {
-    let binned = Binned::all(columns, training);
+    let binned = BinnedColumn::all(columns, training);
     let rows = columns.rows();
     let mut in_training = vec![false; rows];
     training.iter().for_each(|row| in_training[*row] = true);
@@ -115,13 +115,13 @@ fn poisson(word: u64) -> u32 {
 
 /// A tree over rows with weights; the root first.
 fn grow(
-    binned: &[Binned],
+    binned: &[BinnedColumn],
     labels: &[bool],
     mut rows: Vec<(u32, u32)>,
     growth: Growth,
     rng: &mut ChaCha20Rng,
-) -> Vec<Node> {
-    let mut nodes = vec![Node { split: None, share: 0.0 }];
+) -> Vec<RandomForestNode> {
+    let mut nodes = vec![RandomForestNode { split: None, share: 0.0 }];
     let mut open = vec![(0usize, 0usize, rows.len(), 0u32)];
     let mut order: Vec<usize> = (0..binned.len()).collect();
     let mut bins = [(0u32, 0u32); BINS];
@@ -181,7 +181,10 @@ fn grow(
         }
         let first = nodes.len();
         nodes[node].split = Some((column, bin, first));
-        nodes.extend([Node { split: None, share: 0.0 }, Node { split: None, share: 0.0 }]);
+        nodes.extend([
+            RandomForestNode { split: None, share: 0.0 },
+            RandomForestNode { split: None, share: 0.0 },
+        ]);
         open.push((first, start, start + middle, depth + 1));
         open.push((first + 1, start + middle, end, depth + 1));
     }
@@ -192,7 +195,7 @@ fn grow(
 mod tests {
     use super::super::features::fixed;
     use super::*;
-    use quorate_protocols::pv4fad::forest::Range;
+    use quorate_protocols::pv4fad::forest::SplitRange;
 
     #[test]
     fn scores_find_what_columns_tell_and_do_not_remember_training_rows() {
@@ -203,8 +206,8 @@ mod tests {
                 .collect()
         };
         let range =
-            |name: &str| Range { name: name.to_owned(), low: 0, high: fixed(1.0), weight: 1 };
-        let columns = Columns::default().with(range("first"), &column(1 << 60));
+            |name: &str| SplitRange { name: name.to_owned(), low: 0, high: fixed(1.0), weight: 1 };
+        let columns = FeatureMatrix::default().with(range("first"), &column(1 << 60));
         let columns = columns.with(range("second"), &column(1 << 61));
         let training: Vec<usize> = (0..2000).collect();
         let groups: Vec<u64> = (0..rows).map(|row| row / 4).collect();

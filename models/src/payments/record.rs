@@ -10,7 +10,8 @@ use super::civil::{format_date, format_time};
 use super::money::{Amount, Currency};
 use crate::learn::LearnError;
 use crate::table::{
-    Cell, Dates, Levels, Numbers, Origin, ReadOptions, Stamp, Table, code_key, number,
+    Cell, ColumnNumbers, Dates, LevelIndex, ReadOptions, Stamp, Table, TableOrigin, code_key,
+    number,
 };
 
 /// Columns of the network's table.
@@ -168,14 +169,14 @@ impl AccountRow {
 }
 
 /// A table with the columns of its kind, in any order and beside others.
-struct Rows {
+struct NamedColumns {
     table: Table,
     places: Vec<usize>,
 }
 
-impl Rows {
+impl NamedColumns {
     fn read(
-        origin: &Origin,
+        origin: &TableOrigin,
         columns: &[&str],
         options: &ReadOptions,
     ) -> Result<Self, PaymentsError> {
@@ -233,21 +234,21 @@ impl Rows {
 }
 
 /// The columns of the network's table that are no texts.
-struct Payments<'a> {
-    rows: &'a Rows,
+struct PaymentColumns<'a> {
+    rows: &'a NamedColumns,
     times: Dates<'a>,
-    settled: (Dates<'a>, Numbers<'a>),
-    instructed: Numbers<'a>,
-    currencies: Levels,
-    labels: Levels,
+    settled: (Dates<'a>, ColumnNumbers<'a>),
+    instructed: ColumnNumbers<'a>,
+    currencies: LevelIndex,
+    labels: LevelIndex,
 }
 
-impl Payments<'_> {
+impl PaymentColumns<'_> {
     fn amount(
         &self,
         row: usize,
         column: usize,
-        numbers: Numbers<'_>,
+        numbers: ColumnNumbers<'_>,
     ) -> Result<Amount, LearnError> {
         let rows = self.rows;
         let known = || {
@@ -322,15 +323,18 @@ pub fn read_payments_with(
 ///
 /// # Errors
 /// As [`read_payments`].
-pub fn payments_of(origin: &Origin, options: &ReadOptions) -> Result<Vec<Payment>, PaymentsError> {
-    let rows = Rows::read(origin, &NETWORK_COLUMNS, options)?;
-    let payments = Payments {
+pub fn payments_of(
+    origin: &TableOrigin,
+    options: &ReadOptions,
+) -> Result<Vec<Payment>, PaymentsError> {
+    let rows = NamedColumns::read(origin, &NETWORK_COLUMNS, options)?;
+    let payments = PaymentColumns {
         times: rows.table.dates(rows.place(1))?,
         settled: (rows.table.dates(rows.place(7))?, rows.table.numbers(rows.place(9))?),
         instructed: rows.table.numbers(rows.place(11))?,
-        currencies: Levels::new(&Currency::ALL.map(|currency| currency.code().to_owned())),
+        currencies: LevelIndex::new(&Currency::ALL.map(|currency| currency.code().to_owned())),
         // Normal and anomalous by turns.
-        labels: Levels::new(&["0", "1", "false", "true", "no", "yes"].map(str::to_owned)),
+        labels: LevelIndex::new(&["0", "1", "false", "true", "no", "yes"].map(str::to_owned)),
         rows: &rows,
     };
     Ok((0..rows.table.rows()).map(|row| payments.payment(row)).collect::<Result<_, _>>()?)
@@ -360,11 +364,11 @@ pub fn read_accounts_with(
 /// # Errors
 /// As [`read_payments`].
 pub fn accounts_of(
-    origin: &Origin,
+    origin: &TableOrigin,
     options: &ReadOptions,
 ) -> Result<Vec<AccountRow>, PaymentsError> {
-    let rows = Rows::read(origin, &ACCOUNT_COLUMNS, options)?;
-    let flags = Levels::new(&["0", "1", "2", "3", "4", "5", "6", "7"].map(str::to_owned));
+    let rows = NamedColumns::read(origin, &ACCOUNT_COLUMNS, options)?;
+    let flags = LevelIndex::new(&["0", "1", "2", "3", "4", "5", "6", "7"].map(str::to_owned));
     let account = |row| {
         let flag = match rows.table.cell(row, rows.place(3)) {
             // As spreadsheets may show it: `0E+00`.

@@ -4,9 +4,9 @@ use std::collections::{HashMap, HashSet};
 use std::sync::LazyLock;
 
 use super::PaymentsError;
-use super::bank::{AccountBook, Finding};
+use super::bank::{AccountBook, AccountFinding};
 use super::civil::{DAY_SECONDS, weekday};
-use super::generate::{DAYS, FIRST_DAY, Payments, PaymentsSpec, write};
+use super::generate::{DAYS, FIRST_DAY, PaymentsSpec, SyntheticPayments, write};
 use super::record::{AccountRow, Anomaly, Payment, read_accounts, read_payments};
 
 const SMALL: PaymentsSpec = PaymentsSpec { rows: 20_000, banks: 12, seed: 7, anomaly_rate: 0.01 };
@@ -15,23 +15,23 @@ const SMALL: PaymentsSpec = PaymentsSpec { rows: 20_000, banks: 12, seed: 7, ano
 const DEFAULT: PaymentsSpec =
     PaymentsSpec { rows: 200_000, banks: 12, seed: 8, anomaly_rate: 0.02 };
 
-static WORLD: LazyLock<World> = LazyLock::new(|| World::new(DEFAULT));
+static WORLD: LazyLock<GeneratedPayments> = LazyLock::new(|| GeneratedPayments::new(DEFAULT));
 
-struct Row {
+struct PaymentRow {
     payment: Payment,
     anomaly: Option<Anomaly>,
-    ordering: Finding,
-    beneficiary: Finding,
+    ordering: AccountFinding,
+    beneficiary: AccountFinding,
 }
 
-struct World {
-    rows: Vec<Row>,
+struct GeneratedPayments {
+    rows: Vec<PaymentRow>,
     tables: Vec<(String, Vec<AccountRow>)>,
 }
 
-impl World {
+impl GeneratedPayments {
     fn new(spec: PaymentsSpec) -> Self {
-        let payments = Payments::new(spec).unwrap();
+        let payments = SyntheticPayments::new(spec).unwrap();
         let tables: Vec<_> = payments.banks().collect();
         let books: HashMap<&str, AccountBook> =
             tables.iter().map(|(bank, rows)| (&**bank, AccountBook::new(rows))).collect();
@@ -39,14 +39,18 @@ impl World {
             let ordering = books[&*payment.sender_bank].ordering(&payment.ordering_account);
             let (account, name) = (&payment.beneficiary_account, &payment.beneficiary_name);
             let beneficiary = books[&*payment.receiver_bank].beneficiary(account, name);
-            Row { payment, anomaly, ordering, beneficiary }
+            PaymentRow { payment, anomaly, ordering, beneficiary }
         };
         Self { rows: payments.days().flatten().map(row).collect(), tables }
     }
 
     /// How many of the rows that `choose` chooses there are, and for which share of them `holds` holds.
-    fn count(&self, choose: impl Fn(&Row) -> bool, holds: impl Fn(&Row) -> bool) -> (f64, f64) {
-        let chosen: Vec<&Row> = self.rows.iter().filter(|row| choose(row)).collect();
+    fn count(
+        &self,
+        choose: impl Fn(&PaymentRow) -> bool,
+        holds: impl Fn(&PaymentRow) -> bool,
+    ) -> (f64, f64) {
+        let chosen: Vec<&PaymentRow> = self.rows.iter().filter(|row| choose(row)).collect();
         let count = chosen.len() as f64;
         (count, chosen.iter().filter(|row| holds(row)).count() as f64 / count)
     }
@@ -55,33 +59,37 @@ impl World {
 /// Whether `holds` holds for the share `expected` of the rows that `choose` chooses, up to five
 /// standard deviations of independent rows.
 #[track_caller]
-fn assert_share(choose: impl Fn(&Row) -> bool, holds: impl Fn(&Row) -> bool, expected: f64) {
+fn assert_share(
+    choose: impl Fn(&PaymentRow) -> bool,
+    holds: impl Fn(&PaymentRow) -> bool,
+    expected: f64,
+) {
     let (count, share) = WORLD.count(choose, holds);
     let room = 5.0 * (expected * (1.0 - expected) / count).sqrt();
     assert!((share - expected).abs() < room, "{share} of {count}, not {expected} +- {room}");
 }
 
-fn normal(row: &Row) -> bool {
+fn normal(row: &PaymentRow) -> bool {
     row.anomaly.is_none()
 }
 
-fn of(anomaly: Anomaly) -> impl Fn(&Row) -> bool {
+fn of(anomaly: Anomaly) -> impl Fn(&PaymentRow) -> bool {
     move |row| row.anomaly == Some(anomaly)
 }
 
-fn flag(finding: Finding) -> u8 {
+fn flag(finding: AccountFinding) -> u8 {
     match finding {
-        Finding::Known { flag, .. } => flag,
-        Finding::Unknown => 0,
+        AccountFinding::Known { flag, .. } => flag,
+        AccountFinding::Unknown => 0,
     }
 }
 
-fn worst(row: &Row) -> u8 {
+fn worst(row: &PaymentRow) -> u8 {
     flag(row.ordering).max(flag(row.beneficiary))
 }
 
-fn mismatch(row: &Row) -> bool {
-    matches!(row.beneficiary, Finding::Known { mismatch: true, .. })
+fn mismatch(row: &PaymentRow) -> bool {
+    matches!(row.beneficiary, AccountFinding::Known { mismatch: true, .. })
 }
 
 #[track_caller]
@@ -106,7 +114,7 @@ fn files_hold_the_payments_and_are_the_same_for_the_same_seed() {
         assert_ne!(bytes(&one), bytes(&three), "{name:?}");
     }
 
-    let world = World::new(SMALL);
+    let world = GeneratedPayments::new(SMALL);
     let read = read_payments(&written.network).unwrap();
     assert!(read.iter().eq(world.rows.iter().map(|row| &row.payment)));
     for (path, (_, rows)) in written.bank_tables.iter().zip(&world.tables) {
@@ -140,7 +148,7 @@ fn settings_out_of_bounds_are_refused() {
         assert!(matches!(bad.check(), Err(PaymentsError::Setting(_))), "{bad:?}");
     }
     let least = PaymentsSpec { rows: 240, ..SMALL };
-    assert_eq!(Payments::new(least).unwrap().days().flatten().count(), 240);
+    assert_eq!(SyntheticPayments::new(least).unwrap().days().flatten().count(), 240);
 }
 
 #[test]
@@ -157,11 +165,11 @@ fn tables_that_are_not_of_their_kind_are_refused_with_the_line() {
         read("account,name,flag\nQ1,A,0\n").unwrap_err().contains("columns account, name, flag")
     );
     for flag in ["8", "-1", "x"] {
-        let refusal = read(&format!("account,name,address,flag\nQ1,A,C,0\nQ2,A,C,{flag}\n"));
-        let refusal = refusal.unwrap_err();
+        let rejection = read(&format!("account,name,address,flag\nQ1,A,C,0\nQ2,A,C,{flag}\n"));
+        let rejection = rejection.unwrap_err();
         assert!(
-            refusal.contains(&format!("line 3, column flag: {flag:?} is not a flag")),
-            "{refusal}"
+            rejection.contains(&format!("line 3, column flag: {flag:?} is not a flag")),
+            "{rejection}"
         );
     }
     assert!(read("account,name,address,flag\nQ1,A\n").unwrap_err().contains("line 2 has 2 cells"));
@@ -174,7 +182,7 @@ fn tables_that_are_not_of_their_kind_are_refused_with_the_line() {
 
 #[test]
 fn payments_cover_the_days_in_order_and_accounts_belong_to_their_banks() {
-    let world = World::new(SMALL);
+    let world = GeneratedPayments::new(SMALL);
     let rows = &world.rows;
     assert_eq!(rows.len(), 20_000);
     assert!(rows.is_sorted_by_key(|row| row.payment.timestamp));
@@ -189,9 +197,9 @@ fn payments_cover_the_days_in_order_and_accounts_belong_to_their_banks() {
     let accounts: HashSet<&str> =
         world.tables.iter().flat_map(|(_, rows)| rows).map(|row| &*row.account).collect();
     assert_eq!(accounts.len(), 1000);
-    for Row { payment, ordering, .. } in rows {
+    for PaymentRow { payment, ordering, .. } in rows {
         assert_ne!(payment.ordering_account, payment.beneficiary_account);
-        assert_ne!(*ordering, Finding::Unknown);
+        assert_ne!(*ordering, AccountFinding::Unknown);
     }
 }
 
@@ -201,7 +209,7 @@ fn banks_have_their_share_of_accounts_and_most_payments_cross_banks() {
     // 1 / rank^0.8 over its sum: 0.260 and 0.036, with standard deviations of 0.004 and 0.002.
     assert_within(share(0), 0.24, 0.28);
     assert_within(share(11), 0.027, 0.045);
-    let crosses = |row: &Row| row.payment.sender_bank != row.payment.receiver_bank;
+    let crosses = |row: &PaymentRow| row.payment.sender_bank != row.payment.receiver_bank;
     // About 0.87, but corridors are drawn.
     assert_within(WORLD.count(|_| true, crosses).1, 0.78, 0.95);
     let flags = |low, high| {
@@ -220,7 +228,7 @@ fn anomalies_have_their_number_and_types() {
     assert_eq!(default.anomalies(), [52, 28, 72, 20, 28]);
     assert_eq!(PaymentsSpec { anomaly_rate: 0.0, ..SMALL }.anomalies(), [0; 5]);
     assert_eq!(PaymentsSpec { anomaly_rate: 0.000_5, ..SMALL }.anomalies(), [3, 1, 5, 0, 1]);
-    let world = World::new(SMALL);
+    let world = GeneratedPayments::new(SMALL);
     for (anomaly, count) in Anomaly::ALL.into_iter().zip(SMALL.anomalies()) {
         let found = world.rows.iter().filter(|row| row.anomaly == Some(anomaly)).count();
         assert_eq!(found as u64, count, "{anomaly:?}");
@@ -232,19 +240,20 @@ fn anomalies_have_their_number_and_types() {
 fn flags_touch_payments_as_often_as_specified() {
     // 6 to 7 % and 0.003 %, 70 % and 33 %; some move with the few accounts that have a flag, and a
     // small bank may have none.
-    let share = |choose: fn(&Row) -> bool, least| WORLD.count(choose, |row| worst(row) >= least).1;
-    let anomalous = |row: &Row| !normal(row);
+    let share =
+        |choose: fn(&PaymentRow) -> bool, least| WORLD.count(choose, |row| worst(row) >= least).1;
+    let anomalous = |row: &PaymentRow| !normal(row);
     assert_within(share(normal, 1), 0.05, 0.085);
     assert_within(share(normal, 6), 0.000_01, 0.000_1);
     assert_within(share(anomalous, 1), 0.66, 0.78);
     assert_within(share(anomalous, 6), 0.29, 0.40);
-    let beneficiary = |number| move |row: &Row| flag(row.beneficiary) == number;
+    let beneficiary = |number| move |row: &PaymentRow| flag(row.beneficiary) == number;
     let share = |anomaly, number| WORLD.count(of(anomaly), beneficiary(number)).1;
     assert_within(share(Anomaly::Status, 7), 0.39, 0.51);
     assert_within(share(Anomaly::Status, 5), 0.05, 0.13);
     assert_within(share(Anomaly::Structuring, 2), 0.35, 0.50);
     assert_within(share(Anomaly::Combined, 5), 0.24, 0.40);
-    let ordering = |row: &Row| flag(row.ordering) >= 6;
+    let ordering = |row: &PaymentRow| flag(row.ordering) >= 6;
     assert_within(WORLD.count(of(Anomaly::Status), ordering).1, 0.04, 0.12);
 }
 
@@ -252,19 +261,19 @@ fn flags_touch_payments_as_often_as_specified() {
 fn names_and_accounts_are_wrong_as_often_as_specified() {
     assert_share(|row| normal(row) && flag(row.beneficiary) != 4, mismatch, 0.003);
     assert_share(|row| normal(row) && flag(row.beneficiary) == 4, mismatch, 0.5);
-    let other = |anomaly| move |row: &Row| of(anomaly)(row) && flag(row.beneficiary) != 4;
+    let other = |anomaly| move |row: &PaymentRow| of(anomaly)(row) && flag(row.beneficiary) != 4;
     for (anomaly, extra) in
         [(Anomaly::Combined, 0.6), (Anomaly::Status, 0.3), (Anomaly::Amount, 0.15)]
     {
         assert_share(other(anomaly), mismatch, 1.0 - (1.0 - 0.003) * (1.0 - extra));
     }
-    assert_share(|_| true, |row| row.beneficiary == Finding::Unknown, 0.000_5);
+    assert_share(|_| true, |row| row.beneficiary == AccountFinding::Unknown, 0.000_5);
 }
 
 #[test]
 fn delays_currencies_and_gaps_are_as_specified() {
     let delay = |days| {
-        move |row: &Row| {
+        move |row: &PaymentRow| {
             let Payment { settlement_date, timestamp, .. } = row.payment;
             settlement_date - timestamp / DAY_SECONDS == days
         }
@@ -275,8 +284,9 @@ fn delays_currencies_and_gaps_are_as_specified() {
     for days in [3, 5, 7] {
         assert_share(of(Anomaly::Corridor), delay(days), 1.0 / 3.0);
     }
-    let gap = |row: &Row| (row.payment.instructed.log_eur() - row.payment.settled.log_eur()).abs();
-    let differ = |row: &Row| row.payment.instructed.currency != row.payment.settled.currency;
+    let gap =
+        |row: &PaymentRow| (row.payment.instructed.log_eur() - row.payment.settled.log_eur()).abs();
+    let differ = |row: &PaymentRow| row.payment.instructed.currency != row.payment.settled.currency;
     // Another currency in 10 %, unless the sender's home currency is the same.
     assert_within(WORLD.count(normal, differ).1, 0.06, 0.1);
     assert_share(|row| normal(row) && !differ(row), |row| gap(row) > 1e-3, 0.000_5);
@@ -298,7 +308,7 @@ fn hours_and_structured_groups_are_as_specified() {
             assert_within(payment.settled.log_eur().exp(), 8_499.9, 9_999.1);
         }
     }
-    let night = |row: &Row| row.payment.timestamp % DAY_SECONDS < 6 * 3600;
+    let night = |row: &PaymentRow| row.payment.timestamp % DAY_SECONDS < 6 * 3600;
     assert_within(WORLD.count(normal, night).1, 0.001, 0.06);
     assert_within(WORLD.count(of(Anomaly::Corridor), night).1, 0.5, 0.95);
 }

@@ -17,7 +17,7 @@ use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity, Schema}
 use serde::{Deserialize, Serialize};
 
 use crate::learn::LearnError;
-use crate::learn::identifiers::Identifier;
+use crate::learn::identifiers::IdentifierKind;
 use crate::learn::infer::{
     Hints, InferredColumns, LeftOut, infer_features_keeping, infer_to_send_keeping, power_above,
     round_range,
@@ -87,7 +87,7 @@ pub struct Conflict {
 
 /// A schema that several files agree on.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Agreed {
+pub struct AgreedSchema {
     /// The schema.
     pub schema: Schema,
     /// What their owners may want to look at, as sentences.
@@ -360,39 +360,39 @@ fn scaled(kind: &ColumnKind, unit: f64) -> ColumnKind {
 }
 
 /// One column at the parties that have it.
-struct Shared<'a> {
+struct CommonColumn<'a> {
     name: &'a str,
     /// Positions of parties, and their kinds.
     own: Vec<(usize, &'a ColumnKind)>,
 }
 
 /// Columns that only one party has, by party and by whether they are categories. Each can be a missing one under another name.
-type LoneColumns<'a, 'c> = BTreeMap<(usize, bool), Vec<&'a Shared<'c>>>;
+type LoneColumns<'a, 'c> = BTreeMap<(usize, bool), Vec<&'a CommonColumn<'c>>>;
 
 /// Joins the files of several parties: all levels, the widest ranges.
 ///
 /// # Errors
 /// What contradicts, with the lines that settle it.
-pub fn agree_on(files: &[(String, PartySchema)]) -> Result<Agreed, Vec<Conflict>> {
+pub fn agree_on(files: &[(String, PartySchema)]) -> Result<AgreedSchema, Vec<Conflict>> {
     let adapted: Vec<PartySchema> = files.iter().map(|(_, file)| file.adapted()).collect();
     let names: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
-    let mut join = Join { names: &names, files, conflicts: Vec::new(), notes: Vec::new() };
+    let mut join = SchemaJoin { names: &names, files, conflicts: Vec::new(), notes: Vec::new() };
     join.named_people(&adapted);
     let (target, classes) = join.target(&adapted);
-    let (mut columns, mut places) = (Vec::<Shared<'_>>::new(), BTreeMap::new());
+    let (mut columns, mut places) = (Vec::<CommonColumn<'_>>::new(), BTreeMap::new());
     for (party, file) in adapted.iter().enumerate() {
         for Column { name, kind } in &file.columns {
             let place = *places.entry(name_key(name)).or_insert(columns.len());
             match columns.get_mut(place) {
                 Some(column) => column.own.push((party, kind)),
-                None => columns.push(Shared { name, own: vec![(party, kind)] }),
+                None => columns.push(CommonColumn { name, own: vec![(party, kind)] }),
             }
         }
     }
     let mut joined = Vec::new();
     let mut renamed: BTreeSet<&str> = BTreeSet::new();
     // Columns that most parties have set the names; of two halves that with the first party.
-    let is_usual = |column: &Shared<'_>| match (column.own.len() * 2).cmp(&names.len()) {
+    let is_usual = |column: &CommonColumn<'_>| match (column.own.len() * 2).cmp(&names.len()) {
         core::cmp::Ordering::Equal => column.own.first().is_some_and(|(party, _)| *party == 0),
         more => more.is_gt(),
     };
@@ -418,19 +418,19 @@ pub fn agree_on(files: &[(String, PartySchema)]) -> Result<Agreed, Vec<Conflict>
     }
     if join.conflicts.is_empty() {
         let schema = Schema { columns: joined, target, classes };
-        return Ok(Agreed { schema, notes: join.notes });
+        return Ok(AgreedSchema { schema, notes: join.notes });
     }
     Err(join.conflicts)
 }
 
-struct Join<'a> {
+struct SchemaJoin<'a> {
     names: &'a [&'a str],
     files: &'a [(String, PartySchema)],
     conflicts: Vec<Conflict>,
     notes: Vec<String>,
 }
 
-impl Join<'_> {
+impl SchemaJoin<'_> {
     fn conflict(&mut self, column: &str, parties: &[usize], what: String, line: String) {
         let parties = parties.iter().map(|party| self.names[*party].to_owned()).collect();
         self.conflicts.push(Conflict { column: column.to_owned(), parties, what, line });
@@ -442,7 +442,7 @@ impl Join<'_> {
             let classes = file.target.iter().map(|target| (target, file.classes.as_slice()));
             let columns = file.columns.iter().map(|column| (&column.name, column.kind.levels()));
             for (name, texts) in classes.chain(columns) {
-                if let Some(found) = texts.iter().find_map(|text| Identifier::sure(text)) {
+                if let Some(found) = texts.iter().find_map(|text| IdentifierKind::sure(text)) {
                     let what = format!(
                         "one of its texts is {found}, and a job must not name people or accounts"
                     );
@@ -574,7 +574,7 @@ impl Join<'_> {
     /// A column that most parties have, and some lack.
     fn lacking<'c>(
         &mut self,
-        column: &Shared<'c>,
+        column: &CommonColumn<'c>,
         lone: &mut LoneColumns<'_, 'c>,
         renamed: &mut BTreeSet<&'c str>,
     ) {
@@ -615,7 +615,7 @@ impl Join<'_> {
     }
 
     /// What else differs in a column that one party has under another name.
-    fn under_another_name(&mut self, column: &Shared<'_>, party: usize, kind: &ColumnKind) {
+    fn under_another_name(&mut self, column: &CommonColumn<'_>, party: usize, kind: &ColumnKind) {
         let kinds = || column.own.iter().map(|(_, kind)| *kind);
         if let Some(scale) = scale_of(kind) {
             let usual = usual_of(kinds().filter_map(scale_of));
@@ -653,14 +653,14 @@ impl Join<'_> {
     }
 
     /// A column that few parties have.
-    fn lonely(&mut self, column: &Shared<'_>) {
+    fn lonely(&mut self, column: &CommonColumn<'_>) {
         let having: Vec<usize> = column.own.iter().map(|(own, _)| *own).collect();
         let what = "the others have no such column".to_owned();
         self.conflict(column.name, &having, what, ignore_line(column.name));
     }
 
     /// The kind that holds what all parties have.
-    fn kind(&mut self, column: &Shared<'_>) -> Option<ColumnKind> {
+    fn kind(&mut self, column: &CommonColumn<'_>) -> Option<ColumnKind> {
         let kinds = || column.own.iter().map(|(_, kind)| *kind);
         if kinds().all(|kind| *kind == ColumnKind::Weekday) {
             return Some(ColumnKind::Weekday);
@@ -692,7 +692,7 @@ impl Join<'_> {
         self.range(column)
     }
 
-    fn levels(&mut self, column: &Shared<'_>) -> ColumnKind {
+    fn levels(&mut self, column: &CommonColumn<'_>) -> ColumnKind {
         // Parties whose levels hang together with the first one's, over others if need be.
         let own: Vec<(usize, Vec<String>)> = column
             .own
@@ -717,7 +717,7 @@ impl Join<'_> {
         ColumnKind::Category { levels: all }
     }
 
-    fn range(&mut self, column: &Shared<'_>) -> Option<ColumnKind> {
+    fn range(&mut self, column: &CommonColumn<'_>) -> Option<ColumnKind> {
         let of = |kind: &ColumnKind| match kind {
             ColumnKind::Numeric { offset, scale_log2 } => {
                 Some((Quantity::Number, *offset, *scale_log2, Missing::Refused))
@@ -861,6 +861,10 @@ fn shown(texts: &[String]) -> String {
     let more = if texts.len() > few.len() { ", ..." } else { "" };
     few.join(", ") + more
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::AgreedSchema as Agreed;
 
 #[cfg(test)]
 mod tests {

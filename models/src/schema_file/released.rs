@@ -6,7 +6,7 @@ use std::path::Path;
 use quorate_protocols::workload::{Column, Schema};
 use serde::{Deserialize, Serialize};
 
-use super::{Agreed, Conflict, PartySchema, agree_on};
+use super::{AgreedSchema, Conflict, PartySchema, agree_on};
 use crate::learn::LearnError;
 use crate::learn::data::{Hints, LeftOut};
 use crate::learn::positive::choose_positive;
@@ -95,7 +95,7 @@ impl SchemaFile {
 ///
 /// # Errors
 /// As [`agree_on`].
-pub fn agree(files: &[(String, SchemaFile)]) -> Result<Agreed, Vec<Conflict>> {
+pub fn agree(files: &[(String, SchemaFile)]) -> Result<AgreedSchema, Vec<Conflict>> {
     let files: Vec<_> =
         files.iter().map(|(name, file)| (name.clone(), file.clone().into())).collect();
     agree_on(&files)

@@ -4,8 +4,8 @@ use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
-use super::Fault;
-use super::vectors::Vector;
+use super::FileFault;
+use super::vectors::FileVector;
 
 /// How a NumPy file begins.
 const NUMPY: &[u8] = b"\x93NUMPY";
@@ -28,13 +28,13 @@ pub(super) struct Array {
 /// How a number is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Number {
-    kind: Kind,
+    kind: ArrayType,
     bytes: usize,
     big_endian: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum ArrayType {
     Signed,
     Unsigned,
     Real,
@@ -42,14 +42,14 @@ enum Kind {
 
 impl Array {
     /// The array in a file; `None` when it is none.
-    pub(super) fn open(path: &Path, dim: u64) -> Result<Option<Self>, Fault> {
+    pub(super) fn open(path: &Path, dim: u64) -> Result<Option<Self>, FileFault> {
         let mut file = File::open(path)?;
         let end = path.extension().and_then(|end| end.to_str()).map(str::to_ascii_lowercase);
         let raw = match end.as_deref() {
-            Some("f32") => Some((Kind::Real, 4)),
-            Some("f64") => Some((Kind::Real, 8)),
-            Some("i32") => Some((Kind::Signed, 4)),
-            Some("i64") => Some((Kind::Signed, 8)),
+            Some("f32") => Some((ArrayType::Real, 4)),
+            Some("f64") => Some((ArrayType::Real, 8)),
+            Some("i32") => Some((ArrayType::Signed, 4)),
+            Some("i64") => Some((ArrayType::Signed, 8)),
             _ => None,
         };
         let (number, shape) = match raw {
@@ -66,7 +66,7 @@ impl Array {
             None => {
                 let row = dim.saturating_mul(size).max(1);
                 if bytes == 0 || !bytes.is_multiple_of(row) {
-                    return Err(Fault::new(format!(
+                    return Err(FileFault::new(format!(
                         "it has {bytes} bytes, and {dim} numbers of {size} bytes make {row}: look at the job's \
                          dim and at the ending of the file's name"
                     )));
@@ -78,14 +78,14 @@ impl Array {
             // The weights of one layer after the other, as one vector.
             Some([]) => (1, 1),
             Some(shape) => {
-                return Err(Fault::new(format!(
+                return Err(FileFault::new(format!(
                     "it has {} dimensions: give one vector, or one row for each round",
                     shape.len()
                 )));
             }
         };
         if rows.checked_mul(len).and_then(|count| count.checked_mul(size)) != Some(bytes) {
-            return Err(Fault::new("it is cut off, or has more than one array: save it again"));
+            return Err(FileFault::new("it is cut off, or has more than one array: save it again"));
         }
         Ok(Some(Self { file, number, len, left: rows, next: 1 }))
     }
@@ -96,17 +96,17 @@ impl Array {
     }
 
     /// The next vector and its row, from 1; `None` after the last.
-    pub(super) fn next(&mut self) -> Result<Option<(u64, Vector)>, Fault> {
+    pub(super) fn next(&mut self) -> Result<Option<(u64, FileVector)>, FileFault> {
         if self.left == 0 {
             return Ok(None);
         }
         // The file was measured, so no more is asked for than it has.
-        let too_long = || Fault::new("a vector does not fit into memory");
+        let too_long = || FileFault::new("a vector does not fit into memory");
         let len = usize::try_from(self.len).map_err(|_| too_long())?;
         let mut numbers = match (self.number.kind, self.number.bytes) {
-            (Kind::Real, 4) => Vector::Singles(Vec::with_capacity(len)),
-            (Kind::Real, _) => Vector::Doubles(Vec::with_capacity(len)),
-            _ => Vector::Integers(Vec::with_capacity(len)),
+            (ArrayType::Real, 4) => FileVector::Singles(Vec::with_capacity(len)),
+            (ArrayType::Real, _) => FileVector::Doubles(Vec::with_capacity(len)),
+            _ => FileVector::Integers(Vec::with_capacity(len)),
         };
         let mut rest = len.checked_mul(self.number.bytes).ok_or_else(too_long)?;
         let mut block = vec![0; rest.min(BLOCK)];
@@ -120,7 +120,7 @@ impl Array {
         let place = self.next;
         (self.left, self.next) = (self.left - 1, place + 1);
         if !fits {
-            return Err(Fault::new(format!("row {place} has a number beyond 2^63")));
+            return Err(FileFault::new(format!("row {place} has a number beyond 2^63")));
         }
         Ok(Some((place, numbers)))
     }
@@ -128,7 +128,7 @@ impl Array {
 
 impl Number {
     /// Appends the numbers in `bytes`; false when one is too large.
-    fn read(self, bytes: &[u8], to: &mut Vector) -> bool {
+    fn read(self, bytes: &[u8], to: &mut FileVector) -> bool {
         let little = !self.big_endian;
         let words = bytes.chunks_exact(self.bytes).map(|word| {
             let byte = |to: u64, byte: &u8| to << 8 | u64::from(*byte);
@@ -136,23 +136,23 @@ impl Number {
         });
         match to {
             // Most files: no work on each byte.
-            Vector::Singles(to) if little => {
+            FileVector::Singles(to) if little => {
                 to.extend(bytes.as_chunks().0.iter().map(|word| f32::from_le_bytes(*word)));
             }
-            Vector::Doubles(to) if little => {
+            FileVector::Doubles(to) if little => {
                 to.extend(bytes.as_chunks().0.iter().map(|word| f64::from_le_bytes(*word)));
             }
-            Vector::Singles(to) => {
+            FileVector::Singles(to) => {
                 let single = |word| f32::from_bits(u32::try_from(word).unwrap_or_default());
                 to.extend(words.map(single));
             }
-            Vector::Doubles(to) => to.extend(words.map(f64::from_bits)),
-            Vector::Integers(to) if self.kind == Kind::Signed => {
+            FileVector::Doubles(to) => to.extend(words.map(f64::from_bits)),
+            FileVector::Integers(to) if self.kind == ArrayType::Signed => {
                 // The sign is the first bit that was written.
                 let spare = 64 - 8 * self.bytes;
                 to.extend(words.map(|word| (word << spare).cast_signed() >> spare));
             }
-            Vector::Integers(to) => {
+            FileVector::Integers(to) => {
                 let before = to.len();
                 to.extend(words.map_while(|word| i64::try_from(word).ok()));
                 return to.len() - before == bytes.len() / self.bytes;
@@ -166,14 +166,15 @@ impl Number {
 /// for another file, which then stands at its beginning.
 ///
 /// The format: <https://numpy.org/doc/stable/reference/generated/numpy.lib.format.html>.
-fn numpy_header(file: &mut File) -> Result<Option<(Number, Vec<u64>)>, Fault> {
+fn numpy_header(file: &mut File) -> Result<Option<(Number, Vec<u64>)>, FileFault> {
     let mut start = Vec::with_capacity(12);
     file.take(12).read_to_end(&mut start)?;
     let Some([major, _, rest @ ..]) = start.strip_prefix(NUMPY) else {
         file.seek(SeekFrom::Start(0))?;
         return Ok(None);
     };
-    let unknown = || Fault::new("its NumPy header cannot be read: save it again with numpy.save");
+    let unknown =
+        || FileFault::new("its NumPy header cannot be read: save it again with numpy.save");
     let (len, after) = match (major, rest) {
         (1, [a, b, ..]) => (usize::from(u16::from_le_bytes([*a, *b])), 10),
         (2 | 3, [a, b, c, d]) => {
@@ -194,10 +195,10 @@ fn numpy_header(file: &mut File) -> Result<Option<(Number, Vec<u64>)>, Fault> {
     };
     let of_text = |value: &str| value.strip_prefix('\'')?.split('\'').next().map(str::to_owned);
     let Some(descr) = field("descr").and_then(of_text) else {
-        return Err(Fault::new("its array has named fields: save one plain array"));
+        return Err(FileFault::new("its array has named fields: save one plain array"));
     };
     let number = Number::parse(&descr).ok_or_else(|| {
-        Fault::new(format!(
+        FileFault::new(format!(
             "its numbers are of type {descr}: convert them with astype(\"float32\")"
         ))
     })?;
@@ -207,7 +208,7 @@ fn numpy_header(file: &mut File) -> Result<Option<(Number, Vec<u64>)>, Fault> {
     let shape: Vec<u64> = sizes.map(str::parse).collect::<Result<_, _>>().map_err(|_| unknown())?;
     let by_columns = field("fortran_order").is_some_and(|value| value.starts_with("True"));
     if by_columns && shape.iter().filter(|size| **size > 1).count() > 1 {
-        return Err(Fault::new(
+        return Err(FileFault::new(
             "its numbers lie column by column: save numpy.ascontiguousarray(...) of the array",
         ));
     }
@@ -220,13 +221,13 @@ impl Number {
         let big_endian = descr.starts_with('>');
         let rest = descr.strip_prefix(['<', '>', '|', '='])?;
         let kind = match rest.chars().next()? {
-            'f' => Kind::Real,
-            'i' => Kind::Signed,
-            'u' => Kind::Unsigned,
+            'f' => ArrayType::Real,
+            'i' => ArrayType::Signed,
+            'u' => ArrayType::Unsigned,
             _ => return None,
         };
         let bytes = rest.get(1..)?.parse().ok()?;
-        let known: &[usize] = if kind == Kind::Real { &[4, 8] } else { &[1, 2, 4, 8] };
+        let known: &[usize] = if kind == ArrayType::Real { &[4, 8] } else { &[1, 2, 4, 8] };
         known.contains(&bytes).then_some(Self { kind, bytes, big_endian })
     }
 }
@@ -251,7 +252,7 @@ pub fn to_numpy(values: &[f64]) -> Vec<u8> {
 mod tests {
     use std::fs;
 
-    use super::super::{ReadOptions, Vectors};
+    use super::super::{ReadOptions, VectorFile};
     use super::*;
 
     fn numpy(descr: &str, shape: &str, fortran: bool, data: &[u8]) -> Vec<u8> {
@@ -266,7 +267,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join(name);
         fs::write(&path, bytes).unwrap();
-        let mut file = Vectors::open(&path, &ReadOptions::default(), dim)
+        let mut file = VectorFile::open(&path, &ReadOptions::default(), dim)
             .map_err(|error| error.to_string())?;
         let mut all = Vec::new();
         while let Some((place, numbers)) =
@@ -274,9 +275,11 @@ mod tests {
         {
             assert_eq!(place, all.len() as u64 + 1);
             all.push(match numbers {
-                Vector::Integers(values) => values.iter().map(|value| *value as f64).collect(),
-                Vector::Singles(values) => values.iter().map(|value| f64::from(*value)).collect(),
-                Vector::Doubles(values) => values,
+                FileVector::Integers(values) => values.iter().map(|value| *value as f64).collect(),
+                FileVector::Singles(values) => {
+                    values.iter().map(|value| f64::from(*value)).collect()
+                }
+                FileVector::Doubles(values) => values,
             });
         }
         Ok(all)

@@ -1,8 +1,8 @@
 //! From records to columns: which record is the header, what above and below it is no row.
 
-use super::column::{Cell, MAX_CELL, Store};
+use super::column::{Cell, CellStore, MAX_CELL};
 use super::numbers::is_number;
-use super::{Fault, Lines, ReadOptions, Reading, Table, one_line};
+use super::{FileFault, ReadOptions, Reading, RowLines, Table, one_line};
 
 /// Records that are looked at to find the header.
 pub(super) const HEAD: usize = 64;
@@ -17,7 +17,7 @@ pub(super) struct Builder<'a> {
     head: Vec<(u64, Vec<KeptCells>)>,
     grown: Option<Grown>,
     /// How many rows cannot be read, and the first of them.
-    left_out: (usize, Option<Fault>),
+    left_out: (usize, Option<FileFault>),
     notes: Vec<String>,
 }
 
@@ -54,8 +54,8 @@ impl KeptCells {
 
 struct Grown {
     header: Vec<String>,
-    stores: Vec<Store>,
-    lines: Lines,
+    stores: Vec<CellStore>,
+    lines: RowLines,
     rows: usize,
     /// The first line with more separators than there are columns.
     longer: Option<u64>,
@@ -67,7 +67,7 @@ impl<'a> Builder<'a> {
     }
 
     /// A builder of a table whose columns have these names.
-    pub(super) fn named(options: &'a ReadOptions, header: Vec<String>) -> Result<Self, Fault> {
+    pub(super) fn named(options: &'a ReadOptions, header: Vec<String>) -> Result<Self, FileFault> {
         let grown = Grown::new(options, header, 0)?;
         Ok(Self { grown: Some(grown), ..Self::new(options) })
     }
@@ -81,7 +81,7 @@ impl<'a> Builder<'a> {
         &mut self,
         line: u64,
         cells: impl Iterator<Item = Cell<'c>>,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), FileFault> {
         if let Some(grown) = &mut self.grown {
             return grown.row(line, cells).or_else(|fault| self.leave_out(fault));
         }
@@ -90,7 +90,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Leaves a row out that cannot be read, unless all rows of the table have to be read.
-    pub(super) fn leave_out(&mut self, fault: Fault) -> Result<(), Fault> {
+    pub(super) fn leave_out(&mut self, fault: FileFault) -> Result<(), FileFault> {
         if self.options.reading == Reading::Whole {
             return Err(fault);
         }
@@ -106,7 +106,7 @@ impl<'a> Builder<'a> {
     }
 
     /// The columns without any row, from the first records.
-    pub(super) fn columns(self, name: &str) -> Result<Table, Fault> {
+    pub(super) fn columns(self, name: &str) -> Result<Table, FileFault> {
         let (at, names_rows) = header_at(&self.head, self.options)?;
         let Some((line, cells)) = self.head.get(at) else { return self.finish(name) };
         let grown = Grown::new(self.options, header(cells, names_rows), *line)?;
@@ -114,7 +114,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Finds the header among the first records and takes those below it as rows.
-    fn settle(&mut self) -> Result<(), Fault> {
+    fn settle(&mut self) -> Result<(), FileFault> {
         let head = core::mem::take(&mut self.head);
         let (at, names_rows) = header_at(&head, self.options)?;
         let mut records = head.into_iter();
@@ -124,7 +124,7 @@ impl<'a> Builder<'a> {
             self.note(format!("line {line} is above the column names and is left out: {text:?}"));
         }
         let Some((line, cells)) = records.next() else {
-            return Err(Fault::new("there is nothing in it; is the export complete?"));
+            return Err(FileFault::new("there is nothing in it; is the export complete?"));
         };
         let mut grown = Grown::new(self.options, header(&cells, names_rows), line)?;
         for (line, cells) in records {
@@ -135,26 +135,27 @@ impl<'a> Builder<'a> {
         Ok(())
     }
 
-    pub(super) fn finish(mut self, name: &str) -> Result<Table, Fault> {
+    pub(super) fn finish(mut self, name: &str) -> Result<Table, FileFault> {
         if self.grown.is_none() {
             self.settle()?;
         }
         let Some(Grown { mut header, mut stores, lines, rows, longer }) = self.grown else {
-            return Err(Fault::new("there is nothing in it; is the export complete?"));
+            return Err(FileFault::new("there is nothing in it; is the export complete?"));
         };
         // Separators at the ends of lines make columns without name and content.
-        while header.last().is_some_and(String::is_empty) && !stores.last().is_some_and(Store::any)
+        while header.last().is_some_and(String::is_empty)
+            && !stores.last().is_some_and(CellStore::any)
         {
             header.pop();
             stores.pop();
         }
         for (index, name) in header.iter().enumerate() {
             if !name.is_empty() && header.iter().take(index).any(|other| other == name) {
-                return Err(Fault::new(format!("column {name:?} appears twice; rename one")));
+                return Err(FileFault::new(format!("column {name:?} appears twice; rename one")));
             }
         }
         if rows == 0 && !self.options.rowless {
-            return Err(Fault::new(format!(
+            return Err(FileFault::new(format!(
                 "there are no rows below the names {}",
                 header.join(", ")
             )));
@@ -165,7 +166,7 @@ impl<'a> Builder<'a> {
             )
         };
         self.notes.extend(longer.map(more));
-        if let (rows, Some(Fault { line, what, .. })) = self.left_out {
+        if let (rows, Some(FileFault { line, what, .. })) = self.left_out {
             let line = line.map_or(String::new(), |line| format!("line {line} "));
             self.notes.push(match rows {
                 1 => format!("one row cannot be read and is left out: {line}{what}"),
@@ -183,25 +184,29 @@ impl<'a> Builder<'a> {
 }
 
 impl Grown {
-    fn new(options: &ReadOptions, header: Vec<String>, line: u64) -> Result<Self, Fault> {
+    fn new(options: &ReadOptions, header: Vec<String>, line: u64) -> Result<Self, FileFault> {
         if header.len() > MAX_COLUMNS {
-            return Err(Fault::new(format!(
+            return Err(FileFault::new(format!(
                 "it has {} columns, at most {MAX_COLUMNS} are read",
                 header.len()
             )));
         }
         let header: Vec<String> = header.iter().map(|name| one_line(name).into_owned()).collect();
         let stores = header.iter().map(|name| options.store(name)).collect();
-        Ok(Self { header, stores, lines: Lines::after(line), rows: 0, longer: None })
+        Ok(Self { header, stores, lines: RowLines::after(line), rows: 0, longer: None })
     }
 
     /// Adds a row, or nothing of one that cannot be read.
-    fn row<'c>(&mut self, line: u64, cells: impl Iterator<Item = Cell<'c>>) -> Result<(), Fault> {
+    fn row<'c>(
+        &mut self,
+        line: u64,
+        cells: impl Iterator<Item = Cell<'c>>,
+    ) -> Result<(), FileFault> {
         let longer = self.longer;
         let added = self.add(line, cells);
         if added.is_err() {
             let begun = self.stores.iter_mut().filter(|store| store.rows() > self.rows);
-            begun.for_each(Store::pop);
+            begun.for_each(CellStore::pop);
             self.longer = longer;
         }
         added
@@ -211,13 +216,13 @@ impl Grown {
         &mut self,
         line: u64,
         mut cells: impl Iterator<Item = Cell<'c>>,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), FileFault> {
         let (named, mut count) = (self.header.len(), 0);
         for (store, name) in self.stores.iter_mut().zip(&self.header) {
             match cells.next() {
                 Some(Cell::Number(value)) => store.push_number(value),
                 Some(Cell::Text(text)) if text.len() > MAX_CELL => {
-                    return Err(Fault::at(
+                    return Err(FileFault::at(
                         line,
                         &format!(
                             "has a cell of {} bytes; is a quotation mark missing?",
@@ -229,7 +234,7 @@ impl Grown {
                 Some(Cell::Empty) => store.push(""),
                 None if name.is_empty() => store.push(""),
                 None => {
-                    return Err(Fault::at(
+                    return Err(FileFault::at(
                         line,
                         &format!(
                             "has {count} cells, and there are {named} columns: it is cut off, or a separator \
@@ -248,7 +253,7 @@ impl Grown {
             self.longer = Some(line);
         }
         if more.any(|cell| !matches!(cell, Cell::Empty | Cell::Text(""))) {
-            return Err(Fault::at(
+            return Err(FileFault::at(
                 line,
                 &format!(
                     "has more cells than the {named} columns: put text or numbers that contain the separator \
@@ -272,7 +277,7 @@ fn header(cells: &[KeptCells], names_rows: bool) -> Vec<String> {
 fn header_at(
     head: &[(u64, Vec<KeptCells>)],
     options: &ReadOptions,
-) -> Result<(usize, bool), Fault> {
+) -> Result<(usize, bool), FileFault> {
     if options.expected.is_empty() {
         let at = header_of(head)?;
         return Ok((at, head.get(at..).is_some_and(names_rows)));
@@ -304,7 +309,7 @@ fn names_rows(records: &[(u64, Vec<KeptCells>)]) -> bool {
 
 /// Which of the first records has the columns' names: the first that has one for every column with content.
 /// Titles, remarks after `# ` and names of groups above it fill no more than half of the columns.
-fn header_of(head: &[(u64, Vec<KeptCells>)]) -> Result<usize, Fault> {
+fn header_of(head: &[(u64, Vec<KeptCells>)]) -> Result<usize, FileFault> {
     let widest = head.iter().map(|(_, cells)| cells.len()).max().unwrap_or(0);
     // Rows with content, by column, from a record on.
     let mut below = vec![0usize; widest];
@@ -328,7 +333,7 @@ fn header_of(head: &[(u64, Vec<KeptCells>)]) -> Result<usize, Fault> {
         let Some(unnamed) = unnamed.filter(|_| !head.get(at..).is_some_and(names_rows)) else {
             let is_number = |cell: &&KeptCells| super::number(&cell.text()).is_some();
             if at > 0 && cells.iter().filter(is_number).count() * 2 > cells.len() {
-                return Err(Fault::at(
+                return Err(FileFault::at(
                     *line,
                     "should have the columns' names, and holds numbers; write names above the columns",
                 ));
@@ -341,7 +346,7 @@ fn header_of(head: &[(u64, Vec<KeptCells>)]) -> Result<usize, Fault> {
                 "has no name for column {}; write one, or delete the line if the names stand below it",
                 unnamed + 1
             );
-            return Err(Fault::at(*line, &what));
+            return Err(FileFault::at(*line, &what));
         }
     }
     Ok(0)

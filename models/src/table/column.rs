@@ -38,8 +38,8 @@ pub enum Cell<'a> {
 
 /// The cells of a column.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Store {
-    cells: Cells,
+pub(super) struct CellStore {
+    cells: ColumnCells,
     /// The first row whose point is surely one of decimals: beside it `1.234` is no thousand.
     decimals: Option<usize>,
     /// The declared decimal mark, if each cell is read [by itself](super::fixed).
@@ -50,14 +50,14 @@ pub(super) struct Store {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-enum Cells {
-    Numbers(Numbers),
-    Texts(Texts),
+enum ColumnCells {
+    Numbers(PlainNumbers),
+    Texts(TextCells),
 }
 
 /// Plain numbers, and few cells of another kind.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(super) struct Numbers {
+pub(super) struct PlainNumbers {
     /// NaN for cells that are empty or stand in `others`.
     pieces: Vec<Vec<f64>>,
     rows: usize,
@@ -66,12 +66,12 @@ pub(super) struct Numbers {
 
 /// Texts, the empty one for an empty cell.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(super) struct Texts {
+pub(super) struct TextCells {
     pieces: Vec<(String, Vec<u32>)>,
     rows: usize,
 }
 
-impl Texts {
+impl TextCells {
     pub(super) fn push(&mut self, text: &str) {
         if self.rows.is_multiple_of(PIECE) {
             if let Some((all, _)) = self.pieces.last_mut() {
@@ -105,7 +105,7 @@ impl Texts {
     }
 }
 
-impl Numbers {
+impl PlainNumbers {
     #[inline]
     fn number(&mut self, value: f64) {
         match self.pieces.last_mut() {
@@ -132,10 +132,13 @@ impl Numbers {
     }
 }
 
-impl Store {
+impl CellStore {
     pub(super) fn new(texts: bool) -> Self {
-        let cells =
-            if texts { Cells::Texts(Texts::default()) } else { Cells::Numbers(Numbers::default()) };
+        let cells = if texts {
+            ColumnCells::Texts(TextCells::default())
+        } else {
+            ColumnCells::Numbers(PlainNumbers::default())
+        };
         Self { cells, decimals: None, by_cell: None, open: None, uneven: None }
     }
 
@@ -152,7 +155,7 @@ impl Store {
     /// Whether all cells are empty or plain numbers.
     pub(super) fn is_plain(&self) -> bool {
         self.open.is_none()
-            && matches!(&self.cells, Cells::Numbers(numbers) if numbers.others.is_empty())
+            && matches!(&self.cells, ColumnCells::Numbers(numbers) if numbers.others.is_empty())
     }
 
     pub(super) const fn decimals(&self) -> Option<usize> {
@@ -167,14 +170,14 @@ impl Store {
 
     pub(super) fn push(&mut self, text: &str) {
         let numbers = match &mut self.cells {
-            Cells::Texts(texts) => return texts.push(text),
-            Cells::Numbers(numbers) => numbers,
+            ColumnCells::Texts(texts) => return texts.push(text),
+            ColumnCells::Numbers(numbers) => numbers,
         };
         if text.is_empty() {
             return numbers.number(f64::NAN);
         }
         if let Some(decimal) = self.by_cell {
-            let Some(Plain { value, point, group }) = lone_number(text, decimal) else {
+            let Some(PlainNumber { value, point, group }) = lone_number(text, decimal) else {
                 return self.other(text);
             };
             let shown = if group { &mut self.open } else { &mut self.decimals };
@@ -187,7 +190,7 @@ impl Store {
             return numbers.number(value);
         }
         match plain_number(text) {
-            Some(Plain { value, point, group }) if !group || self.decimals.is_some() => {
+            Some(PlainNumber { value, point, group }) if !group || self.decimals.is_some() => {
                 if point && !group && self.decimals.is_none() {
                     self.decimals = Some(numbers.rows);
                 }
@@ -199,7 +202,7 @@ impl Store {
 
     /// Adds a text that is no plain number to a column of numbers.
     fn other(&mut self, text: &str) {
-        let Cells::Numbers(numbers) = &mut self.cells else { return };
+        let ColumnCells::Numbers(numbers) = &mut self.cells else { return };
         numbers.others.push((numbers.rows, text.into()));
         numbers.number(f64::NAN);
         if numbers.others.len() > FEW && numbers.others.len() > numbers.rows / 8 {
@@ -215,7 +218,7 @@ impl Store {
         // A text shows no negative zero.
         let value = if self.by_cell.is_some() { value + 0.0 } else { value };
         match &mut self.cells {
-            Cells::Numbers(numbers) if value.is_finite() => numbers.number(value),
+            ColumnCells::Numbers(numbers) if value.is_finite() => numbers.number(value),
             _ if value.is_nan() => self.push(""),
             _ => self.push(&self.printed(value)),
         }
@@ -241,25 +244,25 @@ impl Store {
     }
 
     fn turn_to_texts(&mut self) {
-        let mut texts = Texts::default();
+        let mut texts = TextCells::default();
         (0..self.rows()).for_each(|row| match self.get(row) {
             Cell::Number(value) => texts.push(&self.printed(value)),
             _ => texts.push(&self.text(row)),
         });
-        self.cells = Cells::Texts(texts);
+        self.cells = ColumnCells::Texts(texts);
     }
 
     pub(super) const fn rows(&self) -> usize {
         match &self.cells {
-            Cells::Numbers(numbers) => numbers.rows,
-            Cells::Texts(texts) => texts.rows,
+            ColumnCells::Numbers(numbers) => numbers.rows,
+            ColumnCells::Texts(texts) => texts.rows,
         }
     }
 
     pub(super) fn get(&self, row: usize) -> Cell<'_> {
         match &self.cells {
-            Cells::Numbers(numbers) => numbers.get(row),
-            Cells::Texts(texts) => match texts.get(row) {
+            ColumnCells::Numbers(numbers) => numbers.get(row),
+            ColumnCells::Texts(texts) => match texts.get(row) {
                 "" => Cell::Empty,
                 // A column turns to texts because of its other cells, which may not show in this one.
                 text => match self.by_cell.and_then(|decimal| lone_number(text, decimal)) {
@@ -280,8 +283,8 @@ impl Store {
     }
 
     /// The texts of all cells.
-    pub(super) fn texts(&self) -> Texts {
-        let mut texts = Texts::default();
+    pub(super) fn texts(&self) -> TextCells {
+        let mut texts = TextCells::default();
         (0..self.rows()).for_each(|row| texts.push(&self.text(row)));
         texts
     }
@@ -300,8 +303,8 @@ impl Store {
             }
         }
         match &mut self.cells {
-            Cells::Texts(texts) => texts.pop(),
-            Cells::Numbers(numbers) => {
+            ColumnCells::Texts(texts) => texts.pop(),
+            ColumnCells::Numbers(numbers) => {
                 if let Some(piece) = numbers.pieces.last_mut() {
                     piece.pop();
                     numbers.rows -= 1;
@@ -322,7 +325,7 @@ pub(super) fn printed(value: f64) -> String {
     (value + 0.0).to_string()
 }
 
-struct Plain {
+struct PlainNumber {
     value: f64,
     point: bool,
     /// Whether the point may be a mark of thousands, as in `20.000`.
@@ -331,7 +334,7 @@ struct Plain {
 
 /// A number as programs write it: digits, perhaps with a point and a minus before. What may be a code
 /// (`007`, `1E5`, `+49`, more digits than a float holds) stays a text.
-fn plain_number(text: &str) -> Option<Plain> {
+fn plain_number(text: &str) -> Option<PlainNumber> {
     let bytes = text.as_bytes();
     let (sign, digits) = match bytes {
         [b'-', digits @ ..] => (-1, digits),
@@ -348,18 +351,18 @@ fn plain_number(text: &str) -> Option<Plain> {
     let group = places == 3 && units <= 3 && !leading_zero;
     if units + places > EXACT_DIGITS {
         let value = text.parse().ok().filter(|value: &f64| point && value.is_finite())?;
-        return Some(Plain { value, point, group });
+        return Some(PlainNumber { value, point, group });
     }
     // Both are exact, so the quotient is rounded once, as a parser would.
     let value = whole_float(mantissa) / POWERS.get(places)?;
-    Some(Plain { value: if sign < 0 { -value } else { value }, point, group })
+    Some(PlainNumber { value: if sign < 0 { -value } else { value }, point, group })
 }
 
 /// A plain number that no other cell can give another meaning. Longer ones stay texts, which may be codes.
-fn lone_number(text: &str, decimal: Decimal) -> Option<Plain> {
+fn lone_number(text: &str, decimal: Decimal) -> Option<PlainNumber> {
     let plain = if text.len() <= EXACT_DIGITS { plain_number(text)? } else { return None };
     (!plain.group || decimal == Decimal::Point)
-        .then_some(Plain { value: plain.value + 0.0, ..plain })
+        .then_some(PlainNumber { value: plain.value + 0.0, ..plain })
 }
 
 /// A number from 0 to below 2^52 as a float. The processor's own conversion waits for the quotient of the cell
@@ -504,7 +507,7 @@ mod tests {
             1 if row > 70_000 => format!("x{row}"),
             _ => row.to_string(),
         };
-        let mut store = Store::new(false);
+        let mut store = CellStore::new(false);
         (0..200_000).for_each(|row| store.push(&texts(row)));
         for row in (0..200_000).step_by(13).chain([65_535, 65_536, 199_999]) {
             assert_eq!(store.text(row), texts(row), "{row}");

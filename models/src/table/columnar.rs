@@ -16,22 +16,28 @@ use parquet::record::Field;
 use super::builder::Builder;
 use super::column::{Cell, exact_number};
 use super::dates::time_in_zone;
-use super::input::Source;
-use super::{Fault, ReadOptions, Table};
+use super::input::TableSource;
+use super::{FileFault, ReadOptions, Table};
 
 /// Reads all rows.
-pub(super) fn read(source: &Source<'_>, name: &str, options: &ReadOptions) -> Result<Table, Fault> {
+pub(super) fn read(
+    source: &TableSource<'_>,
+    name: &str,
+    options: &ReadOptions,
+) -> Result<Table, FileFault> {
     let broken = |_| {
-        Fault::new(
+        FileFault::new(
             "the Parquet file is cut off or damaged; write it again, or save the table as CSV",
         )
     };
     let file = match source.file() {
-        Some(path) => SerializedFileReader::new(std::fs::File::open(path)?).map(Reader::File),
+        Some(path) => {
+            SerializedFileReader::new(std::fs::File::open(path)?).map(ParquetReader::File)
+        }
         None => {
             let mut bytes = Vec::new();
             source.open()?.read_to_end(&mut bytes)?;
-            SerializedFileReader::new(Bytes::from(bytes)).map(Reader::Bytes)
+            SerializedFileReader::new(Bytes::from(bytes)).map(ParquetReader::Bytes)
         }
     };
     let file = file.map_err(broken)?;
@@ -39,7 +45,7 @@ pub(super) fn read(source: &Source<'_>, name: &str, options: &ReadOptions) -> Re
     if let Some(column) =
         columns.into_iter().find(|column| column.compression() == Compression::LZO)
     {
-        return Err(Fault::new(format!(
+        return Err(FileFault::new(format!(
             "column {} is packed with LZO, which is not read; write the file with another compression, such as zstd",
             column.column_path().string()
         )));
@@ -87,12 +93,12 @@ pub(super) fn read(source: &Source<'_>, name: &str, options: &ReadOptions) -> Re
     builder.finish(name)
 }
 
-enum Reader {
+enum ParquetReader {
     File(SerializedFileReader<std::fs::File>),
     Bytes(SerializedFileReader<Bytes>),
 }
 
-impl Reader {
+impl ParquetReader {
     fn get(&self) -> &dyn FileReader {
         match self {
             Self::File(file) => file,

@@ -9,8 +9,8 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::wire::{decode_first, decode_own, encode};
 use sha2::{Digest as _, Sha256};
 
-use super::column::{Cell, Store};
-use super::{Column, ReadOptions, Table};
+use super::column::{Cell, CellStore};
+use super::{ReadOptions, Table, TableColumn};
 use crate::learn::LearnError;
 
 /// Share of a table's rows from which on shared rows are reported.
@@ -26,7 +26,7 @@ pub struct TableCopyDecoder {
     /// Names of the columns, and their number.
     header: Option<(Vec<String>, usize)>,
     /// Cells and unit of each decoded column.
-    columns: Vec<(Store, f64)>,
+    columns: Vec<(CellStore, f64)>,
     /// Number of decoded columns, including those that a comparison has taken.
     decoded: usize,
 }
@@ -80,7 +80,7 @@ impl TableCopyDecoder {
             return Err(LearnError::Data(why.to_owned()));
         };
         let options = ReadOptions { decimal, dates, ..options.clone() };
-        let (stores, units): (Vec<Store>, Vec<f64>) = self.columns.into_iter().unzip();
+        let (stores, units): (Vec<CellStore>, Vec<f64>) = self.columns.into_iter().unzip();
         let mut table =
             Table::new("the table as it was given last".to_owned(), header, stores, options);
         table.rows = rows;
@@ -313,7 +313,8 @@ impl Table {
                 NO_ROW => store.push(""),
                 row => store.push_cell(later.cell(row as usize, at)),
             });
-            self.columns.push(Column { unit: later.columns[at].unit, ..Column::new(store) });
+            self.columns
+                .push(TableColumn { unit: later.columns[at].unit, ..TableColumn::new(store) });
             self.header.push(later.header[at].clone());
         }
     }
@@ -335,7 +336,7 @@ impl Table {
         for column in &mut self.columns {
             let mut store = column.store.emptied();
             kept().for_each(|row| store.push_cell(column.store.get(row)));
-            *column = Column { unit: column.unit, ..Column::new(store) };
+            *column = TableColumn { unit: column.unit, ..TableColumn::new(store) };
         }
         self.rows = kept().count();
         self

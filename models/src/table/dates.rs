@@ -4,7 +4,7 @@ use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime};
 
 use serde::{Deserialize, Serialize};
 
-use super::column::{Cell, Store};
+use super::column::{Cell, CellStore};
 
 /// Which of `01/02/2026` is the day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,16 +37,16 @@ pub struct Stamp {
 }
 
 /// The three numbers of a date and what is written between them.
-struct Parts<'a> {
+struct DateParts<'a> {
     numbers: [&'a str; 3],
     separator: char,
 }
 
-fn parts(text: &str) -> Option<Parts<'_>> {
+fn parts(text: &str) -> Option<DateParts<'_>> {
     let separator = text.chars().find(|c| matches!(c, '/' | '.' | '-' | ' '))?;
     let mut all = text.split(separator).map(str::trim).filter(|part| !part.is_empty());
     let numbers = [all.next()?, all.next()?, all.next()?];
-    all.next().is_none().then_some(Parts { numbers, separator })
+    all.next().is_none().then_some(DateParts { numbers, separator })
 }
 
 /// The month of an English, German, French, Spanish or Italian name or its first letters.
@@ -82,7 +82,7 @@ fn date(text: &str, order: Option<DateOrder>) -> Option<NaiveDate> {
             return NaiveDate::from_ymd_opt(apart[2].parse().ok()?, month, apart[0].parse().ok()?);
         }
     }
-    let Parts { numbers: [first, second, third], separator } = parts(text)?;
+    let DateParts { numbers: [first, second, third], separator } = parts(text)?;
     let number = |text: &str| {
         let fits = (1..=4).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
         fits.then(|| text.parse::<u32>().ok()).flatten()
@@ -118,7 +118,7 @@ fn date(text: &str, order: Option<DateOrder>) -> Option<NaiveDate> {
 /// The order that a date shows by itself.
 fn order_of(text: &str) -> Option<Option<DateOrder>> {
     let day = day_part(text);
-    let Parts { numbers: [first, second, third], separator } = parts(day)?;
+    let DateParts { numbers: [first, second, third], separator } = parts(day)?;
     let number = |text: &str| text.parse::<u32>().ok().filter(|_| text.len() <= 2);
     let (first, second) = (number(first)?, number(second)?);
     if !matches!(third.len(), 2 | 4) || separator == '.' || first == second {
@@ -221,7 +221,7 @@ pub(super) struct DateEvidence {
 
 impl DateEvidence {
     /// What the cells of a column show; looks at no more rows than it takes to see that they are no dates.
-    pub(super) fn of(store: &Store) -> Self {
+    pub(super) fn of(store: &CellStore) -> Self {
         let mut all = Self::default();
         for row in 0..store.rows() {
             let whole;
@@ -323,7 +323,7 @@ mod tests {
         for text in ["", "north", "12.5", "2026", "2026-13-01", "1-2", "31/31/2026", "a-b-c"] {
             assert_eq!(day(text, first), None, "{text}");
         }
-        let mut store = Store::new(false);
+        let mut store = CellStore::new(false);
         ["01/02/2026", "31/01/2026", ""].iter().for_each(|text| store.push(text));
         let shown = DateEvidence::of(&store);
         assert_eq!((shown.dates, shown.others, shown.order, shown.open), (2, 0, first, None));

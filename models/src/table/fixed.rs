@@ -18,7 +18,7 @@
 
 use quorate_protocols::workload::{Column, ColumnKind, Quantity};
 
-use super::column::{Cell, Store};
+use super::column::{Cell, CellStore};
 use super::dates::is_open;
 use super::numbers::{Decimal, Style};
 use super::{ReadOptions, Table, name_key, one_line};
@@ -72,10 +72,10 @@ impl ReadOptions {
     }
 
     /// Returns an empty column for the cells under a name.
-    pub(super) fn store(&self, name: &str) -> Store {
+    pub(super) fn store(&self, name: &str) -> CellStore {
         match self.style() {
-            Some(style) if !self.keeps_text(name) => Store::by_cell(style.decimal()),
-            _ => Store::new(self.keeps_text(name)),
+            Some(style) if !self.keeps_text(name) => CellStore::by_cell(style.decimal()),
+            _ => CellStore::new(self.keeps_text(name)),
         }
     }
 

@@ -10,7 +10,7 @@ use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
-use super::Fault;
+use super::FileFault;
 
 /// Bytes that are looked at to tell what a file is.
 const HEAD: usize = 4096;
@@ -18,26 +18,26 @@ const HEAD: usize = 4096;
 const CHUNK: usize = 1 << 18;
 
 /// Bytes to be read from the start.
-pub(super) type Input<'a> = Box<dyn Read + Send + 'a>;
+pub(super) type ByteInput<'a> = Box<dyn Read + Send + 'a>;
 
 /// Where a table comes from; it can be read more than once.
-pub(super) enum Source<'a> {
+pub(super) enum TableSource<'a> {
     File(PathBuf),
     Bytes(&'a [u8]),
 }
 
 /// What a file is, by its first bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum FileKind {
     Text,
     Workbook,
     Parquet,
 }
 
-impl<'a> Source<'a> {
+impl<'a> TableSource<'a> {
     /// The bytes from the start, unpacked if they are gzipped.
-    pub(super) fn open(&self) -> io::Result<Input<'a>> {
-        let mut raw: Input<'a> = match self {
+    pub(super) fn open(&self) -> io::Result<ByteInput<'a>> {
+        let mut raw: ByteInput<'a> = match self {
             Self::File(path) => match self.file() {
                 Some(file) => Box::new(File::open(file)?),
                 None => Box::new(read_once(path)?),
@@ -61,15 +61,17 @@ impl<'a> Source<'a> {
     }
 
     /// What the file is.
-    pub(super) fn kind(&self) -> Result<Kind, Fault> {
+    pub(super) fn kind(&self) -> Result<FileKind, FileFault> {
         let head = take(&mut self.open()?, HEAD)?;
         let text = head.trim_ascii_start();
         let refuse = |what: &str| {
-            Err(Fault::new(format!("the file is {what}; save the table as CSV, xlsx or Parquet")))
+            Err(FileFault::new(format!(
+                "the file is {what}; save the table as CSV, xlsx or Parquet"
+            )))
         };
         match text {
-            [b'P', b'K', 3 | 5, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..] => Ok(Kind::Workbook),
-            [b'P', b'A', b'R', b'1', ..] => Ok(Kind::Parquet),
+            [b'P', b'K', 3 | 5, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..] => Ok(FileKind::Workbook),
+            [b'P', b'A', b'R', b'1', ..] => Ok(FileKind::Parquet),
             [b'P', b'A', b'R', b'E', ..] => refuse("an encrypted Parquet file"),
             [b'%', b'P', b'D', b'F', ..] => refuse("a PDF"),
             [b'S', b'Q', b'L', b'i', b't', b'e', ..] => refuse("an SQLite database"),
@@ -80,12 +82,12 @@ impl<'a> Source<'a> {
                 refuse("text copied with its code fence: delete the lines with ``` and try again")
             }
             [b'{', ..] | [b'[', b'{', ..] => refuse("JSON"),
-            _ => Ok(Kind::Text),
+            _ => Ok(FileKind::Text),
         }
     }
 
     /// The text as it is, if nothing in its beginning speaks against UTF-8.
-    pub(super) fn utf8(&self) -> Result<Option<Input<'a>>, Fault> {
+    pub(super) fn utf8(&self) -> Result<Option<ByteInput<'a>>, FileFault> {
         let head = take(&mut self.open()?, HEAD)?;
         let marked = Encoding::for_bom(&head).is_some_and(|(encoding, _)| encoding != UTF_8);
         if marked || without_mark(&head).is_some() {
@@ -95,7 +97,10 @@ impl<'a> Source<'a> {
     }
 
     /// The text in UTF-8 without a byte-order mark, and what was assumed about its encoding.
-    pub(super) fn text(&self, asked: Option<&str>) -> Result<(Input<'a>, Option<String>), Fault> {
+    pub(super) fn text(
+        &self,
+        asked: Option<&str>,
+    ) -> Result<(ByteInput<'a>, Option<String>), FileFault> {
         let (encoding, note) = match asked {
             Some(label) => (named(label)?, None),
             None => self.encoding()?,
@@ -103,7 +108,7 @@ impl<'a> Source<'a> {
         Ok((self.decoded(encoding, asked.is_none())?, note))
     }
 
-    fn decoded(&self, encoding: &'static Encoding, sniffs: bool) -> io::Result<Input<'a>> {
+    fn decoded(&self, encoding: &'static Encoding, sniffs: bool) -> io::Result<ByteInput<'a>> {
         let mut decoder = DecodeReaderBytesBuilder::new();
         decoder.encoding(Some(encoding)).strip_bom(true).bom_sniffing(sniffs);
         // What is UTF-8 was checked already.
@@ -113,7 +118,7 @@ impl<'a> Source<'a> {
 
     /// The text for a reader of single rows. The encoding is the declared one, or UTF-16 if the first line is in it; else
     /// the bytes stay as they are.
-    pub(super) fn text_by_row(&self, asked: Option<&str>) -> Result<Input<'a>, Fault> {
+    pub(super) fn text_by_row(&self, asked: Option<&str>) -> Result<ByteInput<'a>, FileFault> {
         if let Some(encoding) = asked.map(named).transpose()? {
             if encoding == UTF_16LE || encoding == UTF_16BE {
                 return Ok(self.decoded(encoding, false)?);
@@ -131,7 +136,7 @@ impl<'a> Source<'a> {
     }
 
     /// The encoding that the bytes show, read once from end to end.
-    fn encoding(&self) -> Result<(&'static Encoding, Option<String>), Fault> {
+    fn encoding(&self) -> Result<(&'static Encoding, Option<String>), FileFault> {
         let mut reader = self.open()?;
         let head = take(&mut reader, HEAD)?;
         if let Some((encoding, _)) = Encoding::for_bom(&head) {
@@ -162,10 +167,10 @@ impl<'a> Source<'a> {
         if mixed {
             let what = "is not UTF-8, though other lines are; save the file as \"CSV UTF-8\", or name its \
                         encoding (--encoding windows-1252)";
-            return Err(Fault::at(line, what));
+            return Err(FileFault::at(line, what));
         }
         if found != WINDOWS_1252 {
-            return Err(Fault::at(
+            return Err(FileFault::at(
                 line,
                 &format!(
                     "is not UTF-8; the file looks like {}. Save it as \"CSV UTF-8\", or name its encoding \
@@ -182,7 +187,7 @@ impl<'a> Source<'a> {
 
 /// Text that is decoded line by line: in some encodings a line could change how the next one is read.
 struct ByLine<'a> {
-    input: BufReader<Input<'a>>,
+    input: BufReader<ByteInput<'a>>,
     encoding: &'static Encoding,
     line: Cursor<Vec<u8>>,
 }
@@ -201,9 +206,9 @@ impl Read for ByLine<'_> {
     }
 }
 
-fn named(label: &str) -> Result<&'static Encoding, Fault> {
+fn named(label: &str) -> Result<&'static Encoding, FileFault> {
     Encoding::for_label(label.as_bytes())
-        .ok_or_else(|| Fault::new(format!("no encoding is called {label:?}; try windows-1252")))
+        .ok_or_else(|| FileFault::new(format!("no encoding is called {label:?}; try windows-1252")))
 }
 
 /// Up to `most` bytes.

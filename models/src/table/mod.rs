@@ -41,20 +41,20 @@ pub use column::{Cell, exact_number};
 pub use copy::{ComparisonStep, CopyComparison, Difference, TableCopyDecoder};
 pub use dates::{DateOrder, Stamp, stamp, time_in_zone};
 pub use fixed::Reading;
-pub use numbers::{Decimal, Evidence, Value};
-pub use origin::Origin;
+pub use numbers::{CellValue, Decimal, NumberFormatEvidence};
+pub use origin::TableOrigin;
 pub use own::OwnColumns;
-pub use vectors::Vectors;
-pub use words::{Levels, is_missing, number, spreadsheet_text};
+pub use vectors::VectorFile;
+pub use words::{LevelIndex, is_missing, number, spreadsheet_text};
 pub(crate) use words::{
     canonical, code_key, folded, meaning, name_key, natural_order, one_line, range,
 };
 
 use builder::Builder;
-use column::{Store, Texts};
+use column::{CellStore, TextCells};
 use dates::DateEvidence;
-use input::{Input, Kind, Source};
-use numbers::{Ambiguous, Style};
+use input::{ByteInput, FileKind, TableSource};
+use numbers::{AmbiguousNumbers, Style};
 
 use crate::learn::LearnError;
 
@@ -103,14 +103,14 @@ impl ReadOptions {
 
 /// What is wrong with a file, at a line if there is one.
 #[derive(Debug)]
-struct Fault {
+struct FileFault {
     line: Option<u64>,
     what: String,
     /// Whether the bytes are no UTF-8: another encoding may suit them.
     not_utf8: bool,
 }
 
-impl Fault {
+impl FileFault {
     fn new(what: impl Into<String>) -> Self {
         Self { line: None, what: what.into(), not_utf8: false }
     }
@@ -134,12 +134,12 @@ impl Fault {
 
 /// What a program says that was built without what reads a file.
 #[cfg(not(all(feature = "parquet", feature = "workbooks")))]
-fn without(what: &str, feature: &str) -> Fault {
+fn without(what: &str, feature: &str) -> FileFault {
     let why = "this program was built without the feature";
-    Fault::new(format!("{why} `{feature}`, which reads {what}; save the table as CSV"))
+    FileFault::new(format!("{why} `{feature}`, which reads {what}; save the table as CSV"))
 }
 
-impl From<io::Error> for Fault {
+impl From<io::Error> for FileFault {
     fn from(error: io::Error) -> Self {
         match error.kind() {
             // What unpacks a file says so in words of its own.
@@ -155,9 +155,9 @@ impl From<io::Error> for Fault {
 
 /// The lines on which rows begin, as runs of rows on consecutive lines.
 #[derive(Clone, Debug, Default)]
-struct Lines(Vec<(usize, u64)>);
+struct RowLines(Vec<(usize, u64)>);
 
-impl Lines {
+impl RowLines {
     /// Rows that follow line `line`.
     fn after(line: u64) -> Self {
         Self(vec![(0, line + 1)])
@@ -183,20 +183,20 @@ pub struct Table {
     /// What messages call it.
     name: String,
     header: Vec<String>,
-    columns: Vec<Column>,
-    lines: Lines,
+    columns: Vec<TableColumn>,
+    lines: RowLines,
     rows: usize,
     notes: Vec<String>,
     options: ReadOptions,
 }
 
 #[derive(Clone)]
-struct Column {
-    store: Store,
+struct TableColumn {
+    store: CellStore,
     /// By what its numbers are multiplied.
     unit: f64,
-    evidence: OnceLock<Evidence>,
-    printed: OnceLock<Texts>,
+    evidence: OnceLock<NumberFormatEvidence>,
+    printed: OnceLock<TextCells>,
 }
 
 /// Rows are a party's own: logs see their number only.
@@ -207,16 +207,16 @@ impl fmt::Debug for Table {
 }
 
 /// What a file is; one without sheets is refused where one is asked for.
-fn kind(source: &Source<'_>, options: &ReadOptions) -> Result<Kind, Fault> {
+fn kind(source: &TableSource<'_>, options: &ReadOptions) -> Result<FileKind, FileFault> {
     let kind = source.kind()?;
-    if options.sheet.is_some() && kind != Kind::Workbook {
-        return Err(Fault::new("it is no workbook and has no sheets; leave --sheet out"));
+    if options.sheet.is_some() && kind != FileKind::Workbook {
+        return Err(FileFault::new("it is no workbook and has no sheets; leave --sheet out"));
     }
     Ok(kind)
 }
 
 /// The place of the column with this name, or of the only one that differs from it in spelling.
-fn place_of(header: &[String], name: &str) -> Result<usize, Fault> {
+fn place_of(header: &[String], name: &str) -> Result<usize, FileFault> {
     if let Some(exact) = header.iter().position(|column| column == name) {
         return Ok(exact);
     }
@@ -224,7 +224,7 @@ fn place_of(header: &[String], name: &str) -> Result<usize, Fault> {
     let mut alike = (0..).zip(header).filter(|(_, column)| name_key(column) == key);
     match (alike.next(), alike.next()) {
         (Some((place, _)), None) => Ok(place),
-        _ => Err(Fault::new(format!("no column {name:?}; there are {}", header.join(", ")))),
+        _ => Err(FileFault::new(format!("no column {name:?}; there are {}", header.join(", ")))),
     }
 }
 
@@ -245,7 +245,7 @@ impl Table {
     pub fn read_with(path: &Path, options: &ReadOptions) -> Result<Self, LearnError> {
         let name = file_name(path);
         let io = |source| LearnError::Io { path: path.display().to_string(), source };
-        let source = Source::File(path.to_owned());
+        let source = TableSource::File(path.to_owned());
         source.open().map_err(io)?;
         Self::of(&source, &name, options).map_err(|fault| fault.within(&name))
     }
@@ -256,8 +256,8 @@ impl Table {
     /// # Errors
     /// As [`Table::read`].
     pub fn read_stored(path: &Path, options: &ReadOptions) -> Result<Option<Self>, LearnError> {
-        let kind = Source::File(path.to_owned()).kind();
-        if kind.map_err(|fault| fault.within(&file_name(path)))? != Kind::Workbook {
+        let kind = TableSource::File(path.to_owned()).kind();
+        if kind.map_err(|fault| fault.within(&file_name(path)))? != FileKind::Workbook {
             return Ok(None);
         }
         Self::read_with(path, &ReadOptions { is_stored: true, ..options.clone() }).map(Some)
@@ -268,10 +268,10 @@ impl Table {
     /// # Errors
     /// As [`Table::read`], but for what is wrong with rows.
     pub fn read_columns(path: &Path, options: &ReadOptions) -> Result<Self, LearnError> {
-        let (name, source) = (file_name(path), Source::File(path.to_owned()));
+        let (name, source) = (file_name(path), TableSource::File(path.to_owned()));
         let options = options.clone().of_columns();
         let columns = || {
-            if kind(&source, &options)? != Kind::Text {
+            if kind(&source, &options)? != FileKind::Text {
                 return Ok(Self::of(&source, &name, &options)?.without_rows());
             }
             let text = source.text_by_row(options.encoding.as_deref())?;
@@ -288,13 +288,13 @@ impl Table {
             }
             builder.columns(&name)
         };
-        columns().map_err(|fault: Fault| fault.within(&name))
+        columns().map_err(|fault: FileFault| fault.within(&name))
     }
 
     /// The same columns without any row.
     #[must_use]
     pub fn without_rows(self) -> Self {
-        let stores = self.header.iter().map(|_| Store::new(false)).collect();
+        let stores = self.header.iter().map(|_| CellStore::new(false)).collect();
         Self::new(self.name, self.header, stores, self.options)
     }
 
@@ -312,7 +312,7 @@ impl Table {
     /// As [`Table::read`].
     pub fn parse_with(bytes: &[u8], options: &ReadOptions) -> Result<Self, LearnError> {
         let name = "the table";
-        Self::of(&Source::Bytes(bytes), name, options).map_err(|fault| fault.within(name))
+        Self::of(&TableSource::Bytes(bytes), name, options).map_err(|fault| fault.within(name))
     }
 
     /// A table that a program has in memory: `row` gives the cells of each row, from 0.
@@ -333,23 +333,23 @@ impl Table {
             }
             builder.finish(name)
         };
-        build().map_err(|fault: Fault| fault.within(name))
+        build().map_err(|fault: FileFault| fault.within(name))
     }
 
-    fn of(source: &Source<'_>, name: &str, options: &ReadOptions) -> Result<Self, Fault> {
+    fn of(source: &TableSource<'_>, name: &str, options: &ReadOptions) -> Result<Self, FileFault> {
         match kind(source, options)? {
             #[cfg(feature = "workbooks")]
-            Kind::Workbook => workbook::read(source, name, options),
+            FileKind::Workbook => workbook::read(source, name, options),
             #[cfg(not(feature = "workbooks"))]
-            Kind::Workbook => Err(without("workbooks", "workbooks")),
+            FileKind::Workbook => Err(without("workbooks", "workbooks")),
             #[cfg(feature = "parquet")]
-            Kind::Parquet => columnar::read(source, name, options),
+            FileKind::Parquet => columnar::read(source, name, options),
             #[cfg(not(feature = "parquet"))]
-            Kind::Parquet => Err(without("Parquet files", "parquet")),
-            Kind::Text if options.reading != Reading::Whole => {
+            FileKind::Parquet => Err(without("Parquet files", "parquet")),
+            FileKind::Text if options.reading != Reading::Whole => {
                 Self::of_rows_apart(source, name, options)
             }
-            Kind::Text => {
+            FileKind::Text => {
                 // Nearly all files are UTF-8, which shows while they are read.
                 if options.encoding.is_none()
                     && let Some(text) = source.utf8()?
@@ -369,10 +369,10 @@ impl Table {
 
     /// Reads text whose rows do not depend on each other.
     fn of_rows_apart(
-        source: &Source<'_>,
+        source: &TableSource<'_>,
         name: &str,
         options: &ReadOptions,
-    ) -> Result<Self, Fault> {
+    ) -> Result<Self, FileFault> {
         let text = source.text_by_row(options.encoding.as_deref())?;
         let (mut rows, mut builder) = (rows::separated(text, options)?, Builder::new(options));
         while let Some(row) = rows.next()? {
@@ -381,7 +381,7 @@ impl Table {
                 Ok(record) => builder.record(record.line, record.cells().map(Cell::Text))?,
                 Err(line) => {
                     let what = "opens a quotation mark that is not closed; close it or delete it";
-                    builder.leave_out(Fault::at(line, what))?;
+                    builder.leave_out(FileFault::at(line, what))?;
                 }
             }
         }
@@ -389,7 +389,11 @@ impl Table {
         builder.finish(name)
     }
 
-    fn of_text(text: Input<'_>, mut builder: Builder<'_>, name: &str) -> Result<Self, Fault> {
+    fn of_text(
+        text: ByteInput<'_>,
+        mut builder: Builder<'_>,
+        name: &str,
+    ) -> Result<Self, FileFault> {
         let mut records = records::separated(text)?;
         while let Some(record) = records.next()? {
             if !record.is_blank() {
@@ -398,7 +402,7 @@ impl Table {
         }
         let table = builder.finish(name)?;
         if table.is_separated_by_blanks() {
-            return Err(Fault::new(
+            return Err(FileFault::new(
                 "its columns are separated by blanks; save the table as CSV, or put one tab in place of them",
             ));
         }
@@ -420,10 +424,15 @@ impl Table {
                 .any(|at| (0..looked).all(|row| words(row).nth(at).and_then(number).is_some()))
     }
 
-    fn new(name: String, header: Vec<String>, stores: Vec<Store>, options: ReadOptions) -> Self {
-        let rows = stores.first().map_or(0, Store::rows);
-        let columns = stores.into_iter().map(Column::new).collect();
-        Self { name, header, columns, lines: Lines::default(), rows, notes: Vec::new(), options }
+    fn new(
+        name: String,
+        header: Vec<String>,
+        stores: Vec<CellStore>,
+        options: ReadOptions,
+    ) -> Self {
+        let rows = stores.first().map_or(0, CellStore::rows);
+        let columns = stores.into_iter().map(TableColumn::new).collect();
+        Self { name, header, columns, lines: RowLines::default(), rows, notes: Vec::new(), options }
     }
 
     /// Number of rows.
@@ -484,7 +493,7 @@ impl Table {
         if let Cell::Text(_) = cell
             && self.evidence(column).others == 0
             && let Ok(numbers) = self.numbers(column)
-            && let Value::Number(value) = numbers.get(row)
+            && let CellValue::Number(value) = numbers.get(row)
         {
             return column::printed(value);
         }
@@ -495,11 +504,11 @@ impl Table {
     ///
     /// # Errors
     /// [`LearnError::Data`] when nothing tells how they are written, with the option that does.
-    pub fn numbers(&self, position: usize) -> Result<Numbers<'_>, LearnError> {
+    pub fn numbers(&self, position: usize) -> Result<ColumnNumbers<'_>, LearnError> {
         let inferred =
             || self.inferred_style(position).map_err(|(row, why)| self.at(row, position, &why));
         let style = self.options.style().map_or_else(inferred, Ok)?;
-        Ok(Numbers { table: self, position, style })
+        Ok(ColumnNumbers { table: self, position, style })
     }
 
     /// How the numbers of a column are written, by all of its cells; or the row that leaves it open, and why.
@@ -521,13 +530,13 @@ impl Table {
         }
         let elsewhere = if own.sure().is_some() { None } else { elsewhere() };
         own.style(elsewhere).map_err(|ambiguous| match ambiguous {
-            Ambiguous::Mark(row) => (
+            AmbiguousNumbers::Mark(row) => (
                 row,
                 "may be a thousand or a fraction, and the column does not tell; say which mark stands \
                  before the fraction (--decimal point, or --decimal comma)"
                     .to_owned(),
             ),
-            Ambiguous::Marks(one, other) => (
+            AmbiguousNumbers::Marks(one, other) => (
                 other,
                 format!(
                     "has another decimal mark than {:?} in line {}; write all in one way",
@@ -535,7 +544,7 @@ impl Table {
                     self.line(one)
                 ),
             ),
-            Ambiguous::Units(one, other) => (
+            AmbiguousNumbers::Units(one, other) => (
                 other,
                 format!(
                     "has another unit than {:?} in line {}; bring the column to one unit",
@@ -556,8 +565,10 @@ impl Table {
 
     /// What the cells of a column show of its numbers.
     #[must_use]
-    pub fn evidence(&self, position: usize) -> Evidence {
-        self.columns.get(position).map_or_else(Evidence::default, |column| *column.evidence())
+    pub fn evidence(&self, position: usize) -> NumberFormatEvidence {
+        self.columns
+            .get(position)
+            .map_or_else(NumberFormatEvidence::default, |column| *column.evidence())
     }
 
     /// The dates of a column.
@@ -656,9 +667,9 @@ impl Table {
         let mut any = false;
         for position in 0..self.columns.len() {
             let Ok(numbers) = self.numbers(position) else { return false };
-            let Value::Number(total) = numbers.get(last) else { continue };
+            let CellValue::Number(total) = numbers.get(last) else { continue };
             let values = (0..last).map(|row| match numbers.get(row) {
-                Value::Number(value) => value,
+                CellValue::Number(value) => value,
                 _ => 0.0,
             });
             let (sum, size) = values.fold((0.0, 0.0), |(sum, size), x| (sum + x, size + x.abs()));
@@ -691,7 +702,7 @@ impl Table {
             names.chain(others.iter().map(|column| self.header[*column].clone())).collect();
         let pixels =
             pixels.iter().map(|column| self.numbers(*column)).collect::<Result<Vec<_>, _>>()?;
-        let mut stores = vec![Store::new(false); small * small];
+        let mut stores = vec![CellStore::new(false); small * small];
         for row in 0..self.rows {
             let mut sums = vec![0.0; small * small];
             for (index, pixel) in pixels.iter().enumerate() {
@@ -720,8 +731,8 @@ impl Table {
     }
 }
 
-impl Column {
-    fn new(store: Store) -> Self {
+impl TableColumn {
+    fn new(store: CellStore) -> Self {
         Self { store, unit: 1.0, evidence: OnceLock::new(), printed: OnceLock::new() }
     }
 
@@ -730,8 +741,8 @@ impl Column {
         (self.evidence, self.printed) = (OnceLock::new(), OnceLock::new());
     }
 
-    fn evidence(&self) -> &Evidence {
-        self.evidence.get_or_init(|| Evidence::of(&self.store))
+    fn evidence(&self) -> &NumberFormatEvidence {
+        self.evidence.get_or_init(|| NumberFormatEvidence::of(&self.store))
     }
 }
 
@@ -755,19 +766,19 @@ fn file_name(path: &Path) -> String {
 
 /// The numbers of one column.
 #[derive(Clone, Copy)]
-pub struct Numbers<'a> {
+pub struct ColumnNumbers<'a> {
     table: &'a Table,
     position: usize,
     style: Style,
 }
 
-impl<'a> Numbers<'a> {
+impl<'a> ColumnNumbers<'a> {
     /// What stands in a row.
     #[must_use]
-    pub fn get(&self, row: usize) -> Value<'a> {
-        let Some(column) = self.table.columns.get(self.position) else { return Value::Missing };
+    pub fn get(&self, row: usize) -> CellValue<'a> {
+        let Some(column) = self.table.columns.get(self.position) else { return CellValue::Missing };
         match self.style.read(column.store.get(row)) {
-            Value::Number(value) => Value::Number(value * column.unit),
+            CellValue::Number(value) => CellValue::Number(value * column.unit),
             other => other,
         }
     }
@@ -778,9 +789,9 @@ impl<'a> Numbers<'a> {
     /// [`LearnError::Data`] when something else stands there.
     pub fn optional(&self, row: usize) -> Result<Option<f64>, LearnError> {
         match self.get(row) {
-            Value::Number(value) => Ok(Some(value)),
-            Value::Missing => Ok(None),
-            Value::Other(_) => Err(self.table.at(
+            CellValue::Number(value) => Ok(Some(value)),
+            CellValue::Missing => Ok(None),
+            CellValue::Other(_) => Err(self.table.at(
                 row,
                 self.position,
                 "is not a number; correct it, empty the cell, or declare the column a category",
@@ -840,3 +851,10 @@ impl Dates<'_> {
         })
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    CellValue as Value, ColumnNumbers as Numbers, LevelIndex as Levels,
+    NumberFormatEvidence as Evidence, TableOrigin as Origin, VectorFile as Vectors,
+};

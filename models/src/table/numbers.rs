@@ -1,12 +1,12 @@
 //! Numbers as people and programs write them, read by column: `1.234,50`, `1 234.5`, `€ 12`, `(7)`, `5 %`.
 //!
 //! What a point or a comma means shows in the column as a whole. Where nothing in it tells `1.234` the
-//! thousand from `1.234` the fraction, the column is refused: see [`Ambiguous`].
+//! thousand from `1.234` the fraction, the column is refused: see [`AmbiguousNumbers`].
 
 use serde::{Deserialize, Serialize};
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::column::{Cell, Store};
+use super::column::{Cell, CellStore};
 
 /// The mark between a number's units and its fraction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ impl std::str::FromStr for Decimal {
 
 /// What a cell of a number column holds.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Value<'a> {
+pub enum CellValue<'a> {
     /// Nothing, or a usual word for it.
     Missing,
     /// A number.
@@ -40,7 +40,7 @@ pub enum Value<'a> {
     Other(&'a str),
 }
 
-impl Value<'_> {
+impl CellValue<'_> {
     /// The same, with `true` and `false` as 1 and 0: for a column of which others have such numbers.
     pub(crate) fn or_truth(self) -> Self {
         match self {
@@ -61,7 +61,7 @@ pub(super) struct Style {
 
 /// Why a column's numbers can't be read: two rows that don't go together, or one that could be either.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Ambiguous {
+pub(super) enum AmbiguousNumbers {
     /// The row of a number with one mark that is a thousand or a fraction.
     Mark(usize),
     /// Rows whose marks contradict each other.
@@ -72,7 +72,7 @@ pub(super) enum Ambiguous {
 
 /// What the texts of a column tell of its marks, each by the first row that does.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Evidence {
+pub struct NumberFormatEvidence {
     point: Option<usize>,
     comma: Option<usize>,
     /// Numbers such as `1.234`, and such as `1,234`.
@@ -83,7 +83,7 @@ pub struct Evidence {
     /// Whole numbers below a thousand.
     small: Option<usize>,
     percent: Option<usize>,
-    unit: Option<(usize, Unit)>,
+    unit: Option<(usize, UnitSign)>,
     units_differ: Option<(usize, usize)>,
     bare: Option<usize>,
     /// Rows with a number, and with another text.
@@ -99,11 +99,11 @@ pub struct Evidence {
 }
 
 /// A sign or code beside a number, as its first letters.
-type Unit = [u8; 4];
+type UnitSign = [u8; 4];
 
 /// What a point or comma in a number shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Mark {
+enum DecimalMark {
     None,
     Decimal(Decimal),
     Either(Decimal),
@@ -111,12 +111,12 @@ enum Mark {
 
 /// A number taken apart.
 #[derive(Debug)]
-struct Written {
+struct NumberParts {
     negative: bool,
-    unit: Option<Unit>,
+    unit: Option<UnitSign>,
     /// Digits, marks and perhaps an exponent.
     body: String,
-    mark: Mark,
+    mark: DecimalMark,
 }
 
 /// Words and signs for "no value" in a column of numbers.
@@ -138,13 +138,13 @@ const CURRENCIES: [&str; 25] = [
 ];
 
 /// Takes a unit off the start or the end.
-fn without_unit(text: &str) -> (&str, Option<Unit>) {
+fn without_unit(text: &str) -> (&str, Option<UnitSign>) {
     let bytes = text.as_bytes();
     if [bytes.first(), bytes.last()].iter().all(|byte| byte.is_some_and(u8::is_ascii_digit)) {
         return (text, None);
     }
     let code = |unit: &str| {
-        let mut code = Unit::default();
+        let mut code = UnitSign::default();
         code.iter_mut().zip(unit.bytes()).for_each(|(to, byte)| *to = byte);
         Some(code)
     };
@@ -167,7 +167,7 @@ fn without_unit(text: &str) -> (&str, Option<Unit>) {
 }
 
 /// Takes a text apart; `None` if it is no number under any reading.
-fn written(text: &str) -> Option<Written> {
+fn written(text: &str) -> Option<NumberParts> {
     let first = text.chars().next()?;
     // Most texts are no numbers and end here.
     if first.is_ascii_alphabetic() && !text.ends_with(|c: char| c.is_ascii_digit()) {
@@ -204,7 +204,7 @@ fn written(text: &str) -> Option<Written> {
         return None;
     }
     let mark = mark_of(&body)?;
-    Some(Written { negative: outer || inner || brackets, unit: unit.or(before), body, mark })
+    Some(NumberParts { negative: outer || inner || brackets, unit: unit.or(before), body, mark })
 }
 
 /// Whether a text is a number under some reading.
@@ -213,7 +213,7 @@ pub(super) fn is_number(text: &str) -> bool {
 }
 
 /// What the marks in digits show; `None` if they are not where a number has them.
-fn mark_of(body: &str) -> Option<Mark> {
+fn mark_of(body: &str) -> Option<DecimalMark> {
     let (digits, exponent) = match body.find(['e', 'E']) {
         Some(at) => (body.get(..at)?, body.get(at + 1..)),
         None => (body, None),
@@ -233,7 +233,7 @@ fn mark_of(body: &str) -> Option<Mark> {
     }
     let parts: Vec<&str> = digits.split(is_mark).collect();
     let marks: Vec<char> = digits.chars().filter(|c| is_mark(*c)).collect();
-    let Some(last) = marks.last().copied() else { return Some(Mark::None) };
+    let Some(last) = marks.last().copied() else { return Some(DecimalMark::None) };
     let before = marks.get(..marks.len() - 1).unwrap_or_default();
     // Thousands are groups of three after one of one to three; the Indian way has groups of two before.
     let grouped = |parts: &[&str]| {
@@ -256,27 +256,28 @@ fn mark_of(body: &str) -> Option<Mark> {
     };
     let Some(decimal) = is_decimal(last) else {
         // Blanks and quotes only ever stand between thousands.
-        return (marks.iter().all(|mark| *mark == last) && grouped(&parts)).then_some(Mark::None);
+        return (marks.iter().all(|mark| *mark == last) && grouped(&parts))
+            .then_some(DecimalMark::None);
     };
     if before.is_empty() {
         let (units, places) = (parts.first()?.len(), parts.last()?.len());
         let group = places == 3 && (1..=3).contains(&units) && !digits.starts_with('0');
         return Some(if group && exponent.is_none() {
-            Mark::Either(decimal)
+            DecimalMark::Either(decimal)
         } else {
-            Mark::Decimal(decimal)
+            DecimalMark::Decimal(decimal)
         });
     }
     if before.iter().all(|mark| *mark == last) {
         // The same mark twice is one of thousands: the fraction has the other one.
-        return grouped(&parts).then_some(Mark::Decimal(other(decimal)));
+        return grouped(&parts).then_some(DecimalMark::Decimal(other(decimal)));
     }
     let units = parts.get(..parts.len() - 1)?;
     let alike = before.iter().all(|mark| Some(mark) == before.first());
-    (alike && !before.contains(&last) && grouped(units)).then_some(Mark::Decimal(decimal))
+    (alike && !before.contains(&last) && grouped(units)).then_some(DecimalMark::Decimal(decimal))
 }
 
-impl Written {
+impl NumberParts {
     /// The number; the same digits as plain text give the same bits.
     fn value(&self, style: Style) -> Option<f64> {
         super::number(&self.plain(style))
@@ -285,7 +286,7 @@ impl Written {
     /// The number as a program writes it.
     fn plain(&self, style: Style) -> String {
         let decimal = match self.mark {
-            Mark::Decimal(own) if style.by_cell => own,
+            DecimalMark::Decimal(own) if style.by_cell => own,
             _ => style.decimal,
         };
         let point = match decimal {
@@ -307,9 +308,9 @@ impl Written {
     }
 }
 
-impl Evidence {
+impl NumberFormatEvidence {
     /// What the cells of a column show.
-    pub(super) fn of(store: &Store) -> Self {
+    pub(super) fn of(store: &CellStore) -> Self {
         let mut all = Self { point: store.decimals(), ..Self::default() };
         let open = store.open();
         (all.either_point, all.uneven) = open.unwrap_or_default();
@@ -355,17 +356,17 @@ impl Evidence {
         };
         self.numbers += 1;
         let place = match written.mark {
-            Mark::Decimal(Decimal::Point) => Some(&mut self.point),
-            Mark::Decimal(Decimal::Comma) => Some(&mut self.comma),
-            Mark::Either(Decimal::Point) => Some(&mut self.either_point),
-            Mark::Either(Decimal::Comma) => Some(&mut self.either_comma),
-            Mark::None if written.body.len() <= 3 => Some(&mut self.small),
-            Mark::None => None,
+            DecimalMark::Decimal(Decimal::Point) => Some(&mut self.point),
+            DecimalMark::Decimal(Decimal::Comma) => Some(&mut self.comma),
+            DecimalMark::Either(Decimal::Point) => Some(&mut self.either_point),
+            DecimalMark::Either(Decimal::Comma) => Some(&mut self.either_comma),
+            DecimalMark::None if written.body.len() <= 3 => Some(&mut self.small),
+            DecimalMark::None => None,
         };
         if let Some(place) = place {
             place.get_or_insert(row);
         }
-        if matches!(written.mark, Mark::Either(_)) && !written.body.ends_with("00") {
+        if matches!(written.mark, DecimalMark::Either(_)) && !written.body.ends_with("00") {
             self.uneven.get_or_insert(row);
         }
         // Nothing is the same in every unit.
@@ -406,9 +407,9 @@ impl Evidence {
     }
 
     /// How the column's numbers are written; `elsewhere` is what other columns of the file are sure of.
-    pub(super) fn style(&self, elsewhere: Option<Decimal>) -> Result<Style, Ambiguous> {
+    pub(super) fn style(&self, elsewhere: Option<Decimal>) -> Result<Style, AmbiguousNumbers> {
         match self.units() {
-            Some((one, other)) => Err(Ambiguous::Units(one, other)),
+            Some((one, other)) => Err(AmbiguousNumbers::Units(one, other)),
             None => self.marks(elsewhere),
         }
     }
@@ -419,9 +420,9 @@ impl Evidence {
     }
 
     /// The same of numbers that each have a unit of their own.
-    pub(super) fn marks(&self, elsewhere: Option<Decimal>) -> Result<Style, Ambiguous> {
+    pub(super) fn marks(&self, elsewhere: Option<Decimal>) -> Result<Style, AmbiguousNumbers> {
         if let (Some(point), Some(comma)) = (self.point, self.comma) {
-            return Err(Ambiguous::Marks(point, comma));
+            return Err(AmbiguousNumbers::Marks(point, comma));
         }
         let style = |decimal| Ok(Style::of(decimal));
         if let Some(sure) = self.sure() {
@@ -429,7 +430,7 @@ impl Evidence {
         }
         let (row, mark) = match (self.either_point, self.either_comma) {
             (None, None) => return style(Decimal::Point),
-            (Some(point), Some(comma)) => return Err(Ambiguous::Marks(point, comma)),
+            (Some(point), Some(comma)) => return Err(AmbiguousNumbers::Marks(point, comma)),
             (Some(row), None) => (row, Decimal::Point),
             (None, Some(row)) => (row, Decimal::Comma),
         };
@@ -438,7 +439,7 @@ impl Evidence {
             // `20.000` looks like one of the thousands, whatever other columns do, and so does `20.125` beside
             // whole numbers below a thousand.
             Some(_) if self.small.is_none() && self.uneven.is_some() => style(mark),
-            _ => Err(Ambiguous::Mark(row)),
+            _ => Err(AmbiguousNumbers::Mark(row)),
         }
     }
 }
@@ -463,14 +464,14 @@ impl Style {
     }
 
     /// What a cell holds.
-    pub(super) fn read<'a>(self, cell: Cell<'a>) -> Value<'a> {
+    pub(super) fn read<'a>(self, cell: Cell<'a>) -> CellValue<'a> {
         match cell {
-            Cell::Empty => Value::Missing,
-            Cell::Number(value) => Value::Number(value),
-            Cell::Text(text) if is_gap(text) => Value::Missing,
+            Cell::Empty => CellValue::Missing,
+            Cell::Number(value) => CellValue::Number(value),
+            Cell::Text(text) if is_gap(text) => CellValue::Missing,
             Cell::Text(text) => match written(text).and_then(|written| written.value(self)) {
-                Some(value) => Value::Number(value),
-                None => Value::Other(text),
+                Some(value) => CellValue::Number(value),
+                None => CellValue::Other(text),
             },
         }
     }
@@ -480,14 +481,14 @@ impl Style {
 mod tests {
     use super::*;
 
-    fn read(texts: &[&str], elsewhere: Option<Decimal>) -> Result<Vec<f64>, Ambiguous> {
-        let mut store = Store::new(false);
+    fn read(texts: &[&str], elsewhere: Option<Decimal>) -> Result<Vec<f64>, AmbiguousNumbers> {
+        let mut store = CellStore::new(false);
         texts.iter().for_each(|text| store.push(text));
-        let style = Evidence::of(&store).style(elsewhere)?;
+        let style = NumberFormatEvidence::of(&store).style(elsewhere)?;
         let value = |row| match style.read(store.get(row)) {
-            Value::Number(value) => value,
-            Value::Missing => f64::INFINITY,
-            Value::Other(_) => f64::NEG_INFINITY,
+            CellValue::Number(value) => value,
+            CellValue::Missing => f64::INFINITY,
+            CellValue::Other(_) => f64::NEG_INFINITY,
         };
         Ok((0..store.rows()).map(value).collect())
     }
@@ -525,18 +526,18 @@ mod tests {
     fn what_nothing_decides_is_refused() {
         let comma = Some(Decimal::Comma);
         let point = Some(Decimal::Point);
-        assert_eq!(read(&["20.000", "500"], None), Err(Ambiguous::Mark(0)));
-        assert_eq!(read(&["20.000", "500"], point), Err(Ambiguous::Mark(0)));
+        assert_eq!(read(&["20.000", "500"], None), Err(AmbiguousNumbers::Mark(0)));
+        assert_eq!(read(&["20.000", "500"], point), Err(AmbiguousNumbers::Mark(0)));
         assert_eq!(read(&["20.000", "500"], comma), Ok(vec![20_000.0, 500.0]));
         assert_eq!(read(&["500", "20,000"], point), Ok(vec![500.0, 20_000.0]));
         assert_eq!(read(&["20.125", "13.250"], point), Ok(vec![20.125, 13.25]));
-        assert_eq!(read(&["20.125", "13.250"], None), Err(Ambiguous::Mark(0)));
-        assert_eq!(read(&["20.000", "2.500"], point), Err(Ambiguous::Mark(0)));
-        assert_eq!(read(&["24000", "28.000"], point), Err(Ambiguous::Mark(1)));
-        assert_eq!(read(&["CHF 24'000", "EUR 28'000"], None), Err(Ambiguous::Units(0, 1)));
-        assert_eq!(read(&["1.5", "1,5"], None), Err(Ambiguous::Marks(0, 1)));
-        assert_eq!(read(&["€ 5", "$ 5"], None), Err(Ambiguous::Units(0, 1)));
-        assert_eq!(read(&["0%", "5%", "0.05"], None), Err(Ambiguous::Units(1, 2)));
+        assert_eq!(read(&["20.125", "13.250"], None), Err(AmbiguousNumbers::Mark(0)));
+        assert_eq!(read(&["20.000", "2.500"], point), Err(AmbiguousNumbers::Mark(0)));
+        assert_eq!(read(&["24000", "28.000"], point), Err(AmbiguousNumbers::Mark(1)));
+        assert_eq!(read(&["CHF 24'000", "EUR 28'000"], None), Err(AmbiguousNumbers::Units(0, 1)));
+        assert_eq!(read(&["1.5", "1,5"], None), Err(AmbiguousNumbers::Marks(0, 1)));
+        assert_eq!(read(&["€ 5", "$ 5"], None), Err(AmbiguousNumbers::Units(0, 1)));
+        assert_eq!(read(&["0%", "5%", "0.05"], None), Err(AmbiguousNumbers::Units(1, 2)));
         assert_eq!(read(&["0%", "0.05"], None), Ok(vec![0.0, 0.05]));
     }
 }

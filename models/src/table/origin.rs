@@ -11,14 +11,14 @@ type Make = dyn Fn(&ReadOptions) -> Result<Table, LearnError> + Send + Sync;
 
 /// Where a table comes from. How it is read is known only once its job is.
 #[derive(Clone)]
-pub enum Origin {
+pub enum TableOrigin {
     /// A file; `-` is standard input.
     File(PathBuf),
     /// A program, which makes it of what it has in memory.
     Program(Arc<Make>),
 }
 
-impl Origin {
+impl TableOrigin {
     /// The table.
     ///
     /// # Errors
@@ -51,13 +51,13 @@ impl Origin {
     }
 }
 
-impl From<&Path> for Origin {
+impl From<&Path> for TableOrigin {
     fn from(path: &Path) -> Self {
         Self::File(path.to_owned())
     }
 }
 
-impl fmt::Display for Origin {
+impl fmt::Display for TableOrigin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::File(path) => path.display().fmt(f),

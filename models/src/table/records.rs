@@ -4,8 +4,8 @@ use std::io::{self, Cursor, Read};
 
 use encoding_rs::WINDOWS_1252;
 
-use super::Fault;
-use super::input::Input;
+use super::FileFault;
+use super::input::ByteInput;
 
 /// Text that is looked at to find the separator.
 const SAMPLE: usize = 1 << 16;
@@ -32,7 +32,7 @@ pub(super) struct Records<R> {
 
 /// One record.
 #[derive(Clone, Copy)]
-pub(super) struct Record<'a> {
+pub(super) struct CsvRecord<'a> {
     /// The line on which it begins, as an editor counts.
     pub line: u64,
     pub(super) text: &'a str,
@@ -43,9 +43,9 @@ pub(super) struct Record<'a> {
 
 /// The text of a record, and where its cells end.
 #[derive(Default)]
-pub(super) struct Parts(String, Vec<usize>);
+pub(super) struct RecordCells(String, Vec<usize>);
 
-impl<'a> Record<'a> {
+impl<'a> CsvRecord<'a> {
     /// Its cells, without blanks around them.
     pub(super) fn cells(&self) -> impl Iterator<Item = &'a str> + use<'a> {
         let (text, gap, mut start) = (self.text, self.gap, 0);
@@ -57,7 +57,7 @@ impl<'a> Record<'a> {
     }
 
     /// The record that some of its cells make, in this order; its text is put into `parts`.
-    pub(super) fn chosen<'b>(&self, places: &[usize], parts: &'b mut Parts) -> Record<'b> {
+    pub(super) fn chosen<'b>(&self, places: &[usize], parts: &'b mut RecordCells) -> CsvRecord<'b> {
         let cells: Vec<&str> = self.cells().collect();
         parts.0.clear();
         parts.1.clear();
@@ -65,7 +65,7 @@ impl<'a> Record<'a> {
             parts.0.push_str(cells.get(*place).copied().unwrap_or_default());
             parts.1.push(parts.0.len());
         }
-        Record { line: self.line, text: &parts.0, ends: &parts.1, gap: 0 }
+        CsvRecord { line: self.line, text: &parts.0, ends: &parts.1, gap: 0 }
     }
 
     /// Number of cells.
@@ -124,11 +124,11 @@ impl<R: Read> Records<R> {
     ///
     /// # Errors
     /// A quotation mark that is never closed, by its line, and failures of the input.
-    pub(super) fn next(&mut self) -> Result<Option<Record<'_>>, Fault> {
+    pub(super) fn next(&mut self) -> Result<Option<CsvRecord<'_>>, FileFault> {
         if let Some((line, text)) = self.line_without_quotes() {
             let text = self.buffer.get(text).unwrap_or_default();
-            let text = std::str::from_utf8(text).map_err(|_| Fault::not_utf8(line))?;
-            return Ok(Some(Record { line, text, ends: &self.ends, gap: 1 }));
+            let text = std::str::from_utf8(text).map_err(|_| FileFault::not_utf8(line))?;
+            return Ok(Some(CsvRecord { line, text, ends: &self.ends, gap: 1 }));
         }
         self.ends.resize(self.ends.capacity().max(64), 0);
         let (mut written, mut ended) = (0, 0);
@@ -172,7 +172,7 @@ impl<R: Read> Records<R> {
                     // The line end that closes the record is not inside it.
                     let inside = self.breaks.saturating_sub(u64::from(!at_end));
                     if !self.quotes.is_multiple_of(2) && inside > 0 {
-                        return Err(Fault::at(
+                        return Err(FileFault::at(
                             line,
                             &format!(
                                 "opens a quotation mark that is not closed, and the row would reach to line \
@@ -182,9 +182,9 @@ impl<R: Read> Records<R> {
                         ));
                     }
                     let text = self.text.get(..written).unwrap_or_default();
-                    let text = std::str::from_utf8(text).map_err(|_| Fault::not_utf8(line))?;
+                    let text = std::str::from_utf8(text).map_err(|_| FileFault::not_utf8(line))?;
                     let ends = self.ends.get(..ended).unwrap_or_default();
-                    return Ok(Some(Record { line, text, ends, gap: 0 }));
+                    return Ok(Some(CsvRecord { line, text, ends, gap: 0 }));
                 }
             }
         }
@@ -249,7 +249,7 @@ impl Start {
     ///
     /// # Errors
     /// Failures of the input.
-    pub(super) fn read(input: &mut Input<'_>, most: usize) -> io::Result<Self> {
+    pub(super) fn read(input: &mut ByteInput<'_>, most: usize) -> io::Result<Self> {
         let mut bytes = Vec::with_capacity(SAMPLE);
         input.by_ref().take(most as u64).read_to_end(&mut bytes)?;
         if bytes.starts_with(b"\xef\xbb\xbf") {
@@ -273,10 +273,10 @@ impl Start {
 ///
 /// # Errors
 /// Failures of the input.
-pub(super) fn separated(mut input: Input<'_>) -> Result<Records<Input<'_>>, io::Error> {
+pub(super) fn separated(mut input: ByteInput<'_>) -> Result<Records<ByteInput<'_>>, io::Error> {
     let Start { bytes, declared, line } = Start::read(&mut input, SAMPLE)?;
     let separator = declared.unwrap_or_else(|| separator_of(&bytes));
-    let input: Input<'_> = Box::new(Cursor::new(bytes).chain(input));
+    let input: ByteInput<'_> = Box::new(Cursor::new(bytes).chain(input));
     Ok(Records::new(input, separator, line))
 }
 

@@ -14,8 +14,8 @@ use encoding_rs::WINDOWS_1252;
 use super::ReadOptions;
 use super::builder::HEAD;
 use super::column::MAX_CELL;
-use super::input::Input;
-use super::records::{Record, Start, separator_of};
+use super::input::ByteInput;
+use super::records::{CsvRecord, Start, separator_of};
 
 /// Bytes in which the line with the column names is looked for.
 const SAMPLE: usize = 1 << 20;
@@ -25,7 +25,7 @@ const BLOCK: usize = 1 << 20;
 const REACH: usize = 1 << 18;
 
 /// Rows of `input`.
-pub(super) struct Rows<R> {
+pub(super) struct RowReader<R> {
     input: R,
     ended: bool,
     buffer: Vec<u8>,
@@ -44,20 +44,20 @@ pub(super) struct Rows<R> {
 }
 
 /// A row, or the line of one that cannot be read.
-pub(super) type Row<'a> = Result<Record<'a>, u64>;
+pub(super) type ParsedRow<'a> = Result<CsvRecord<'a>, u64>;
 
 /// Returns the rows of `input`, separated as the line with the expected column names is.
 ///
 /// # Errors
 /// Failures of the input.
 pub(super) fn separated<'a>(
-    mut input: Input<'a>,
+    mut input: ByteInput<'a>,
     options: &ReadOptions,
-) -> io::Result<Rows<Input<'a>>> {
+) -> io::Result<RowReader<ByteInput<'a>>> {
     let Start { bytes, declared, line } = Start::read(&mut input, SAMPLE)?;
     let separators = declared.map_or_else(|| b"\t;|,".to_vec(), |separator| vec![separator]);
-    let readers = separators.into_iter().map(|by| Rows::new(bytes.as_slice(), by, line));
-    let mut readers: Vec<Rows<&[u8]>> = readers.collect();
+    let readers = separators.into_iter().map(|by| RowReader::new(bytes.as_slice(), by, line));
+    let mut readers: Vec<RowReader<&[u8]>> = readers.collect();
     // The most names in one line, that line, its separator and its cells.
     let mut best = (0, line, b',', 0);
     for _ in 0..HEAD {
@@ -78,11 +78,11 @@ pub(super) fn separated<'a>(
         (0, ..) => (None, declared.unwrap_or_else(|| separator_of(&bytes))),
         (_, names, separator, columns) => (Some((names, columns)), separator),
     };
-    let input: Input<'a> = Box::new(Cursor::new(bytes).chain(input));
-    Ok(Rows { names, ..Rows::new(input, separator, line) })
+    let input: ByteInput<'a> = Box::new(Cursor::new(bytes).chain(input));
+    Ok(RowReader { names, ..RowReader::new(input, separator, line) })
 }
 
-impl<R: Read> Rows<R> {
+impl<R: Read> RowReader<R> {
     /// Reads `input` from line `line` on.
     fn new(input: R, separator: u8, line: u64) -> Self {
         Self {
@@ -103,7 +103,7 @@ impl<R: Read> Rows<R> {
     ///
     /// # Errors
     /// Failures of the input.
-    pub(super) fn next(&mut self) -> io::Result<Option<Row<'_>>> {
+    pub(super) fn next(&mut self) -> io::Result<Option<ParsedRow<'_>>> {
         let Some(length) = self.find_line()? else { return Ok(None) };
         let (line, end) = (self.line, self.start + length);
         let text = self.buffer.get(self.start..end).unwrap_or_default();
@@ -114,7 +114,7 @@ impl<R: Read> Rows<R> {
             let text = self.buffer.get(self.start..end).unwrap_or_default();
             self.start = end;
             let text = std::str::from_utf8(text).unwrap_or_default();
-            return Ok(Some(Ok(Record { line, text, ends: &self.ends, gap: 1 })));
+            return Ok(Some(Ok(CsvRecord { line, text, ends: &self.ends, gap: 1 })));
         }
         self.fill(length + REACH)?;
         let rest = self.buffer.get(self.start..).unwrap_or_default();
@@ -135,7 +135,7 @@ impl<R: Read> Rows<R> {
             self.decode(line);
         }
         let text = std::str::from_utf8(&self.cells).unwrap_or_default();
-        Ok(Some(Ok(Record { line, text, ends: &self.ends, gap: 0 })))
+        Ok(Some(Ok(CsvRecord { line, text, ends: &self.ends, gap: 0 })))
     }
 
     /// Passes over empty lines, and returns the length of the next line, all of which is then in the buffer.

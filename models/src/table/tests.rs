@@ -133,7 +133,7 @@ fn what_would_be_lost_is_refused_with_its_line() {
     assert!(mixed.contains("line 3 is not UTF-8"), "{mixed}");
 }
 
-/// Whoever does what a refusal says has a table.
+/// Whoever does what a rejection says has a table.
 #[test]
 fn every_advice_can_be_followed() {
     type Asked = fn(&mut ReadOptions);

@@ -3,72 +3,72 @@
 use std::path::Path;
 
 use super::arrays::Array;
-use super::column::{Cell, Store};
-use super::input::{Input, Kind, Source};
-use super::numbers::{Ambiguous, Decimal, Evidence, Style, is_number};
-use super::records::{self, Parts, Record, Records};
-use super::{Fault, ReadOptions, column, file_name, name_key, number, place_of};
+use super::column::{Cell, CellStore};
+use super::input::{ByteInput, FileKind, TableSource};
+use super::numbers::{AmbiguousNumbers, Decimal, NumberFormatEvidence, Style, is_number};
+use super::records::{self, CsvRecord, RecordCells, Records};
+use super::{FileFault, ReadOptions, column, file_name, name_key, number, place_of};
 use crate::learn::LearnError;
-use crate::numbers::Numbers;
-use crate::values::{Unfit, Values};
+use crate::numbers::VectorDigest;
+use crate::values::{Unfit, VectorValues};
 
 /// The numbers of one vector, as their file has them.
-pub enum Vector {
+pub enum FileVector {
     Integers(Vec<i64>),
     Singles(Vec<f32>),
     Doubles(Vec<f64>),
 }
 
-impl Vector {
-    pub fn values(&self) -> Values<'_> {
+impl FileVector {
+    pub fn values(&self) -> VectorValues<'_> {
         match self {
-            Self::Integers(values) => Values::Integers(values),
-            Self::Singles(values) => Values::Singles(values),
-            Self::Doubles(values) => Values::Doubles(values),
+            Self::Integers(values) => VectorValues::Integers(values),
+            Self::Singles(values) => VectorValues::Singles(values),
+            Self::Doubles(values) => VectorValues::Doubles(values),
         }
     }
 }
 
 /// Vectors, read one after the other.
-pub struct Vectors {
+pub struct VectorFile {
     name: String,
-    source: Reader,
+    source: VectorReader,
 }
 
-enum Reader {
-    Lines(Box<Lines>),
+enum VectorReader {
+    Lines(Box<TextLines>),
     Array(Array),
 }
 
 /// Lines of text.
-struct Lines {
-    records: Records<Input<'static>>,
-    chosen: Chosen,
-    marks: Marks,
+struct TextLines {
+    records: Records<ByteInput<'static>>,
+    chosen: ChosenColumns,
+    marks: DecimalMarks,
     /// The name of the last line, if it could not be read.
-    unread: Option<Numbers>,
+    unread: Option<VectorDigest>,
 }
 
 /// The decimal mark as its owner has declared it, and as the lines that were read show it.
 #[derive(Clone, Copy)]
-struct Marks {
+struct DecimalMarks {
     asked: Option<Decimal>,
     shown: Option<(u64, Decimal)>,
     separator: u8,
 }
 
 /// The columns that make a vector, by their names, and their places once those were read.
-struct Chosen {
+struct ChosenColumns {
     names: Vec<String>,
     places: Option<Vec<usize>>,
     /// Columns of the file.
     width: usize,
-    parts: Parts,
+    parts: RecordCells,
 }
 
-impl Chosen {
+impl ChosenColumns {
     /// What of a line belongs to a vector; nothing of the one with the names.
-    fn of<'a>(&'a mut self, record: Record<'a>) -> Result<Option<Record<'a>>, Fault> {
+    fn of<'a>(&'a mut self, record: CsvRecord<'a>) -> Result<Option<CsvRecord<'a>>, FileFault> {
         if self.names.is_empty() || record.is_blank() {
             return Ok(Some(record));
         }
@@ -76,12 +76,12 @@ impl Chosen {
         if let Some(places) = &self.places {
             if record.cells().skip(self.width).any(|cell| !cell.is_empty()) {
                 let what = "has more cells than columns: put numbers that contain the separator in quotation marks";
-                return Err(Fault::at(line, what));
+                return Err(FileFault::at(line, what));
             }
             let chosen = record.chosen(places, &mut self.parts);
             // Passed over, it would leave its round to the next line.
             if chosen.is_blank() {
-                return Err(Fault::at(line, "has nothing in these columns; fill them in"));
+                return Err(FileFault::at(line, "has nothing in these columns; fill them in"));
             }
             return Ok(Some(chosen));
         }
@@ -89,7 +89,10 @@ impl Chosen {
         for name in &self.names {
             let key = name_key(name);
             if header.iter().filter(|column| name_key(column) == key).count() > 1 {
-                return Err(Fault::at(line, &format!("has the name {name:?} twice; rename one")));
+                return Err(FileFault::at(
+                    line,
+                    &format!("has the name {name:?} twice; rename one"),
+                ));
             }
         }
         let places = self.names.iter().map(|name| place_of(&header, name));
@@ -98,7 +101,7 @@ impl Chosen {
     }
 }
 
-impl Vectors {
+impl VectorFile {
     /// A file of vectors of `dim` numbers.
     ///
     /// # Errors
@@ -108,27 +111,28 @@ impl Vectors {
         let open = || {
             if let Some(array) = Array::open(path, dim)? {
                 if !options.vector.is_empty() {
-                    return Err(Fault::new(
+                    return Err(FileFault::new(
                         "an array has no names of columns; leave --columns out",
                     ));
                 }
-                return Ok(Reader::Array(array));
+                return Ok(VectorReader::Array(array));
             }
-            let source = Source::File(path.to_owned());
-            if source.kind()? != Kind::Text {
-                return Err(Fault::new(
+            let source = TableSource::File(path.to_owned());
+            if source.kind()? != FileKind::Text {
+                return Err(FileFault::new(
                     "it is no text and no array: save the vectors as CSV, one line a round, or with numpy.save",
                 ));
             }
             let (text, _) = source.text(options.encoding.as_deref())?;
             let records = records::separated(text)?;
             let separator = records.separator();
-            let marks = Marks { asked: options.decimal, shown: None, separator };
+            let marks = DecimalMarks { asked: options.decimal, shown: None, separator };
             let names = options.vector.clone();
-            let chosen = Chosen { names, places: None, width: 0, parts: Parts::default() };
-            Ok(Reader::Lines(Box::new(Lines { records, chosen, marks, unread: None })))
+            let chosen =
+                ChosenColumns { names, places: None, width: 0, parts: RecordCells::default() };
+            Ok(VectorReader::Lines(Box::new(TextLines { records, chosen, marks, unread: None })))
         };
-        let source = open().map_err(|fault: Fault| fault.within(&name))?;
+        let source = open().map_err(|fault: FileFault| fault.within(&name))?;
         Ok(Self { name, source })
     }
 
@@ -140,11 +144,11 @@ impl Vectors {
     /// How many numbers a vector has by the first line; `None` if there is none.
     ///
     /// # Errors
-    /// As [`Vectors::next`].
+    /// As [`VectorFile::next`].
     pub fn width(&mut self) -> Result<Option<u64>, LearnError> {
         let lines = match &mut self.source {
-            Reader::Array(array) => return Ok(Some(array.len())),
-            Reader::Lines(lines) => lines,
+            VectorReader::Array(array) => return Ok(Some(array.len())),
+            VectorReader::Lines(lines) => lines,
         };
         loop {
             let next = lines.records.next().map_err(|fault| fault.within(&self.name))?;
@@ -169,29 +173,29 @@ impl Vectors {
     ///
     /// # Errors
     /// [`Unfit`] when a cell is no such number, with the name of the reals if the line has some, else of its texts.
-    pub fn next(&mut self, first: bool, reals: bool) -> Result<Option<(u64, Vector)>, Unfit> {
+    pub fn next(&mut self, first: bool, reals: bool) -> Result<Option<(u64, FileVector)>, Unfit> {
         let next = match &mut self.source {
-            Reader::Array(array) => array.next(),
-            Reader::Lines(lines) if reals => lines
+            VectorReader::Array(array) => array.next(),
+            VectorReader::Lines(lines) if reals => lines
                 .next(first, &REAL)
-                .map(|next| next.map(|(line, values)| (line, Vector::Doubles(values)))),
-            Reader::Lines(lines) => lines
+                .map(|next| next.map(|(line, values)| (line, FileVector::Doubles(values)))),
+            VectorReader::Lines(lines) => lines
                 .next(first, &WHOLE)
-                .map(|next| next.map(|(line, values)| (line, Vector::Integers(values)))),
+                .map(|next| next.map(|(line, values)| (line, FileVector::Integers(values)))),
         };
         next.map_err(|fault| {
             let unread = match &mut self.source {
-                Reader::Lines(lines) => lines.unread.take(),
-                Reader::Array(_) => None,
+                VectorReader::Lines(lines) => lines.unread.take(),
+                VectorReader::Array(_) => None,
             };
-            let numbers = unread.unwrap_or_else(|| Numbers::of_texts(std::iter::empty()));
+            let numbers = unread.unwrap_or_else(|| VectorDigest::of_texts(std::iter::empty()));
             Unfit { why: fault.within(&self.name).into(), numbers, root: None }
         })
     }
 }
 
 /// What a job takes of a line.
-struct Wanted<T> {
+struct WantedColumns<T> {
     /// A number that a program wrote, unless it may be another one as well.
     plain: fn(&str) -> Option<T>,
     /// A number whose marks are known: digits, perhaps with a point.
@@ -200,20 +204,21 @@ struct Wanted<T> {
     whole: bool,
 }
 
-const REAL: Wanted<f64> = Wanted { plain: number, sure: number, name: "number", whole: false };
-const WHOLE: Wanted<i64> =
-    Wanted { plain: whole, sure: integer, name: "whole number", whole: true };
+const REAL: WantedColumns<f64> =
+    WantedColumns { plain: number, sure: number, name: "number", whole: false };
+const WHOLE: WantedColumns<i64> =
+    WantedColumns { plain: whole, sure: integer, name: "whole number", whole: true };
 
-impl Lines {
+impl TextLines {
     fn next<T>(
         &mut self,
         mut names: bool,
-        wanted: &Wanted<T>,
-    ) -> Result<Option<(u64, Vec<T>)>, Fault> {
+        wanted: &WantedColumns<T>,
+    ) -> Result<Option<(u64, Vec<T>)>, FileFault> {
         loop {
             let Some(record) = self.records.next()? else { return Ok(None) };
             let chosen = self.chosen.of(record).inspect_err(|_| {
-                self.unread = Some(Numbers::of_texts(record.cells()));
+                self.unread = Some(VectorDigest::of_texts(record.cells()));
             })?;
             let Some(record) = chosen else {
                 names = false;
@@ -226,8 +231,8 @@ impl Lines {
             let mut reals = self.marks;
             let values = self.marks.read(&record, wanted).inspect_err(|_| {
                 self.unread = Some(match reals.read(&record, &REAL) {
-                    Ok(values) => Numbers::of(&Values::Doubles(&values)),
-                    Err(_) => Numbers::of_texts(record.cells()),
+                    Ok(values) => VectorDigest::of(&VectorValues::Doubles(&values)),
+                    Err(_) => VectorDigest::of_texts(record.cells()),
                 });
             })?;
             return Ok(Some((record.line, values)));
@@ -235,9 +240,13 @@ impl Lines {
     }
 }
 
-impl Marks {
+impl DecimalMarks {
     /// The numbers of a line.
-    fn read<T>(&mut self, record: &Record<'_>, wanted: &Wanted<T>) -> Result<Vec<T>, Fault> {
+    fn read<T>(
+        &mut self,
+        record: &CsvRecord<'_>,
+        wanted: &WantedColumns<T>,
+    ) -> Result<Vec<T>, FileFault> {
         let line = record.line;
         // Nearly all files are a program's, and have points.
         if !matches!(self.asked.or(self.shown.map(|(_, mark)| mark)), Some(Decimal::Comma))
@@ -248,7 +257,7 @@ impl Marks {
             }
             return Ok(values);
         }
-        let mut store = Store::new(false);
+        let mut store = CellStore::new(false);
         filled(record).for_each(|cell| store.push(cell));
         let style = match self.asked {
             Some(asked) => Style::of(asked),
@@ -264,7 +273,7 @@ impl Marks {
             };
             plain.and_then(|plain| (wanted.sure)(&plain)).ok_or_else(|| {
                 let name = wanted.name;
-                Fault::at(line, &format!("has {cell:?}, which is no {name}; correct it"))
+                FileFault::at(line, &format!("has {cell:?}, which is no {name}; correct it"))
             })
         });
         values.collect()
@@ -272,7 +281,7 @@ impl Marks {
 }
 
 /// The cells of a line; separators at its end make no values.
-fn filled<'a>(record: &Record<'a>) -> impl Iterator<Item = &'a str> + use<'a> {
+fn filled<'a>(record: &CsvRecord<'a>) -> impl Iterator<Item = &'a str> + use<'a> {
     let empty = record.cells().filter(|cell| cell.is_empty()).count();
     record.cells().take(record.count() - empty)
 }
@@ -281,29 +290,32 @@ fn filled<'a>(record: &Record<'a>) -> impl Iterator<Item = &'a str> + use<'a> {
 /// stands between thousands unless others show a fraction: they are whole, and commas separate them.
 fn style(
     line: u64,
-    store: &Store,
+    store: &CellStore,
     before: Option<(u64, Decimal)>,
     grouped: bool,
-) -> Result<Style, Fault> {
+) -> Result<Style, FileFault> {
     let elsewhere = before.map(|(_, mark)| mark).or(grouped.then_some(Decimal::Point));
-    let fault = |row, what: &str| Fault::at(line, &format!("has {:?}, {what}", store.text(row)));
-    let evidence = Evidence::of(store);
+    let fault =
+        |row, what: &str| FileFault::at(line, &format!("has {:?}, {what}", store.text(row)));
+    let evidence = NumberFormatEvidence::of(store);
     let style = evidence.marks(elsewhere).map_err(|ambiguous| match ambiguous {
-        Ambiguous::Mark(row) => fault(
+        AmbiguousNumbers::Mark(row) => fault(
             row,
             "which may be a thousand or a fraction; say which mark stands before the fraction (--decimal point, or \
              --decimal comma)",
         ),
-        Ambiguous::Marks(one, other) | Ambiguous::Units(one, other) => fault(
+        AmbiguousNumbers::Marks(one, other) | AmbiguousNumbers::Units(one, other) => fault(
             other,
             &format!("which has another decimal mark than {:?}; write all in one way", store.text(one)),
         ),
     })?;
     match before {
-        Some((first, mark)) if evidence.sure().is_some_and(|sure| sure != mark) => Err(Fault::at(
-            line,
-            &format!("has another decimal mark than line {first}; write all in one way"),
-        )),
+        Some((first, mark)) if evidence.sure().is_some_and(|sure| sure != mark) => {
+            Err(FileFault::at(
+                line,
+                &format!("has another decimal mark than line {first}; write all in one way"),
+            ))
+        }
         _ => Ok(style),
     }
 }
@@ -335,15 +347,15 @@ mod tests {
         let path = folder.path().join("a.csv");
         fs::write(&path, text).unwrap();
         let options = ReadOptions { decimal, ..ReadOptions::default() };
-        let mut file = Vectors::open(&path, &options, 2).map_err(|error| error.to_string())?;
+        let mut file = VectorFile::open(&path, &options, 2).map_err(|error| error.to_string())?;
         let mut all = Vec::new();
         while let Some((_, vector)) =
             file.next(all.is_empty(), reals).map_err(|error| error.to_string())?
         {
             all.push(match vector {
-                Vector::Integers(values) => values.iter().map(|value| *value as f64).collect(),
-                Vector::Singles(values) => values.into_iter().map(f64::from).collect(),
-                Vector::Doubles(values) => values,
+                FileVector::Integers(values) => values.iter().map(|value| *value as f64).collect(),
+                FileVector::Singles(values) => values.into_iter().map(f64::from).collect(),
+                FileVector::Doubles(values) => values,
             });
         }
         Ok(all)
@@ -384,11 +396,11 @@ mod tests {
             fs::write(&path, text).unwrap();
             let vector = ["deposits", "withdrawals"].map(str::to_owned).to_vec();
             let options = ReadOptions { vector, ..ReadOptions::default() };
-            let mut file = Vectors::open(&path, &options, 2)?;
+            let mut file = VectorFile::open(&path, &options, 2)?;
             let (_, vector) = file.next(true, false)?.unwrap();
-            assert_eq!(Vectors::open(&path, &options, 2)?.width()?, Some(2));
+            assert_eq!(VectorFile::open(&path, &options, 2)?.width()?, Some(2));
             match vector {
-                Vector::Integers(values) => anyhow::Ok(values),
+                FileVector::Integers(values) => anyhow::Ok(values),
                 _ => panic!("no whole numbers"),
             }
         };

@@ -113,7 +113,7 @@ pub(crate) fn natural_order(a: &str, b: &str) -> Ordering {
 
 /// The levels of a category, found by any spelling that no two of them share.
 #[derive(Clone, Debug)]
-pub struct Levels {
+pub struct LevelIndex {
     exact: HashMap<String, u32>,
     /// `None` where several levels differ in spelling only.
     folded: HashMap<String, Option<u32>>,
@@ -129,7 +129,7 @@ pub(crate) fn range(level: &str) -> Option<(f64, f64)> {
     (from < to && (from.is_finite() || to.is_finite())).then_some((from, to))
 }
 
-impl Levels {
+impl LevelIndex {
     /// Finds among `levels`, by their place.
     #[must_use]
     pub fn new(levels: &[String]) -> Self {
@@ -197,7 +197,7 @@ mod tests {
     #[test]
     fn a_level_is_found_by_every_spelling_but_a_shared_one() {
         let levels = ["north", "St Gallen", "3", "A", "a", ""].map(str::to_owned);
-        let levels = Levels::new(&levels);
+        let levels = LevelIndex::new(&levels);
         let find = |text| levels.find(Cell::Text(text));
         for text in ["north", "NORTH", " North. ", "ｎｏｒｔｈ"] {
             assert_eq!(find(text), Some(0), "{text}");
@@ -211,12 +211,12 @@ mod tests {
             (find("south"), find("n/a"), levels.find(Cell::Empty)),
             (None, Some(5), Some(5))
         );
-        assert_eq!(Levels::new(&["b".to_owned()]).find(Cell::Empty), None);
-        let ages = Levels::new(&["..18", "18..30", "60.."].map(str::to_owned));
+        assert_eq!(LevelIndex::new(&["b".to_owned()]).find(Cell::Empty), None);
+        let ages = LevelIndex::new(&["..18", "18..30", "60.."].map(str::to_owned));
         let found = [17.9, 18.0, 30.0, 99.0].map(|age| ages.find(Cell::Number(age)));
         assert_eq!(found, [Some(0), Some(1), None, Some(2)]);
         for (levels, cells) in [(["0", "1"], ["FALSE", "True"]), (["false", "true"], ["0", "1"])] {
-            let levels = Levels::new(&levels.map(str::to_owned));
+            let levels = LevelIndex::new(&levels.map(str::to_owned));
             assert_eq!(cells.map(|text| levels.find(Cell::Text(text))), [Some(0), Some(1)]);
         }
     }

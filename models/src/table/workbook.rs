@@ -12,24 +12,28 @@ use calamine::{
 use super::builder::{Builder, HEAD};
 use super::column::Cell;
 use super::durations::{Durations, Time};
-use super::input::{Kind, Source};
+use super::input::{FileKind, TableSource};
 use super::numbers::Decimal;
-use super::percent::{Percent, Shown};
-use super::{Fault, ReadOptions, Reading, Table, folded, percent};
+use super::percent::{DisplayedCell, Percent};
+use super::{FileFault, ReadOptions, Reading, Table, folded, percent};
 
 /// Bytes of the largest workbook that is read: it is held in memory, unpacked.
 const MAX_BYTES: u64 = 512 << 20;
 /// Most lines of a cover.
 const COVER: usize = 32;
 
-type Book = Sheets<Cursor<Bytes>>;
+type WorkbookSheets = Sheets<Cursor<Bytes>>;
 
 /// Reads the first sheet that has a table.
-pub(super) fn read(source: &Source<'_>, name: &str, options: &ReadOptions) -> Result<Table, Fault> {
+pub(super) fn read(
+    source: &TableSource<'_>,
+    name: &str,
+    options: &ReadOptions,
+) -> Result<Table, FileFault> {
     let mut bytes = Vec::new();
     source.open()?.take(MAX_BYTES + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > MAX_BYTES {
-        return Err(Fault::new("the workbook is over 512 MiB; save the sheet as CSV"));
+        return Err(FileFault::new("the workbook is over 512 MiB; save the sheet as CSV"));
     }
     let file = Bytes::from(with_one_time(bytes));
     let unopened = match open(&file) {
@@ -41,8 +45,8 @@ pub(super) fn read(source: &Source<'_>, name: &str, options: &ReadOptions) -> Re
         return Err(unopened.into());
     };
     let packed = packed?;
-    let source = Source::Bytes(&packed);
-    if source.kind()? != Kind::Workbook {
+    let source = TableSource::Bytes(&packed);
+    if source.kind()? != FileKind::Workbook {
         return Table::of(&source, name, options);
     }
     let file = Bytes::from(with_one_time(packed));
@@ -50,11 +54,11 @@ pub(super) fn read(source: &Source<'_>, name: &str, options: &ReadOptions) -> Re
 }
 
 fn of_book(
-    mut book: Book,
+    mut book: WorkbookSheets,
     file: &Bytes,
     name: &str,
     options: &ReadOptions,
-) -> Result<Table, Fault> {
+) -> Result<Table, FileFault> {
     let mut builder = Builder::new(options);
     let names = book.sheet_names();
     let found = match &options.sheet {
@@ -102,26 +106,26 @@ fn of_book(
         let shown = |(column, cell): (u32, &Data)| {
             match durations.read((number, column), cell) {
                 Some(Time::Hours(hours)) if options.is_stored => {
-                    return Some(Shown::Text(format!("{hours} hours")));
+                    return Some(DisplayedCell::Text(format!("{hours} hours")));
                 }
                 Some(Time::Hours(hours)) => {
                     duration_columns.insert(column);
-                    return Some(Shown::Number(hours));
+                    return Some(DisplayedCell::Number(hours));
                 }
-                Some(Time::OfDay(time)) => return text(&time).map(Shown::Text),
+                Some(Time::OfDay(time)) => return text(&time).map(DisplayedCell::Text),
                 None => {}
             }
             let value = percent::number(cell);
             let share = value.and_then(|value| shares.shown((number, column), value, point));
             share.or_else(|| match cell {
-                Data::Float(value) => Some(Shown::Number(*value)),
-                cell => text(cell).map(Shown::Text),
+                Data::Float(value) => Some(DisplayedCell::Number(*value)),
+                cell => text(cell).map(DisplayedCell::Text),
             })
         };
-        let shown: Vec<Option<Shown>> = (left..).zip(row).map(shown).collect();
+        let shown: Vec<Option<DisplayedCell>> = (left..).zip(row).map(shown).collect();
         let cells = shown.iter().map(|shown| match shown {
-            Some(Shown::Number(value)) => Cell::Number(*value),
-            Some(Shown::Text(text)) => Cell::Text(text.trim()),
+            Some(DisplayedCell::Number(value)) => Cell::Number(*value),
+            Some(DisplayedCell::Text(text)) => Cell::Text(text.trim()),
             None => Cell::Empty,
         });
         builder.record(u64::from(number) + 1, cells)?;
@@ -132,8 +136,8 @@ fn of_book(
     builder.finish(&called)
 }
 
-fn damaged(sheet: &str) -> Fault {
-    Fault::new(format!(
+fn damaged(sheet: &str) -> FileFault {
+    FileFault::new(format!(
         "sheet {sheet:?} is damaged or too large; open the workbook and save the sheet as CSV"
     ))
 }
@@ -142,7 +146,7 @@ fn damaged(sheet: &str) -> Fault {
 ///
 /// # Errors
 /// It has no file or several, or a large one.
-fn only_file(file: &Bytes) -> Option<Result<Vec<u8>, Fault>> {
+fn only_file(file: &Bytes) -> Option<Result<Vec<u8>, FileFault>> {
     let mut archive = zip::ZipArchive::new(Cursor::new(file.clone())).ok()?;
     // macOS adds files of its own.
     let is_own = |name: &String| {
@@ -153,16 +157,16 @@ fn only_file(file: &Bytes) -> Option<Result<Vec<u8>, Fault>> {
         archive.file_names().flatten().map(Into::into).filter(is_own).collect();
     let mut unpacked = || {
         let [name] = names.as_slice() else {
-            return Err(Fault::new(format!(
+            return Err(FileFault::new(format!(
                 "it is no workbook and holds {} files; unpack it and name the one with the table, or save the sheet as CSV",
                 names.len()
             )));
         };
-        let damaged = |_| Fault::new("the archive cannot be unpacked here; unpack it yourself");
+        let damaged = |_| FileFault::new("the archive cannot be unpacked here; unpack it yourself");
         let mut content = Vec::new();
         archive.by_name(name).map_err(damaged)?.take(MAX_BYTES + 1).read_to_end(&mut content)?;
         if content.len() as u64 > MAX_BYTES {
-            return Err(Fault::new("the archive holds over 512 MiB; unpack it"));
+            return Err(FileFault::new("the archive holds over 512 MiB; unpack it"));
         }
         Ok(content)
     };
@@ -171,22 +175,22 @@ fn only_file(file: &Bytes) -> Option<Result<Vec<u8>, Fault>> {
 
 /// The sheet of this name or number, and its place.
 fn asked_for(
-    book: &mut Book,
+    book: &mut WorkbookSheets,
     names: &[String],
     asked: &str,
-) -> Result<(usize, Range<Data>), Fault> {
+) -> Result<(usize, Range<Data>), FileFault> {
     let alike = |name: &String| folded(name) == folded(asked);
     let number = || asked.parse().ok().and_then(|number: usize| number.checked_sub(1));
     let at = names.iter().position(|name| name == asked).or_else(|| names.iter().position(alike));
     let at = at.or_else(number).filter(|at| *at < names.len());
     let Some((at, name)) = at.and_then(|at| Some((at, names.get(at)?))) else {
-        return Err(Fault::new(format!("no sheet {asked:?}; there are {}", names.join(", "))));
+        return Err(FileFault::new(format!("no sheet {asked:?}; there are {}", names.join(", "))));
     };
     Ok((at, book.worksheet_range(name).map_err(|_| damaged(name))?))
 }
 
 /// Opens a workbook of any kind.
-fn open(file: &Bytes) -> Result<Book, Unopened> {
+fn open(file: &Bytes) -> Result<WorkbookSheets, Unopened> {
     let start = || Cursor::new(file.clone());
     let mut locked = false;
     match Xls::new(start()) {
@@ -214,7 +218,7 @@ struct Unopened {
     locked: bool,
 }
 
-impl From<Unopened> for Fault {
+impl From<Unopened> for FileFault {
     fn from(unopened: Unopened) -> Self {
         Self::new(if unopened.locked {
             "the workbook is protected by a password; save it without one, or save the sheet as CSV"
@@ -247,10 +251,10 @@ fn with_one_time(mut file: Vec<u8>) -> Vec<u8> {
 
 /// The first sheet with a line that has all expected column names, and its place.
 fn with_names(
-    book: &mut Book,
+    book: &mut WorkbookSheets,
     names: &[String],
     options: &ReadOptions,
-) -> Result<Option<(usize, Range<Data>)>, Fault> {
+) -> Result<Option<(usize, Range<Data>)>, FileFault> {
     if options.expected.is_empty() {
         return Ok(None);
     }
@@ -267,7 +271,10 @@ fn with_names(
 
 /// The first sheet with a table, and its place. A cover has one column, or a few lines that are no rows before a larger
 /// sheet that has some; where there is nothing else, it is the table.
-fn chosen(book: &mut Book, names: &[String]) -> Result<Option<(usize, Range<Data>)>, Fault> {
+fn chosen(
+    book: &mut WorkbookSheets,
+    names: &[String],
+) -> Result<Option<(usize, Range<Data>)>, FileFault> {
     let mut cover: Option<(usize, Range<Data>)> = None;
     for (at, name) in names.iter().enumerate() {
         let sheet = book.worksheet_range(name).map_err(|_| damaged(name))?;

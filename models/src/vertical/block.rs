@@ -1,12 +1,12 @@
 //! A party's own columns as the fixed-point features of a vertical model, and the label holder's
 //! targets.
 
-use quorate_protocols::fedv::linear::{Features, Targets};
-use quorate_protocols::workload::{Block, Column, Part, TargetKind, VerticalSpec};
+use quorate_protocols::fedv::linear::{PartyFeatures, Targets};
+use quorate_protocols::workload::{Block, Column, ColumnPart, TargetKind, VerticalSpec};
 
 use crate::learn::LearnError;
-use crate::learn::data::{ColumnReader, Loss, Table};
-use crate::table::Levels;
+use crate::learn::data::{ColumnReader, Table, UnusableValues};
+use crate::table::LevelIndex;
 
 /// The features of `rows` of `table`, in that order; `trained` says which of them have a label.
 ///
@@ -20,7 +20,7 @@ pub fn features(
     block: &Block,
     rows: &[usize],
     trained: &[bool],
-) -> Result<Features, LearnError> {
+) -> Result<PartyFeatures, LearnError> {
     let mut parts = Vec::new();
     for column in &block.columns {
         parts.extend(one_column(table, column, rows, trained)?);
@@ -32,7 +32,7 @@ pub fn features(
             (0..part.width).map(move |feature| if feature == first { one } else { 0.0 })
         })
     });
-    Ok(Features::new(count, values))
+    Ok(PartyFeatures::new(count, values))
 }
 
 /// What the job has no place for in a party's columns. Rows that can't be read count only if they are among
@@ -40,7 +40,7 @@ pub fn features(
 ///
 /// # Errors
 /// [`LearnError::Data`] when a column is absent.
-pub fn losses(table: &Table, block: &Block) -> Result<Vec<Loss>, LearnError> {
+pub fn losses(table: &Table, block: &Block) -> Result<Vec<UnusableValues>, LearnError> {
     let mut losses = Vec::new();
     for column in &block.columns {
         let mut reader = ColumnReader::new(table, column)?;
@@ -79,12 +79,12 @@ fn one_column(
     let parts = column.kind.parts().map(|part| {
         let width = usize::try_from(part.features()).unwrap_or(usize::MAX);
         let values = match part {
-            Part::Number { .. } => {
+            ColumnPart::Number { .. } => {
                 let (mean, deviation) = moments(&numbers, trained);
                 let standard = |x| if deviation > 0.0 { (x - mean) / deviation } else { 0.0 };
                 numbers.iter().map(|x| (0, standard(*x))).collect()
             }
-            Part::Levels(_) => core::mem::take(&mut levels),
+            ColumnPart::Levels(_) => core::mem::take(&mut levels),
         };
         OnePart { width, values }
     });
@@ -102,8 +102,8 @@ pub fn standards(
     rows: &[usize],
 ) -> Result<Option<(f64, f64)>, LearnError> {
     let range = column.kind.parts().find_map(|part| match part {
-        Part::Number { offset, scale_log2 } => Some((offset, 2f64.powi(scale_log2.into()))),
-        Part::Levels(_) => None,
+        ColumnPart::Number { offset, scale_log2 } => Some((offset, 2f64.powi(scale_log2.into()))),
+        ColumnPart::Levels(_) => None,
     });
     let Some((offset, scale)) = range else { return Ok(None) };
     let mut reader = ColumnReader::new(table, column)?;
@@ -149,7 +149,7 @@ pub fn targets(
             Targets::real(values.iter().map(|y| (y - offset) / scale))
         }
         TargetKind::Classes(classes) => {
-            let levels = Levels::new(classes);
+            let levels = LevelIndex::new(classes);
             let class =
                 |(row, trained): (&usize, &bool)| match levels.find(table.cell(*row, position)) {
                     Some(class) => Ok(class),

@@ -4,7 +4,7 @@ use quorate_protocols::fedv::linear::{self, Targets};
 use quorate_protocols::workload::{Block, VerticalModel, VerticalSpec};
 
 use super::block::{features, targets};
-use super::cleartext::Joined;
+use super::plaintext_reference::JoinedRows;
 use crate::learn::LearnError;
 use crate::learn::data::Table;
 use crate::learn::metrics::{auc, macro_auc};
@@ -82,7 +82,7 @@ pub fn held_out(
     let split = u32::try_from(train.len()).map_err(|e| data(&e))?;
     let count = u32::try_from(rows.len()).map_err(|e| data(&e))?;
     let trained: Vec<u32> = (0..split).collect();
-    let joined = Joined { spec, blocks: &blocks, targets: &targets, trained: &trained };
+    let joined = JoinedRows { spec, blocks: &blocks, targets: &targets, trained: &trained };
     let seed = seed.wrapping_mul(1 << 8).wrapping_add(fold.into());
     let models = joined.simulate(seed).map_err(|e| data(&e))?;
     let tested: Vec<u32> = (split..count).collect();

@@ -3,7 +3,7 @@
 //!
 //! The rules are part of the job, since identifiers that parties normalise differently do not match.
 
-use quorate_crypto::psi::Identifier;
+use quorate_crypto::psi::IdentifierHash;
 use quorate_protocols::workload::VerticalSpec;
 use serde::{Deserialize, Serialize};
 use unicode_normalization::UnicodeNormalization;
@@ -18,7 +18,7 @@ pub const MAX_COLUMNS: usize = 16;
 /// What happens to upper case.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Case {
+pub enum CaseRule {
     /// It counts.
     Keep,
     /// It becomes lower case, by Unicode's rules without those of any one language.
@@ -47,7 +47,7 @@ pub struct ColumnRule {
     pub column: String,
     /// What happens to upper case.
     #[serde(default)]
-    pub case: Case,
+    pub case: CaseRule,
     /// Which characters count.
     #[serde(default)]
     pub characters: Characters,
@@ -62,9 +62,9 @@ impl ColumnRule {
     pub fn apply(&self, text: &str) -> Zeroizing<String> {
         let composed = Zeroizing::new(text.nfkc().collect::<String>());
         let cased = match self.case {
-            Case::Keep => composed,
+            CaseRule::Keep => composed,
             // Lower case can be another composition.
-            Case::Lower => Zeroizing::new(composed.to_lowercase().nfkc().collect()),
+            CaseRule::Lower => Zeroizing::new(composed.to_lowercase().nfkc().collect()),
         };
         let counts = |c: &char| match self.characters {
             Characters::All => !c.is_control(),
@@ -132,7 +132,7 @@ impl IdentifierRule {
     pub fn of_columns(names: &[String]) -> Self {
         let column = |name: &String| ColumnRule {
             column: name.clone(),
-            case: Case::Lower,
+            case: CaseRule::Lower,
             characters: Characters::All,
         };
         Self { columns: names.iter().map(column).collect() }
@@ -163,8 +163,8 @@ impl IdentifierRule {
     ///
     /// # Errors
     /// [`LearnError::Data`] when a column is not in the table, or there are none or too many.
-    pub fn identifiers(&self, table: &Table) -> Result<Vec<Option<Identifier>>, LearnError> {
-        self.of_rows(table, Identifier::of)
+    pub fn identifiers(&self, table: &Table) -> Result<Vec<Option<IdentifierHash>>, LearnError> {
+        self.of_rows(table, IdentifierHash::of)
     }
 
     /// What `make` makes of the identifying columns of each row, `None` where one of them is empty.
@@ -196,3 +196,7 @@ impl IdentifierRule {
         Ok((0..table.rows()).map(|row| self.texts(table, &positions, row)).collect())
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::CaseRule as Case;

@@ -1,12 +1,16 @@
 //! Learning over columns that different parties hold for the same rows.
 
 pub mod block;
-pub mod cleartext;
 pub mod fit;
 pub mod identify;
 pub mod part;
+pub mod plaintext_reference;
 pub mod replay;
 pub mod rows;
 
 /// The name of [`cleartext`] in the released version.
-pub use cleartext as twin;
+pub use plaintext_reference as twin;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::plaintext_reference as cleartext;

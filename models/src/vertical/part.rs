@@ -1,10 +1,10 @@
 //! A party's part of a vertical model as a file: its own columns and their weights.
 
-use quorate_protocols::fedv::linear::{WEIGHT_BITS, Weights};
+use quorate_protocols::fedv::linear::{PartyWeights, WEIGHT_BITS};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::json::Hex32;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{Part, TargetKind, VerticalSpec};
+use quorate_protocols::workload::{ColumnPart, TargetKind, VerticalSpec};
 use serde_json::{Value, json};
 
 use super::block::standards;
@@ -33,7 +33,7 @@ pub fn document(
     spec: &VerticalSpec,
     party: &Name,
     (table, rows): (&Table, &[u32]),
-    weights: &Weights,
+    weights: &PartyWeights,
 ) -> Result<Value, LearnError> {
     let block = spec.block(party).ok_or(LearnError::State)?;
     let rows: Vec<usize> = rows.iter().map(|row| *row as usize).collect();
@@ -53,7 +53,7 @@ pub fn document(
         })) {
             let weights: Vec<f64> = own.next().unwrap_or_default().iter().map(number).collect();
             let mut feature = json!({ "name": name, "weights": weights });
-            if let (Part::Number { .. }, Some((mean, deviation))) = (part, standard) {
+            if let (ColumnPart::Number { .. }, Some((mean, deviation))) = (part, standard) {
                 feature["mean"] = mean.into();
                 feature["std"] = deviation.into();
             }

@@ -13,8 +13,8 @@ use quorate_protocols::workload::VerticalSpec;
 use serde::{Deserialize, Serialize};
 
 use super::block::{features, targets};
-use super::cleartext::{Joined, Seeds};
 use super::identify::IdentifierRule;
+use super::plaintext_reference::{JoinedRows, Seeds};
 use crate::learn::LearnError;
 use crate::learn::data::Table;
 
@@ -24,7 +24,7 @@ use crate::learn::data::Table;
 /// Not for production: it undoes the label noise, and shows first weights and which rows shared a batch.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Replay {
+pub struct VerticalReplay {
     /// The party.
     pub party: Name,
     /// For each common row, in the shared order, its row in the party's table, from 0.
@@ -39,7 +39,7 @@ pub struct Replay {
 
 /// A job that was repeated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Repeated {
+pub struct VerticalReplayResult {
     /// Common rows.
     pub rows: usize,
     /// Hash of each party's weights, in the order of the spec's blocks.
@@ -97,8 +97,8 @@ pub fn join(rule: &IdentifierRule, tables: &[&Table]) -> Result<Vec<Vec<usize>>,
 /// are common are not those of a plain join, an epoch has no seed, or parties do not agree on one.
 pub fn repeat(
     spec: &VerticalSpec,
-    parties: &BTreeMap<Name, (Table, Replay)>,
-) -> Result<Repeated, LearnError> {
+    parties: &BTreeMap<Name, (Table, VerticalReplay)>,
+) -> Result<VerticalReplayResult, LearnError> {
     let own = spec
         .blocks
         .iter()
@@ -157,10 +157,17 @@ pub fn repeat(
             seed(holder.noise.get(epoch as usize).and_then(|own| own.get(batch as usize)))
         },
     };
-    let joined = Joined { spec, blocks: &blocks, targets: &targets, trained: &trained };
+    let joined = JoinedRows { spec, blocks: &blocks, targets: &targets, trained: &trained };
     let models = joined.train(&seeds).map_err(|error| LearnError::Data(error.to_string()))?;
-    Ok(Repeated { rows: rows.len(), weights: models.iter().map(|own| own.hash()).collect() })
+    Ok(VerticalReplayResult {
+        rows: rows.len(),
+        weights: models.iter().map(|own| own.hash()).collect(),
+    })
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{VerticalReplay as Replay, VerticalReplayResult as Repeated};
 
 #[cfg(test)]
 mod tests {

@@ -5,7 +5,7 @@
 //! lowest hashes. So all parties draw the same rows, and one more row in a table replaces at most one other.
 
 use quorate_crypto::merkle::hash_parts;
-use quorate_crypto::psi::Identifier;
+use quorate_crypto::psi::IdentifierHash;
 use quorate_protocols::wire::{Name, encode};
 use quorate_protocols::workload::VerticalSpec;
 
@@ -20,7 +20,7 @@ pub struct OwnRows {
     /// Of each row that is compared its place in the table, where not all are.
     chosen: Option<Vec<usize>>,
     /// What identifies each of them; nothing for one that is left out.
-    pub identifiers: Vec<Option<Identifier>>,
+    pub identifiers: Vec<Option<IdentifierHash>>,
     /// What their owner should know, as sentences.
     pub notes: Vec<String>,
 }

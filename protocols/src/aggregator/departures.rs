@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
 
 /// A party's word that it takes no part.
@@ -55,9 +55,9 @@ impl Departures {
         gone.map(|(party, departure)| (party, departure.code))
     }
 
-    /// The refusal of a job that cannot go on without those that are gone, by their own reason if they have
+    /// The rejection of a job that cannot go on without those that are gone, by their own reason if they have
     /// one in common. `why` makes the sentence, from one that says who left and why. Reasons are [redacted](Code::redacted).
-    pub(crate) fn end(&self, why: impl FnOnce(&str) -> String) -> Refusal {
+    pub(crate) fn end(&self, why: impl FnOnce(&str) -> String) -> Rejection {
         let codes: BTreeSet<Code> = self.gone().map(|(_, code)| code.redacted()).collect();
         let code = match codes.first() {
             Some(code) if codes.len() == 1 => *code,
@@ -67,8 +67,8 @@ impl Departures {
             .gone()
             .map(|(party, code)| format!("{party} left: {}", code.redacted().reason()))
             .collect();
-        let mut refusal = Refusal::new(code, why(&left.join("; ")));
-        refusal.concerns = self.gone().map(|(party, _)| party.clone()).collect();
-        refusal
+        let mut rejection = Rejection::new(code, why(&left.join("; ")));
+        rejection.concerns = self.gone().map(|(party, _)| party.clone()).collect();
+        rejection
     }
 }

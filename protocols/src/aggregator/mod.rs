@@ -1,7 +1,7 @@
 //! The aggregator's side of a job, whatever its protocol: what all machines have in common, and how the
 //! frame that runs them sees one.
 
-mod charter;
+mod approved_manifest;
 mod departures;
 
 use core::fmt::Debug;
@@ -11,12 +11,12 @@ use serde::Serialize;
 
 use crate::job::{JobPackage, Manifest, Outcome};
 use crate::machine::{Bug, Context, Output, Peer};
-use crate::refusal::Refusal;
+use crate::rejection::Rejection;
 use crate::stored::Stored;
 use crate::wire::message::Message;
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, Verified};
-pub(crate) use charter::Charter;
+pub(crate) use approved_manifest::ApprovedManifest;
 pub(crate) use departures::Departures;
 
 /// What a machine says in one step.
@@ -24,7 +24,7 @@ pub type Outputs<W> = Vec<Output<Message, W>>;
 
 /// What happens to a job of any protocol.
 #[derive(Clone, Debug)]
-pub enum Event {
+pub enum JobEvent {
     /// A message of a party or an authority.
     Message {
         /// Who sent it, as the transport knows.
@@ -39,7 +39,7 @@ pub enum Event {
         /// What it was asked.
         request: Box<Message>,
         /// Its answer.
-        refusal: Refusal,
+        refusal: Rejection,
     },
     /// Time passed.
     Wake,
@@ -51,7 +51,7 @@ pub enum Event {
 /// what it waits for.
 pub trait AggregatorMachine: Stored + Clone + Send + Sync + 'static {
     /// What it handles: the events of all jobs, and the results of its own work.
-    type Event: From<Event> + Send + 'static;
+    type Event: From<JobEvent> + Send + 'static;
     /// Its work outside the machine.
     type Work: Clone + Debug + Serialize + Send + Sync + 'static;
 
@@ -62,7 +62,7 @@ pub trait AggregatorMachine: Stored + Clone + Send + Sync + 'static {
     fn register(
         cx: &Context<'_>,
         manifest: Manifest,
-    ) -> Result<(Self, Outputs<Self::Work>), Refusal>;
+    ) -> Result<(Self, Outputs<Self::Work>), Rejection>;
 
     /// Handles one event.
     ///
@@ -86,7 +86,7 @@ pub trait AggregatorMachine: Stored + Clone + Send + Sync + 'static {
     /// What the state still waits for: unanswered requests and unfinished work.
     fn requests(&self) -> Outputs<Self::Work>;
 
-    /// When [`Event::Wake`] is due.
+    /// When [`JobEvent::Wake`] is due.
     fn deadline_ms(&self) -> Option<u64>;
 
     /// The labels whose ciphertexts and keys are needed; no other will be again.
@@ -96,7 +96,7 @@ pub trait AggregatorMachine: Stored + Clone + Send + Sync + 'static {
     ///
     /// # Errors
     /// [`Code::Late`](crate::refusal::Code::Late) when none would.
-    fn most_bytes(&self) -> Result<u64, Refusal>;
+    fn most_bytes(&self) -> Result<u64, Rejection>;
 
     /// Whether a submission with this header would be taken now: asked before its bytes are stored.
     ///
@@ -106,8 +106,12 @@ pub trait AggregatorMachine: Stored + Clone + Send + Sync + 'static {
         &self,
         now_ms: u64,
         header: &Signed<SubmitHeader>,
-    ) -> Result<Verified<SubmitHeader>, Refusal>;
+    ) -> Result<Verified<SubmitHeader>, Rejection>;
 
     /// Whether the submission of `party` under `label` is frozen, and others may read it.
     fn is_shown(&self, label: &Label, party: &Name) -> bool;
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::JobEvent as Event;

@@ -9,14 +9,14 @@ use quorate_crypto::psi::GroupKey;
 use quorate_crypto::sum::{Label, Nonce};
 use serde::{Deserialize, Serialize};
 
-use super::messages::{Commit, EpochOpen, PartyView, SeedShare, VerticalMessage};
+use super::messages::{Commit, EpochOpen, SeedShare, VerticalMessage, VerticalPartyView};
 use super::work::Participant;
 use super::{check_certificates, check_epoch, spec};
 use crate::job::RosterEntry;
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::Signed;
 use crate::wire::message::Message;
-use crate::wire::submission::{BulkRef, SubmitHeader};
+use crate::wire::submission::{BlobRef, SubmitHeader};
 
 /// The label under which tags are submitted in the alignment of this opening.
 #[must_use]
@@ -33,7 +33,7 @@ pub enum Next {
     /// Have the identifiers evaluated, and submit their tags under this label.
     Tags(Tags),
     /// Fetch the common tags and find the own rows by them.
-    Align(Tags, BulkRef),
+    Align(Tags, BlobRef),
 }
 
 /// What tags are made with.
@@ -62,19 +62,19 @@ pub struct AlignedRows {
 /// What a party with `identifiers` identifiers, padding included, does after a look at the aggregator.
 ///
 /// # Errors
-/// Refusals of what the aggregator shows; [`Code::Malformed`] blames a party whose contribution is not
+/// Rejections of what the aggregator shows; [`Code::Malformed`] blames a party whose contribution is not
 /// the one it committed to.
 pub fn next(
     own: &Participant<'_>,
     entry: &RosterEntry,
     identifiers: u32,
-    view: &PartyView,
-) -> Result<Next, Refusal> {
+    view: &VerticalPartyView,
+) -> Result<Next, Rejection> {
     let Some(open) = &view.epoch else {
         return Ok(Next::Wait);
     };
     let open = check_epoch(own.manifest, open)?;
-    let blame = |code, why: &str| Refusal::new(code, why).blaming(Culprit::Aggregator);
+    let blame = |code, why: &str| Rejection::new(code, why).blaming(Culprit::Aggregator);
     if !open.align {
         return Err(blame(Code::OutOfOrder, "an epoch before this party's rows are aligned"));
     }
@@ -117,7 +117,7 @@ pub fn tags_header(
     entry: &RosterEntry,
     label: Label,
     nonce: Nonce,
-    tags: BulkRef,
+    tags: BlobRef,
 ) -> Signed<SubmitHeader> {
     let header = SubmitHeader {
         scheme: own.manifest.scheme,
@@ -132,14 +132,17 @@ pub fn tags_header(
 }
 
 /// Every party of the roster committed, each once and in order.
-pub(super) fn check_commits(open: &EpochOpen, commits: &[Signed<Commit>]) -> Result<(), Refusal> {
+pub(super) fn check_commits(open: &EpochOpen, commits: &[Signed<Commit>]) -> Result<(), Rejection> {
     if commits.len() != open.roster.len() {
-        return Err(Refusal::new(Code::WrongLength, "another number of commitments than parties"));
+        return Err(Rejection::new(
+            Code::WrongLength,
+            "another number of commitments than parties",
+        ));
     }
     for (entry, commit) in open.roster.iter().zip(commits) {
         let commit = commit.verify(&entry.verify)?;
         if commit.party != entry.party {
-            return Err(Refusal::new(Code::BadRoster, "commitments are not in roster order")
+            return Err(Rejection::new(Code::BadRoster, "commitments are not in roster order")
                 .blaming(Culprit::Aggregator));
         }
     }

@@ -13,19 +13,20 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng};
 use serde::Serialize;
 
-use super::authority::{AuthorityJob, AuthorityOutput};
+use super::authority::{VerticalAuthorityJob, VerticalAuthorityOutput};
 use super::linear::{
-    Features, Targets, Weights, batches, label_sensitivity, label_sigma, own_products, residuals,
+    PartyFeatures, PartyWeights, Targets, batches, label_sensitivity, label_sigma, own_products,
+    residuals,
 };
 use super::messages::{
     BatchFields, BatchFreeze, BatchOpen, BatchPurpose, EpochOpen, VerticalMessage,
 };
-use super::work::{Batch, Participant};
+use super::work::{Participant, PartyBatch};
 use super::{PROTOCOL_ID, WORD, authority_pair, open_words, seal_info, word_bytes};
-use crate::job::{AuthorityKey, Manifest, Minima, RosterEntry, roster_root};
+use crate::job::{AcceptanceMinimums, AuthorityKey, Manifest, RosterEntry, roster_root};
 use crate::machine::{Context, Output};
 use crate::wire::message::Message;
-use crate::wire::submission::{BulkRef, SubmitHeader};
+use crate::wire::submission::{BlobRef, SubmitHeader};
 use crate::wire::{Name, Signed, decode, encode};
 use crate::workload::{
     Block, Column, ColumnKind, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec, Workload,
@@ -78,8 +79,8 @@ fn unit(rng: &mut ChaCha20Rng) -> f64 {
 }
 
 /// Features of mean 0 and variance 1.
-fn features(rng: &mut ChaCha20Rng, columns: usize, rows: usize) -> Features {
-    Features::new(columns, (0..rows * columns).map(|_| unit(rng) * 3.0f64.sqrt()))
+fn features(rng: &mut ChaCha20Rng, columns: usize, rows: usize) -> PartyFeatures {
+    PartyFeatures::new(columns, (0..rows * columns).map(|_| unit(rng) * 3.0f64.sqrt()))
 }
 
 fn seed(kind: &str, number: usize) -> Secret<[u8; 32]> {
@@ -87,12 +88,12 @@ fn seed(kind: &str, number: usize) -> Secret<[u8; 32]> {
 }
 
 /// What a job's parties hold.
-struct Data {
-    features: Vec<Features>,
+struct JobData {
+    features: Vec<PartyFeatures>,
     labels: Vec<bool>,
 }
 
-impl Data {
+impl JobData {
     /// `signal` times a fixed direction in the features of all parties decides on the labels, beside
     /// logistic noise; 0 makes fair coins of them.
     fn new(number: u64, columns: &[usize], rows: usize, signal: f64) -> Self {
@@ -115,17 +116,17 @@ impl Data {
         Targets::Classes(self.labels.iter().map(|label| u32::from(*label)).collect())
     }
 
-    fn weights(&self, number: usize) -> Vec<Weights> {
-        let initial = |(party, own): (usize, &Features)| {
+    fn weights(&self, number: usize) -> Vec<PartyWeights> {
+        let initial = |(party, own): (usize, &PartyFeatures)| {
             let seed = seed("initial", number * 64 + party);
-            Weights::initial(&seed, own.columns(), 1, party == 0)
+            PartyWeights::initial(&seed, own.columns(), 1, party == 0)
         };
         self.features.iter().enumerate().map(initial).collect()
     }
 }
 
 /// What happens in one batch, in everybody's view together.
-struct Seen {
+struct BatchSight {
     rows: Vec<u32>,
     /// The joint scores of the passive parties, which the label holder opens.
     passive: Vec<i64>,
@@ -137,11 +138,11 @@ struct Seen {
 /// One batch, from the same functions as the parties use; `position` names its noise.
 fn one_batch(
     spec: &VerticalSpec,
-    data: &Data,
-    weights: &mut [Weights],
+    data: &JobData,
+    weights: &mut [PartyWeights],
     rows: &[u32],
     position: usize,
-) -> Seen {
+) -> BatchSight {
     let mut passive = vec![0; rows.len()];
     for (own, weights) in data.features.iter().zip(&*weights).skip(1) {
         passive.iter_mut().zip(weights.scores(own, rows).iter()).for_each(|(sum, z)| *sum += z);
@@ -155,11 +156,11 @@ fn one_batch(
     for (weights, products) in weights.iter_mut().zip(&products) {
         weights.step(spec, rows.len(), products, &residuals);
     }
-    Seen { rows: rows.to_vec(), passive, residuals, products }
+    BatchSight { rows: rows.to_vec(), passive, residuals, products }
 }
 
 /// All batches of a job.
-fn train(spec: &VerticalSpec, data: &Data, weights: &mut [Weights]) -> Vec<Seen> {
+fn train(spec: &VerticalSpec, data: &JobData, weights: &mut [PartyWeights]) -> Vec<BatchSight> {
     let rows: Vec<u32> = (0u32..).take(data.labels.len()).collect();
     let mut seen = Vec::new();
     for epoch in 0..spec.epochs {
@@ -225,7 +226,7 @@ fn solve(mut rows: Vec<Vec<f64>>) -> Vec<f64> {
 }
 
 /// Residuals of a batch of as many rows as the party has features, solved from its gradient.
-fn solved_residuals(own: &Features, seen: &Seen) -> Vec<i64> {
+fn solved_residuals(own: &PartyFeatures, seen: &BatchSight) -> Vec<i64> {
     let equation = |(j, product): (usize, &i64)| -> Vec<f64> {
         let row = |row: &u32| f64::from(own.row(*row)[j]);
         seen.rows.iter().map(row).chain([*product as f64]).collect()
@@ -247,7 +248,7 @@ fn right(guesses: impl Iterator<Item = i64>, rows: &[u32], labels: &[bool]) -> u
 fn a_passive_party_solves_a_short_batch_which_is_refused() {
     const WIDTH: usize = 8;
     const BATCHES: usize = 200;
-    let data = Data::new(1, &[2, WIDTH, 2], WIDTH * BATCHES, 0.0);
+    let data = JobData::new(1, &[2, WIDTH, 2], WIDTH * BATCHES, 0.0);
     let columns = [2, WIDTH, 2];
     for batch in [8, 31, 32] {
         let spec = spec(&columns, LabelPrivacy::Visible, 20, batch);
@@ -327,7 +328,7 @@ fn reduce(basis: &mut [Vec<i64>]) {
 }
 
 /// Signs e with sum_i e_i x_ij = t_j for all j, by lattice reduction.
-fn signs(own: &Features, rows: &[u32], totals: &[i64]) -> Option<Vec<i64>> {
+fn signs(own: &PartyFeatures, rows: &[u32], totals: &[i64]) -> Option<Vec<i64>> {
     // Long enough for any vector that misses a total to be longer than the one looked for.
     const MISS: i64 = 1 << 12;
     let s = rows.len();
@@ -353,13 +354,13 @@ fn signs(own: &Features, rows: &[u32], totals: &[i64]) -> Option<Vec<i64>> {
 #[test]
 fn a_lattice_solves_a_batch_at_weights_of_zero_only() {
     let (s, f) = (48u32, 12);
-    let data = Data::new(2, &[2, f, 2], s as usize, 0.0);
+    let data = JobData::new(2, &[2, f, 2], s as usize, 0.0);
     let spec = spec(&[2, f, 2], LabelPrivacy::Visible, 20, s);
     assert!(Workload::Vertical(spec.clone()).check().is_ok());
     let rows: Vec<u32> = (0..s).collect();
-    let mut zero: Vec<Weights> = zeros(&data.weights(0));
+    let mut zero: Vec<PartyWeights> = zeros(&data.weights(0));
     let mut random = data.weights(0);
-    let attack = |weights: &mut [Weights]| {
+    let attack = |weights: &mut [PartyWeights]| {
         let seen = one_batch(&spec, &data, weights, &rows, 0);
         let totals: Vec<i64> = seen.products[1].iter().map(|product| product >> 15).collect();
         signs(&data.features[1], &rows, &totals)
@@ -371,7 +372,7 @@ fn a_lattice_solves_a_batch_at_weights_of_zero_only() {
 
 /// The best signs of a batch in the sense of least squares, by trying all: u is thought to be the
 /// residual at the party's own score, the others' being unknown.
-fn best_signs(own: &Features, weights: &Weights, seen: &Seen) -> Vec<i64> {
+fn best_signs(own: &PartyFeatures, weights: &PartyWeights, seen: &BatchSight) -> Vec<i64> {
     let s = seen.rows.len();
     let scores = weights.scores(own, &seen.rows);
     let at = |z: i64| 1.0 / (1.0 + libm::exp(-(z as f64) / (1u64 << 36) as f64));
@@ -409,7 +410,7 @@ fn best_signs(own: &Features, weights: &Weights, seen: &Seen) -> Vec<i64> {
 fn trying_all_labels_of_one_batch() {
     const BATCHES: usize = 40;
     let (s, f) = (16u32, 4);
-    let data = Data::new(3, &[4, f, 4], s as usize * BATCHES, 0.0);
+    let data = JobData::new(3, &[4, f, 4], s as usize * BATCHES, 0.0);
     let share = |labels: LabelPrivacy, zero: bool| {
         let spec = spec(&[4, f, 4], labels, 20, s);
         let mut hits = 0;
@@ -443,10 +444,10 @@ fn trying_all_labels_of_one_batch() {
 /// residual were the same in every epoch; `ridge` holds small what the equations leave open.
 ///
 /// Conjugate gradients on the normal equations.
-fn least_squares(own: &Features, seen: &[Seen], ridge: f64) -> Vec<f64> {
+fn least_squares(own: &PartyFeatures, seen: &[BatchSight], ridge: f64) -> Vec<f64> {
     let x = |row: u32| own.row(row).iter().map(|x| f64::from(*x) / ONE);
     let times = |u: &[f64]| -> Vec<Vec<f64>> {
-        let batch = |batch: &Seen| {
+        let batch = |batch: &BatchSight| {
             let mut sums = vec![0.0; own.columns()];
             for row in &batch.rows {
                 sums.iter_mut().zip(x(*row)).for_each(|(sum, x)| *sum += x * u[*row as usize]);
@@ -465,7 +466,7 @@ fn least_squares(own: &Features, seen: &[Seen], ridge: f64) -> Vec<f64> {
         u
     };
     let dot = |a: &[f64], b: &[f64]| a.iter().zip(b).map(|(a, b)| a * b).sum::<f64>();
-    let gradient = |batch: &Seen| -> Vec<f64> {
+    let gradient = |batch: &BatchSight| -> Vec<f64> {
         batch.products[1].iter().map(|g| *g as f64 / ONE / ONE).collect()
     };
     let mut rest = back(&seen.iter().map(gradient).collect::<Vec<_>>());
@@ -490,7 +491,7 @@ fn least_squares(own: &Features, seen: &[Seen], ridge: f64) -> Vec<f64> {
 }
 
 /// AUC of the labels that a passive party finds over 20 epochs, and of its own part of the model.
-fn label_auc(data: &Data, columns: &[usize], labels: LabelPrivacy) -> (f64, f64, f64) {
+fn label_auc(data: &JobData, columns: &[usize], labels: LabelPrivacy) -> (f64, f64, f64) {
     let spec = spec(columns, labels, 20, 16);
     assert!(Workload::Vertical(spec.clone()).check().is_ok());
     let mut weights = data.weights(0);
@@ -522,7 +523,7 @@ fn label_auc(data: &Data, columns: &[usize], labels: LabelPrivacy) -> (f64, f64,
 #[test]
 fn over_the_epochs_a_passive_party_finds_labels_that_no_noise_hides() {
     let columns = [4, 4, 4];
-    let coins = Data::new(4, &columns, 2048, 0.0);
+    let coins = JobData::new(4, &columns, 2048, 0.0);
     let margin = auc_margin(coins.labels.len());
     let (open, ..) = label_auc(&coins, &columns, LabelPrivacy::Visible);
     assert!(open > 0.99, "{open}");
@@ -535,7 +536,7 @@ fn over_the_epochs_a_passive_party_finds_labels_that_no_noise_hides() {
     }
     // Where features say something of labels, so does a party's own part of the model, by right: much
     // less than its gradients.
-    let telling = Data::new(5, &columns, 2048, 0.5);
+    let telling = JobData::new(5, &columns, 2048, 0.5);
     let (found, own, _) = label_auc(&telling, &columns, LabelPrivacy::Visible);
     assert!(found > 0.99 && own < 0.75, "{found} {own}");
 }
@@ -544,7 +545,7 @@ fn over_the_epochs_a_passive_party_finds_labels_that_no_noise_hides() {
 
 /// Weights as they are stored: a test makes up its own.
 #[derive(Serialize)]
-struct Stored {
+struct StoredWeights {
     outputs: usize,
     fixed: Vec<i64>,
     velocity: Vec<f64>,
@@ -553,14 +554,14 @@ struct Stored {
 }
 
 /// Weights of one output with these values, and as many biases of zero.
-fn made(fixed: Vec<i64>, bias: usize) -> Weights {
+fn made(fixed: Vec<i64>, bias: usize) -> PartyWeights {
     let velocity = vec![0.0; fixed.len()];
     let bias_velocity = vec![0.0; bias];
-    let stored = Stored { outputs: 1, fixed, velocity, bias: vec![0; bias], bias_velocity };
+    let stored = StoredWeights { outputs: 1, fixed, velocity, bias: vec![0; bias], bias_velocity };
     decode(&encode(&stored)).unwrap()
 }
 
-fn zeros(weights: &[Weights]) -> Vec<Weights> {
+fn zeros(weights: &[PartyWeights]) -> Vec<PartyWeights> {
     weights.iter().map(|own| made(vec![0; own.fixed().len()], own.bias().len())).collect()
 }
 
@@ -596,9 +597,9 @@ fn eigen(mut a: Vec<Vec<f64>>) -> (Vec<f64>, Vec<Vec<f64>>) {
 
 /// The Gram matrix of the passive parties' joint features, as the label holder works it out of what it
 /// opened: dz^t = -(eta / s) G u^t for every step, and G = Y (U^T Y)^+ Y^T with Y = G U.
-fn gram(spec: &VerticalSpec, seen: &[Seen], rank: usize) -> Vec<Vec<f64>> {
+fn gram(spec: &VerticalSpec, seen: &[BatchSight], rank: usize) -> Vec<Vec<f64>> {
     let n = seen[0].rows.len();
-    let by_row = |batch: &Seen, values: &[i64], one: f64| -> Vec<f64> {
+    let by_row = |batch: &BatchSight, values: &[i64], one: f64| -> Vec<f64> {
         let mut all = vec![0.0; n];
         batch.rows.iter().zip(values).for_each(|(row, x)| all[*row as usize] = *x as f64 / one);
         all
@@ -650,7 +651,7 @@ const SPLIT_ROWS: u32 = 48;
 /// the scores in all directions; 0.13 without. After 4 epochs: 0.51 and 0.67.
 #[test]
 fn the_label_holder_learns_the_gram_matrix() {
-    let data = Data::new(5, &SPLIT, SPLIT_ROWS as usize, 1.0);
+    let data = JobData::new(5, &SPLIT, SPLIT_ROWS as usize, 1.0);
     let joint = |row: u32| data.features[1..].iter().flat_map(move |own| own.row(row).iter());
     let real: Vec<Vec<f64>> = (0..SPLIT_ROWS)
         .map(|a| {
@@ -673,14 +674,19 @@ fn the_label_holder_learns_the_gram_matrix() {
 }
 
 /// A matrix over the joint columns of the passive parties, one row per new column.
-type Turn = [[f64; 6]; 6];
+type ColumnRotation = [[f64; 6]; 6];
 
 /// The same data seen from another side: new joint columns and weights are `turn` times the old ones, cut
 /// into the same parties. For an orthogonal matrix the scores are the same, but for rounding.
-fn turned(data: &Data, weights: &[Weights], turn: &Turn) -> (Data, Vec<Weights>) {
+fn turned(
+    data: &JobData,
+    weights: &[PartyWeights],
+    turn: &ColumnRotation,
+) -> (JobData, Vec<PartyWeights>) {
     let of =
         |old: &[f64], new: usize| -> f64 { turn[new].iter().zip(old).map(|(a, b)| a * b).sum() };
-    let old: Vec<f64> = weights[1..].iter().flat_map(Weights::fixed).map(|w| *w as f64).collect();
+    let old: Vec<f64> =
+        weights[1..].iter().flat_map(PartyWeights::fixed).map(|w| *w as f64).collect();
     let joint = |row: u32| -> Vec<f64> {
         let all = data.features[1..].iter().flat_map(|own| own.row(row));
         all.map(|x| f64::from(*x) / ONE).collect()
@@ -693,16 +699,16 @@ fn turned(data: &Data, weights: &[Weights], turn: &Turn) -> (Data, Vec<Weights>)
         let columns = first..first + own.columns();
         first = columns.end;
         let values = rows.iter().flat_map(|row| columns.clone().map(|new| of(row, new)));
-        features.push(Features::new(own.columns(), values));
+        features.push(PartyFeatures::new(own.columns(), values));
         #[expect(clippy::cast_possible_truncation, reason = "weights are small")]
         let fixed = columns.map(|new| of(&old, new).round() as i64).collect();
         moved.push(made(fixed, 0));
     }
-    (Data { features, labels: data.labels.clone() }, moved)
+    (JobData { features, labels: data.labels.clone() }, moved)
 }
 
 /// New column k is `sign` times old column `from`.
-fn regrouping(map: [(usize, f64); 6]) -> Turn {
+fn regrouping(map: [(usize, f64); 6]) -> ColumnRotation {
     map.map(|(from, sign)| core::array::from_fn(|old| if old == from { sign } else { 0.0 }))
 }
 
@@ -710,7 +716,7 @@ fn regrouping(map: [(usize, f64); 6]) -> Turn {
 const OTHER: [(usize, f64); 6] = [(4, -1.0), (2, 1.0), (3, -1.0), (0, 1.0), (5, -1.0), (1, -1.0)];
 
 /// The mirror image across the plane that stands on (1, -2, 3, 2, -1, 1).
-fn mirror() -> Turn {
+fn mirror() -> ColumnRotation {
     let axis = [1.0, -2.0, 3.0, 2.0, -1.0, 1.0f64];
     let square: f64 = axis.iter().map(|x| x * x).sum();
     let same = |i: usize, j: usize| f64::from(u8::from(i == j));
@@ -724,7 +730,7 @@ fn mirror() -> Turn {
 #[test]
 fn two_splits_give_the_label_holder_one_view() {
     let spec = spec(&SPLIT, noise(4.0), 20, 16);
-    let data = Data::new(6, &SPLIT, SPLIT_ROWS as usize, 1.0);
+    let data = JobData::new(6, &SPLIT, SPLIT_ROWS as usize, 1.0);
     let mut weights = data.weights(0);
     let (other, mut moved) = turned(&data, &weights, &regrouping(OTHER));
     let (a, b) = (train(&spec, &data, &mut weights), train(&spec, &other, &mut moved));
@@ -751,11 +757,11 @@ fn two_splits_give_the_label_holder_one_view() {
 #[test]
 fn mirrored_rows_give_the_label_holder_nearly_one_view() {
     let spec = spec(&SPLIT, noise(4.0), 20, 16);
-    let data = Data::new(6, &SPLIT, SPLIT_ROWS as usize, 1.0);
+    let data = JobData::new(6, &SPLIT, SPLIT_ROWS as usize, 1.0);
     let mut weights = data.weights(0);
     let (other, mut moved) = turned(&data, &weights, &mirror());
     let (a, b) = (train(&spec, &data, &mut weights), train(&spec, &other, &mut moved));
-    let scores = |seen: &[Seen]| -> Vec<i64> {
+    let scores = |seen: &[BatchSight]| -> Vec<i64> {
         seen.iter().flat_map(|batch| batch.passive.clone()).collect()
     };
     let pairs = scores(&a).into_iter().zip(scores(&b));
@@ -779,11 +785,11 @@ fn mirrored_rows_give_the_label_holder_nearly_one_view() {
 #[test]
 fn a_label_holder_that_sends_false_gradients_reads_a_column() {
     let rows = 64usize;
-    let data = Data::new(11, &[2, 3, 4], rows, 1.0);
+    let data = JobData::new(11, &[2, 3, 4], rows, 1.0);
     let spec = spec(&[2, 3, 4], LabelPrivacy::Visible, 2, 64);
     let all: Vec<u32> = (0u32..).take(rows).collect();
     let mut weights = data.weights(0);
-    let scores = |weights: &[Weights]| -> Vec<i64> {
+    let scores = |weights: &[PartyWeights]| -> Vec<i64> {
         let own = |i: usize| weights[i].scores(&data.features[i], &all);
         own(1).iter().zip(own(2).iter()).map(|(a, b)| a + b).collect()
     };
@@ -809,7 +815,7 @@ fn a_label_holder_that_sends_false_gradients_reads_a_column() {
 // Aggregator and authority: one batch in messages.
 
 /// One training batch with all roles, their messages and what they hide.
-struct Exchange {
+struct BatchExchange {
     rows: Vec<u32>,
     /// Of every passive party.
     own_scores: Vec<Vec<i64>>,
@@ -828,10 +834,10 @@ struct Exchange {
     residuals: Vec<i64>,
     passive_scores: Vec<i64>,
     /// Of the passive parties, after the batch.
-    weights: Vec<Weights>,
+    weights: Vec<PartyWeights>,
 }
 
-fn pick<T>(outputs: Vec<AuthorityOutput>, of: impl Fn(VerticalMessage) -> Option<T>) -> T {
+fn pick<T>(outputs: Vec<VerticalAuthorityOutput>, of: impl Fn(VerticalMessage) -> Option<T>) -> T {
     let message = |output| match output {
         Output::Send { message: Message::Vertical(message), .. } => of(message),
         _ => None,
@@ -840,10 +846,10 @@ fn pick<T>(outputs: Vec<AuthorityOutput>, of: impl Fn(VerticalMessage) -> Option
 }
 
 /// Runs one batch over all rows of `data`; `number` names the job.
-fn exchange(data: &Data, mut weights: Vec<Weights>, number: u64) -> Exchange {
+fn exchange(data: &JobData, mut weights: Vec<PartyWeights>, number: u64) -> BatchExchange {
     let mut rng = ChaCha20Rng::seed_from_u64(number);
     let count = u32::try_from(data.labels.len()).unwrap();
-    let columns: Vec<usize> = data.features.iter().map(Features::columns).collect();
+    let columns: Vec<usize> = data.features.iter().map(PartyFeatures::columns).collect();
     let aggregator = Identity::generate(&mut rng);
     let authorities: Vec<(Name, Identity)> =
         ["a", "b"].map(|text| (name(text), Identity::generate(&mut rng))).into();
@@ -894,7 +900,7 @@ fn exchange(data: &Data, mut weights: Vec<Weights>, number: u64) -> Exchange {
     };
     let label = fields.label(&manifest);
     let rows: Vec<u32> = (0..count).collect();
-    let batch = Batch { fields: &fields, label, rows: &rows };
+    let batch = PartyBatch { fields: &fields, label, rows: &rows };
     let own = |i: usize| {
         let (me, identity) = &parties[i];
         Participant { me, identity, manifest: &manifest }
@@ -920,7 +926,7 @@ fn exchange(data: &Data, mut weights: Vec<Weights>, number: u64) -> Exchange {
             party: parties[i].0.clone(),
             epoch: 1,
             nonce: nonces[i],
-            ciphertext: BulkRef { len: bytes.len() as u64, root: hash_parts("test", &[bytes]) },
+            ciphertext: BlobRef { len: bytes.len() as u64, root: hash_parts("test", &[bytes]) },
         };
         Signed::sign(header, &parties[i].1).signed().clone()
     };
@@ -938,8 +944,9 @@ fn exchange(data: &Data, mut weights: Vec<Weights>, number: u64) -> Exchange {
     let mut score_keys = Vec::new();
     for (name, identity) in &authorities {
         let mut cx = Context { now_ms: 0, identity, rng: &mut rng };
-        let minima = Minima::default();
-        let (job, _) = AuthorityJob::register(&cx, name, 1, &minima, manifest.clone()).unwrap();
+        let minimums = AcceptanceMinimums::default();
+        let (job, _) =
+            VerticalAuthorityJob::register(&cx, name, 1, &minimums, manifest.clone()).unwrap();
         let ask = Message::Vertical(VerticalMessage::ScoreAsk(Box::new(frozen.clone())));
         let (job, outputs) = job.handle(&mut cx, &directory, ask).unwrap();
         jobs.push(job);
@@ -1050,7 +1057,7 @@ fn exchange(data: &Data, mut weights: Vec<Weights>, number: u64) -> Exchange {
         (0..s).map(|row| before[1..].iter().map(|scores| scores[row]).sum()).collect();
     let passive = |party: usize| -> Vec<i64> { before[party].to_vec() };
     let own_scores = (1..columns.len()).map(passive).collect();
-    Exchange {
+    BatchExchange {
         rows: rows.clone(),
         own_scores,
         ciphertexts,
@@ -1070,7 +1077,7 @@ fn words_of(bytes: &[u8]) -> Vec<u64> {
     bytes.as_chunks::<WORD>().0.iter().map(|word| u64::from_le_bytes(*word)).collect()
 }
 
-impl Exchange {
+impl BatchExchange {
     /// All bytes that pass through the aggregator's hands and are not public.
     fn view(&self) -> Vec<u8> {
         [self.ciphertexts.concat(), self.sealed.concat()].concat()
@@ -1081,7 +1088,7 @@ impl Exchange {
     }
 
     /// Every word that somebody would keep from the aggregator.
-    fn hidden(&self, data: &Data) -> BTreeSet<[u8; WORD]> {
+    fn hidden(&self, data: &JobData) -> BTreeSet<[u8; WORD]> {
         let words = |values: &[i64]| values.iter().map(|x| x.to_le_bytes()).collect::<Vec<_>>();
         let mut hidden = BTreeSet::new();
         for (own, scores) in data.features[1..].iter().zip(&self.own_scores) {
@@ -1113,12 +1120,12 @@ fn histogram(bytes: &[u8]) -> [f64; 256] {
 const ROWS: u32 = 1024;
 
 /// Data of one shape and unlike content: everyday values, and all the same with all labels set.
-fn two_data_sets() -> [(Data, Vec<Weights>); 2] {
+fn two_data_sets() -> [(JobData, Vec<PartyWeights>); 2] {
     let columns = [2, 3, 2];
-    let everyday = Data::new(7, &columns, ROWS as usize, 1.0);
+    let everyday = JobData::new(7, &columns, ROWS as usize, 1.0);
     let weights = everyday.weights(0);
-    let constant = |f: &usize| Features::new(*f, (0..ROWS as usize * f).map(|_| 0.0));
-    let flat = Data {
+    let constant = |f: &usize| PartyFeatures::new(*f, (0..ROWS as usize * f).map(|_| 0.0));
+    let flat = JobData {
         features: columns.iter().map(constant).collect(),
         labels: vec![true; ROWS as usize],
     };
@@ -1147,7 +1154,7 @@ fn a_batch_in_messages_equals_one_in_numbers() {
 #[test]
 fn the_aggregator_sees_nothing_but_sizes() {
     let sets = two_data_sets();
-    let views: Vec<(Exchange, &Data)> = (0u64..)
+    let views: Vec<(BatchExchange, &JobData)> = (0u64..)
         .zip(&sets)
         .map(|(number, (data, weights))| (exchange(data, weights.clone(), number), data))
         .collect();
@@ -1228,12 +1235,12 @@ fn all_authorities_with_the_ciphertexts_open_nothing() {
 /// other pads and masks, which it knows nothing of.
 #[test]
 fn the_bytes_of_a_batch_fit_another_split() {
-    let data = Data::new(8, &SPLIT, SPLIT_ROWS as usize, 1.0);
+    let data = JobData::new(8, &SPLIT, SPLIT_ROWS as usize, 1.0);
     let weights = data.weights(0);
     let (other, moved) = turned(&data, &weights, &regrouping(OTHER));
     let sent = exchange(&data, weights.clone(), 3);
     let s = sent.rows.len();
-    let plain = |data: &Data, weights: &[Weights], party: usize| -> Vec<u64> {
+    let plain = |data: &JobData, weights: &[PartyWeights], party: usize| -> Vec<u64> {
         let (own, columns) = (&data.features[party], data.features[party].columns());
         let scores = weights[party].scores(own, &sent.rows);
         let mut words = word_bytes(&scores.iter().map(|z| z.cast_unsigned()).collect::<Vec<_>>());
@@ -1241,7 +1248,7 @@ fn the_bytes_of_a_batch_fit_another_split() {
         words_of(&words)
     };
     // The pads on scores and features that a split means, given the bytes.
-    let pads = |data: &Data, weights: &[Weights]| -> Vec<Vec<u64>> {
+    let pads = |data: &JobData, weights: &[PartyWeights]| -> Vec<Vec<u64>> {
         (1..=2)
             .map(|party| {
                 let sealed = words_of(&sent.uncovered[party - 1]);

@@ -14,14 +14,14 @@ use super::messages::{
     VerticalMessage,
 };
 use super::{
-    Shown, authority_pair, check_batch, check_epoch, check_members, check_stored, epoch_charge,
-    open_words, passive, seal, seal_info, shape_of, spec, word_bytes,
+    ScoreExposure, authority_pair, check_batch, check_epoch, check_members, check_stored,
+    epoch_charge, open_words, passive, seal, seal_info, shape_of, spec, word_bytes,
 };
 use crate::checks::{Check, holds};
 use crate::continuity::check_own_keys;
-use crate::job::{Approval, Manifest, Minima, evaluation_key};
-use crate::machine::{Bug, Context, Fact, Output, Peer, settled};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::job::{AcceptanceMinimums, Approval, Manifest, evaluation_key};
+use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::authority::Directory;
 use crate::stored::Stored;
 use crate::wire::message::Message;
@@ -61,16 +61,16 @@ impl EvaluateBatch {
     ///
     /// # Errors
     /// [`Code::Malformed`] when the bytes are no blinded identifiers.
-    pub fn answer(&self, identity: &Identity, job: &Hash) -> Result<Message, Refusal> {
+    pub fn answer(&self, identity: &Identity, job: &Hash) -> Result<Message, Rejection> {
         let answer = evaluation_key(identity, job)?
             .evaluate(&self.blinded)
-            .map_err(|e| Refusal::new(Code::Malformed, e.to_string()))?;
+            .map_err(|e| Rejection::new(Code::Malformed, e.to_string()))?;
         Ok(Message::Vertical(VerticalMessage::Evaluated { batch: self.batch, answer }))
     }
 }
 
 /// An output of this machine.
-pub type AuthorityOutput = Output<Message, EvaluateBatch>;
+pub type VerticalAuthorityOutput = Output<Message, EvaluateBatch>;
 
 /// What a party had evaluated: by batch, the hash of its content, and identifiers in all.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -81,12 +81,12 @@ struct Evaluations {
 
 /// One vertical job at one authority.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AuthorityJob {
+pub struct VerticalAuthorityJob {
     me: Name,
     manifest: Manifest,
     approval: Verified<Approval>,
     issued: Option<Issued>,
-    shown: Shown,
+    shown: ScoreExposure,
     /// Passive parties that had columns in the last batch they were in.
     with_columns: BTreeSet<Name>,
     /// The features that each party stored: one upload for the whole job.
@@ -94,9 +94,9 @@ pub struct AuthorityJob {
     evaluations: BTreeMap<Name, Evaluations>,
 }
 
-impl Stored for AuthorityJob {}
+impl Stored for VerticalAuthorityJob {}
 
-impl AuthorityJob {
+impl VerticalAuthorityJob {
     /// Checks a manifest and signs it off (V2).
     ///
     /// # Errors
@@ -106,13 +106,13 @@ impl AuthorityJob {
         cx: &Context<'_>,
         me: &Name,
         epoch: u32,
-        minima: &Minima,
+        minimums: &AcceptanceMinimums,
         manifest: Manifest,
-    ) -> Result<(Self, Vec<AuthorityOutput>), Refusal> {
-        let approval = Approval::of(cx, me, epoch, minima, &manifest)?;
+    ) -> Result<(Self, Vec<VerticalAuthorityOutput>), Rejection> {
+        let approval = Approval::of(cx, me, epoch, minimums, &manifest)?;
         spec(&manifest)?;
         let outputs = vec![
-            Output::Log(Fact::job("job.approved", manifest.title.clone())),
+            Output::Log(AuditEvent::job("job.approved", manifest.title.clone())),
             reply(Message::Approval(approval.signed().clone())),
         ];
         let job = Self {
@@ -120,7 +120,7 @@ impl AuthorityJob {
             manifest,
             approval,
             issued: None,
-            shown: Shown::default(),
+            shown: ScoreExposure::default(),
             with_columns: BTreeSet::new(),
             stored: BTreeMap::new(),
             evaluations: BTreeMap::new(),
@@ -149,7 +149,7 @@ impl AuthorityJob {
         cx: &mut Context<'_>,
         directory: &dyn Directory,
         message: Message,
-    ) -> Result<(Self, Vec<AuthorityOutput>), Bug> {
+    ) -> Result<(Self, Vec<VerticalAuthorityOutput>), Bug> {
         let mut next = self.clone();
         if let Err(retired) = check_own_keys(directory.first_epoch(), &self.manifest, &self.me) {
             return Ok(settled(self, next, Err(retired)));
@@ -163,7 +163,7 @@ impl AuthorityJob {
                 next.score_key(cx, directory, &freeze)
             }
             Message::Vertical(VerticalMessage::ProductAsk(ask)) => next.product_key(cx, &ask),
-            _ => Err(Refusal::new(
+            _ => Err(Rejection::new(
                 Code::WrongState,
                 "an authority of a vertical job takes score and product requests",
             )),
@@ -177,20 +177,20 @@ impl AuthorityJob {
         &mut self,
         directory: &dyn Directory,
         ask: &Signed<Evaluate>,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAuthorityOutput>, Rejection> {
         let claimed = ask.peek()?;
         let spec = spec(&self.manifest)?;
         let entry = directory
             .enrolled(&claimed.party)
             .filter(|entry| spec.block(&entry.party).is_some())
-            .ok_or_else(|| Refusal::new(Code::UnknownParty, "not a party of this job"))?;
+            .ok_or_else(|| Rejection::new(Code::UnknownParty, "not a party of this job"))?;
         let ask = ask.verify(&entry.verify)?;
         if ask.authority != self.me || ask.manifest != self.approval.manifest {
-            return Err(Refusal::new(Code::WrongLabel, "a request to another authority or job"));
+            return Err(Rejection::new(Code::WrongLabel, "a request to another authority or job"));
         }
         let count = ask.blinded.len() / ELEMENT_BYTES;
         if count == 0 || count > MAX_BATCH || !ask.blinded.len().is_multiple_of(ELEMENT_BYTES) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::WrongLength,
                 format!("a batch has 1 to {MAX_BATCH} identifiers of {ELEMENT_BYTES} bytes"),
             ));
@@ -201,7 +201,7 @@ impl AuthorityJob {
         match known.batches.get(&ask.batch) {
             Some(before) if *before == content => {}
             Some(_) => {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::LabelUsed,
                     "this batch had other identifiers before",
                 ));
@@ -213,7 +213,7 @@ impl AuthorityJob {
                 if all > spec.max_rows.saturating_mul(u64::from(ALIGNMENTS))
                     || batches >= whole.saturating_mul(u64::from(tries))
                 {
-                    return Err(Refusal::new(
+                    return Err(Rejection::new(
                         Code::BudgetSpent,
                         format!("this party had {} identifiers evaluated", known.identifiers),
                     ));
@@ -231,22 +231,22 @@ impl AuthorityJob {
         cx: &Context<'_>,
         directory: &dyn Directory,
         freeze: &Signed<BatchFreeze>,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAuthorityOutput>, Rejection> {
         if let Some(issued) = self.issued.as_ref().filter(|i| i.freeze.signed() == freeze) {
             return Ok(vec![reply(Message::Vertical(VerticalMessage::ScoreKey(
                 self.make_score_key(cx, issued)?,
             )))]);
         }
         // V1, V3, V4
-        let freeze = freeze.verify(&self.manifest.aggregator).map_err(|refusal| {
-            Refusal::new(Code::NotFrozen, format!("not a frozen batch: {}", refusal.detail))
+        let freeze = freeze.verify(&self.manifest.aggregator).map_err(|rejection| {
+            Rejection::new(Code::NotFrozen, format!("not a frozen batch: {}", rejection.detail))
         })?;
         let epoch = check_epoch(&self.manifest, &freeze.epoch)?;
         let (open, label) = check_batch(&self.manifest, &epoch, &freeze.open)?;
         for entry in &epoch.roster {
             let known = directory.enrolled(&entry.party).is_some_and(|known| known == *entry);
             if !holds(Check::Enrolled, known) {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::UnknownParty,
                     format!("{} is not enrolled here with these keys", entry.party),
                 )
@@ -258,7 +258,7 @@ impl AuthorityJob {
         let features = check_stored(&self.manifest, &epoch, &freeze)?;
         for header in &features {
             if self.stored.get(&header.party).is_some_and(|known| *known != header.hash()) {
-                return Err(Refusal::new(Code::LabelUsed, "other features were used before")
+                return Err(Rejection::new(Code::LabelUsed, "other features were used before")
                     .blaming(Culprit::Party(header.party.clone())));
             }
         }
@@ -268,7 +268,7 @@ impl AuthorityJob {
             .as_ref()
             .is_none_or(|issued| open.fields.position() > issued.open.fields.position());
         if !holds(Check::OneOpening, later) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::LabelUsed,
                 "a key of this batch, or of a later one, was released",
             )
@@ -287,12 +287,12 @@ impl AuthorityJob {
                 .map(|issued| issued.open.hash()),
         };
         if before != Some(open.fields.previous) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::OutOfOrder,
                 "the batch does not follow the last one here",
             ));
         }
-        let fact = Fact::of(
+        let audit_event = AuditEvent::of(
             "scores.released",
             open.fields.epoch,
             open.fields.attempt,
@@ -306,7 +306,7 @@ impl AuthorityJob {
         self.issued = Some(issued);
         self.shown = shown;
         self.with_columns = with_columns;
-        let mut outputs = vec![Output::Log(fact)];
+        let mut outputs = vec![Output::Log(audit_event)];
         outputs.extend(charge.map(Output::Charge));
         outputs.push(reply(Message::Vertical(VerticalMessage::ScoreKey(key))));
         Ok(outputs)
@@ -317,7 +317,7 @@ impl AuthorityJob {
         &self,
         fields: &BatchFields,
         members: &[Verified<SubmitHeader>],
-    ) -> Result<BTreeSet<Name>, Refusal> {
+    ) -> Result<BTreeSet<Name>, Rejection> {
         let spec = spec(&self.manifest)?;
         let mut with_columns = self.with_columns.clone();
         for header in members {
@@ -336,13 +336,13 @@ impl AuthorityJob {
         &self,
         cx: &Context<'_>,
         issued: &Issued,
-    ) -> Result<Vec<quorate_crypto::keys::SharedKey>, Refusal> {
+    ) -> Result<Vec<quorate_crypto::keys::SharedKey>, Rejection> {
         let spec = spec(&self.manifest)?;
         passive(spec, &issued.epoch.roster)
             .map(|entry| {
                 let own = (&self.me, cx.identity.exchange_key());
                 authority_pair(cx.identity, &entry.exchange, &self.manifest, own, entry)
-                    .map_err(|e| Refusal::new(Code::BadRoster, e.to_string()))
+                    .map_err(|e| Rejection::new(Code::BadRoster, e.to_string()))
             })
             .collect()
     }
@@ -357,10 +357,10 @@ impl AuthorityJob {
         issued: &Issued,
         kind: &str,
         words: &[u64],
-    ) -> Result<Vec<u8>, Refusal> {
+    ) -> Result<Vec<u8>, Rejection> {
         let holder = &spec(&self.manifest)?.holder;
         let entry = issued.epoch.roster.iter().find(|entry| entry.party == *holder);
-        let entry = entry.ok_or_else(|| Refusal::new(Code::BadRoster, "no label holder"))?;
+        let entry = entry.ok_or_else(|| Rejection::new(Code::BadRoster, "no label holder"))?;
         let info = seal_info(kind, &issued.label.0, &self.me, holder);
         seal(cx.identity, &entry.exchange, &info, &word_bytes(words))
     }
@@ -369,7 +369,7 @@ impl AuthorityJob {
         &self,
         cx: &Context<'_>,
         issued: &Issued,
-    ) -> Result<Signed<ScoreKey>, Refusal> {
+    ) -> Result<Signed<ScoreKey>, Rejection> {
         let pairs = self.pairs(cx, issued)?;
         let keyed: Vec<KeyedNonce<'_>> = pairs
             .iter()
@@ -389,33 +389,33 @@ impl AuthorityJob {
         &mut self,
         cx: &Context<'_>,
         ask: &Signed<ProductAsk>,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAuthorityOutput>, Rejection> {
         let claimed = ask.peek()?;
         let issued =
             self.issued.as_ref().filter(|issued| issued.label == claimed.label).ok_or_else(
-                || Refusal::new(Code::NotFrozen, "no score key left under this label"),
+                || Rejection::new(Code::NotFrozen, "no score key left under this label"),
             )?;
         if issued.open.fields.purpose != BatchPurpose::Train {
-            return Err(Refusal::new(Code::WrongState, "the rows of this batch are only scored"));
+            return Err(Rejection::new(Code::WrongState, "the rows of this batch are only scored"));
         }
         // V7
         let spec = spec(&self.manifest)?;
         let holder = issued.epoch.roster.iter().find(|entry| entry.party == spec.holder);
-        let holder = holder.ok_or_else(|| Refusal::new(Code::BadRoster, "no label holder"))?;
+        let holder = holder.ok_or_else(|| Rejection::new(Code::BadRoster, "no label holder"))?;
         let ask = ask.verify(&holder.verify)?;
         if ask.authority != self.me {
-            return Err(Refusal::new(Code::WrongLabel, "a request to another authority"));
+            return Err(Rejection::new(Code::WrongLabel, "a request to another authority"));
         }
         // V8
         let first = issued.ask.as_ref().is_none_or(|known| known.signed() == ask.signed());
         if !holds(Check::OneShare, first) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::LabelUsed,
                 "other products of this batch were asked for",
             )
             .blaming(Culprit::Party(spec.holder.clone())));
         }
-        let blame = |refusal: Refusal| refusal.blaming(Culprit::Party(spec.holder.clone()));
+        let blame = |rejection: Rejection| rejection.blaming(Culprit::Party(spec.holder.clone()));
         let info = seal_info("product-ask", &issued.label.0, &spec.holder, &self.me);
         let fields = &issued.open.fields;
         let scores = (fields.rows as usize).saturating_mul(spec.outputs());
@@ -449,7 +449,7 @@ impl AuthorityJob {
         let key =
             ProductKey { authority: self.me.clone(), label: issued.label, ask: ask.hash(), sealed };
         let key = Signed::sign(key, cx.identity).signed().clone();
-        let fact = Fact::of(
+        let audit_event = AuditEvent::of(
             "products.released",
             fields.epoch,
             fields.attempt,
@@ -458,24 +458,32 @@ impl AuthorityJob {
         if let Some(issued) = &mut self.issued {
             issued.ask = Some(ask);
         }
-        Ok(vec![Output::Log(fact), reply(Message::Vertical(VerticalMessage::ProductKey(key)))])
+        Ok(vec![
+            Output::Log(audit_event),
+            reply(Message::Vertical(VerticalMessage::ProductKey(key))),
+        ])
     }
 }
 
 /// The rows that the label holder names, each once and all of the `count` aligned ones.
-fn batch_rows_of(words: &[u64], count: u32) -> Result<Vec<u32>, Refusal> {
+fn batch_rows_of(words: &[u64], count: u32) -> Result<Vec<u32>, Rejection> {
     let within = |row: &u64| u32::try_from(*row).ok().filter(|row| *row < count);
     // In the order of the vectors.
     let rows: Option<Vec<u32>> = words.iter().map(within).collect();
     let distinct = |rows: &Vec<u32>| rows.iter().collect::<BTreeSet<_>>().len() == rows.len();
-    rows.filter(distinct)
-        .ok_or_else(|| Refusal::new(Code::Malformed, "the rows of the batch are not distinct rows"))
+    rows.filter(distinct).ok_or_else(|| {
+        Rejection::new(Code::Malformed, "the rows of the batch are not distinct rows")
+    })
 }
 
-fn scheme(error: SchemeError) -> Refusal {
-    Refusal::new(Code::Malformed, error.to_string())
+fn scheme(error: SchemeError) -> Rejection {
+    Rejection::new(Code::Malformed, error.to_string())
 }
 
-const fn reply(message: Message) -> AuthorityOutput {
+const fn reply(message: Message) -> VerticalAuthorityOutput {
     Output::Send { to: Peer::Aggregator, message }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{VerticalAuthorityJob as AuthorityJob, VerticalAuthorityOutput as AuthorityOutput};

@@ -4,12 +4,12 @@
 use quorate_crypto::sum::Nonce;
 use zeroize::Zeroizing;
 
-use super::linear::{Features, Targets, Weights};
+use super::linear::{PartyFeatures, PartyWeights, Targets};
 use super::messages::{
     BatchFreeze, BatchPurpose, EpochOpen, Gradient, ProductAsk, ProductKey, ScoreKey,
 };
-use super::work::{Batch, Participant};
-use crate::refusal::Refusal;
+use super::work::{Participant, PartyBatch};
+use crate::rejection::Rejection;
 use crate::wire::Signed;
 
 /// A party at one batch.
@@ -20,17 +20,17 @@ pub struct Executor<'a> {
     /// The epoch.
     pub epoch: &'a EpochOpen,
     /// The batch.
-    pub batch: Batch<'a>,
+    pub batch: PartyBatch<'a>,
     /// Its columns.
-    pub features: &'a Features,
+    pub features: &'a PartyFeatures,
     /// What its rows are to be predicted as, at the label holder.
     pub targets: Option<&'a Targets>,
     /// Its weights before the batch.
-    pub weights: &'a Weights,
+    pub weights: &'a PartyWeights,
 }
 
 /// What the label holder reads in a frozen batch.
-pub struct Opening {
+pub struct BatchOpening {
     /// Summed scores.
     pub scores: Zeroizing<Vec<i64>>,
     /// Their residuals with the label noise; none of rows that are only scored.
@@ -42,7 +42,7 @@ impl Executor<'_> {
     ///
     /// # Errors
     /// As [`Participant::encrypt`].
-    pub fn encrypt(&self, nonce: Nonce) -> Result<Vec<u8>, Refusal> {
+    pub fn encrypt(&self, nonce: Nonce) -> Result<Vec<u8>, Rejection> {
         let data = (self.features, self.weights);
         self.own.encrypt(&self.epoch.roster, &self.batch, nonce, data)
     }
@@ -51,7 +51,11 @@ impl Executor<'_> {
     ///
     /// # Errors
     /// As [`Participant::apply`].
-    pub fn apply(&self, nonce: Nonce, gradient: &Signed<Gradient>) -> Result<Weights, Refusal> {
+    pub fn apply(
+        &self,
+        nonce: Nonce,
+        gradient: &Signed<Gradient>,
+    ) -> Result<PartyWeights, Rejection> {
         let mut weights = self.weights.clone();
         let data = (self.features, &mut weights);
         self.own.apply(&self.epoch.roster, &self.batch, nonce, data, gradient)?;
@@ -62,7 +66,11 @@ impl Executor<'_> {
     ///
     /// # Errors
     /// As [`Participant::open`] and [`Participant::residuals`].
-    pub fn open(&self, uploads: &[&[u8]], keys: &[Signed<ScoreKey>]) -> Result<Opening, Refusal> {
+    pub fn open(
+        &self,
+        uploads: &[&[u8]],
+        keys: &[Signed<ScoreKey>],
+    ) -> Result<BatchOpening, Rejection> {
         let scores = self.own.open(&self.batch, (self.features, self.weights), uploads, keys)?;
         let residuals = match (self.targets, self.batch.fields.purpose) {
             (Some(targets), BatchPurpose::Train) => {
@@ -70,14 +78,14 @@ impl Executor<'_> {
             }
             _ => Zeroizing::default(),
         };
-        Ok(Opening { scores, residuals })
+        Ok(BatchOpening { scores, residuals })
     }
 
     /// Requests for the products of a batch that trains.
     ///
     /// # Errors
     /// As [`Participant::product_asks`].
-    pub fn product_asks(&self, residuals: &[i64]) -> Result<Vec<ProductAsk>, Refusal> {
+    pub fn product_asks(&self, residuals: &[i64]) -> Result<Vec<ProductAsk>, Rejection> {
         self.own.product_asks(&self.epoch.roster, &self.batch, residuals)
     }
 
@@ -92,7 +100,7 @@ impl Executor<'_> {
         uploads: &[&[u8]],
         residuals: &[i64],
         keys: &[Signed<ProductKey>],
-    ) -> Result<(Vec<Gradient>, Weights), Refusal> {
+    ) -> Result<(Vec<Gradient>, PartyWeights), Rejection> {
         let open = freeze.open.peek()?;
         let gradients =
             self.own.gradients(self.epoch, (&open, freeze), uploads, residuals, keys)?;
@@ -101,3 +109,7 @@ impl Executor<'_> {
         Ok((gradients, weights))
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::BatchOpening as Opening;

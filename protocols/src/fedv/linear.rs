@@ -49,25 +49,25 @@ fn fixed(value: f64, one: f64, clip: f64) -> i64 {
 
 /// One party's features of all its aligned rows, row after row.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Features {
+pub struct PartyFeatures {
     columns: usize,
     values: Vec<i32>,
 }
 
 /// Sizes, not values.
-impl fmt::Debug for Features {
+impl fmt::Debug for PartyFeatures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Features({} x {})", self.rows(), self.columns)
     }
 }
 
-impl Drop for Features {
+impl Drop for PartyFeatures {
     fn drop(&mut self) {
         self.values.zeroize();
     }
 }
 
-impl Features {
+impl PartyFeatures {
     /// Rows of real features; each is clamped to ±[`FEATURE_CLIP`] and rounded once.
     #[must_use]
     pub fn new(columns: usize, values: impl Iterator<Item = f64>) -> Self {
@@ -116,7 +116,7 @@ impl Features {
 
 /// One party's weights, feature after feature with one per output, and what its steps remember.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
-pub struct Weights {
+pub struct PartyWeights {
     outputs: usize,
     fixed: Vec<i64>,
     velocity: Vec<f64>,
@@ -124,7 +124,7 @@ pub struct Weights {
     bias_velocity: Vec<f64>,
 }
 
-impl Zeroize for Weights {
+impl Zeroize for PartyWeights {
     fn zeroize(&mut self) {
         self.fixed.zeroize();
         self.velocity.zeroize();
@@ -133,13 +133,13 @@ impl Zeroize for Weights {
     }
 }
 
-impl Drop for Weights {
+impl Drop for PartyWeights {
     fn drop(&mut self) {
         self.zeroize();
     }
 }
 
-impl Weights {
+impl PartyWeights {
     /// Random weights from a party's own secret; biases, at the label holder only, start at zero.
     ///
     /// # Security
@@ -202,7 +202,7 @@ impl Weights {
 
     /// Scores of `rows` at scale 2^36, one output after the other: exact.
     #[must_use]
-    pub fn scores(&self, features: &Features, rows: &[u32]) -> Zeroizing<Vec<i64>> {
+    pub fn scores(&self, features: &PartyFeatures, rows: &[u32]) -> Zeroizing<Vec<i64>> {
         let mut scores =
             Zeroizing::new(Vec::with_capacity(rows.len().saturating_mul(self.outputs)));
         for output in 0..self.outputs {
@@ -465,7 +465,11 @@ pub fn residuals(
 
 /// Products of own features and residuals at scale 2^32, feature after feature with one per output.
 #[must_use]
-pub fn own_products(features: &Features, rows: &[u32], residuals: &[i64]) -> Zeroizing<Vec<i64>> {
+pub fn own_products(
+    features: &PartyFeatures,
+    rows: &[u32],
+    residuals: &[i64],
+) -> Zeroizing<Vec<i64>> {
     let outputs = residuals.len().checked_div(rows.len()).unwrap_or(0);
     let mut sums = Zeroizing::new(vec![0i64; features.columns().saturating_mul(outputs)]);
     for (output, own) in residuals.chunks(rows.len().max(1)).enumerate() {
@@ -504,3 +508,7 @@ fn below(rng: &mut ChaCha20Rng, bound: u64) -> usize {
         }
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{PartyFeatures as Features, PartyWeights as Weights};

@@ -5,7 +5,7 @@ use quorate_crypto::sum::Ring;
 use super::linear::label_sampler;
 use super::{PROTOCOL_ID, label_account};
 use crate::job::Manifest;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
 use crate::workload::{LabelPrivacy, Workload};
 
@@ -28,8 +28,8 @@ pub(crate) fn account(manifest: &Manifest) -> Option<Option<Name>> {
 ///
 /// # Errors
 /// [`Code::BadManifest`].
-pub(crate) fn check(manifest: &Manifest) -> Result<(), Refusal> {
-    let bad = |why: &str| Err(Refusal::new(Code::BadManifest, why));
+pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
+    let bad = |why: &str| Err(Rejection::new(Code::BadManifest, why));
     let vertical = manifest.is_vertical();
     let Workload::Vertical(spec) = &manifest.workload else {
         return if vertical { bad("the protocol trains over columns: [vertical]") } else { Ok(()) };
@@ -55,7 +55,7 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Refusal> {
              that many blocks besides the label holder's",
         );
     }
-    manifest.workload.check().map_err(|e| Refusal::new(Code::BadManifest, e.to_string()))?;
+    manifest.workload.check().map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))?;
     if label_sampler(spec).is_err() {
         return bad(&format!(
             "labels: noise that hides a label within this epsilon over {} epochs is too wide to be \

@@ -14,7 +14,7 @@ use zeroize::Zeroize;
 use crate::enrol::Enrolled;
 use crate::job::{Manifest, RosterEntry};
 use crate::postcard_body;
-use crate::wire::submission::{BulkRef, SubmitHeader};
+use crate::wire::submission::{BlobRef, SubmitHeader};
 use crate::wire::{Name, Signed};
 
 /// A party says which rows it shares with all others: their number, and the salted root of their
@@ -280,11 +280,11 @@ postcard_body!(Gradient, "quorate/gradient/1");
 
 /// The label holder opened the scores of a batch that is only scored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Scored {
+pub struct BatchScored {
     /// The label.
     pub label: Label,
 }
-postcard_body!(Scored, "quorate/scored/1");
+postcard_body!(BatchScored, "quorate/scored/1");
 
 /// Every control message that only vertical jobs have.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -315,12 +315,12 @@ pub enum VerticalMessage {
     /// Label holder to aggregator.
     Gradient(Signed<Gradient>),
     /// Label holder to aggregator.
-    Scored(Signed<Scored>),
+    Scored(Signed<BatchScored>),
 }
 
 /// What the aggregator shows one party.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PartyView {
+pub struct VerticalPartyView {
     /// The open epoch, or the alignment until the party is ready.
     pub epoch: Option<Signed<EpochOpen>>,
     /// Every authority's certificate of every party of the epoch, in roster order and for each party in
@@ -332,7 +332,7 @@ pub struct PartyView {
     /// What others sealed to the party, in roster order; empty as the commitments are.
     pub shares: Vec<Signed<SeedShare>>,
     /// The common tags of an alignment, once all tags are there.
-    pub common: Option<BulkRef>,
+    pub common: Option<BlobRef>,
     /// The open batch.
     pub batch: Option<Signed<BatchOpen>>,
     /// The frozen batch: for the label holder.
@@ -351,3 +351,7 @@ pub fn root_of<T: crate::wire::Body>(records: &[Signed<T>]) -> Hash {
     let hashes: Vec<Hash> = records.iter().map(Signed::hash).collect();
     quorate_crypto::merkle::root(&hashes)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{BatchScored as Scored, VerticalPartyView as PartyView};

@@ -71,13 +71,13 @@ use rand_core::SeedableRng;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use crate::card::{Card, Guarantee};
 use crate::checks::{Check, holds};
 use crate::enrol::{Enrolled, certified};
 use crate::job::{Manifest, RosterEntry, roster_root};
 use crate::policy::{Charge, Mechanism, NoiseSpec, Unit};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::authority::{Directory, organisations};
+use crate::security_properties::{Guarantee, SecurityProperties};
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, Verified};
 use crate::workload::{Block, LabelPrivacy, VerticalSpec, Workload};
@@ -90,7 +90,7 @@ pub const PROTOCOL_ID: u16 = 3;
 const WORD: usize = 8;
 
 /// What FedV promises.
-pub const CARD: Card = Card {
+pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "FedV (Xu et al., arXiv 2103.03918), with own weights at every party, masked products, \
                keys bound to one batch and label noise",
     phase: "training and scoring of a linear model over columns that different parties hold",
@@ -140,10 +140,10 @@ pub const CARD: Card = Card {
 ///
 /// # Errors
 /// [`Code::BadManifest`] when the job is another.
-pub fn spec(manifest: &Manifest) -> Result<&VerticalSpec, Refusal> {
+pub fn spec(manifest: &Manifest) -> Result<&VerticalSpec, Rejection> {
     match &manifest.workload {
         Workload::Vertical(spec) => Ok(spec),
-        _ => Err(Refusal::new(Code::BadManifest, "not a vertical job")),
+        _ => Err(Rejection::new(Code::BadManifest, "not a vertical job")),
     }
 }
 
@@ -209,7 +209,7 @@ pub(crate) fn check_features(
     (rows, order): (u32, &Hash),
     entry: &RosterEntry,
     header: &Signed<SubmitHeader>,
-) -> Result<Verified<SubmitHeader>, Refusal> {
+) -> Result<Verified<SubmitHeader>, Rejection> {
     let header = header.verify(&entry.verify)?;
     let spec = spec(manifest)?;
     let hash = manifest.hash();
@@ -220,7 +220,7 @@ pub(crate) fn check_features(
         && header.epoch == entry.epoch
         && header.scheme == manifest.scheme;
     if !right {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             Code::WrongLabel,
             "the features are of another job, order or epoch",
         ));
@@ -229,7 +229,7 @@ pub(crate) fn check_features(
     if header.ciphertext.len != expected {
         let why = format!("{} bytes of features, {expected} expected", header.ciphertext.len);
         return Err(
-            Refusal::new(Code::WrongLength, why).blaming(Culprit::Party(entry.party.clone()))
+            Rejection::new(Code::WrongLength, why).blaming(Culprit::Party(entry.party.clone()))
         );
     }
     Ok(header)
@@ -241,10 +241,10 @@ pub(crate) fn check_stored(
     manifest: &Manifest,
     epoch: &EpochOpen,
     freeze: &BatchFreeze,
-) -> Result<Vec<Verified<SubmitHeader>>, Refusal> {
+) -> Result<Vec<Verified<SubmitHeader>>, Rejection> {
     let spec = spec(manifest)?;
     let wrong = || {
-        Refusal::new(Code::BadY, "not the stored features of all passive parties, each once")
+        Rejection::new(Code::BadY, "not the stored features of all passive parties, each once")
             .blaming(Culprit::Aggregator)
     };
     if !spec.static_features {
@@ -257,7 +257,7 @@ pub(crate) fn check_stored(
         .zip(&freeze.features)
         .map(|(entry, header)| {
             check_features(manifest, (epoch.rows, &epoch.order), entry, header)
-                .map_err(|refusal| refusal.blaming(Culprit::Aggregator))
+                .map_err(|rejection| rejection.blaming(Culprit::Aggregator))
         })
         .collect()
 }
@@ -272,8 +272,8 @@ pub fn shape_of(
     fields: &BatchFields,
     party: &Name,
     bytes: u64,
-) -> Result<ProductShape, Refusal> {
-    let wrong = || Refusal::new(Code::WrongLength, "not the length of a batch of this party");
+) -> Result<ProductShape, Rejection> {
+    let wrong = || Rejection::new(Code::WrongLength, "not the length of a batch of this party");
     let features = spec.block(party).ok_or_else(wrong)?.features();
     let mut shape =
         ProductShape { rows: fields.rows as usize, columns: 0, outputs: spec.outputs() };
@@ -296,11 +296,11 @@ pub fn shape_of(
 /// What the scores opened so far can be told apart to: passive parties that were in and out of the same
 /// epochs. A linear combination of the opened sums weighs all parties of a group alike.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Shown {
+pub struct ScoreExposure {
     groups: Vec<BTreeSet<Name>>,
 }
 
-impl Shown {
+impl ScoreExposure {
     /// Whether the party was in an opened epoch.
     pub(crate) fn has(&self, party: &Name) -> bool {
         self.groups.iter().any(|group| group.contains(party))
@@ -311,17 +311,17 @@ impl Shown {
     /// # Errors
     /// [`Code::BelowFloor`] when a group would have fewer than k_min + c parties and the job does not
     /// allow lone changes.
-    pub fn with(&self, manifest: &Manifest, roster: &[RosterEntry]) -> Result<Self, Refusal> {
+    pub fn with(&self, manifest: &Manifest, roster: &[RosterEntry]) -> Result<Self, Rejection> {
         let parties = passive(spec(manifest)?, roster).map(|entry| entry.party.clone());
         self.over(manifest, parties.collect())
     }
 
-    /// As [`Shown::with`], for the passive parties of a roster.
+    /// As [`ScoreExposure::with`], for the passive parties of a roster.
     pub(crate) fn over(
         &self,
         manifest: &Manifest,
         mut rest: BTreeSet<Name>,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, Rejection> {
         let spec = spec(manifest)?;
         let mut groups = Vec::with_capacity(self.groups.len().saturating_add(1));
         for group in &self.groups {
@@ -336,7 +336,7 @@ impl Shown {
         let least = manifest.k_min.saturating_add(manifest.colluders) as usize;
         let shown = Self { groups };
         if !spec.lone_changes && shown.groups.iter().any(|group| group.len() < least) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BelowFloor,
                 format!(
                     "the scores of this epoch and of those before would tell of fewer than {least} \
@@ -357,14 +357,14 @@ impl Shown {
         &self,
         manifest: &Manifest,
         with_columns: &BTreeSet<Name>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let least = manifest.k_min.saturating_add(manifest.colluders) as usize;
         let lone =
             |group: &BTreeSet<Name>| (1..least).contains(&group.intersection(with_columns).count());
         if spec(manifest)?.lone_changes || !self.groups.iter().any(lone) {
             return Ok(());
         }
-        Err(Refusal::new(
+        Err(Rejection::new(
             Code::BelowFloor,
             format!(
                 "feature selection left columns to fewer than {least} of the passive parties that these \
@@ -374,7 +374,7 @@ impl Shown {
     }
 }
 
-impl Shown {
+impl ScoreExposure {
     /// What an authority checks besides, which knows the organisations behind the parties: that the floor,
     /// and whatever combinations of the opened sums tell of, holds for organisations as well. That of the
     /// label holder, who reads the sums, hides nobody.
@@ -387,7 +387,7 @@ impl Shown {
         directory: &dyn Directory,
         roster: &[RosterEntry],
         with_columns: &BTreeSet<Name>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let spec = spec(manifest)?;
         let holder = directory.organisation(&spec.holder);
         let behind = |parties: &mut dyn Iterator<Item = &Name>| {
@@ -405,7 +405,7 @@ impl Shown {
         if !holds(Check::Floor, !few && (spec.lone_changes || !self.groups.iter().any(lone))) {
             let why = "too few organisations besides the label holder's are behind these scores: parties of \
                        one organisation count once";
-            return Err(Refusal::new(Code::BelowFloor, why));
+            return Err(Rejection::new(Code::BelowFloor, why));
         }
         Ok(())
     }
@@ -418,12 +418,12 @@ impl Shown {
 pub fn check_epoch(
     manifest: &Manifest,
     open: &Signed<EpochOpen>,
-) -> Result<Verified<EpochOpen>, Refusal> {
+) -> Result<Verified<EpochOpen>, Rejection> {
     let open = open.verify(&manifest.aggregator)?;
     if open.manifest != manifest.hash() {
-        return Err(Refusal::new(Code::UnknownJob, "the epoch belongs to another job"));
+        return Err(Rejection::new(Code::UnknownJob, "the epoch belongs to another job"));
     }
-    let blame = |code, why: &str| Refusal::new(code, why).blaming(Culprit::Aggregator);
+    let blame = |code, why: &str| Rejection::new(code, why).blaming(Culprit::Aggregator);
     let spec = spec(manifest)?;
     if open.epoch > spec.epochs || open.mix >= manifest.deadlines.max_attempts {
         return Err(blame(Code::UnknownRound, "the job has no such epoch"));
@@ -453,7 +453,7 @@ pub fn check_epoch(
         return Err(blame(Code::WrongLength, "more rows than the job allows, or a wrong split"));
     }
     if trained < spec.batch {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             Code::BelowFloor,
             format!("{trained} common rows have a label, a batch takes {}", spec.batch),
         ));
@@ -467,7 +467,7 @@ pub(crate) fn check_certificates(
     manifest: &Manifest,
     open: &EpochOpen,
     certificates: &[Signed<Enrolled>],
-) -> Result<(), Refusal> {
+) -> Result<(), Rejection> {
     let each = manifest.authorities.len().max(1);
     let right = certificates.len() == open.roster.len().saturating_mul(each)
         && open
@@ -478,7 +478,7 @@ pub(crate) fn check_certificates(
     if holds(Check::Enrolled, right) {
         return Ok(());
     }
-    Err(Refusal::new(Code::BadRoster, "keys in the roster that not all authorities certified")
+    Err(Rejection::new(Code::BadRoster, "keys in the roster that not all authorities certified")
         .blaming(Culprit::Aggregator))
 }
 
@@ -498,7 +498,7 @@ pub(crate) fn check_batch(
     manifest: &Manifest,
     epoch: &EpochOpen,
     open: &Signed<BatchOpen>,
-) -> Result<(Verified<BatchOpen>, Label), Refusal> {
+) -> Result<(Verified<BatchOpen>, Label), Rejection> {
     let open = open.verify(&manifest.aggregator)?;
     let spec = spec(manifest)?;
     let fields = &open.fields;
@@ -511,7 +511,7 @@ pub(crate) fn check_batch(
         && fields.roster_root == roster_root(&epoch.roster)
         && fields.order == epoch.order;
     if !holds(Check::Label, right) {
-        return Err(Refusal::new(Code::WrongLabel, "the batch is none of its epoch's")
+        return Err(Rejection::new(Code::WrongLabel, "the batch is none of its epoch's")
             .blaming(Culprit::Aggregator));
     }
     let label = fields.label(manifest);
@@ -524,23 +524,23 @@ pub(crate) fn check_header(
     epoch: &EpochOpen,
     (fields, label): (&BatchFields, &Label),
     header: &Signed<SubmitHeader>,
-) -> Result<Verified<SubmitHeader>, Refusal> {
+) -> Result<Verified<SubmitHeader>, Rejection> {
     let claimed = header.peek()?;
     let spec = spec(manifest)?;
     let entry = passive(spec, &epoch.roster)
         .find(|entry| entry.party == claimed.party)
-        .ok_or_else(|| Refusal::new(Code::UnknownParty, "the sender is not in this epoch"))?;
+        .ok_or_else(|| Rejection::new(Code::UnknownParty, "the sender is not in this epoch"))?;
     let header = header.verify(&entry.verify)?;
     if !holds(Check::Label, header.label == *label) {
-        return Err(Refusal::new(Code::WrongLabel, "the submission is for another label"));
+        return Err(Rejection::new(Code::WrongLabel, "the submission is for another label"));
     }
-    let blame = |refusal: Refusal| refusal.blaming(Culprit::Party(entry.party.clone()));
+    let blame = |rejection: Rejection| rejection.blaming(Culprit::Party(entry.party.clone()));
     if header.manifest != fields.manifest
         || header.epoch != entry.epoch
         || header.scheme != manifest.scheme
     {
         let why = "the submission is of another job, epoch or scheme";
-        return Err(blame(Refusal::new(Code::WrongLabel, why)));
+        return Err(blame(Rejection::new(Code::WrongLabel, why)));
     }
     shape_of(spec, fields, &header.party, header.ciphertext.len).map_err(blame)?;
     Ok(header)
@@ -552,17 +552,20 @@ pub(crate) fn check_members(
     epoch: &EpochOpen,
     expected: (&BatchFields, &Label),
     freeze: &BatchFreeze,
-) -> Result<Vec<Verified<SubmitHeader>>, Refusal> {
+) -> Result<Vec<Verified<SubmitHeader>>, Rejection> {
     let members = freeze
         .members
         .iter()
         .map(|header| check_header(manifest, epoch, expected, header))
         .collect::<Result<Vec<_>, _>>()
-        .map_err(|refusal| refusal.blaming(Culprit::Aggregator))?;
+        .map_err(|rejection| rejection.blaming(Culprit::Aggregator))?;
     let all = passive(spec(manifest)?, &epoch.roster).map(|entry| &entry.party);
     if !holds(Check::Indicator, all.eq(members.iter().map(|header| &header.party))) {
-        return Err(Refusal::new(Code::BadY, "a batch opens over all passive parties, each once")
-            .blaming(Culprit::Aggregator));
+        return Err(Rejection::new(
+            Code::BadY,
+            "a batch opens over all passive parties, each once",
+        )
+        .blaming(Culprit::Aggregator));
     }
     Ok(members)
 }
@@ -603,12 +606,12 @@ pub(crate) fn seal(
     to: &ExchangeKey,
     info: &Hash,
     plain: &[u8],
-) -> Result<Vec<u8>, Refusal> {
+) -> Result<Vec<u8>, Rejection> {
     let message = Zeroizing::new([&info.0, &to.0, plain].concat());
     let seed = identity.derive_seed("quorate/vertical-seal-randomness/1", &message);
     let mut rng = ChaCha20Rng::from_seed(*seed.expose());
     to.seal(&info.0, plain, &mut rng)
-        .ok_or_else(|| Refusal::new(Code::BadRoster, "an exchange key of small order"))
+        .ok_or_else(|| Rejection::new(Code::BadRoster, "an exchange key of small order"))
 }
 
 /// Opens sealed little-endian words.
@@ -620,8 +623,8 @@ pub(crate) fn open_words(
     info: &Hash,
     sealed: &[u8],
     expected: usize,
-) -> Result<Zeroizing<Vec<u64>>, Refusal> {
-    let bad = |why| Refusal::new(Code::Malformed, why);
+) -> Result<Zeroizing<Vec<u64>>, Rejection> {
+    let bad = |why| Rejection::new(Code::Malformed, why);
     let plain: Secret<Vec<u8>> = identity
         .open_sealed(&info.0, sealed)
         .ok_or_else(|| bad("sealed to another receiver, or for another batch"))?;
@@ -640,3 +643,7 @@ pub(crate) fn word_bytes(words: &[u64]) -> Zeroizing<Vec<u8>> {
     words.iter().for_each(|word| bytes.extend_from_slice(&word.to_le_bytes()));
     bytes
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::ScoreExposure as Shown;

@@ -6,12 +6,12 @@ use quorate_crypto::fe::product::{
 };
 use quorate_crypto::keys::{Identity, SharedKey};
 use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_crypto::psi::{Contribution, GroupKey};
+use quorate_crypto::psi::{GroupKey, GroupKeyPart};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{KeyedNonce, Label, Nonce};
 use zeroize::{Zeroize, Zeroizing};
 
-use super::linear::{Features, Targets, Weights, batches, own_products, residuals};
+use super::linear::{PartyFeatures, PartyWeights, Targets, batches, own_products, residuals};
 use super::messages::{
     BatchFields, BatchFreeze, BatchOpen, BatchPurpose, Commit, EpochOpen, EpochSecret, Gradient,
     ProductAsk, ProductKey, ScoreKey, SeedShare, root_of, trained_hash,
@@ -21,7 +21,7 @@ use super::{
     word_bytes,
 };
 use crate::job::{Manifest, RosterEntry};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, decode, encode};
 use crate::workload::VerticalSpec;
@@ -59,8 +59,8 @@ impl Participant<'_> {
 
     /// This party's contribution to the order of an epoch, or to the key of an alignment.
     #[must_use]
-    pub fn contribution(&self, epoch: &Hash) -> Contribution {
-        Contribution::from_bytes(self.seed("quorate/vertical-contribution/1", &[&epoch.0]))
+    pub fn contribution(&self, epoch: &Hash) -> GroupKeyPart {
+        GroupKeyPart::from_bytes(self.seed("quorate/vertical-contribution/1", &[&epoch.0]))
     }
 
     /// The commitment to it, with the number of `identifiers` to be evaluated, 0 in epochs.
@@ -87,11 +87,11 @@ impl Participant<'_> {
     }
 
     /// The key between the label holder and a passive party, by either of them.
-    fn pair_in(&self, roster: &[RosterEntry], passive: &Name) -> Result<SharedKey, Refusal> {
+    fn pair_in(&self, roster: &[RosterEntry], passive: &Name) -> Result<SharedKey, Rejection> {
         self.pair(entry(roster, &spec(self.manifest)?.holder)?, entry(roster, passive)?)
     }
 
-    fn pair(&self, holder: &RosterEntry, other: &RosterEntry) -> Result<SharedKey, Refusal> {
+    fn pair(&self, holder: &RosterEntry, other: &RosterEntry) -> Result<SharedKey, Rejection> {
         let peer = if *self.me == holder.party { other } else { holder };
         authority_pair(
             self.identity,
@@ -100,7 +100,7 @@ impl Participant<'_> {
             (&holder.party, holder.exchange),
             other,
         )
-        .map_err(|e| Refusal::new(Code::BadRoster, e.to_string()))
+        .map_err(|e| Rejection::new(Code::BadRoster, e.to_string()))
     }
 
     const fn context(&self, label: Label) -> ProductContext {
@@ -117,7 +117,7 @@ impl Participant<'_> {
         (epoch, open): (&Hash, &EpochOpen),
         commits: &[Signed<Commit>],
         trained: &[u8],
-    ) -> Result<Vec<SeedShare>, Refusal> {
+    ) -> Result<Vec<SeedShare>, Rejection> {
         let secret = EpochSecret {
             contribution: *self.contribution(epoch).expose(),
             trained: trained.to_vec(),
@@ -152,12 +152,12 @@ impl Participant<'_> {
         commits: &[Signed<Commit>],
         shares: &[Signed<SeedShare>],
         trained: Option<&[u8]>,
-    ) -> Result<Order, Refusal> {
+    ) -> Result<Order, Rejection> {
         let spec = spec(self.manifest)?;
         let (contributions, of_holder) = self.contributions((epoch, open), commits, shares)?;
         let bits = trained.map_or(of_holder, <[u8]>::to_vec);
         Order::new(spec, open, &bits, &mixed(&contributions))
-            .map_err(|refusal| refusal.blaming(Culprit::Party(spec.holder.clone())))
+            .map_err(|rejection| rejection.blaming(Culprit::Party(spec.holder.clone())))
     }
 
     /// The seed from which [`Participant::order`] shuffles the rows of an epoch.
@@ -172,7 +172,7 @@ impl Participant<'_> {
         (epoch, open): (&Hash, &EpochOpen),
         commits: &[Signed<Commit>],
         shares: &[Signed<SeedShare>],
-    ) -> Result<Secret<[u8; 32]>, Refusal> {
+    ) -> Result<Secret<[u8; 32]>, Rejection> {
         Ok(mixed(&self.contributions((epoch, open), commits, shares)?.0))
     }
 
@@ -185,14 +185,14 @@ impl Participant<'_> {
         (epoch, open): (&Hash, &EpochOpen),
         commits: &[Signed<Commit>],
         shares: &[Signed<SeedShare>],
-    ) -> Result<GroupKey, Refusal> {
+    ) -> Result<GroupKey, Rejection> {
         let (contributions, _) = self.contributions((epoch, open), commits, shares)?;
         let members: Vec<_> = contributions
             .iter()
             .map(|(party, commitment, own)| (party.as_str(), *commitment, own))
             .collect();
         GroupKey::combine(&epoch.0, &members)
-            .map_err(|e| Refusal::new(Code::Malformed, e.to_string()))
+            .map_err(|e| Rejection::new(Code::Malformed, e.to_string()))
     }
 
     /// Everybody's contribution with its commitment, in roster order, and the rows that the label
@@ -203,14 +203,14 @@ impl Participant<'_> {
         (epoch, open): (&Hash, &EpochOpen),
         commits: &[Signed<Commit>],
         shares: &[Signed<SeedShare>],
-    ) -> Result<(Vec<(Name, Hash, Contribution)>, Vec<u8>), Refusal> {
+    ) -> Result<(Vec<(Name, Hash, GroupKeyPart)>, Vec<u8>), Rejection> {
         let spec = spec(self.manifest)?;
         let mut contributions = Vec::with_capacity(commits.len());
         let (mut trained, root) = (Vec::new(), root_of(commits));
         for (entry, commit) in open.roster.iter().zip(commits) {
             let commit = commit.verify(&entry.verify)?;
             let blame = |why: &str| {
-                Refusal::new(Code::Malformed, why).blaming(Culprit::Party(entry.party.clone()))
+                Rejection::new(Code::Malformed, why).blaming(Culprit::Party(entry.party.clone()))
             };
             let own = if entry.party == *self.me {
                 self.contribution(epoch)
@@ -218,7 +218,7 @@ impl Participant<'_> {
                 let share = shares
                     .iter()
                     .find(|share| share.peek().is_ok_and(|share| share.from == entry.party))
-                    .ok_or_else(|| Refusal::new(Code::OutOfOrder, "a contribution is missing"))?
+                    .ok_or_else(|| Rejection::new(Code::OutOfOrder, "a contribution is missing"))?
                     .verify(&entry.verify)?;
                 if share.commits != root {
                     return Err(blame("a contribution revealed after other commitments"));
@@ -236,7 +236,7 @@ impl Participant<'_> {
                     }
                     trained = core::mem::take(&mut secret.trained);
                 }
-                Contribution::from_bytes(Secret::new(secret.contribution))
+                GroupKeyPart::from_bytes(Secret::new(secret.contribution))
             };
             let right = own.commitment(&epoch.0, entry.party.as_str()) == commit.commitment
                 && commit.party == entry.party
@@ -256,10 +256,10 @@ impl Participant<'_> {
     pub fn encrypt(
         &self,
         roster: &[RosterEntry],
-        batch: &Batch<'_>,
+        batch: &PartyBatch<'_>,
         nonce: Nonce,
-        (features, weights): (&Features, &Weights),
-    ) -> Result<Vec<u8>, Refusal> {
+        (features, weights): (&PartyFeatures, &PartyWeights),
+    ) -> Result<Vec<u8>, Rejection> {
         let keys = (entry(roster, self.me)?, entry(roster, &spec(self.manifest)?.holder)?);
         let scores = weights.scores(features, batch.rows);
         let train = batch.fields.purpose == BatchPurpose::Train;
@@ -293,8 +293,8 @@ impl Participant<'_> {
         &self,
         keys: (&RosterEntry, &RosterEntry),
         (label, nonce): (Label, Nonce),
-        features: &Features,
-    ) -> Result<Vec<u8>, Refusal> {
+        features: &PartyFeatures,
+    ) -> Result<Vec<u8>, Rejection> {
         let rows: Vec<u32> = (0..u32::try_from(features.rows()).unwrap_or(u32::MAX)).collect();
         let columns: Vec<usize> = (0..features.columns()).collect();
         let mut words =
@@ -310,7 +310,7 @@ impl Participant<'_> {
         (entry, holder): (&RosterEntry, &RosterEntry),
         (label, nonce): (Label, Nonce),
         words: &mut Vec<u8>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let own = &self.identity;
         let keys = self
             .manifest
@@ -321,7 +321,7 @@ impl Participant<'_> {
                 authority_pair(own, &authority.exchange, self.manifest, by, entry)
             })
             .collect::<Result<Vec<_>, _>>()
-            .map_err(|e| Refusal::new(Code::BadManifest, e.to_string()));
+            .map_err(|e| Rejection::new(Code::BadManifest, e.to_string()));
         let sealed = keys.and_then(|keys| {
             let cover = self.pair(holder, entry)?;
             let keyed: Vec<KeyedNonce<'_>> =
@@ -330,7 +330,7 @@ impl Participant<'_> {
             context
                 .seal(&keyed, words)
                 .and_then(|()| context.cover(&KeyedNonce { key: &cover, nonce }, words))
-                .map_err(|e| Refusal::new(Code::Malformed, e.to_string()))
+                .map_err(|e| Rejection::new(Code::Malformed, e.to_string()))
         });
         if sealed.is_err() {
             words.zeroize();
@@ -348,12 +348,12 @@ impl Participant<'_> {
         roster: &[RosterEntry],
         header: &SubmitHeader,
         (at, words): (u64, &mut [u8]),
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let pair = self.pair_in(roster, &header.party)?;
         let keyed = KeyedNonce { key: &pair, nonce: header.nonce };
         self.context(header.label)
             .uncover(&keyed, at, words)
-            .map_err(|e| Refusal::new(Code::WrongLength, e.to_string()))
+            .map_err(|e| Rejection::new(Code::WrongLength, e.to_string()))
     }
 
     /// A passive party's step after one batch: opens its gradient and moves its weights.
@@ -363,17 +363,17 @@ impl Participant<'_> {
     pub fn apply(
         &self,
         roster: &[RosterEntry],
-        batch: &Batch<'_>,
+        batch: &PartyBatch<'_>,
         nonce: Nonce,
-        (features, weights): (&Features, &mut Weights),
+        (features, weights): (&PartyFeatures, &mut PartyWeights),
         gradient: &Signed<Gradient>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let spec = spec(self.manifest)?;
         let holder = entry(roster, &spec.holder)?;
         let gradient = gradient.verify(&holder.verify)?;
-        let blame = |refusal: Refusal| refusal.blaming(Culprit::Party(spec.holder.clone()));
+        let blame = |rejection: Rejection| rejection.blaming(Culprit::Party(spec.holder.clone()));
         if gradient.label != batch.label || gradient.to != *self.me {
-            return Err(Refusal::new(Code::WrongLabel, "a gradient of another batch or party"));
+            return Err(Rejection::new(Code::WrongLabel, "a gradient of another batch or party"));
         }
         let columns = weights.kept(spec);
         let outputs = weights.outputs();
@@ -388,7 +388,7 @@ impl Participant<'_> {
         let mut plain = Zeroizing::new(Vec::with_capacity(shape.features().saturating_mul(WORD)));
         features.write_columns(&columns, batch.rows, &mut plain);
         let products = unmask_products(&shape, &opened, &plain, &masks, &rho)
-            .map_err(|e| Refusal::new(Code::Malformed, e.to_string()))?;
+            .map_err(|e| Rejection::new(Code::Malformed, e.to_string()))?;
         weights.step_columns(spec, batch.rows.len(), &columns, &products);
         Ok(())
     }
@@ -401,11 +401,11 @@ impl Participant<'_> {
     /// [`Code::Malformed`], blaming an authority whose key does not open.
     pub fn open(
         &self,
-        batch: &Batch<'_>,
-        own: (&Features, &Weights),
+        batch: &PartyBatch<'_>,
+        own: (&PartyFeatures, &PartyWeights),
         ciphertexts: &[&[u8]],
         keys: &[Signed<ScoreKey>],
-    ) -> Result<Zeroizing<Vec<i64>>, Refusal> {
+    ) -> Result<Zeroizing<Vec<i64>>, Rejection> {
         let spec = spec(self.manifest)?;
         let scores = batch.rows.len().saturating_mul(spec.outputs());
         let keys = self
@@ -419,7 +419,7 @@ impl Participant<'_> {
                 open_words(self.identity, &info, &key.sealed, scores)
                     .map_err(|r| r.blaming(Culprit::Authority(authority.name.clone())))
             })
-            .collect::<Result<Vec<_>, Refusal>>()?;
+            .collect::<Result<Vec<_>, Rejection>>()?;
         let parts: Vec<&[u8]> = ciphertexts
             .iter()
             .map(|bytes| bytes.get(..scores.saturating_mul(WORD)).unwrap_or(&[]))
@@ -427,7 +427,7 @@ impl Participant<'_> {
         let keys: Vec<&[u64]> = keys.iter().map(|key| key.as_slice()).collect();
         let mut sum = Zeroizing::new(
             open_scores(scores, &parts, &keys)
-                .map_err(|e| Refusal::new(Code::Malformed, e.to_string()))?,
+                .map_err(|e| Rejection::new(Code::Malformed, e.to_string()))?,
         );
         let (features, weights) = own;
         let mine = weights.scores(features, batch.rows);
@@ -441,13 +441,13 @@ impl Participant<'_> {
     /// [`Code::BadManifest`] when no sampler has the job's deviation.
     pub fn residuals(
         &self,
-        batch: &Batch<'_>,
+        batch: &PartyBatch<'_>,
         targets: &Targets,
         scores: &[i64],
-    ) -> Result<Zeroizing<Vec<i64>>, Refusal> {
+    ) -> Result<Zeroizing<Vec<i64>>, Rejection> {
         let seed = self.noise_seed(batch.fields.position());
         residuals(spec(self.manifest)?, targets, batch.rows, scores, &seed)
-            .map_err(|e| Refusal::new(Code::BadManifest, e.to_string()))
+            .map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))
     }
 
     /// The masked vectors of every passive party, in order.
@@ -456,7 +456,7 @@ impl Participant<'_> {
         roster: &[RosterEntry],
         label: Label,
         residuals: &[i64],
-    ) -> Result<Zeroizing<Vec<u64>>, Refusal> {
+    ) -> Result<Zeroizing<Vec<u64>>, Rejection> {
         let spec = spec(self.manifest)?;
         let mut vectors = Zeroizing::new(Vec::new());
         for entry in passive(spec, roster) {
@@ -475,9 +475,9 @@ impl Participant<'_> {
     pub fn product_asks(
         &self,
         roster: &[RosterEntry],
-        batch: &Batch<'_>,
+        batch: &PartyBatch<'_>,
         residuals: &[i64],
-    ) -> Result<Vec<ProductAsk>, Refusal> {
+    ) -> Result<Vec<ProductAsk>, Rejection> {
         let label = batch.label;
         let named = if spec(self.manifest)?.static_features { batch.rows } else { &[] };
         let mut words = Zeroizing::new(named.iter().map(|row| u64::from(*row)).collect::<Vec<_>>());
@@ -506,7 +506,7 @@ impl Participant<'_> {
         ciphertexts: &[&[u8]],
         residuals: &[i64],
         keys: &[Signed<ProductKey>],
-    ) -> Result<Vec<Gradient>, Refusal> {
+    ) -> Result<Vec<Gradient>, Rejection> {
         let spec = spec(self.manifest)?;
         let (fields, roster) = (&open.fields, &epoch.roster);
         let label = fields.label(self.manifest);
@@ -528,7 +528,7 @@ impl Participant<'_> {
                 open_words(self.identity, &info, &key.sealed, count)
                     .map_err(|r| r.blaming(Culprit::Authority(authority.name.clone())))
             })
-            .collect::<Result<Vec<_>, Refusal>>()?;
+            .collect::<Result<Vec<_>, Rejection>>()?;
         let mut offset = 0usize;
         let vectors = vectors.chunks(residuals.len().max(1));
         let mut gradients = Vec::with_capacity(members.len());
@@ -540,7 +540,7 @@ impl Participant<'_> {
                 keys.iter().map(|key| key.get(offset..end).unwrap_or(&[])).collect();
             offset = end;
             let opened = open_products(shape, ciphertext, vectors, &own)
-                .map_err(|e| Refusal::new(Code::Malformed, e.to_string()))?;
+                .map_err(|e| Rejection::new(Code::Malformed, e.to_string()))?;
             let to = entry(roster, &header.party)?;
             let info = seal_info("gradient", &label.0, self.me, &header.party);
             let sealed = seal(self.identity, &to.exchange, &info, &word_bytes(&opened))?;
@@ -555,10 +555,10 @@ impl Participant<'_> {
     /// [`Code::BadManifest`] when the job is no vertical one.
     pub fn step_holder(
         &self,
-        batch: &Batch<'_>,
-        (features, weights): (&Features, &mut Weights),
+        batch: &PartyBatch<'_>,
+        (features, weights): (&PartyFeatures, &mut PartyWeights),
         residuals: &[i64],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let products = own_products(features, batch.rows, residuals);
         weights.step(spec(self.manifest)?, batch.rows.len(), &products, residuals);
         Ok(())
@@ -569,12 +569,16 @@ impl Participant<'_> {
 ///
 /// # Errors
 /// [`Code::Malformed`] when a row is past them.
-pub fn stored_rows(shape: &ProductShape, stored: &[u8], rows: &[u32]) -> Result<Vec<u8>, Refusal> {
+pub fn stored_rows(
+    shape: &ProductShape,
+    stored: &[u8],
+    rows: &[u32],
+) -> Result<Vec<u8>, Rejection> {
     let column = stored.len().checked_div(shape.columns).unwrap_or(0).max(1);
     let mut features = Vec::with_capacity(shape.features().saturating_mul(WORD));
     for column in stored.chunks(column) {
         pick(column, rows, &mut features)
-            .map_err(|e| Refusal::new(Code::Malformed, e.to_string()))?;
+            .map_err(|e| Rejection::new(Code::Malformed, e.to_string()))?;
     }
     Ok(features)
 }
@@ -588,17 +592,17 @@ pub fn with_stored(
     shape: &ProductShape,
     upload: &[u8],
     features: &[u8],
-) -> Result<Vec<u8>, Refusal> {
+) -> Result<Vec<u8>, Rejection> {
     let parts = upload.split_at_checked(shape.score_bytes());
     let whole = parts.map(|(scores, masks)| [scores, features, masks].concat());
     whole.filter(|whole| whole.len() == shape.train_bytes()).ok_or_else(|| {
-        Refusal::new(Code::WrongLength, "not the scores, features and masks of this batch")
+        Rejection::new(Code::WrongLength, "not the scores, features and masks of this batch")
     })
 }
 
 /// One batch at a party.
 #[derive(Clone, Copy, Debug)]
-pub struct Batch<'a> {
+pub struct PartyBatch<'a> {
     /// Its fields.
     pub fields: &'a BatchFields,
     /// Its label.
@@ -619,7 +623,7 @@ impl Order {
         open: &EpochOpen,
         trained: &[u8],
         seed: &Secret<[u8; 32]>,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, Rejection> {
         let bit =
             |row: u32| trained.get(row as usize / 8).is_some_and(|byte| byte >> (row % 8) & 1 == 1);
         let (mut with, mut without) = (Vec::new(), Vec::new());
@@ -629,7 +633,7 @@ impl Order {
         let count = |rows: &[u32]| u32::try_from(rows.len()).unwrap_or(u32::MAX);
         let bytes = (open.rows as usize).div_ceil(8);
         if trained.len() != bytes || (count(&with), count(&without)) != open.split {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::WrongLength,
                 "the rows to train on are not those announced",
             ));
@@ -667,18 +671,22 @@ pub fn row_bits(trained: impl ExactSizeIterator<Item = bool>) -> Vec<u8> {
 }
 
 /// The seed of an epoch's order, out of all contributions.
-fn mixed(contributions: &[(Name, Hash, Contribution)]) -> Secret<[u8; 32]> {
+fn mixed(contributions: &[(Name, Hash, GroupKeyPart)]) -> Secret<[u8; 32]> {
     let mut parts = Zeroizing::new(Vec::new());
     contributions.iter().for_each(|(_, _, own)| parts.extend_from_slice(own.expose()));
     Secret::new(hash_parts("quorate/vertical-order/1", &[&parts]).0)
 }
 
-fn entry<'a>(roster: &'a [RosterEntry], party: &Name) -> Result<&'a RosterEntry, Refusal> {
+fn entry<'a>(roster: &'a [RosterEntry], party: &Name) -> Result<&'a RosterEntry, Rejection> {
     roster
         .iter()
         .find(|entry| entry.party == *party)
-        .ok_or_else(|| Refusal::new(Code::UnknownParty, "not a party of this epoch"))
+        .ok_or_else(|| Rejection::new(Code::UnknownParty, "not a party of this epoch"))
 }
 
 /// The name of [`Participant`] in the released version.
 pub type Own<'a> = Participant<'a>;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::PartyBatch as Batch;

@@ -2,14 +2,14 @@
 
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
-use quorate_crypto::oprf::{EvaluationKey, PublicKey as EvaluationPublicKey};
+use quorate_crypto::oprf::{EvaluationKey, OprfPublicKey};
 use serde::{Deserialize, Serialize};
 
+use super::acceptance_policy::AcceptanceMinimums;
 use super::manifest::Manifest;
-use super::minima::Minima;
 use crate::machine::Context;
 use crate::postcard_body;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::{Name, Signed, Verified};
 
 /// An authority's word that it accepts a manifest.
@@ -20,7 +20,7 @@ pub struct Approval {
     /// Hash of the manifest.
     pub manifest: Hash,
     /// Its key for evaluating identifiers, in jobs that align rows.
-    pub evaluation: Option<EvaluationPublicKey>,
+    pub evaluation: Option<OprfPublicKey>,
 }
 postcard_body!(Approval, "quorate/approval/2");
 
@@ -34,19 +34,19 @@ impl Approval {
         cx: &Context<'_>,
         me: &Name,
         epoch: u32,
-        minima: &Minima,
+        minimums: &AcceptanceMinimums,
         manifest: &Manifest,
-    ) -> Result<Verified<Self>, Refusal> {
+    ) -> Result<Verified<Self>, Rejection> {
         manifest.check()?;
         // The authority has checked epsilon, for which it may have a limit of its own.
-        minima.check_running(manifest)?;
+        minimums.check_running(manifest)?;
         let mine = manifest.authority(me).is_some_and(|key| {
             key.epoch == epoch
                 && key.verify == cx.identity.verify_key()
                 && key.exchange == cx.identity.exchange_key()
         });
         if !mine {
-            return Err(Refusal::new(Code::UnknownJob, "the manifest names other keys for me"));
+            return Err(Rejection::new(Code::UnknownJob, "the manifest names other keys for me"));
         }
         let evaluation = match manifest.workload.aligns_rows() {
             true => Some(evaluation_key(cx.identity, &manifest.hash())?.public()),
@@ -61,9 +61,10 @@ impl Approval {
 ///
 /// # Errors
 /// [`Code::Unavailable`] with negligible probability.
-pub fn evaluation_key(identity: &Identity, job: &Hash) -> Result<EvaluationKey, Refusal> {
+pub fn evaluation_key(identity: &Identity, job: &Hash) -> Result<EvaluationKey, Rejection> {
     let seed = identity.derive_seed("quorate/evaluation-key/1", &job.0);
-    EvaluationKey::derive(&seed, &job.0).map_err(|e| Refusal::new(Code::Unavailable, e.to_string()))
+    EvaluationKey::derive(&seed, &job.0)
+        .map_err(|e| Rejection::new(Code::Unavailable, e.to_string()))
 }
 
 /// A manifest with every authority's approval: what a party joins.
@@ -80,17 +81,20 @@ impl JobPackage {
     ///
     /// # Errors
     /// [`Code::BadManifest`], [`Code::BadSignature`].
-    pub fn verify(&self) -> Result<Vec<Verified<Approval>>, Refusal> {
+    pub fn verify(&self) -> Result<Vec<Verified<Approval>>, Rejection> {
         self.manifest.check()?;
         let hash = self.manifest.hash();
         if self.approvals.len() != self.manifest.authorities.len() {
-            return Err(Refusal::new(Code::BadManifest, "an authority's approval is missing"));
+            return Err(Rejection::new(Code::BadManifest, "an authority's approval is missing"));
         }
         let mut verified = Vec::with_capacity(self.approvals.len());
         for (authority, approval) in self.manifest.authorities.iter().zip(&self.approvals) {
             let approval = approval.verify(&authority.verify)?;
             if approval.manifest != hash || approval.authority != authority.name {
-                return Err(Refusal::new(Code::BadManifest, "an approval is of another manifest"));
+                return Err(Rejection::new(
+                    Code::BadManifest,
+                    "an approval is of another manifest",
+                ));
             }
             verified.push(approval);
         }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::manifest::{MANIFEST_VERSION, MAX_AUTHORITIES, MAX_PARTIES, Manifest};
 use crate::policy::{MAX_NOISED_ROUNDS, Unit, noise};
-use crate::refusal::{Code, Refusal};
 use crate::registry::{CHECKS, family, label_noise_account};
+use crate::rejection::{Code, Rejection};
 use crate::round::STEP_PARTIAL;
 use crate::wire::{MAX_MESSAGE_BYTES, Name};
 use crate::workload::DEFAULT_CODE;
@@ -64,10 +64,10 @@ impl Manifest {
     ///
     /// # Errors
     /// [`Code::BadManifest`] with the reason.
-    pub fn check(&self) -> Result<(), Refusal> {
-        let bad = |why: String| Err(Refusal::new(Code::BadManifest, why));
+    pub fn check(&self) -> Result<(), Rejection> {
+        let bad = |why: String| Err(Rejection::new(Code::BadManifest, why));
         if self.version != MANIFEST_VERSION {
-            return Err(Refusal::new(Code::UnsupportedVersion, "unknown manifest version"));
+            return Err(Rejection::new(Code::UnsupportedVersion, "unknown manifest version"));
         }
         if self.title.len() > 200 || self.title.contains(char::is_control) {
             return bad("the title has over 200 bytes or a control character".into());
@@ -142,16 +142,16 @@ impl Manifest {
         if self.workload.fixes_code() && self.code != DEFAULT_CODE {
             return bad("this training has weights of 24 fractional bits and a clip of 64".into());
         }
-        self.workload.check().map_err(|e| Refusal::new(Code::BadManifest, e.to_string()))?;
+        self.workload.check().map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))?;
         self.check_privacy()?;
         for round in self.workload.distinct_rounds() {
             let (parties, rows) = (u64::from(self.max_parties), self.workload.max_rows());
             self.payload(round)?
                 .check_ring(self.ring, parties, &self.code, rows)
-                .map_err(|e| Refusal::new(Code::BadManifest, e.to_string()))?;
+                .map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))?;
             scheme
                 .check(&self.shape(round)?)
-                .map_err(|e| Refusal::new(Code::BadManifest, e.to_string()))?;
+                .map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))?;
             self.step_bytes(round, 0)?;
             if self.makes_keys() && self.step_bytes(round, STEP_PARTIAL)? > MAX_PARTIAL_BYTES {
                 return bad("a partial decryption would pass 4 MiB: sum fewer values".into());
@@ -165,19 +165,19 @@ impl Manifest {
     ///
     /// # Errors
     /// [`Code::BadManifest`] with the reason and the remedy.
-    pub fn check_new(&self) -> Result<(), Refusal> {
+    pub fn check_new(&self) -> Result<(), Rejection> {
         self.check()?;
         if self.privacy.noise().is_some() {
             return Ok(());
         }
         match self.workload.exact_fault(self.floor(), self.colluders) {
-            Some(why) => Err(Refusal::new(Code::BadManifest, why)),
+            Some(why) => Err(Rejection::new(Code::BadManifest, why)),
             None => Ok(()),
         }
     }
 
-    fn check_privacy(&self) -> Result<(), Refusal> {
-        let bad = |why: &str| Err(Refusal::new(Code::BadManifest, why));
+    fn check_privacy(&self) -> Result<(), Rejection> {
+        let bad = |why: &str| Err(Rejection::new(Code::BadManifest, why));
         let Some(noise) = self.noise_of_rounds() else {
             return Ok(());
         };
@@ -213,7 +213,7 @@ mod tests {
     use super::*;
     use crate::job::AuthorityKey;
     use crate::workload::{
-        BayesSpec, Column, ColumnKind, ModelSpec, Robust, RobustBy, RobustSpec, Schema, Terms,
+        BayesSpec, Column, ColumnKind, JobTerms, ModelSpec, Robust, RobustBy, RobustSpec, Schema,
         TrainSpec, Workload,
     };
 
@@ -257,14 +257,14 @@ mod tests {
         let old = job(spec.clone(), 3, 0);
         assert_eq!(old.check(), Ok(()));
         assert!(old.check_new().unwrap_err().detail.contains("max_rows is 5"));
-        let settled = Workload::Bayes(spec.clone()).settled(&Terms::default());
+        let settled = Workload::Bayes(spec.clone()).settled(&JobTerms::default());
         assert_eq!(settled.max_table_rows(), 1000);
         assert_eq!(job(settled, 3, 0).check_new(), Ok(()));
         spec.table.max_rows = 5000;
-        assert_eq!(Workload::Bayes(spec).settled(&Terms::default()).max_table_rows(), 5000);
+        assert_eq!(Workload::Bayes(spec).settled(&JobTerms::default()).max_table_rows(), 5000);
         // Other bounds are no draws from a table.
         let mean = crate::workload::AverageSpec { dim: 3, rounds: 1, max_rows: 1 };
-        assert_eq!(Workload::Average(mean).settled(&Terms::default()).max_rows(), 1);
+        assert_eq!(Workload::Average(mean).settled(&JobTerms::default()).max_rows(), 1);
         assert_eq!(job(mean, 3, 0).check_new(), Ok(()));
     }
 }

@@ -1,19 +1,23 @@
 //! What a job is before its first round: its manifest, who takes part, and who agreed to it.
 
+mod acceptance_policy;
 mod approval;
 mod check;
 mod epsilon;
 mod manifest;
-mod minima;
 mod outcome;
 mod roster;
 mod sums;
 
+pub use acceptance_policy::{AcceptanceMinimums, AcceptancePolicy};
 pub use approval::{Approval, JobPackage, evaluation_key};
 pub use manifest::{
     AuthorityKey, Deadlines, MANIFEST_VERSION, MAX_AUTHORITIES, MAX_PARTIES, Manifest, Privacy,
     ThresholdSpec,
 };
-pub use minima::{AcceptancePolicy, Minima};
 pub use outcome::Outcome;
 pub use roster::{RosterEntry, roster_root};
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::AcceptanceMinimums as Minima;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::refusal::Refusal;
+use crate::rejection::Rejection;
 
 /// How a job ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -12,5 +12,5 @@ pub enum Outcome {
     /// The operator ended it.
     Cancelled,
     /// It cannot go on.
-    Failed(Refusal),
+    Failed(Rejection),
 }

@@ -9,7 +9,7 @@ use super::manifest::Manifest;
 use crate::model::ModelState;
 use crate::payload::PayloadSpec;
 use crate::policy::noise::word_room;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::round::STEP_SUBMIT;
 use crate::wire::submission::BLIND_BYTES;
 
@@ -18,21 +18,21 @@ impl Manifest {
     ///
     /// # Errors
     /// [`Code::BadManifest`] when the scheme is unknown or never served.
-    pub fn sum_scheme(&self) -> Result<&'static dyn SumScheme, Refusal> {
+    pub fn sum_scheme(&self) -> Result<&'static dyn SumScheme, Rejection> {
         schemes::by_id(self.scheme)
             .filter(|scheme| scheme.info().served || cfg!(feature = "testkit"))
-            .ok_or_else(|| Refusal::new(Code::BadManifest, "unknown scheme"))
+            .ok_or_else(|| Rejection::new(Code::BadManifest, "unknown scheme"))
     }
 
     /// Payload of a round.
     ///
     /// # Errors
     /// [`Code::OutOfOrder`] past the last round.
-    pub fn payload(&self, round: u32) -> Result<PayloadSpec, Refusal> {
+    pub fn payload(&self, round: u32) -> Result<PayloadSpec, Rejection> {
         let payload = self
             .workload
             .payload(round)
-            .ok_or_else(|| Refusal::new(Code::OutOfOrder, "the job has no such round"))?;
+            .ok_or_else(|| Rejection::new(Code::OutOfOrder, "the job has no such round"))?;
         let (noise, proven) = (word_room(self, round), self.is_threshold());
         Ok(PayloadSpec { noise, proven, ..payload })
     }
@@ -41,7 +41,7 @@ impl Manifest {
     ///
     /// # Errors
     /// [`Code::OutOfOrder`] past the last round.
-    pub fn shape(&self, round: u32) -> Result<SumShape, Refusal> {
+    pub fn shape(&self, round: u32) -> Result<SumShape, Rejection> {
         Ok(SumShape {
             ring: self.ring,
             dim: self.payload(round)?.dim(),
@@ -55,8 +55,8 @@ impl Manifest {
     ///
     /// # Errors
     /// [`Code::OutOfOrder`] past the last round, [`Code::BadManifest`] when the code is invalid.
-    pub fn value_bits(&self, round: u32) -> Result<u32, Refusal> {
-        let bad = |e: CodecError| Refusal::new(Code::BadManifest, e.to_string());
+    pub fn value_bits(&self, round: u32) -> Result<u32, Rejection> {
+        let bad = |e: CodecError| Rejection::new(Code::BadManifest, e.to_string());
         let bound =
             self.payload(round)?.bound(&self.code, self.workload.max_rows()).map_err(bad)?;
         Ok(bits_needed(1, bound).min(self.ring.bits()))
@@ -66,32 +66,32 @@ impl Manifest {
     ///
     /// # Errors
     /// [`Code::BadManifest`] when the scheme is unknown or never served.
-    pub fn threshold_scheme(&self) -> Result<&'static dyn ThresholdScheme, Refusal> {
+    pub fn threshold_scheme(&self) -> Result<&'static dyn ThresholdScheme, Rejection> {
         schemes::threshold_by_id(self.scheme)
             .filter(|scheme| scheme.info().served || cfg!(feature = "testkit"))
-            .ok_or_else(|| Refusal::new(Code::BadManifest, "no threshold scheme"))
+            .ok_or_else(|| Rejection::new(Code::BadManifest, "no threshold scheme"))
     }
 
     /// How this job's parties make keys.
     ///
     /// # Errors
     /// [`Code::BadManifest`] when the scheme is unknown, never served, or needs none.
-    pub fn key_making(&self) -> Result<&'static dyn KeyMaking, Refusal> {
+    pub fn key_making(&self) -> Result<&'static dyn KeyMaking, Rejection> {
         schemes::keys_by_id(self.scheme)
             .filter(|keys| keys.scheme().served || cfg!(feature = "testkit"))
-            .ok_or_else(|| Refusal::new(Code::BadManifest, "no scheme whose parties make keys"))
+            .ok_or_else(|| Rejection::new(Code::BadManifest, "no scheme whose parties make keys"))
     }
 
     /// Bytes of one party's ciphertext in a round.
     ///
     /// # Errors
     /// [`Code::BadManifest`] when the scheme has no such step or the length overflows.
-    pub fn step_bytes(&self, round: u32, step: usize) -> Result<u64, Refusal> {
+    pub fn step_bytes(&self, round: u32, step: usize) -> Result<u64, Rejection> {
         let shape = self.shape(round)?;
         self.sum_scheme()?
             .encoded_len(&shape, step)
             .and_then(|len| len.total(shape.dim))
-            .ok_or_else(|| Refusal::new(Code::BadManifest, "the scheme has no such step"))
+            .ok_or_else(|| Rejection::new(Code::BadManifest, "the scheme has no such step"))
     }
 
     /// Bytes that one party uploads in a round: its ciphertext and, if its header has an extension, the
@@ -100,7 +100,7 @@ impl Manifest {
     ///
     /// # Errors
     /// As [`Manifest::step_bytes`].
-    pub fn submission_bytes(&self, round: u32, is_extended: bool) -> Result<u64, Refusal> {
+    pub fn submission_bytes(&self, round: u32, is_extended: bool) -> Result<u64, Rejection> {
         let blind = if is_extended && self.has_blinds() { BLIND_BYTES as u64 } else { 0 };
         Ok(self.step_bytes(round, STEP_SUBMIT)?.saturating_add(blind))
     }

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::Name;
 use crate::job::Manifest;
 use crate::postcard_body;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::round::messages::Freeze;
 
 /// Least number of organisations in a group.
@@ -33,15 +33,15 @@ pub type Tables = BTreeMap<DataSet, u32>;
 
 /// Tables, and changes of tables, that are in exactly the same sums. The first version of a data set stands for the table,
 /// and a later one for what changed.
-type Group = BTreeSet<(DataSet, u32)>;
+type CompanionGroup = BTreeSet<(DataSet, u32)>;
 
 /// The groups that all opened sums have left.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Companions(Vec<Group>);
+pub struct Companions(Vec<CompanionGroup>);
 
 impl Companions {
     /// Returns the groups that a sum over `tables` leaves as they are, and those that it makes.
-    fn split(&self, tables: &Tables) -> (Vec<&Group>, Vec<Group>) {
+    fn split(&self, tables: &Tables) -> (Vec<&CompanionGroup>, Vec<CompanionGroup>) {
         let (mut kept, mut made) = (Vec::new(), Vec::new());
         let (mut known, mut seen) = (BTreeSet::new(), BTreeSet::new());
         for group in &self.0 {
@@ -58,7 +58,7 @@ impl Companions {
             known.extend(group.iter().map(|(data, _)| data));
             seen.extend(group.iter().map(|(data, version)| (data, *version)));
         }
-        let of = |is_known: bool| -> Group {
+        let of = |is_known: bool| -> CompanionGroup {
             let tables = tables.iter().filter(|(data, version)| {
                 known.contains(data) == is_known && !seen.contains(&(*data, **version))
             });
@@ -95,7 +95,7 @@ impl Companions {
         let first = self.first_versions();
         let is_change =
             |data: &DataSet, version: u32| first.get(data).is_some_and(|first| version > *first);
-        let is_small = |group: &Group| {
+        let is_small = |group: &CompanionGroup| {
             let hides = group
                 .iter()
                 .filter(|(data, version)| !(has_agreed(data) && is_change(data, *version)));
@@ -149,7 +149,7 @@ impl Companions {
 
 /// What an authority remembers about the sums of all jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CompanionLedger {
+pub struct CompanionHistory {
     opened: Companions,
     /// Promised sums that would change the groups, by job and round. They count until they are aborted.
     promised: BTreeMap<(Hash, u32), Tables>,
@@ -173,7 +173,7 @@ pub struct Consent {
 }
 postcard_body!(Consent, "quorate/consent/1");
 
-impl CompanionLedger {
+impl CompanionHistory {
     /// Returns whether a sum over `tables` changes nothing here, so that it needs neither a check nor a write.
     #[must_use]
     pub fn is_settled(&self, tables: &Tables, agreed: &BTreeSet<DataSet>) -> bool {
@@ -202,7 +202,7 @@ impl CompanionLedger {
         (manifest, round): (&Manifest, u32),
         (tables, agreed): (&Tables, &BTreeSet<DataSet>),
         organisation: impl Fn(&Name) -> Name,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let mut groups = self.opened.clone();
         let this = (manifest.hash(), round);
         let others = self.promised.iter().filter(|(job, _)| **job != this);
@@ -210,11 +210,11 @@ impl CompanionLedger {
         let older = groups.out_of_order(tables);
         if !older.is_empty() {
             let why = "another job has a later version of a party's table already. Let the party take part again";
-            let refusal = Refusal::new(Code::NoCompanions, why);
+            let rejection = Rejection::new(Code::NoCompanions, why);
             return Err(older
                 .into_iter()
                 .map(|data| data.party)
-                .fold(refusal, Refusal::concerning));
+                .fold(rejection, Rejection::concerning));
         }
         let least = manifest.k_min.saturating_add(manifest.colluders).max(LEAST_COMPANIONS);
         // An earlier submission speaks only for a party that is missing in this sum.
@@ -305,7 +305,7 @@ impl CompanionLedger {
 ///
 /// # Errors
 /// [`Code::Malformed`].
-pub fn tables_of(freeze: &Freeze) -> Result<(Tables, BTreeSet<DataSet>), Refusal> {
+pub fn tables_of(freeze: &Freeze) -> Result<(Tables, BTreeSet<DataSet>), Rejection> {
     let (mut tables, mut agreed) = (Tables::new(), BTreeSet::new());
     for header in &freeze.members {
         let (party, extension) = (header.peek()?.party, header.extension()?.unwrap_or_default());
@@ -318,7 +318,7 @@ pub fn tables_of(freeze: &Freeze) -> Result<(Tables, BTreeSet<DataSet>), Refusal
     Ok((tables, agreed))
 }
 
-fn refusal(groups: &Companions, tables: &Tables, alone: &[DataSet]) -> Refusal {
+fn refusal(groups: &Companions, tables: &Tables, alone: &[DataSet]) -> Rejection {
     let is_known = |data: &DataSet| groups.0.iter().flatten().any(|(known, _)| known == data);
     let names = |filter: &dyn Fn(&DataSet) -> bool| -> String {
         let names = alone.iter().filter(|data| filter(data)).map(|data| data.party.as_str());
@@ -347,8 +347,8 @@ fn refusal(groups: &Companions, tables: &Tables, alone: &[DataSet]) -> Refusal {
          ([privacy] with unit = \"party\")",
         why.join("; ")
     );
-    let refusal = Refusal::new(Code::NoCompanions, detail);
-    alone.iter().map(|data| data.party.clone()).fold(refusal, Refusal::concerning)
+    let rejection = Rejection::new(Code::NoCompanions, detail);
+    alone.iter().map(|data| data.party.clone()).fold(rejection, Rejection::concerning)
 }
 
 #[cfg(test)]

@@ -1,14 +1,14 @@
 //! Privacy policy: what noise a job adds, and who keeps account of it.
 
+mod budget;
 pub mod companions;
-mod ledger;
 pub mod noise;
 
 use quorate_crypto::dp::account::epsilon_zcdp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-pub use ledger::{Account, Charge, JobCharges, Ledger, OWNER_DELTA, Spent};
+pub use budget::{BudgetAccount, Charge, JobCharges, OWNER_DELTA, PrivacyBudget, Spent};
 
 use crate::wire::Name;
 
@@ -112,3 +112,7 @@ impl NoiseSpec {
 fn rho_of(units: u128) -> f64 {
     units as f64 / 2f64.powi(40)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{BudgetAccount as Account, PrivacyBudget as Ledger};

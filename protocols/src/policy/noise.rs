@@ -388,7 +388,7 @@ mod tests {
             (Workload::Sum { dim: 3, rounds: 2, max_abs: 9 }, party, None),
         ];
         for (workload, noise, fault) in cases {
-            let checked = job(workload, noise).check().map_err(|refusal| refusal.detail);
+            let checked = job(workload, noise).check().map_err(|rejection| rejection.detail);
             match fault {
                 None => assert_eq!(checked, Ok(())),
                 Some(word) => assert!(checked.clone().unwrap_err().contains(word), "{checked:?}"),
@@ -407,10 +407,11 @@ mod tests {
         assert_eq!(manifest.check(), Ok(()));
         let wide = job(tree(), NoiseSpec { multiplier: 4e7, ..gaussian() });
         assert_eq!(wide.check(), Ok(()));
-        let refusal = Manifest { ring: Ring::Z32, ..wide }.check().unwrap_err();
-        assert!(refusal.detail.contains("bits"), "{}", refusal.detail);
-        let refusal = job(tree(), NoiseSpec { multiplier: 1e9, ..gaussian() }).check().unwrap_err();
-        assert!(refusal.detail.contains("drawn"), "{}", refusal.detail);
+        let rejection = Manifest { ring: Ring::Z32, ..wide }.check().unwrap_err();
+        assert!(rejection.detail.contains("bits"), "{}", rejection.detail);
+        let rejection =
+            job(tree(), NoiseSpec { multiplier: 1e9, ..gaussian() }).check().unwrap_err();
+        assert!(rejection.detail.contains("drawn"), "{}", rejection.detail);
     }
 
     /// h = 4: with 10 members the variance is 10/4 of the whole noise's, 400 x 8.

@@ -6,42 +6,42 @@ use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 
-use super::Job;
-use super::letters::{Close, Collect, Envelope};
-use super::messages::{Assigned, Logged};
-use crate::machine::{Context, Fact, Peer};
-use crate::refusal::{Code, Refusal};
+use super::PaymentsJob;
+use super::messages::{Assigned, AssignmentLogged};
+use super::relay::{Close, Collect, Envelope};
+use crate::machine::{AuditEvent, Context, Peer};
+use crate::rejection::{Code, Rejection};
 use crate::wire::{Name, Signed, Verified};
 
 /// One payments job at the aggregator.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AggregatorJob {
-    job: Job,
-    logged: BTreeMap<u32, Verified<Logged>>,
+pub struct PaymentsAggregatorJob {
+    job: PaymentsJob,
+    logged: BTreeMap<u32, Verified<AssignmentLogged>>,
 }
 
-impl AggregatorJob {
+impl PaymentsAggregatorJob {
     /// A job without a log.
     #[must_use]
-    pub const fn new(job: Job) -> Self {
+    pub const fn new(job: PaymentsJob) -> Self {
         Self { job, logged: BTreeMap::new() }
     }
 
     /// The job.
     #[must_use]
-    pub const fn job(&self) -> &Job {
+    pub const fn job(&self) -> &PaymentsJob {
         &self.job
     }
 
-    fn of_job(&self, job: &Hash) -> Result<(), Refusal> {
+    fn of_job(&self, job: &Hash) -> Result<(), Rejection> {
         if *job == self.job.manifest {
             return Ok(());
         }
-        Err(Refusal::new(Code::UnknownJob, "of another job"))
+        Err(Rejection::new(Code::UnknownJob, "of another job"))
     }
 
     /// Where a role is, and its signature key.
-    fn role(&self, name: &Name) -> Result<(Peer, VerifyKey), Refusal> {
+    fn role(&self, name: &Name) -> Result<(Peer, VerifyKey), Rejection> {
         if *name == self.job.authority.name {
             return Ok((Peer::Authority(name.clone()), self.job.authority.verify));
         }
@@ -56,7 +56,10 @@ impl AggregatorJob {
     ///
     /// # Errors
     /// [`Code::UnknownJob`], [`Code::UnknownParty`], [`Code::BadSignature`].
-    pub fn route(&self, letter: &Signed<Envelope>) -> Result<(Peer, Verified<Envelope>), Refusal> {
+    pub fn route(
+        &self,
+        letter: &Signed<Envelope>,
+    ) -> Result<(Peer, Verified<Envelope>), Rejection> {
         let claimed = letter.peek()?;
         self.of_job(&claimed.job)?;
         let (_, key) = self.role(&claimed.from)?;
@@ -64,7 +67,7 @@ impl AggregatorJob {
         let network = &self.job.network.party;
         if (claimed.from == *network) == (claimed.to == *network) {
             let why = "letters go from the network and to the network";
-            return Err(Refusal::new(Code::UnknownParty, why));
+            return Err(Rejection::new(Code::UnknownParty, why));
         }
         Ok((to, letter.verify(&key)?))
     }
@@ -72,8 +75,8 @@ impl AggregatorJob {
     /// Whose letters are asked for.
     ///
     /// # Errors
-    /// As [`AggregatorJob::route`].
-    pub fn collects(&self, collect: &Signed<Collect>) -> Result<Verified<Collect>, Refusal> {
+    /// As [`PaymentsAggregatorJob::route`].
+    pub fn collects(&self, collect: &Signed<Collect>) -> Result<Verified<Collect>, Rejection> {
         let claimed = collect.peek()?;
         self.of_job(&claimed.job)?;
         collect.verify(&self.role(&claimed.party)?.1)
@@ -83,7 +86,7 @@ impl AggregatorJob {
     ///
     /// # Errors
     /// [`Code::UnknownJob`], [`Code::BadSignature`], [`Code::TooLarge`].
-    pub fn close(&self, close: &Signed<Close>) -> Result<Option<Refusal>, Refusal> {
+    pub fn close(&self, close: &Signed<Close>) -> Result<Option<Rejection>, Rejection> {
         self.job.closed(close)
     }
 
@@ -95,12 +98,12 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         assigned: &Signed<Assigned>,
-    ) -> Result<(Fact, Signed<Logged>), Refusal> {
+    ) -> Result<(AuditEvent, Signed<AssignmentLogged>), Rejection> {
         let assigned = self.job.by_network(assigned)?;
         let version = assigned.version;
         let known = self.logged.get(&version);
         if known.is_some_and(|known| known.hash != assigned.hash) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::LabelUsed,
                 "another assignment of this version is logged",
             )
@@ -109,10 +112,11 @@ impl AggregatorJob {
         let index = self.logged.len() as u64;
         let job = self.job.id();
         let logged = self.logged.entry(version).or_insert_with(|| {
-            Signed::sign(Logged { job, version, hash: assigned.hash, index }, cx.identity)
+            Signed::sign(AssignmentLogged { job, version, hash: assigned.hash, index }, cx.identity)
         });
-        let fact = Fact::of("assignment.logged", version, 0, assigned.hash.to_string());
-        Ok((fact, logged.signed().clone()))
+        let audit_event =
+            AuditEvent::of("assignment.logged", version, 0, assigned.hash.to_string());
+        Ok((audit_event, logged.signed().clone()))
     }
 
     /// The logged assignment of a version.
@@ -121,3 +125,7 @@ impl AggregatorJob {
         self.logged.get(&version).map(|logged| logged.hash)
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::PaymentsAggregatorJob as AggregatorJob;

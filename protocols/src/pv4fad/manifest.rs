@@ -5,7 +5,7 @@ use quorate_crypto::sum::Ring;
 use super::{PROTOCOL_ID, PaymentsParams};
 use crate::job::Manifest;
 use crate::policy::NoiseSpec;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::workload::Workload;
 
 impl Manifest {
@@ -26,8 +26,8 @@ impl Manifest {
 ///
 /// # Errors
 /// [`Code::BadManifest`].
-pub(crate) fn check(manifest: &Manifest) -> Result<(), Refusal> {
-    let bad = |why: &str| Err(Refusal::new(Code::BadManifest, why));
+pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
+    let bad = |why: &str| Err(Rejection::new(Code::BadManifest, why));
     let Workload::Payments(spec) = &manifest.workload else {
         return match manifest.is_payments() {
             true => bad("the protocol is one of a payment network and its banks: [payments]"),
@@ -40,7 +40,7 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Refusal> {
     if manifest.sum_scheme()?.info().name != "elgamal" || manifest.ring != Ring::Z32 {
         return bad("jobs on payments are served with scheme elgamal and 32-bit words");
     }
-    manifest.workload.check().map_err(|e| Refusal::new(Code::BadManifest, e.to_string()))?;
+    manifest.workload.check().map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))?;
     let banks = u32::try_from(spec.banks.len()).unwrap_or(u32::MAX);
     if Some(manifest.max_parties) != banks.checked_add(1)
         || manifest.threshold.is_none_or(|holding| holding.holders != banks)

@@ -15,10 +15,10 @@ use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use zeroize::Zeroize;
 
-use super::strict::{Frozen, PooledAsk};
+use super::strict::{FrozenCells, PooledAsk};
 use super::{RowId, Side};
 use crate::postcard_body;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::{Name, Signed};
 
 /// A message of one job and model version.
@@ -82,14 +82,14 @@ impl Account {
     ///
     /// # Errors
     /// [`Code::TooLarge`].
-    pub fn check(&self) -> Result<(), Refusal> {
+    pub fn check(&self) -> Result<(), Rejection> {
         if self.account.len() <= MAX_ACCOUNT_BYTES && self.name.len() <= MAX_NAME_BYTES {
             return Ok(());
         }
         let why = format!(
             "an account's number has at most {MAX_ACCOUNT_BYTES} bytes, its name {MAX_NAME_BYTES}"
         );
-        Err(Refusal::new(Code::TooLarge, why))
+        Err(Rejection::new(Code::TooLarge, why))
     }
 }
 
@@ -172,7 +172,7 @@ postcard_body!(JoinEnd, "quorate/pv-join-end/1");
 
 /// Bank to network: all parts are here, and their rows' classes are fixed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Joined {
+pub struct JoinComplete {
     /// The job.
     pub job: Hash,
     /// Model version.
@@ -182,7 +182,7 @@ pub struct Joined {
     /// Hash of the signed [`JoinEnd`].
     pub end: Hash,
 }
-postcard_body!(Joined, "quorate/pv-joined/1");
+postcard_body!(JoinComplete, "quorate/pv-joined/1");
 
 /// Network to bank: the bits of one part, please.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -233,14 +233,14 @@ pub struct Assigned {
     pub job: Hash,
     /// Model version.
     pub version: u32,
-    /// Salted hash of all [`Evidence`], see [`assignment_hash`].
+    /// Salted hash of all [`CellSumEvidence`], see [`assignment_hash`].
     pub hash: Hash,
 }
 postcard_body!(Assigned, "quorate/pv-assigned/1");
 
 /// Aggregator: the assignment is logged, the only one of its version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Logged {
+pub struct AssignmentLogged {
     /// The job.
     pub job: Hash,
     /// Model version.
@@ -250,11 +250,11 @@ pub struct Logged {
     /// Place in the log.
     pub index: u64,
 }
-postcard_body!(Logged, "quorate/pv-logged/1");
+postcard_body!(AssignmentLogged, "quorate/pv-logged/1");
 
 /// Network to authority: what the cell sums are made of, part by part.
 #[derive(Clone, Serialize, Deserialize)]
-pub enum Evidence {
+pub enum CellSumEvidence {
     /// An ordering side's part.
     Ordering {
         /// Its row ids.
@@ -295,7 +295,7 @@ pub struct SumAsk {
     /// Model version.
     pub version: u32,
     /// That the assignment is logged.
-    pub logged: Signed<Logged>,
+    pub logged: Signed<AssignmentLogged>,
     /// Salt of the logged hash.
     pub salt: [u8; 32],
     /// Hashes of the evidence, in order.
@@ -305,7 +305,7 @@ postcard_body!(SumAsk, "quorate/pv-sum-ask/1");
 
 /// Authority: these are the cell sums of the logged assignment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Summed {
+pub struct CellSums {
     /// The job.
     pub job: Hash,
     /// Model version.
@@ -315,15 +315,15 @@ pub struct Summed {
     /// Hash of the sums' ciphertexts.
     pub sums: Hash,
 }
-postcard_body!(Summed, "quorate/pv-summed/1");
+postcard_body!(CellSums, "quorate/pv-summed/1");
 
 /// Network to bank: your noise for these sums, please.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoiseAsk {
     /// By the authority.
-    pub summed: Signed<Summed>,
+    pub summed: Signed<CellSums>,
     /// By the aggregator.
-    pub logged: Signed<Logged>,
+    pub logged: Signed<AssignmentLogged>,
 }
 
 /// Bank to network, which passes it on to the authority: encrypted noise for every coordinate, with
@@ -336,7 +336,7 @@ pub struct NoiseShare {
     pub version: u32,
     /// The bank.
     pub bank: Name,
-    /// Hash of the signed [`Summed`].
+    /// Hash of the signed [`CellSums`].
     pub summed: Hash,
     /// A reply of the scheme `elgamal`.
     pub reply: Vec<u8>,
@@ -350,7 +350,7 @@ pub struct FreezeAsk {
     pub job: Hash,
     /// Model version.
     pub version: u32,
-    /// Hash of the signed [`Summed`].
+    /// Hash of the signed [`CellSums`].
     pub summed: Hash,
     /// Hashes of the signed shares' bytes, sorted by bank.
     pub shares: Vec<Hash>,
@@ -362,7 +362,7 @@ postcard_body!(FreezeAsk, "quorate/pv-freeze-ask/1");
 pub enum Opens {
     /// The noised cells of a model version, once.
     Model {
-        /// Hash of the signed [`Summed`].
+        /// Hash of the signed [`CellSums`].
         summed: Hash,
         /// The frozen noise shares: bank and hash.
         shares: Vec<(Name, Hash)>,
@@ -380,14 +380,14 @@ pub enum Opens {
         query: u64,
         /// Hash of the signed [`QueryTable`].
         table: Hash,
-        /// Hash of the signed [`Frozen`].
+        /// Hash of the signed [`FrozenCells`].
         frozen: Hash,
     },
 }
 
 /// Authority: these ciphertexts, and no others, may be opened to the network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Release {
+pub struct OpeningRelease {
     /// The job.
     pub job: Hash,
     /// Model version.
@@ -397,32 +397,32 @@ pub struct Release {
     /// Hash of the ciphertexts.
     pub ciphers: Hash,
 }
-postcard_body!(Release, "quorate/pv-release/1");
+postcard_body!(OpeningRelease, "quorate/pv-release/1");
 
 /// Network to bank: your partial decryption of released ciphertexts, please.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenAsk {
     /// By the authority.
-    pub release: Signed<Release>,
+    pub release: Signed<OpeningRelease>,
     /// The ciphertexts.
     pub ciphers: Vec<u8>,
 }
 
 /// Authority or bank to network, sealed: a partial decryption.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Partial {
+pub struct SealedPartial {
     /// The job.
     pub job: Hash,
     /// Model version.
     pub version: u32,
     /// The participant.
     pub bank: Name,
-    /// Hash of the signed [`Release`].
+    /// Hash of the signed [`OpeningRelease`].
     pub release: Hash,
     /// Number, points, proof.
     pub bytes: Vec<u8>,
 }
-postcard_body!(Partial, "quorate/pv-partial/1");
+postcard_body!(SealedPartial, "quorate/pv-partial/1");
 
 /// What identifies a query.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -475,7 +475,7 @@ postcard_body!(QueryAccounts, "quorate/pv-query-accounts/1");
 
 /// Bank to network: what it picked for each row, with proofs.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Picked {
+pub struct PickedRows {
     /// The job.
     pub job: Hash,
     /// Model version.
@@ -491,7 +491,7 @@ pub struct Picked {
     /// Row by row.
     pub proofs: Vec<u8>,
 }
-postcard_body!(Picked, "quorate/pv-picked/1");
+postcard_body!(PickedRows, "quorate/pv-picked/1");
 
 /// Network to authority: open what both banks picked.
 #[derive(Clone, Serialize, Deserialize)]
@@ -499,14 +499,14 @@ pub struct ReleaseAsk {
     /// By the network.
     pub table: Signed<QueryTable>,
     /// By the ordering bank.
-    pub ordering: Signed<Picked>,
+    pub ordering: Signed<PickedRows>,
     /// By the beneficiary bank.
-    pub beneficiary: Signed<Picked>,
+    pub beneficiary: Signed<PickedRows>,
 }
 
 /// Bank or authority to network: a message was refused.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Refused {
+pub struct MessageRejected {
     /// The job.
     pub job: Hash,
     /// Model version of the message, or 0.
@@ -516,30 +516,30 @@ pub struct Refused {
     /// Who refused.
     pub bank: Name,
     /// Why.
-    pub refusal: Refusal,
+    pub refusal: Rejection,
 }
-postcard_body!(Refused, "quorate/pv-refused/1");
+postcard_body!(MessageRejected, "quorate/pv-refused/1");
 
 of_job!(
     JoinPart,
     JoinEnd,
-    Joined,
+    JoinComplete,
     FlagAsk,
     FlagPart,
     Assigned,
-    Logged,
+    AssignmentLogged,
     SumAsk,
-    Summed,
+    CellSums,
     NoiseShare,
     FreezeAsk,
-    Release,
-    Partial,
+    OpeningRelease,
+    SealedPartial,
     QueryTable,
     QueryAccounts,
-    Picked,
-    Refused
+    PickedRows,
+    MessageRejected
 );
-by_bank!(Joined, FlagPart, NoiseShare, Partial, Picked, Refused);
+by_bank!(JoinComplete, FlagPart, NoiseShare, SealedPartial, PickedRows, MessageRejected);
 
 macro_rules! sized_debug {
     ($($type:ty => $bytes:ident),*) => {$(
@@ -551,43 +551,43 @@ macro_rules! sized_debug {
     )*};
 }
 sized_debug!(
-    FlagPart => ciphers, NoiseShare => reply, Partial => bytes, QueryTable => reply, Picked => ciphers
+    FlagPart => ciphers, NoiseShare => reply, SealedPartial => bytes, QueryTable => reply, PickedRows => ciphers
 );
 
 /// Any of them.
 #[derive(Clone, Serialize, Deserialize)]
-pub enum Message {
+pub enum RelayedMessage {
     JoinPart(Signed<JoinPart>),
     JoinEnd(Signed<JoinEnd>),
-    Joined(Signed<Joined>),
+    Joined(Signed<JoinComplete>),
     FlagAsk(Signed<FlagAsk>),
     FlagPart(Signed<FlagPart>),
     Assigned(Signed<Assigned>),
-    Logged(Signed<Logged>),
-    Evidence(Box<Evidence>),
+    Logged(Signed<AssignmentLogged>),
+    Evidence(Box<CellSumEvidence>),
     SumAsk(Signed<SumAsk>),
-    Summed(Signed<Summed>),
+    Summed(Signed<CellSums>),
     NoiseAsk(NoiseAsk),
     NoiseShare(Signed<NoiseShare>),
     FreezeAsk(Signed<FreezeAsk>),
-    Released(Signed<Release>, Signed<Partial>),
+    Released(Signed<OpeningRelease>, Signed<SealedPartial>),
     OpenAsk(OpenAsk),
-    Partial(Signed<Partial>),
+    Partial(Signed<SealedPartial>),
     QueryAsk(Signed<QueryTable>, Signed<QueryAccounts>),
-    Picked(Signed<Picked>),
+    Picked(Signed<PickedRows>),
     ReleaseAsk(Box<ReleaseAsk>),
-    Refused(Signed<Refused>),
-    Frozen(Signed<Frozen>),
+    Refused(Signed<MessageRejected>),
+    Frozen(Signed<FrozenCells>),
     PooledAsk(Box<PooledAsk>),
 }
 
-impl fmt::Debug for Message {
+impl fmt::Debug for RelayedMessage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
 }
 
-impl Message {
+impl RelayedMessage {
     /// The model version that its sender says it belongs to; 0 where it says none.
     #[must_use]
     pub fn version(&self) -> u32 {
@@ -654,3 +654,11 @@ impl Message {
         }
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    AssignmentLogged as Logged, CellSumEvidence as Evidence, CellSums as Summed,
+    JoinComplete as Joined, MessageRejected as Refused, OpeningRelease as Release,
+    PickedRows as Picked, RelayedMessage as Message, SealedPartial as Partial,
+};

@@ -43,10 +43,10 @@ pub mod aggregator;
 pub mod authority;
 pub mod bank;
 pub mod forest;
-pub mod letters;
 pub(crate) mod manifest;
 pub mod messages;
 pub mod network;
+pub mod relay;
 pub mod strict;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,19 +65,19 @@ use rand_core::SeedableRng;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroize;
 
-use crate::card::{Card, Guarantee};
 use crate::checks::{Check, holds};
-use crate::job::{AuthorityKey, Manifest, Minima, RosterEntry};
+use crate::job::{AcceptanceMinimums, AuthorityKey, Manifest, RosterEntry};
 use crate::policy::noise::{add_share, room_of, scale_of};
 use crate::policy::{Charge, Mechanism, NoiseSpec, Unit};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::keying::JobKey;
+use crate::security_properties::{Guarantee, SecurityProperties};
 use crate::wire::{Body, Name, Signed, Verified, encode};
 use crate::workload::Workload;
 pub use crate::workload::{
     MAX_CLASS_BITS, MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, PvSpec, QueryLimits,
 };
-pub use letters::{Envelope, MAX_LETTER_BYTES};
+pub use relay::{Envelope, MAX_LETTER_BYTES};
 
 /// Number of this protocol in manifests.
 pub const PROTOCOL_ID: u16 = 4;
@@ -87,13 +87,13 @@ pub const MAX_COORDINATES: u64 = 60_000;
 pub const MAX_QUERY_ROWS: usize = 256;
 /// Bytes of a signed message besides what the job's figures say: names, hashes, lengths, signature.
 const FRAME_BYTES: u64 = 1024;
-/// Longest sentence of a refusal that is stored or shown.
+/// Longest sentence of a rejection that is stored or shown.
 const MAX_DETAIL_BYTES: usize = 2000;
 /// Bits of a table's entry at inference: the index of a score among the row's scores.
 const ENTRY_BITS: u32 = 8;
 
 /// What PV4FAD promises.
-pub const CARD: Card = Card {
+pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "PV4FAD (arXiv 2310.19304), messages of this project: threshold ElGamal, chained ORs with \
                proofs, noise shares per cell, openings sealed to the network",
     phase: "training and use of a fraud forest over payments of a network and account flags of banks",
@@ -201,13 +201,13 @@ pub struct PaymentsParams {
     pub noise: Option<NoiseSpec>,
     /// How often the network may ask.
     pub queries: QueryLimits,
-    /// Whether leaf tables stay closed: see [`strict`]. The last field, see [`Terms`]' hash.
+    /// Whether leaf tables stay closed: see [`strict`]. The last field, see [`PaymentsTerms`]' hash.
     pub strict: bool,
 }
 
 /// A manifest's figures with the keys of those who joined: all that is fixed when the key is made.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Terms {
+pub struct PaymentsTerms {
     /// Hash of the manifest.
     pub manifest: Hash,
     /// The aggregator's signature key.
@@ -222,7 +222,7 @@ pub struct Terms {
     pub figures: PaymentsParams,
 }
 
-impl core::ops::Deref for Terms {
+impl core::ops::Deref for PaymentsTerms {
     type Target = PaymentsParams;
 
     fn deref(&self) -> &PaymentsParams {
@@ -235,10 +235,10 @@ impl PaymentsParams {
     ///
     /// # Errors
     /// [`Code::BadManifest`] when it is none of a payments job.
-    pub fn of(manifest: &Manifest) -> Result<Self, Refusal> {
+    pub fn of(manifest: &Manifest) -> Result<Self, Rejection> {
         let (Workload::Payments(spec), Some(holding)) = (&manifest.workload, manifest.threshold)
         else {
-            return Err(Refusal::new(Code::BadManifest, "not a job on payments"));
+            return Err(Rejection::new(Code::BadManifest, "not a job on payments"));
         };
         Ok(Self {
             holders: holding.holders,
@@ -366,10 +366,10 @@ impl PaymentsParams {
         &self,
         rng: &mut R,
         values: &mut [i64],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let Some(sigma) = self.sigma() else { return Ok(()) };
         add_share(Mechanism::Gaussian, sigma, self.noise_divisor(), self.noise_room(), rng, values)
-            .map_err(|e| Refusal::new(Code::BadManifest, e.to_string()))
+            .map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))
     }
 
     /// Shape of a bank's noise: what its proof of knowledge is made for.
@@ -396,8 +396,8 @@ impl PaymentsParams {
     ///
     /// # Errors
     /// [`Code::BadManifest`] with the reason.
-    pub fn check(&self) -> Result<(), Refusal> {
-        let bad = |why: &str| Err(Refusal::new(Code::BadManifest, why));
+    pub fn check(&self) -> Result<(), Rejection> {
+        let bad = |why: &str| Err(Rejection::new(Code::BadManifest, why));
         let banks = self.holders;
         if self.k_min < 2 || self.floor() > banks || banks > MAX_HOLDERS {
             return bad(
@@ -455,17 +455,17 @@ impl PaymentsParams {
         self.check_strict()?;
         ElGamal
             .check(&self.noise_shape())
-            .map_err(|e| Refusal::new(Code::BadManifest, e.to_string()))
+            .map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))
     }
 }
 
-impl Terms {
+impl PaymentsTerms {
     /// The terms of a job whose key is made. The call for it names all parties, and the authority,
     /// which posts last, checked that each is enrolled with these keys.
     ///
     /// # Errors
     /// [`Code::BadManifest`], [`Code::BadKey`].
-    pub fn of(manifest: &Manifest, key: &JobKey) -> Result<Self, Refusal> {
+    pub fn of(manifest: &Manifest, key: &JobKey) -> Result<Self, Rejection> {
         let call = key.keying().call();
         let network = call.network.clone();
         let authority = manifest.authorities.first().cloned();
@@ -473,9 +473,9 @@ impl Terms {
             manifest: manifest.hash(),
             aggregator: manifest.aggregator,
             authority: authority
-                .ok_or_else(|| Refusal::new(Code::BadManifest, "a job has an authority"))?,
+                .ok_or_else(|| Rejection::new(Code::BadManifest, "a job has an authority"))?,
             network: network
-                .ok_or_else(|| Refusal::new(Code::BadKey, "the key call names no network"))?,
+                .ok_or_else(|| Rejection::new(Code::BadKey, "the key call names no network"))?,
             banks: call.holders.clone(),
             figures: PaymentsParams::of(manifest)?,
         })
@@ -485,7 +485,7 @@ impl Terms {
     ///
     /// # Errors
     /// [`Code::BadManifest`] with the reason.
-    pub fn check(&self) -> Result<(), Refusal> {
+    pub fn check(&self) -> Result<(), Rejection> {
         let verify: BTreeSet<_> =
             self.banks.iter().chain([&self.network]).map(|entry| entry.verify).collect();
         if !self.banks.is_sorted_by(|a, b| a.party < b.party)
@@ -494,7 +494,7 @@ impl Terms {
             || self.banks.iter().any(|bank| bank.party == self.network.party)
         {
             let why = "banks must be distinct, sorted by name, and none of them the network";
-            return Err(Refusal::new(Code::BadManifest, why));
+            return Err(Rejection::new(Code::BadManifest, why));
         }
         self.figures.check()
     }
@@ -503,52 +503,57 @@ impl Terms {
     ///
     /// # Errors
     /// [`Code::BelowMinima`] with the reason.
-    pub fn check_minima(&self, minima: &Minima) -> Result<(), Refusal> {
+    pub fn check_minima(&self, minimums: &AcceptanceMinimums) -> Result<(), Rejection> {
         let accepted =
-            minima.accepted.is_empty() || minima.accepted.contains(&self.authority.verify);
-        let charged = |set: &Name| minima.data_sets.is_empty() || minima.data_sets.contains(set);
-        let why = if self.k_min < minima.k_min || self.colluders < minima.colluders {
+            minimums.accepted.is_empty() || minimums.accepted.contains(&self.authority.verify);
+        let charged =
+            |set: &Name| minimums.data_sets.is_empty() || minimums.data_sets.contains(set);
+        let why = if self.k_min < minimums.k_min || self.colluders < minimums.colluders {
             "k_min or c is below what is required here"
         } else if !accepted {
             "the authority is not accepted here"
         } else {
             match &self.noise {
-                None if minima.require_noise => "only jobs with noise are taken here",
+                None if minimums.require_noise => "only jobs with noise are taken here",
                 Some(noise) if !charged(&noise.data_set) => "the data set has no account here",
                 _ => return Ok(()),
             }
         };
-        if holds(Check::Minima, false) { Ok(()) } else { Err(Refusal::new(Code::BelowMinima, why)) }
+        if holds(Check::Minima, false) {
+            Ok(())
+        } else {
+            Err(Rejection::new(Code::BelowMinima, why))
+        }
     }
 }
 
 /// Terms with the key made for them: what every label binds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Job {
-    terms: Terms,
+pub struct PaymentsJob {
+    terms: PaymentsTerms,
     public: Vec<u8>,
     id: Hash,
 }
 
-impl core::ops::Deref for Job {
-    type Target = Terms;
+impl core::ops::Deref for PaymentsJob {
+    type Target = PaymentsTerms;
 
-    fn deref(&self) -> &Terms {
+    fn deref(&self) -> &PaymentsTerms {
         &self.terms
     }
 }
 
-impl Job {
+impl PaymentsJob {
     /// A job, whose key was made by the authority and its banks in the order of their names.
     ///
     /// # Errors
     /// [`Code::BadManifest`], [`Code::BadKey`].
-    pub fn new(terms: Terms, public: Vec<u8>) -> Result<Self, Refusal> {
+    pub fn new(terms: PaymentsTerms, public: Vec<u8>) -> Result<Self, Rejection> {
         terms.check()?;
         let key =
-            ChoiceKey::parse(&public).map_err(|e| Refusal::new(Code::BadKey, e.to_string()))?;
+            ChoiceKey::parse(&public).map_err(|e| Rejection::new(Code::BadKey, e.to_string()))?;
         if key.holders() as usize != terms.banks.len() || key.threshold() != terms.threshold {
-            return Err(Refusal::new(Code::BadKey, "the key has other holders than the job"));
+            return Err(Rejection::new(Code::BadKey, "the key has other holders than the job"));
         }
         let id = hash_parts("quorate/pv-job/1", &[&terms.said(), &public]);
         Ok(Self { terms, public, id })
@@ -557,9 +562,9 @@ impl Job {
     /// The job of a manifest whose key is made.
     ///
     /// # Errors
-    /// As [`Terms::of`] and [`Job::new`].
-    pub fn of(manifest: &Manifest, key: &JobKey) -> Result<Self, Refusal> {
-        Self::new(Terms::of(manifest, key)?, key.public().to_vec())
+    /// As [`PaymentsTerms::of`] and [`PaymentsJob::new`].
+    pub fn of(manifest: &Manifest, key: &JobKey) -> Result<Self, Rejection> {
+        Self::new(PaymentsTerms::of(manifest, key)?, key.public().to_vec())
     }
 
     /// What every label binds.
@@ -578,11 +583,11 @@ impl Job {
     ///
     /// # Errors
     /// [`Code::UnknownParty`].
-    pub fn bank(&self, name: &Name) -> Result<&RosterEntry, Refusal> {
+    pub fn bank(&self, name: &Name) -> Result<&RosterEntry, Rejection> {
         self.banks
             .iter()
             .find(|bank| bank.party == *name)
-            .ok_or_else(|| Refusal::new(Code::UnknownParty, "not a bank of this job"))
+            .ok_or_else(|| Rejection::new(Code::UnknownParty, "not a bank of this job"))
     }
 
     /// A bank's number among the key's participants.
@@ -654,40 +659,40 @@ impl Job {
         Some(Charge { job: self.id, round: version, noise: self.noise.clone()? })
     }
 
-    /// A signed refusal of a message.
+    /// A signed rejection of a message.
     fn refused(
         &self,
         cx: &crate::machine::Context<'_>,
         me: &Name,
-        message: &messages::Message,
-        refusal: &Refusal,
-    ) -> messages::Message {
-        let refused = messages::Refused {
+        message: &messages::RelayedMessage,
+        rejection: &Rejection,
+    ) -> messages::RelayedMessage {
+        let refused = messages::MessageRejected {
             job: self.id,
             version: message.version(),
             query: message.query(),
             bank: me.clone(),
-            refusal: refusal.clone(),
+            refusal: rejection.clone(),
         };
-        messages::Message::Refused(Signed::sign(refused, cx.identity).signed().clone())
+        messages::RelayedMessage::Refused(Signed::sign(refused, cx.identity).signed().clone())
     }
 
-    /// Whether a refusal of somebody else is too long to be stored or shown: a role of the job has no
+    /// Whether a rejection of somebody else is too long to be stored or shown: a role of the job has no
     /// reason to name more than all of them.
-    fn is_too_long(&self, refusal: &Refusal) -> bool {
+    fn is_too_long(&self, rejection: &Rejection) -> bool {
         let roles = self.banks.len().saturating_add(3);
-        refusal.detail.len() > MAX_DETAIL_BYTES
-            || refusal.culprits.len().max(refusal.concerns.len()) > roles
+        rejection.detail.len() > MAX_DETAIL_BYTES
+            || rejection.culprits.len().max(rejection.concerns.len()) > roles
     }
 
     /// The network ends the job; says why, if it does so early.
-    fn closed(&self, close: &Signed<letters::Close>) -> Result<Option<Refusal>, Refusal> {
+    fn closed(&self, close: &Signed<relay::Close>) -> Result<Option<Rejection>, Rejection> {
         let close = close.verify(&self.network.verify)?;
         if close.job != self.manifest {
-            return Err(Refusal::new(Code::UnknownJob, "of another job"));
+            return Err(Rejection::new(Code::UnknownJob, "of another job"));
         }
-        if close.failure.as_ref().is_some_and(|refusal| self.is_too_long(refusal)) {
-            return Err(Refusal::new(Code::TooLarge, "a reason that is too long"));
+        if close.failure.as_ref().is_some_and(|rejection| self.is_too_long(rejection)) {
+            return Err(Rejection::new(Code::TooLarge, "a reason that is too long"));
         }
         Ok(close.failure.clone())
     }
@@ -696,7 +701,7 @@ impl Job {
     fn by_network<T: Body + messages::OfJob>(
         &self,
         signed: &Signed<T>,
-    ) -> Result<Verified<T>, Refusal> {
+    ) -> Result<Verified<T>, Rejection> {
         self.of_job(signed.verify(&self.network.verify)?, self.network_culprit())
     }
 
@@ -704,7 +709,7 @@ impl Job {
     fn by_authority<T: Body + messages::OfJob>(
         &self,
         signed: &Signed<T>,
-    ) -> Result<Verified<T>, Refusal> {
+    ) -> Result<Verified<T>, Rejection> {
         let culprit = Culprit::Authority(self.authority.name.clone());
         self.of_job(signed.verify(&self.authority.verify)?, culprit)
     }
@@ -713,7 +718,7 @@ impl Job {
     fn by_aggregator<T: Body + messages::OfJob>(
         &self,
         signed: &Signed<T>,
-    ) -> Result<Verified<T>, Refusal> {
+    ) -> Result<Verified<T>, Rejection> {
         self.of_job(signed.verify(&self.aggregator)?, Culprit::Aggregator)
     }
 
@@ -721,7 +726,7 @@ impl Job {
     fn by_bank<T: Body + messages::OfJob + messages::ByBank>(
         &self,
         signed: &Signed<T>,
-    ) -> Result<Verified<T>, Refusal> {
+    ) -> Result<Verified<T>, Rejection> {
         let name = signed.peek()?.bank().clone();
         let verified = signed.verify(&self.bank(&name)?.verify)?;
         self.of_job(verified, Culprit::Party(name))
@@ -731,13 +736,13 @@ impl Job {
         &self,
         message: Verified<T>,
         culprit: Culprit,
-    ) -> Result<Verified<T>, Refusal> {
+    ) -> Result<Verified<T>, Rejection> {
         // An honest message of another job may be delivered here: nobody is blamed.
         if message.job() != self.id {
-            return Err(Refusal::new(Code::UnknownJob, "the message belongs to another job"));
+            return Err(Rejection::new(Code::UnknownJob, "the message belongs to another job"));
         }
         if message.version() >= self.versions {
-            return Err(Refusal::new(Code::UnknownRound, "the job has no such model version")
+            return Err(Rejection::new(Code::UnknownRound, "the job has no such model version")
                 .blaming(culprit));
         }
         Ok(message)
@@ -752,25 +757,25 @@ pub struct JobTools<'a> {
     /// The same key, for values with proofs of knowledge.
     pub values: &'a dyn ThresholdKey,
     /// Bytes that were kept.
-    pub blobs: &'a dyn Blobs,
+    pub blobs: &'a dyn BlobSource,
 }
 
 /// Bytes kept by their hash.
-pub trait Blobs {
+pub trait BlobSource {
     /// The bytes of this hash.
     fn get(&self, hash: &Hash) -> Option<Vec<u8>>;
 }
 
-impl Blobs for BTreeMap<Hash, Vec<u8>> {
+impl BlobSource for BTreeMap<Hash, Vec<u8>> {
     fn get(&self, hash: &Hash) -> Option<Vec<u8>> {
         Self::get(self, hash).cloned()
     }
 }
 
 impl JobTools<'_> {
-    fn blob(&self, hash: &Hash) -> Result<Vec<u8>, Refusal> {
+    fn blob(&self, hash: &Hash) -> Result<Vec<u8>, Rejection> {
         self.blobs.get(hash).ok_or_else(|| {
-            Refusal::new(Code::Unavailable, "bytes that were named did not arrive yet")
+            Rejection::new(Code::Unavailable, "bytes that were named did not arrive yet")
         })
     }
 }
@@ -825,8 +830,8 @@ pub fn ciphers_hash(bytes: &[u8]) -> Hash {
 }
 
 /// A fault of chosen ciphertexts, with its sender.
-fn bad_ciphertext(error: &ChoiceError, culprit: Culprit) -> Refusal {
-    Refusal::new(Code::BadCiphertext, error.to_string()).blaming(culprit)
+fn bad_ciphertext(error: &ChoiceError, culprit: Culprit) -> Rejection {
+    Rejection::new(Code::BadCiphertext, error.to_string()).blaming(culprit)
 }
 
 /// The ciphertexts of a reply with a proof of knowledge: all but its last bytes.
@@ -843,3 +848,7 @@ fn seed(identity: &Identity, domain: &str, parts: &[&[u8]]) -> Secret<[u8; 32]> 
 pub type Figures = PaymentsParams;
 /// The name of [`JobTools`] in the released version.
 pub type World<'a> = JobTools<'a>;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{BlobSource as Blobs, PaymentsJob as Job, PaymentsTerms as Terms, relay as letters};

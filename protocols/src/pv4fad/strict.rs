@@ -1,12 +1,12 @@
 //! Strict mode: leaf tables stay closed. What network and authority both compute, and its messages.
 //!
 //! Training goes up to the frozen noise shares, but no count is opened: the authority signs
-//! [`Frozen`], one record per model version, and the noised cell sums stay ciphertexts. A query names
+//! [`FrozenCells`], one record per model version, and the noised cell sums stay ciphertexts. A query names
 //! the cells that each payment reaches, both labels in every tree; their sums, class by class, are a
 //! table of L + 1 pairs (anomalous, normal), from which both banks pick as ever. Only the picked pair
 //! is opened, and the network makes the score of it ([`PooledRule`](super::forest::PooledRule)).
 //!
-//! `FreezeAsk` -> [`Frozen`] -> to every bank. Inference: `QueryAsk` -> `Picked` (ordering, then
+//! `FreezeAsk` -> [`FrozenCells`] -> to every bank. Inference: `QueryAsk` -> `Picked` (ordering, then
 //! beneficiary) -> [`PooledAsk`] -> `Released` -> `OpenAsk` -> `Partial`. A `QueryTable` holds in its
 //! `reply` no proof but 2 (L + 1) ciphertexts for each row, class by class the anomalous rows, then
 //! the normal ones.
@@ -28,9 +28,9 @@ use quorate_crypto::threshold::elgamal::choice::{CIPHERTEXT_BYTES, ChoiceKey, Ci
 use serde::{Deserialize, Serialize};
 
 use super::messages::{NO_CELL, OfJob, Opens, QueryFields, ReleaseAsk, of_job};
-use super::{Job, JobTools, Keep, PaymentsParams, Terms, reply_ciphers};
+use super::{JobTools, Keep, PaymentsJob, PaymentsParams, PaymentsTerms, reply_ciphers};
 use crate::postcard_body;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::{Name, Signed, Verified, decode, encode};
 
 /// Most that a pooled count may reach: more would take too long to read from its ciphertext.
@@ -39,7 +39,7 @@ const MAX_POOLED: u64 = 1 << 31;
 /// Authority to network, and on to every bank: the noised cells of a model version are fixed and stay
 /// closed; queries are answered from these.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Frozen {
+pub struct FrozenCells {
     /// The job.
     pub job: Hash,
     /// Model version.
@@ -51,7 +51,7 @@ pub struct Frozen {
     /// Hash of the noised sums' ciphertexts.
     pub sums: Hash,
 }
-postcard_body!(Frozen, "quorate/pv-frozen/1");
+postcard_body!(FrozenCells, "quorate/pv-frozen/1");
 
 /// Network to authority: what the pairs of a table were made of.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,7 +70,7 @@ pub struct Reached {
 }
 postcard_body!(Reached, "quorate/pv-reached/1");
 
-of_job!(Frozen, Reached);
+of_job!(FrozenCells, Reached);
 
 /// Network to authority: open the pairs that both banks picked.
 #[derive(Clone, Serialize, Deserialize)]
@@ -110,11 +110,11 @@ impl PaymentsParams {
     }
 
     /// Whether pooled counts can be opened.
-    pub(super) fn check_strict(&self) -> Result<(), Refusal> {
+    pub(super) fn check_strict(&self) -> Result<(), Rejection> {
         let rows = self.max_rows.saturating_mul(self.trees.into());
         if self.strict && rows.saturating_add(self.pooled_room()) > MAX_POOLED {
             let why = "rows x trees with their noise would pass 2^31, more than a query opens";
-            return Err(Refusal::new(Code::BadManifest, why));
+            return Err(Rejection::new(Code::BadManifest, why));
         }
         Ok(())
     }
@@ -130,7 +130,7 @@ impl PaymentsParams {
     }
 }
 
-impl Terms {
+impl PaymentsTerms {
     /// What a job's id hashes. The last byte of the encoding says whether the job is strict; where it
     /// is not, the byte is left out, as in jobs from before there was strict mode.
     #[must_use]
@@ -143,7 +143,7 @@ impl Terms {
     }
 }
 
-impl Job {
+impl PaymentsJob {
     /// What the ordering bank picks a row from, laid out in full: row by row (L + 1) x (L + 1) entries,
     /// of the ordering side's class first. In strict mode an entry is the pair of the greater class,
     /// and only a table of exactly as many pairs is one.
@@ -202,7 +202,7 @@ impl CellRows {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Closed {
     /// What the authority signed.
-    pub(super) record: Verified<Frozen>,
+    pub(super) record: Verified<FrozenCells>,
     /// Where the noised sums are kept.
     pub(super) sums: Hash,
     /// Where the cells' rows are kept.
@@ -210,7 +210,7 @@ pub(super) struct Closed {
 }
 
 /// The pairs of a query, and for each row how many rows its cells have: anomalous, normal.
-pub(super) struct Pairs {
+pub(super) struct QueryPairs {
     pub(super) ciphers: Ciphers,
     pub(super) rows: Vec<[u64; 2]>,
 }
@@ -225,8 +225,8 @@ impl Closed {
         figures: &PaymentsParams,
         world: &JobTools<'_>,
         cells: &[u16],
-    ) -> Result<Pairs, Refusal> {
-        let wrong = |why: &str| Refusal::new(Code::WrongLength, why);
+    ) -> Result<QueryPairs, Rejection> {
+        let wrong = |why: &str| Rejection::new(Code::WrongLength, why);
         let sums = world.blob(&self.sums)?;
         let CellRows(sizes) = decode(&world.blob(&self.rows)?)?;
         let bits = usize::from(figures.class_bits);
@@ -236,7 +236,7 @@ impl Closed {
         }
         // Many payments reach the same cells: each is decoded once.
         let mut known: BTreeMap<usize, Ciphers> = BTreeMap::new();
-        let mut pairs = Pairs { ciphers: Ciphers::empty(0), rows: Vec::new() };
+        let mut pairs = QueryPairs { ciphers: Ciphers::empty(0), rows: Vec::new() };
         for reached in cells.chunks_exact(row) {
             let mut pools = [0, 1].map(|_| (Ciphers::empty(bits), 0u64));
             for (tree, leaf) in reached.as_chunks::<2>().0.iter().enumerate() {
@@ -247,7 +247,7 @@ impl Closed {
                 for (cell, (pool, rows)) in leaf.iter().zip(&mut pools) {
                     let place = tree.saturating_mul(figures.cells.into());
                     let place = place.saturating_add(usize::from(*cell));
-                    let missing = || Refusal::new(Code::Unavailable, "the sums lack a cell");
+                    let missing = || Rejection::new(Code::Unavailable, "the sums lack a cell");
                     let own = match known.entry(place) {
                         Entry::Occupied(entry) => entry.into_mut(),
                         Entry::Vacant(entry) => {
@@ -275,7 +275,7 @@ impl Closed {
 
 /// S4: the table of these pairs, with the randomness that follows from `seed`.
 pub(super) fn table_of(
-    job: &Job,
+    job: &PaymentsJob,
     key: &ChoiceKey,
     fields: &QueryFields,
     pairs: &Ciphers,
@@ -283,3 +283,7 @@ pub(super) fn table_of(
 ) -> Vec<u8> {
     key.refreshed(&job.table_binding(fields).0, pairs, &Secret::new(*seed)).to_bytes()
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::FrozenCells as Frozen;

@@ -16,19 +16,19 @@ use serde::{Deserialize, Serialize};
 
 use super::keying::{JobKey, Keying, PostWork};
 use super::messages::{
-    FuncKey, KeyPosted, KeyRequest, KeyTranscript, Promise, PromiseRequest, Tombstone,
-    TombstoneRequest, request_hash, y_hash,
+    AbortCertificate, AbortRequest, FuncKey, KeyPosted, KeyRequest, KeyTranscript, PrepareRequest,
+    PrepareVote, request_hash, y_hash,
 };
 use super::{STEP_KEY, check_members, check_open, check_rounds, indicator, promises_agree};
 use crate::checks::{Check, holds};
 use crate::continuity::check_own_keys;
-use crate::job::{Approval, Manifest, Minima, RosterEntry};
-use crate::machine::{Bug, Context, Fact, Output, Peer, settled};
-use crate::policy::companions::{CompanionLedger, tables_of};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::job::{AcceptanceMinimums, Approval, Manifest, RosterEntry};
+use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
+use crate::policy::companions::{CompanionHistory, tables_of};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::stored::{Record, Stored};
 use crate::wire::message::Message;
-use crate::wire::submission::BulkRef;
+use crate::wire::submission::BlobRef;
 use crate::wire::{Name, Signed, Verified};
 use crate::workload::Purpose;
 
@@ -53,7 +53,7 @@ pub trait Directory {
     }
 
     /// What was opened over the same tables by all jobs; `None` where the sums of jobs are not compared.
-    fn companions(&self) -> Option<&CompanionLedger> {
+    fn companions(&self) -> Option<&CompanionHistory> {
         None
     }
 }
@@ -84,7 +84,7 @@ pub struct KeyMember {
     /// Nonce of its submission.
     pub nonce: Nonce,
     /// Its ciphertext, which a participant of a threshold key reads.
-    pub ciphertext: BulkRef,
+    pub ciphertext: BlobRef,
 }
 
 /// Work outside the machine.
@@ -110,7 +110,7 @@ pub struct ComputeKey {
 
 /// What an authority handles.
 #[derive(Clone, Debug)]
-pub enum Event {
+pub enum AuthorityEvent {
     /// A message of the aggregator.
     Message(Box<Message>),
     /// [`AuthorityWork::Post`] is done and the secret it left is stored with this event.
@@ -127,7 +127,7 @@ pub enum Event {
         /// Its label.
         label: Label,
         /// The key.
-        key: BulkRef,
+        key: BlobRef,
     },
 }
 
@@ -136,7 +136,7 @@ pub type AuthorityOutput = Output<Message, AuthorityWork>;
 
 /// A frozen set this authority is bound to.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Promised {
+struct VotedSet {
     attempt: u16,
     label: Label,
     purpose: Purpose,
@@ -144,25 +144,25 @@ struct Promised {
     freeze: Hash,
     y: Hash,
     members: Vec<KeyMember>,
-    promise: Verified<Promise>,
+    promise: Verified<PrepareVote>,
 }
 
 /// A set whose functional key may leave; there is no way back.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Released {
-    promised: Promised,
+struct ReleasedSet {
+    promised: VotedSet,
     key: Option<Verified<FuncKey>>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[expect(clippy::large_enum_variant, reason = "one per round, and most end as the larger one")]
-enum Live {
-    Promised(Promised),
-    Released(Released),
+enum LiveAttempt {
+    Promised(VotedSet),
+    Released(ReleasedSet),
 }
 
-impl Live {
-    const fn promised(&self) -> &Promised {
+impl LiveAttempt {
+    const fn promised(&self) -> &VotedSet {
         match self {
             Self::Promised(promised) => promised,
             Self::Released(released) => &released.promised,
@@ -172,9 +172,9 @@ impl Live {
 
 /// All this authority ever decided about one round.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct RoundLedger {
-    live: Option<Live>,
-    tombstones: BTreeMap<u16, Verified<Tombstone>>,
+struct RoundHistory {
+    live: Option<LiveAttempt>,
+    tombstones: BTreeMap<u16, Verified<AbortCertificate>>,
 }
 
 /// One job at one authority.
@@ -183,9 +183,9 @@ pub struct AuthorityJob {
     me: Name,
     manifest: Manifest,
     approval: Verified<Approval>,
-    rounds: BTreeMap<u32, RoundLedger>,
+    rounds: BTreeMap<u32, RoundHistory>,
     opened_models: BTreeSet<(Purpose, Hash)>,
-    keying: Option<Calling>,
+    keying: Option<AuthorityKeyCall>,
     // Since format 3; see `SINCE_3`.
     /// Whether all who are invited stand behind every sum, in all rounds the same. Jobs of before did not promise it.
     one_set: bool,
@@ -207,7 +207,7 @@ impl Stored for AuthorityJob {
 
 /// The latest call for a threshold key that this authority took part in.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Calling {
+struct AuthorityKeyCall {
     /// Complete once this authority, which posts last, has posted.
     keying: Keying,
     posted: Option<Verified<KeyPosted>>,
@@ -224,13 +224,13 @@ impl AuthorityJob {
         cx: &Context<'_>,
         me: &Name,
         epoch: u32,
-        minima: &Minima,
+        minimums: &AcceptanceMinimums,
         manifest: Manifest,
-    ) -> Result<(Self, Vec<AuthorityOutput>), Refusal> {
+    ) -> Result<(Self, Vec<AuthorityOutput>), Rejection> {
         check_rounds(&manifest)?;
-        let approval = Approval::of(cx, me, epoch, minima, &manifest)?;
+        let approval = Approval::of(cx, me, epoch, minimums, &manifest)?;
         let outputs = vec![
-            Output::Log(Fact::job("job.approved", manifest.title.clone())),
+            Output::Log(AuditEvent::job("job.approved", manifest.title.clone())),
             reply(Message::Approval(approval.signed().clone())),
         ];
         let job = Self {
@@ -266,14 +266,16 @@ impl AuthorityJob {
     /// The round whose frozen set is promised, while its key is not released.
     #[must_use]
     pub fn promised_round(&self) -> Option<u32> {
-        let is_promised = |ledger: &RoundLedger| matches!(ledger.live, Some(Live::Promised(_)));
+        let is_promised =
+            |ledger: &RoundHistory| matches!(ledger.live, Some(LiveAttempt::Promised(_)));
         self.rounds.iter().find(|(_, ledger)| is_promised(ledger)).map(|(round, _)| *round)
     }
 
     /// The last round whose key was released.
     #[must_use]
     pub fn released_round(&self) -> Option<u32> {
-        let is_released = |ledger: &RoundLedger| matches!(ledger.live, Some(Live::Released(_)));
+        let is_released =
+            |ledger: &RoundHistory| matches!(ledger.live, Some(LiveAttempt::Released(_)));
         self.rounds.iter().rfind(|(_, ledger)| is_released(ledger)).map(|(round, _)| *round)
     }
 
@@ -281,7 +283,7 @@ impl AuthorityJob {
     #[must_use]
     pub fn func_key(&self, label: &Label) -> Option<&FuncKey> {
         self.rounds.values().find_map(|ledger| match &ledger.live {
-            Some(Live::Released(released)) if released.promised.label == *label => {
+            Some(LiveAttempt::Released(released)) if released.promised.label == *label => {
                 released.key.as_deref()
             }
             _ => None,
@@ -299,9 +301,9 @@ impl AuthorityJob {
             },
             Some(ledger) => match &ledger.live {
                 None => "Tombstoned",
-                Some(Live::Promised(_)) => "Promised",
-                Some(Live::Released(released)) if released.key.is_none() => "Releasing",
-                Some(Live::Released(_)) => "Released",
+                Some(LiveAttempt::Promised(_)) => "Promised",
+                Some(LiveAttempt::Released(released)) if released.key.is_none() => "Releasing",
+                Some(LiveAttempt::Released(_)) => "Released",
             },
         }
     }
@@ -314,16 +316,16 @@ impl AuthorityJob {
         self,
         cx: &mut Context<'_>,
         directory: &dyn Directory,
-        event: Event,
+        event: AuthorityEvent,
     ) -> Result<(Self, Vec<AuthorityOutput>), Bug> {
         let mut next = self.clone();
-        if matches!(event, Event::Message(_))
+        if matches!(event, AuthorityEvent::Message(_))
             && let Err(retired) = check_own_keys(directory.first_epoch(), &self.manifest, &self.me)
         {
             return Ok(settled(self, next, Err(retired)));
         }
         let outcome = match event {
-            Event::Message(message) => match *message {
+            AuthorityEvent::Message(message) => match *message {
                 Message::Register(manifest) if *manifest == self.manifest => {
                     Ok(vec![reply(Message::Approval(self.approval.signed().clone()))])
                 }
@@ -331,15 +333,15 @@ impl AuthorityJob {
                 Message::PromiseRequest(request) => next.promise(cx, directory, &request),
                 Message::KeyRequest(request) => next.release(&request),
                 Message::TombstoneRequest(request) => next.tombstone(cx, &request),
-                _ => Err(Refusal::new(
+                _ => Err(Rejection::new(
                     Code::WrongState,
                     "an authority takes promise, key and tombstone requests",
                 )),
             },
-            Event::Posted { call, step, bytes } => {
+            AuthorityEvent::Posted { call, step, bytes } => {
                 return next.posted(cx, call, step, bytes).map(|o| (next, o));
             }
-            Event::KeyReady { label, key } => {
+            AuthorityEvent::KeyReady { label, key } => {
                 return next.key_ready(cx, label, key).map(|o| (next, o));
             }
         };
@@ -353,7 +355,7 @@ impl AuthorityJob {
         &mut self,
         directory: &dyn Directory,
         transcript: &KeyTranscript,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+    ) -> Result<Vec<AuthorityOutput>, Rejection> {
         let keying = Keying::read(&self.manifest, transcript)?;
         let call = keying.call().hash();
         if let Some(known) = &self.keying {
@@ -365,13 +367,13 @@ impl AuthorityJob {
             }
             let later = keying.call().number > known.keying.call().number;
             if !later || !(self.rounds.is_empty() || self.manifest.is_masked()) {
-                return Err(Refusal::new(Code::WrongState, "this job's key is already made"));
+                return Err(Rejection::new(Code::WrongState, "this job's key is already made"));
             }
         }
         for entry in keying.holders().iter().chain(&keying.call().network) {
             let known = directory.enrolled(&entry.party).is_some_and(|known| known == *entry);
             if !holds(Check::Enrolled, known) {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::UnknownParty,
                     format!("{} is not enrolled here with these keys", entry.party),
                 )
@@ -390,7 +392,7 @@ impl AuthorityJob {
                     entry.party
                 );
                 return Err(
-                    Refusal::new(self.manifest.floor_code(), why).concerning(entry.party.clone())
+                    Rejection::new(self.manifest.floor_code(), why).concerning(entry.party.clone())
                 );
             }
             behind.insert(organisation);
@@ -398,11 +400,11 @@ impl AuthorityJob {
         let scheme = self.manifest.key_making()?;
         let me = keying.number(&self.manifest, &self.me);
         let open = keying.open_step(&self.manifest, scheme);
-        if !open.is_some_and(|(_, who)| me.is_some_and(|me| who.contains(&me))) {
-            return Err(Refusal::new(Code::OutOfOrder, "the holders have not all posted yet"));
+        if !open.is_some_and(|(_, principal)| me.is_some_and(|me| principal.contains(&me))) {
+            return Err(Rejection::new(Code::OutOfOrder, "the holders have not all posted yet"));
         }
         keying.check(&self.manifest)?;
-        self.keying = Some(Calling { keying, posted: None, key: None });
+        self.keying = Some(AuthorityKeyCall { keying, posted: None, key: None });
         Ok(self.post_work())
     }
 
@@ -441,36 +443,37 @@ impl AuthorityJob {
         let post = KeyPost { step, from, bytes };
         let posted = KeyPosted { call, from: me, seen: calling.keying.seen(step), post };
         let posted = Signed::sign(posted, cx.identity);
-        let wrong = |refusal| Bug(format!("this authority's own post: {refusal}"));
+        let wrong = |rejection| Bug(format!("this authority's own post: {rejection}"));
         calling.keying.push(&self.manifest, posted.signed()).map_err(wrong)?;
-        let fact = if self.manifest.is_masked() {
-            Fact::job("masks.agreed", format!("call {}", calling.keying.call().number))
+        let audit_event = if self.manifest.is_masked() {
+            AuditEvent::job("masks.agreed", format!("call {}", calling.keying.call().number))
         } else {
             let key = calling.keying.clone().complete(&self.manifest).map_err(wrong)?;
-            let fact = Fact::job("key.made", format!("threshold key {}", key.id()));
+            let audit_event = AuditEvent::job("key.made", format!("threshold key {}", key.id()));
             calling.key = Some(key);
-            fact
+            audit_event
         };
         let message = reply(Message::KeyPost(posted.signed().clone()));
         calling.posted = Some(posted);
-        Ok(vec![Output::Log(fact), message])
+        Ok(vec![Output::Log(audit_event), message])
     }
 
     fn promise(
         &mut self,
         cx: &Context<'_>,
         directory: &dyn Directory,
-        request: &PromiseRequest,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+        request: &PrepareRequest,
+    ) -> Result<Vec<AuthorityOutput>, Rejection> {
         // A1, A3, A4: the frozen set is the aggregator's word, and its opening is well-formed.
-        let freeze = request.freeze.verify(&self.manifest.aggregator).map_err(|refusal| {
-            Refusal::new(Code::NotFrozen, format!("not a frozen set: {}", refusal.detail))
+        let freeze = request.freeze.verify(&self.manifest.aggregator).map_err(|rejection| {
+            Rejection::new(Code::NotFrozen, format!("not a frozen set: {}", rejection.detail))
         })?;
         // The same request gets the same bytes, whatever has changed since: enrolments, the clock.
         let (freeze_hash, y) = (freeze.hash(), y_hash(&request.y));
         let known = self.rounds.values().filter_map(|ledger| ledger.live.as_ref());
-        if let Some(known) =
-            known.map(Live::promised).find(|known| known.freeze == freeze_hash && known.y == y)
+        if let Some(known) = known
+            .map(LiveAttempt::promised)
+            .find(|known| known.freeze == freeze_hash && known.y == y)
         {
             return Ok(vec![reply(Message::Promise(known.promise.signed().clone()))]);
         }
@@ -480,20 +483,20 @@ impl AuthorityJob {
         let key = self.job_key().map_or(Hash([0; 32]), JobKey::id);
         // Parties alone make the keys for masks.
         if !holds(Check::Label, fields.key == key || self.manifest.is_masked()) {
-            return Err(Refusal::new(Code::BadKey, "the round is under another threshold key"));
+            return Err(Rejection::new(Code::BadKey, "the round is under another threshold key"));
         }
-        // A request that was overtaken by its own tombstone is late, not a lie.
+        // A request that was overtaken by its own abort certificate is late, not a lie.
         let given_up = self
             .rounds
             .get(&fields.round)
             .is_some_and(|ledger| ledger.tombstones.contains_key(&fields.attempt));
         if given_up {
-            return Err(Refusal::new(Code::Tombstoned, "this attempt was given up"));
+            return Err(Rejection::new(Code::Tombstoned, "this attempt was given up"));
         }
         for entry in &open.roster {
             let known = directory.enrolled(&entry.party).is_some_and(|known| known == *entry);
             if !holds(Check::Enrolled, known) {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::UnknownParty,
                     format!("{} is not enrolled here with these keys", entry.party),
                 )
@@ -504,7 +507,7 @@ impl AuthorityJob {
         // A6
         let size = u32::try_from(members.len()).unwrap_or(u32::MAX);
         if !holds(Check::Floor, size >= self.manifest.floor()) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 self.manifest.floor_code(),
                 format!("{size} members, the floor is {}", self.manifest.floor()),
             )
@@ -515,18 +518,18 @@ impl AuthorityJob {
         if !holds(Check::Floor, behind as u64 >= u64::from(self.manifest.floor())) {
             let floor = self.manifest.floor();
             let why = format!("{size} parties of {behind} organisations, the floor is {floor}");
-            return Err(Refusal::new(self.manifest.floor_code(), why));
+            return Err(Rejection::new(self.manifest.floor_code(), why));
         }
         // A7
         if !holds(Check::Indicator, indicator(&open.roster, &members) == request.y) {
-            return Err(Refusal::new(Code::BadY, "y is not the indicator of the frozen set"));
+            return Err(Rejection::new(Code::BadY, "y is not the indicator of the frozen set"));
         }
         let ledger = self.rounds.get(&fields.round);
-        // A9: an honest aggregator freezes one set per attempt, and asks for the tombstone of an
+        // A9: an honest aggregator freezes one set per attempt, and asks for the abort certificate of an
         // attempt before it opens the next.
         let bound = ledger.is_some_and(|ledger| ledger.live.is_some());
         if !holds(Check::OneOpening, !bound) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 self.manifest.second_set_code(),
                 "this round is already bound to another frozen set",
             )
@@ -534,21 +537,21 @@ impl AuthorityJob {
         }
         // Nobody is blamed: a request that was answered long ago may come again.
         if !holds(Check::OneOpening, !self.is_decided(fields.round)) {
-            return Err(Refusal::new(self.manifest.second_set_code(), "this round is decided"));
+            return Err(Rejection::new(self.manifest.second_set_code(), "this round is decided"));
         }
         let own_tombstone = fields
             .attempt
             .checked_sub(1)
             .is_none_or(|before| ledger.is_some_and(|l| l.tombstones.contains_key(&before)));
         if !holds(Check::Tombstones, own_tombstone) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::MissingTombstones,
                 "the attempt before was never given up here",
             ));
         }
         // A8
         if !self.is_next(fields.round) {
-            return Err(Refusal::new(Code::OutOfOrder, "the round before was not opened here"));
+            return Err(Rejection::new(Code::OutOfOrder, "the round before was not opened here"));
         }
         // A14: an aggregator of before freezes a set without who is late, and is not to blame.
         let stands = self.is_one_set(fields.round, &members)
@@ -556,7 +559,7 @@ impl AuthorityJob {
                 || members.len() == open.roster.len());
         if !holds(Check::OneSet, stands) {
             let why = "exact counts are over all who are invited, and over the same parties in every round";
-            return Err(Refusal::new(self.manifest.floor_code(), why));
+            return Err(Rejection::new(self.manifest.floor_code(), why));
         }
         // A15
         if self.manifest.needs_companions()
@@ -573,24 +576,24 @@ impl AuthorityJob {
         // A10
         let seen = self.opened_models.contains(&(fields.purpose.opens_as(), fields.model));
         if !holds(Check::ModelOnce, !seen) {
-            return Err(Refusal::new(Code::LabelUsed, "a sum over this model was opened before")
+            return Err(Rejection::new(Code::LabelUsed, "a sum over this model was opened before")
                 .blaming(Culprit::Aggregator));
         }
         // A11
         let end = open.deadline_ms.saturating_add(self.manifest.deadlines.key_ms);
         if cx.now_ms > end {
-            return Err(Refusal::new(Code::Expired, "the label's time is over"));
+            return Err(Rejection::new(Code::Expired, "the label's time is over"));
         }
         // The deadline is the aggregator's own word: one further away than the manifest allows would
         // make a label that never expires.
         let latest = cx.now_ms.saturating_add(self.manifest.deadlines.collect_ms);
         if open.deadline_ms > latest.saturating_add(CLOCK_SKEW_MS) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::Expired,
                 "the deadline lies further ahead than the manifest allows; check the clocks",
             ));
         }
-        let promise = Promise {
+        let promise = PrepareVote {
             authority: self.me.clone(),
             manifest: fields.manifest,
             round: fields.round,
@@ -603,7 +606,7 @@ impl AuthorityJob {
         let mut outputs = Vec::new();
         outputs.extend(self.manifest.charge(fields.round).map(Output::Charge));
         outputs.extend([
-            Output::Log(Fact::of(
+            Output::Log(AuditEvent::of(
                 "key.promised",
                 fields.round,
                 fields.attempt,
@@ -611,7 +614,7 @@ impl AuthorityJob {
             )),
             reply(Message::Promise(promise.signed().clone())),
         ]);
-        self.ledger_of(fields.round).live = Some(Live::Promised(Promised {
+        self.ledger_of(fields.round).live = Some(LiveAttempt::Promised(VotedSet {
             attempt: fields.attempt,
             label,
             purpose: fields.purpose,
@@ -628,7 +631,7 @@ impl AuthorityJob {
     /// released, and no round after the first sum is passed over: so all sums have one set.
     fn is_one_set(&self, round: u32, members: &[KeyMember]) -> bool {
         let before = round.checked_sub(1).and_then(|before| self.rounds.get(&before));
-        let before = before.and_then(|ledger| ledger.live.as_ref()).map(Live::promised);
+        let before = before.and_then(|ledger| ledger.live.as_ref()).map(LiveAttempt::promised);
         let parties = |members: &[KeyMember]| -> Vec<Name> {
             members.iter().map(|member| member.party.clone()).collect()
         };
@@ -648,8 +651,10 @@ impl AuthorityJob {
         };
         let passed_over = self.manifest.workload.purpose(before) != Some(Purpose::Sum)
             && self.manifest.privacy.noise().is_none();
-        let released = |ledger: &RoundLedger| matches!(ledger.live, Some(Live::Released(_)));
-        let undecided = |ledger: &RoundLedger| matches!(ledger.live, Some(Live::Promised(_)));
+        let released =
+            |ledger: &RoundHistory| matches!(ledger.live, Some(LiveAttempt::Released(_)));
+        let undecided =
+            |ledger: &RoundHistory| matches!(ledger.live, Some(LiveAttempt::Promised(_)));
         let mut earlier = self.rounds.range(..round).map(|(_, ledger)| ledger);
         match self.rounds.get(&before) {
             Some(ledger) if released(ledger) => true,
@@ -670,29 +675,29 @@ impl AuthorityJob {
 
     /// The ledger of the round that is entered now. Of the rounds before, an answer of the last can still
     /// be asked for; what was decided about others is forgotten.
-    fn ledger_of(&mut self, round: u32) -> &mut RoundLedger {
+    fn ledger_of(&mut self, round: u32) -> &mut RoundHistory {
         self.rounds.retain(|known, _| known.saturating_add(1) >= round);
         self.rounds.entry(round).or_default()
     }
 
-    fn release(&mut self, request: &KeyRequest) -> Result<Vec<AuthorityOutput>, Refusal> {
+    fn release(&mut self, request: &KeyRequest) -> Result<Vec<AuthorityOutput>, Rejection> {
         // A12
         let found = self.rounds.iter_mut().find_map(|(round, ledger)| {
             let matches = ledger.live.as_ref().is_some_and(|l| l.promised().label == request.label);
             matches.then_some((*round, ledger))
         });
         let Some((round, ledger)) = found else {
-            return Err(Refusal::new(Code::NotFrozen, "no set was promised under this label"));
+            return Err(Rejection::new(Code::NotFrozen, "no set was promised under this label"));
         };
         let promised = match &ledger.live {
-            Some(Live::Released(released)) => {
+            Some(LiveAttempt::Released(released)) => {
                 return Ok(match &released.key {
                     Some(key) => vec![reply(Message::FuncKey(key.signed().clone()))],
                     None => vec![work(round, &released.promised)],
                 });
             }
-            Some(Live::Promised(promised)) => promised.clone(),
-            None => return Err(Refusal::new(Code::NotFrozen, "nothing is promised")),
+            Some(LiveAttempt::Promised(promised)) => promised.clone(),
+            None => return Err(Rejection::new(Code::NotFrozen, "nothing is promised")),
         };
         // A13
         let agree = promises_agree(
@@ -701,14 +706,14 @@ impl AuthorityJob {
             (&promised.label, &promised.freeze, &promised.y),
         );
         if !holds(Check::AllPromises, agree) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadPromises,
                 "a key needs every authority's promise for the same frozen set",
             ));
         }
         self.opened_models.insert((promised.purpose.opens_as(), promised.model));
         let outputs = vec![
-            Output::Log(Fact::of(
+            Output::Log(AuditEvent::of(
                 "key.released",
                 round,
                 promised.attempt,
@@ -716,10 +721,10 @@ impl AuthorityJob {
             )),
             work(round, &promised),
         ];
-        ledger.live = Some(Live::Released(Released { promised, key: None }));
+        ledger.live = Some(LiveAttempt::Released(ReleasedSet { promised, key: None }));
         // Only the answer of an older round can still be asked for; its members are not needed.
         for (_, old) in self.rounds.range_mut(..round) {
-            if let Some(Live::Released(released)) = &mut old.live
+            if let Some(LiveAttempt::Released(released)) = &mut old.live
                 && released.key.is_some()
             {
                 released.promised.members = Vec::new();
@@ -732,11 +737,11 @@ impl AuthorityJob {
         &mut self,
         cx: &Context<'_>,
         label: Label,
-        key: BulkRef,
+        key: BlobRef,
     ) -> Result<Vec<AuthorityOutput>, Bug> {
         let me = self.me.clone();
         let found = self.rounds.iter_mut().find_map(|(round, ledger)| match &mut ledger.live {
-            Some(Live::Released(released)) if released.promised.label == label => {
+            Some(LiveAttempt::Released(released)) if released.promised.label == label => {
                 Some((*round, released))
             }
             _ => None,
@@ -768,18 +773,18 @@ impl AuthorityJob {
     fn tombstone(
         &mut self,
         cx: &Context<'_>,
-        request: &Signed<TombstoneRequest>,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+        request: &Signed<AbortRequest>,
+    ) -> Result<Vec<AuthorityOutput>, Rejection> {
         let request = request.verify(&self.manifest.aggregator)?;
         if request.manifest != self.approval.manifest
             || self.manifest.workload.purpose(request.round).is_none()
             || request.attempt >= self.manifest.deadlines.max_attempts
         {
-            return Err(Refusal::new(Code::UnknownRound, "the job has no such attempt"));
+            return Err(Rejection::new(Code::UnknownRound, "the job has no such attempt"));
         }
         let known = self.rounds.get(&request.round);
         if known.is_none() && self.is_decided(request.round) {
-            return Err(Refusal::new(Code::Released, "this round is decided"));
+            return Err(Rejection::new(Code::Released, "this round is decided"));
         }
         // Attempts follow one another, so that a ledger never holds more than was lived through.
         let before = request.attempt.checked_sub(1);
@@ -788,7 +793,7 @@ impl AuthorityJob {
                 self.rounds.get(&request.round).is_some_and(|l| l.tombstones.contains_key(&before))
             });
         if !reached {
-            return Err(Refusal::new(Code::OutOfOrder, "the attempt before is still undecided"));
+            return Err(Rejection::new(Code::OutOfOrder, "the attempt before is still undecided"));
         }
         let (charge, me) = (self.manifest.charge(request.round), self.me.clone());
         let ledger = self.ledger_of(request.round);
@@ -800,10 +805,10 @@ impl AuthorityJob {
         match &ledger.live {
             // A key that left cannot be taken back, so neither this attempt nor a later one of its
             // round is given up: whoever asks learns that the round is decided.
-            Some(Live::Released(_)) => {
-                return Err(Refusal::new(Code::Released, "the key of this round was released"));
+            Some(LiveAttempt::Released(_)) => {
+                return Err(Rejection::new(Code::Released, "the key of this round was released"));
             }
-            Some(Live::Promised(promised)) if promised.attempt == request.attempt => {
+            Some(LiveAttempt::Promised(promised)) if promised.attempt == request.attempt => {
                 ledger.live = None;
                 outputs.extend(charge.map(Output::Refund));
             }
@@ -811,7 +816,7 @@ impl AuthorityJob {
         }
         let stored = ledger.tombstones.entry(request.attempt).or_insert_with(|| {
             Signed::sign(
-                Tombstone {
+                AbortCertificate {
                     authority: me,
                     manifest: request.manifest,
                     round: request.round,
@@ -821,7 +826,12 @@ impl AuthorityJob {
             )
         });
         let message = reply(Message::Tombstone(stored.signed().clone()));
-        outputs.push(Output::Log(Fact::of("key.tombstoned", request.round, request.attempt, "")));
+        outputs.push(Output::Log(AuditEvent::of(
+            "key.tombstoned",
+            request.round,
+            request.attempt,
+            "",
+        )));
         outputs.push(message);
         Ok(outputs)
     }
@@ -831,7 +841,11 @@ const fn reply(message: Message) -> AuthorityOutput {
     Output::Send { to: Peer::Aggregator, message }
 }
 
-fn work(round: u32, promised: &Promised) -> AuthorityOutput {
+fn work(round: u32, promised: &VotedSet) -> AuthorityOutput {
     let (label, members) = (promised.label, promised.members.clone());
     Output::Work(AuthorityWork::Key(ComputeKey { round, label, members }))
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::AuthorityEvent as Event;

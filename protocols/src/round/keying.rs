@@ -5,14 +5,14 @@ use core::fmt;
 use quorate_crypto::keys::{ExchangeKey, VerifyKey};
 use quorate_crypto::masking::{is_enough, only_members_answer};
 use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_crypto::sum::Role;
+use quorate_crypto::sum::ContributorRole;
 use quorate_crypto::threshold::{AUTHORITY, KeyMaking, KeyPost, KeySetup};
 use serde::{Deserialize, Serialize};
 
 use super::messages::{KeyCall, KeyPosted, KeyTranscript};
 use crate::checks::{Check, holds};
 use crate::job::{AuthorityKey, Manifest, RosterEntry};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::{Name, Signed, Verified, encode};
 use crate::workload::Workload;
 
@@ -59,13 +59,13 @@ impl Keying {
     ///
     /// # Errors
     /// [`Code::BadSignature`], [`Code::UnknownJob`], [`Code::BadKey`].
-    pub fn new(manifest: &Manifest, call: &Signed<KeyCall>) -> Result<Self, Refusal> {
+    pub fn new(manifest: &Manifest, call: &Signed<KeyCall>) -> Result<Self, Rejection> {
         let call = call.verify(&manifest.aggregator)?;
         if call.manifest != manifest.hash() {
-            return Err(Refusal::new(Code::UnknownJob, "the key call belongs to another job"));
+            return Err(Rejection::new(Code::UnknownJob, "the key call belongs to another job"));
         }
         let Some(spec) = &manifest.threshold else {
-            return Err(Refusal::new(Code::WrongState, "this job has no threshold key"));
+            return Err(Rejection::new(Code::WrongState, "this job has no threshold key"));
         };
         let sorted = call.holders.is_sorted_by(|a, b| a.party < b.party);
         let called = call.holders.iter().chain(&call.network);
@@ -84,7 +84,7 @@ impl Keying {
         let least = if manifest.is_masked() { manifest.floor() } else { spec.holders };
         let size = least as usize..=spec.holders as usize;
         if !size.contains(&call.holders.len()) || !sorted || keys.len() != count || !named {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadKey,
                 "the key call's holders are not as the job says",
             )
@@ -97,7 +97,7 @@ impl Keying {
     ///
     /// # Errors
     /// As [`Keying::new`] and [`Keying::push`].
-    pub fn read(manifest: &Manifest, transcript: &KeyTranscript) -> Result<Self, Refusal> {
+    pub fn read(manifest: &Manifest, transcript: &KeyTranscript) -> Result<Self, Rejection> {
         let mut keying = Self::new(manifest, &transcript.call)?;
         for post in &transcript.posts {
             keying.push(manifest, post)?;
@@ -149,7 +149,7 @@ impl Keying {
         let Some(step) = self.posts.last().map(|post| post.post.step) else { return 0 };
         let before = self.posts.partition_point(|post| post.post.step < step);
         let is_complete = match scheme.steps().get(usize::from(step)).map(|step| step.by) {
-            Some(Role::Decryptor) => self.posts.len() - before == self.holders().len(),
+            Some(ContributorRole::Decryptor) => self.posts.len() - before == self.holders().len(),
             _ => self.post(step, AUTHORITY).is_ok(),
         };
         if is_complete { self.posts.len() } else { before }
@@ -194,11 +194,11 @@ impl Keying {
     }
 
     /// Numbers that post in a step.
-    fn posters(&self, role: Role) -> Vec<u32> {
+    fn posters(&self, role: ContributorRole) -> Vec<u32> {
         match role {
-            Role::Authority => vec![AUTHORITY],
-            Role::Decryptor => (1..).take(self.call.holders.len()).collect(),
-            Role::Party => Vec::new(),
+            ContributorRole::Authority => vec![AUTHORITY],
+            ContributorRole::Decryptor => (1..).take(self.call.holders.len()).collect(),
+            ContributorRole::Party => Vec::new(),
         }
     }
 
@@ -272,20 +272,24 @@ impl Keying {
     /// # Errors
     /// [`Code::UnknownParty`], [`Code::BadSignature`], [`Code::BadKey`], [`Code::Duplicate`],
     /// [`Code::OutOfOrder`].
-    pub fn push(&mut self, manifest: &Manifest, post: &Signed<KeyPosted>) -> Result<bool, Refusal> {
+    pub fn push(
+        &mut self,
+        manifest: &Manifest,
+        post: &Signed<KeyPosted>,
+    ) -> Result<bool, Rejection> {
         let claimed = post.peek()?;
         let number = self
             .number(manifest, &claimed.from)
-            .ok_or_else(|| Refusal::new(Code::UnknownParty, "not a participant of this key"))?;
+            .ok_or_else(|| Rejection::new(Code::UnknownParty, "not a participant of this key"))?;
         let key = self
             .verify_key(manifest, number)
-            .ok_or_else(|| Refusal::new(Code::UnknownParty, "not a participant of this key"))?;
+            .ok_or_else(|| Rejection::new(Code::UnknownParty, "not a participant of this key"))?;
         let post = post.verify(&key)?;
         let seen = self.seen_once(post.post.step);
         let blame =
-            |code, why: &str| Refusal::new(code, why).blaming(self.culprit(manifest, number));
+            |code, why: &str| Rejection::new(code, why).blaming(self.culprit(manifest, number));
         if post.call != self.call.hash() {
-            return Err(Refusal::new(Code::OutOfOrder, "the post answers another call"));
+            return Err(Rejection::new(Code::OutOfOrder, "the post answers another call"));
         }
         if post.post.from != number {
             return Err(blame(Code::BadKey, "the post carries another participant's number"));
@@ -300,10 +304,10 @@ impl Keying {
         let scheme = manifest.key_making()?;
         let open = self.open_step(manifest, scheme);
         if !open.is_some_and(|(step, who)| step == post.post.step && who.contains(&number)) {
-            return Err(Refusal::new(Code::OutOfOrder, "this step of the key is not open"));
+            return Err(Rejection::new(Code::OutOfOrder, "this step of the key is not open"));
         }
         if !holds(Check::KeyPosts, post.seen == seen) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadKey,
                 "the post was made from other posts than those seen here",
             ));
@@ -336,7 +340,7 @@ impl Keying {
     ///
     /// # Errors
     /// [`Code::BadKey`] with the culprit.
-    pub fn check(&self, manifest: &Manifest) -> Result<(), Refusal> {
+    pub fn check(&self, manifest: &Manifest) -> Result<(), Rejection> {
         self.check_before(manifest, u16::MAX)
     }
 
@@ -344,7 +348,7 @@ impl Keying {
     ///
     /// # Errors
     /// As [`Keying::check`].
-    pub fn check_before(&self, manifest: &Manifest, step: u16) -> Result<(), Refusal> {
+    pub fn check_before(&self, manifest: &Manifest, step: u16) -> Result<(), Rejection> {
         let scheme = manifest.key_making()?;
         let checked = self.with_setup(manifest, |setup, posts| {
             let before = posts.partition_point(|post| post.step < step);
@@ -352,7 +356,7 @@ impl Keying {
         });
         match checked {
             Err(fault) if !holds(Check::KeyPosts, false) => {
-                Err(Refusal::new(Code::BadKey, fault.why)
+                Err(Rejection::new(Code::BadKey, fault.why)
                     .blaming(self.culprit(manifest, fault.from)))
             }
             _ => Ok(()),
@@ -363,13 +367,13 @@ impl Keying {
     ///
     /// # Errors
     /// [`Code::BadKey`] with the culprit, also when a post is missing.
-    pub fn complete(self, manifest: &Manifest) -> Result<JobKey, Refusal> {
+    pub fn complete(self, manifest: &Manifest) -> Result<JobKey, Rejection> {
         self.check(manifest)?;
         let scheme = manifest.key_making()?;
         let public = self
             .with_setup(manifest, |setup, posts| scheme.public(setup, posts))
             .map_err(|fault| {
-                Refusal::new(Code::BadKey, fault.why).blaming(self.culprit(manifest, fault.from))
+                Rejection::new(Code::BadKey, fault.why).blaming(self.culprit(manifest, fault.from))
             })?;
         let id = hash_parts("quorate/job-key/1", &[&self.seen(u16::MAX).0, &public]);
         Ok(JobKey { keying: self, id, public })
@@ -386,7 +390,7 @@ impl JobKey {
     ///
     /// # Errors
     /// As [`Keying::read`] and [`Keying::complete`].
-    pub fn read(manifest: &Manifest, transcript: &KeyTranscript) -> Result<Self, Refusal> {
+    pub fn read(manifest: &Manifest, transcript: &KeyTranscript) -> Result<Self, Rejection> {
         Keying::read(manifest, transcript)?.complete(manifest)
     }
 

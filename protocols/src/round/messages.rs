@@ -14,9 +14,9 @@ use serde::{Deserialize, Serialize};
 use crate::enrol::{Enrolled, certified};
 use crate::job::{Manifest, RosterEntry};
 use crate::postcard_body;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 pub use crate::wire::message::{Message, WIRE_VERSION};
-pub use crate::wire::submission::{BulkRef, Receipt, SUBMIT_HEADER_BYTES, SubmitHeader};
+pub use crate::wire::submission::{BlobRef, Receipt, SUBMIT_HEADER_BYTES, SubmitHeader};
 use crate::wire::{Name, Signed};
 use crate::workload::Purpose;
 
@@ -101,12 +101,12 @@ impl Join {
     ///
     /// # Errors
     /// [`Code::UnknownParty`].
-    pub(crate) fn check(&self, manifest: &Manifest) -> Result<(), Refusal> {
+    pub(crate) fn check(&self, manifest: &Manifest) -> Result<(), Rejection> {
         let same = self.manifest == manifest.hash();
         if same && certified(manifest, &self.entry, &self.certificates) {
             return Ok(());
         }
-        Err(Refusal::new(
+        Err(Rejection::new(
             Code::UnknownParty,
             "joining needs every authority's certificate of these keys; enrol first",
         ))
@@ -138,7 +138,7 @@ impl Leave {
     ///
     /// # Errors
     /// [`Code::Malformed`], [`Code::BadSignature`], [`Code::UnknownParty`].
-    pub fn check(signed: &Signed<Self>, manifest: &Manifest) -> Result<Self, Refusal> {
+    pub fn check(signed: &Signed<Self>, manifest: &Manifest) -> Result<Self, Rejection> {
         let claimed = signed.peek()?;
         signed.verify(&claimed.entry.verify)?;
         if claimed.manifest == manifest.hash()
@@ -146,7 +146,7 @@ impl Leave {
         {
             return Ok(claimed);
         }
-        Err(Refusal::new(
+        Err(Rejection::new(
             Code::UnknownParty,
             "leaving needs every authority's certificate of these keys; enrol first",
         ))
@@ -156,7 +156,7 @@ impl Leave {
 /// A party's values of a round stand behind the sum of an earlier job already: it puts them under no
 /// second one, and names that sum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Summed {
+pub struct AlreadySummed {
     /// The label of the open attempt.
     pub label: Label,
     /// The party.
@@ -164,7 +164,7 @@ pub struct Summed {
     /// The earlier result, signed by this aggregator.
     pub record: Signed<ResultRecord>,
 }
-postcard_body!(Summed, "quorate/summed/1");
+postcard_body!(AlreadySummed, "quorate/summed/1");
 
 /// The aggregator opens an attempt of a round.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -175,8 +175,8 @@ pub struct RoundOpen {
     pub roster: Vec<RosterEntry>,
     /// When submissions end, by the aggregator's clock (milliseconds since 1970).
     pub deadline_ms: u64,
-    /// All m tombstones of the attempt before; empty in attempt 0.
-    pub tombstones: Vec<Signed<Tombstone>>,
+    /// All m abort certificates of the attempt before; empty in attempt 0.
+    pub tombstones: Vec<Signed<AbortCertificate>>,
 }
 postcard_body!(RoundOpen, "quorate/round-open/2");
 
@@ -200,7 +200,7 @@ postcard_body!(Freeze, "quorate/freeze/1");
 
 /// The aggregator asks an authority to bind itself to a frozen set.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct PromiseRequest {
+pub struct PrepareRequest {
     /// The frozen set.
     pub freeze: Signed<Freeze>,
     /// One byte per roster entry: 1 for members, 0 for others.
@@ -215,7 +215,7 @@ pub fn y_hash(y: &[u8]) -> Hash {
 
 /// An authority will release a key for this set and no other of this round.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Promise {
+pub struct PrepareVote {
     /// The authority.
     pub authority: Name,
     /// The job.
@@ -231,7 +231,7 @@ pub struct Promise {
     /// Hash of y.
     pub y: Hash,
 }
-postcard_body!(Promise, "quorate/promise/1");
+postcard_body!(PrepareVote, "quorate/promise/1");
 
 /// The aggregator asks for the functional key, against all m promises.
 ///
@@ -241,8 +241,8 @@ postcard_body!(Promise, "quorate/promise/1");
 /// which is where the budget is charged; and every authority must have signed a promise for that same
 /// set (A13), after which the aggregator, too, can only ask for the key. Whoever holds all promises
 /// and sends this first gets the key of a sum that was going to be opened, which whoever reaches the
-/// services sees in any case. If it comes before a tombstone that the aggregator asks for because the
-/// last promise did not reach it, the round is decided, the tombstone is refused with
+/// services sees in any case. If it comes before an abort certificate that the aggregator asks for because the
+/// last promise did not reach it, the round is decided, the abort certificate is refused with
 /// [`Code::Released`], and the job ends: whoever holds messages back can end it without this one.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct KeyRequest {
@@ -251,7 +251,7 @@ pub struct KeyRequest {
     /// The label.
     pub label: Label,
     /// One per authority, in manifest order.
-    pub promises: Vec<Signed<Promise>>,
+    pub promises: Vec<Signed<PrepareVote>>,
 }
 
 /// A functional key's signed description; its bytes travel apart.
@@ -264,7 +264,7 @@ pub struct FuncKey {
     /// Hash of what was asked: label, freeze record, y.
     pub request: Hash,
     /// The key.
-    pub key: BulkRef,
+    pub key: BlobRef,
 }
 postcard_body!(FuncKey, "quorate/func-key/1");
 
@@ -276,7 +276,7 @@ pub fn request_hash(label: &Label, freeze: &Hash, y: &Hash) -> Hash {
 
 /// The aggregator gives an attempt up.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TombstoneRequest {
+pub struct AbortRequest {
     /// The job.
     pub manifest: Hash,
     /// Round.
@@ -284,11 +284,11 @@ pub struct TombstoneRequest {
     /// Attempt.
     pub attempt: u16,
 }
-postcard_body!(TombstoneRequest, "quorate/tombstone-request/1");
+postcard_body!(AbortRequest, "quorate/tombstone-request/1");
 
 /// An authority will never release a key for this attempt.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tombstone {
+pub struct AbortCertificate {
     /// The authority.
     pub authority: Name,
     /// The job.
@@ -298,7 +298,7 @@ pub struct Tombstone {
     /// Attempt.
     pub attempt: u16,
 }
-postcard_body!(Tombstone, "quorate/tombstone/1");
+postcard_body!(AbortCertificate, "quorate/tombstone/1");
 
 /// What was opened, signed by the aggregator; results form a chain by `previous`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -318,7 +318,7 @@ pub struct ResultRecord {
     /// Members of the frozen set.
     pub members: Vec<Name>,
     /// The opened sum as ring words.
-    pub sum: BulkRef,
+    pub sum: BlobRef,
 }
 postcard_body!(ResultRecord, "quorate/result/1");
 
@@ -367,7 +367,7 @@ pub struct ShareAsk {
     pub freeze: Signed<Freeze>,
     /// The authority's promise for it. In a masked job none when members are to promise it themselves, then every authority's
     /// [`FuncKey`] in the place of a promise, and those of the members.
-    pub promises: Vec<Signed<Promise>>,
+    pub promises: Vec<Signed<PrepareVote>>,
     /// Holders asked so far.
     pub asked: Vec<Name>,
 }
@@ -382,7 +382,7 @@ pub struct Partial {
     /// Hash of what was asked: label, freeze record, y.
     pub request: Hash,
     /// The scheme's bytes, which travel beside it.
-    pub partial: BulkRef,
+    pub partial: BlobRef,
 }
 postcard_body!(Partial, "quorate/partial/1");
 
@@ -394,6 +394,13 @@ pub struct ShareRefused {
     /// The label.
     pub label: Label,
     /// Why.
-    pub refusal: Refusal,
+    pub refusal: Rejection,
 }
 postcard_body!(ShareRefused, "quorate/share-refused/1");
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    AbortCertificate as Tombstone, AbortRequest as TombstoneRequest, AlreadySummed as Summed,
+    BlobRef as BulkRef, PrepareRequest as PromiseRequest, PrepareVote as Promise,
+};

@@ -20,11 +20,11 @@
 //! approved here; A3 label recomputed from its fields, dimensions and type as the manifest fixes;
 //! A4 roster sorted, within n, hashed into the label, every entry enrolled here; A5 each member's
 //! signature, label, scheme and length; A6 floor; A7 y is the indicator of the members; A8 the
-//! round is the next; A9 one live attempt, tombstones of the attempt before from all; A10 the model
+//! round is the next; A9 one live attempt, abort certificates of the attempt before from all; A10 the model
 //! was not opened before; A11 not expired; A14 exact trees have the members of the round before. Before a release: A12 promised here; A13 all m promises
 //! agree. Party, before it trains: P1 aggregator's signature; P2 the job it joined; P3 label fields
 //! as the manifest fixes; P4 roster holds its own keys and at least the floor; P5 model and last
-//! result are those it computed; P6 tombstones of the attempt before; P7 one label per attempt;
+//! result are those it computed; P6 abort certificates of the attempt before; P7 one label per attempt;
 //! P8 one plaintext and nonce per label, one plaintext per round, no vector of a plain sum twice in a job; P12 one group
 //! of a job; P13 the keys for masks are those of the invited, and serve one label;
 //! P14 a retry sends the round's values as they were, noise included.
@@ -42,12 +42,12 @@ use quorate_crypto::sum::Label;
 
 use crate::checks::{Check, holds};
 use crate::job::{Manifest, RosterEntry, roster_root};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 pub use crate::wire::message::WIRE_ID;
 use crate::wire::{Signed, Verified};
 use crate::workload::Purpose;
 use authority::KeyMember;
-use messages::{Freeze, Promise, RoundOpen, SubmitHeader, Tombstone};
+use messages::{AbortCertificate, Freeze, PrepareVote, RoundOpen, SubmitHeader};
 
 /// The step in which parties submit.
 pub const STEP_SUBMIT: usize = 0;
@@ -57,9 +57,9 @@ pub const STEP_KEY: usize = 1;
 pub const STEP_PARTIAL: usize = 2;
 
 /// Refuses a job that has batches instead of rounds.
-pub(crate) fn check_rounds(manifest: &Manifest) -> Result<(), Refusal> {
+pub(crate) fn check_rounds(manifest: &Manifest) -> Result<(), Rejection> {
     if manifest.workload.aligns_rows() {
-        return Err(Refusal::new(Code::BadManifest, "a vertical job has batches, not rounds"));
+        return Err(Rejection::new(Code::BadManifest, "a vertical job has batches, not rounds"));
     }
     Ok(())
 }
@@ -84,14 +84,14 @@ pub(crate) struct CheckedOpen {
 pub(crate) fn check_open(
     manifest: &Manifest,
     open: &Signed<RoundOpen>,
-) -> Result<CheckedOpen, Refusal> {
+) -> Result<CheckedOpen, Rejection> {
     let open = open.verify(&manifest.aggregator)?;
     // From here on the aggregator's own signature stands under whatever is wrong.
-    let blame = |code, why: &str| Refusal::new(code, why).blaming(Culprit::Aggregator);
+    let blame = |code, why: &str| Rejection::new(code, why).blaming(Culprit::Aggregator);
     let fields = &open.fields;
     // An honest opening of another job may be delivered here by the network: nobody is blamed.
     if fields.manifest != manifest.hash() {
-        return Err(Refusal::new(Code::UnknownJob, "the round belongs to another job"));
+        return Err(Rejection::new(Code::UnknownJob, "the round belongs to another job"));
     }
     let payload = manifest.payload(fields.round)?;
     if fields.dim != payload.dim()
@@ -122,11 +122,11 @@ pub(crate) fn check_open(
     Ok(CheckedOpen { open, label })
 }
 
-/// A retry carries the tombstones of the attempt before, one per authority.
-fn check_tombstones(manifest: &Manifest, open: &RoundOpen) -> Result<(), Refusal> {
+/// A retry carries the abort certificates of the attempt before, one per authority.
+fn check_tombstones(manifest: &Manifest, open: &RoundOpen) -> Result<(), Rejection> {
     let fields = &open.fields;
     let missing = || {
-        Refusal::new(
+        Rejection::new(
             Code::MissingTombstones,
             "an attempt needs every authority's tombstone of the attempt before",
         )
@@ -139,22 +139,22 @@ fn check_tombstones(manifest: &Manifest, open: &RoundOpen) -> Result<(), Refusal
     if holds(Check::Tombstones, complete) { Ok(()) } else { Err(missing()) }
 }
 
-/// Whether these are every authority's tombstones of an attempt, in manifest order: then its sum was
+/// Whether these are every authority's abort certificates of an attempt, in manifest order: then its sum was
 /// never opened and never will be.
 #[must_use]
 pub fn never_opened(
     manifest: &Manifest,
     (round, attempt): (u32, u16),
-    tombstones: &[Signed<Tombstone>],
+    abort_certificates: &[Signed<AbortCertificate>],
 ) -> bool {
     let hash = manifest.hash();
-    tombstones.len() == manifest.authorities.len()
-        && manifest.authorities.iter().zip(tombstones).all(|(authority, signed)| {
-            let Ok(tombstone) = signed.verify(&authority.verify) else {
+    abort_certificates.len() == manifest.authorities.len()
+        && manifest.authorities.iter().zip(abort_certificates).all(|(authority, signed)| {
+            let Ok(abort_certificate) = signed.verify(&authority.verify) else {
                 return false;
             };
             let authority = authority.name.clone();
-            *tombstone == Tombstone { authority, manifest: hash, round, attempt }
+            *abort_certificate == AbortCertificate { authority, manifest: hash, round, attempt }
         })
 }
 
@@ -164,15 +164,15 @@ pub(crate) fn check_members(
     freeze: &Freeze,
     open: &RoundOpen,
     label: &Label,
-) -> Result<Vec<KeyMember>, Refusal> {
+) -> Result<Vec<KeyMember>, Rejection> {
     let mut members: Vec<KeyMember> = Vec::with_capacity(freeze.members.len());
     for header in &freeze.members {
         // The aggregator checked each header before it signed the set; a party that signed
         // provably wrong bytes under this label is named as well.
         let header = check_header(manifest, open, label, header)
-            .map_err(|refusal| refusal.blaming(Culprit::Aggregator))?;
+            .map_err(|rejection| rejection.blaming(Culprit::Aggregator))?;
         if members.last().is_some_and(|last| last.party >= header.party) {
-            return Err(Refusal::new(Code::NotFrozen, "members are not sorted and distinct")
+            return Err(Rejection::new(Code::NotFrozen, "members are not sorted and distinct")
                 .blaming(Culprit::Aggregator));
         }
         let exchange = open
@@ -180,7 +180,7 @@ pub(crate) fn check_members(
             .iter()
             .find(|entry| entry.party == header.party)
             .map(|entry| entry.exchange)
-            .ok_or_else(|| Refusal::new(Code::UnknownParty, "not in the roster"))?;
+            .ok_or_else(|| Rejection::new(Code::UnknownParty, "not in the roster"))?;
         members.push(KeyMember {
             party: header.party.clone(),
             epoch: header.epoch,
@@ -201,7 +201,7 @@ pub(crate) fn indicator(roster: &[RosterEntry], members: &[KeyMember]) -> Vec<u8
 /// A13: every authority promised this label, freeze record and y.
 pub(crate) fn promises_agree(
     manifest: &Manifest,
-    promises: &[Signed<Promise>],
+    promises: &[Signed<PrepareVote>],
     (label, freeze, y): (&Label, &Hash, &Hash),
 ) -> bool {
     promises.len() == manifest.authorities.len()
@@ -221,17 +221,17 @@ pub(crate) fn check_header(
     open: &RoundOpen,
     label: &Label,
     header: &Signed<SubmitHeader>,
-) -> Result<Verified<SubmitHeader>, Refusal> {
+) -> Result<Verified<SubmitHeader>, Rejection> {
     let claimed = header.peek()?;
     let entry = open.roster.iter().find(|entry| entry.party == claimed.party).ok_or_else(|| {
-        Refusal::new(Code::UnknownParty, "the sender is not invited to this attempt")
+        Rejection::new(Code::UnknownParty, "the sender is not invited to this attempt")
     })?;
     let header = header.verify(&entry.verify)?;
     let blame =
-        |code, why: &str| Refusal::new(code, why).blaming(Culprit::Party(entry.party.clone()));
+        |code, why: &str| Rejection::new(code, why).blaming(Culprit::Party(entry.party.clone()));
     // A header of an earlier attempt may be late, or replayed by anyone: nobody is blamed for it.
     if !holds(Check::Label, header.label == *label) {
-        return Err(Refusal::new(Code::WrongLabel, "the submission is for another label"));
+        return Err(Rejection::new(Code::WrongLabel, "the submission is for another label"));
     }
     // Under the right label, job, epoch, scheme and length are fixed.
     if header.manifest != open.fields.manifest

@@ -7,11 +7,12 @@ use super::submission::{Receipt, SubmitHeader};
 use super::{Signed, decode, encode};
 use crate::fedv::messages::VerticalMessage;
 use crate::job::{Approval, Manifest};
-use crate::pv4fad::letters::PaymentsMessage;
-use crate::refusal::{Code, Refusal};
+use crate::pv4fad::relay::PaymentsMessage;
+use crate::rejection::{Code, Rejection};
 use crate::round::messages::{
-    FuncKey, Join, KeyPosted, KeyRequest, KeyTranscript, Leave, Partial, Promise, PromiseRequest,
-    ResultRecord, RoundOpen, ShareRefused, Summed, Tombstone, TombstoneRequest,
+    AbortCertificate, AbortRequest, AlreadySummed, FuncKey, Join, KeyPosted, KeyRequest,
+    KeyTranscript, Leave, Partial, PrepareRequest, PrepareVote, ResultRecord, RoundOpen,
+    ShareRefused,
 };
 
 /// Every control message of the protocol.
@@ -30,21 +31,21 @@ pub enum Message {
     /// Aggregator to party.
     Receipt(Signed<Receipt>),
     /// Aggregator to authority.
-    PromiseRequest(PromiseRequest),
+    PromiseRequest(PrepareRequest),
     /// Authority to aggregator.
-    Promise(Signed<Promise>),
+    Promise(Signed<PrepareVote>),
     /// Aggregator to authority.
     KeyRequest(KeyRequest),
     /// Authority to aggregator.
     FuncKey(Signed<FuncKey>),
     /// Aggregator to authority.
-    TombstoneRequest(Signed<TombstoneRequest>),
+    TombstoneRequest(Signed<AbortRequest>),
     /// Authority to aggregator.
-    Tombstone(Signed<Tombstone>),
+    Tombstone(Signed<AbortCertificate>),
     /// Aggregator to party.
     Result(Signed<ResultRecord>),
     /// Anyone: the request was refused.
-    Refused(Refusal),
+    Refused(Rejection),
     /// Aggregator to authority: what was posted to the threshold key so far.
     KeyAsk(Box<KeyTranscript>),
     /// Authority or holder to aggregator.
@@ -61,7 +62,7 @@ pub enum Message {
     /// Party to aggregator.
     Leave(Signed<Leave>),
     /// Party to aggregator, in place of a submission.
-    Summed(Signed<Summed>),
+    Summed(Signed<AlreadySummed>),
 }
 
 /// Number of this set of messages on the wire, whatever the protocol of the job.
@@ -83,13 +84,16 @@ impl Message {
     ///
     /// # Errors
     /// [`Code::UnsupportedVersion`], [`Code::Malformed`], [`Code::TooLarge`].
-    pub fn from_wire(bytes: &[u8]) -> Result<Self, Refusal> {
+    pub fn from_wire(bytes: &[u8]) -> Result<Self, Rejection> {
         let Some((head, body)) = bytes.split_first_chunk::<3>() else {
-            return Err(Refusal::new(Code::Malformed, "empty message"));
+            return Err(Rejection::new(Code::Malformed, "empty message"));
         };
         let [version, low, high] = *head;
         if version != WIRE_VERSION || u16::from_le_bytes([low, high]) != WIRE_ID {
-            return Err(Refusal::new(Code::UnsupportedVersion, "unknown wire version or protocol"));
+            return Err(Rejection::new(
+                Code::UnsupportedVersion,
+                "unknown wire version or protocol",
+            ));
         }
         decode(body)
     }

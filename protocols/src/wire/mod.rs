@@ -15,7 +15,7 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub use crate::ids::{MAX_NAME_BYTES, Name};
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 
 /// Largest control message accepted, in bytes; vectors never travel in one.
 pub const MAX_MESSAGE_BYTES: usize = 4 << 20;
@@ -63,7 +63,7 @@ pub trait Body: Sized {
     ///
     /// # Errors
     /// [`Code::Malformed`].
-    fn from_bytes(bytes: &[u8]) -> Result<Self, Refusal>;
+    fn from_bytes(bytes: &[u8]) -> Result<Self, Rejection>;
 }
 
 /// Encodes with postcard. Our own types cannot fail to encode: they hold no maps of unknown length.
@@ -76,9 +76,9 @@ pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 ///
 /// # Errors
 /// [`Code::Malformed`].
-pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Refusal> {
+pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Rejection> {
     if bytes.len() > MAX_MESSAGE_BYTES {
-        return Err(Refusal::new(Code::TooLarge, "message over 4 MiB"));
+        return Err(Rejection::new(Code::TooLarge, "message over 4 MiB"));
     }
     decode_own(bytes)
 }
@@ -87,8 +87,8 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Refusal> {
 ///
 /// # Errors
 /// [`Code::Malformed`].
-pub fn decode_first<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, &[u8]), Refusal> {
-    let whole = |_| Refusal::new(Code::Malformed, "not a message of this type");
+pub fn decode_first<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, &[u8]), Rejection> {
+    let whole = |_| Rejection::new(Code::Malformed, "not a message of this type");
     postcard::take_from_bytes(bytes).map_err(whole)
 }
 
@@ -96,11 +96,11 @@ pub fn decode_first<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, &[u8]), Ref
 ///
 /// # Errors
 /// [`Code::Malformed`].
-pub fn decode_own<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Refusal> {
+pub fn decode_own<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Rejection> {
     match postcard::take_from_bytes::<T>(bytes) {
         Ok((value, [])) => Ok(value),
-        Ok(_) => Err(Refusal::new(Code::Malformed, "bytes left over after the message")),
-        Err(_) => Err(Refusal::new(Code::Malformed, "not a message of this type")),
+        Ok(_) => Err(Rejection::new(Code::Malformed, "bytes left over after the message")),
+        Err(_) => Err(Rejection::new(Code::Malformed, "not a message of this type")),
     }
 }
 
@@ -207,7 +207,7 @@ impl<T: Body> Signed<T> {
     ///
     /// # Errors
     /// [`Code::Malformed`].
-    pub fn peek(&self) -> Result<T, Refusal> {
+    pub fn peek(&self) -> Result<T, Rejection> {
         T::from_bytes(&self.body)
     }
 
@@ -215,11 +215,11 @@ impl<T: Body> Signed<T> {
     ///
     /// # Errors
     /// [`Code::BadSignature`], [`Code::Malformed`].
-    pub fn verify(&self, key: &VerifyKey) -> Result<Verified<T>, Refusal> {
+    pub fn verify(&self, key: &VerifyKey) -> Result<Verified<T>, Rejection> {
         let known = self.signer.get() == Some(key);
         let good = known || key.verify(T::DOMAIN, &self.body, &self.signature.0);
         if !crate::checks::holds(crate::checks::Check::Signature, good) {
-            return Err(Refusal::new(Code::BadSignature, "the signature does not verify"));
+            return Err(Rejection::new(Code::BadSignature, "the signature does not verify"));
         }
         if good && !known {
             // Another key of the same signature stays unknown, and is computed each time.
@@ -285,7 +285,7 @@ impl<T> Serialize for Verified<T> {
 impl<'de, T: Body> Deserialize<'de> for Verified<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let signed = Signed::<T>::deserialize(deserializer)?;
-        let value = signed.peek().map_err(|refusal| D::Error::custom(refusal.detail))?;
+        let value = signed.peek().map_err(|rejection| D::Error::custom(rejection.detail))?;
         Ok(Self { value, signed })
     }
 }

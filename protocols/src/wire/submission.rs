@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{Body, Name, Signature, Signed, Verified};
 use crate::postcard_body;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 
 /// Length and tree hash of a vector that travels apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BulkRef {
+pub struct BlobRef {
     /// Bytes.
     pub len: u64,
     /// Root over its 1 MiB chunks.
@@ -54,7 +54,7 @@ pub struct SubmitHeader {
     /// Fresh randomness that enters the pad.
     pub nonce: Nonce,
     /// The ciphertext.
-    pub ciphertext: BulkRef,
+    pub ciphertext: BlobRef,
 }
 
 impl Body for SubmitHeader {
@@ -75,22 +75,22 @@ impl Body for SubmitHeader {
         out
     }
 
-    fn from_bytes(bytes: &[u8]) -> Result<Self, Refusal> {
-        fn take<'a, const N: usize>(rest: &mut &'a [u8]) -> Result<&'a [u8; N], Refusal> {
+    fn from_bytes(bytes: &[u8]) -> Result<Self, Rejection> {
+        fn take<'a, const N: usize>(rest: &mut &'a [u8]) -> Result<&'a [u8; N], Rejection> {
             let (head, tail) = rest
                 .split_first_chunk::<N>()
-                .ok_or_else(|| Refusal::new(Code::Malformed, "the header is cut short"))?;
+                .ok_or_else(|| Rejection::new(Code::Malformed, "the header is cut short"))?;
             *rest = tail;
             Ok(head)
         }
         let Some((mut rest, extension)) = bytes.split_at_checked(SUBMIT_HEADER_BYTES) else {
-            return Err(Refusal::new(Code::Malformed, "a submit header has 192 bytes"));
+            return Err(Rejection::new(Code::Malformed, "a submit header has 192 bytes"));
         };
         if !extension.is_empty() {
             SubmitExtension::from_bytes(extension)?;
         }
         if u16::from_le_bytes(*take(&mut rest)?) != SUBMIT_VERSION {
-            return Err(Refusal::new(Code::UnsupportedVersion, "unknown submit header version"));
+            return Err(Rejection::new(Code::UnsupportedVersion, "unknown submit header version"));
         }
         let scheme = u16::from_le_bytes(*take(&mut rest)?);
         let manifest = Hash(*take(&mut rest)?);
@@ -99,10 +99,10 @@ impl Body for SubmitHeader {
         let used = name.iter().position(|b| *b == 0).unwrap_or(name.len());
         let (text, padding) = name.split_at(used);
         if padding.iter().any(|b| *b != 0) {
-            return Err(Refusal::new(Code::Malformed, "the name's padding is not zero"));
+            return Err(Rejection::new(Code::Malformed, "the name's padding is not zero"));
         }
         let text = core::str::from_utf8(text)
-            .map_err(|_| Refusal::new(Code::Malformed, "the name is not text"))?;
+            .map_err(|_| Rejection::new(Code::Malformed, "the name is not text"))?;
         Ok(Self {
             scheme,
             manifest,
@@ -110,7 +110,7 @@ impl Body for SubmitHeader {
             party: Name::new(text)?,
             epoch: u32::from_le_bytes(*take(&mut rest)?),
             nonce: Nonce(*take(&mut rest)?),
-            ciphertext: BulkRef {
+            ciphertext: BlobRef {
                 len: u64::from_le_bytes(*take(&mut rest)?),
                 root: Hash(*take(&mut rest)?),
             },
@@ -153,8 +153,8 @@ impl SubmitExtension {
         out
     }
 
-    fn from_bytes(bytes: &[u8]) -> Result<Self, Refusal> {
-        let malformed = || Refusal::new(Code::Malformed, "not the extension of a submit header");
+    fn from_bytes(bytes: &[u8]) -> Result<Self, Rejection> {
+        let malformed = || Rejection::new(Code::Malformed, "not the extension of a submit header");
         let (data_set, rest) = bytes.split_first_chunk().ok_or_else(malformed)?;
         let (version, rest) = rest.split_first_chunk().ok_or_else(malformed)?;
         let (seen_alone, rest) = rest.split_first().ok_or_else(malformed)?;
@@ -193,7 +193,7 @@ impl Signed<SubmitHeader> {
     ///
     /// # Errors
     /// [`Code::Malformed`].
-    pub fn extension(&self) -> Result<Option<SubmitExtension>, Refusal> {
+    pub fn extension(&self) -> Result<Option<SubmitExtension>, Rejection> {
         let extension = self.body().get(SUBMIT_HEADER_BYTES..).filter(|_| self.is_extended());
         extension.map(SubmitExtension::from_bytes).transpose()
     }
@@ -210,13 +210,15 @@ impl Signed<SubmitHeader> {
     ///
     /// # Errors
     /// [`Code::Malformed`].
-    pub fn from_wire(bytes: &[u8]) -> Result<Self, Refusal> {
+    pub fn from_wire(bytes: &[u8]) -> Result<Self, Rejection> {
         const EXTENDED: usize = SUBMIT_HEADER_BYTES + SUBMIT_EXTENSION_BYTES;
         match bytes.split_last_chunk::<64>() {
             Some((body, signature)) if matches!(body.len(), SUBMIT_HEADER_BYTES | EXTENDED) => {
                 Ok(Self::from_parts(body.to_vec(), Signature(*signature)))
             }
-            _ => Err(Refusal::new(Code::Malformed, "a signed submit header has 256 or 288 bytes")),
+            _ => {
+                Err(Rejection::new(Code::Malformed, "a signed submit header has 256 or 288 bytes"))
+            }
         }
     }
 }
@@ -233,6 +235,10 @@ pub struct Receipt {
 }
 postcard_body!(Receipt, "quorate/receipt/1");
 
+// The names in released versions.
+#[doc(hidden)]
+pub use self::BlobRef as BulkRef;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -245,7 +251,7 @@ mod tests {
             party: Name::new("bank-1").unwrap(),
             epoch: 4,
             nonce: Nonce([5; 16]),
-            ciphertext: BulkRef { len: 72, root: Hash([6; 32]) },
+            ciphertext: BlobRef { len: 72, root: Hash([6; 32]) },
         }
     }
 

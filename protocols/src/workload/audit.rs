@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 use super::next::begun;
 use super::packed::Packed;
 use super::{
-    Facts, MAX_DIM, MAX_ROUNDS, MAX_ROWS, ModelState, Part, Schema, Summed, Workload,
+    ColumnPart, Facts, MAX_DIM, MAX_ROUNDS, MAX_ROWS, ModelState, Schema, Summed, Workload,
     WorkloadDefinition, WorkloadError, default_rows, real, within,
 };
 use crate::payload::PayloadKind;
@@ -128,7 +128,7 @@ impl AuditSpec {
             (Some(member), Some([column])) => {
                 let mut parts = column.kind.parts();
                 column.name == *member
-                    && matches!((parts.next(), parts.next()), (Some(Part::Levels(_)), None))
+                    && matches!((parts.next(), parts.next()), (Some(ColumnPart::Levels(_)), None))
             }
             _ => false,
         };

@@ -9,7 +9,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AverageSpec, Facts, MAX_DIM, ModelError, ModelState, SumSpec, Summed, Terms, Workload,
+    AverageSpec, Facts, JobTerms, MAX_DIM, ModelError, ModelState, SumSpec, Summed, Workload,
     WorkloadError, within,
 };
 use crate::payload::{OpenedSum, PayloadKind, PayloadSpec};
@@ -88,7 +88,7 @@ where
         self.workload.tells()
     }
 
-    fn settled(&self, terms: &Terms) -> Option<Workload> {
+    fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         Some(Self { compares_layouts: !terms.has_noise, ..*self }.into())
     }
 }

@@ -9,9 +9,9 @@ use utoipa::ToSchema;
 use super::next::begun;
 use super::packed::Packed;
 use super::{
-    Buckets, Column, ColumnKind, Facts, MAX_DIM, MAX_ROWS, ModelState, Part, Quantity, RealTarget,
-    SIDE_BUCKETS, Schema, Summed, TableSpec, Terms, Workload, WorkloadDefinition, WorkloadError,
-    default_rows, distinct, real, within,
+    Buckets, Column, ColumnKind, ColumnPart, Facts, JobTerms, MAX_DIM, MAX_ROWS, ModelState,
+    Quantity, RealTarget, SIDE_BUCKETS, Schema, Summed, TableSpec, Workload, WorkloadDefinition,
+    WorkloadError, default_rows, distinct, real, within,
 };
 use crate::payload::PayloadKind;
 use crate::policy::{Mechanism, NoiseSpec, Unit};
@@ -158,10 +158,10 @@ impl EvaluateSpec {
 
     /// Cells of the distribution of a part of a column; a number may be missing.
     #[must_use]
-    pub fn width(part: &Part<'_>) -> u64 {
+    pub fn width(part: &ColumnPart<'_>) -> u64 {
         match part {
-            Part::Number { .. } => NUMBER_CELLS as u64 + 1,
-            Part::Levels(_) => part.features(),
+            ColumnPart::Number { .. } => NUMBER_CELLS as u64 + 1,
+            ColumnPart::Levels(_) => part.features(),
         }
     }
 
@@ -177,7 +177,7 @@ impl EvaluateSpec {
         self.drift && !is_date && !named
     }
 
-    fn watched(&self) -> impl Iterator<Item = Part<'_>> {
+    fn watched(&self) -> impl Iterator<Item = ColumnPart<'_>> {
         let columns = self.schema.columns.iter().filter(|column| self.watches(column));
         columns.flat_map(|column| column.kind.parts())
     }
@@ -232,7 +232,8 @@ impl EvaluateSpec {
         let mut numbers = BTreeSet::new();
         let (apart, columns): (Vec<Column>, Vec<Column>) =
             self.schema.columns.iter().cloned().partition(|column| {
-                let is_number = matches!(column.kind.parts().next(), Some(Part::Number { .. }));
+                let is_number =
+                    matches!(column.kind.parts().next(), Some(ColumnPart::Number { .. }));
                 if is_number {
                     numbers.insert(column.name.clone());
                 }
@@ -261,7 +262,7 @@ impl EvaluateSpec {
                 let column = columns.find(|column| column.name == *score);
                 let is_number = column.is_some_and(|column| {
                     let mut parts = column.kind.parts();
-                    matches!((parts.next(), parts.next()), (Some(Part::Number { .. }), None))
+                    matches!((parts.next(), parts.next()), (Some(ColumnPart::Number { .. }), None))
                 });
                 if !is_number || self.schema.classes.len() != 2 {
                     let why = "score must name a numeric column with the probability of the second of two classes";
@@ -346,7 +347,7 @@ impl Summed for EvaluateSpec {
         (noise.unit == Unit::Party).then_some(TableSpec::HIDES_RECORDS)
     }
 
-    fn settled(&self, terms: &Terms) -> Option<Workload> {
+    fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         let noisy = Self { bins: NOISY_BINS, drift: false, ..self.clone() };
         terms.has_noise.then_some(Workload::Evaluate(noisy))
     }
@@ -376,7 +377,7 @@ impl Summed for EvaluateSpec {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{BayesSpec, DEFAULT_CODE, Node, Progress, Tree, TreeSpec};
+    use super::super::{BayesSpec, DEFAULT_CODE, Progress, Tree, TreeNode, TreeSpec};
     use super::*;
     use crate::wire::{decode, encode};
 
@@ -389,7 +390,7 @@ mod tests {
 
     fn tree(split: Option<(u32, u32)>) -> Workload {
         let workload = Workload::Tree(TreeSpec::default_for(schema()));
-        let node = |split| Node { split, counts: vec![0; 2], ..Node::default() };
+        let node = |split| TreeNode { split, counts: vec![0; 2], ..TreeNode::default() };
         let nodes = [split, None, None, None].map(node).into();
         let state = ModelState::of(Progress::Tree(Tree { nodes, ..Tree::default() }));
         let model = ScoredModel::new(&workload, DEFAULT_CODE, &state);

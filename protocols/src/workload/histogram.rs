@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Column, ColumnKind, Facts, MAX_ROWS, MIN_TABLE_ROWS, Schema, Summed, TableSpec, Terms,
+    Column, ColumnKind, Facts, JobTerms, MAX_ROWS, MIN_TABLE_ROWS, Schema, Summed, TableSpec,
     Workload, WorkloadDefinition, WorkloadError, default_rows, real, within,
 };
 use crate::payload::PayloadKind;
@@ -162,7 +162,7 @@ impl Summed for HistogramSpec {
         "histogram"
     }
 
-    fn settled(&self, _: &Terms) -> Option<Workload> {
+    fn settled(&self, _: &JobTerms) -> Option<Workload> {
         let max_rows = self.table.max_rows.max(MIN_TABLE_ROWS);
         Some(HistogramTable { max_rows, ..self.table.clone() }.into())
     }

@@ -67,21 +67,23 @@ pub use packed::Packed;
 pub use payments::{
     MAX_CLASS_BITS, MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, PvSpec, QueryLimits,
 };
-pub use schema::{Column, ColumnKind, MISSING_LEVEL, Missing, Part, Quantity, RealTarget, Schema};
+pub use schema::{
+    Column, ColumnKind, ColumnPart, MISSING_LEVEL, Missing, Quantity, RealTarget, Schema,
+};
 pub use state::{
     ModelError, ModelState, Moment, MomentTable, TABLE_BITS, mean_loss, model_after,
     model_after_all,
 };
 pub use stats::StatsSpec;
 pub use sum::SumSpec;
-pub use summed::Terms;
+pub use summed::JobTerms;
 pub use table::{MAX_BINS, TableSpec};
 pub use train::{
     EvaluatedSpec, FairBy, FairSpec, Fairness, Gathered, LocalSpec, MAX_CLIP, MAX_STEP_ROWS,
     MIN_CLIP, ModelSpec, Newton, Robust, RobustBy, RobustSpec, SCORE_BINS, SCORE_LIMIT, StepSpec,
     Steps, TrainSpec, factor, reaches, rotation_seed, solve,
 };
-pub use tree::{MAX_DEPTH, MAX_FRONTIER, Node, Tree, TreeSpec, TreeTable};
+pub use tree::{MAX_DEPTH, MAX_FRONTIER, Tree, TreeNode, TreeSpec, TreeTable};
 pub use tune::{LOSS_STEPS, MOST_LOSS, TuneKey, TuneSpec};
 pub use vertical::{
     BATCH_PER_FEATURE, Block, LabelPrivacy, MAX_BATCH, MAX_BLOCKS, MAX_OUTPUTS,
@@ -568,7 +570,7 @@ impl Workload {
     /// Returns the workload with the settings that follow from the rest of the job file. A `max_rows` below
     /// [`MIN_TABLE_ROWS`] counts as that.
     #[must_use]
-    pub fn settled(mut self, terms: &Terms) -> Self {
+    pub fn settled(mut self, terms: &JobTerms) -> Self {
         if let Some(rows) = self.table_rows_mut() {
             *rows = (*rows).max(MIN_TABLE_ROWS);
         }
@@ -666,3 +668,7 @@ impl Workload {
 
 #[cfg(test)]
 mod tests;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{ColumnPart as Part, JobTerms as Terms, TreeNode as Node};

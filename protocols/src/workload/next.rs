@@ -4,7 +4,7 @@ use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 
-use super::summed::{Detail, Facts, Summed, Terms};
+use super::summed::{Detail, Facts, JobTerms, Summed};
 use super::{
     BayesSpec, BoostSpec, DEFAULT_CODE, EvaluatedSpec, MAX_ROUNDS, ModelError, ModelState,
     Progress, TrainSpec, TreeSpec, Workload, WorkloadError, within,
@@ -31,7 +31,7 @@ pub struct NextSpec {
 /// The trainings whose models a job can be given. A type of its own, so that no bytes nest one in another without end.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum Begun {
+enum StartingTraining {
     Train(TrainSpec),
     Evaluated(EvaluatedSpec),
     Boost(BoostSpec),
@@ -42,18 +42,18 @@ enum Begun {
 pub(super) mod begun {
     use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer, ser::Error as _};
 
-    use super::{Begun, Workload};
+    use super::{StartingTraining, Workload};
 
     pub(in crate::workload) fn serialize<S: Serializer>(
         whole: &Workload,
         to: S,
     ) -> Result<S::Ok, S::Error> {
         let begun = match whole {
-            Workload::Train(spec) => Begun::Train(spec.clone()),
-            Workload::Evaluated(spec) => Begun::Evaluated(spec.clone()),
-            Workload::Boost(spec) => Begun::Boost(spec.clone()),
-            Workload::Tree(spec) => Begun::Tree(spec.clone()),
-            Workload::Bayes(spec) => Begun::Bayes(spec.clone()),
+            Workload::Train(spec) => StartingTraining::Train(spec.clone()),
+            Workload::Evaluated(spec) => StartingTraining::Evaluated(spec.clone()),
+            Workload::Boost(spec) => StartingTraining::Boost(spec.clone()),
+            Workload::Tree(spec) => StartingTraining::Tree(spec.clone()),
+            Workload::Bayes(spec) => StartingTraining::Bayes(spec.clone()),
             _ => return Err(S::Error::custom("this job makes no model that another can take")),
         };
         begun.serialize(to)
@@ -62,12 +62,12 @@ pub(super) mod begun {
     pub(in crate::workload) fn deserialize<'de, D: Deserializer<'de>>(
         from: D,
     ) -> Result<Workload, D::Error> {
-        Ok(match Begun::deserialize(from)? {
-            Begun::Train(spec) => Workload::Train(spec),
-            Begun::Evaluated(spec) => Workload::Evaluated(spec),
-            Begun::Boost(spec) => Workload::Boost(spec),
-            Begun::Tree(spec) => Workload::Tree(spec),
-            Begun::Bayes(spec) => Workload::Bayes(spec),
+        Ok(match StartingTraining::deserialize(from)? {
+            StartingTraining::Train(spec) => Workload::Train(spec),
+            StartingTraining::Evaluated(spec) => Workload::Evaluated(spec),
+            StartingTraining::Boost(spec) => Workload::Boost(spec),
+            StartingTraining::Tree(spec) => Workload::Tree(spec),
+            StartingTraining::Bayes(spec) => Workload::Bayes(spec),
         })
     }
 }
@@ -159,7 +159,7 @@ impl Summed for NextSpec {
     }
 
     /// There may be more parties than before.
-    fn settled(&self, terms: &Terms) -> Option<Workload> {
+    fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         let Workload::Boost(spec) = &self.workload else { return None };
         let workload = Workload::Boost(spec.clone().with_room(terms));
         Some(Workload::Next(Box::new(Self { workload, ..self.clone() })))

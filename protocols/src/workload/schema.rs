@@ -168,7 +168,7 @@ impl RealTarget {
 
 /// What one column gives a model: a number, a category, or one of each.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Part<'a> {
+pub enum ColumnPart<'a> {
     /// A number in a declared range.
     Number {
         /// Centre of the range.
@@ -186,7 +186,7 @@ pub const MISSING_LEVEL: &str = "(missing)";
 const WEEKDAYS: [&str; 7] =
     ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
 
-impl Part<'_> {
+impl ColumnPart<'_> {
     /// One feature for a number; one for each level and one for none of them.
     #[must_use]
     pub fn features(&self) -> u64 {
@@ -208,7 +208,7 @@ impl ColumnKind {
     }
 
     /// What the column gives a model, in the order of the features.
-    pub fn parts(&self) -> impl Iterator<Item = Part<'_>> + Clone {
+    pub fn parts(&self) -> impl Iterator<Item = ColumnPart<'_>> + Clone {
         let (number, levels) = match self {
             Self::Numeric { offset, scale_log2 } => (Some((*offset, *scale_log2)), None),
             Self::Category { levels } | Self::Month { levels } => {
@@ -221,8 +221,8 @@ impl ColumnKind {
             }
             Self::Weekday => (None, Some(Cow::Owned(WEEKDAYS.map(str::to_owned).to_vec()))),
         };
-        let number = number.map(|(offset, scale_log2)| Part::Number { offset, scale_log2 });
-        number.into_iter().chain(levels.map(Part::Levels))
+        let number = number.map(|(offset, scale_log2)| ColumnPart::Number { offset, scale_log2 });
+        number.into_iter().chain(levels.map(ColumnPart::Levels))
     }
 }
 
@@ -249,7 +249,7 @@ impl Schema {
     }
 
     /// What all columns give a model, in the order of the features.
-    pub fn parts(&self) -> impl Iterator<Item = Part<'_>> + Clone {
+    pub fn parts(&self) -> impl Iterator<Item = ColumnPart<'_>> + Clone {
         self.columns.iter().flat_map(|column| column.kind.parts())
     }
 
@@ -272,10 +272,13 @@ impl Schema {
         let mut place = 0;
         for column in &self.columns {
             match column.kind.parts().next() {
-                Some(Part::Levels(levels)) if column.name == name => return Some((place, levels)),
+                Some(ColumnPart::Levels(levels)) if column.name == name => {
+                    return Some((place, levels));
+                }
                 _ => {}
             }
-            place += column.kind.parts().filter(|part| matches!(part, Part::Levels(_))).count();
+            place +=
+                column.kind.parts().filter(|part| matches!(part, ColumnPart::Levels(_))).count();
         }
         None
     }
@@ -283,7 +286,7 @@ impl Schema {
     /// Number of numeric columns.
     #[must_use]
     pub fn numeric_columns(&self) -> u64 {
-        self.parts().filter(|part| matches!(part, Part::Number { .. })).count() as u64
+        self.parts().filter(|part| matches!(part, ColumnPart::Number { .. })).count() as u64
     }
 
     pub(super) fn check(&self) -> Result<(), WorkloadError> {

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Buckets, Facts, MAX_DIM, MAX_ROWS, Part, Schema, Summed, WorkloadDefinition, WorkloadError,
-    default_rows, within,
+    Buckets, ColumnPart, Facts, MAX_DIM, MAX_ROWS, Schema, Summed, WorkloadDefinition,
+    WorkloadError, default_rows, within,
 };
 use crate::payload::PayloadKind;
 use crate::policy::NoiseSpec;
@@ -98,8 +98,8 @@ impl StatsSpec {
     #[must_use]
     pub fn cells(&self) -> u64 {
         let of_parts = self.schema.parts().map(|part| match part {
-            Part::Number { .. } => Buckets::COUNT,
-            Part::Levels(_) => part.features(),
+            ColumnPart::Number { .. } => Buckets::COUNT,
+            ColumnPart::Levels(_) => part.features(),
         });
         let of_groups = self.by.iter().map(|names| {
             names.iter().fold(1u64, |all, name| all.saturating_mul(self.width(name).unwrap_or(0)))

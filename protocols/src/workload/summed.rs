@@ -113,7 +113,7 @@ impl<'a> Facts<'a> {
 
 /// What a job file says beside its workload, as far as a workload's own settings follow from it.
 #[derive(Clone, Debug, Default)]
-pub struct Terms {
+pub struct JobTerms {
     /// Most parties.
     pub parties: u32,
     /// Rows that are held out of the training, in thousandths.
@@ -190,7 +190,7 @@ pub(super) trait Summed {
     }
 
     /// With the settings that follow from the rest of the job file, if any do.
-    fn settled(&self, _terms: &Terms) -> Option<Workload> {
+    fn settled(&self, _terms: &JobTerms) -> Option<Workload> {
         None
     }
 }

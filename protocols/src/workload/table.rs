@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{MAX_DIM, MAX_ROWS, Part, Schema, WorkloadError, within};
+use super::{ColumnPart, MAX_DIM, MAX_ROWS, Schema, WorkloadError, within};
 use crate::policy::{Mechanism, NoiseSpec};
 
 /// Most bins of a numeric column.
@@ -34,8 +34,8 @@ impl TableSpec {
     /// Values of each part of each column: bins, or levels and "other".
     pub fn widths(&self) -> impl Iterator<Item = u64> + Clone + '_ {
         self.schema.parts().map(|part| match part {
-            Part::Number { .. } => u64::from(self.bins),
-            Part::Levels(_) => part.features(),
+            ColumnPart::Number { .. } => u64::from(self.bins),
+            ColumnPart::Levels(_) => part.features(),
         })
     }
 

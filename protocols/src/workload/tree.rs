@@ -212,14 +212,14 @@ pub struct Tree {
     /// Levels opened so far.
     pub level: u32,
     /// The root first; children of one node side by side.
-    pub nodes: Vec<Node>,
+    pub nodes: Vec<TreeNode>,
     /// Nodes that may still be split, ascending.
     pub frontier: Vec<u32>,
 }
 
 /// A node of a tree.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Node {
+pub struct TreeNode {
     /// Rows of each class, as far as the counts tell: noise can make them negative.
     pub counts: Vec<i64>,
     /// The most frequent class; that of the parent where the counts tell too little.
@@ -232,7 +232,8 @@ pub struct Node {
 
 impl Tree {
     pub(super) fn new(spec: &TreeSpec) -> Self {
-        let root = Node { counts: vec![0; spec.table.schema.classes.len()], ..Node::default() };
+        let root =
+            TreeNode { counts: vec![0; spec.table.schema.classes.len()], ..TreeNode::default() };
         Self { level: 0, nodes: vec![root], frontier: vec![0] }
     }
 
@@ -264,7 +265,7 @@ impl Tree {
         let mut candidates = Vec::new();
         for (index, counts) in self.frontier.iter().zip(body.chunks_exact(cells.max(1))) {
             let node = self.nodes.get(*index as usize).ok_or(ModelError::NotASum)?;
-            let columns = Columns { spec, node, counts, classes };
+            let columns = NodeCounts { spec, node, counts, classes };
             let totals = columns.totals();
             let class = strongest(&totals).unwrap_or(node.class);
             let best = columns.best();
@@ -279,7 +280,7 @@ impl Tree {
                     if rows >= i64::from(spec.min_rows) && next.level < spec.depth {
                         candidates.push((core::cmp::Reverse(rows), number(next.nodes.len())));
                     }
-                    next.nodes.push(Node {
+                    next.nodes.push(TreeNode {
                         counts: counts.to_vec(),
                         class: known.unwrap_or(class),
                         used: used.clone(),
@@ -311,14 +312,14 @@ fn strongest(counts: &[i64]) -> Option<u32> {
 }
 
 /// The opened counts of one node.
-struct Columns<'a> {
+struct NodeCounts<'a> {
     spec: &'a TreeSpec,
-    node: &'a Node,
+    node: &'a TreeNode,
     counts: &'a [i64],
     classes: usize,
 }
 
-impl<'a> Columns<'a> {
+impl<'a> NodeCounts<'a> {
     /// The columns still to be split, each with its counts: values x classes.
     fn unused(&self) -> impl Iterator<Item = (u32, &'a [i64])> {
         let mut rest = self.counts;

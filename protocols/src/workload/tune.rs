@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::summed::{Detail, Facts, Summed, Terms};
+use super::summed::{Detail, Facts, JobTerms, Summed};
 use super::{
     BOOST_EDITION, BoostSpec, ModelSpec, Schema, TrainSpec, Workload, WorkloadDefinition,
     WorkloadError, real, within,
@@ -331,7 +331,7 @@ impl Summed for TuneSpec {
         "settings of a training"
     }
 
-    fn settled(&self, terms: &Terms) -> Option<Workload> {
+    fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         let mut spec = self.clone();
         let trees = |boost| BoostSpec { edition: BOOST_EDITION, pair_bits: 0, ..boost };
         spec.boost = spec.boost.map(trees);

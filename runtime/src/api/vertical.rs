@@ -1,6 +1,6 @@
 //! Jobs whose parties hold different columns.
 
-use quorate_protocols::fedv::messages::PartyView;
+use quorate_protocols::fedv::messages::VerticalPartyView;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::wire::Name;
 use serde::{Deserialize, Serialize};
@@ -29,7 +29,7 @@ pub struct VerticalView {
     /// The aggregator's clock, in milliseconds since 1970.
     pub now_ms: u64,
     /// What the party needs to go on.
-    pub view: PartyView,
+    pub view: VerticalPartyView,
     /// Set at the end.
     pub outcome: Option<Outcome>,
 }

@@ -21,9 +21,9 @@ use quorate_protocols::wire::message::Message;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::task::JoinError;
 
-use crate::ledger::LedgerError;
-use crate::machine::{Kept, Recorder, in_context, rejected};
-use crate::store::{Batch, Fact, Soon, Store, StoreError};
+use crate::accountant::BudgetError;
+use crate::machine::{Recorder, StoredVersion, in_context, rejected};
+use crate::store::{AuditRecord, Batch, Soon, Store, StoreError};
 
 /// The result of one or more events, before it is stored.
 pub struct HostStep<M, S, W> {
@@ -131,15 +131,15 @@ pub struct AppliedStep<S, W> {
 /// Writes the successive states of one machine.
 pub(crate) struct StateWriter {
     kind: &'static str,
-    kept: Kept,
+    kept: StoredVersion,
     /// The audit events of steps that wait for the next write.
-    held: Vec<Fact>,
+    held: Vec<AuditRecord>,
     /// The outcome of the last write, if it was queued.
     queued: Option<Soon>,
 }
 
 impl StateWriter {
-    const fn new(kind: &'static str, kept: Kept) -> Self {
+    const fn new(kind: &'static str, kept: StoredVersion) -> Self {
         Self { kind, kept, held: Vec::new(), queued: None }
     }
 
@@ -147,7 +147,7 @@ impl StateWriter {
         &mut self,
         recorder: Recorder<'_>,
         step: HostStep<M, S, W>,
-    ) -> Result<(Box<M>, AppliedStep<S, W>), LedgerError> {
+    ) -> Result<(Box<M>, AppliedStep<S, W>), BudgetError> {
         let due = step.due(recorder.store);
         let HostStep { mut next, outputs, rows, .. } = step;
         match due {
@@ -165,7 +165,7 @@ impl StateWriter {
         next: &mut M,
         outputs: &[Output<S, W>],
         rows: Batch,
-    ) -> Result<(), LedgerError> {
+    ) -> Result<(), BudgetError> {
         self.check_queued()?;
         let rows = self.held.iter().cloned().fold(Batch::new(), Batch::fact).and(rows);
         let version = self.kept.version();
@@ -247,8 +247,8 @@ impl<M: Stored> Host<M> {
         mut machine: M,
         outputs: &[Output<S, W>],
         rows: Batch,
-    ) -> Result<Self, LedgerError> {
-        let mut writer = StateWriter::new(kind, Kept::default());
+    ) -> Result<Self, BudgetError> {
+        let mut writer = StateWriter::new(kind, StoredVersion::default());
         writer.commit(recorder, &mut machine, outputs, rows).await?;
         Ok(Self { writer, machine })
     }
@@ -256,16 +256,16 @@ impl<M: Stored> Host<M> {
     /// Loads the job's machine of this kind, or returns `None` if the job has none.
     ///
     /// # Errors
-    /// [`LedgerError::Refused`] if the state cannot be read; failures of the store.
+    /// [`BudgetError::Refused`] if the state cannot be read; failures of the store.
     pub async fn load(
         store: &Store,
         kind: &'static str,
         job: &str,
-    ) -> Result<Option<Self>, LedgerError> {
+    ) -> Result<Option<Self>, BudgetError> {
         let Some((version, state)) = store.load_machine(kind, job).await? else {
             return Ok(None);
         };
-        let writer = StateWriter::new(kind, Kept::loaded(version, &state));
+        let writer = StateWriter::new(kind, StoredVersion::loaded(version, &state));
         Ok(Some(Self { writer, machine: M::from_state(&state)? }))
     }
 
@@ -288,12 +288,12 @@ impl<M: Stored> Host<M> {
     /// Applies a step that was computed from a copy of the current state.
     ///
     /// # Errors
-    /// [`LedgerError::Refused`] if a charge exceeds the privacy budget; failures of the store. The state then stays as it was.
+    /// [`BudgetError::Refused`] if a charge exceeds the privacy budget; failures of the store. The state then stays as it was.
     pub async fn apply<S: Sync, W: Sync>(
         &mut self,
         recorder: Recorder<'_>,
         step: HostStep<M, S, W>,
-    ) -> Result<AppliedStep<S, W>, LedgerError> {
+    ) -> Result<AppliedStep<S, W>, BudgetError> {
         let (next, applied) = self.writer.apply(recorder, step).await?;
         if rejected(&applied.outputs).is_none() {
             self.machine = *next;
@@ -305,7 +305,7 @@ impl<M: Stored> Host<M> {
     ///
     /// # Errors
     /// Those of `transition` and of [`Host::apply`]. The slot is then empty, and the caller must load the state again.
-    pub async fn advance<S: Sync, W: Sync, E: From<LedgerError>>(
+    pub async fn advance<S: Sync, W: Sync, E: From<BudgetError>>(
         slot: &mut Option<Self>,
         recorder: Recorder<'_>,
         kind: &'static str,
@@ -313,7 +313,7 @@ impl<M: Stored> Host<M> {
     ) -> Result<AppliedStep<S, W>, E> {
         let (mut writer, machine) = match slot.take() {
             Some(Self { writer, machine }) => (writer, Some(machine)),
-            None => (StateWriter::new(kind, Kept::default()), None),
+            None => (StateWriter::new(kind, StoredVersion::default()), None),
         };
         let step = transition(machine)?;
         let (machine, applied) = writer.apply(recorder, step).await?;
@@ -322,7 +322,7 @@ impl<M: Stored> Host<M> {
     }
 
     /// Writes all steps that still wait, together with `rows`.
-    pub async fn flush(&mut self, recorder: Recorder<'_>, rows: Batch) -> Result<(), LedgerError> {
+    pub async fn flush(&mut self, recorder: Recorder<'_>, rows: Batch) -> Result<(), BudgetError> {
         let outputs: [Output<(), ()>; 0] = [];
         self.writer.commit(recorder, &mut self.machine, &outputs, rows).await
     }

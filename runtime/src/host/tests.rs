@@ -1,12 +1,12 @@
 //! Checks the host's rule on a counter whose events can declare any durability.
 
-use quorate_protocols::machine::{Fact, Peer};
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::machine::{AuditEvent, Peer};
+use quorate_protocols::rejection::{Code, Rejection};
 use serde::{Deserialize, Serialize};
 
 use super::*;
+use crate::accountant::Accountant;
 use crate::identity::StoredIdentity;
-use crate::ledger::Ledgers;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Counter {
@@ -24,7 +24,7 @@ enum SideEffect {
 }
 
 fn message() -> Output<Message, ()> {
-    let message = Message::Refused(Refusal::new(Code::Late, "any message"));
+    let message = Message::Refused(Rejection::new(Code::Late, "any message"));
     Output::Send { to: Peer::Aggregator, message }
 }
 
@@ -40,11 +40,11 @@ impl Role for Counter {
         (_, effect): Self::Event,
     ) -> Result<(Self, Vec<Output<Message, ()>>), Bug> {
         if effect == SideEffect::Rejects {
-            return Ok((self, vec![Output::Reject(Refusal::new(Code::Late, "no"))]));
+            return Ok((self, vec![Output::Reject(Rejection::new(Code::Late, "no"))]));
         }
         self.count += 1;
         self.is_asking |= effect == SideEffect::StartsAsking;
-        let mut outputs = vec![Output::Log(Fact::job("counted", ""))];
+        let mut outputs = vec![Output::Log(AuditEvent::job("counted", ""))];
         outputs.extend((effect == SideEffect::Sends).then(message));
         Ok((self, outputs))
     }
@@ -61,12 +61,12 @@ impl Role for Counter {
 #[tokio::test]
 async fn a_step_waits_only_if_it_is_repeated_and_releases_nothing() {
     let folder = tempfile::tempdir().unwrap();
-    let (store, ledgers) = (Store::open(folder.path()).await.unwrap(), Ledgers::default());
+    let (store, accountant) = (Store::open(folder.path()).await.unwrap(), Accountant::default());
     let identity = StoredIdentity::generate(0).identity;
     for declared in [Durability::Now, Durability::Soon, Durability::WithNextStep] {
         for effect in [SideEffect::None, SideEffect::Sends, SideEffect::StartsAsking] {
             let job = format!("{declared:?}-{effect:?}");
-            let recorder = Recorder { store: &store, ledgers: &ledgers, actor: "a", job: &job };
+            let recorder = Recorder { store: &store, ledgers: &accountant, actor: "a", job: &job };
             let load = async || Host::<Counter>::load(&store, "c", &job).await.unwrap().unwrap();
             let none: [Output<(), ()>; 0] = [];
             let created = Host::create(recorder, "c", Counter::default(), &none, Batch::new());

@@ -39,7 +39,7 @@ const LONGEST_REQUEST: Duration = Duration::from_secs(3600);
 
 /// What happens in a world.
 #[derive(Clone, Debug, Default)]
-pub struct Plan {
+pub struct WorldPlan {
     /// The seed of all delays and losses.
     pub seed: u64,
     /// Longest delay of a message, a computation or a write, in microseconds.
@@ -54,7 +54,7 @@ pub struct Plan {
     pub computations_read: bool,
 }
 
-struct Process {
+struct WorldProcess {
     name: String,
     /// Counts crashes: futures that began before the last one are never polled again.
     life: u32,
@@ -64,11 +64,11 @@ struct Process {
     free_since: Option<Instant>,
 }
 
-struct Running {
-    plan: Plan,
+struct WorldState {
+    plan: WorldPlan,
     random: u64,
     begun: Instant,
-    processes: Vec<Process>,
+    processes: Vec<WorldProcess>,
     services: BTreeMap<SocketAddr, (ProcessId, Application)>,
     /// Blobs by the folder of their store.
     blobs: BTreeMap<PathBuf, Arc<dyn ObjectStore>>,
@@ -77,12 +77,12 @@ struct Running {
 }
 
 thread_local! {
-    static WORLD: RefCell<Option<Running>> = const { RefCell::new(None) };
+    static WORLD: RefCell<Option<WorldState>> = const { RefCell::new(None) };
     static CURRENT: Cell<ProcessId> = const { Cell::new(0) };
     static IS_ASKED: Cell<bool> = const { Cell::new(false) };
 }
 
-fn with<T>(use_it: impl FnOnce(&mut Running) -> T) -> Option<T> {
+fn with<T>(use_it: impl FnOnce(&mut WorldState) -> T) -> Option<T> {
     WORLD.with_borrow_mut(|world| world.as_mut().map(use_it))
 }
 
@@ -92,7 +92,7 @@ pub fn is_running() -> bool {
     WORLD.with_borrow(Option::is_some)
 }
 
-impl Running {
+impl WorldState {
     /// Returns the next number of SplitMix64, which is no source of keys.
     const fn next(&mut self) -> u64 {
         self.random = self.random.wrapping_add(0x9E37_79B9_7F4A_7C15);
@@ -113,7 +113,7 @@ impl Running {
         let _ = writeln!(self.log, "{at:>10} {name:<6} {what}");
     }
 
-    /// Crashes a process if the plan says so. `point` is a moment as [`Plan::crash`] numbers them.
+    /// Crashes a process if the plan says so. `point` is a moment as [`WorldPlan::crash`] numbers them.
     fn crashes(&mut self, process: ProcessId, point: u64) -> bool {
         let planned = self.plan.crash.as_ref();
         let name = self.processes.get(process).map_or("", |process| &process.name);
@@ -150,8 +150,8 @@ impl Running {
 }
 
 /// Begins a world on this thread, inside a runtime whose clock is paused.
-pub fn begin(plan: Plan) {
-    WORLD.set(Some(Running {
+pub fn begin(plan: WorldPlan) {
+    WORLD.set(Some(WorldState {
         random: plan.seed,
         plan,
         begun: Instant::now(),
@@ -171,7 +171,7 @@ pub fn end() -> String {
 
 /// Adds a process.
 pub fn add_process(name: &str) -> ProcessId {
-    let process = Process {
+    let process = WorldProcess {
         name: name.to_owned(),
         life: 0,
         tasks: Vec::new(),
@@ -254,7 +254,7 @@ pub fn spawn_in<T: Send + 'static>(
 pub(super) fn compute<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
-    let delay = with(Running::delay).unwrap_or_default();
+    let delay = with(WorldState::delay).unwrap_or_default();
     spawn(async move {
         sleep(delay).await;
         while with(|world| world.plan.computations_read && !world.is_store_free()) == Some(true) {
@@ -304,7 +304,7 @@ pub(crate) fn reports_early() -> bool {
 }
 
 pub(super) async fn before_write() {
-    let Some(delay) = with(Running::delay) else { return };
+    let Some(delay) = with(WorldState::delay) else { return };
     with(|world| world.set_store_free(None));
     sleep(delay).await;
     let crashes = with(|world| {
@@ -344,19 +344,19 @@ pub(crate) fn blobs(folder: &Path) -> Option<Arc<dyn ObjectStore>> {
 
 /// Serves an application at an address until the returned value is dropped.
 #[must_use]
-pub fn serve(address: SocketAddr, application: Application) -> Served {
+pub fn serve(address: SocketAddr, application: Application) -> SimulatedService {
     let process = CURRENT.get();
     with(|world| {
         world.note(process, "serves");
         world.services.insert(address, (process, application))
     });
-    Served(address)
+    SimulatedService(address)
 }
 
 /// A simulated service that takes requests.
-pub struct Served(SocketAddr);
+pub struct SimulatedService(SocketAddr);
 
-impl Drop for Served {
+impl Drop for SimulatedService {
     fn drop(&mut self) {
         with(|world| world.services.remove(&self.0));
     }
@@ -414,3 +414,7 @@ async fn deliver(request: reqwest::Request) -> Option<Response<Bytes>> {
     sleep(back).await;
     if draw == 1 { None } else { Some(answer) }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::WorldPlan as Plan;

@@ -18,7 +18,7 @@ use zeroize::Zeroizing;
 use crate::address::is_local;
 use crate::caller::{LIFE_S, Subject, sign};
 use crate::clock::now_ms;
-use crate::lines::{KnownService, Line};
+use crate::invitations::{InvitationLine, KnownService};
 use crate::transport::{CONNECT, CallError, client_builder, proxied, service};
 
 /// Clocks that differ by less are left as they are.
@@ -45,7 +45,7 @@ impl Requests for Client {
 }
 
 /// Who makes the requests.
-enum Caller {
+enum Requester {
     Keys(Subject, Arc<Identity>),
     /// A token that an operator gave, for the service with this key.
     Token(VerifyKey, Zeroizing<String>),
@@ -55,7 +55,7 @@ enum Caller {
 
 /// What is known of one service, by its scheme, host and port.
 #[derive(Default)]
-struct Peer {
+struct ServiceConnection {
     client: Option<Client>,
     key: Option<VerifyKey>,
     /// Its clock less ours.
@@ -64,17 +64,17 @@ struct Peer {
     token: Option<(Zeroizing<String>, u64)>,
 }
 
-struct Inner {
+struct ConnectionPools {
     plain: Client,
     /// For certificates that this system trusts.
     public: OnceLock<Client>,
-    peers: RwLock<HashMap<String, Peer>>,
-    caller: RwLock<Option<Caller>>,
+    peers: RwLock<HashMap<String, ServiceConnection>>,
+    caller: RwLock<Option<Requester>>,
 }
 
 /// Clients of services, and what is known of them; clones share it.
 #[derive(Clone)]
-pub struct Connections(Arc<Inner>);
+pub struct Connections(Arc<ConnectionPools>);
 
 impl Connections {
     /// Connections of a caller that says nothing of itself yet.
@@ -84,7 +84,7 @@ impl Connections {
     pub fn new() -> Result<Self, CallError> {
         let plain = client_builder().build().map_err(|error| no_client(&error))?;
         let (public, peers, caller) = Default::default();
-        Ok(Self(Arc::new(Inner { plain, public, peers, caller })))
+        Ok(Self(Arc::new(ConnectionPools { plain, public, peers, caller })))
     }
 
     /// The client for plain HTTP.
@@ -95,7 +95,7 @@ impl Connections {
 
     /// Says who calls from now on.
     pub fn identify(&self, subject: Subject, keys: &Arc<Identity>) {
-        *write(&self.0.caller) = Some(Caller::Keys(subject, Arc::clone(keys)));
+        *write(&self.0.caller) = Some(Requester::Keys(subject, Arc::clone(keys)));
         write(&self.0.peers).values_mut().for_each(|peer| peer.token = None);
     }
 
@@ -103,9 +103,9 @@ impl Connections {
     ///
     /// # Errors
     /// As [`Connections::trust`].
-    pub fn follow(&self, line: &Line) -> Result<(), CallError> {
-        if let Line::Token(service, _) = line {
-            *write(&self.0.caller) = Some(Caller::Token(service.verify, line.to_text()));
+    pub fn follow(&self, line: &InvitationLine) -> Result<(), CallError> {
+        if let InvitationLine::Token(service, _) = line {
+            *write(&self.0.caller) = Some(Requester::Token(service.verify, line.to_text()));
         }
         self.trust(line.service())
     }
@@ -113,7 +113,7 @@ impl Connections {
     /// Shows a token of an organisation's logins to the service at an address, and to no other.
     pub fn bear(&self, url: &str, token: &str) {
         let token = Zeroizing::new(token.to_owned());
-        *write(&self.0.caller) = Some(Caller::Bearer(service(url).to_owned(), token));
+        *write(&self.0.caller) = Some(Requester::Bearer(service(url).to_owned(), token));
     }
 
     /// Expects this key and, where a root is named, a certificate under it, and no other.
@@ -131,7 +131,12 @@ impl Connections {
         };
         let mut peers = write(&self.0.peers);
         let peer = peers.entry(service(&known.url).to_owned()).or_default();
-        *peer = Peer { client, key: Some(known.verify), ahead_ms: peer.ahead_ms, token: None };
+        *peer = ServiceConnection {
+            client,
+            key: Some(known.verify),
+            ahead_ms: peer.ahead_ms,
+            token: None,
+        };
         Ok(())
     }
 
@@ -165,7 +170,8 @@ impl Connections {
         let ahead = i64::try_from(theirs_ms).unwrap_or(i64::MAX).saturating_sub_unsigned(now_ms());
         let ahead = ahead.clamp(-MOST_MS, MOST_MS);
         let place = service(url);
-        let off = |peer: &Peer| peer.ahead_ms.abs_diff(ahead) > CLOCK_MS.unsigned_abs();
+        let off =
+            |peer: &ServiceConnection| peer.ahead_ms.abs_diff(ahead) > CLOCK_MS.unsigned_abs();
         if read(&self.0.peers).get(place).is_some_and(off)
             && let Some(peer) = write(&self.0.peers).get_mut(place)
         {
@@ -175,7 +181,7 @@ impl Connections {
 
     /// What proves to the service at `place` who calls.
     fn token(&self, place: &str) -> Option<Zeroizing<String>> {
-        if let Some(Caller::Bearer(at, token)) = read(&self.0.caller).as_ref() {
+        if let Some(Requester::Bearer(at, token)) = read(&self.0.caller).as_ref() {
             return (at == place).then(|| token.clone());
         }
         let now = now_ms();
@@ -190,9 +196,9 @@ impl Connections {
             (peer.key?, peer.ahead_ms)
         };
         let token = match read(&self.0.caller).as_ref()? {
-            Caller::Bearer(..) => return None,
-            Caller::Token(service, token) => (key == *service).then(|| token.clone())?,
-            Caller::Keys(subject, keys) => {
+            Requester::Bearer(..) => return None,
+            Requester::Token(service, token) => (key == *service).then(|| token.clone())?,
+            Requester::Keys(subject, keys) => {
                 let theirs = now.saturating_add_signed(ahead) / 1000;
                 Zeroizing::new(sign(subject, keys, &key, theirs))
             }

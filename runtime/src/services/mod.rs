@@ -5,6 +5,10 @@ pub mod address;
 pub mod backoff;
 pub mod caller;
 pub mod connections;
-pub mod lines;
+pub mod invitations;
 pub mod service;
 pub mod transport;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::invitations as lines;

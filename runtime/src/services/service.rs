@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 
 use crate::address::{is_local, service_address};
 use crate::connections::Connections;
-use crate::lines::{KnownService, Line};
+use crate::invitations::{InvitationLine, KnownService};
 use crate::transport::{Ask, CallError, Transport};
 
 /// Whether others can read what is sent there.
@@ -71,7 +71,7 @@ impl Service {
     ///
     /// # Errors
     /// [`CallError::Unreachable`] when others could read the token on its way, or the line names no certificate.
-    pub fn showing(self, line: &Line) -> Result<Self, CallError> {
+    pub fn showing(self, line: &InvitationLine) -> Result<Self, CallError> {
         let known = line.service();
         if is_open(&self.address) && !is_open(&known.url) {
             let (peer, url) = (self.address, &known.url);

@@ -1,4 +1,4 @@
-//! Requests to services: refusals as values, patience with peers that are away.
+//! Requests to services: rejections as values, patience with peers that are away.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::json::{JobRequest, MAX_JSON_BYTES, from_json};
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use reqwest::header::{HeaderMap, RETRY_AFTER};
 use reqwest::tls::Version;
 use reqwest::{Client, ClientBuilder, Method, NoProxy, Proxy, Response, StatusCode};
@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use crate::api::{JobCreated, ProblemBody, ViewQuery};
 use crate::backoff::{Backoff, chance};
-use crate::bulk::BulkError;
+use crate::blob::BlobError;
 use crate::connections::{Connections, Requests as _, advice};
 
 /// The longest wait that a peer can ask for.
@@ -139,7 +139,7 @@ pub enum CallError {
 impl CallError {
     /// An answer that does not read as what was asked for.
     #[must_use]
-    pub fn bad_answer(peer: &str, why: &Refusal) -> Self {
+    pub fn bad_answer(peer: &str, why: &Rejection) -> Self {
         Self::BadAnswer { peer: peer.to_owned(), why: why.detail.clone() }
     }
 
@@ -168,13 +168,13 @@ impl CallError {
     ///
     /// # Errors
     /// Returns `error` itself if the peer did not cause it.
-    pub fn of_bulk(peer: &str, error: BulkError) -> Result<Self, BulkError> {
+    pub fn of_bulk(peer: &str, error: BlobError) -> Result<Self, BlobError> {
         let peer = peer.to_owned();
         match error {
-            BulkError::Refused { status, body } => {
+            BlobError::Refused { status, body } => {
                 Ok(Self::from_answer(peer, status, problem(status, &body)))
             }
-            BulkError::Transport(why) => Ok(Self::Unreachable { peer, why }),
+            BlobError::Transport(why) => Ok(Self::Unreachable { peer, why }),
             other => Err(other),
         }
     }
@@ -321,14 +321,14 @@ const SILENCE: Duration = Duration::from_secs(2);
 const FRESH: Duration = Duration::from_secs(8);
 
 /// Hears of the peers that are waited for.
-type Listener = Arc<dyn Fn(&CallError) + Send + Sync>;
+type WaitListener = Arc<dyn Fn(&CallError) + Send + Sync>;
 
 /// An HTTP client that waits for peers to come back.
 #[derive(Clone)]
 pub struct Transport {
     connections: Connections,
     patience: Duration,
-    listener: Option<Listener>,
+    listener: Option<WaitListener>,
     /// Until when a service, by its address, asked to be left alone.
     resting: Arc<Mutex<HashMap<String, Instant>>>,
     /// The base addresses at which a service has answered.
@@ -646,11 +646,11 @@ mod tests {
 
     #[test]
     fn refusals_are_final_and_outages_are_not() {
-        let refused = BulkError::Refused { status: 409, body: br#"{"code":"LATE"}"#.to_vec() };
+        let refused = BlobError::Refused { status: 409, body: br#"{"code":"LATE"}"#.to_vec() };
         let refused = CallError::of_bulk("aggregator", refused).unwrap();
         assert!(refused.is(Code::Late) && !refused.is_transient());
-        let away = CallError::of_bulk("aggregator", BulkError::Transport("cut".into())).unwrap();
+        let away = CallError::of_bulk("aggregator", BlobError::Transport("cut".into())).unwrap();
         assert!(away.is_transient());
-        assert!(CallError::of_bulk("aggregator", BulkError::WrongRoot).is_err());
+        assert!(CallError::of_bulk("aggregator", BlobError::WrongRoot).is_err());
     }
 }

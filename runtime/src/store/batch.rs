@@ -2,7 +2,7 @@
 
 use super::db::Conn;
 use super::script::Script;
-use super::{Fact, StoreError, StoreKey, machines, records, seal, witness};
+use super::{AuditRecord, StoreError, StoreKey, machines, records, rollback_guard, seal};
 
 /// Writes to be committed as one transaction, in the order they were added.
 #[derive(Default)]
@@ -18,7 +18,7 @@ enum Op {
         expected: u64,
         state: Vec<u8>,
     },
-    Fact(Fact),
+    Fact(AuditRecord),
     PutRecord {
         kind: String,
         key: String,
@@ -84,9 +84,9 @@ impl Batch {
         self.with(Op::PutMachine { kind, id, expected: expected_version, state })
     }
 
-    /// Appends a fact to the log.
-    pub fn fact(self, fact: Fact) -> Self {
-        self.with(Op::Fact(fact))
+    /// Appends an audit event to the log.
+    pub fn fact(self, audit_event: AuditRecord) -> Self {
+        self.with(Op::Fact(audit_event))
     }
 
     /// Stores a record, replacing an older value.
@@ -168,7 +168,7 @@ impl Op {
             Self::PutMachine { kind, id, expected, state } => {
                 script.put_machine((kind, id), *expected, state)
             }
-            Self::Fact(fact) => script.fact(fact),
+            Self::Fact(audit_event) => script.fact(audit_event),
             Self::PutRecord { kind, key, value } => {
                 script.put_record((kind, key), &sealed(kind, key, value), true)
             }
@@ -182,7 +182,7 @@ impl Op {
             Self::DelRecord { kind, key } => script.del_record(kind, key),
             Self::DelRecords { kind, prefix } => script.del_records(kind, prefix),
             Self::DelJob { job } => script.del_job(job),
-            Self::DelAll => script.del_all(witness::KIND),
+            Self::DelAll => script.del_all(rollback_guard::KIND),
             #[cfg(feature = "shared")]
             Self::Lease { job, owner } => script.lease(job, owner),
         }
@@ -218,12 +218,12 @@ impl Op {
 }
 
 /// A write of a batch that was refused.
-pub(super) struct Refused<'a> {
+pub(super) struct RejectedWrite<'a> {
     op: &'a Op,
     pub(super) error: sqlx::Error,
 }
 
-impl Refused<'_> {
+impl RejectedWrite<'_> {
     /// Why, once what the transaction has written is taken back.
     pub(super) async fn why(self, db: &mut Conn<'_>) -> StoreError {
         self.op.why(db, self.error).await
@@ -244,12 +244,12 @@ impl Batch {
         &self,
         db: &mut Conn<'_>,
         with: Option<&StoreKey>,
-    ) -> Result<Result<(), Refused<'_>>, StoreError> {
+    ) -> Result<Result<(), RejectedWrite<'_>>, StoreError> {
         let mut script = Script::of(db);
         for op in &self.ops {
             op.write(&mut script, with)?;
             if let Err(error) = script.execute(db).await {
-                return Ok(Err(Refused { op, error }));
+                return Ok(Err(RejectedWrite { op, error }));
             }
         }
         Ok(Ok(()))

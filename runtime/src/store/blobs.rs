@@ -33,10 +33,10 @@ const MAX_DURABLE: usize = 256;
 /// and `_`: one per job at the top, so that a job is erased with one call.
 #[derive(Clone)]
 pub struct Blobs {
-    inner: Arc<Inner>,
+    inner: Arc<BlobBackend>,
 }
 
-struct Inner {
+struct BlobBackend {
     files: Box<dyn ObjectStore>,
     /// `None` for a bucket.
     folder: Option<Folder>,
@@ -46,7 +46,7 @@ struct Inner {
     pairing: Pairing,
 }
 
-impl Inner {
+impl BlobBackend {
     fn local(files: Box<dyn ObjectStore>, folder: Option<Folder>) -> Self {
         Self {
             files,
@@ -90,7 +90,7 @@ impl Blobs {
     pub async fn open(root: PathBuf) -> Result<Self, StoreError> {
         #[cfg(feature = "simulation")]
         if let Some(files) = crate::ports::world::blobs(&root) {
-            let inner = Inner::local(Box::new(files), None);
+            let inner = BlobBackend::local(Box::new(files), None);
             return Ok(Self { inner: Arc::new(inner) });
         }
         let path = root.clone();
@@ -98,7 +98,7 @@ impl Blobs {
         // `with_fsync` syncs the staged file before and the folder after its rename.
         let files = Box::new(LocalFileSystem::new_with_prefix(&root)?.with_fsync(true));
         let folder = Some(Folder { root, durable: Mutex::default() });
-        Ok(Self { inner: Arc::new(Inner::local(files, folder)) })
+        Ok(Self { inner: Arc::new(BlobBackend::local(files, folder)) })
     }
 
     /// Chunks in a bucket that other processes use as well.
@@ -106,7 +106,7 @@ impl Blobs {
     pub(super) fn in_bucket(BucketClients { files, one_by_one, url }: BucketClients) -> Self {
         let fallback = Some(DeleteFallback { one_by_one, is_needed: AtomicBool::new(false) });
         let pairing = Pairing::new(url);
-        Self { inner: Arc::new(Inner { files, folder: None, fallback, pairing }) }
+        Self { inner: Arc::new(BlobBackend { files, folder: None, fallback, pairing }) }
     }
 
     #[cfg(feature = "shared")]
@@ -338,7 +338,7 @@ impl Blobs {
 
     /// Deletes objects in batches, or one by one if the server rejects a batch.
     async fn delete_with_fallback(&self, under: Option<&ObjectPath>) -> object_store::Result<()> {
-        let Inner { files, fallback, .. } = &*self.inner;
+        let BlobBackend { files, fallback, .. } = &*self.inner;
         let Some(fallback) = fallback else { return delete_listed(&**files, under).await };
         if !fallback.is_needed.load(Ordering::Relaxed) {
             // "Not found" counts as a failure too: it may refer to the batch operation instead of an object.

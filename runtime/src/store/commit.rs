@@ -6,9 +6,9 @@ use std::time::Duration;
 use sqlx::{Connection as _, Executor as _, SqliteConnection};
 use tokio::sync::oneshot;
 
-use super::db::{Conn, Held};
+use super::db::{Conn, HeldConnection};
 use super::script::Script;
-use super::{Batch, Store, StoreError, witness};
+use super::{Batch, Store, StoreError, rollback_guard};
 use crate::ports;
 
 type Waiter = oneshot::Sender<Result<(), StoreError>>;
@@ -20,13 +20,13 @@ const SOON: Duration = Duration::from_millis(100);
 pub type Soon = oneshot::Receiver<Result<(), StoreError>>;
 
 /// A batch that is to be committed, and who waits for it.
-pub(super) struct Waiting {
+pub(super) struct QueuedBatch {
     batch: Batch,
     told: Waiter,
 }
 
 #[cfg(feature = "simulation")]
-impl Waiting {
+impl QueuedBatch {
     /// Reports batches that are not written yet, if the world has this mutant.
     fn report_early(all: Vec<Self>) -> Vec<Self> {
         if !ports::world::reports_early() {
@@ -86,7 +86,7 @@ impl Store {
 
     fn wait(&self, batch: Batch) -> Soon {
         let (told, done) = oneshot::channel();
-        self.waiting().push(Waiting { batch, told });
+        self.waiting().push(QueuedBatch { batch, told });
         done
     }
 
@@ -107,16 +107,16 @@ impl Store {
         let mut stored = Vec::with_capacity(waiting.len());
         let written = match db {
             _ if waiting.is_empty() => return,
-            Ok(Held::Sqlite(mut db)) => {
+            Ok(HeldConnection::Sqlite(mut db)) => {
                 #[cfg(feature = "simulation")]
-                let waiting = Waiting::report_early(waiting);
+                let waiting = QueuedBatch::report_early(waiting);
                 ports::before_write().await;
                 let written = ports::database(self.write(&mut db, waiting, &mut stored)).await;
                 ports::after_write().await;
                 written
             }
             #[cfg(feature = "shared")]
-            Ok(Held::Postgres(_)) => return,
+            Ok(HeldConnection::Postgres(_)) => return,
             Err(error) => {
                 stored.extend(waiting.into_iter().map(|waiting| waiting.told));
                 Err(error)
@@ -139,7 +139,7 @@ impl Store {
     async fn write(
         &self,
         db: &mut SqliteConnection,
-        waiting: Vec<Waiting>,
+        waiting: Vec<QueuedBatch>,
         stored: &mut Vec<Waiter>,
     ) -> Result<(), StoreError> {
         if !self.has_witness() && self.write_at_once(db, &waiting).await {
@@ -151,7 +151,7 @@ impl Store {
         let mut waiting = waiting.into_iter();
         let written = async {
             let mut tx = db.begin_with("BEGIN IMMEDIATE").await?;
-            for Waiting { batch, told } in waiting.by_ref() {
+            for QueuedBatch { batch, told } in waiting.by_ref() {
                 if shared {
                     tx.execute("SAVEPOINT one").await?;
                 }
@@ -179,7 +179,7 @@ impl Store {
                 return Ok(());
             }
             let witnessed = match self.has_witness() {
-                true => Some(witness::count(&mut Conn::Sqlite(&mut tx)).await?),
+                true => Some(rollback_guard::count(&mut Conn::Sqlite(&mut tx)).await?),
                 false => None,
             };
             tx.commit().await?;
@@ -194,7 +194,7 @@ impl Store {
     }
 
     /// Writes batches as one transaction and one text; false when anything is refused, and nothing is then stored.
-    async fn write_at_once(&self, db: &mut SqliteConnection, waiting: &[Waiting]) -> bool {
+    async fn write_at_once(&self, db: &mut SqliteConnection, waiting: &[QueuedBatch]) -> bool {
         let mut script = Script::of(&Conn::Sqlite(db));
         let mut write = || {
             script.run("BEGIN IMMEDIATE")?;
@@ -212,7 +212,7 @@ impl Store {
         false
     }
 
-    fn waiting(&self) -> MutexGuard<'_, Vec<Waiting>> {
+    fn waiting(&self) -> MutexGuard<'_, Vec<QueuedBatch>> {
         self.inner.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -10,10 +10,10 @@ use quorate_crypto::merkle::leaf_hash;
 use rand_core::Rng as _;
 
 use super::db::{Conn, Db};
-use super::shared::{Shared, bucket};
+use super::shared::{SharedDatabase, bucket};
 use super::{
     Batch, Blobs, LongFile, MOVED, Places, Store, StoreError, blocking, open_private, prepare,
-    sync_dir, witness,
+    rollback_guard, sync_dir,
 };
 use crate::clock::os_rng;
 
@@ -59,8 +59,10 @@ impl Store {
         mut told: impl FnMut(u64, u64),
     ) -> Result<Copied, StoreError> {
         let lock = self.inner._lock.try_clone().map_err(StoreError::io(self.dir()))?;
-        let (rows, blobs) =
-            (Db::Shared(Shared::open(&places.database).await?), Blobs::in_bucket(bucket(places)?));
+        let (rows, blobs) = (
+            Db::Shared(SharedDatabase::open(&places.database).await?),
+            Blobs::in_bucket(bucket(places)?),
+        );
         blobs.look(&places.vectors).await?;
         let to = Self::of(rows, blobs, self.dir().to_owned(), self.key().cloned(), lock);
         let folder_id = self.first_record(COPY_ID, "", generate_id()).await?;
@@ -139,7 +141,7 @@ impl Store {
         let (dir, lock) = blocking(move || prepare(&path, false)).await?;
         let mark = dir.join(MOVED);
         let id = blocking(move || fs::read(&mark).map_err(StoreError::io(&mark))).await?;
-        let rows = Db::Shared(Shared::open(&places.database).await?);
+        let rows = Db::Shared(SharedDatabase::open(&places.database).await?);
         let to = Self::of(rows, Blobs::in_bucket(bucket(places)?), dir, None, lock);
         // Earlier versions wrote no id on either side.
         let is_same = to.get_record(COPY_ID, "").await?.unwrap_or_default() == id;
@@ -180,7 +182,7 @@ impl Store {
         let Conn::Sqlite(db) = held.conn() else { return Ok(Default::default()) };
         let machines = sqlx::query_as("SELECT kind, id FROM machines").fetch_all(&mut *db).await?;
         let records = sqlx::query_as("SELECT kind, key FROM records WHERE kind NOT IN ($1, $2)");
-        Ok((machines, records.bind(witness::KIND).bind(COPY_ID).fetch_all(db).await?))
+        Ok((machines, records.bind(rollback_guard::KIND).bind(COPY_ID).fetch_all(db).await?))
     }
 
     async fn copy_machines(&self, to: &Self, keys: &[(String, String)]) -> Result<(), StoreError> {
@@ -199,14 +201,15 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    async fn put_facts(&self, facts: &[super::LoggedFact]) -> Result<(), StoreError> {
+    async fn put_facts(&self, facts: &[super::AuditEntry]) -> Result<(), StoreError> {
         let Some(shared) = self.shared() else { return Ok(()) };
         let mut tx = shared.rows.begin().await?;
-        for super::LoggedFact { seq, fact } in facts {
+        for super::AuditEntry { seq, fact: audit_event } in facts {
             let row = sqlx::query("INSERT INTO facts VALUES ($1, $2, $3, $4, $5, $6)");
-            let row = row.bind(super::to_db(*seq)?).bind(super::to_db(fact.at_ms)?);
-            let row = row.bind(&fact.job).bind(&fact.actor).bind(&fact.predicate);
-            row.bind(fact.body.to_string()).execute(&mut *tx).await?;
+            let row = row.bind(super::to_db(*seq)?).bind(super::to_db(audit_event.at_ms)?);
+            let row =
+                row.bind(&audit_event.job).bind(&audit_event.actor).bind(&audit_event.predicate);
+            row.bind(audit_event.body.to_string()).execute(&mut *tx).await?;
         }
         Ok(tx.commit().await?)
     }

@@ -17,11 +17,11 @@ pub(super) enum Db {
     /// write is shorter than a round trip on any network. `None` once the store is closed.
     Embedded(tokio::sync::Mutex<Option<SqliteConnection>>),
     #[cfg(feature = "shared")]
-    Shared(super::shared::Shared),
+    Shared(super::shared::SharedDatabase),
 }
 
 /// A connection, for as long as it is this caller's turn.
-pub(super) enum Held<'a> {
+pub(super) enum HeldConnection<'a> {
     Sqlite(MappedMutexGuard<'a, SqliteConnection>),
     #[cfg(feature = "shared")]
     Postgres(PoolConnection<Postgres>),
@@ -34,7 +34,7 @@ pub(super) enum Conn<'a> {
     Postgres(&'a mut PgConnection),
 }
 
-impl Held<'_> {
+impl HeldConnection<'_> {
     pub(super) fn conn(&mut self) -> Conn<'_> {
         match self {
             Self::Sqlite(held) => Conn::Sqlite(held),
@@ -75,14 +75,14 @@ pub(super) use on;
 
 impl Store {
     /// The database, once it is this caller's turn.
-    pub(super) async fn db(&self) -> Result<Held<'_>, StoreError> {
+    pub(super) async fn db(&self) -> Result<HeldConnection<'_>, StoreError> {
         match &self.inner.db {
             Db::Embedded(db) => {
                 let db = MutexGuard::try_map(db.lock().await, Option::as_mut);
-                db.map(Held::Sqlite).map_err(|_| sqlx::Error::PoolClosed.into())
+                db.map(HeldConnection::Sqlite).map_err(|_| sqlx::Error::PoolClosed.into())
             }
             #[cfg(feature = "shared")]
-            Db::Shared(shared) => Ok(Held::Postgres(shared.rows.acquire().await?)),
+            Db::Shared(shared) => Ok(HeldConnection::Postgres(shared.rows.acquire().await?)),
         }
     }
 

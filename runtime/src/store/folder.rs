@@ -8,7 +8,7 @@ use rand_core::Rng;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{Connection as _, SqliteConnection};
 
-use super::facts::{LoggedFact, Row, logged};
+use super::audit_log::{AuditEntry, AuditRow, logged};
 use super::{
     BLOBS, BUSY, DATABASE, MOVED, StoreError, blocking, from_db, location, make_dir, open_private,
     sync_dir, to_db,
@@ -67,11 +67,11 @@ pub fn is_embedded(dir: &Path) -> bool {
 ///
 /// # Errors
 /// Failures of the database.
-pub async fn audit_events(dir: &Path, seq: u64, limit: u32) -> Result<Vec<LoggedFact>, StoreError> {
+pub async fn audit_events(dir: &Path, seq: u64, limit: u32) -> Result<Vec<AuditEntry>, StoreError> {
     let sql = "SELECT seq, at_ms, job, actor, predicate, body FROM facts WHERE seq > $1 ORDER BY seq LIMIT $2";
     let mut db = connect(dir, true).await?;
     let query = sqlx::query_as(sql).bind(to_db(seq)?).bind(i64::from(limit));
-    let rows: Vec<Row> = query.fetch_all(&mut db).await?;
+    let rows: Vec<AuditRow> = query.fetch_all(&mut db).await?;
     db.close().await?;
     rows.into_iter().map(logged).collect()
 }
@@ -211,8 +211,8 @@ async fn copy_by(from: &Path, to: &Path, held: &Path) -> Result<(), StoreError> 
         }
     }
     // The witness goes on with the original: a copy gets one of its own.
-    let witness = "DELETE FROM copy.records WHERE kind = $1";
-    sqlx::query(witness).bind(super::witness::KIND).execute(&mut reader).await?;
+    let rollback_guard = "DELETE FROM copy.records WHERE kind = $1";
+    sqlx::query(rollback_guard).bind(super::rollback_guard::KIND).execute(&mut reader).await?;
     let mark =
         sqlx::query("INSERT OR REPLACE INTO copy.records (kind, key, value) VALUES ($1, '', $2)");
     mark.bind(location::KIND).bind(location::RESTORED).execute(&mut reader).await?;

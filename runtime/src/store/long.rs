@@ -21,9 +21,9 @@ const STRIDE: u64 = (CHUNK_BYTES + CHECKSUM) as u64;
 
 /// The file of a long object; clones share it.
 #[derive(Clone)]
-pub(crate) struct LongFile(Arc<Inner>);
+pub(crate) struct LongFile(Arc<LongFileState>);
 
-struct Inner {
+struct LongFileState {
     file: Mutex<File>,
     path: PathBuf,
 }
@@ -76,7 +76,7 @@ impl Blobs {
 
 impl LongFile {
     fn of(file: File, path: PathBuf) -> Self {
-        Self(Arc::new(Inner { file: Mutex::new(file), path }))
+        Self(Arc::new(LongFileState { file: Mutex::new(file), path }))
     }
 
     /// The long object in this file.

@@ -15,13 +15,13 @@
 
 #[cfg(not(feature = "shared"))]
 mod alone;
+mod audit_log;
 mod batch;
 mod blobs;
 mod commit;
 #[cfg(feature = "shared")]
 mod copying;
 mod db;
-mod facts;
 pub mod folder;
 mod location;
 mod long;
@@ -30,6 +30,7 @@ mod modes;
 #[cfg(feature = "shared")]
 mod pairing;
 mod records;
+mod rollback_guard;
 #[cfg(feature = "shared")]
 mod s3_client;
 mod script;
@@ -37,7 +38,6 @@ mod seal;
 #[cfg(feature = "shared")]
 mod shared;
 mod states;
-mod witness;
 
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io;
@@ -56,12 +56,12 @@ use crate::clock::os_rng;
 
 #[cfg(not(feature = "shared"))]
 pub use alone::{Leases, Turn};
+pub use audit_log::{AuditEntry, AuditRecord};
 pub use batch::Batch;
 pub use blobs::Blobs;
 pub use commit::Soon;
 #[cfg(feature = "shared")]
 pub use copying::Copied;
-pub use facts::{Fact, LoggedFact};
 pub use location::NewStoreLocation;
 pub(crate) use long::LongFile;
 pub use seal::StoreKey;
@@ -279,17 +279,17 @@ pub struct StoreOptions {
 /// An open store; clones share it.
 #[derive(Clone)]
 pub struct Store {
-    inner: Arc<Inner>,
+    inner: Arc<StoreState>,
 }
 
-struct Inner {
+struct StoreState {
     db: db::Db,
     /// Batches that wait for their turn at the database.
-    waiting: Mutex<Vec<commit::Waiting>>,
+    waiting: Mutex<Vec<commit::QueuedBatch>>,
     blobs: Blobs,
     dir: PathBuf,
     key: Option<StoreKey>,
-    witness: OnceLock<witness::Witness>,
+    witness: OnceLock<rollback_guard::RollbackGuard>,
     superseded: watch::Sender<bool>,
     // Held for as long as any clone lives; the kernel frees it when the process dies.
     _lock: File,
@@ -317,7 +317,7 @@ impl Store {
         #[cfg(feature = "shared")]
         if let Some(places) = &how.shared {
             let (dir, lock) = blocking(move || prepare(&path, false)).await?;
-            let rows = db::Db::Shared(shared::Shared::open(&places.database).await?);
+            let rows = db::Db::Shared(shared::SharedDatabase::open(&places.database).await?);
             let blobs = Blobs::in_bucket(shared::bucket(places)?);
             let is_reachable = blobs.look(&places.vectors).await?;
             let store = Self::of(rows, blobs, dir, how.key.clone(), lock);
@@ -353,9 +353,18 @@ impl Store {
     }
 
     fn of(db: db::Db, blobs: Blobs, dir: PathBuf, key: Option<StoreKey>, lock: File) -> Self {
-        let (witness, waiting) = (OnceLock::new(), Mutex::default());
+        let (rollback_guard, waiting) = (OnceLock::new(), Mutex::default());
         let superseded = watch::Sender::new(false);
-        let inner = Inner { db, waiting, blobs, dir, key, witness, superseded, _lock: lock };
+        let inner = StoreState {
+            db,
+            waiting,
+            blobs,
+            dir,
+            key,
+            witness: rollback_guard,
+            superseded,
+            _lock: lock,
+        };
         Self { inner: Arc::new(inner) }
     }
 
@@ -536,3 +545,7 @@ fn from_db(n: i64) -> Result<u64, StoreError> {
 
 #[cfg(test)]
 mod tests;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{AuditEntry as LoggedFact, AuditRecord as Fact};

@@ -7,19 +7,19 @@ use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, AssertSqlSafe, Encode, Type};
 
 use super::db::{Conn, end_of};
-use super::{Fact, StoreError, to_db};
+use super::{AuditRecord, StoreError, to_db};
 
 /// Values beyond which a text is not kept prepared: few transactions are as long, and none like another.
 const KEPT: usize = 64;
 
 /// Statements with their values.
 pub(super) struct Script {
-    kind: Kind,
+    kind: ScriptDialect,
     /// Facts so far, which PostgreSQL numbers within their transaction.
     facts: i64,
 }
 
-enum Kind {
+enum ScriptDialect {
     Sqlite {
         sql: String,
         values: SqliteArguments,
@@ -42,11 +42,13 @@ impl Script {
     /// An empty one for the database of this connection.
     pub(super) fn of(db: &Conn<'_>) -> Self {
         let kind = match db {
-            Conn::Sqlite(_) => {
-                Kind::Sqlite { sql: String::new(), values: SqliteArguments::default(), count: 0 }
-            }
+            Conn::Sqlite(_) => ScriptDialect::Sqlite {
+                sql: String::new(),
+                values: SqliteArguments::default(),
+                count: 0,
+            },
             #[cfg(feature = "shared")]
-            Conn::Postgres(_) => Kind::Postgres(Vec::new()),
+            Conn::Postgres(_) => ScriptDialect::Postgres(Vec::new()),
         };
         Self { kind, facts: 0 }
     }
@@ -57,16 +59,16 @@ impl Script {
     }
 
     /// Appends a statement in which `$a`, `$b` and so on stand for `values`, in their order.
-    fn add(&mut self, text: &str, values: &[Value<'_>]) -> Result<(), StoreError> {
+    fn add(&mut self, text: &str, values: &[SqlValue<'_>]) -> Result<(), StoreError> {
         match &mut self.kind {
-            Kind::Sqlite { sql, values: all, count } => {
+            ScriptDialect::Sqlite { sql, values: all, count } => {
                 numbered(sql, text, *count);
                 sql.push(';');
                 *count += values.len();
                 bind(all, values)
             }
             #[cfg(feature = "shared")]
-            Kind::Postgres(statements) => {
+            ScriptDialect::Postgres(statements) => {
                 let mut sql = String::new();
                 numbered(&mut sql, text, 0);
                 let mut all = sqlx::postgres::PgArguments::default();
@@ -78,17 +80,17 @@ impl Script {
     }
 
     /// As [`Script::add`], for a statement that has to change a row: else all of the script fails.
-    fn must(&mut self, text: &str, values: &[Value<'_>]) -> Result<(), StoreError> {
+    fn must(&mut self, text: &str, values: &[SqlValue<'_>]) -> Result<(), StoreError> {
         self.add(text, values)?;
         match &mut self.kind {
             // No row may be without a name.
-            Kind::Sqlite { .. } => self.add(
+            ScriptDialect::Sqlite { .. } => self.add(
                 "INSERT INTO machines (kind, id, version, state)
                  SELECT NULL, NULL, NULL, NULL WHERE changes() = 0",
                 &[],
             ),
             #[cfg(feature = "shared")]
-            Kind::Postgres(statements) => {
+            ScriptDialect::Postgres(statements) => {
                 statements.last_mut().into_iter().for_each(|last| last.must = true);
                 Ok(())
             }
@@ -103,7 +105,12 @@ impl Script {
         state: &[u8],
     ) -> Result<(), StoreError> {
         let next = to_db(expected.checked_add(1).ok_or(StoreError::BadNumber)?)?;
-        let values = [Value::Text(kind), Value::Text(id), Value::Number(next), Value::Bytes(state)];
+        let values = [
+            SqlValue::Text(kind),
+            SqlValue::Text(id),
+            SqlValue::Number(next),
+            SqlValue::Bytes(state),
+        ];
         if expected == 0 {
             return self.add(
                 "INSERT INTO machines (kind, id, version, state) VALUES ($a, $b, $c, $d)",
@@ -125,7 +132,7 @@ impl Script {
         value: &[u8],
         replace: bool,
     ) -> Result<(), StoreError> {
-        let values = [Value::Text(kind), Value::Text(key), Value::Bytes(value)];
+        let values = [SqlValue::Text(kind), SqlValue::Text(key), SqlValue::Bytes(value)];
         self.add(
             match replace {
                 true => {
@@ -147,12 +154,17 @@ impl Script {
     ) -> Result<(), StoreError> {
         self.must(
             "UPDATE records SET value = $d WHERE kind = $a AND key = $b AND value = $c",
-            &[Value::Text(kind), Value::Text(key), Value::Bytes(before), Value::Bytes(value)],
+            &[
+                SqlValue::Text(kind),
+                SqlValue::Text(key),
+                SqlValue::Bytes(before),
+                SqlValue::Bytes(value),
+            ],
         )
     }
 
     pub(super) fn del_record(&mut self, kind: &str, key: &str) -> Result<(), StoreError> {
-        let values = [Value::Text(kind), Value::Text(key)];
+        let values = [SqlValue::Text(kind), SqlValue::Text(key)];
         self.add("DELETE FROM records WHERE kind = $a AND key = $b", &values)
     }
 
@@ -160,41 +172,41 @@ impl Script {
     pub(super) fn del_records(&mut self, kind: &str, prefix: &str) -> Result<(), StoreError> {
         self.add(
             "DELETE FROM records WHERE kind = $a AND key >= $b AND key < $c",
-            &[Value::Text(kind), Value::Text(prefix), Value::Text(&end_of(prefix))],
+            &[SqlValue::Text(kind), SqlValue::Text(prefix), SqlValue::Text(&end_of(prefix))],
         )
     }
 
     /// Erases the machines of a job, and all records whose key is its id or lies under it.
     pub(super) fn del_job(&mut self, job: &str) -> Result<(), StoreError> {
         #[cfg(feature = "shared")]
-        if matches!(self.kind, Kind::Postgres(_)) {
-            self.add("DELETE FROM leases WHERE job = $a", &[Value::Text(job)])?;
+        if matches!(self.kind, ScriptDialect::Postgres(_)) {
+            self.add("DELETE FROM leases WHERE job = $a", &[SqlValue::Text(job)])?;
         }
-        self.add("DELETE FROM machines WHERE id = $a", &[Value::Text(job)])?;
+        self.add("DELETE FROM machines WHERE id = $a", &[SqlValue::Text(job)])?;
         let under = format!("{job}/");
         self.add(
             "DELETE FROM records WHERE key = $a OR (key >= $b AND key < $c)",
-            &[Value::Text(job), Value::Text(&under), Value::Text(&end_of(&under))],
+            &[SqlValue::Text(job), SqlValue::Text(&under), SqlValue::Text(&end_of(&under))],
         )
     }
 
     /// Erases all machines, and the records of all kinds but one.
     pub(super) fn del_all(&mut self, but: &str) -> Result<(), StoreError> {
         self.run("DELETE FROM machines")?;
-        self.add("DELETE FROM records WHERE kind <> $a", &[Value::Text(but)])
+        self.add("DELETE FROM records WHERE kind <> $a", &[SqlValue::Text(but)])
     }
 
-    /// Appends a fact to the log, with the next number.
-    pub(super) fn fact(&mut self, fact: &Fact) -> Result<(), StoreError> {
-        let body = fact.body.to_string();
+    /// Appends an audit event to the log, with the next number.
+    pub(super) fn fact(&mut self, audit_event: &AuditRecord) -> Result<(), StoreError> {
+        let body = audit_event.body.to_string();
         let mut values = vec![
-            Value::Number(to_db(fact.at_ms)?),
-            Value::Text(&fact.job),
-            Value::Text(&fact.actor),
-            Value::Text(&fact.predicate),
-            Value::Text(&body),
+            SqlValue::Number(to_db(audit_event.at_ms)?),
+            SqlValue::Text(&audit_event.job),
+            SqlValue::Text(&audit_event.actor),
+            SqlValue::Text(&audit_event.predicate),
+            SqlValue::Text(&body),
         ];
-        if matches!(self.kind, Kind::Sqlite { .. }) {
+        if matches!(self.kind, ScriptDialect::Sqlite { .. }) {
             return self.add(
                 "INSERT INTO facts (seq, at_ms, job, actor, predicate, body)
                  SELECT COALESCE(MAX(seq), 0) + 1, $a, $b, $c, $d, $e FROM facts",
@@ -205,7 +217,7 @@ impl Script {
         if self.facts >= super::db::FACTS {
             return Err(StoreError::BadNumber);
         }
-        values.push(Value::Number(self.facts));
+        values.push(SqlValue::Number(self.facts));
         self.facts += 1;
         self.add(
             "INSERT INTO facts (seq, at_ms, job, actor, predicate, body)
@@ -218,11 +230,11 @@ impl Script {
     #[cfg(feature = "shared")]
     pub(super) fn lease(&mut self, job: &str, owner: &str) -> Result<(), StoreError> {
         match self.kind {
-            Kind::Sqlite { .. } => Ok(()),
-            Kind::Postgres(_) => self.add(
+            ScriptDialect::Sqlite { .. } => Ok(()),
+            ScriptDialect::Postgres(_) => self.add(
                 "INSERT INTO leases (job, holder, until)
                  VALUES ($a, $b, clock_timestamp() + interval '5 seconds')",
-                &[Value::Text(job), Value::Text(owner)],
+                &[SqlValue::Text(job), SqlValue::Text(owner)],
             ),
         }
     }
@@ -230,14 +242,14 @@ impl Script {
     /// Runs all statements, up to the first that fails; then there are none.
     pub(super) async fn execute(&mut self, db: &mut Conn<'_>) -> Result<(), sqlx::Error> {
         match (&mut self.kind, db) {
-            (Kind::Sqlite { sql, values, count }, Conn::Sqlite(db)) => {
+            (ScriptDialect::Sqlite { sql, values, count }, Conn::Sqlite(db)) => {
                 let (sql, values) = (std::mem::take(sql), std::mem::take(values));
                 let keep = std::mem::take(count) <= KEPT;
                 let script = sqlx::query_with(AssertSqlSafe(sql), values);
                 script.persistent(keep).execute(&mut **db).await.map(drop)
             }
             #[cfg(feature = "shared")]
-            (Kind::Postgres(statements), Conn::Postgres(db)) => {
+            (ScriptDialect::Postgres(statements), Conn::Postgres(db)) => {
                 for Statement { sql, values, must } in std::mem::take(statements) {
                     let done = sqlx::query_with(AssertSqlSafe(sql), values);
                     if done.execute(&mut **db).await?.rows_affected() == 0 && must {
@@ -263,7 +275,7 @@ fn numbered(sql: &mut String, text: &str, before: usize) {
     }
 }
 
-fn bind<'q, A: Arguments>(all: &mut A, values: &[Value<'q>]) -> Result<(), StoreError>
+fn bind<'q, A: Arguments>(all: &mut A, values: &[SqlValue<'q>]) -> Result<(), StoreError>
 where
     &'q str: Encode<'q, A::Database> + Type<A::Database>,
     &'q [u8]: Encode<'q, A::Database> + Type<A::Database>,
@@ -271,16 +283,16 @@ where
 {
     for value in values {
         let bound = match value {
-            Value::Text(text) => all.add(*text),
-            Value::Bytes(bytes) => all.add(*bytes),
-            Value::Number(number) => all.add(*number),
+            SqlValue::Text(text) => all.add(*text),
+            SqlValue::Bytes(bytes) => all.add(*bytes),
+            SqlValue::Number(number) => all.add(*number),
         };
         bound.map_err(sqlx::Error::Encode)?;
     }
     Ok(())
 }
 
-enum Value<'a> {
+enum SqlValue<'a> {
     Text(&'a str),
     Bytes(&'a [u8]),
     Number(i64),

@@ -12,7 +12,7 @@ use rand_core::Rng as _;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
-use super::{Fact, Store, StoreError, records};
+use super::{AuditRecord, Store, StoreError, records};
 use crate::clock::{now_ms, os_rng};
 
 /// Kinds of the records that hold secrets.
@@ -134,7 +134,7 @@ impl Store {
                 count += 1;
             }
         }
-        let event = Fact {
+        let event = AuditRecord {
             at_ms: now_ms(),
             job: String::new(),
             actor: "operator".to_owned(),

@@ -63,7 +63,7 @@ pub struct Places {
 }
 
 /// The database of a shared store.
-pub(super) struct Shared {
+pub(super) struct SharedDatabase {
     pub(super) rows: PgPool,
     /// Who holds a turn needs `rows` as well: with one pool, all who wait could be in each other's way.
     turns: PgPool,
@@ -77,7 +77,7 @@ fn migrations() -> Migrator {
     Migrator::with_migrations(vec![store])
 }
 
-impl Shared {
+impl SharedDatabase {
     pub(super) async fn open(url: &str) -> Result<Self, StoreError> {
         let (url, limit) = split_connection_limit(url);
         // Floats are stored nowhere, and PgBouncer refuses whoever says how they are to be written.
@@ -357,7 +357,7 @@ pub struct Leases {
 }
 
 impl Store {
-    pub(super) fn shared(&self) -> Option<&Shared> {
+    pub(super) fn shared(&self) -> Option<&SharedDatabase> {
         match &self.inner.db {
             Db::Embedded(_) => None,
             Db::Shared(shared) => Some(shared),

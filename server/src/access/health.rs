@@ -7,9 +7,9 @@ use axum::response::Response;
 use axum::routing::MethodFilter;
 use axum::{Json, Router};
 use quorate_client::api::{Checkup, Finding};
-use quorate_client::lines::Line;
+use quorate_client::invitations::InvitationLine;
 
-use super::Guard;
+use super::AccessGuard;
 use super::rights::{Right, Routes};
 use crate::http::observe;
 use crate::http::problem::Answer;
@@ -20,7 +20,7 @@ const CERTIFICATE_DAYS: i64 = 7;
 const ROOM: u64 = 1 << 30;
 
 /// The routes of a service's health.
-pub(crate) fn routes(guard: &Arc<Guard>) -> Router {
+pub(crate) fn routes(guard: &Arc<AccessGuard>) -> Router {
     let figures = &[Right::Operator, Right::Observer, Right::Metrics];
     Routes::new(guard)
         .on(MethodFilter::GET, "/v1/doctor", &[Right::Operator], doctor)
@@ -29,7 +29,7 @@ pub(crate) fn routes(guard: &Arc<Guard>) -> Router {
         .with_state(Arc::clone(guard))
 }
 
-async fn metrics(State(guard): State<Arc<Guard>>) -> Answer {
+async fn metrics(State(guard): State<Arc<AccessGuard>>) -> Answer {
     if let (Some(days), Some(seconds)) = (guard.tls.days_left(), guard.tls.seconds_left()) {
         observe::gauge("quorate_certificate_days", days as f64);
         observe::gauge("quorate_certificate_remaining_seconds", seconds as f64);
@@ -47,16 +47,16 @@ async fn metrics(State(guard): State<Arc<Guard>>) -> Answer {
 }
 
 /// `GET /v1/doctor`.
-async fn doctor(State(guard): State<Arc<Guard>>) -> Answer<Json<Checkup>> {
+async fn doctor(State(guard): State<Arc<AccessGuard>>) -> Answer<Json<Checkup>> {
     let mut findings = guard.findings();
     findings.extend(guard.token_findings().await?);
     findings.extend(guard.people()?.findings().await?);
     findings.extend(guard.check_logins().await);
-    let address = Line::Address(guard.describe_service().await).to_text().to_string();
+    let address = InvitationLine::Address(guard.describe_service().await).to_text().to_string();
     Ok(Json(Checkup { address, findings }))
 }
 
-impl Guard {
+impl AccessGuard {
     /// What both services look at.
     fn findings(&self) -> Vec<Finding> {
         let mut all = Vec::new();

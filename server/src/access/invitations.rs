@@ -5,7 +5,9 @@
 
 use axum::http::{HeaderMap, StatusCode};
 use quorate_client::clock::{now_ms, os_rng};
-use quorate_client::lines::{INVITATION_HEADER, Invitation, Invited, Line, proves, read_proof};
+use quorate_client::invitations::{
+    INVITATION_HEADER, Invitation, InvitationLine, Invited, proves, read_proof,
+};
 use quorate_client::store::{Batch, Store};
 use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::job::RosterEntry;
@@ -14,7 +16,7 @@ use rand_core::Rng as _;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroize;
 
-use super::{Guard, Who};
+use super::{AccessGuard, Principal};
 use crate::http::Problem;
 
 /// Kind of the records, by id; sealed where the store has a key.
@@ -22,7 +24,7 @@ const INVITATION: &str = "invitation";
 
 /// An invitation as it is stored.
 #[derive(Serialize, Deserialize)]
-struct Stored {
+struct StoredInvitation {
     role: Invited,
     name: Name,
     organisation: Name,
@@ -38,7 +40,7 @@ struct Stored {
     by: Option<String>,
 }
 
-impl Drop for Stored {
+impl Drop for StoredInvitation {
     fn drop(&mut self) {
         self.secret.zeroize();
     }
@@ -53,7 +55,7 @@ pub(crate) struct Granted {
     /// Whether these keys have used it before: then it admits nobody, and its answer is repeated.
     pub(crate) spent: bool,
     id: String,
-    stored: Stored,
+    stored: StoredInvitation,
 }
 
 impl Granted {
@@ -75,14 +77,14 @@ pub(crate) struct Invitations;
 impl Invitations {
     /// A new invitation, as a line, and the write that stores it.
     pub(crate) fn make(
-        (guard, by): (&Guard, &Who),
+        (guard, by): (&AccessGuard, &Principal),
         (role, name, organisation): (Invited, Name, Name),
         (expires_s, epoch, replace): (u64, u32, bool),
-    ) -> (Line, Batch) {
+    ) -> (InvitationLine, Batch) {
         let (mut id, mut secret) = ([0; 8], [0; 16]);
         os_rng().fill_bytes(&mut id);
         os_rng().fill_bytes(&mut secret);
-        let stored = Stored {
+        let stored = StoredInvitation {
             role,
             name: name.clone(),
             organisation: organisation.clone(),
@@ -97,7 +99,7 @@ impl Invitations {
         let batch = Batch::new().insert_new_record(INVITATION, &hex::encode(id), record);
         let invitation =
             Invitation::new((role, name, organisation), expires_s, epoch, (id, secret));
-        (Line::Invitation(guard.service().clone(), invitation), batch)
+        (InvitationLine::Invitation(guard.service().clone(), invitation), batch)
     }
 
     /// The writes after which no unused line for this name counts any more, but perhaps the one `kept`.
@@ -106,7 +108,7 @@ impl Invitations {
         (role, name): (Invited, &Name),
         kept: Option<&Granted>,
     ) -> Result<Batch, Problem> {
-        let is_meant = |id: &str, stored: &Stored| {
+        let is_meant = |id: &str, stored: &StoredInvitation| {
             stored.role == role && stored.name == *name && kept.is_none_or(|kept| kept.id != id)
         };
         Ok(Self::end_unused(store, is_meant).await?.0)
@@ -118,7 +120,7 @@ impl Invitations {
         store: &Store,
         creators: &[&str],
     ) -> Result<(Batch, Vec<Name>), Problem> {
-        let is_meant = |_: &str, stored: &Stored| {
+        let is_meant = |_: &str, stored: &StoredInvitation| {
             stored.expires_s > now_ms() / 1000
                 && stored.by.as_deref().is_none_or(|by| creators.contains(&by))
         };
@@ -133,11 +135,11 @@ impl Invitations {
     /// Returns the writes that end the unused invitations that `is_meant` selects by id and content, and their names.
     async fn end_unused(
         store: &Store,
-        is_meant: impl Fn(&str, &Stored) -> bool + Send,
+        is_meant: impl Fn(&str, &StoredInvitation) -> bool + Send,
     ) -> Result<(Batch, Vec<Name>), Problem> {
         let (mut batch, mut names) = (Batch::new(), Vec::new());
         for (id, record) in store.list_records(INVITATION, "").await? {
-            let mut stored: Stored =
+            let mut stored: StoredInvitation =
                 serde_json::from_slice(&record).map_err(|error| Problem::internal(&error))?;
             if stored.used.is_none() && is_meant(&id, &stored) {
                 stored.expires_s = 0;
@@ -168,7 +170,7 @@ impl Invitations {
                 "this service printed no such invitation: each line is for the one that printed it";
             return refuse("INVITATION_FOREIGN", why);
         };
-        let stored: Stored =
+        let stored: StoredInvitation =
             serde_json::from_slice(&record).map_err(|error| Problem::internal(&error))?;
         let mut secret = [0; 16];
         hex::decode_to_slice(&stored.secret, &mut secret).map_err(|e| Problem::internal(&e))?;

@@ -31,7 +31,7 @@ use quorate_client::address::service_address;
 use quorate_client::api::{Finding, from_json};
 use quorate_client::caller::{self, CallerError, Subject};
 use quorate_client::clock::os_rng;
-use quorate_client::lines::{KnownService, Line, ServiceKind, Token};
+use quorate_client::invitations::{InvitationLine, KnownService, ServiceKind, Token};
 use quorate_client::store::{Batch, Store, StoreOptions};
 use quorate_client::transport::TOKEN_EXPIRED;
 use quorate_crypto::keys::VerifyKey;
@@ -39,16 +39,16 @@ use quorate_protocols::wire::Name;
 use rand_core::Rng as _;
 use zeroize::Zeroizing;
 
-use crate::http::door::{CONNECTIONS, PeerFilter};
 use crate::http::observe::Asker;
+use crate::http::peer_filter::{CONNECTIONS, PeerFilter};
 use crate::http::tls::{Tls, TlsFiles, hostname, own_names};
-use crate::http::{Access, Near, Problem};
+use crate::http::{Access, LocalPeer, Problem};
 pub(crate) use approval::BackupApproval;
 pub(crate) use invitations::{Granted, Invitations};
 pub use oidc::{ClientSecret, OidcSettings};
-pub(crate) use oidc::{Provider, Returned, is_person};
+pub(crate) use oidc::{LoginProvider, Returned, is_person};
 use passthrough::Passthrough;
-use tokens::{ApiToken, Role};
+use tokens::{ApiToken, CallerRole};
 pub(crate) use tokens::{PersonQuery, act, role_name, routes as token_routes};
 
 #[cfg(test)]
@@ -80,7 +80,7 @@ pub enum Enrolment {
 
 /// How a service meets the world, beside its own settings.
 #[derive(Clone, Default)]
-pub struct Setup {
+pub struct AccessSetup {
     /// Who can enrol; when absent, everybody where the service listens on loopback alone and has invited
     /// nobody yet.
     pub enrolment: Option<Enrolment>,
@@ -111,7 +111,7 @@ pub struct Setup {
 }
 
 /// What the door asks its service: of those who call, and of itself.
-pub(crate) trait People: Send + Sync {
+pub(crate) trait PrincipalDirectory: Send + Sync {
     /// The key of a party or service that may call now, looked up `again` where the known one is not it.
     fn key<'a>(
         &'a self,
@@ -147,16 +147,16 @@ pub(crate) trait People: Send + Sync {
 
 /// Who calls.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Who {
+pub(crate) enum Principal {
     /// Somebody where everybody may do everything.
     Anyone,
     /// The holder of a token.
-    Holder { name: String, role: Role },
+    Holder { name: String, role: CallerRole },
     /// A party or a service, by its key.
     Peer(Subject),
 }
 
-impl Who {
+impl Principal {
     /// As facts name the caller.
     pub(crate) fn name(&self) -> String {
         match self {
@@ -187,7 +187,7 @@ fn forbidden(detail: String) -> Problem {
 }
 
 /// The rights at one service.
-pub(crate) struct Guard {
+pub(crate) struct AccessGuard {
     store: Store,
     service: KnownService,
     /// `None` unless the service is behind a proxy that may pass TLS through.
@@ -207,8 +207,8 @@ pub(crate) struct Guard {
     tokens: RwLock<BTreeMap<[u8; 32], ApiToken>>,
     /// Held while a token gets its name.
     naming: tokio::sync::Mutex<()>,
-    people: OnceLock<Weak<dyn People>>,
-    provider: Option<Provider>,
+    people: OnceLock<Weak<dyn PrincipalDirectory>>,
+    provider: Option<LoginProvider>,
     tls: Arc<Tls>,
 }
 
@@ -223,7 +223,7 @@ pub(crate) fn superseded(store: &Store) -> String {
 
 /// A service's side of its connections.
 pub(crate) struct ServiceAccess {
-    pub(crate) guard: Arc<Guard>,
+    pub(crate) guard: Arc<AccessGuard>,
     pub(crate) door: PeerFilter,
     pub(crate) tls: Arc<Tls>,
 }
@@ -231,7 +231,7 @@ pub(crate) struct ServiceAccess {
 impl ServiceAccess {
     /// Says how a service meets those who call it, and writes its operator's token and its root into the store's folder.
     pub(crate) async fn open(
-        (store, setup): (&Store, &Setup),
+        (store, setup): (&Store, &AccessSetup),
         (kind, name, tenant): (ServiceKind, &Name, &Name),
         verify: VerifyKey,
         (access, listen): (Access, SocketAddr),
@@ -275,19 +275,22 @@ impl ServiceAccess {
         let operator = RwLock::new(token.digest());
         let provider = match setup.oidc.clone() {
             Some(oidc) => {
-                Some(Provider::open(store, oidc, secret(store, "sessions").await?).await?)
+                Some(LoginProvider::open(store, oidc, secret(store, "sessions").await?).await?)
             }
             None => None,
         };
         let near =
             near(&service, listen, tls.root().filter(|_| url_is_secure && setup.tls.is_none()));
         let folder = store.dir();
-        private(&folder.join(OPERATOR_TOKEN), &Line::Token(near.clone(), token).to_text())?;
+        private(
+            &folder.join(OPERATOR_TOKEN),
+            &InvitationLine::Token(near.clone(), token).to_text(),
+        )?;
         if let Some(root) = tls.root() {
             let pem = pem("CERTIFICATE", &root);
             private(&folder.join(ROOT_CERTIFICATE), &pem)?;
         }
-        let guard = Guard {
+        let guard = AccessGuard {
             tokens: RwLock::new(tokens::load(store).await?),
             closed: AtomicBool::new(store.get_record(CLOSED, "").await?.is_some()),
             store: store.clone(),
@@ -394,7 +397,7 @@ pub(crate) fn pem(label: &str, der: &[u8]) -> String {
     out + &format!("-----END {label}-----")
 }
 
-impl Guard {
+impl AccessGuard {
     /// What this service's lines say of it.
     pub(crate) fn service(&self) -> &KnownService {
         self.passthrough.as_ref().and_then(Passthrough::service).unwrap_or(&self.service)
@@ -406,7 +409,7 @@ impl Guard {
         self.service().clone()
     }
 
-    /// Checks whether callers see the service's own certificate through its proxy, and updates [`Guard::service`].
+    /// Checks whether callers see the service's own certificate through its proxy, and updates [`AccessGuard::service`].
     pub(crate) async fn detect_passthrough(&self) {
         if let Some(passthrough) = &self.passthrough {
             passthrough.detect().await;
@@ -423,7 +426,7 @@ impl Guard {
     }
 
     /// Who else says who somebody is.
-    pub(crate) const fn provider(&self) -> Option<&Provider> {
+    pub(crate) const fn provider(&self) -> Option<&LoginProvider> {
         self.provider.as_ref()
     }
 
@@ -433,14 +436,14 @@ impl Guard {
     }
 
     /// Whether somebody whose rights were checked some time ago still has them.
-    pub(crate) async fn still_knows(&self, who: &Who) -> bool {
-        match who {
-            Who::Anyone => self.renew().await.is_ok() && self.is_open(),
-            Who::Peer(_) => true,
-            Who::Holder { name, role } if name == OPERATOR => *role == Role::Operator,
+    pub(crate) async fn still_knows(&self, principal: &Principal) -> bool {
+        match principal {
+            Principal::Anyone => self.renew().await.is_ok() && self.is_open(),
+            Principal::Peer(_) => true,
+            Principal::Holder { name, role } if name == OPERATOR => *role == CallerRole::Operator,
             // They show it again before long.
-            Who::Holder { name, .. } if is_person(name) => true,
-            Who::Holder { name, role } => {
+            Principal::Holder { name, .. } if is_person(name) => true,
+            Principal::Holder { name, role } => {
                 let renewed = self.renew_tokens().await.is_ok();
                 let tokens = self.tokens.read().unwrap_or_else(PoisonError::into_inner);
                 let same = |one: &ApiToken| one.name.as_str() == name && one.role == *role;
@@ -458,18 +461,18 @@ impl Guard {
         headers: &HeaderMap,
         recipients: &[String],
     ) -> bool {
-        request.get::<Near>().is_some()
+        request.get::<LocalPeer>().is_some()
             && BackupApproval::exists(self.store.dir(), recipients)
-            && matches!(self.who(headers).await, Ok(Some(Who::Holder { name, .. })) if name == OPERATOR)
+            && matches!(self.who(headers).await, Ok(Some(Principal::Holder { name, .. })) if name == OPERATOR)
     }
 
     /// Says whom to ask about callers.
-    pub(crate) fn asks(&self, people: Weak<dyn People>) {
+    pub(crate) fn asks(&self, people: Weak<dyn PrincipalDirectory>) {
         // A service has one set of people.
         drop(self.people.set(people));
     }
 
-    fn people(&self) -> Result<Arc<dyn People>, Problem> {
+    fn people(&self) -> Result<Arc<dyn PrincipalDirectory>, Problem> {
         let people = self.people.get().and_then(Weak::upgrade);
         people.ok_or_else(|| Problem::internal(&"nobody knows the callers"))
     }
@@ -504,7 +507,7 @@ impl Guard {
         if *self.operator.read().unwrap_or_else(PoisonError::into_inner) == digest {
             return Ok(());
         }
-        let line = Line::Token(self.near.clone(), token).to_text();
+        let line = InvitationLine::Token(self.near.clone(), token).to_text();
         private(&self.store.dir().join(OPERATOR_TOKEN), &line)?;
         *self.operator.write().unwrap_or_else(PoisonError::into_inner) = digest;
         Ok(())
@@ -527,7 +530,7 @@ impl Guard {
     }
 
     /// The write that closes the service to callers without a role, once and for all; after its commit
-    /// [`Guard::closed`] is called.
+    /// [`AccessGuard::closed`] is called.
     pub(crate) fn close(&self, batch: Batch) -> Batch {
         if self.closed.load(Ordering::Acquire) {
             batch
@@ -536,7 +539,7 @@ impl Guard {
         }
     }
 
-    /// The commit with [`Guard::close`] is done.
+    /// The commit with [`AccessGuard::close`] is done.
     pub(crate) fn closed(&self) {
         if !self.closed.swap(true, Ordering::AcqRel) && self.enrolment == Some(Enrolment::Open) {
             tracing::warn!("enrolment is open all the same, as the service was started");
@@ -544,7 +547,7 @@ impl Guard {
     }
 
     /// Who calls, by the token in the headers; `None` without one.
-    pub(crate) async fn who(&self, headers: &HeaderMap) -> Result<Option<Who>, Problem> {
+    pub(crate) async fn who(&self, headers: &HeaderMap) -> Result<Option<Principal>, Problem> {
         let refuse = |code, detail: String| Problem::new(StatusCode::UNAUTHORIZED, code, detail);
         let text = headers.get(AUTHORIZATION).map(|value| value.to_str().unwrap_or_default());
         let text = text.map(|text| text.split_once(' ').unwrap_or((text, "")));
@@ -554,7 +557,7 @@ impl Guard {
             return match session::token(headers).map(str::parse) {
                 None if text.is_none() => Ok(None),
                 None => Err(refuse("TOKEN_REFUSED", "a bearer token is expected".to_owned())),
-                Some(Ok(Line::Token(service, token))) => {
+                Some(Ok(InvitationLine::Token(service, token))) => {
                     self.token_owner(&service, &token).await.map(Some)
                 }
                 Some(_) => {
@@ -568,7 +571,7 @@ impl Guard {
                 }
             };
         };
-        if let Ok(Line::Token(service, token)) = token.parse() {
+        if let Ok(InvitationLine::Token(service, token)) = token.parse() {
             return self.token_owner(&service, &token).await.map(Some);
         }
         if let Some(provider) = self.provider().filter(|provider| provider.made(token)) {
@@ -602,7 +605,7 @@ impl Guard {
                 }
             }
         }
-        Ok(Some(Who::Peer(subject)))
+        Ok(Some(Principal::Peer(subject)))
     }
 
     /// The holder of a token that was given where none is needed.
@@ -610,15 +613,20 @@ impl Guard {
         let text = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok());
         let token = text.and_then(|text| text.split_once(' ')).map(|(_, token)| token.parse());
         match token {
-            Some(Ok(Line::Token(service, token))) => {
-                self.token_owner(&service, &token).await.map_or(Asker(None), |who| who.asker())
-            }
+            Some(Ok(InvitationLine::Token(service, token))) => self
+                .token_owner(&service, &token)
+                .await
+                .map_or(Asker(None), |principal| principal.asker()),
             _ => Asker(None),
         }
     }
 
     /// Whose an API token is.
-    async fn token_owner(&self, service: &KnownService, token: &Token) -> Result<Who, Problem> {
+    async fn token_owner(
+        &self,
+        service: &KnownService,
+        token: &Token,
+    ) -> Result<Principal, Problem> {
         let refuse = |code, why: &str| Err(Problem::new(StatusCode::UNAUTHORIZED, code, why));
         if !self.own.contains(&service.verify) {
             return refuse("TOKEN_FOREIGN", "this token was made for another service");
@@ -627,7 +635,7 @@ impl Guard {
         self.renew_tokens().await?;
         // Hashes of random bytes: what a comparison tells of them helps nobody.
         if digest == *self.operator.read().unwrap_or_else(PoisonError::into_inner) {
-            return Ok(Who::Holder { name: OPERATOR.to_owned(), role: Role::Operator });
+            return Ok(Principal::Holder { name: OPERATOR.to_owned(), role: CallerRole::Operator });
         }
         let tokens = self.tokens.read().unwrap_or_else(PoisonError::into_inner);
         match tokens.get(&digest) {
@@ -642,7 +650,7 @@ impl Guard {
                     token.name
                 ),
             ),
-            Some(token) => Ok(Who::Holder { name: token.name.to_string(), role: token.role }),
+            Some(token) => Ok(Principal::Holder { name: token.name.to_string(), role: token.role }),
             None => refuse(
                 "TOKEN_REFUSED",
                 "this token was revoked, or is that of an operator from before the last start",
@@ -650,3 +658,7 @@ impl Guard {
         }
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::AccessSetup as Setup;

@@ -29,8 +29,8 @@ use sha2::{Digest as _, Sha256};
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
-use super::Who;
-use super::tokens::Role;
+use super::Principal;
+use super::tokens::CallerRole;
 use crate::http::Problem;
 use crate::http::limits::bounded;
 
@@ -57,7 +57,7 @@ const RENEWED: Duration = Duration::from_secs(3600);
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest answer of a provider, in bytes.
 const MAX_BYTES: usize = 1 << 20;
-/// How much of each part of its reason for a refusal is shown.
+/// How much of each part of its reason for a rejection is shown.
 const REASON_CHARS: usize = 500;
 /// What stands for itself in no part of an address.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -96,7 +96,7 @@ pub struct OidcSettings {
     /// The claim that holds groups or roles, or the way to it: names with dots between them.
     pub claim: String,
     /// Roles by the values of that claim; the first that somebody has counts.
-    pub roles: Vec<(Role, String)>,
+    pub roles: Vec<(CallerRole, String)>,
 }
 
 /// The secret by which a service shows the provider that it is itself.
@@ -148,20 +148,20 @@ impl IssuerMismatch {
 }
 
 /// The last answers of the provider, and when they came.
-struct Known {
+struct ProviderCache {
     discovery: Discovery,
     keys: JwkSet,
     at: Instant,
 }
 
 /// A provider of logins.
-pub(crate) struct Provider {
+pub(crate) struct LoginProvider {
     store: Store,
     settings: OidcSettings,
     /// The text that precedes `sub` in the names of this provider's people.
     prefix: String,
     http: reqwest::Client,
-    known: RwLock<Option<Known>>,
+    known: RwLock<Option<ProviderCache>>,
     /// When the provider was last asked; whoever asks holds it, and nobody whose key is known waits for that.
     asked: Mutex<Option<Instant>>,
     /// The mismatch that the last request to the provider found, if any.
@@ -172,7 +172,7 @@ pub(crate) struct Provider {
 
 /// What a login needs to remember until the provider sends its person back.
 #[derive(Serialize, Deserialize)]
-struct Pending {
+struct PendingLogin {
     state: String,
     nonce: String,
     verifier: String,
@@ -183,7 +183,7 @@ struct Pending {
 #[derive(Serialize, Deserialize)]
 struct Session {
     sub: String,
-    role: Role,
+    role: CallerRole,
     exp: u64,
 }
 
@@ -201,17 +201,17 @@ pub(crate) struct Returned {
     #[serde(default)]
     state: String,
     #[serde(flatten)]
-    refusal: Option<Refusal>,
+    refusal: Option<ProviderRejection>,
 }
 
-/// A provider's own reason for a refusal, which people and their operator can act on.
+/// A provider's own reason for a rejection, which people and their operator can act on.
 #[derive(Deserialize)]
-struct Refusal {
+struct ProviderRejection {
     error: String,
     error_description: Option<String>,
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for ProviderRejection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:.*}", REASON_CHARS, self.error)?;
         match self.error_description.as_deref() {
@@ -221,9 +221,9 @@ impl fmt::Display for Refusal {
     }
 }
 
-impl From<Refusal> for Problem {
-    fn from(refusal: Refusal) -> Self {
-        let why = refusal.to_string();
+impl From<ProviderRejection> for Problem {
+    fn from(rejection: ProviderRejection) -> Self {
+        let why = rejection.to_string();
         tracing::warn!(?why, "the provider of logins refuses");
         refuse(format!("the provider of logins says: {why}"))
     }
@@ -322,7 +322,7 @@ fn now_s() -> u64 {
     now_ms() / 1000
 }
 
-impl Provider {
+impl LoginProvider {
     /// Returns a provider, which is asked once it is needed. `own` is a secret of all processes of the service.
     pub(super) async fn open(
         store: &Store,
@@ -396,12 +396,12 @@ impl Provider {
     }
 
     /// Whose a token of the provider is.
-    pub(super) async fn token_owner(&self, token: &str) -> Result<Who, Problem> {
+    pub(super) async fn token_owner(&self, token: &str) -> Result<Principal, Problem> {
         let claims = self.claims(token).await?;
         let (name, role) = self.person(&claims)?;
         self.check_revocation(&name, claims.get("iat").and_then(Value::as_u64).unwrap_or(0))
             .await?;
-        Ok(Who::Holder { name, role })
+        Ok(Principal::Holder { name, role })
     }
 
     /// Rejects a session or token that was issued before an operator revoked the person's tokens.
@@ -414,7 +414,7 @@ impl Provider {
         Ok(())
     }
 
-    fn person(&self, claims: &Map<String, Value>) -> Result<(String, Role), Problem> {
+    fn person(&self, claims: &Map<String, Value>) -> Result<(String, CallerRole), Problem> {
         let subject = claims.get("sub").and_then(Value::as_str).unwrap_or_default();
         let held = match find(claims, &self.settings.claim) {
             Some(Value::Array(all)) => all.iter().filter_map(Value::as_str).collect(),
@@ -469,13 +469,13 @@ impl Provider {
     }
 
     /// What is known of the provider.
-    fn known<T>(&self, look: impl FnOnce(&Known) -> Option<T>) -> Option<T> {
+    fn known<T>(&self, look: impl FnOnce(&ProviderCache) -> Option<T>) -> Option<T> {
         self.known.read().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(look)
     }
 
     /// Returns the provider's signing key of this name, and fetches the keys again if it is unknown.
     async fn key(&self, id: Option<&str>, algorithm: Algorithm) -> Result<DecodingKey, Problem> {
-        let find = |known: &Known| {
+        let find = |known: &ProviderCache| {
             let is_named = |jwk: &&Jwk| id.is_none() || jwk.common.key_id.as_deref() == id;
             let named = known.keys.keys.iter().filter(is_named);
             let mut keys = named.filter_map(|jwk| read_signing_key(jwk, algorithm));
@@ -522,10 +522,10 @@ impl Provider {
         Ok(())
     }
 
-    async fn fetch(&self) -> anyhow::Result<Known> {
+    async fn fetch(&self) -> anyhow::Result<ProviderCache> {
         let discovery = discover(&self.http, &self.settings.issuer).await?;
         let keys = read(self.http.get(&discovery.jwks_uri)).await?;
-        Ok(Known { discovery, keys, at: Instant::now() })
+        Ok(ProviderCache { discovery, keys, at: Instant::now() })
     }
 
     async fn discovery(&self) -> Result<Discovery, Problem> {
@@ -574,7 +574,7 @@ impl Provider {
             ("code_challenge", &challenge),
             ("code_challenge_method", "S256"),
         ]);
-        let pending = Pending { state, nonce, verifier, exp: now_s() + LOGIN_S };
+        let pending = PendingLogin { state, nonce, verifier, exp: now_s() + LOGIN_S };
         Ok((place.into(), self.sign(&pending)?))
     }
 
@@ -584,16 +584,16 @@ impl Provider {
         pending: Option<&str>,
         returned: Returned,
         back: &str,
-    ) -> Result<(Who, String), Problem> {
-        let pending = pending.and_then(|pending| self.read_own::<Pending>(pending));
+    ) -> Result<(Principal, String), Problem> {
+        let pending = pending.and_then(|pending| self.read_own::<PendingLogin>(pending));
         let Some(pending) = pending.filter(|pending| pending.state == returned.state) else {
             let why = "this login was not begun here, or took too long: try again";
             // Anybody can lead people here with such words.
             let said = returned.refusal.map(|said| format!(" (the address says: {said})"));
             return Err(refuse(why.to_owned() + &said.unwrap_or_default()));
         };
-        if let Some(refusal) = returned.refusal {
-            return Err(refusal.into());
+        if let Some(rejection) = returned.refusal {
+            return Err(rejection.into());
         }
         let tokens = self.exchange(&returned.code, &pending, back).await?;
         let mut claims = self.claims(&tokens.id_token).await?;
@@ -610,8 +610,8 @@ impl Provider {
             self.complete(&mut claims, tokens.access_token).await?;
         }
         let (sub, role) = self.person(&claims)?;
-        let who = Who::Holder { name: sub.clone(), role };
-        Ok((who, self.sign(&Session { sub, role, exp: now_s() + SESSION_S })?))
+        let principal = Principal::Holder { name: sub.clone(), role };
+        Ok((principal, self.sign(&Session { sub, role, exp: now_s() + SESSION_S })?))
     }
 
     /// Replaces the claims with those of the userinfo endpoint, because Okta keeps groups out of the tokens of such logins.
@@ -635,7 +635,12 @@ impl Provider {
     }
 
     /// The tokens of somebody, for the code of a login.
-    async fn exchange(&self, code: &str, login: &Pending, back: &str) -> Result<Tokens, Problem> {
+    async fn exchange(
+        &self,
+        code: &str,
+        login: &PendingLogin,
+        back: &str,
+    ) -> Result<Tokens, Problem> {
         let discovery = self.discovery().await?;
         let mut form = vec![
             ("grant_type", "authorization_code"),
@@ -659,20 +664,20 @@ impl Provider {
         if status.is_success() {
             return serde_json::from_slice(&body).map_err(|error| away(&error.into()));
         }
-        Err(match serde_json::from_slice::<Refusal>(&body) {
-            Ok(refusal) => refusal.into(),
+        Err(match serde_json::from_slice::<ProviderRejection>(&body) {
+            Ok(rejection) => rejection.into(),
             Err(_) => away(&anyhow::anyhow!("status {status}")),
         })
     }
 
     /// Returns the person of a session, or `None` if the session is invalid or has expired.
-    pub(super) async fn session(&self, token: &str) -> Result<Option<Who>, Problem> {
+    pub(super) async fn session(&self, token: &str) -> Result<Option<Principal>, Problem> {
         // On a shared store, sessions outlive a restart with another issuer.
         let session =
             self.read_own::<Session>(token).filter(|own| own.sub.starts_with(&self.prefix));
         let Some(Session { sub, role, exp }) = session else { return Ok(None) };
         self.check_revocation(&sub, exp.saturating_sub(SESSION_S)).await?;
-        Ok(Some(Who::Holder { name: sub, role }))
+        Ok(Some(Principal::Holder { name: sub, role }))
     }
 }
 

@@ -6,7 +6,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate_client::lines::KnownService;
+use quorate_client::invitations::KnownService;
 use quorate_client::transport::client_builder;
 use reqwest::Certificate;
 

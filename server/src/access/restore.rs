@@ -3,8 +3,8 @@
 //! Parties and services keep their keys, so running jobs continue.
 
 use quorate_client::clock::now_ms;
-use quorate_client::lines::ServiceKind;
-use quorate_client::store::{Fact, Store, StoreError};
+use quorate_client::invitations::ServiceKind;
+use quorate_client::store::{AuditRecord, Store, StoreError};
 use quorate_protocols::wire::Name;
 use serde_json::json;
 
@@ -27,7 +27,7 @@ pub(super) async fn suspend_credentials(
         let (suspend, tokens) = tokens::suspend_all(store).await?;
         let ended = Invitations::end_all(store).await;
         let (end, invited) = ended.map_err(|problem| anyhow::anyhow!("{}", problem.detail()))?;
-        batch = batch.and(suspend).and(end).del_records(SECRET, "").fact(Fact {
+        batch = batch.and(suspend).and(end).del_records(SECRET, "").fact(AuditRecord {
             at_ms: now_ms(),
             job: String::new(),
             actor: service.to_string(),

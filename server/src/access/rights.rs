@@ -11,8 +11,8 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::{self, MethodFilter, MethodRouter};
 use quorate_client::caller::Subject;
 
-use super::tokens::Role;
-use super::{Guard, Who, forbidden};
+use super::tokens::CallerRole;
+use super::{AccessGuard, Principal, forbidden};
 use crate::http::Problem;
 use crate::http::limits::body_limit;
 use crate::http::observe::Asker;
@@ -44,11 +44,11 @@ pub(crate) enum Right {
 /// Routes of one state, each with its rights.
 pub(crate) struct Routes<S> {
     router: Router<S>,
-    guard: Arc<Guard>,
+    guard: Arc<AccessGuard>,
 }
 
 impl<S: Clone + Send + Sync + 'static> Routes<S> {
-    pub(crate) fn new(guard: &Arc<Guard>) -> Self {
+    pub(crate) fn new(guard: &Arc<AccessGuard>) -> Self {
         Self { router: Router::new(), guard: Arc::clone(guard) }
     }
 
@@ -91,10 +91,10 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
     }
 }
 
-type Rule = (Arc<Guard>, &'static [Right]);
+type RouteRights = (Arc<AccessGuard>, &'static [Right]);
 
 async fn check(
-    State((guard, rights)): State<Rule>,
+    State((guard, rights)): State<RouteRights>,
     params: RawPathParams,
     mut request: Request,
     next: Next,
@@ -102,12 +102,13 @@ async fn check(
     // Copied, because a body cannot be shared while others are asked.
     let headers = request.headers().clone();
     let asker = if guard.is_open() { guard.named(&headers).await } else { Asker(None) };
-    let who = match allowed(&guard, rights, &params, (request.method().is_safe(), headers)).await {
-        Ok(who) => who,
-        Err(problem) => return problem.into_response(),
-    };
-    let asker = if who == Who::Anyone { asker } else { who.asker() };
-    request.extensions_mut().insert(who);
+    let principal =
+        match allowed(&guard, rights, &params, (request.method().is_safe(), headers)).await {
+            Ok(principal) => principal,
+            Err(problem) => return problem.into_response(),
+        };
+    let asker = if principal == Principal::Anyone { asker } else { principal.asker() };
+    request.extensions_mut().insert(principal);
     request.extensions_mut().insert(asker.clone());
     let mut response = next.run(request).await;
     response.extensions_mut().insert(asker);
@@ -115,19 +116,19 @@ async fn check(
 }
 
 async fn allowed(
-    guard: &Guard,
+    guard: &AccessGuard,
     rights: &[Right],
     params: &RawPathParams,
     (reads, headers): (bool, HeaderMap),
-) -> Result<Who, Problem> {
+) -> Result<Principal, Problem> {
     if rights.contains(&Right::Everyone) {
-        return Ok(Who::Anyone);
+        return Ok(Principal::Anyone);
     }
     guard.renew().await?;
     if guard.is_open() {
-        return Ok(Who::Anyone);
+        return Ok(Principal::Anyone);
     }
-    let Some(who) = guard.who(&headers).await? else {
+    let Some(principal) = guard.who(&headers).await? else {
         let why = format!(
             "this is for {}: give a token (`quorate token create`, then --token FILE), or join by an \
              invitation (`quorate join`)",
@@ -137,32 +138,36 @@ async fn allowed(
     };
     let param = |name: &str| params.iter().find(|(key, _)| *key == name).map(|(_, value)| value);
     for right in rights {
-        let holds = match (right, &who) {
-            (Right::Operator, Who::Holder { role, .. }) => *role == Role::Operator,
-            (Right::Creator, Who::Holder { role, .. }) => *role == Role::Creator,
-            (Right::Observer, Who::Holder { role, .. }) => *role == Role::Observer,
-            (Right::Metrics, Who::Holder { role, .. }) => *role == Role::Metrics,
-            (Right::Owner, Who::Holder { name, role: Role::Creator }) => {
+        let holds = match (right, &principal) {
+            (Right::Operator, Principal::Holder { role, .. }) => *role == CallerRole::Operator,
+            (Right::Creator, Principal::Holder { role, .. }) => *role == CallerRole::Creator,
+            (Right::Observer, Principal::Holder { role, .. }) => *role == CallerRole::Observer,
+            (Right::Metrics, Principal::Holder { role, .. }) => *role == CallerRole::Metrics,
+            (Right::Owner, Principal::Holder { name, role: CallerRole::Creator }) => {
                 let job = param("job").unwrap_or_default();
                 guard.people()?.owner(job).await?.as_ref() == Some(name)
             }
-            (Right::Owner, Who::Holder { role: Role::Operator, .. }) => {
+            (Right::Owner, Principal::Holder { role: CallerRole::Operator, .. }) => {
                 guard.people()?.is_unowned(param("job").unwrap_or_default()).await?
             }
-            (Right::Party, Who::Peer(Subject::Party(party))) => {
+            (Right::Party, Principal::Peer(Subject::Party(party))) => {
                 reads || param("party").is_none_or(|named| named == party.as_str())
             }
-            (Right::Member, Who::Peer(Subject::Party(party))) => {
+            (Right::Member, Principal::Peer(Subject::Party(party))) => {
                 guard.people()?.has_joined(param("job").unwrap_or_default(), party).await?
             }
-            (Right::Service, Who::Peer(subject)) => !matches!(subject, Subject::Party(_)),
+            (Right::Service, Principal::Peer(subject)) => !matches!(subject, Subject::Party(_)),
             _ => false,
         };
         if holds {
-            return Ok(who);
+            return Ok(principal);
         }
     }
-    Err(forbidden(format!("this is for {}, and {} is none of them", listed(rights), who.name())))
+    Err(forbidden(format!(
+        "this is for {}, and {} is none of them",
+        listed(rights),
+        principal.name()
+    )))
 }
 
 /// The roles as people read them.
@@ -188,7 +193,7 @@ pub(super) static LISTED: std::sync::Mutex<
 > = std::sync::Mutex::new(std::collections::BTreeSet::new());
 
 #[cfg(test)]
-fn list(guard: &Guard, method: MethodFilter, path: &str) {
+fn list(guard: &AccessGuard, method: MethodFilter, path: &str) {
     let all = [
         (MethodFilter::GET, "GET"),
         (MethodFilter::POST, "POST"),

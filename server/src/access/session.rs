@@ -2,7 +2,7 @@
 
 use axum::http::HeaderMap;
 use axum::http::header::COOKIE;
-use quorate_client::lines::{KnownService, Line, Token};
+use quorate_client::invitations::{InvitationLine, KnownService, Token};
 use zeroize::Zeroizing;
 
 const TOKEN: &str = "quorate-token";
@@ -13,7 +13,7 @@ pub(crate) const NONE: &str = "quorate-token=; Path=/console; HttpOnly; SameSite
 /// The cookie that keeps a token for as long as the browser is open.
 pub(crate) fn cookie(service: KnownService, token: Token, secure: bool) -> Zeroizing<String> {
     // A certificate can be longer than browsers take.
-    let token = Line::Token(KnownService { root: None, ..service }, token).to_text();
+    let token = InvitationLine::Token(KnownService { root: None, ..service }, token).to_text();
     session(&token, secure)
 }
 

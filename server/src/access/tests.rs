@@ -7,13 +7,13 @@ use std::path::Path;
 use quorate_client::caller::{Subject, sign};
 use quorate_client::clock::now_ms;
 use quorate_client::identity::{StoredIdentity, load_or_create_identity};
+use quorate_client::invitations::InvitationLine;
 use quorate_client::joining;
-use quorate_client::lines::Line;
 use quorate_client::party::{Party, PartyConfig};
 use quorate_client::store::Store;
 use quorate_client::transport::Transport;
 use quorate_crypto::keys::VerifyKey;
-use quorate_protocols::job::Minima;
+use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method};
@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use super::rights::LISTED;
-use super::{Access, Enrolment, MOST_HOSTS, OPERATOR_TOKEN, Setup, hosts};
+use super::{Access, AccessSetup, Enrolment, MOST_HOSTS, OPERATOR_TOKEN, hosts};
 use crate::http::Limits;
 use crate::{aggregator, authority};
 
@@ -32,13 +32,13 @@ fn name(text: &str) -> Name {
 }
 
 /// A service on loopback that is closed to callers without a role.
-struct Service {
+struct ClosedService {
     url: String,
     operator: String,
     key: VerifyKey,
 }
 
-impl Service {
+impl ClosedService {
     async fn post(&self, path: &str, body: Value) -> Value {
         let request = Client::new().post(format!("{}{path}", self.url)).bearer_auth(&self.operator);
         request.body(body.to_string()).send().await.unwrap().json().await.unwrap()
@@ -49,7 +49,7 @@ impl Service {
         made["line"].as_str().unwrap().to_owned()
     }
 
-    async fn invite(&self, role: &str, name: Option<&str>) -> Line {
+    async fn invite(&self, role: &str, name: Option<&str>) -> InvitationLine {
         let asked = json!({ "role": role, "name": name, "days": 1 });
         let lines = self.post("/v1/invitations", asked).await;
         lines[0]["line"].as_str().unwrap().parse().unwrap()
@@ -57,11 +57,11 @@ impl Service {
 }
 
 /// The operator's line, once the service has written it.
-async fn started(store: &Path, listener_url: String) -> Service {
+async fn started(store: &Path, listener_url: String) -> ClosedService {
     until(async || reqwest::get(format!("{listener_url}/healthz")).await.is_ok()).await;
     let operator = std::fs::read_to_string(store.join(OPERATOR_TOKEN)).unwrap().trim().to_owned();
-    let line: Line = operator.parse().unwrap();
-    Service { url: listener_url, operator, key: line.service().verify }
+    let line: InvitationLine = operator.parse().unwrap();
+    ClosedService { url: listener_url, operator, key: line.service().verify }
 }
 
 /// Waits for something that takes a moment.
@@ -75,8 +75,8 @@ async fn until(mut done: impl AsyncFnMut() -> bool) {
     panic!("waited in vain");
 }
 
-fn closed() -> Setup {
-    Setup { enrolment: Some(Enrolment::Invited), ..Setup::default() }
+fn closed() -> AccessSetup {
+    AccessSetup { enrolment: Some(Enrolment::Invited), ..AccessSetup::default() }
 }
 
 async fn identity(store: &Path, slot: &str) -> StoredIdentity {
@@ -86,14 +86,14 @@ async fn identity(store: &Path, slot: &str) -> StoredIdentity {
     keys
 }
 
-async fn run_authority(store: &Path, setup: Setup) -> Service {
+async fn run_authority(store: &Path, setup: AccessSetup) -> ClosedService {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let config = authority::Config {
+    let config = authority::AuthorityConfig {
         name: name("auth-1"),
         tenant: name("default"),
         store: store.to_owned(),
-        minima: Minima { k_min: 2, authorities: 1, ..Minima::default() },
+        minima: AcceptanceMinimums { k_min: 2, authorities: 1, ..AcceptanceMinimums::default() },
         aggregator: None,
         max_epsilon: None,
         access: Access::Loopback,
@@ -105,10 +105,14 @@ async fn run_authority(store: &Path, setup: Setup) -> Service {
     started(store, url).await
 }
 
-async fn run_aggregator(store: &Path, authorities: Vec<String>, setup: Setup) -> Service {
+async fn run_aggregator(
+    store: &Path,
+    authorities: Vec<String>,
+    setup: AccessSetup,
+) -> ClosedService {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let config = aggregator::Config {
+    let config = aggregator::AggregatorConfig {
         tenant: name("default"),
         store: store.to_owned(),
         authorities,
@@ -121,7 +125,7 @@ async fn run_aggregator(store: &Path, authorities: Vec<String>, setup: Setup) ->
     started(store, url).await
 }
 
-async fn join(store: &Path, lines: &[Line]) {
+async fn join(store: &Path, lines: &[InvitationLine]) {
     let store = Store::open(store).await.unwrap();
     joining::join(&store, &Transport::new(std::time::Duration::ZERO).unwrap(), lines)
         .await
@@ -174,7 +178,7 @@ async fn every_route_is_for_the_roles_of_the_stored_table() {
     join(&bank, &[address, authority.invite("party", Some("bank-1")).await]).await;
     let bank_keys = identity(&bank, "bank-1").await;
 
-    let peer = |subject: Subject, keys: &StoredIdentity, of: &Service| {
+    let peer = |subject: Subject, keys: &StoredIdentity, of: &ClosedService| {
         sign(&subject, &keys.identity, &of.key, now_ms() / 1000)
     };
     let mut tokens = Vec::new();
@@ -286,8 +290,9 @@ async fn every_route_is_for_the_roles_of_the_stored_table() {
 async fn the_first_invitation_takes_neither_the_aggregator_nor_its_jobs_away() {
     let dir = tempfile::tempdir().unwrap();
     let [auth, agg] = ["auth", "agg"].map(|name| dir.path().join(name));
-    let authority = run_authority(&auth, Setup::default()).await;
-    let aggregator = run_aggregator(&agg, vec![authority.url.clone()], Setup::default()).await;
+    let authority = run_authority(&auth, AccessSetup::default()).await;
+    let aggregator =
+        run_aggregator(&agg, vec![authority.url.clone()], AccessSetup::default()).await;
     let job = json!({
         "title": "t", "max_parties": 3, "quorum": 3, "sum": { "dim": 1, "max_abs": 9, "rounds": 1 },
     });

@@ -12,9 +12,9 @@ use axum::{Extension, Json, Router};
 use quorate_client::api::{Finding, ListedToken, TokenDetails, TokenRequest, TokenRole, from_json};
 use quorate_client::caller::Subject;
 use quorate_client::clock::{now_ms, os_rng};
-use quorate_client::lines::{Line, Token};
+use quorate_client::invitations::{InvitationLine, Token};
 use quorate_client::payments::civil::format_time;
-use quorate_client::store::{Batch, Fact, LoggedFact, Store, StoreError};
+use quorate_client::store::{AuditEntry, AuditRecord, Batch, Store, StoreError};
 use quorate_protocols::wire::Name;
 use rand_core::Rng as _;
 use serde::{Deserialize, Serialize};
@@ -23,7 +23,7 @@ use utoipa::IntoParams;
 use zeroize::Zeroizing;
 
 use super::rights::{Right, Routes};
-use super::{Guard, OPERATOR, SECRET, Who, oidc, restore};
+use super::{AccessGuard, OPERATOR, Principal, SECRET, oidc, restore};
 use crate::http::Problem;
 use crate::http::observe::Asker;
 use crate::http::problem::Answer;
@@ -44,7 +44,7 @@ const RESERVED_NAMES: [&str; 4] = [OPERATOR, "anyone", "aggregator", "authority"
 /// Maximum time to wait for the names of parties, which an aggregator fetches from its authorities.
 const LOOKUP: Duration = Duration::from_secs(3);
 
-pub(crate) type Role = TokenRole;
+pub(crate) type CallerRole = TokenRole;
 
 /// The time at which a token was created, in seconds since 1970, and the chain of its creators.
 type TokenOrigin = (u64, Vec<String>);
@@ -53,7 +53,7 @@ type TokenOrigin = (u64, Vec<String>);
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct ApiToken {
     pub(super) name: Name,
-    pub(super) role: Role,
+    pub(super) role: CallerRole,
     expires_s: u64,
     /// Lifetime in days; earlier versions did not store it.
     #[serde(default)]
@@ -74,11 +74,11 @@ impl ApiToken {
     /// Returns whether somebody must renew the token before it expires.
     fn needs_renewal(&self) -> bool {
         let is_temporary = self.days.is_some_and(|days| u64::from(days) * DAY_S <= TEMPORARY_S);
-        self.role == Role::Metrics || !is_temporary
+        self.role == CallerRole::Metrics || !is_temporary
     }
 }
 
-impl Guard {
+impl AccessGuard {
     /// Returns all stored tokens with their hashes, sorted by name.
     async fn stored_tokens(&self) -> Answer<Vec<([u8; 32], ApiToken)>> {
         self.renew_tokens().await?;
@@ -163,7 +163,9 @@ impl Guard {
     /// Sets the time until the next token of each role expires. Names are left out, because the role `metrics` may not list them.
     pub(super) async fn measure_tokens(&self) -> Answer<()> {
         let (tokens, now_s) = (self.stored_tokens().await?, now_ms() / 1000);
-        for role in [Role::Operator, Role::Creator, Role::Observer, Role::Metrics] {
+        for role in
+            [CallerRole::Operator, CallerRole::Creator, CallerRole::Observer, CallerRole::Metrics]
+        {
             let own = tokens.iter().map(|(_, token)| token).filter(|token| token.role == role);
             let due = own.filter(|token| token.needs_renewal() && !token.is_over());
             let remaining = due.map(|token| token.expires_s.saturating_sub(now_s)).min();
@@ -191,12 +193,12 @@ impl Guard {
 }
 
 /// Returns the name of a role, as flags and JSON spell it.
-pub(crate) const fn role_name(role: Role) -> &'static str {
+pub(crate) const fn role_name(role: CallerRole) -> &'static str {
     match role {
-        Role::Operator => "operator",
-        Role::Creator => "creator",
-        Role::Observer => "observer",
-        Role::Metrics => "metrics",
+        CallerRole::Operator => "operator",
+        CallerRole::Creator => "creator",
+        CallerRole::Observer => "observer",
+        CallerRole::Metrics => "metrics",
     }
 }
 
@@ -220,15 +222,16 @@ async fn load_origins(store: &Store) -> Result<BTreeMap<String, TokenOrigin>, St
         let page = store.job_facts_since("", after, 1000).await?;
         let Some(last) = page.last() else { return Ok(origins) };
         after = last.seq;
-        for LoggedFact { fact, .. } in
+        for AuditEntry { fact: audit_event, .. } in
             page.iter().filter(|event| event.fact.predicate == "token.created")
         {
-            let (Some(name), Some(by)) = (fact.body["name"].as_str(), fact.body["by"].as_str())
+            let (Some(name), Some(by)) =
+                (audit_event.body["name"].as_str(), audit_event.body["by"].as_str())
             else {
                 continue;
             };
             let chain = chain_creators(&origins, by);
-            origins.insert(name.to_owned(), (fact.at_ms / 1000, chain));
+            origins.insert(name.to_owned(), (audit_event.at_ms / 1000, chain));
         }
     }
 }
@@ -256,7 +259,7 @@ pub(super) async fn suspend_all(store: &Store) -> anyhow::Result<(Batch, Vec<Nam
 }
 
 /// Returns the routes that manage a service's tokens.
-pub(crate) fn routes(guard: &Arc<Guard>) -> Router {
+pub(crate) fn routes(guard: &Arc<AccessGuard>) -> Router {
     let operator = &[Right::Operator];
     Routes::new(guard)
         .on(MethodFilter::GET, "/v1/tokens", operator, list)
@@ -268,15 +271,20 @@ pub(crate) fn routes(guard: &Arc<Guard>) -> Router {
         .with_state(Arc::clone(guard))
 }
 
-async fn list(State(guard): State<Arc<Guard>>) -> Answer<Json<Vec<TokenDetails>>> {
+async fn list(State(guard): State<Arc<AccessGuard>>) -> Answer<Json<Vec<TokenDetails>>> {
     Ok(Json(guard.token_details().await?.into_iter().map(|(_, token)| token).collect()))
 }
 
 /// An act of an operator, to be committed with what it changes.
-pub(crate) fn act(guard: &Guard, who: &Who, predicate: &str, body: serde_json::Value) -> Fact {
+pub(crate) fn act(
+    guard: &AccessGuard,
+    principal: &Principal,
+    predicate: &str,
+    body: serde_json::Value,
+) -> AuditRecord {
     let mut body = body;
-    body["by"] = who.name().into();
-    Fact {
+    body["by"] = principal.name().into();
+    AuditRecord {
         at_ms: now_ms(),
         job: String::new(),
         actor: guard.service().name.to_string(),
@@ -286,8 +294,8 @@ pub(crate) fn act(guard: &Guard, who: &Who, predicate: &str, body: serde_json::V
 }
 
 async fn create(
-    State(guard): State<Arc<Guard>>,
-    Extension(who): Extension<Who>,
+    State(guard): State<Arc<AccessGuard>>,
+    Extension(principal): Extension<Principal>,
     Extension(Asker(shown)): Extension<Asker>,
     body: Bytes,
 ) -> Answer<(StatusCode, Json<serde_json::Value>)> {
@@ -296,7 +304,7 @@ async fn create(
     if !(1..=MAX_DAYS).contains(&days) {
         return refuse(format!("the lifetime is {days} days, but must be 1 to {MAX_DAYS}"));
     }
-    if earlier_jobs && role != Role::Creator {
+    if earlier_jobs && role != CallerRole::Creator {
         return refuse("only a creator can own earlier jobs: choose the role creator".to_owned());
     }
     guard.check_token_name(&name).await?;
@@ -305,7 +313,7 @@ async fn create(
     let turn = guard.store.turn("tokens").await?;
     guard.renew_tokens().await?;
     // The caller's token may have been revoked while this request waited for the lock.
-    if !guard.still_knows(&who).await {
+    if !guard.still_knows(&principal).await {
         let why = "the caller no longer has the right to create tokens";
         return Err(Problem::new(StatusCode::FORBIDDEN, "FORBIDDEN", why));
     }
@@ -327,50 +335,53 @@ async fn create(
     let digest = token.digest();
     let expires_s = now_ms() / 1000 + u64::from(days) * DAY_S;
     // An open service treats every caller as `anyone`, even one that shows the operator's token.
-    let by = shown.filter(|_| who == Who::Anyone).unwrap_or_else(|| who.name());
+    let by = shown.filter(|_| principal == Principal::Anyone).unwrap_or_else(|| principal.name());
     let origin = Some((now_ms() / 1000, chain_creators(&guard.token_origins().await?, &by)));
     let stored = ApiToken { name, role, expires_s, days: Some(days), origin, is_suspended: false };
     let record = serde_json::to_vec(&stored).map_err(|error| Problem::internal(&error))?;
     let about = json!({ "name": stored.name, "role": role, "expires_s": expires_s });
     let batch = guard.close(given.insert_new_record(TOKEN, &hex::encode(digest), record));
-    let mut event = act(&guard, &who, "token.created", about);
+    let mut event = act(&guard, &principal, "token.created", about);
     event.body["by"] = by.into();
     guard.store.commit(batch.fact(event)).await?;
     turn.end().await;
     guard.closed();
     guard.tokens.write().unwrap_or_else(PoisonError::into_inner).insert(digest, stored);
-    let line = Line::Token(guard.describe_service().await, token).to_text();
+    let line = InvitationLine::Token(guard.describe_service().await, token).to_text();
     Ok((StatusCode::CREATED, Json(json!({ "line": line.as_str(), "expires_s": expires_s }))))
 }
 
 /// Gives the operator of a shared store another token: its processes write it into their folders.
-async fn renew_operator(guard: &Guard, who: &Who) -> Answer<StatusCode> {
+async fn renew_operator(guard: &AccessGuard, principal: &Principal) -> Answer<StatusCode> {
     if !guard.store.is_shared() {
         let why = "the operator's token is a new one at every start: restart the service";
         return Err(Problem::new(StatusCode::CONFLICT, "CONFLICT", why));
     }
     let mut secret = Zeroizing::new([0; 32]);
     os_rng().fill_bytes(&mut *secret);
-    let fact = act(guard, who, "token.revoked", json!({ "name": OPERATOR }));
+    let audit_event = act(guard, principal, "token.revoked", json!({ "name": OPERATOR }));
     let batch = Batch::new().put_record(SECRET, OPERATOR, secret.to_vec());
-    guard.store.commit(batch.fact(fact)).await?;
+    guard.store.commit(batch.fact(audit_event)).await?;
     guard.renew_tokens().await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn revoke(
-    State(guard): State<Arc<Guard>>,
-    Extension(who): Extension<Who>,
+    State(guard): State<Arc<AccessGuard>>,
+    Extension(principal): Extension<Principal>,
     Path(name): Path<String>,
 ) -> Answer<StatusCode> {
     if name == OPERATOR {
-        return renew_operator(&guard, &who).await;
+        return renew_operator(&guard, &principal).await;
     }
     let _one_at_a_time = guard.naming.lock().await;
     let turn = guard.store.turn("tokens").await?;
     let (digest, _) = guard.find_token(&name).await?;
-    let fact = act(&guard, &who, "token.revoked", json!({ "name": name }));
-    guard.store.commit(Batch::new().del_record(TOKEN, &hex::encode(digest)).fact(fact)).await?;
+    let audit_event = act(&guard, &principal, "token.revoked", json!({ "name": name }));
+    guard
+        .store
+        .commit(Batch::new().del_record(TOKEN, &hex::encode(digest)).fact(audit_event))
+        .await?;
     turn.end().await;
     guard.tokens.write().unwrap_or_else(PoisonError::into_inner).remove(&digest);
     Ok(StatusCode::NO_CONTENT)
@@ -378,8 +389,8 @@ async fn revoke(
 
 /// Ends the suspension of a token. Does nothing if the token is not suspended.
 async fn keep(
-    State(guard): State<Arc<Guard>>,
-    Extension(who): Extension<Who>,
+    State(guard): State<Arc<AccessGuard>>,
+    Extension(principal): Extension<Principal>,
     Path(name): Path<String>,
 ) -> Answer<StatusCode> {
     // Without the lock, this write could undo a concurrent revocation.
@@ -390,7 +401,7 @@ async fn keep(
         let token = ApiToken { is_suspended: false, ..token };
         let record = serde_json::to_vec(&token).map_err(|error| Problem::internal(&error))?;
         let batch = Batch::new().put_record(TOKEN, &hex::encode(digest), record);
-        let event = act(&guard, &who, "token.kept", json!({ "name": name }));
+        let event = act(&guard, &principal, "token.kept", json!({ "name": name }));
         guard.store.commit(batch.fact(event)).await?;
         guard.tokens.write().unwrap_or_else(PoisonError::into_inner).insert(digest, token);
     }
@@ -409,8 +420,8 @@ pub(crate) struct PersonQuery {
 /// Revokes a person's token and all tokens that stem from that person in one commit, and returns them. Their unused
 /// invitations and the current logins of the person end, too.
 async fn revoke_person(
-    State(guard): State<Arc<Guard>>,
-    Extension(who): Extension<Who>,
+    State(guard): State<Arc<AccessGuard>>,
+    Extension(principal): Extension<Principal>,
     Query(PersonQuery { person }): Query<PersonQuery>,
 ) -> Answer<Json<Vec<TokenDetails>>> {
     // The person must not create another token between the listing and the commit.
@@ -427,19 +438,19 @@ async fn revoke_person(
     for name in invited {
         batch = batch.fact(act(
             &guard,
-            &who,
+            &principal,
             "invitation.revoked",
             json!({ "name": name, "person": person }),
         ));
     }
     for (digest, details) in &revoked {
         let about = json!({ "name": details.token.name, "person": person });
-        let event = act(&guard, &who, "token.revoked", about);
+        let event = act(&guard, &principal, "token.revoked", about);
         batch = batch.del_record(TOKEN, &hex::encode(digest)).fact(event);
     }
     if oidc::is_person(&person) {
         // With a session that is still valid, the person could create the next token at once.
-        let event = act(&guard, &who, "login.revoked", json!({ "name": person }));
+        let event = act(&guard, &principal, "login.revoked", json!({ "name": person }));
         batch = batch.and(oidc::revoke_logins(&person)).fact(event);
     }
     if !batch.is_empty() {

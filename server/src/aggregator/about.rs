@@ -5,11 +5,11 @@ use axum::extract::State;
 use quorate_client::api::{AggregatorInfo, ListedAuthority, ServiceAnswer};
 use quorate_client::clock::now_ms;
 
-use super::Shared;
+use super::SharedAggregator;
 use crate::http::problem::Answer;
 
 pub(crate) async fn about(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
 ) -> Answer<Json<ServiceAnswer<AggregatorInfo>>> {
     let authorities = aggregator.authorities.all()?.into_iter().map(|known| ListedAuthority {
         url: known.url,

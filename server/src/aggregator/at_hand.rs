@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use quorate_client::bulk::{Bulk, BulkReader};
+use quorate_client::blob::{Blob, BlobReader};
 use quorate_client::store::Store;
 
 /// Most bytes that are kept: ciphertexts of some hundred parties.
@@ -11,30 +11,30 @@ const ROOM: usize = 64 << 20;
 
 /// Objects by their namespace, each of which has one.
 #[derive(Default)]
-pub(super) struct AtHand(Mutex<BTreeMap<String, Bulk>>);
+pub(super) struct AtHand(Mutex<BTreeMap<String, Blob>>);
 
 impl AtHand {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Bulk>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Blob>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Keeps an object that is stored, if it is short and there is room. Not where other processes may erase it.
-    pub(super) fn keep(&self, store: &Store, space: &str, bulk: &Bulk) {
+    pub(super) fn keep(&self, store: &Store, space: &str, blob: &Blob) {
         if store.is_shared() {
             return;
         }
-        let bytes = |bulk: &Bulk| bulk.whole().map_or(0, |whole| whole.len());
+        let bytes = |blob: &Blob| blob.whole().map_or(0, |whole| whole.len());
         let mut kept = self.lock();
         let taken: usize = kept.values().map(bytes).sum();
-        if bulk.whole().is_some() && taken + bytes(bulk) <= ROOM {
-            kept.insert(space.to_owned(), bulk.clone());
+        if blob.whole().is_some() && taken + bytes(blob) <= ROOM {
+            kept.insert(space.to_owned(), blob.clone());
         }
     }
 
     /// The object of a namespace.
-    pub(super) fn find(&self, store: &Store, space: &str) -> Option<BulkReader> {
-        let bulk = self.lock().get(space).cloned();
-        bulk.map(|bulk| BulkReader::new(store.blobs(), space, bulk))
+    pub(super) fn find(&self, store: &Store, space: &str) -> Option<BlobReader> {
+        let blob = self.lock().get(space).cloned();
+        blob.map(|blob| BlobReader::new(store.blobs(), space, blob))
     }
 
     /// Lets go of a namespace and those below it.

@@ -7,27 +7,27 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use quorate_client::api::{AuthorityInfo, Finding, ListedParty, ProblemBody, from_json};
-use quorate_client::bulk::{Bulk, Opening, WHOLE_BYTES};
+use quorate_client::blob::{Blob, UploadStart, WHOLE_BYTES};
 use quorate_client::caller::Subject;
 use quorate_client::connections::{Connections, Requests as _};
+use quorate_client::invitations::KnownService;
 use quorate_client::joining;
 use quorate_client::keys;
-use quorate_client::lines::KnownService;
 use quorate_client::machine::log_line;
 use quorate_client::store::{Batch, Store};
 use quorate_client::vectors::bulk_info;
 use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::continuity::{SignedSuccession, follow};
-use quorate_protocols::machine::Fact;
+use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::policy::Spent;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Name, decode, encode};
 use reqwest::Method;
 
-use crate::access::Guard;
+use crate::access::AccessGuard;
 use crate::aggregator::records::{AUTHORITY, AUTHORITY_LINE};
 use crate::http::limits::bounded;
 use crate::routes::MESSAGE_BYTES;
@@ -47,7 +47,7 @@ pub(crate) const MAX_DELAY: Duration = Duration::from_secs(5);
 
 /// An authority whose keys are pinned.
 #[derive(Clone, Debug)]
-pub(crate) struct Known {
+pub(crate) struct PinnedEndpoint {
     /// Where it is reached.
     pub(crate) url: String,
     /// Its name and keys.
@@ -55,26 +55,26 @@ pub(crate) struct Known {
 }
 
 /// How an authority answered.
-pub(crate) enum Answered {
+pub(crate) enum AuthorityAnswer {
     /// With a message.
     Message(Message),
     /// It refuses for good.
-    Refused(Refusal),
+    Refused(Rejection),
     /// Not now: unreachable, overloaded, or a failure of its own.
     Later(String),
 }
 
 /// All authorities of one aggregator.
-pub(crate) struct Authorities {
+pub(crate) struct AuthorityClients {
     store: Store,
     tenant: Name,
     urls: Vec<String>,
-    known: RwLock<Vec<Known>>,
+    known: RwLock<Vec<PinnedEndpoint>>,
     /// The parties of each authority, by its address.
     parties: RwLock<HashMap<String, Vec<ListedParty>>>,
     /// When each authority was last asked for them; whoever asks holds it.
     asked: tokio::sync::Mutex<HashMap<String, Instant>>,
-    guard: Arc<Guard>,
+    guard: Arc<AccessGuard>,
     http: Connections,
 }
 
@@ -85,13 +85,13 @@ fn told(url: &str, met: anyhow::Result<()>) -> anyhow::Result<()> {
     met
 }
 
-impl Authorities {
+impl AuthorityClients {
     /// Reads what is pinned for these addresses.
     pub(crate) async fn open(
         store: Store,
         tenant: Name,
         urls: &[String],
-        (keys, guard): (&Arc<Identity>, &Arc<Guard>),
+        (keys, guard): (&Arc<Identity>, &Arc<AccessGuard>),
     ) -> anyhow::Result<Self> {
         let mut urls: Vec<String> =
             urls.iter().map(|url| url.trim_end_matches('/').to_owned()).collect();
@@ -115,7 +115,7 @@ impl Authorities {
         let mut known = Vec::new();
         for url in &urls {
             if let Some(record) = store.get_record(AUTHORITY, url).await? {
-                known.push(Known { url: url.clone(), info: from_json(&record)? });
+                known.push(PinnedEndpoint { url: url.clone(), info: from_json(&record)? });
             }
         }
         let (known, parties, guard) = (RwLock::new(known), RwLock::default(), Arc::clone(guard));
@@ -127,7 +127,7 @@ impl Authorities {
     ///
     /// # Errors
     /// [`Code::Unavailable`] while one was never reached.
-    pub(crate) fn all(&self) -> Result<Vec<Known>, Refusal> {
+    pub(crate) fn all(&self) -> Result<Vec<PinnedEndpoint>, Rejection> {
         let known = self.known.read().unwrap_or_else(PoisonError::into_inner).clone();
         let missing: Vec<&str> = self
             .urls
@@ -139,7 +139,7 @@ impl Authorities {
             return Ok(known);
         }
         let why = format!("waiting to reach for the first time: {}", missing.join(", "));
-        Err(Refusal::new(Code::Unavailable, why))
+        Err(Rejection::new(Code::Unavailable, why))
     }
 
     /// The connections to authorities.
@@ -241,9 +241,11 @@ impl Authorities {
                 "its keys are not those pinned before; jobs go on with the pinned ones. If its operator says \
                  that they are right, join it by a new line",
             )?;
-            let fact =
-                Fact::job("authority.succeeded", format!("{} epoch {}", info.name, info.epoch));
-            batch = batch.fact(log_line("", "aggregator", &fact));
+            let audit_event = AuditEvent::job(
+                "authority.succeeded",
+                format!("{} epoch {}", info.name, info.epoch),
+            );
+            batch = batch.fact(log_line("", "aggregator", &audit_event));
         }
         if known.iter().any(|other| other.info.name == info.name && other.url != url) {
             bail!("another authority is called {} too", info.name);
@@ -264,7 +266,7 @@ impl Authorities {
     fn know(&self, url: &str, info: AuthorityInfo) {
         let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
         known.retain(|known| known.url != url);
-        known.push(Known { url: url.to_owned(), info });
+        known.push(PinnedEndpoint { url: url.to_owned(), info });
     }
 
     /// The keys that are pinned for an authority that shows `shown`. Another process on the store may have met it,
@@ -365,7 +367,7 @@ impl Authorities {
         &self,
         party: &Name,
         again: bool,
-    ) -> Result<Option<VerifyKey>, Refusal> {
+    ) -> Result<Option<VerifyKey>, Rejection> {
         if again || self.listed(party).ok().flatten().is_none() {
             for url in &self.urls {
                 self.list(url).await;
@@ -374,13 +376,13 @@ impl Authorities {
         self.listed(party)
     }
 
-    fn listed(&self, party: &Name) -> Result<Option<VerifyKey>, Refusal> {
+    fn listed(&self, party: &Name) -> Result<Option<VerifyKey>, Rejection> {
         let parties = self.parties.read().unwrap_or_else(PoisonError::into_inner);
         let mut key = None;
         for url in &self.urls {
             let Some(listed) = parties.get(url) else {
                 let why = format!("the parties of the authority at {url} are not read yet");
-                return Err(Refusal::new(Code::Unavailable, why));
+                return Err(Rejection::new(Code::Unavailable, why));
             };
             let found = listed.iter().find(|one| one.party == *party && !one.removed);
             let Some(found) = found.filter(|found| key.is_none_or(|key| key == found.verify))
@@ -393,9 +395,9 @@ impl Authorities {
     }
 
     /// Sends one request of a job to an authority.
-    pub(crate) async fn ask(&self, to: &Name, job: &Hash, request: &Message) -> Answered {
+    pub(crate) async fn ask(&self, to: &Name, job: &Hash, request: &Message) -> AuthorityAnswer {
         let Some(url) = self.url(to) else {
-            return Answered::Later("its address is not known".to_owned());
+            return AuthorityAnswer::Later("its address is not known".to_owned());
         };
         if matches!(request, Message::Register(_))
             && let Some(ahead) = self.wrong_clock(&url)
@@ -405,7 +407,7 @@ impl Authorities {
             let why = format!(
                 "the clock of authority {to} is {by} {side} this aggregator's: set the wrong one right"
             );
-            return Answered::Refused(Refusal::new(Code::Expired, why));
+            return AuthorityAnswer::Refused(Rejection::new(Code::Expired, why));
         }
         let path = match request {
             Message::Register(_) => format!("{url}/v1/jobs"),
@@ -415,23 +417,23 @@ impl Authorities {
             Message::TombstoneRequest(_) => format!("{url}/v1/jobs/{job}/tombstones"),
             Message::Vertical(_) => format!("{url}/v1/jobs/{job}/vertical"),
             Message::Payments(_) => format!("{url}/v1/jobs/{job}/payments"),
-            _ => return Answered::Later("no request to an authority".to_owned()),
+            _ => return AuthorityAnswer::Later("no request to an authority".to_owned()),
         };
         let asked = self.http.request(Method::POST, &path).timeout(TIMEOUT);
         let answer = match quorate_client::ports::send(asked.body(request.to_wire())).await {
             Ok(answer) => answer,
-            Err(error) => return Answered::Later(error.without_url().to_string()),
+            Err(error) => return AuthorityAnswer::Later(error.without_url().to_string()),
         };
         self.http.heard(&path, answer.headers());
         let status = answer.status();
         let body = match bounded(answer, MESSAGE_BYTES).await {
             Ok(body) => body,
-            Err(error) => return Answered::Later(error.to_string()),
+            Err(error) => return AuthorityAnswer::Later(error.to_string()),
         };
         if status.is_success() {
             return match Message::from_wire(&body) {
-                Ok(message) => Answered::Message(message),
-                Err(refusal) => Answered::Later(refusal.to_string()),
+                Ok(message) => AuthorityAnswer::Message(message),
+                Err(rejection) => AuthorityAnswer::Later(rejection.to_string()),
             };
         }
         // Only a code of the protocol is an answer for good; anything else, such as a proxy's own
@@ -440,15 +442,17 @@ impl Authorities {
         let code = Code::parse(&problem.code);
         match code {
             Some(code) if code != Code::Unavailable && status.is_client_error() => {
-                let refusal = Refusal::new(code, problem.detail);
-                Answered::Refused(problem.concerns.into_iter().fold(refusal, Refusal::concerning))
+                let rejection = Rejection::new(code, problem.detail);
+                AuthorityAnswer::Refused(
+                    problem.concerns.into_iter().fold(rejection, Rejection::concerning),
+                )
             }
-            _ => Answered::Later(format!("status {status} {}", problem.code)),
+            _ => AuthorityAnswer::Later(format!("status {status} {}", problem.code)),
         }
     }
 }
 
-impl Authorities {
+impl AuthorityClients {
     /// Asks a job's only authority for its promise of a frozen set and the functional key at once: both messages, and the
     /// key's bytes.
     pub(super) async fn release(
@@ -456,7 +460,7 @@ impl Authorities {
         to: &Name,
         job: &Hash,
         request: &Message,
-    ) -> anyhow::Result<([Message; 2], Bulk)> {
+    ) -> anyhow::Result<([Message; 2], Blob)> {
         let url = self.url(to).context("its address is not known")?;
         let path = format!("{url}/v1/jobs/{job}/releases");
         let asked = self.http.request(Method::POST, &path).timeout(TIMEOUT);
@@ -468,12 +472,12 @@ impl Authorities {
         if !status.is_success() {
             bail!("status {status}");
         }
-        let Opening { header, leaves: bytes } = Opening::decode(&body)?;
+        let UploadStart { header, leaves: bytes } = UploadStart::decode(&body)?;
         let (promise, key): (Vec<u8>, Vec<u8>) = decode(&header)?;
         let (promise, key) = (Message::from_wire(&promise)?, Message::from_wire(&key)?);
         let Message::FuncKey(signed) = &key else { bail!("no functional key") };
-        let bulk = Bulk::parse_whole(bulk_info(&signed.peek()?.key), &bytes)?;
-        Ok(([promise, key], bulk))
+        let blob = Blob::parse_whole(bulk_info(&signed.peek()?.key), &bytes)?;
+        Ok(([promise, key], blob))
     }
 }
 

@@ -5,13 +5,13 @@ use axum::extract::{Path, State};
 use quorate_client::api::JobCompanions;
 use quorate_protocols::round::aggregator::AggregatorJob;
 
-use super::Shared;
+use super::SharedAggregator;
 use crate::aggregator::records::EARLIER_MODEL;
 use crate::http::problem::Answer;
 use crate::routes;
 
 pub(crate) async fn companions(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path(job): Path<String>,
 ) -> Answer<Json<JobCompanions>> {
     let job = routes::job_id(&job)?;

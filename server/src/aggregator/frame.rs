@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use quorate_client::api::{JobStatus, MAX_WAIT_MS};
 use quorate_client::backoff::Backoff;
-use quorate_client::bulk::BulkReader;
+use quorate_client::blob::BlobReader;
 use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
-use quorate_protocols::aggregator::{AggregatorMachine, Event};
+use quorate_protocols::aggregator::{AggregatorMachine, JobEvent};
 use quorate_protocols::machine::Peer;
 use quorate_protocols::role::Role;
 use quorate_protocols::wire::message::Message;
@@ -20,18 +20,18 @@ use quorate_protocols::wire::submission::SubmitHeader;
 use quorate_protocols::wire::{Name, Signed};
 use serde::Serialize;
 
-use super::authorities::{Answered, MAX_DELAY};
-use super::errands::{Errand, Errands, wanted};
+use super::authorities::{AuthorityAnswer, MAX_DELAY};
 use super::records::{FUNCTIONAL_KEY, PARTIAL, UPLOAD};
-use super::submissions::Place;
-use super::{Aggregator, Shared, arrivals, key_space, states, uploads_space};
+use super::submissions::SubmissionPlace;
+use super::tasks::{JobTask, JobTasks, wanted};
+use super::{Aggregator, SharedAggregator, key_space, states, submission_queue, uploads_space};
 use crate::driver::{Driver, Failure};
 use crate::http::Problem;
 use crate::routes;
 
 /// What a protocol's machine needs of this service besides the frame.
-pub(super) trait Served:
-    AggregatorMachine + Role<Event: From<Event>, Work: Serialize>
+pub(super) trait ServedMachine:
+    AggregatorMachine + Role<Event: From<JobEvent>, Work: Serialize>
 {
     /// Whether the length of a submission follows from how many rows its sender has.
     const TELLS_ROWS: bool = false;
@@ -77,9 +77,9 @@ pub(super) trait Served:
     /// Checks a submission that is here in full, before the machine takes it.
     fn check(
         _aggregator: &Aggregator,
-        _at: &Place,
+        _at: &SubmissionPlace,
         _header: &Signed<SubmitHeader>,
-        _submission: &BulkReader,
+        _submission: &BlobReader,
     ) -> impl Future<Output = Result<(), Problem>> + Send {
         ready(Ok(()))
     }
@@ -94,7 +94,7 @@ pub(super) trait Served:
 }
 
 /// Looks at a job until `look` finds news or `wait` is over, and returns what it saw last.
-pub(super) async fn poll<M: Served, T>(
+pub(super) async fn poll<M: ServedMachine, T>(
     aggregator: &Aggregator,
     job: &Hash,
     wait: Duration,
@@ -119,7 +119,7 @@ pub(super) async fn poll<M: Served, T>(
 }
 
 /// Runs a job until it is finished; a restart begins again from the stored machine.
-pub(super) async fn run<M: Served>(aggregator: Shared, job: Hash) {
+pub(super) async fn run<M: ServedMachine>(aggregator: SharedAggregator, job: Hash) {
     while let Err(error) =
         tokio::try_join!(drive::<M>(&aggregator, job), M::beside(&aggregator, &job))
     {
@@ -132,10 +132,10 @@ pub(super) async fn run<M: Served>(aggregator: Shared, job: Hash) {
 }
 
 /// Sends what the stored machine waits for, wakes it in time, and erases what no attempt needs any more.
-async fn drive<M: Served>(aggregator: &Shared, job: Hash) -> Result<(), Failure> {
+async fn drive<M: ServedMachine>(aggregator: &SharedAggregator, job: Hash) -> Result<(), Failure> {
     let driver = M::driver(aggregator);
     let mut changed = driver.watch(&job).await?;
-    let mut errands = Errands::default();
+    let mut tasks = JobTasks::default();
     let mut swept: Option<Vec<Label>> = None;
     let mut erased = false;
     loop {
@@ -147,12 +147,12 @@ async fn drive<M: Served>(aggregator: &Shared, job: Hash) -> Result<(), Failure>
         };
         let (wanted, deadline, live, finished) = driver.read(&job, look).await?;
         let over = finished && wanted.is_empty();
-        errands.turn_to(wanted, |errand| {
-            let aggregator = Shared::clone(aggregator);
+        tasks.turn_to(wanted, |task| {
+            let aggregator = SharedAggregator::clone(aggregator);
             async move {
-                match errand {
-                    Errand::Ask { to, request } => ask::<M>(&aggregator, job, &to, request).await,
-                    Errand::Work(work) => M::pursue(&aggregator, job, work).await,
+                match task {
+                    JobTask::Ask { to, request } => ask::<M>(&aggregator, job, &to, request).await,
+                    JobTask::Work(work) => M::pursue(&aggregator, job, work).await,
                 }
             }
         });
@@ -173,32 +173,35 @@ async fn drive<M: Served>(aggregator: &Shared, job: Hash) -> Result<(), Failure>
         if over {
             return Ok(());
         }
-        if errands.wait(&mut changed, deadline).await {
-            driver.handle(job, vec![Event::Wake.into()], Batch::new()).await?;
+        if tasks.wait(&mut changed, deadline).await {
+            driver.handle(job, vec![JobEvent::Wake.into()], Batch::new()).await?;
         }
     }
 }
 
 /// Asks an authority until its answer has been handled.
-async fn ask<M: Served>(aggregator: &Aggregator, job: Hash, to: &Name, request: Message) {
+async fn ask<M: ServedMachine>(aggregator: &Aggregator, job: Hash, to: &Name, request: Message) {
     if M::at_once(aggregator, job, to, &request).await {
         return;
     }
     let mut backoff = Backoff::up_to(MAX_DELAY);
     loop {
         let answer = match aggregator.authorities.ask(to, &job, &request).await {
-            Answered::Message(message) => {
+            AuthorityAnswer::Message(message) => {
                 let rows = M::rows(aggregator, job, to, &message).await;
                 let from = Peer::Authority(to.clone());
-                let event = Event::Message { from, message: Box::new(message) };
+                let event = JobEvent::Message { from, message: Box::new(message) };
                 rows.map(|rows| (event, rows)).map_err(|error| error.to_string())
             }
-            Answered::Refused(refusal) => {
-                tracing::warn!(%job, authority = %to, %refusal, "an authority refuses");
+            AuthorityAnswer::Refused(rejection) => {
+                tracing::warn!(%job, authority = %to, refusal = %rejection, "an authority refuses");
                 let request = Box::new(request.clone());
-                Ok((Event::Refused { by: to.clone(), request, refusal }, Batch::new()))
+                Ok((
+                    JobEvent::Refused { by: to.clone(), request, refusal: rejection },
+                    Batch::new(),
+                ))
             }
-            Answered::Later(why) => Err(why),
+            AuthorityAnswer::Later(why) => Err(why),
         };
         let why = match answer {
             Ok((event, rows)) => {
@@ -215,7 +218,7 @@ async fn ask<M: Served>(aggregator: &Aggregator, job: Hash, to: &Name, request: 
 }
 
 /// Erases ciphertexts, keys and shares of attempts that are over.
-async fn sweep<M: Served>(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
+async fn sweep<M: ServedMachine>(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
     let store = M::driver(aggregator).store();
     let mut listed = Vec::new();
     for kind in [UPLOAD, FUNCTIONAL_KEY, PARTIAL] {
@@ -251,7 +254,7 @@ async fn sweep<M: Served>(aggregator: &Aggregator, job: &Hash) -> Result<(), Fai
 async fn erase(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
     let store = aggregator.store();
     aggregator.at_hand.forget(&job.to_string());
-    arrivals::forget(&aggregator.arriving, job);
+    submission_queue::forget(&aggregator.arriving, job);
     store.blobs().delete_namespace(&format!("{job}/up")).await?;
     store.blobs().delete_namespace(&format!("{job}/keys")).await?;
     Ok(states::forget(aggregator, job).await?)

@@ -13,17 +13,17 @@ use quorate_client::api::{
 };
 use quorate_client::caller::Subject;
 use quorate_client::clock::{now_ms, os_rng};
-use quorate_client::store::{Batch, Fact, Store, StoreError};
+use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::aggregator::Event;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::aggregator::JobEvent;
+use quorate_protocols::rejection::{Code, Rejection};
 use rand_core::Rng;
 use serde_json::json;
 
 use super::PageQuery;
 use super::kinds::{MachineKind, Standing};
-use super::{Aggregator, Shared, evaluations, people};
-use crate::access::{People as _, Who, act};
+use super::{Aggregator, SharedAggregator, directory, evaluations};
+use crate::access::{Principal, PrincipalDirectory as _, act};
 use crate::aggregator::records::EARLIER_MODEL;
 use crate::driver::Failure;
 use crate::http::Problem;
@@ -32,21 +32,21 @@ use crate::http::problem::Answer;
 use crate::routes;
 
 pub(crate) async fn create(
-    State(aggregator): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     Extension(asker): Extension<Asker>,
     Query(CreateQuery { earlier_job, earlier_model }): Query<CreateQuery>,
     body: Bytes,
 ) -> Answer<(StatusCode, Json<JobCreated>)> {
     let earlier = earlier_job.zip(earlier_model).map(|(job, model)| EarlierModel { job, model });
-    let job = made(&aggregator, (&who, &asker), from_json(&body)?, earlier).await?;
+    let job = made(&aggregator, (&principal, &asker), from_json(&body)?, earlier).await?;
     Ok((StatusCode::CREATED, Json(JobCreated { job: job.into() })))
 }
 
 /// Makes a job and begins it. Its creator may name the `earlier` model that its training continues from.
 pub(super) async fn made(
     aggregator: &Aggregator,
-    (who, asker): (&Who, &Asker),
+    (principal, asker): (&Principal, &Asker),
     job: JobFile,
     earlier: Option<EarlierModel>,
 ) -> Answer<Hash> {
@@ -59,15 +59,15 @@ pub(super) async fn made(
     let (job, kind) = (manifest.hash(), MachineKind::for_manifest(&manifest));
     let mut lease = Batch::new().lease(&job.to_string(), &aggregator.lease_owner);
     if let Asker(Some(name)) = asker {
-        let fact = act(&aggregator.guard, who, "job.created-by", json!({}));
+        let audit_event = act(&aggregator.guard, principal, "job.created-by", json!({}));
         let body = json!({ "by": name });
-        lease = lease.fact(Fact { job: job.to_string(), body, ..fact });
+        lease = lease.fact(AuditRecord { job: job.to_string(), body, ..audit_event });
     }
     if let Some(earlier) = earlier.filter(|_| manifest.workload.continued().is_some()) {
         let record = serde_json::to_vec(&earlier).map_err(|error| Problem::internal(&error))?;
         lease = lease.put_record(EARLIER_MODEL, &job.to_string(), record);
     }
-    kind.create(aggregator, manifest, people::own(lease, &job, who)).await?;
+    kind.create(aggregator, manifest, directory::own(lease, &job, principal)).await?;
     aggregator.start(job, kind);
     Ok(job)
 }
@@ -88,20 +88,20 @@ pub(super) const STATES: [&str; 4] = ["running", "done", "failed", "cancelled"];
 
 /// Returns the jobs, oldest first. A creator gets only its own.
 pub(crate) async fn list(
-    State(aggregator): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     Query(JobsQuery { running }): Query<JobsQuery>,
     Query(page): Query<PageQuery>,
 ) -> Answer<Json<Vec<JobStatus>>> {
     let selection =
         JobSelection { state: running.then_some("running"), page, ..JobSelection::default() };
-    Ok(Json(select(&aggregator, &who, selection).await?))
+    Ok(Json(select(&aggregator, &principal, selection).await?))
 }
 
 /// Returns the selected jobs that the caller may see. Stops reading their states when the page is full.
 pub(super) async fn select(
     aggregator: &Aggregator,
-    who: &Who,
+    principal: &Principal,
     selection: JobSelection<'_>,
 ) -> Answer<Vec<JobStatus>> {
     let JobSelection { state, text, is_newest_first, page } = selection;
@@ -136,7 +136,7 @@ pub(super) async fn select(
         if !aggregator.times.state(&job).is_none_or(is_wanted) {
             continue;
         }
-        if let Who::Holder { name, role: TokenRole::Creator } = who
+        if let Principal::Holder { name, role: TokenRole::Creator } = principal
             && aggregator.owner(&job.to_string()).await?.as_ref() != Some(name)
         {
             continue;
@@ -216,43 +216,43 @@ pub(super) fn age(status: &JobStatus) -> (Option<u64>, Hex32) {
 }
 
 pub(crate) async fn show(
-    State(aggregator): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     Path(job): Path<String>,
 ) -> Answer<Json<JobStatus>> {
-    Ok(Json(whole(&aggregator, &routes::job_id(&job)?, &who).await?))
+    Ok(Json(whole(&aggregator, &routes::job_id(&job)?, &principal).await?))
 }
 
 /// The write that notes who changes a job, where that has a name.
-fn noted(aggregator: &Aggregator, job: &Hash, who: &Who, predicate: &str) -> Batch {
-    match who {
-        Who::Anyone => Batch::new(),
+fn noted(aggregator: &Aggregator, job: &Hash, principal: &Principal, predicate: &str) -> Batch {
+    match principal {
+        Principal::Anyone => Batch::new(),
         _ => {
-            let fact = act(&aggregator.guard, who, predicate, json!({}));
-            Batch::new().fact(Fact { job: job.to_string(), ..fact })
+            let audit_event = act(&aggregator.guard, principal, predicate, json!({}));
+            Batch::new().fact(AuditRecord { job: job.to_string(), ..audit_event })
         }
     }
 }
 
 pub(crate) async fn cancel(
-    State(aggregator): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     Path(job): Path<String>,
 ) -> Answer<Json<JobStatus>> {
     let job = routes::job_id(&job)?;
-    let rows = noted(&aggregator, &job, &who, "job.cancel-asked");
-    aggregator.of(&job).await?.handle(&aggregator, job, Event::Cancel, rows).await?;
-    Ok(Json(whole(&aggregator, &job, &who).await?))
+    let rows = noted(&aggregator, &job, &principal, "job.cancel-asked");
+    aggregator.of(&job).await?.handle(&aggregator, job, JobEvent::Cancel, rows).await?;
+    Ok(Json(whole(&aggregator, &job, &principal).await?))
 }
 
 /// Erases an ended job: its machine, its sums, and whatever else lies under its id. The log stays.
 pub(crate) async fn delete(
-    State(aggregator): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     Path(job): Path<String>,
 ) -> Answer<Json<JobStatus>> {
     let job = routes::job_id(&job)?;
-    let rows = noted(&aggregator, &job, &who, "job.erased");
+    let rows = noted(&aggregator, &job, &principal, "job.erased");
     Ok(Json(erase(&aggregator, &job, rows).await?))
 }
 
@@ -264,13 +264,13 @@ pub(super) async fn erase(aggregator: &Aggregator, job: &Hash, rows: Batch) -> A
     let last = status(aggregator, job).await?;
     if last.outcome.is_none() {
         let why = "the job has not ended: cancel it first, or wait for its end";
-        return Err(Refusal::new(Code::WrongState, why).into());
+        return Err(Rejection::new(Code::WrongState, why).into());
     }
     if !last.unanswered.is_empty() {
         let names = listed(&last.unanswered);
         let why =
             format!("authority {names} has not heard of the job's end: try again when it has");
-        return Err(Refusal::new(Code::WrongState, why).into());
+        return Err(Rejection::new(Code::WrongState, why).into());
     }
     let store = aggregator.store();
     let failed = |error: StoreError| Failure::from(error);
@@ -298,19 +298,23 @@ async fn status(aggregator: &Aggregator, job: &Hash) -> Result<JobStatus, Failur
 
 /// Where a job stands, with how good its models are. Opened sums tell the second, so that it is not for
 /// those who only look after the service.
-async fn whole(aggregator: &Aggregator, job: &Hash, who: &Who) -> Result<JobStatus, Failure> {
+async fn whole(
+    aggregator: &Aggregator,
+    job: &Hash,
+    principal: &Principal,
+) -> Result<JobStatus, Failure> {
     let status = status(aggregator, job).await?;
-    let tells = match who {
-        Who::Holder { role: TokenRole::Operator, .. } => {
+    let tells = match principal {
+        Principal::Holder { role: TokenRole::Operator, .. } => {
             let unowned = aggregator.is_unowned(&job.to_string()).await;
             unowned.unwrap_or(false)
         }
-        Who::Holder { role, .. } => *role == TokenRole::Creator,
-        Who::Peer(Subject::Party(party)) => {
+        Principal::Holder { role, .. } => *role == TokenRole::Creator,
+        Principal::Peer(Subject::Party(party)) => {
             aggregator.of(job).await?.has_joined(aggregator, job, party).await?
         }
-        Who::Peer(_) => false,
-        Who::Anyone => true,
+        Principal::Peer(_) => false,
+        Principal::Anyone => true,
     };
     if !tells {
         return Ok(status);
@@ -337,7 +341,7 @@ pub(super) async fn standing(
 
 /// When jobs were created and ended: read off the log once, which jobs of every version have. And how they ended.
 #[derive(Debug, Default)]
-pub(super) struct Times(Mutex<HashMap<Hash, Span>>, Mutex<HashMap<Hash, &'static str>>);
+pub(super) struct JobTimes(Mutex<HashMap<Hash, Span>>, Mutex<HashMap<Hash, &'static str>>);
 
 /// Milliseconds since 1970.
 #[derive(Clone, Copy, Debug)]
@@ -346,7 +350,7 @@ struct Span {
     ended: Option<u64>,
 }
 
-impl Times {
+impl JobTimes {
     /// How a job ended, if that was kept.
     fn state(&self, job: &Hash) -> Option<&'static str> {
         self.1.lock().unwrap_or_else(PoisonError::into_inner).get(job).copied()

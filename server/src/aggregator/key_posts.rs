@@ -5,15 +5,15 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use quorate_client::store::Batch;
 use quorate_protocols::machine::Peer;
-use quorate_protocols::round::aggregator::Event;
+use quorate_protocols::round::aggregator::AggregatorEvent;
 use quorate_protocols::round::messages::Message;
 
-use super::Shared;
+use super::SharedAggregator;
 use crate::http::problem::Answer;
 use crate::routes;
 
 pub(crate) async fn post(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path(job): Path<String>,
     body: Bytes,
 ) -> Answer<StatusCode> {
@@ -22,7 +22,7 @@ pub(crate) async fn post(
         return Err(routes::wrong_message("key post").into());
     };
     let from = Peer::Party(post.peek()?.from);
-    let event = Event::Message { from, message: Box::new(Message::KeyPost(post)) };
+    let event = AggregatorEvent::Message { from, message: Box::new(Message::KeyPost(post)) };
     aggregator.driver.handle(job, vec![event], Batch::new()).await?;
     Ok(StatusCode::NO_CONTENT)
 }

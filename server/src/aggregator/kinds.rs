@@ -3,16 +3,16 @@
 use quorate_client::api::JobStatus;
 use quorate_client::store::{Batch, StoreError};
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::aggregator::{AggregatorMachine, Event};
+use quorate_protocols::aggregator::{AggregatorMachine, JobEvent};
 use quorate_protocols::job::{JobPackage, Manifest, Outcome};
 use quorate_protocols::machine::{Bug, Context, Output, Peer};
 use quorate_protocols::wire::Name;
 use quorate_protocols::wire::message::Message;
 
 use super::Aggregator;
-use super::frame::Served;
+use super::frame::ServedMachine;
+use crate::audit_log::redaction;
 use crate::driver::Failure;
-use crate::facts::redaction;
 
 /// The state machine that runs a job.
 #[derive(Clone, Copy)]
@@ -102,7 +102,7 @@ impl MachineKind {
         self,
         at: &Aggregator,
         job: Hash,
-        event: Event,
+        event: JobEvent,
         rows: Batch,
     ) -> Result<Option<Message>, Failure> {
         let sends = with_machine!(self, M => {
@@ -112,7 +112,7 @@ impl MachineKind {
     }
 }
 
-async fn create<M: Served>(
+async fn create<M: ServedMachine>(
     at: &Aggregator,
     manifest: Manifest,
     rows: Batch,
@@ -128,7 +128,7 @@ async fn create<M: Served>(
     M::driver(at).create(job, create).await.map(drop)
 }
 
-fn standing<M: Served>(machine: &M, job: Hash) -> Standing {
+fn standing<M: ServedMachine>(machine: &M, job: Hash) -> Standing {
     let asked = machine.pending().into_iter().filter_map(|output| match output {
         Output::Send { to: Peer::Authority(name), .. } => Some(name),
         _ => None,

@@ -2,13 +2,13 @@
 //! key per round, and opens the sums. In a threshold job it first calls for the key, and asks the
 //! authority and holders for partial decryptions.
 
+mod abort_certificates;
 mod about;
-mod arrivals;
 mod at_hand;
 mod authorities;
 mod companions;
 mod console;
-mod errands;
+mod directory;
 mod evaluations;
 mod forgotten;
 mod frame;
@@ -22,7 +22,6 @@ mod package;
 mod page_query;
 mod parties;
 mod payments;
-mod people;
 mod records;
 mod results;
 mod retention;
@@ -30,8 +29,9 @@ mod rounds;
 mod running;
 mod shares;
 mod states;
+mod submission_queue;
 mod submissions;
-mod tombstones;
+mod tasks;
 mod vertical;
 mod view;
 
@@ -46,11 +46,11 @@ use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::MethodFilter;
-use quorate_client::bulk::Spool;
+use quorate_client::blob::PartialUpload;
 use quorate_client::clock::os_rng;
 use quorate_client::identity::load_or_create_identity;
+use quorate_client::invitations::ServiceKind;
 use quorate_client::joining;
-use quorate_client::lines::ServiceKind;
 use quorate_client::store::{Batch, Store};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
@@ -63,19 +63,21 @@ use tokio::sync::{mpsc, watch};
 
 use crate::access::health::routes as health_routes;
 use crate::access::rights::{Right, Routes};
-use crate::access::{Guard, People, ServiceAccess, Setup, superseded, token_routes};
+use crate::access::{
+    AccessGuard, AccessSetup, PrincipalDirectory, ServiceAccess, superseded, token_routes,
+};
 use crate::driver::{Driver, Failure, TICK, parse_hash};
 use crate::http::observe::Unmeasured;
 use crate::http::{self, Access, Limits, Readiness, Server};
-use crate::{facts, openapi, routes};
-use authorities::Authorities;
-use frame::Served as _;
+use crate::{audit_log, openapi, routes};
+use authorities::AuthorityClients;
+use frame::ServedMachine as _;
 use kinds::{MachineKind, with_machine};
 use records::{IDENTITY, key_space, result_space, state_space, upload_space, uploads_space};
 
 /// Settings of an aggregator.
 #[derive(Clone, Debug)]
-pub struct Config {
+pub struct AggregatorConfig {
     /// Tenant of the deployment.
     pub tenant: Name,
     /// Folder of its store.
@@ -89,22 +91,22 @@ pub struct Config {
 }
 
 /// Submissions by job.
-type Arriving = Mutex<HashMap<Hash, Arc<arrivals::Arrivals>>>;
+type SubmissionQueues = Mutex<HashMap<Hash, Arc<submission_queue::SubmissionQueue>>>;
 
 /// What all routes share.
 pub(crate) struct Aggregator {
     tenant: Name,
     driver: Arc<Driver<AggregatorJob>>,
-    vertical: Arc<Driver<fedv::aggregator::AggregatorJob>>,
+    vertical: Arc<Driver<fedv::aggregator::VerticalAggregatorJob>>,
     /// By what name the leases of its jobs are known.
     lease_owner: String,
     /// Which machine runs each job, once that was read: it is asked for every request of every job.
     kinds: RwLock<HashMap<Hash, MachineKind>>,
     /// Jobs that this process runs.
     unfinished: RwLock<HashSet<Hash>>,
-    authorities: Authorities,
+    authorities: AuthorityClients,
     /// Letters of payments jobs.
-    mail: payments::Mailboxes,
+    mail: payments::RelayQueues,
     /// Parties that look for work.
     offers: offers::Offers,
     /// Keys in the making, as parties see them.
@@ -112,25 +114,25 @@ pub(crate) struct Aggregator {
     /// Jobs whose parties are ahead of the store.
     forgotten: forgotten::ForgottenRounds,
     /// When jobs were created and ended.
-    times: jobs::Times,
+    times: jobs::JobTimes,
     /// Uploads under way; rebuilt from records and chunks after a restart.
-    spools: Mutex<HashMap<(Hash, Label, Name), Spool>>,
+    spools: Mutex<HashMap<(Hash, Label, Name), PartialUpload>>,
     /// Submissions that wait for their turn.
-    arriving: Arriving,
+    arriving: SubmissionQueues,
     /// Ciphertexts of live attempts, and each job's newest sum.
     at_hand: at_hand::AtHand,
     /// Models in the middle of a tree.
     passing: states::Passing,
     /// Jobs that are to be run.
     starting: mpsc::UnboundedSender<Hash>,
-    guard: Arc<Guard>,
+    guard: Arc<AccessGuard>,
     /// True once the service is stopping: long polls end early.
     stopping: watch::Sender<bool>,
 }
 
 pub(crate) use page_query::PageQuery;
 
-pub(crate) type Shared = Arc<Aggregator>;
+pub(crate) type SharedAggregator = Arc<Aggregator>;
 
 impl Aggregator {
     /// The store of all jobs.
@@ -205,7 +207,7 @@ impl Aggregator {
         }
         self.shown_keys.forget(job);
         self.at_hand.forget(&job.to_string());
-        arrivals::forget(&self.arriving, job);
+        submission_queue::forget(&self.arriving, job);
     }
 }
 
@@ -215,11 +217,11 @@ impl Aggregator {
 /// Failures of the store, among them that another process uses it; keys of an authority that are
 /// not those pinned before.
 pub async fn run(
-    config: Config,
+    config: AggregatorConfig,
     listener: TcpListener,
     shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
-    serve(config, Setup::default(), listener, shutdown).await
+    serve(config, AccessSetup::default(), listener, shutdown).await
 }
 
 /// As [`run`], with all that says how it meets the world.
@@ -227,18 +229,18 @@ pub async fn run(
 /// # Errors
 /// As [`run`]; certificates that cannot be used.
 pub async fn serve(
-    config: Config,
-    setup: Setup,
+    config: AggregatorConfig,
+    setup: AccessSetup,
     listener: TcpListener,
     shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
     let store = Store::open_with(&config.store, &setup.store).await?;
     let keys = load_or_create_identity(&store, IDENTITY).await?;
     let (own, actor) = (Arc::clone(&keys.identity), Name::new("aggregator")?);
-    let who = (ServiceKind::Aggregator, &actor, &config.tenant);
+    let principal = (ServiceKind::Aggregator, &actor, &config.tenant);
     let place = (config.access, listener.local_addr()?);
     let service_access =
-        ServiceAccess::open((&store, &setup), who, own.verify_key(), place).await?;
+        ServiceAccess::open((&store, &setup), principal, own.verify_key(), place).await?;
     let guard = Arc::clone(&service_access.guard);
     // Authorities that were joined by lines know their parties, and so does their aggregator.
     if !joining::services(&store).await?.is_empty() {
@@ -249,7 +251,7 @@ pub async fn serve(
     let vertical = Arc::new(Driver::new(store.clone(), keys.clone(), kind, actor.clone()));
     let driver = Arc::new(Driver::new(store.clone(), keys, "aggregator-job", actor));
     let (tenant, urls) = (config.tenant.clone(), &config.authorities);
-    let authorities = Authorities::open(store.clone(), tenant, urls, (&own, &guard)).await?;
+    let authorities = AuthorityClients::open(store.clone(), tenant, urls, (&own, &guard)).await?;
     let (starting, started) = mpsc::unbounded_channel();
     let mut owner = [0; 8];
     os_rng().fill_bytes(&mut owner);
@@ -261,20 +263,20 @@ pub async fn serve(
         kinds: RwLock::default(),
         unfinished: RwLock::default(),
         authorities,
-        mail: payments::Mailboxes::default(),
+        mail: payments::RelayQueues::default(),
         offers: offers::Offers::default(),
         shown_keys: view::ShownKeys::default(),
         forgotten: forgotten::ForgottenRounds::default(),
-        times: jobs::Times::default(),
+        times: jobs::JobTimes::default(),
         spools: Mutex::default(),
-        arriving: Arriving::default(),
+        arriving: SubmissionQueues::default(),
         at_hand: at_hand::AtHand::default(),
         passing: states::Passing::default(),
         starting,
         guard: Arc::clone(&guard),
         stopping: watch::Sender::new(false),
     });
-    let people: Weak<dyn People> = Arc::<Aggregator>::downgrade(&aggregator);
+    let people: Weak<dyn PrincipalDirectory> = Arc::<Aggregator>::downgrade(&aggregator);
     guard.asks(people);
     if !store.is_shared() {
         for kind in MachineKind::ALL {
@@ -286,7 +288,7 @@ pub async fn serve(
     // Every authority has to be known as well.
     let own = Arc::clone(&aggregator);
     let ready = Readiness::of_store(store.clone(), move || {
-        let missing = own.authorities.all().err().map(|refusal| refusal.detail);
+        let missing = own.authorities.all().err().map(|rejection| rejection.detail);
         async { missing }
     });
     let app = http::guarded_app(
@@ -323,7 +325,7 @@ pub async fn serve(
     Ok(())
 }
 
-fn router(aggregator: &Shared) -> Router {
+fn router(aggregator: &SharedAggregator) -> Router {
     use MethodFilter as M;
     let guard = &aggregator.guard;
     let (operator, party, owner) =
@@ -339,7 +341,7 @@ fn router(aggregator: &Shared) -> Router {
     let upload = |rest: &str| job(&format!("submissions/{{label}}/{{party}}{rest}"));
     let routes = Routes::new(guard)
         .on(M::GET, "/v1/aggregator", &[Right::Everyone], about::about)
-        .on(M::POST, "/v1/invitations", operator, people::invite)
+        .on(M::POST, "/v1/invitations", operator, directory::invite)
         .long(M::POST, "/v1/jobs", &[Right::Creator], jobs::create)
         .on(M::GET, "/v1/jobs", all_jobs, jobs::list)
         .on(M::POST, "/v1/offers", party, offers::offer)
@@ -350,7 +352,7 @@ fn router(aggregator: &Shared) -> Router {
         .on(M::GET, &job("package"), about_jobs, package::package)
         .on(M::POST, &job("parties"), party, parties::join)
         .on(M::GET, &job("view"), sums, view::view)
-        .on(M::GET, &job("tombstones"), about_jobs, tombstones::tombstones)
+        .on(M::GET, &job("tombstones"), about_jobs, abort_certificates::tombstones)
         .on(M::GET, &job("companions"), about_jobs, companions::companions)
         .long(M::POST, &job("key-posts"), party, key_posts::post)
         .long(M::POST, &job("shares"), party, shares::share)
@@ -368,7 +370,7 @@ fn router(aggregator: &Shared) -> Router {
     payments::routes(vertical::routes(routes))
         .done()
         .with_state(Arc::clone(aggregator))
-        .merge(facts::routes(guard, watching))
+        .merge(audit_log::routes(guard, watching))
         .merge(console::pages(aggregator))
         .merge(token_routes(guard))
         .merge(openapi::routes(guard))
@@ -377,7 +379,11 @@ fn router(aggregator: &Shared) -> Router {
 }
 
 /// Keeps sizes and times of requests out of the metrics where they tell how many rows a party has.
-async fn unmeasured(State(aggregator): State<Shared>, request: Request, next: Next) -> Response {
+async fn unmeasured(
+    State(aggregator): State<SharedAggregator>,
+    request: Request,
+    next: Next,
+) -> Response {
     let job = request.uri().path().strip_prefix("/v1/jobs/").and_then(|rest| rest.get(..64));
     let job = job.and_then(parse_hash);
     let mut answer = next.run(request).await;
@@ -393,3 +399,7 @@ async fn unmeasured(State(aggregator): State<Shared>, request: Request, next: Ne
 pub fn limits() -> Limits {
     Limits { connections: 4096, requests: 2048, ..Limits::default() }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::AggregatorConfig as Config;

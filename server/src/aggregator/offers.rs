@@ -14,12 +14,12 @@ use quorate_client::api::{JobStatus, MAX_OFFERS, Offer, Offered, from_json};
 use quorate_client::clock::now_ms;
 use quorate_client::store::{Batch, Store, StoreError};
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{Name, decode_own, encode};
 use serde::{Deserialize, Serialize};
 
-use super::{Shared, jobs};
-use crate::access::Who;
+use super::{SharedAggregator, jobs};
+use crate::access::Principal;
 use crate::aggregator::records::SEEKERS;
 use crate::http::Problem;
 use crate::http::problem::Answer;
@@ -31,7 +31,7 @@ const MAX_WAITING: usize = 4096;
 
 /// A job as the choice sees it.
 #[derive(Clone, Debug)]
-struct Open {
+struct OpenJob {
     job: Hash,
     joined: Vec<Name>,
     needed: usize,
@@ -39,7 +39,7 @@ struct Open {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Waiting {
+struct WaitingParty {
     heard_ms: u64,
     jobs: Vec<Hash>,
     /// The job that it was told to join.
@@ -79,7 +79,7 @@ impl Offers {
         &self,
         store: &Store,
         party: &Name,
-        open: &[Open],
+        open: &[OpenJob],
     ) -> Result<Option<Hash>, Problem> {
         if !store.is_shared() {
             return Ok(self.lock().offer(now_ms(), party, open)?);
@@ -97,13 +97,13 @@ impl Offers {
 
 /// Parties that look for work.
 #[derive(Debug, Default, Serialize, Deserialize)]
-struct Seekers(BTreeMap<Name, Waiting>);
+struct Seekers(BTreeMap<Name, WaitingParty>);
 
 impl Seekers {
     /// Parties that wait for a job to have enough, or were told to join it and have not yet.
     fn ready(&self, job: &Hash, joined: &[Name]) -> Vec<Name> {
         let oldest = now_ms().saturating_sub(SILENT_MS);
-        let waits = |waiting: &Waiting| {
+        let waits = |waiting: &WaitingParty| {
             waiting.heard_ms >= oldest
                 && waiting.jobs.contains(job)
                 && waiting.sent.is_none_or(|sent| sent == *job)
@@ -116,16 +116,21 @@ impl Seekers {
     /// Notes that `party` waits for one of `open`, oldest first, and names the job that it joins now:
     /// the oldest that lacks parties and has enough with those that wait, or else the oldest that has
     /// enough without this one and room for it.
-    fn offer(&mut self, now_ms: u64, party: &Name, open: &[Open]) -> Result<Option<Hash>, Refusal> {
+    fn offer(
+        &mut self,
+        now_ms: u64,
+        party: &Name,
+        open: &[OpenJob],
+    ) -> Result<Option<Hash>, Rejection> {
         let all = &mut self.0;
         all.retain(|_, waiting| waiting.heard_ms.saturating_add(SILENT_MS) >= now_ms);
         if all.len() >= MAX_WAITING && !all.contains_key(party) {
-            return Err(Refusal::new(Code::RateLimited, "too many parties look for work"));
+            return Err(Rejection::new(Code::RateLimited, "too many parties look for work"));
         }
         let jobs: Vec<Hash> = open.iter().map(|open| open.job).collect();
         let before = all.get(party).and_then(|waiting| waiting.sent);
         let sent = before.filter(|sent| jobs.contains(sent));
-        all.insert(party.clone(), Waiting { heard_ms: now_ms, jobs, sent });
+        all.insert(party.clone(), WaitingParty { heard_ms: now_ms, jobs, sent });
         if sent.is_some() {
             return Ok(sent);
         }
@@ -152,7 +157,7 @@ impl Seekers {
             }
             return Ok(Some(open.job));
         }
-        let room = |open: &&Open| {
+        let room = |open: &&OpenJob| {
             let coming = all.iter().filter(|(name, waiting)| {
                 waiting.sent == Some(open.job) && !open.joined.contains(name)
             });
@@ -168,15 +173,15 @@ impl Seekers {
 }
 
 pub(super) async fn offer(
-    State(aggregator): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     body: Bytes,
 ) -> Answer<Json<Offered>> {
     let Offer { party, jobs } = from_json(&body)?;
-    who.speaks_for(&party)?;
+    principal.speaks_for(&party)?;
     if jobs.len() > MAX_OFFERS {
         let why = format!("a party offers itself to at most {MAX_OFFERS} jobs");
-        return Err(Refusal::new(Code::TooLarge, why).into());
+        return Err(Rejection::new(Code::TooLarge, why).into());
     }
     let mut open = Vec::new();
     for job in jobs {
@@ -188,14 +193,14 @@ pub(super) async fn offer(
         }
     }
     open.sort_by_key(|(status, _)| jobs::age(status));
-    let open: Vec<Open> = open.into_iter().map(|(status, most)| look(status, most)).collect();
+    let open: Vec<OpenJob> = open.into_iter().map(|(status, most)| look(status, most)).collect();
     let job = aggregator.offers.offer(aggregator.store(), &party, &open).await?;
     Ok(Json(Offered { job: job.map(Into::into) }))
 }
 
-fn look(status: JobStatus, most: u32) -> Open {
+fn look(status: JobStatus, most: u32) -> OpenJob {
     let count = |number: u32| usize::try_from(number).unwrap_or(usize::MAX);
-    Open {
+    OpenJob {
         job: status.job.into(),
         // Where a round is open, whoever comes is invited to the next.
         needed: if status.gathers() { count(status.needed) } else { 0 },
@@ -209,15 +214,15 @@ mod tests {
     use super::*;
 
     /// Jobs with the number of parties that each needs, oldest first, and parties that ask in turn.
-    struct World {
+    struct OfferPool {
         offers: Seekers,
-        jobs: Vec<Open>,
+        jobs: Vec<OpenJob>,
         now_ms: u64,
     }
 
-    impl World {
+    impl OfferPool {
         fn of(needed: &[usize]) -> Self {
-            let job = |(index, needed): (u8, &usize)| Open {
+            let job = |(index, needed): (u8, &usize)| OpenJob {
                 job: Hash([index; 32]),
                 joined: Vec::new(),
                 needed: *needed,
@@ -250,7 +255,7 @@ mod tests {
             let three = needed.iter().position(|needed| *needed == 3).unwrap();
             // All at once, or one after another.
             for first in 0..3 {
-                let mut world = World::of(&needed);
+                let mut world = OfferPool::of(&needed);
                 assert_eq!(world.turn(&["a", "b", "c"][..first]), [0, 0]);
                 world.turn(&["a", "b", "c"]);
                 assert_eq!(world.turn(&["a", "b", "c"])[three], 3);
@@ -262,7 +267,7 @@ mod tests {
 
     #[test]
     fn the_oldest_job_that_has_enough_begins_first() {
-        let mut world = World::of(&[3, 3]);
+        let mut world = OfferPool::of(&[3, 3]);
         world.turn(&["a", "b", "c"]);
         assert_eq!(world.turn(&["a", "b", "c"]), [3, 0]);
         // Two more are too few for the second job, and the first has room for them.
@@ -273,10 +278,10 @@ mod tests {
 
     #[test]
     fn a_party_that_joined_by_itself_counts_and_one_that_fell_silent_does_not() {
-        let mut world = World::of(&[4, 3]);
+        let mut world = OfferPool::of(&[4, 3]);
         world.jobs[1].joined = vec![Name::new("x").unwrap(), Name::new("y").unwrap()];
         assert_eq!(world.turn(&["a"]), [0, 3]);
-        let mut world = World::of(&[2]);
+        let mut world = OfferPool::of(&[2]);
         world.turn(&["a"]);
         world.now_ms += SILENT_MS;
         assert_eq!(world.turn(&["b"]), [0]);

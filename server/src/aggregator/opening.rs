@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use quorate_client::backoff::Backoff;
-use quorate_client::bulk::{Bulk, BulkReader, BulkWriter};
+use quorate_client::blob::{Blob, BlobReader, BlobWriter};
 use quorate_client::machine::in_context;
 use quorate_client::store::{Batch, Store};
 use quorate_client::vectors::{
@@ -16,10 +16,10 @@ use quorate_crypto::sum::SchemeError;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::{Bug, Output};
 use quorate_protocols::model::ModelState;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
-use quorate_protocols::round::aggregator::{AggregatorJob, Event, OpenSum, Opened};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
+use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, OpenSum, OpenedSumRef};
 use quorate_protocols::round::keying::JobKey;
-use quorate_protocols::round::messages::{BulkRef, ResultRecord};
+use quorate_protocols::round::messages::{BlobRef, ResultRecord};
 use quorate_protocols::wire::Name;
 
 use super::authorities::MAX_DELAY;
@@ -54,8 +54,8 @@ async fn try_open(aggregator: &Aggregator, job: Hash, work: &OpenSum) -> anyhow:
 pub(super) async fn open_with(
     aggregator: &Aggregator,
     job: Hash,
-    answers: [Event; 2],
-    key: Bulk,
+    answers: [AggregatorEvent; 2],
+    key: Blob,
 ) -> anyhow::Result<()> {
     let preview = |machine: &AggregatorJob| {
         let (mut next, manifest) = (machine.clone(), machine.manifest().clone());
@@ -74,7 +74,7 @@ pub(super) async fn open_with(
 }
 
 /// What became of an opening, and the rows to store with it.
-type Made = (Event, Batch);
+type Made = (AggregatorEvent, Batch);
 
 /// Opens a sum; `at_hand` is the functional key of the only authority, where it is not stored.
 async fn outcome(
@@ -82,12 +82,12 @@ async fn outcome(
     job: &Hash,
     (manifest, key): (&Arc<Manifest>, Option<&JobKey>),
     work: &OpenSum,
-    at_hand: Option<Bulk>,
+    at_hand: Option<Blob>,
 ) -> anyhow::Result<Made> {
     let (store, label) = (aggregator.driver.store(), work.label);
     let (outcome, rows) = match compute(aggregator, job, (manifest, key), work, at_hand).await {
         Ok((sum, before, next, evaluation)) => {
-            let opened = Opened { sum: bulk_ref(&sum), state: next.hash };
+            let opened = OpenedSumRef { sum: bulk_ref(&sum), state: next.hash };
             let name = result_key(job, work.round);
             let rows = Batch::new().put_record(RESULT, &name, sum.to_record());
             let states = (before.as_ref(), &next.state);
@@ -98,7 +98,7 @@ async fn outcome(
             (Ok(opened), rows.and(state).and(evaluation))
         }
         Err(error) => {
-            let refusal = match error.downcast::<EngineError>() {
+            let rejection = match error.downcast::<EngineError>() {
                 Ok(error) => {
                     let holders = key.iter().flat_map(|key| key.keying().holders());
                     let holders: Vec<Name> = holders.map(|holder| holder.party.clone()).collect();
@@ -106,15 +106,15 @@ async fn outcome(
                 }
                 Err(other) => return Err(other),
             };
-            aggregator.driver.log_refusal(job, &refusal).await?;
+            aggregator.driver.log_refusal(job, &rejection).await?;
             // Of several processes another may have opened the sum rightly.
             if !store.is_shared() {
                 store.blobs().delete_namespace(&result_space(job, work.round)).await?;
             }
-            (Err(refusal), Batch::new())
+            (Err(rejection), Batch::new())
         }
     };
-    Ok((Event::Opened { label, outcome }, rows))
+    Ok((AggregatorEvent::Opened { label, outcome }, rows))
 }
 
 /// Hands the machine what was opened, behind the events that it does not know yet.
@@ -122,7 +122,7 @@ async fn conclude(
     aggregator: &Aggregator,
     job: Hash,
     round: u32,
-    before: Vec<Event>,
+    before: Vec<AggregatorEvent>,
     (opened, rows): Made,
 ) -> anyhow::Result<()> {
     let driver = Arc::clone(&aggregator.driver);
@@ -139,15 +139,15 @@ async fn conclude(
 }
 
 /// Adds the usual reason why vectors open to nothing.
-fn explained(manifest: &Manifest, mut refusal: Refusal) -> Refusal {
+fn explained(manifest: &Manifest, mut rejection: Rejection) -> Rejection {
     let is_exact = manifest.workload.vector_len().is_some() && manifest.privacy.noise().is_none();
-    if is_exact && matches!(refusal.code, Code::CheckSlot | Code::Overflow) {
-        refusal.detail.push_str(
+    if is_exact && matches!(rejection.code, Code::CheckSlot | Code::Overflow) {
+        rejection.detail.push_str(
             ". Most likely the numbers of a party are beyond the limits of the job. Only that party's own output says so: \
              let every party look there, or create a job with larger limits",
         );
     }
-    refusal
+    rejection
 }
 
 /// What an error of opening says of the messages that were opened, if it is theirs.
@@ -156,18 +156,18 @@ fn refusal(
     holders: &[Name],
     work: &OpenSum,
     error: EngineError,
-) -> Result<Refusal, EngineError> {
+) -> Result<Rejection, EngineError> {
     // A participant whose share is wrong is known by its number among the key's holders.
     if let EngineError::Scheme(SchemeError::Share { from }) = &error
         && let Some(name) = from.checked_sub(1).and_then(|i| holders.get(i as usize))
     {
         let culprit = Culprit::Party(name.clone());
         let detail = format!("{}: {error}", culprit_text(&culprit));
-        return Ok(Refusal::new(Code::BadShare, detail).blaming(culprit));
+        return Ok(Rejection::new(Code::BadShare, detail).blaming(culprit));
     }
     if !manifest.is_threshold() {
         let culprit = culprit(work, &error);
-        return Ok(culprit.into_iter().fold(error.into_refusal()?, Refusal::blaming));
+        return Ok(culprit.into_iter().fold(error.into_refusal()?, Rejection::blaming));
     }
     match error {
         EngineError::Message { index, error } => {
@@ -177,10 +177,10 @@ fn refusal(
             let code =
                 if index < work.ciphertexts.len() { Code::BadCiphertext } else { Code::BadShare };
             let detail = format!("{}: {error}", culprit_text(&culprit));
-            Ok(Refusal::new(code, detail).blaming(culprit))
+            Ok(Rejection::new(code, detail).blaming(culprit))
         }
         EngineError::Scheme(error @ SchemeError::OutOfRange(_)) => {
-            Ok(Refusal::new(Code::Overflow, error.to_string()))
+            Ok(Rejection::new(Code::Overflow, error.to_string()))
         }
         other => other.into_refusal(),
     }
@@ -198,7 +198,7 @@ fn culprit(work: &OpenSum, error: &EngineError) -> Option<Culprit> {
 
 /// Who signed a message, by its position: ciphertexts, keys, partial decryptions.
 fn contributor(work: &OpenSum, index: usize) -> Option<Culprit> {
-    let parties = |list: &[(Name, BulkRef)]| -> Vec<Culprit> {
+    let parties = |list: &[(Name, BlobRef)]| -> Vec<Culprit> {
         list.iter().map(|(name, _)| Culprit::Party(name.clone())).collect()
     };
     let keys = work.keys.iter().map(|(name, _)| Culprit::Authority(name.clone()));
@@ -211,8 +211,8 @@ async fn compute(
     job: &Hash,
     (manifest, key): (&Arc<Manifest>, Option<&JobKey>),
     work: &OpenSum,
-    at_hand: Option<Bulk>,
-) -> anyhow::Result<(Bulk, Arc<ModelState>, Advanced, Batch)> {
+    at_hand: Option<Blob>,
+) -> anyhow::Result<(Blob, Arc<ModelState>, Advanced, Batch)> {
     let store = aggregator.driver.store();
     let (sum, members) = match &work.earlier {
         Some(earlier) => copy(store, job, work.round, &earlier.peek()?).await?,
@@ -222,7 +222,7 @@ async fn compute(
         }
     };
     let state = states::before(aggregator, job, manifest, work.round).await?;
-    let reader = BulkReader::new(store.blobs(), &result_space(job, work.round), sum.clone());
+    let reader = BlobReader::new(store.blobs(), &result_space(job, work.round), sum.clone());
     let next = advance(manifest, &state, work.round, members, &reader).await?;
     let evaluation = evaluations::keep(store, job, manifest, &state, &next).await?;
     Ok((sum, state, next, evaluation))
@@ -234,13 +234,13 @@ async fn copy(
     job: &Hash,
     round: u32,
     earlier: &ResultRecord,
-) -> anyhow::Result<(Bulk, usize)> {
-    let gone = || Refusal::new(Code::LabelReuse, "the earlier job's sum is not stored any more");
+) -> anyhow::Result<(Blob, usize)> {
+    let gone = || Rejection::new(Code::LabelReuse, "the earlier job's sum is not stored any more");
     let record = store.get_record(RESULT, &result_key(&earlier.manifest, earlier.round)).await?;
-    let bulk = Bulk::from_record(&record.ok_or_else(|| EngineError::Refused(gone()))?)?;
+    let blob = Blob::from_record(&record.ok_or_else(|| EngineError::Refused(gone()))?)?;
     let space = result_space(&earlier.manifest, earlier.round);
-    let sum = stored(store, &space, bulk, &earlier.sum)?;
-    let mut writer = BulkWriter::for_record(store.blobs(), &result_space(job, round));
+    let sum = stored(store, &space, blob, &earlier.sum)?;
+    let mut writer = BlobWriter::for_record(store.blobs(), &result_space(job, round));
     for index in 0..chunk_count(earlier.sum.len) {
         writer.push(sum.chunk(index).await?).await?;
     }
@@ -253,8 +253,8 @@ async fn decrypt(
     job: &Hash,
     (manifest, key): (&Arc<Manifest>, Option<&JobKey>),
     work: &OpenSum,
-    mut at_hand: Option<Bulk>,
-) -> anyhow::Result<Bulk> {
+    mut at_hand: Option<Blob>,
+) -> anyhow::Result<Blob> {
     let store = aggregator.driver.store();
     let mut ciphertexts = Vec::with_capacity(work.ciphertexts.len());
     for (party, reference) in &work.ciphertexts {
@@ -266,30 +266,30 @@ async fn decrypt(
         }
         let record = store.get_record(UPLOAD, &upload_key(job, &work.label, party)).await?;
         let record = record.with_context(|| format!("no upload of {party} is stored"))?;
-        let (_, bulk) =
+        let (_, blob) =
             split_record(&record).map_err(|problem| anyhow::anyhow!("{}", problem.code()))?;
-        ciphertexts.push(stored(store, &space, bulk, reference)?);
+        ciphertexts.push(stored(store, &space, blob, reference)?);
     }
     let mut keys = Vec::with_capacity(work.keys.len());
     for (authority, reference) in &work.keys {
         let space = key_space(job, &work.label);
-        let bulk = match at_hand.take() {
+        let blob = match at_hand.take() {
             Some(key) => key,
             None => {
                 let key = record_key(job, &work.label, authority);
                 let record = store.get_record(FUNCTIONAL_KEY, &key).await?;
                 let record = record.with_context(|| format!("no key of {authority} is stored"))?;
-                Bulk::from_record(&record)?
+                Blob::from_record(&record)?
             }
         };
-        keys.push(stored(store, &space, bulk, reference)?);
+        keys.push(stored(store, &space, blob, reference)?);
     }
     let mut partials = Vec::with_capacity(work.partials.len());
     for (holder, reference) in &work.partials {
         let record = store.get_record(PARTIAL, &record_key(job, &work.label, holder)).await?;
         let record = record.with_context(|| format!("no share of {holder} is stored"))?;
         let space = key_space(job, &work.label);
-        partials.push(stored(store, &space, Bulk::from_record(&record)?, reference)?);
+        partials.push(stored(store, &space, Blob::from_record(&record)?, reference)?);
     }
     let scheme = manifest.sum_scheme()?;
     let members = work.ciphertexts.iter().map(|(party, _)| party);
@@ -302,9 +302,9 @@ async fn decrypt(
 fn stored(
     store: &Store,
     space: &str,
-    bulk: Bulk,
-    reference: &BulkRef,
-) -> anyhow::Result<BulkReader> {
-    anyhow::ensure!(bulk.info() == bulk_info(reference), "another object is stored");
-    Ok(BulkReader::new(store.blobs(), space, bulk))
+    blob: Blob,
+    reference: &BlobRef,
+) -> anyhow::Result<BlobReader> {
+    anyhow::ensure!(blob.info() == bulk_info(reference), "another object is stored");
+    Ok(BlobReader::new(store.blobs(), space, blob))
 }

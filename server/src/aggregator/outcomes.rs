@@ -9,11 +9,11 @@ use quorate_client::backoff::Backoff;
 use quorate_client::store::Store;
 use quorate_crypto::merkle::{Hash, chunk_count};
 use quorate_protocols::round::STEP_SUBMIT;
-use quorate_protocols::round::messages::{BulkRef, ResultRecord};
+use quorate_protocols::round::messages::{BlobRef, ResultRecord};
 use quorate_protocols::wire::Signed;
 
 use super::results::records;
-use super::{Aggregator, Shared};
+use super::{Aggregator, SharedAggregator};
 use crate::http::problem::Answer;
 use crate::{routes, traces};
 
@@ -23,7 +23,7 @@ const PAGE: u32 = 1000;
 const OPENING_BYTES: u64 = 260;
 
 pub(crate) async fn frozen(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path(job): Path<String>,
 ) -> Answer<Json<Vec<FrozenRound>>> {
     let job = routes::job_id(&job)?;
@@ -47,7 +47,7 @@ async fn results(aggregator: &Aggregator, job: &Hash) -> Answer<Vec<ResultRecord
 }
 
 pub(crate) async fn report(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path(job): Path<String>,
 ) -> Answer<Json<Vec<RoundReport>>> {
     let job = routes::job_id(&job)?;
@@ -56,7 +56,7 @@ pub(crate) async fn report(
     let rows = results(&aggregator, &job).await?.into_iter().map(|result| {
         let ciphertext = manifest.step_bytes(result.round, STEP_SUBMIT).unwrap_or(0);
         let members = result.members.len() as u64;
-        let BulkRef { len, .. } = result.sum;
+        let BlobRef { len, .. } = result.sum;
         let up = OPENING_BYTES + 32 * chunk_count(ciphertext) + ciphertext;
         RoundReport {
             round: result.round,

@@ -6,22 +6,25 @@ use axum::extract::{Path, State};
 use quorate_client::api::{MAX_OFFERS, PackagesRequest, from_json};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Outcome;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, encode};
 
-use super::Shared;
+use super::SharedAggregator;
 use crate::http::problem::Answer;
 use crate::routes;
 
-pub(crate) async fn package(State(aggregator): State<Shared>, Path(job): Path<String>) -> Answer {
+pub(crate) async fn package(
+    State(aggregator): State<SharedAggregator>,
+    Path(job): Path<String>,
+) -> Answer {
     let job = routes::job_id(&job)?;
     let (package, outcome) = aggregator.of(&job).await?.package(&aggregator, &job).await?;
     let package = package.ok_or_else(|| match outcome {
         // Nobody waits for an approval that never comes.
         Some(Outcome::Failed(why)) => why,
-        Some(_) => Refusal::new(Code::Expired, "the job is over"),
+        Some(_) => Rejection::new(Code::Expired, "the job is over"),
         None => {
-            Refusal::new(Code::WrongState, "an authority has not approved the job yet; ask again")
+            Rejection::new(Code::WrongState, "an authority has not approved the job yet; ask again")
         }
     })?;
     routes::packed(&package)
@@ -30,13 +33,13 @@ pub(crate) async fn package(State(aggregator): State<Shared>, Path(job): Path<St
 /// Returns as many of the packages as fit into one message. Unknown and unapproved jobs are left out.
 ///
 /// Each package is encoded separately, so that a party can skip one whose workload it does not know.
-pub(crate) async fn packages(State(aggregator): State<Shared>, body: Bytes) -> Answer {
+pub(crate) async fn packages(State(aggregator): State<SharedAggregator>, body: Bytes) -> Answer {
     /// Bound on the bytes of an id and a length.
     const FRAMING: usize = 64;
     let PackagesRequest { jobs, .. } = from_json(&body)?;
     if jobs.len() > MAX_OFFERS {
         let why = format!("the request names {} jobs; the maximum is {MAX_OFFERS}", jobs.len());
-        return Err(Refusal::new(Code::TooLarge, why).into());
+        return Err(Rejection::new(Code::TooLarge, why).into());
     }
     let (mut found, mut bytes) = (Vec::new(), FRAMING);
     for job in jobs.into_iter().map(Hash::from) {

@@ -6,18 +6,18 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use quorate_client::store::Batch;
-use quorate_protocols::aggregator::Event;
+use quorate_protocols::aggregator::JobEvent;
 use quorate_protocols::machine::Peer;
 use quorate_protocols::wire::message::Message;
 
-use super::Shared;
-use crate::access::Who;
+use super::SharedAggregator;
+use crate::access::Principal;
 use crate::http::problem::Answer;
 use crate::routes;
 
 pub(crate) async fn join(
-    State(aggregator): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     Path(job): Path<String>,
     body: Bytes,
 ) -> Answer<StatusCode> {
@@ -29,13 +29,13 @@ pub(crate) async fn join(
         Message::Summed(summed) => summed.peek()?.party,
         _ => return Err(routes::wrong_message("join, leave or summed").into()),
     };
-    who.speaks_for(&party)?;
-    let event = Event::Message { from: Peer::Party(party), message };
+    principal.speaks_for(&party)?;
+    let event = JobEvent::Message { from: Peer::Party(party), message };
     // What was said is noted, and its sender cannot take part.
-    if let Some(Message::Refused(refusal)) =
+    if let Some(Message::Refused(rejection)) =
         aggregator.of(&job).await?.handle(&aggregator, job, event, Batch::new()).await?
     {
-        return Err(refusal.into());
+        return Err(rejection.into());
     }
     Ok(StatusCode::NO_CONTENT)
 }

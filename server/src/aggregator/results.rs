@@ -2,20 +2,20 @@
 //! each, of which the machine holds the newest and the store the others.
 
 use axum::extract::{Path, State};
-use quorate_client::bulk::{Bulk, BulkReader};
+use quorate_client::blob::{Blob, BlobReader};
 use quorate_client::store::StoreError;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::stored::{self, Record};
 use quorate_protocols::wire::{Signed, decode};
 
-use super::{Aggregator, Shared, result_space};
+use super::{Aggregator, SharedAggregator, result_space};
 use crate::aggregator::records::RESULT;
 use crate::driver::{Driver, Failure};
 use crate::http::Problem;
-use crate::http::bulk::{chunk_response, leaves_response};
+use crate::http::blob::{chunk_response, leaves_response};
 use crate::http::problem::Answer;
 use crate::routes;
 
@@ -55,8 +55,8 @@ pub(super) async fn records(
 }
 
 /// An opened sum.
-pub(super) async fn reader(aggregator: &Aggregator, job: &Hash, round: u32) -> Answer<BulkReader> {
-    let none = || Refusal::new(Code::UnknownRound, "no sum of this round was opened");
+pub(super) async fn reader(aggregator: &Aggregator, job: &Hash, round: u32) -> Answer<BlobReader> {
+    let none = || Rejection::new(Code::UnknownRound, "no sum of this round was opened");
     // A sum that is being opened is not there before the job has its result.
     if !aggregator.driver.read(job, |machine| machine.result_count() > round).await? {
         return Err(none().into());
@@ -67,12 +67,12 @@ pub(super) async fn reader(aggregator: &Aggregator, job: &Hash, round: u32) -> A
     }
     let record = store.get_record(RESULT, &result_key(job, round)).await?;
     let record = record.ok_or_else(none)?;
-    let bulk = Bulk::from_record(&record).map_err(|error| Problem::internal(&error))?;
-    Ok(BulkReader::new(store.blobs(), &space, bulk))
+    let blob = Blob::from_record(&record).map_err(|error| Problem::internal(&error))?;
+    Ok(BlobReader::new(store.blobs(), &space, blob))
 }
 
 pub(crate) async fn leaves(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path((job, round)): Path<(String, u32)>,
 ) -> Answer {
     let reader = reader(&aggregator, &routes::job_id(&job)?, round).await?;
@@ -80,7 +80,7 @@ pub(crate) async fn leaves(
 }
 
 pub(crate) async fn chunk(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path((job, round, index)): Path<(String, u32, u64)>,
 ) -> Answer {
     let reader = reader(&aggregator, &routes::job_id(&job)?, round).await?;

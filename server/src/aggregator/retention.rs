@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use quorate_client::store::{Batch, Fact};
+use quorate_client::store::{AuditRecord, Batch};
 use quorate_crypto::merkle::Hash;
 use serde_json::json;
 
 use super::kinds::MachineKind;
 use super::{Aggregator, jobs};
-use crate::access::{Who, act};
+use crate::access::{Principal, act};
 use crate::http::Problem;
 use crate::retention::{Looks, told};
 
@@ -36,8 +36,9 @@ async fn erase(aggregator: &Aggregator, old_ms: u64) -> Result<usize, Problem> {
 
 /// Erases one job, unless it still has to tell an authority of its end.
 async fn is_erased(aggregator: &Aggregator, job: &Hash) -> bool {
-    let fact = act(&aggregator.guard, &Who::Anyone, "job.erased", json!({ "why": "retain" }));
-    let rows = Batch::new().fact(Fact { job: job.to_string(), ..fact });
+    let audit_event =
+        act(&aggregator.guard, &Principal::Anyone, "job.erased", json!({ "why": "retain" }));
+    let rows = Batch::new().fact(AuditRecord { job: job.to_string(), ..audit_event });
     let done = jobs::erase(aggregator, job, rows).await;
     if let Err(problem) = &done {
         tracing::info!(%job, why = problem.detail(), "an old job is not erased yet");

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use quorate_client::api::JobStatus;
-use quorate_client::bulk::{BulkReader, Transfer, WHOLE_BYTES, download};
+use quorate_client::blob::{BlobReader, Transfer, WHOLE_BYTES, download};
 use quorate_client::store::Batch;
 use quorate_client::vectors::bulk_info;
 use quorate_crypto::merkle::Hash;
@@ -11,20 +11,20 @@ use quorate_crypto::sum::Label;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Peer;
 use quorate_protocols::round::STEP_KEY;
-use quorate_protocols::round::aggregator::{AggregatorJob, Event, OpenSum};
+use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, OpenSum};
 use quorate_protocols::round::messages::FuncKey;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::SubmitHeader;
 use quorate_protocols::wire::{Name, Signed};
 
-use super::frame::Served;
-use super::submissions::{Place, check_reply};
+use super::frame::ServedMachine;
+use super::submissions::{SubmissionPlace, check_reply};
 use super::{Aggregator, key_space, opening, payments};
 use crate::aggregator::records::FUNCTIONAL_KEY;
 use crate::driver::{Driver, Failure};
 use crate::http::Problem;
 
-impl Served for AggregatorJob {
+impl ServedMachine for AggregatorJob {
     fn driver(aggregator: &Aggregator) -> &Arc<Driver<Self>> {
         &aggregator.driver
     }
@@ -67,14 +67,14 @@ impl Served for AggregatorJob {
         let opened = async {
             let (answers, key) = aggregator.authorities.release(to, &job, request).await?;
             let from = || Peer::Authority(to.clone());
-            let answers =
-                answers.map(|answer| Event::Message { from: from(), message: answer.into() });
+            let answers = answers
+                .map(|answer| AggregatorEvent::Message { from: from(), message: answer.into() });
             opening::open_with(aggregator, job, answers, key).await
         };
         match opened.await {
             Ok(()) => true,
             Err(error) => {
-                // An earlier version, or a refusal: step by step it says why.
+                // An earlier version, or a rejection: step by step it says why.
                 tracing::debug!(%job, authority = %to, error = format!("{error:#}"), "not at once");
                 false
             }
@@ -95,9 +95,9 @@ impl Served for AggregatorJob {
 
     async fn check(
         aggregator: &Aggregator,
-        at: &Place,
+        at: &SubmissionPlace,
         header: &Signed<SubmitHeader>,
-        submission: &BulkReader,
+        submission: &BlobReader,
     ) -> Result<(), Problem> {
         check_reply(aggregator, header, submission, at).await
     }

@@ -9,7 +9,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::MissedTickBehavior;
 
-use super::Shared;
+use super::SharedAggregator;
 use super::authorities::MAX_DELAY;
 use super::frame;
 use super::kinds::with_machine;
@@ -22,14 +22,14 @@ const MOST: u32 = 16;
 
 /// The jobs that run here; all stop when this value is dropped.
 struct Runners {
-    aggregator: Shared,
+    aggregator: SharedAggregator,
     tasks: JoinSet<Hash>,
     running: HashMap<Hash, AbortHandle>,
 }
 
 impl Runners {
     fn begin(&mut self, job: Hash, after: Duration) {
-        let aggregator = Shared::clone(&self.aggregator);
+        let aggregator = SharedAggregator::clone(&self.aggregator);
         let run = async move {
             tokio::time::sleep(after).await;
             let kind = loop {
@@ -96,8 +96,9 @@ impl Runners {
 }
 
 /// Runs the jobs that are started, and those that others have left.
-pub(super) async fn run(aggregator: &Shared, mut started: UnboundedReceiver<Hash>) {
-    let (aggregator, shared) = (Shared::clone(aggregator), aggregator.store().is_shared());
+pub(super) async fn run(aggregator: &SharedAggregator, mut started: UnboundedReceiver<Hash>) {
+    let (aggregator, shared) =
+        (SharedAggregator::clone(aggregator), aggregator.store().is_shared());
     let mut runners = Runners { aggregator, tasks: JoinSet::new(), running: HashMap::new() };
     let mut tick = tokio::time::interval(RENEW);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);

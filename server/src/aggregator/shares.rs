@@ -1,28 +1,28 @@
-//! `POST /v1/jobs/{job}/shares`: a holder's partial decryption, or its refusal to give one; in a masked job a member's promise
+//! `POST /v1/jobs/{job}/shares`: a holder's partial decryption, or its rejection to give one; in a masked job a member's promise
 //! of the frozen set before its shares of masks.
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use quorate_client::bulk::BulkWriter;
+use quorate_client::blob::BlobWriter;
 use quorate_client::store::Batch;
 use quorate_client::vectors::bulk_ref;
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, leaf_hash, root};
 use quorate_protocols::machine::Peer;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
-use quorate_protocols::round::aggregator::{AggregatorJob, Event};
-use quorate_protocols::round::messages::{BulkRef, Message, Partial};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
+use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob};
+use quorate_protocols::round::messages::{BlobRef, Message, Partial};
 use quorate_protocols::wire::{Name, Signed};
 
 use super::rounds::record_key;
-use super::{Aggregator, Shared, key_space};
+use super::{Aggregator, SharedAggregator, key_space};
 use crate::aggregator::records::PARTIAL;
 use crate::http::Problem;
 use crate::http::problem::Answer;
 use crate::routes;
 
 pub(crate) async fn share(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path(job): Path<String>,
     body: Bytes,
 ) -> Answer<StatusCode> {
@@ -40,7 +40,7 @@ pub(crate) async fn share(
         }
         _ => return Err(routes::wrong_message("share").into()),
     };
-    let event = Event::Message { from: Peer::Party(holder), message: Box::new(message) };
+    let event = AggregatorEvent::Message { from: Peer::Party(holder), message: Box::new(message) };
     aggregator.driver.handle(job, vec![event], rows).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -58,39 +58,39 @@ async fn stored(
         let number = machine.job_key().and_then(|key| key.holder(&said.holder));
         Ok((said, number))
     };
-    let admitted: Result<_, Refusal> = aggregator.driver.read(job, admit).await?;
+    let admitted: Result<_, Rejection> = aggregator.driver.read(job, admit).await?;
     let checked = admitted.and_then(|(said, number)| {
         if describe(&bytes) != said.partial {
-            return Err(Refusal::new(Code::Malformed, "the share's bytes are not those signed"));
+            return Err(Rejection::new(Code::Malformed, "the share's bytes are not those signed"));
         }
         // Another holder's share, signed as one's own, would make its true owner look like the copier.
         let carried = bytes.first_chunk().map(|bytes| u32::from_le_bytes(*bytes));
         if number.is_none() || carried != number {
             let why = "the share carries another holder's number";
-            return Err(Refusal::new(Code::BadShare, why).blaming(Culprit::Party(said.holder)));
+            return Err(Rejection::new(Code::BadShare, why).blaming(Culprit::Party(said.holder)));
         }
         Ok(said)
     });
     let said = match checked {
         Ok(said) => said,
-        Err(refusal) => {
-            aggregator.driver.log_refusal(job, &refusal).await?;
-            return Err(refusal.into());
+        Err(rejection) => {
+            aggregator.driver.log_refusal(job, &rejection).await?;
+            return Err(rejection.into());
         }
     };
     let blobs = aggregator.driver.store().blobs();
-    let mut writer = BulkWriter::for_record(blobs, &key_space(job, &said.label));
+    let mut writer = BlobWriter::for_record(blobs, &key_space(job, &said.label));
     writer.write(&bytes).await?;
-    let bulk = writer.finish().await?;
-    if bulk_ref(&bulk) != said.partial {
+    let blob = writer.finish().await?;
+    if bulk_ref(&blob) != said.partial {
         return Err(Problem::internal(&"a share was stored under another name"));
     }
     let key = record_key(job, &said.label, &said.holder);
-    Ok((said.holder, Batch::new().put_record(PARTIAL, &key, bulk.to_record())))
+    Ok((said.holder, Batch::new().put_record(PARTIAL, &key, blob.to_record())))
 }
 
 /// Length and tree hash of bytes.
-fn describe(bytes: &[u8]) -> BulkRef {
+fn describe(bytes: &[u8]) -> BlobRef {
     let leaves: Vec<Hash> = bytes.chunks(CHUNK_BYTES).map(leaf_hash).collect();
-    BulkRef { len: bytes.len() as u64, root: root(&leaves) }
+    BlobRef { len: bytes.len() as u64, root: root(&leaves) }
 }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::Context as _;
-use quorate_client::bulk::{Bulk, BulkReader};
+use quorate_client::blob::{Blob, BlobReader};
 use quorate_client::store::{Batch, Store, StoreError};
 use quorate_client::vectors::{advance, forget_trees, load_state, store_state};
 use quorate_crypto::merkle::Hash;
@@ -43,8 +43,8 @@ pub(super) async fn before(
     let mut state = Arc::new(ModelState::of_job(manifest));
     if let Some(stored) = stored {
         let record = store.get_record(MODEL_STATE, &record_key(job, stored)).await?;
-        let bulk = Bulk::from_record(&record.context("the model state was erased")?)?;
-        let reader = BulkReader::new(store.blobs(), &state_space(job, stored), bulk);
+        let blob = Blob::from_record(&record.context("the model state was erased")?)?;
+        let reader = BlobReader::new(store.blobs(), &state_space(job, stored), blob);
         state = load_state(store, &job.to_string(), manifest, &reader).await?;
     }
     for round in stored.map_or(0, |stored| stored + 1)..=last {
@@ -75,8 +75,8 @@ pub(super) async fn keep(
     }
     let store = aggregator.driver.store();
     let spaces = (job.to_string(), state_space(job, round));
-    let (bulk, trees) = store_state(store, (&spaces.0, &spaces.1), state, before).await?;
-    let mut batch = trees.put_record(MODEL_STATE, &record_key(job, round), bulk.to_record());
+    let (blob, trees) = store_state(store, (&spaces.0, &spaces.1), state, before).await?;
+    let mut batch = trees.put_record(MODEL_STATE, &record_key(job, round), blob.to_record());
     let mut old = rounds(store, job).await?;
     old.retain(|of| *of < round);
     old.pop();

@@ -8,28 +8,28 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use quorate_client::bulk::{Bulk, BulkReader, Opening, Spool};
+use quorate_client::blob::{Blob, BlobReader, PartialUpload, UploadStart};
 use quorate_client::clock::now_ms;
 use quorate_client::store::{Batch, StoreError};
 use quorate_client::vectors::{EngineError, bulk_info, verify_reply};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
-use quorate_protocols::aggregator::{AggregatorMachine, Event};
+use quorate_protocols::aggregator::{AggregatorMachine, JobEvent};
 use quorate_protocols::machine::Peer;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::round::messages::{Message, SubmitHeader};
 use quorate_protocols::wire::submission::{SUBMIT_EXTENSION_BYTES, SUBMIT_HEADER_BYTES};
 use quorate_protocols::wire::{Name, Signed, Verified};
 
-use super::frame::Served as _;
+use super::frame::ServedMachine as _;
 use super::kinds::with_machine;
-use super::{Aggregator, Shared, arrivals, upload_space};
-use crate::access::Who;
+use super::{Aggregator, SharedAggregator, submission_queue, upload_space};
+use crate::access::Principal;
 use crate::aggregator::records::UPLOAD;
 use crate::driver::Failure;
 use crate::http::Problem;
-use crate::http::bulk::{
+use crate::http::blob::{
     chunk_response, leaves_response, missing_response, receive_chunk, receive_opening,
     receive_whole,
 };
@@ -45,12 +45,12 @@ const SIGNATURE_BYTES: usize = 64;
 const EXTENDED: [u8; 2] = [0; 2];
 
 /// Where a submission belongs: job, label, party.
-pub(super) type Place = (Hash, Label, Name);
+pub(super) type SubmissionPlace = (Hash, Label, Name);
 
 /// The same in a path.
 type Path3 = (String, String, String);
 
-fn place((job, label, party): &Path3) -> Result<Place, Refusal> {
+fn place((job, label, party): &Path3) -> Result<SubmissionPlace, Rejection> {
     Ok((routes::job_id(job)?, routes::label_id(label)?, routes::name(party)?))
 }
 
@@ -62,7 +62,7 @@ pub(crate) fn upload_key(job: &Hash, label: &Label, party: &Name) -> String {
 /// Opens an upload, or says what of it is missing. The header is checked before the leaves are
 /// read into anything, and before anything is stored.
 pub(crate) async fn open(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path(path): Path<Path3>,
     body: Body,
 ) -> Answer {
@@ -72,15 +72,15 @@ pub(crate) async fn open(
     });
     let most = match most {
         Ok(most) => most,
-        Err(refusal) => return Err(logged(&aggregator, &job, refusal).await?.into()),
+        Err(rejection) => return Err(logged(&aggregator, &job, rejection).await?.into()),
     };
     let opening = receive_opening(body, EXTENDED_BYTES, most).await?;
     let header = Signed::<SubmitHeader>::from_wire(&opening.header)?;
     admit(&aggregator, job, (&label, &party), &header).await?;
     let reference = header.peek()?.ciphertext;
     // The machine has admitted the header's length.
-    let bulk = Bulk::parse(bulk_info(&reference), reference.len, &opening.leaves)?;
-    let record = record(&header, &bulk);
+    let blob = Blob::parse(bulk_info(&reference), reference.len, &opening.leaves)?;
+    let record = record(&header, &blob);
     let (store, key) = (aggregator.store(), upload_key(&job, &label, &party));
     let at = (job, label, party);
     // One header per label and party: an honest party seals to the same bytes each time, and a
@@ -90,31 +90,31 @@ pub(crate) async fn open(
         Err(StoreError::Exists { .. }) => alone(&aggregator, &at, &header).await?,
         Err(error) => return Err(error.into()),
     }
-    Ok(missing_response(&spool(&aggregator, &at, bulk).await?))
+    Ok(missing_response(&spool(&aggregator, &at, blob).await?))
 }
 
 /// Takes a short submission that came with its header, and answers with the receipt.
 pub(crate) async fn whole(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path(path): Path<Path3>,
     body: Body,
 ) -> Answer {
     let at = place(&path)?;
-    let Opening { header, leaves: bytes } = receive_whole(body, EXTENDED_BYTES).await?;
+    let UploadStart { header, leaves: bytes } = receive_whole(body, EXTENDED_BYTES).await?;
     let header = Signed::<SubmitHeader>::from_wire(&header)?;
     admit(&aggregator, at.0, (&at.1, &at.2), &header).await?;
-    let bulk = Bulk::parse_whole(bulk_info(&header.peek()?.ciphertext), &bytes)?;
+    let blob = Blob::parse_whole(bulk_info(&header.peek()?.ciphertext), &bytes)?;
     // The machine takes one header of a party, and its record with it.
     let space = upload_space(&at.0, &at.1, &at.2);
     let rows =
-        Batch::new().put_record(UPLOAD, &upload_key(&at.0, &at.1, &at.2), record(&header, &bulk));
-    let reply = BulkReader::new(aggregator.store().blobs(), &space, bulk);
+        Batch::new().put_record(UPLOAD, &upload_key(&at.0, &at.1, &at.2), record(&header, &blob));
+    let reply = BlobReader::new(aggregator.store().blobs(), &space, blob);
     receive(aggregator, header, reply, at, rows).await
 }
 
 /// The record of an upload.
-fn record(header: &Signed<SubmitHeader>, bulk: &Bulk) -> Vec<u8> {
-    [record_start(header), bulk.to_record()].concat()
+fn record(header: &Signed<SubmitHeader>, blob: &Blob) -> Vec<u8> {
+    [record_start(header), blob.to_record()].concat()
 }
 
 /// What the record of an upload with this header begins with.
@@ -126,7 +126,7 @@ fn record_start(header: &Signed<SubmitHeader>) -> Vec<u8> {
 /// Refuses a header beside another one of the same party and label.
 async fn alone(
     aggregator: &Aggregator,
-    at: &Place,
+    at: &SubmissionPlace,
     header: &Signed<SubmitHeader>,
 ) -> Result<(), Problem> {
     let (job, label, party) = at;
@@ -135,23 +135,27 @@ async fn alone(
         return Ok(());
     }
     let why = "this party opened an upload of other bytes under this label before";
-    Err(logged(aggregator, job, Refusal::new(Code::Duplicate, why)).await?.into())
+    Err(logged(aggregator, job, Rejection::new(Code::Duplicate, why)).await?.into())
 }
 
-/// The spool of an upload, shared by all requests that work on it.
-async fn spool(aggregator: &Aggregator, at: &Place, bulk: Bulk) -> Result<Spool, Problem> {
+/// The partial upload of an upload, shared by all requests that work on it.
+async fn spool(
+    aggregator: &Aggregator,
+    at: &SubmissionPlace,
+    blob: Blob,
+) -> Result<PartialUpload, Problem> {
     let space = upload_space(&at.0, &at.1, &at.2);
     if aggregator.store().is_shared() {
         // Chunks come to other processes too.
-        return Ok(Spool::open(aggregator.store().blobs(), &space, bulk).await?);
+        return Ok(PartialUpload::open(aggregator.store().blobs(), &space, blob).await?);
     }
-    let info = bulk.info();
-    let same = |spool: &&Spool| spool.bulk().info() == info;
+    let info = blob.info();
+    let same = |spool: &&PartialUpload| spool.bulk().info() == info;
     let lock = || aggregator.spools.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(spool) = lock().get(at).filter(same) {
         return Ok(spool.clone());
     }
-    let fresh = Spool::open(aggregator.store().blobs(), &space, bulk).await?;
+    let fresh = PartialUpload::open(aggregator.store().blobs(), &space, blob).await?;
     let mut spools = lock();
     // Who came second uses the first one's, which has seen all that arrived since.
     if let Some(spool) = spools.get(at).filter(same) {
@@ -161,9 +165,13 @@ async fn spool(aggregator: &Aggregator, at: &Place, bulk: Bulk) -> Result<Spool,
     Ok(fresh)
 }
 
-async fn logged(aggregator: &Aggregator, job: &Hash, refusal: Refusal) -> Result<Refusal, Failure> {
-    aggregator.driver.log_refusal(job, &refusal).await?;
-    Ok(refusal)
+async fn logged(
+    aggregator: &Aggregator,
+    job: &Hash,
+    rejection: Rejection,
+) -> Result<Rejection, Failure> {
+    aggregator.driver.log_refusal(job, &rejection).await?;
+    Ok(rejection)
 }
 
 /// Whether this header would be taken now, and is the one the path names.
@@ -175,7 +183,7 @@ async fn admit(
 ) -> Result<(), Problem> {
     let named = |header: Verified<SubmitHeader>| {
         if header.label != *label || header.party != *party {
-            return Err(Refusal::new(Code::WrongLabel, "the path names another submission"));
+            return Err(Rejection::new(Code::WrongLabel, "the path names another submission"));
         }
         Ok(())
     };
@@ -184,7 +192,7 @@ async fn admit(
     });
     match admitted.and_then(named) {
         Ok(()) => Ok(()),
-        Err(refusal) => Err(logged(aggregator, &job, refusal).await?.into()),
+        Err(rejection) => Err(logged(aggregator, &job, rejection).await?.into()),
     }
 }
 
@@ -192,69 +200,72 @@ async fn admit(
 async fn opened(
     aggregator: &Aggregator,
     path: &Path3,
-) -> Result<(Signed<SubmitHeader>, Bulk, Place), Problem> {
+) -> Result<(Signed<SubmitHeader>, Blob, SubmissionPlace), Problem> {
     let at = place(path)?;
     let (job, label, party) = &at;
     let store = aggregator.store();
     let record = store.get_record(UPLOAD, &upload_key(job, label, party)).await?;
     let record = record.ok_or_else(|| {
-        Refusal::new(Code::UnknownRound, "no such upload; open it with its header and leaves")
+        Rejection::new(Code::UnknownRound, "no such upload; open it with its header and leaves")
     })?;
-    let (header, bulk) = split_record(&record)?;
+    let (header, blob) = split_record(&record)?;
     admit(aggregator, *job, (label, party), &header).await?;
-    Ok((header, bulk, at))
+    Ok((header, blob, at))
 }
 
 /// The same with what has arrived.
 async fn resume(
     aggregator: &Aggregator,
     path: &Path3,
-) -> Result<(Signed<SubmitHeader>, Spool, Place), Problem> {
-    let (header, bulk, at) = opened(aggregator, path).await?;
-    let spool = spool(aggregator, &at, bulk).await?;
+) -> Result<(Signed<SubmitHeader>, PartialUpload, SubmissionPlace), Problem> {
+    let (header, blob, at) = opened(aggregator, path).await?;
+    let spool = spool(aggregator, &at, blob).await?;
     Ok((header, spool, at))
 }
 
 /// Header and object of an upload's record.
-pub(crate) fn split_record(record: &[u8]) -> Result<(Signed<SubmitHeader>, Bulk), Problem> {
-    let (header, bulk) = match record.strip_prefix(&EXTENDED) {
+pub(crate) fn split_record(record: &[u8]) -> Result<(Signed<SubmitHeader>, Blob), Problem> {
+    let (header, blob) = match record.strip_prefix(&EXTENDED) {
         Some(record) => record.split_at_checked(EXTENDED_BYTES),
         None => record.split_at_checked(HEADER_BYTES),
     }
     .ok_or_else(|| Problem::internal(&"a short record"))?;
-    let bulk = Bulk::from_record(bulk).map_err(|error| Problem::internal(&error))?;
-    Ok((Signed::from_wire(header)?, bulk))
+    let blob = Blob::from_record(blob).map_err(|error| Problem::internal(&error))?;
+    Ok((Signed::from_wire(header)?, blob))
 }
 
 pub(crate) async fn missing(
-    State(aggregator): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     Path(path): Path<Path3>,
 ) -> Answer<Response> {
     // How much somebody else has sent is nobody's business.
-    who.speaks_for(&routes::name(&path.2)?)?;
+    principal.speaks_for(&routes::name(&path.2)?)?;
     let (_, spool, _) = resume(&aggregator, &path).await?;
     Ok(missing_response(&spool))
 }
 
 pub(crate) async fn chunk(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path((job, label, party, index)): Path<(String, String, String, u64)>,
     body: Body,
 ) -> Answer<StatusCode> {
-    let (_, bulk, at) = opened(&aggregator, &(job, label, party)).await?;
+    let (_, blob, at) = opened(&aggregator, &(job, label, party)).await?;
     let spool = match aggregator.store().is_shared() {
         true => {
             let space = upload_space(&at.0, &at.1, &at.2);
-            Spool::unseen(aggregator.store().blobs(), &space, bulk)
+            PartialUpload::unseen(aggregator.store().blobs(), &space, blob)
         }
-        false => spool(&aggregator, &at, bulk).await?,
+        false => spool(&aggregator, &at, blob).await?,
     };
     receive_chunk(&spool, index, body).await
 }
 
 /// Takes a submission all of whose chunks are on the disk, and answers with the receipt.
-pub(crate) async fn complete(State(aggregator): State<Shared>, Path(path): Path<Path3>) -> Answer {
+pub(crate) async fn complete(
+    State(aggregator): State<SharedAggregator>,
+    Path(path): Path<Path3>,
+) -> Answer {
     let (header, spool, at) = resume(&aggregator, &path).await?;
     let Some(reply) = spool.complete() else {
         let why = "chunks of this upload are missing; ask which";
@@ -264,10 +275,10 @@ pub(crate) async fn complete(State(aggregator): State<Shared>, Path(path): Path<
 }
 
 async fn receive(
-    aggregator: Shared,
+    aggregator: SharedAggregator,
     header: Signed<SubmitHeader>,
-    reply: BulkReader,
-    at: Place,
+    reply: BlobReader,
+    at: SubmissionPlace,
     rows: Batch,
 ) -> Answer {
     // A task of its own: a refused reply is erased even if its sender has gone.
@@ -275,15 +286,14 @@ async fn receive(
         let (job, kind) = (at.0, aggregator.of(&at.0).await?);
         with_machine!(kind, M => M::check(&aggregator, &at, &header, &reply).await?);
         let message = Box::new(Message::Submit(header));
-        let event = Event::Message { from: Peer::Party(at.2.clone()), message };
+        let event = JobEvent::Message { from: Peer::Party(at.2.clone()), message };
         // Before the last one opens the sum. What is refused is no part of it.
         aggregator.at_hand.keep(
             aggregator.store(),
             &upload_space(&job, &at.1, &at.2),
             reply.bulk(),
         );
-        let receipt =
-            with_machine!(kind, M => arrivals::submit::<M>(&aggregator, job, event, rows).await?);
+        let receipt = with_machine!(kind, M => submission_queue::submit::<M>(&aggregator, job, event, rows).await?);
         aggregator.spools.lock().unwrap_or_else(PoisonError::into_inner).remove(&at);
         // The receipt comes first; requests to authorities, if the set froze, are the runner's.
         receipt.ok_or_else(|| Problem::internal(&"no receipt"))
@@ -296,8 +306,8 @@ async fn receive(
 pub(super) async fn check_reply(
     aggregator: &Aggregator,
     header: &Signed<SubmitHeader>,
-    reply: &BulkReader,
-    at: &Place,
+    reply: &BlobReader,
+    at: &SubmissionPlace,
 ) -> Result<(), Problem> {
     let (job, label, party) = at;
     let look = |machine: &AggregatorJob| {
@@ -311,24 +321,24 @@ pub(super) async fn check_reply(
         return Ok(());
     };
     let header = header.peek()?;
-    let refusal = match verify_reply(&manifest, &key, round, &header, reply).await {
+    let rejection = match verify_reply(&manifest, &key, round, &header, reply).await {
         Ok(()) => return Ok(()),
-        Err(EngineError::Refused(refusal)) => refusal,
+        Err(EngineError::Refused(rejection)) => rejection,
         Err(EngineError::Bulk(error)) => return Err(error.into()),
         Err(error) => return Err(Problem::internal(&error)),
     };
-    let refusal = logged(aggregator, job, refusal).await?;
+    let rejection = logged(aggregator, job, rejection).await?;
     // The record last: until it is gone, no other upload of this party can begin.
     aggregator.spools.lock().unwrap_or_else(PoisonError::into_inner).remove(at);
     let store = aggregator.store();
     store.blobs().delete_namespace(&upload_space(job, label, party)).await?;
     store.commit(Batch::new().del_record(UPLOAD, &upload_key(job, label, party))).await?;
-    Err(refusal.into())
+    Err(rejection.into())
 }
 
 /// A submission that its job shows: a member's reply in a frozen set of a threshold job, whose
 /// participants add the set up themselves; a ciphertext of the label holder's frozen batch.
-async fn frozen(aggregator: &Aggregator, path: &Path3) -> Result<BulkReader, Problem> {
+async fn frozen(aggregator: &Aggregator, path: &Path3) -> Result<BlobReader, Problem> {
     let place = place(path)?;
     let (job, label, party) = &place;
     let store = aggregator.store();
@@ -341,18 +351,21 @@ async fn frozen(aggregator: &Aggregator, path: &Path3) -> Result<BulkReader, Pro
         None
     };
     let record = record.ok_or_else(|| {
-        Refusal::new(Code::UnknownRound, "no frozen set of this label is shown with this party")
+        Rejection::new(Code::UnknownRound, "no frozen set of this label is shown with this party")
     })?;
-    let (_, bulk) = split_record(&record)?;
-    Ok(BulkReader::new(store.blobs(), &upload_space(job, label, party), bulk))
+    let (_, blob) = split_record(&record)?;
+    Ok(BlobReader::new(store.blobs(), &upload_space(job, label, party), blob))
 }
 
-pub(crate) async fn leaves(State(aggregator): State<Shared>, Path(path): Path<Path3>) -> Answer {
+pub(crate) async fn leaves(
+    State(aggregator): State<SharedAggregator>,
+    Path(path): Path<Path3>,
+) -> Answer {
     Ok(leaves_response(frozen(&aggregator, &path).await?.bulk()))
 }
 
 pub(crate) async fn read_chunk(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path((job, label, party, index)): Path<(String, String, String, u64)>,
 ) -> Answer {
     chunk_response(&frozen(&aggregator, &(job, label, party)).await?, index).await

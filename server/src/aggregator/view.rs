@@ -18,8 +18,8 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, encode};
 
 use super::frame::poll;
 use super::results::records;
-use super::{Shared, result_space};
-use crate::facts::redaction;
+use super::{SharedAggregator, result_space};
+use crate::audit_log::redaction;
 use crate::http::problem::Answer;
 use crate::routes;
 
@@ -62,7 +62,7 @@ impl ShownKeys {
 }
 
 pub(crate) async fn view(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path(job): Path<String>,
     Query(query): Query<ViewQuery>,
     Query(with): Query<WithSum>,

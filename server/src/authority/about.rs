@@ -6,11 +6,13 @@ use axum::extract::State;
 use quorate_client::api::{AuthorityInfo, ServiceAnswer};
 use quorate_client::clock::now_ms;
 
-use super::{Shared, epochs};
+use super::{SharedAuthority, epochs};
 use crate::http::problem::Answer;
 use crate::routes;
 
-pub(crate) async fn about(State(authority): State<Shared>) -> Json<ServiceAnswer<AuthorityInfo>> {
+pub(crate) async fn about(
+    State(authority): State<SharedAuthority>,
+) -> Json<ServiceAnswer<AuthorityInfo>> {
     let identity = authority.driver.identity();
     Json(ServiceAnswer::current(AuthorityInfo {
         name: authority.config.name.clone(),
@@ -23,6 +25,6 @@ pub(crate) async fn about(State(authority): State<Shared>) -> Json<ServiceAnswer
 }
 
 /// `GET /v1/authority/successions`, oldest first.
-pub(crate) async fn successions(State(authority): State<Shared>) -> Answer {
+pub(crate) async fn successions(State(authority): State<SharedAuthority>) -> Answer {
     routes::packed(&epochs::successions(authority.driver.store()).await?)
 }

@@ -13,12 +13,12 @@ use axum::http::{Extensions, HeaderMap, StatusCode};
 use quorate_client::api::{NewBackup, from_json};
 use quorate_client::clock::now_ms;
 use quorate_client::store::{Batch, Store, StoreError};
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
 use serde_json::json;
 
-use super::{Shared, recovery};
-use crate::access::{Who, act};
+use super::{SharedAuthority, recovery};
+use crate::access::{Principal, act};
 use crate::authority::records::LAST_BACKUP;
 use crate::encrypted;
 use crate::http::Problem;
@@ -30,9 +30,9 @@ const SHOWN: usize = 24;
 
 /// Who can read backups, by the settings.
 #[derive(Debug)]
-pub(super) struct Readers(Vec<String>);
+pub(super) struct BackupReaders(Vec<String>);
 
-impl Readers {
+impl BackupReaders {
     /// # Errors
     /// A text that is no recipient: found at the start, not when the backup is needed.
     pub(super) fn new(settings: Vec<String>) -> anyhow::Result<Self> {
@@ -73,8 +73,8 @@ impl Readers {
 }
 
 pub(super) async fn backup(
-    State(authority): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(authority): State<SharedAuthority>,
+    Extension(principal): Extension<Principal>,
     request: Extensions,
     headers: HeaderMap,
     body: Bytes,
@@ -88,13 +88,13 @@ pub(super) async fn backup(
     let about = json!({ "recipients": recipients });
     let now = now_ms().to_le_bytes().to_vec();
     let batch = Batch::new().put_record(LAST_BACKUP, "", now);
-    store.commit(batch.fact(act(&authority.guard, &who, "backup.made", about))).await?;
+    store.commit(batch.fact(act(&authority.guard, &principal, "backup.made", about))).await?;
     Ok(routes::octets(sealed))
 }
 
 fn sealed(recipients: &[String], plain: &[u8]) -> Result<Vec<u8>, Problem> {
     encrypted::seal(recipients, plain).map_err(|error| match error.kind() {
-        ErrorKind::InvalidInput => Refusal::new(Code::Malformed, error.to_string()).into(),
+        ErrorKind::InvalidInput => Rejection::new(Code::Malformed, error.to_string()).into(),
         _ => Problem::internal(&error),
     })
 }

@@ -12,8 +12,10 @@ use quorate_client::api::GivenDataSet;
 use quorate_client::store::{Batch, Store};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::RosterEntry;
-use quorate_protocols::policy::companions::{CompanionLedger, Consent, DataSet, Tables, tables_of};
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::policy::companions::{
+    CompanionHistory, Consent, DataSet, Tables, tables_of,
+};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::{AuthorityJob, Directory};
 use quorate_protocols::round::messages::Freeze;
 use quorate_protocols::stored::Stored as _;
@@ -21,7 +23,7 @@ use quorate_protocols::wire::{Name, Signed, decode, decode_own, encode};
 
 use super::members::Members;
 use super::records::{COMPANIONS, FREEZE};
-use super::{JOB, Shared};
+use super::{JOB, SharedAuthority};
 use crate::driver::{Failure, parse_hash};
 use crate::http::problem::Answer;
 use crate::routes;
@@ -30,10 +32,10 @@ use crate::routes;
 const EARLIER: &str = "earlier-jobs";
 
 /// The ledger of an authority, for all of its jobs.
-pub(super) struct Guard {
+pub(super) struct DifferencingGuard {
     store: Store,
     /// As last stored.
-    ledger: RwLock<Arc<CompanionLedger>>,
+    ledger: RwLock<Arc<CompanionHistory>>,
     /// Held from the check of a sum until the ledger that includes the sum is stored.
     turn: tokio::sync::Mutex<()>,
     /// Jobs that were signed off before the guard began: they end by the rules of before.
@@ -41,12 +43,12 @@ pub(super) struct Guard {
 }
 
 /// Who is enrolled, with what was opened over their tables.
-pub(super) struct Enrolled {
+pub(super) struct EnrolledMembers {
     members: Arc<Members>,
-    companions: Option<CompanionLedger>,
+    companions: Option<CompanionHistory>,
 }
 
-impl Directory for Enrolled {
+impl Directory for EnrolledMembers {
     fn enrolled(&self, party: &Name) -> Option<RosterEntry> {
         self.members.enrolled(party)
     }
@@ -59,21 +61,21 @@ impl Directory for Enrolled {
         self.members.first_epoch
     }
 
-    fn companions(&self) -> Option<&CompanionLedger> {
+    fn companions(&self) -> Option<&CompanionHistory> {
         self.companions.as_ref()
     }
 }
 
 /// What a step does with a frozen set.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Stage {
+pub(super) enum SetStage {
     /// Promises it. It counts until the attempt is given up.
     Promised,
     /// Promises it and releases its key at once.
     Released,
 }
 
-impl Guard {
+impl DifferencingGuard {
     pub(super) async fn open(store: &Store) -> anyhow::Result<Self> {
         let (ledger, earlier) = match store.get_record(COMPANIONS, "").await? {
             Some(ledger) => {
@@ -90,7 +92,7 @@ impl Guard {
         })
     }
 
-    fn ledger(&self) -> Arc<CompanionLedger> {
+    fn ledger(&self) -> Arc<CompanionHistory> {
         Arc::clone(&self.ledger.read().unwrap_or_else(PoisonError::into_inner))
     }
 
@@ -104,12 +106,12 @@ impl Guard {
     }
 }
 
-fn write(ledger: &CompanionLedger) -> Batch {
+fn write(ledger: &CompanionHistory) -> Batch {
     Batch::new().put_record(COMPANIONS, "", encode(ledger))
 }
 
 /// Begins the guard of a store, with the sums that its jobs have opened so far.
-async fn begin(store: &Store) -> anyhow::Result<(CompanionLedger, BTreeSet<Hash>)> {
+async fn begin(store: &Store) -> anyhow::Result<(CompanionHistory, BTreeSet<Hash>)> {
     let (mut jobs, mut released) = (BTreeSet::new(), BTreeMap::new());
     for id in store.list_machines(JOB).await? {
         let (Some(job), Some((_, state))) = (parse_hash(&id), store.load_machine(JOB, &id).await?)
@@ -139,7 +141,7 @@ async fn begin(store: &Store) -> anyhow::Result<(CompanionLedger, BTreeSet<Hash>
             *known = (fields.attempt, tables_of(&freeze)?.0);
         }
     }
-    let mut ledger = CompanionLedger::default();
+    let mut ledger = CompanionHistory::default();
     opened.values().for_each(|(_, tables)| ledger.open(tables));
     let batch = write(&ledger).put_record(COMPANIONS, EARLIER, encode(&jobs));
     store.commit(batch).await?;
@@ -150,11 +152,11 @@ impl super::Authority {
     /// Runs a step that binds this authority to a frozen set, once the set singles out no party. `step` gets the directory to
     /// judge by, and the write that belongs to its own.
     pub(super) async fn guarded<T, F>(
-        self: &Shared,
+        self: &SharedAuthority,
         job: Hash,
         freeze: &Signed<Freeze>,
-        stage: Stage,
-        step: impl FnOnce(Enrolled, Batch) -> F + Send + 'static,
+        stage: SetStage,
+        step: impl FnOnce(EnrolledMembers, Batch) -> F + Send + 'static,
     ) -> Result<T, Failure>
     where
         T: Send + 'static,
@@ -171,23 +173,23 @@ impl super::Authority {
         let tables = tables.filter(|(tables, agreed)| !known.is_settled(tables, agreed));
         let (Some((tables, agreed)), round) = (tables, freeze.peek()?.open.peek()?.fields.round)
         else {
-            return step(Enrolled { members, companions: None }, Batch::new()).await;
+            return step(EnrolledMembers { members, companions: None }, Batch::new()).await;
         };
-        let authority = Shared::clone(self);
+        let authority = SharedAuthority::clone(self);
         // A task of its own: the turn has to last until the step is stored, whether its caller waits or not.
         let task = quorate_client::ports::spawn(async move {
             let guard = &authority.companions;
             let _turn = guard.turn.lock().await;
             let ledger = guard.ledger();
-            let mut next = CompanionLedger::clone(&ledger);
+            let mut next = CompanionHistory::clone(&ledger);
             next.hear(&tables, &agreed);
             match stage {
-                Stage::Promised => next.promise(job, round, tables),
-                Stage::Released => next.open(&tables),
+                SetStage::Promised => next.promise(job, round, tables),
+                SetStage::Released => next.open(&tables),
             }
             let is_earlier = guard.earlier.contains(&job);
-            let companions = (!is_earlier).then(|| CompanionLedger::clone(&ledger));
-            let done = step(Enrolled { members, companions }, write(&next)).await;
+            let companions = (!is_earlier).then(|| CompanionHistory::clone(&ledger));
+            let done = step(EnrolledMembers { members, companions }, write(&next)).await;
             guard.refresh().await?;
             done
         });
@@ -197,7 +199,7 @@ impl super::Authority {
     /// Runs a step that may decide about a promised set. `step` gets what the ledger becomes if the key of a round is released,
     /// and if its attempt is given up.
     pub(super) async fn deciding<T, F>(
-        self: &Shared,
+        self: &SharedAuthority,
         job: Hash,
         step: impl FnOnce(Decision) -> F + Send + 'static,
     ) -> Result<T, Failure>
@@ -208,7 +210,7 @@ impl super::Authority {
         if !self.companions.ledger().has_promised(&job) {
             return step(Decision { job, ledger: None }).await;
         }
-        let authority = Shared::clone(self);
+        let authority = SharedAuthority::clone(self);
         let task = quorate_client::ports::spawn(async move {
             let guard = &authority.companions;
             let _turn = guard.turn.lock().await;
@@ -223,7 +225,7 @@ impl super::Authority {
 /// What a step that decides about a promised set has to store.
 pub(super) struct Decision {
     job: Hash,
-    ledger: Option<Arc<CompanionLedger>>,
+    ledger: Option<Arc<CompanionHistory>>,
 }
 
 impl Decision {
@@ -235,7 +237,7 @@ impl Decision {
         if after.promised_round() == Some(round) {
             return Batch::new();
         }
-        let mut ledger = CompanionLedger::clone(ledger);
+        let mut ledger = CompanionHistory::clone(ledger);
         let is_changed = if after.released_round() == Some(round) {
             ledger.release(self.job, round)
         } else {
@@ -247,7 +249,7 @@ impl Decision {
 
 /// `GET /v1/parties/{party}/data-sets`: what a party that lost its store needs to continue.
 pub(super) async fn data_sets(
-    State(authority): State<Shared>,
+    State(authority): State<SharedAuthority>,
     Path(party): Path<String>,
 ) -> Answer<Json<Vec<GivenDataSet>>> {
     let (party, ledger) = (routes::name(&party)?, authority.companions.ledger());
@@ -259,25 +261,28 @@ pub(super) async fn data_sets(
 }
 
 /// `POST /v1/consents`: the decision of a data set's owner, signed by the party.
-pub(super) async fn consent(State(authority): State<Shared>, body: Bytes) -> Answer<StatusCode> {
+pub(super) async fn consent(
+    State(authority): State<SharedAuthority>,
+    body: Bytes,
+) -> Answer<StatusCode> {
     let signed: Signed<Consent> = decode(&body)?;
     let party = signed.peek()?.data.party;
     let members = authority.parties();
     // A party that was removed may still decide about the figures that it gave.
     let entry = members.keys_of(&party).ok_or_else(|| {
-        Refusal::new(Code::UnknownParty, format!("no party {party} is enrolled here"))
+        Rejection::new(Code::UnknownParty, format!("no party {party} is enrolled here"))
     })?;
     let consent = signed.verify(&entry.verify)?;
     if consent.tenant != authority.config.tenant {
-        return Err(Refusal::new(Code::Malformed, "the consent is for another tenant").into());
+        return Err(Rejection::new(Code::Malformed, "the consent is for another tenant").into());
     }
     let guard = &authority.companions;
     let _turn = guard.turn.lock().await;
-    let mut ledger = CompanionLedger::clone(&guard.ledger());
+    let mut ledger = CompanionHistory::clone(&guard.ledger());
     if ledger.decide(&consent) {
         let what = if consent.seen_alone { "consent.given" } else { "consent.withdrawn" };
-        let fact = authority.fact(what, serde_json::json!({ "party": party }));
-        authority.driver.store().commit(write(&ledger).fact(fact)).await?;
+        let audit_event = authority.fact(what, serde_json::json!({ "party": party }));
+        authority.driver.store().commit(write(&ledger).fact(audit_event)).await?;
         guard.refresh().await?;
     }
     Ok(StatusCode::NO_CONTENT)

@@ -3,15 +3,15 @@
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use quorate_client::lines::Invited;
+use quorate_client::invitations::Invited;
 use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::enrol::{EnrollRequest, Enrolled};
 use quorate_protocols::job::RosterEntry;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{Signed, decode};
 
-use super::{Authority, Shared};
+use super::{Authority, SharedAuthority};
 use crate::access::{Granted, Invitations};
 use crate::driver::Failure;
 use crate::http::Problem;
@@ -19,7 +19,7 @@ use crate::http::problem::Answer;
 use crate::routes;
 
 pub(crate) async fn enroll(
-    State(authority): State<Shared>,
+    State(authority): State<SharedAuthority>,
     headers: HeaderMap,
     body: Bytes,
 ) -> Answer {
@@ -49,9 +49,9 @@ async fn enrolled(
     }
     let entry = match known_after(authority, request, granted.as_ref()) {
         Ok(entry) => entry,
-        Err(refusal) => {
-            authority.driver.log_refusal(&Hash([0; 32]), &refusal).await?;
-            return Err(refusal.into());
+        Err(rejection) => {
+            authority.driver.log_refusal(&Hash([0; 32]), &rejection).await?;
+            return Err(rejection.into());
         }
     };
     match granted {
@@ -105,7 +105,7 @@ fn known_after(
     authority: &Authority,
     request: &EnrollRequest,
     granted: Option<&Granted>,
-) -> Result<RosterEntry, Refusal> {
+) -> Result<RosterEntry, Rejection> {
     let members = authority.parties();
     let claimed = request.enroll.peek()?.entry.party;
     let aggregator = granted.is_some_and(|granted| granted.role == Invited::Aggregator);
@@ -117,7 +117,7 @@ fn known_after(
         && (enroll.entry.epoch < granted.epoch || known.epoch >= granted.epoch)
     {
         let why = "this line replaces earlier keys than those that are known by now: ask the operator for a new one";
-        return Err(Refusal::new(Code::LabelReuse, why));
+        return Err(Rejection::new(Code::LabelReuse, why));
     }
     Ok(enroll.entry.clone())
 }

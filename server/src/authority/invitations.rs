@@ -6,29 +6,29 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use quorate_client::api::{NewInvitation, NewLine, from_json};
 use quorate_client::clock::now_ms;
-use quorate_client::lines::Invited;
+use quorate_client::invitations::Invited;
 use quorate_client::store::Batch;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::Directory as _;
 use quorate_protocols::wire::Name;
 use serde_json::json;
 
-use super::Shared;
-use crate::access::{Invitations, Who, act};
+use super::SharedAuthority;
+use crate::access::{Invitations, Principal, act};
 use crate::http::problem::Answer;
 
 /// The longest time for which a line can be used, in days.
 const MAX_DAYS: u32 = 90;
 
 pub(super) async fn invite(
-    State(authority): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(authority): State<SharedAuthority>,
+    Extension(principal): Extension<Principal>,
     body: Bytes,
 ) -> Answer<(StatusCode, Json<Vec<NewLine>>)> {
     let asked: NewInvitation = from_json(&body)?;
     if !(1..=MAX_DAYS).contains(&asked.days) {
         let why = format!("an invitation can be used for 1 to {MAX_DAYS} days");
-        return Err(Refusal::new(Code::Malformed, why).into());
+        return Err(Rejection::new(Code::Malformed, why).into());
     }
     authority.guard.detect_passthrough().await;
     let _one_at_a_time = authority.enrolling.lock().await;
@@ -53,18 +53,19 @@ pub(super) async fn invite(
             let why = format!(
                 "{name} is of another organisation already: choose another name for this one"
             );
-            return Err(Refusal::new(Code::LabelReuse, why).into());
+            return Err(Rejection::new(Code::LabelReuse, why).into());
         }
         let epoch =
             known.filter(|_| asked.replace).map_or(0, |entry| entry.epoch.saturating_add(1));
         let whom = (asked.role, name.clone(), organisation.clone());
         batch = batch.and(Invitations::end(guard.store(), (asked.role, &name), None).await?);
-        let (line, row) = Invitations::make((guard, &who), whom, (expires_s, epoch, asked.replace));
+        let (line, row) =
+            Invitations::make((guard, &principal), whom, (expires_s, epoch, asked.replace));
         let about = json!({
             "name": name, "organisation": organisation, "role": asked.role, "expires_s": expires_s,
             "replace": asked.replace,
         });
-        batch = batch.and(row).fact(act(guard, &who, "party.invited", about));
+        batch = batch.and(row).fact(act(guard, &principal, "party.invited", about));
         lines.push(NewLine { name: Some(name), line: line.to_text().to_string() });
     }
     guard.store().commit(guard.close(batch)).await?;

@@ -5,22 +5,22 @@ use axum::extract::State;
 use quorate_client::store::Batch;
 use quorate_protocols::fedv;
 use quorate_protocols::machine::Context;
-use quorate_protocols::refusal::{Code, Refusal};
-use quorate_protocols::round::authority::{AuthorityJob, Event};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::authority::{AuthorityEvent, AuthorityJob};
 use quorate_protocols::round::messages::Message;
 
-use super::Shared;
+use super::SharedAuthority;
 use crate::http::problem::Answer;
 use crate::routes;
 
-pub(crate) async fn register(State(authority): State<Shared>, body: Bytes) -> Answer {
+pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Bytes) -> Answer {
     let Message::Register(manifest) = routes::message(&body)? else {
         return Err(routes::wrong_message("register").into());
     };
     let job = manifest.hash();
     if authority.parties().aggregator.is_some_and(|invited| invited != manifest.aggregator) {
         let why = "the manifest is of another aggregator than the one that was invited here";
-        return Err(Refusal::new(Code::BadManifest, why).into());
+        return Err(Rejection::new(Code::BadManifest, why).into());
     }
     if authority.accounts_closed
         && (manifest.charge(0).is_some() || fedv::label_charge(&manifest).is_some())
@@ -30,7 +30,7 @@ pub(crate) async fn register(State(authority): State<Shared>, body: Bytes) -> An
              (`quorate authority accounts`)",
             authority.config.name
         );
-        return Err(Refusal::new(Code::BudgetSpent, why).into());
+        return Err(Rejection::new(Code::BudgetSpent, why).into());
     }
     let authority = authority.of(&job).await;
     if manifest.is_vertical() {
@@ -40,17 +40,21 @@ pub(crate) async fn register(State(authority): State<Shared>, body: Bytes) -> An
     let register = move |known: Option<AuthorityJob>, cx: &mut Context<'_>| {
         let config = &state.config;
         if manifest.tenant != config.tenant {
-            return Err(Refusal::new(Code::BadManifest, "the manifest names another tenant").into());
+            return Err(
+                Rejection::new(Code::BadManifest, "the manifest names another tenant").into()
+            );
         }
         if manifest.is_threshold() && state.aggregator().is_none() {
             let why = "this authority was started without --aggregator, where it would fetch the \
                        ciphertexts of a threshold job";
-            return Err(Refusal::new(Code::BadManifest, why).into());
+            return Err(Rejection::new(Code::BadManifest, why).into());
         }
         let (next, outputs) = match known {
-            Some(job) => {
-                job.handle(cx, &*parties, Event::Message(Message::Register(manifest).into()))?
-            }
+            Some(job) => job.handle(
+                cx,
+                &*parties,
+                AuthorityEvent::Message(Message::Register(manifest).into()),
+            )?,
             None => {
                 manifest.check_new()?;
                 config.policy().check(&manifest)?;

@@ -21,13 +21,13 @@ use quorate_crypto::sum::SchemeError;
 use quorate_crypto::threshold::{AUTHORITY, KeySecret};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Output;
-use quorate_protocols::refusal::{Code, Refusal};
-use quorate_protocols::round::authority::{AuthorityJob, AuthorityWork, Event};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::authority::{AuthorityEvent, AuthorityJob, AuthorityWork};
 use quorate_protocols::round::keying::{JobKey, PostWork};
 use quorate_protocols::round::messages::{KeyTranscript, Message};
 
-use super::turn::Turn;
-use super::{Authority, Shared};
+use super::computation_lock::ComputationLock;
+use super::{Authority, SharedAuthority};
 use crate::authority::records::KEY_SECRET;
 use crate::driver::{Done, Failure};
 use crate::http::Problem;
@@ -38,7 +38,7 @@ use crate::routes;
 const PROGRESS: Duration = Duration::from_secs(10);
 
 pub(crate) async fn post(
-    State(authority): State<Shared>,
+    State(authority): State<SharedAuthority>,
     Path(job): Path<String>,
     body: Bytes,
 ) -> Answer {
@@ -59,7 +59,7 @@ async fn posted(
     if let Some(answer) = ask(authority, job, &transcript).await?.sends.pop() {
         return Ok(answer.1);
     }
-    let turn = Turn::of(authority, transcript.call.hash());
+    let turn = ComputationLock::of(authority, transcript.call.hash());
     let _only_one = turn.lock.lock().await;
     // Who waited for its turn finds the post made.
     let mut asked = ask(authority, job, &transcript).await?;
@@ -79,7 +79,7 @@ async fn ask(
     authority
         .driver
         .step(job, move |machine, cx| {
-            let event = Event::Message(Message::KeyAsk(Box::new(transcript)).into());
+            let event = AuthorityEvent::Message(Message::KeyAsk(Box::new(transcript)).into());
             let (next, outputs) = machine.handle(cx, &*parties, event)?;
             Ok((next, outputs, Batch::new()))
         })
@@ -100,9 +100,9 @@ async fn make(authority: &Authority, job: Hash, work: PostWork) -> Result<Messag
     let (bytes, secret) = match with_progress(job, making).await {
         Ok(made) => made,
         Err(EngineError::Scheme(error @ SchemeError::Key(_))) => {
-            let refusal = Refusal::new(Code::BadKey, error.to_string());
-            authority.driver.log_refusal(&job, &refusal).await?;
-            return Err(refusal.into());
+            let rejection = Rejection::new(Code::BadKey, error.to_string());
+            authority.driver.log_refusal(&job, &rejection).await?;
+            return Err(rejection.into());
         }
         Err(error) => return Err(Problem::internal(&error)),
     };
@@ -113,7 +113,7 @@ async fn make(authority: &Authority, job: Hash, work: PostWork) -> Result<Messag
     let done = authority
         .driver
         .step::<AuthorityWork>(job, move |machine, cx| {
-            let event = Event::Posted { call, step, bytes: bytes.clone() };
+            let event = AuthorityEvent::Posted { call, step, bytes: bytes.clone() };
             let (next, outputs) = machine.handle(cx, &*parties, event)?;
             let ours = outputs.iter().any(|output| match output {
                 Output::Send { message: Message::KeyPost(posted), .. } => {
@@ -138,7 +138,7 @@ async fn make(authority: &Authority, job: Hash, work: PostWork) -> Result<Messag
     }
     match done.answer() {
         Ok(answer) => Ok(answer.clone()),
-        Err(_) => Err(Refusal::new(Code::OutOfOrder, "a later key call was answered").into()),
+        Err(_) => Err(Rejection::new(Code::OutOfOrder, "a later key call was answered").into()),
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
-use quorate_client::bulk::{Bulk, BulkReader};
+use quorate_client::blob::{Blob, BlobReader};
 use quorate_client::clock::now_ms;
 use quorate_client::store::{Batch, Store};
 use quorate_client::vectors::{bulk_ref, key_to_bulk, sum_context};
@@ -16,17 +16,19 @@ use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{Label, Nonce};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Context;
-use quorate_protocols::refusal::{Code, Refusal};
-use quorate_protocols::round::authority::{AuthorityJob, AuthorityWork, ComputeKey, Event};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::authority::{
+    AuthorityEvent, AuthorityJob, AuthorityWork, ComputeKey,
+};
 use quorate_protocols::round::messages::{KeyRequest, Message};
 
 use super::companions::Decision;
-use super::turn::Turn;
-use super::{Authority, Shared, key_posts, partial};
+use super::computation_lock::ComputationLock;
+use super::{Authority, SharedAuthority, key_posts, partial};
 use crate::authority::records::RELEASED_KEY;
 use crate::driver::{Done, Failure};
 use crate::http::Problem;
-use crate::http::bulk::{chunk_response, leaves_response};
+use crate::http::blob::{chunk_response, leaves_response};
 use crate::http::problem::Answer;
 use crate::retention::{Looks, told};
 use crate::routes;
@@ -35,7 +37,7 @@ use crate::routes;
 const LEAST_MS: u64 = 61 * 86_400_000;
 
 pub(crate) async fn release(
-    State(authority): State<Shared>,
+    State(authority): State<SharedAuthority>,
     Path(job): Path<String>,
     body: Bytes,
 ) -> Answer {
@@ -49,12 +51,16 @@ pub(crate) async fn release(
     routes::reply(&released(&authority, job, request).await?)
 }
 
-async fn released(authority: &Shared, job: Hash, request: KeyRequest) -> Result<Message, Problem> {
+async fn released(
+    authority: &SharedAuthority,
+    job: Hash,
+    request: KeyRequest,
+) -> Result<Message, Problem> {
     let label = request.label;
     if let Some(answer) = ask(authority, job, &request).await?.sends.pop() {
         return Ok(answer.1);
     }
-    let turn = Turn::of(authority, Hash(label.0));
+    let turn = ComputationLock::of(authority, Hash(label.0));
     let _only_one = turn.lock.lock().await;
     // Who waited for its turn finds the key computed.
     let mut asked = ask(authority, job, &request).await?;
@@ -66,16 +72,16 @@ async fn released(authority: &Shared, job: Hash, request: KeyRequest) -> Result<
 }
 
 async fn ask(
-    authority: &Shared,
+    authority: &SharedAuthority,
     job: Hash,
     request: &KeyRequest,
 ) -> Result<Done<AuthorityWork>, Failure> {
-    let (state, request) = (Shared::clone(authority), request.clone());
+    let (state, request) = (SharedAuthority::clone(authority), request.clone());
     let release = move |decision: Decision| async move {
         let parties = state.parties();
         let step = move |machine: AuthorityJob, cx: &mut Context<'_>| {
             let before = machine.clone();
-            let event = Event::Message(Message::KeyRequest(request).into());
+            let event = AuthorityEvent::Message(Message::KeyRequest(request).into());
             let (next, outputs) = machine.handle(cx, &*parties, event)?;
             let noted = decision.between(&before, &next);
             Ok((next, outputs, noted))
@@ -92,14 +98,14 @@ async fn compute(authority: &Authority, job: Hash, work: ComputeKey) -> Result<M
     let store = authority.driver.store();
     let space = namespace(&job, &work.label);
     let output = (store.blobs(), space.as_str());
-    let bulk = match &threshold_key {
+    let blob = match &threshold_key {
         Some(key) => partial::compute(authority, &job, (&manifest, key), &work, output).await?,
         None => functional(authority, &job, &manifest, &work).await?,
     };
-    let (label, key) = (work.label, bulk_ref(&bulk));
+    let (label, key) = (work.label, bulk_ref(&blob));
     let record = record_key(&job, &label);
     let old = old_keys(authority, &job, &label).await?;
-    let mut batch = Batch::new().put_record(RELEASED_KEY, &record, bulk.to_record());
+    let mut batch = Batch::new().put_record(RELEASED_KEY, &record, blob.to_record());
     for old in &old {
         batch = batch.del_record(RELEASED_KEY, &record_key(&job, old));
     }
@@ -112,7 +118,8 @@ async fn compute(authority: &Authority, job: Hash, work: ComputeKey) -> Result<M
     let done = authority
         .driver
         .step::<AuthorityWork>(job, move |machine, cx| {
-            let (next, outputs) = machine.handle(cx, &*parties, Event::KeyReady { label, key })?;
+            let (next, outputs) =
+                machine.handle(cx, &*parties, AuthorityEvent::KeyReady { label, key })?;
             Ok((next, outputs, batch))
         })
         .await?;
@@ -135,7 +142,7 @@ pub(super) async fn functional(
     job: &Hash,
     manifest: &Manifest,
     work: &ComputeKey,
-) -> Result<Bulk, Problem> {
+) -> Result<Blob, Problem> {
     let members =
         if manifest.is_masked() { Vec::new() } else { shared_keys(authority, manifest, work)? };
     let context = sum_context(manifest, None, work.round, work.label)?;
@@ -146,13 +153,13 @@ pub(super) async fn functional(
 }
 
 /// The functional key of a label that is stored here.
-pub(super) async fn stored(authority: &Authority, job: &Hash, label: &Label) -> Answer<Bulk> {
+pub(super) async fn stored(authority: &Authority, job: &Hash, label: &Label) -> Answer<Blob> {
     let store = authority.driver.store();
     let record = store.get_record(RELEASED_KEY, &record_key(job, label)).await?;
     let record = record.ok_or_else(|| {
-        Refusal::new(Code::UnknownRound, "no functional key of this label is stored here")
+        Rejection::new(Code::UnknownRound, "no functional key of this label is stored here")
     })?;
-    Bulk::from_record(&record).map_err(|error| Problem::internal(&error))
+    Blob::from_record(&record).map_err(|error| Problem::internal(&error))
 }
 
 /// The keys this authority shares with the members, each with its submission's nonce.
@@ -160,7 +167,7 @@ fn shared_keys(
     authority: &Authority,
     manifest: &Manifest,
     work: &ComputeKey,
-) -> Result<Vec<(SharedKey, Nonce)>, Refusal> {
+) -> Result<Vec<(SharedKey, Nonce)>, Rejection> {
     let identity = authority.driver.identity();
     let derive = |member: &quorate_protocols::round::authority::KeyMember| {
         let binding = KeyBinding {
@@ -174,7 +181,7 @@ fn shared_keys(
         identity
             .shared_key(&member.exchange, &binding)
             .map(|key| (key, member.nonce))
-            .map_err(|error| Refusal::new(Code::BadRoster, format!("{}: {error}", member.party)))
+            .map_err(|error| Rejection::new(Code::BadRoster, format!("{}: {error}", member.party)))
     };
     work.members.iter().map(derive).collect()
 }
@@ -232,21 +239,21 @@ fn namespace(job: &Hash, label: &Label) -> String {
     format!("{job}/{}", label.get(..32).unwrap_or(&label))
 }
 
-async fn reader(authority: &Authority, job: &str, label: &str) -> Answer<BulkReader> {
+async fn reader(authority: &Authority, job: &str, label: &str) -> Answer<BlobReader> {
     let (job, label) = (routes::job_id(job)?, routes::label_id(label)?);
-    let bulk = stored(authority, &job, &label).await?;
-    Ok(BulkReader::new(authority.driver.store().blobs(), &namespace(&job, &label), bulk))
+    let blob = stored(authority, &job, &label).await?;
+    Ok(BlobReader::new(authority.driver.store().blobs(), &namespace(&job, &label), blob))
 }
 
 pub(crate) async fn leaves(
-    State(authority): State<Shared>,
+    State(authority): State<SharedAuthority>,
     Path((job, label)): Path<(String, String)>,
 ) -> Answer {
     Ok(leaves_response(reader(&authority, &job, &label).await?.bulk()))
 }
 
 pub(crate) async fn chunk(
-    State(authority): State<Shared>,
+    State(authority): State<SharedAuthority>,
     Path((job, label, index)): Path<(String, String, u64)>,
 ) -> Answer {
     chunk_response(&reader(&authority, &job, &label).await?, index).await

@@ -8,18 +8,18 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use quorate_client::api::ListedParty;
 use quorate_client::clock::now_ms;
-use quorate_client::lines::Invited;
-use quorate_client::store::{Batch, Fact, Store};
+use quorate_client::invitations::Invited;
+use quorate_client::store::{AuditRecord, Batch, Store};
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::job::RosterEntry;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::Directory;
 use quorate_protocols::wire::{Name, decode, encode};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::{Authority, Shared};
-use crate::access::{Invitations, Who};
+use super::{Authority, SharedAuthority};
+use crate::access::{Invitations, Principal};
 use crate::authority::records::{INVITED_AGGREGATOR, MEMBER, PARTY};
 use crate::driver::Failure;
 use crate::http::problem::Answer;
@@ -27,7 +27,7 @@ use crate::routes;
 
 /// What is known of a party besides its keys.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Member {
+struct MemberDetails {
     organisation: Name,
     enrolled_ms: u64,
     #[serde(default)]
@@ -38,7 +38,7 @@ struct Member {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Members {
     keys: BTreeMap<Name, RosterEntry>,
-    about: BTreeMap<Name, Member>,
+    about: BTreeMap<Name, MemberDetails>,
     /// The key of the aggregator that was invited.
     pub(super) aggregator: Option<VerifyKey>,
     /// The first epoch of this authority's own keys whose jobs go on.
@@ -125,8 +125,8 @@ impl Authority {
         let known = self.parties().about.get(&entry.party).cloned();
         let organisation = organisation.or_else(|| known.map(|member| member.organisation));
         let organisation = organisation.unwrap_or_else(|| entry.party.clone());
-        let member = Member { organisation, enrolled_ms: now_ms(), removed: false };
-        let fact = self.fact(
+        let member = MemberDetails { organisation, enrolled_ms: now_ms(), removed: false };
+        let audit_event = self.fact(
             "party.enrolled",
             json!({ "party": entry.party, "epoch": entry.epoch, "organisation": member.organisation }),
         );
@@ -135,7 +135,7 @@ impl Authority {
         let batch = batch
             .put_record(PARTY, entry.party.as_str(), encode(entry))
             .put_record(MEMBER, entry.party.as_str(), record)
-            .fact(fact);
+            .fact(audit_event);
         self.change(batch, |members| {
             members.keys.insert(entry.party.clone(), entry.clone());
             members.about.insert(entry.party.clone(), member);
@@ -158,8 +158,10 @@ impl Authority {
         batch: Batch,
         entry: &RosterEntry,
     ) -> Result<(), quorate_client::store::StoreError> {
-        let fact = self.fact("aggregator.enrolled", json!({ "key": hex::encode(entry.verify.0) }));
-        let batch = batch.put_record(INVITED_AGGREGATOR, "", encode(&entry.verify)).fact(fact);
+        let audit_event =
+            self.fact("aggregator.enrolled", json!({ "key": hex::encode(entry.verify.0) }));
+        let batch =
+            batch.put_record(INVITED_AGGREGATOR, "", encode(&entry.verify)).fact(audit_event);
         self.change(batch, |members| members.aggregator = Some(entry.verify)).await
     }
 
@@ -184,27 +186,33 @@ impl Authority {
         }
         let Some((_, key)) = latest else { return Ok(()) };
         let key = VerifyKey(key);
-        let fact = self.fact("aggregator.kept", json!({ "key": hex::encode(key.0) }));
-        let batch = Batch::new().put_record(INVITED_AGGREGATOR, "", encode(&key)).fact(fact);
+        let audit_event = self.fact("aggregator.kept", json!({ "key": hex::encode(key.0) }));
+        let batch = Batch::new().put_record(INVITED_AGGREGATOR, "", encode(&key)).fact(audit_event);
         Ok(self.change(batch, |members| members.aggregator = Some(key)).await?)
     }
 
-    pub(super) fn fact(&self, predicate: &str, body: serde_json::Value) -> Fact {
+    pub(super) fn fact(&self, predicate: &str, body: serde_json::Value) -> AuditRecord {
         let actor = self.config.name.to_string();
-        Fact { at_ms: now_ms(), job: String::new(), actor, predicate: predicate.to_owned(), body }
+        AuditRecord {
+            at_ms: now_ms(),
+            job: String::new(),
+            actor,
+            predicate: predicate.to_owned(),
+            body,
+        }
     }
 }
 
 /// `GET /v1/parties`.
-pub(super) async fn list(State(authority): State<Shared>) -> Json<Vec<ListedParty>> {
+pub(super) async fn list(State(authority): State<SharedAuthority>) -> Json<Vec<ListedParty>> {
     Json(authority.parties().listed())
 }
 
 /// `DELETE /v1/parties/{party}`: nothing that it contributes is opened any more, since every authority must
 /// promise.
 pub(super) async fn remove(
-    State(authority): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(authority): State<SharedAuthority>,
+    Extension(principal): Extension<Principal>,
     Path(party): Path<String>,
 ) -> Answer<StatusCode> {
     let party = routes::name(&party)?;
@@ -212,15 +220,16 @@ pub(super) async fn remove(
     let members = authority.parties();
     if members.keys_of(&party).is_none() {
         let why = format!("no party {party} is enrolled here: `quorate party list` shows all");
-        return Err(Refusal::new(Code::UnknownParty, why).into());
+        return Err(Rejection::new(Code::UnknownParty, why).into());
     }
     let organisation = members.organisation(&party);
     let enrolled_ms = members.about.get(&party).map_or(0, |member| member.enrolled_ms);
-    let member = Member { organisation, enrolled_ms, removed: true };
+    let member = MemberDetails { organisation, enrolled_ms, removed: true };
     let record = serde_json::to_vec(&member).unwrap_or_default();
-    let fact = authority.fact("party.removed", json!({ "party": party, "by": who.name() }));
+    let audit_event =
+        authority.fact("party.removed", json!({ "party": party, "by": principal.name() }));
     let lines = Invitations::end(authority.driver.store(), (Invited::Party, &party), None).await?;
-    let batch = lines.put_record(MEMBER, party.as_str(), record).fact(fact);
+    let batch = lines.put_record(MEMBER, party.as_str(), record).fact(audit_event);
     authority.change(batch, |members| drop(members.about.insert(party, member))).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -3,10 +3,12 @@
 //! in the job's key instead, and its answer is a partial decryption of the ciphertexts of the frozen
 //! set, which it fetches from the aggregator its operator names.
 
+mod abort_certificates;
 mod about;
 mod backup;
 mod budget;
 mod companions;
+mod computation_lock;
 mod enrollments;
 pub mod epochs;
 mod health;
@@ -17,13 +19,11 @@ mod keys;
 mod members;
 mod partial;
 mod payments;
-mod promises;
+mod prepare_votes;
 mod records;
 pub mod recovery;
 mod releases;
 mod services;
-mod tombstones;
-mod turn;
 mod vertical;
 
 use std::collections::HashMap;
@@ -37,21 +37,21 @@ use axum::http::StatusCode;
 use axum::middleware::from_fn;
 use axum::routing::MethodFilter;
 use futures_util::future::BoxFuture;
+use quorate_client::accountant::Accountant;
 use quorate_client::api::Finding;
 use quorate_client::caller::Subject;
 use quorate_client::connections::Connections;
 use quorate_client::identity::{StoredIdentity, load_or_create_identity};
+use quorate_client::invitations::ServiceKind;
 use quorate_client::joining;
-use quorate_client::ledger::Ledgers;
-use quorate_client::lines::ServiceKind;
 use quorate_client::store::{Batch, Store};
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::continuity::keys_retired;
 use quorate_protocols::fedv;
-use quorate_protocols::job::{AcceptancePolicy, Manifest, Minima};
+use quorate_protocols::job::{AcceptanceMinimums, AcceptancePolicy, Manifest};
 use quorate_protocols::pv4fad;
-use quorate_protocols::refusal::Refusal;
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::round::authority::{AuthorityJob, Directory as _};
 use quorate_protocols::stored::Stored;
 use quorate_protocols::wire::Name;
@@ -59,16 +59,18 @@ use tokio::net::TcpListener;
 
 use crate::access::health::routes as health_routes;
 use crate::access::rights::{Right, Routes};
-use crate::access::{Guard, People, ServiceAccess, Setup, superseded, token_routes};
+use crate::access::{
+    AccessGuard, AccessSetup, PrincipalDirectory, ServiceAccess, superseded, token_routes,
+};
 use crate::authority::records::{IDENTITY, NAME, TENANT};
 use crate::driver::Driver;
 use crate::http::{self, Access, Limits, Problem, Readiness, Server};
-use crate::{facts, openapi, routes};
+use crate::{audit_log, openapi, routes};
 use members::Members;
 
 /// Settings of an authority.
 #[derive(Clone, Debug)]
-pub struct Config {
+pub struct AuthorityConfig {
     /// Its id, as manifests name it.
     pub name: Name,
     /// Tenant of the deployment.
@@ -76,12 +78,12 @@ pub struct Config {
     /// Folder of its store.
     pub store: PathBuf,
     /// The least it accepts in a manifest.
-    pub minima: Minima,
+    pub minima: AcceptanceMinimums,
     /// Address of the aggregator whose ciphertexts it decrypts in threshold jobs; without it, it
     /// signs off none.
     pub aggregator: Option<String>,
     /// The most epsilon that any data set may spend here, whatever its jobs say. Such a limit implies
-    /// [`Minima::require_noise`]; [`Minima::data_sets`] says what it is a limit of.
+    /// [`AcceptanceMinimums::require_noise`]; [`AcceptanceMinimums::data_sets`] says what it is a limit of.
     pub max_epsilon: Option<f64>,
     /// Who may call.
     pub access: Access,
@@ -94,17 +96,17 @@ const JOB: &str = "authority-job";
 
 /// What all routes share.
 pub(crate) struct Authority {
-    config: Config,
+    config: AuthorityConfig,
     driver: Arc<Driver<AuthorityJob>>,
-    vertical: Arc<Driver<fedv::authority::AuthorityJob>>,
+    vertical: Arc<Driver<fedv::authority::VerticalAuthorityJob>>,
     /// Payments jobs whose key is made, by the side of the machine that made it.
-    payments: Arc<Driver<pv4fad::authority::AuthorityJob>>,
+    payments: Arc<Driver<pv4fad::authority::PaymentsAuthorityJob>>,
     /// Their keys, parsed.
-    prepared: payments::Recent<payments::Prepared>,
+    prepared: payments::Recent<payments::PreparedPaymentsJob>,
     /// What data sets have spent here, for all three drivers.
-    ledgers: Arc<Ledgers>,
+    ledgers: Arc<Accountant>,
     /// The tables behind the sums of all jobs.
-    companions: Arc<companions::Guard>,
+    companions: Arc<companions::DifferencingGuard>,
     /// Who is enrolled; changed under `enrolling`.
     parties: Arc<RwLock<Arc<Members>>>,
     enrolling: Arc<tokio::sync::Mutex<()>>,
@@ -114,23 +116,23 @@ pub(crate) struct Authority {
     http: Connections,
     /// Where the aggregator is.
     aggregator: Arc<RwLock<Option<String>>>,
-    guard: Arc<Guard>,
+    guard: Arc<AccessGuard>,
     /// Who can read its backups.
-    readers: Arc<backup::Readers>,
+    readers: Arc<backup::BackupReaders>,
     /// This authority with earlier keys, for the jobs that run under them.
-    earlier: Vec<Shared>,
+    earlier: Vec<SharedAuthority>,
     /// Whether jobs with noise wait until the accounts are compared.
     accounts_closed: bool,
 }
 
-impl Config {
+impl AuthorityConfig {
     /// Returns what the authority accepts of new jobs.
     fn policy(&self) -> AcceptancePolicy {
         AcceptancePolicy::with_limit(self.minima.clone(), self.max_epsilon)
     }
 }
 
-pub(crate) type Shared = Arc<Authority>;
+pub(crate) type SharedAuthority = Arc<Authority>;
 
 impl Authority {
     /// Who is enrolled now.
@@ -144,7 +146,7 @@ impl Authority {
     }
 
     /// The authority with the keys under which it signed a job off.
-    async fn of(self: Shared, job: &Hash) -> Shared {
+    async fn of(self: SharedAuthority, job: &Hash) -> SharedAuthority {
         if self.earlier.is_empty() {
             return self;
         }
@@ -161,7 +163,7 @@ impl Authority {
     }
 }
 
-impl People for Authority {
+impl PrincipalDirectory for Authority {
     fn key<'a>(
         &'a self,
         subject: &'a Subject,
@@ -215,11 +217,11 @@ impl People for Authority {
 /// Failures of the store, among them that another process uses it or that it belongs to an authority
 /// of another name.
 pub async fn run(
-    config: Config,
+    config: AuthorityConfig,
     listener: TcpListener,
     shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
-    serve(config, Setup::default(), listener, shutdown).await
+    serve(config, AccessSetup::default(), listener, shutdown).await
 }
 
 /// As [`run`], with all that says how it meets the world.
@@ -227,22 +229,22 @@ pub async fn run(
 /// # Errors
 /// As [`run`]; certificates that cannot be used.
 pub async fn serve(
-    mut config: Config,
-    mut setup: Setup,
+    mut config: AuthorityConfig,
+    mut setup: AccessSetup,
     listener: TcpListener,
     shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
     // No epsilon bounds exact sums. Where the operator sets one, it bounds each job as well.
     config.minima.require_noise |= config.max_epsilon.is_some();
-    let readers = Arc::new(backup::Readers::new(std::mem::take(&mut setup.backup_to))?);
+    let readers = Arc::new(backup::BackupReaders::new(std::mem::take(&mut setup.backup_to))?);
     let store = Store::open_with(&config.store, &setup.store).await?;
     pin_name(&store, &config.name, &config.tenant).await?;
     let keys = load_or_create_identity(&store, IDENTITY).await?;
     setup.earlier = epochs::keys(&store).await?;
-    let who = (ServiceKind::Authority, &config.name, &config.tenant);
+    let principal = (ServiceKind::Authority, &config.name, &config.tenant);
     let place = (config.access, listener.local_addr()?);
     let service_access =
-        ServiceAccess::open((&store, &setup), who, keys.identity.verify_key(), place).await?;
+        ServiceAccess::open((&store, &setup), principal, keys.identity.verify_key(), place).await?;
     let http = Connections::new()?;
     http.identify(Subject::Authority(config.name.clone()), &keys.identity);
     let joined = joining::services(&store).await?;
@@ -260,22 +262,22 @@ pub async fn serve(
     }
     let first_epoch = epochs::first(&store).await?;
     let parties = Arc::new(RwLock::new(Arc::new(Members::load(&store, first_epoch).await?)));
-    let ledgers = Arc::new(Ledgers::new(config.max_epsilon, None));
-    let companions = Arc::new(companions::Guard::open(&store).await?);
+    let accountant = Arc::new(Accountant::new(config.max_epsilon, None));
+    let companions = Arc::new(companions::DifferencingGuard::open(&store).await?);
     let enrolling = Arc::new(tokio::sync::Mutex::default());
     let limits = config.limits.clone();
     let guard = Arc::clone(&service_access.guard);
-    let with = |keys: StoredIdentity, earlier: Vec<Shared>| {
+    let with = |keys: StoredIdentity, earlier: Vec<SharedAuthority>| {
         let unknown = (first_epoch > 0).then(|| keys_retired(&config.name));
         let driver =
             |kind| (store.clone(), keys.clone(), kind, config.name.clone(), unknown.clone());
         Arc::new(Authority {
             config: config.clone(),
-            driver: driver_of(driver(JOB), &ledgers),
-            vertical: driver_of(driver("vertical-authority-job"), &ledgers),
-            payments: driver_of(driver("payments-authority-job"), &ledgers),
+            driver: driver_of(driver(JOB), &accountant),
+            vertical: driver_of(driver("vertical-authority-job"), &accountant),
+            payments: driver_of(driver("payments-authority-job"), &accountant),
             prepared: payments::Recent::default(),
-            ledgers: Arc::clone(&ledgers),
+            ledgers: Arc::clone(&accountant),
             companions: Arc::clone(&companions),
             parties: Arc::clone(&parties),
             enrolling: Arc::clone(&enrolling),
@@ -291,7 +293,7 @@ pub async fn serve(
     let earlier = epochs::earlier(&store, IDENTITY).await?;
     let earlier = earlier.into_iter().map(|keys| with(keys, Vec::new())).collect();
     let authority = with(keys, earlier);
-    let people: Weak<dyn People> = Arc::<Authority>::downgrade(&authority);
+    let people: Weak<dyn PrincipalDirectory> = Arc::<Authority>::downgrade(&authority);
     guard.asks(people);
     let ready = Readiness::of_store(store.clone(), || async { None });
     let app = http::guarded_app(
@@ -314,17 +316,17 @@ pub async fn serve(
     Ok(())
 }
 
-type Keyed = (Store, StoredIdentity, &'static str, Name, Option<Refusal>);
+type DriverParts = (Store, StoredIdentity, &'static str, Name, Option<Rejection>);
 
 fn driver_of<M: Stored + Send + 'static>(
-    (store, keys, kind, name, unknown): Keyed,
-    ledgers: &Arc<Ledgers>,
+    (store, keys, kind, name, unknown): DriverParts,
+    accountant: &Arc<Accountant>,
 ) -> Arc<Driver<M>> {
-    let driver = Driver::new(store, keys, kind, name).with_ledgers(Arc::clone(ledgers));
+    let driver = Driver::new(store, keys, kind, name).with_ledgers(Arc::clone(accountant));
     Arc::new(driver.with_unknown(unknown))
 }
 
-fn router(authority: &Shared, guard: &Arc<Guard>) -> Router {
+fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>) -> Router {
     use MethodFilter as M;
     let (all, operator, service) = (&[Right::Everyone], &[Right::Operator], &[Right::Service]);
     let watching = &[Right::Operator, Right::Observer];
@@ -348,7 +350,7 @@ fn router(authority: &Shared, guard: &Arc<Guard>) -> Router {
         .on(M::POST, "/v1/consents", all, companions::consent)
         .on(M::POST, "/v1/services", operator, services::join)
         .long(M::POST, "/v1/jobs", service, jobs::register)
-        .long(M::POST, &job("promises"), service, promises::promise)
+        .long(M::POST, &job("promises"), service, prepare_votes::promise)
         .long(M::POST, &job("key-posts"), service, key_posts::post)
         .long(M::POST, &job("keys"), service, keys::release)
         .long(M::POST, &job("releases"), service, releases::release)
@@ -357,13 +359,13 @@ fn router(authority: &Shared, guard: &Arc<Guard>) -> Router {
         // Parties have their identifiers evaluated here.
         .long(M::POST, &job("vertical"), &[Right::Service, Right::Party], vertical::ask)
         .long(M::POST, &job("payments"), service, payments::letter)
-        .on(M::POST, &job("tombstones"), service, tombstones::bury)
+        .on(M::POST, &job("tombstones"), service, abort_certificates::bury)
         .on(M::GET, "/v1/budget", budget, budget::budget)
         .on(M::GET, "/v1/accounts", watching, budget::accounts)
         .on(M::POST, "/v1/backup", operator, backup::backup)
         .done()
         .with_state(Arc::clone(authority))
-        .merge(facts::routes(guard, watching))
+        .merge(audit_log::routes(guard, watching))
         .merge(token_routes(guard))
         .merge(openapi::routes(guard))
         .layer(from_fn(routes::refuse_long))
@@ -382,3 +384,7 @@ async fn pin_name(store: &Store, name: &Name, tenant: &Name) -> anyhow::Result<(
         None => Ok(store.commit(batch.put_record(NAME, "", name.as_str().into())).await?),
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::AuthorityConfig as Config;

@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use quorate_client::bulk::{Bulk, BulkError, BulkReader, Transfer, download};
+use quorate_client::blob::{Blob, BlobError, BlobReader, Transfer, download};
 use quorate_client::store::Blobs;
 use quorate_client::vectors::{bulk_info, partial_to_bulk, reply_fault, sum_context};
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::job::Manifest;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::{ComputeKey, KeyMember};
 use quorate_protocols::round::keying::JobKey;
 use quorate_protocols::round::{STEP_KEY, STEP_SUBMIT};
@@ -24,7 +24,7 @@ pub(super) async fn compute(
     (manifest, key): (&Arc<Manifest>, &JobKey),
     work: &ComputeKey,
     output: (&Blobs, &str),
-) -> Result<Bulk, Problem> {
+) -> Result<Blob, Problem> {
     let mut replies = Vec::with_capacity(work.members.len());
     for member in &work.members {
         replies.push(fetch(authority, job, manifest, work, member).await?);
@@ -38,10 +38,10 @@ pub(super) async fn compute(
     match made {
         Ok(partial) => Ok(partial),
         Err(error) => {
-            let refusal =
+            let rejection =
                 reply_fault(error, &work.members).map_err(|error| Problem::internal(&error))?;
-            authority.driver.log_refusal(job, &refusal).await?;
-            Err(refusal.into())
+            authority.driver.log_refusal(job, &rejection).await?;
+            Err(rejection.into())
         }
     }
 }
@@ -53,15 +53,15 @@ async fn fetch(
     manifest: &Manifest,
     work: &ComputeKey,
     member: &KeyMember,
-) -> Result<BulkReader, Problem> {
+) -> Result<BlobReader, Problem> {
     let expected = manifest.step_bytes(work.round, STEP_SUBMIT)?;
     if member.ciphertext.len != expected {
         let why = format!("the reply of {} has another length than the job fixes", member.party);
-        return Err(Refusal::new(Code::WrongLength, why).into());
+        return Err(Rejection::new(Code::WrongLength, why).into());
     }
     let Some(aggregator) = authority.aggregator() else {
         let why = "this authority was started without --aggregator and cannot fetch ciphertexts";
-        return Err(Refusal::new(Code::Unavailable, why).into());
+        return Err(Rejection::new(Code::Unavailable, why).into());
     };
     let (label, party) = (work.label, &member.party);
     let base = format!("{aggregator}/v1/jobs/{job}/submissions/{label:?}/{party}");
@@ -71,11 +71,11 @@ async fn fetch(
     let info = bulk_info(&member.ciphertext);
     download(&authority.http, &base, &info, blobs, &space, &how).await.map_err(
         |error| match error {
-            BulkError::Store(error) => error.into(),
+            BlobError::Store(error) => error.into(),
             other => {
                 let why = format!("the reply of {party} could not be fetched: {other}");
                 tracing::warn!(%job, why, "no ciphertext");
-                Refusal::new(Code::Unavailable, why).into()
+                Rejection::new(Code::Unavailable, why).into()
             }
         },
     )

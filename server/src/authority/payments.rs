@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use quorate_client::machine::in_context;
-use quorate_client::payments::kept::Kept;
+use quorate_client::payments::kept::JobBlobs;
 use quorate_client::store::Batch;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
@@ -18,19 +18,21 @@ use quorate_crypto::threshold::elgamal::ElGamal;
 use quorate_crypto::threshold::elgamal::choice::ChoiceKey;
 use quorate_crypto::threshold::{KeySecret, ThresholdKey, ThresholdScheme};
 use quorate_protocols::job::{Manifest, RosterEntry};
-use quorate_protocols::machine::{Fact, Output};
-use quorate_protocols::pv4fad::authority::{AuthorityJob, AuthorityOutput, AuthorityTools};
-use quorate_protocols::pv4fad::letters::{Close, PaymentsMessage};
-use quorate_protocols::pv4fad::messages::Message as Inner;
-use quorate_protocols::pv4fad::{Envelope, Job, JobTools};
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::machine::{AuditEvent, Output};
+use quorate_protocols::pv4fad::authority::{
+    AuthorityTools, PaymentsAuthorityJob, PaymentsAuthorityOutput,
+};
+use quorate_protocols::pv4fad::messages::RelayedMessage;
+use quorate_protocols::pv4fad::relay::{Close, PaymentsMessage};
+use quorate_protocols::pv4fad::{Envelope, JobTools, PaymentsJob};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::AuthorityJob as RoundJob;
 use quorate_protocols::round::keying::JobKey;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::Signed;
 
-use super::turn::Turn;
-use super::{Authority, Shared, key_posts};
+use super::computation_lock::ComputationLock;
+use super::{Authority, SharedAuthority, key_posts};
 use crate::driver::Failure;
 use crate::http::Problem;
 use crate::http::problem::Answer;
@@ -40,7 +42,7 @@ use crate::routes;
 const PREPARED: usize = 8;
 
 pub(super) async fn letter(
-    State(authority): State<Shared>,
+    State(authority): State<SharedAuthority>,
     Path(job): Path<String>,
     body: Bytes,
 ) -> Answer {
@@ -104,18 +106,18 @@ impl<T> Recent<T> {
 }
 
 /// A job with its key, parsed.
-pub(super) struct Prepared {
+pub(super) struct PreparedPaymentsJob {
     manifest: Arc<Manifest>,
     key: JobKey,
-    job: Job,
+    job: PaymentsJob,
     choice: ChoiceKey,
     values: Arc<dyn ThresholdKey>,
 }
 
-impl Prepared {
-    fn of(manifest: Arc<Manifest>, key: JobKey) -> Result<Self, Refusal> {
-        let job = Job::of(&manifest, &key)?;
-        let bad = |error: &dyn std::fmt::Display| Refusal::new(Code::BadKey, error.to_string());
+impl PreparedPaymentsJob {
+    fn of(manifest: Arc<Manifest>, key: JobKey) -> Result<Self, Rejection> {
+        let job = PaymentsJob::of(&manifest, &key)?;
+        let bad = |error: &dyn std::fmt::Display| Rejection::new(Code::BadKey, error.to_string());
         let choice = ChoiceKey::parse(job.public()).map_err(|error| bad(&error))?;
         let values = ElGamal.load(job.public()).map_err(|error| bad(&error))?;
         Ok(Self { manifest, key, job, choice, values })
@@ -123,15 +125,15 @@ impl Prepared {
 }
 
 /// What the machine works with.
-struct Tools {
-    prepared: Arc<Prepared>,
+struct AuthorityResources {
+    prepared: Arc<PreparedPaymentsJob>,
     share: KeySecret,
-    kept: Kept,
+    kept: JobBlobs,
     identity: Arc<Identity>,
 }
 
-fn no_letters() -> Refusal {
-    Refusal::new(Code::WrongState, "the job takes no letters, or its key is not made")
+fn no_letters() -> Rejection {
+    Rejection::new(Code::WrongState, "the job takes no letters, or its key is not made")
 }
 
 /// A job's network: what it takes to tell its letters from those of strangers, and no more.
@@ -144,7 +146,7 @@ async fn network_of(authority: &Authority, id: &Hash) -> Result<RosterEntry, Fai
 }
 
 /// The job with its key, parsed once while it is worked on. Called in the job's turn.
-async fn prepared(authority: &Authority, id: &Hash) -> Result<Arc<Prepared>, Problem> {
+async fn prepared(authority: &Authority, id: &Hash) -> Result<Arc<PreparedPaymentsJob>, Problem> {
     if let Some(known) = authority.prepared.get(id) {
         return Ok(known);
     }
@@ -152,22 +154,26 @@ async fn prepared(authority: &Authority, id: &Hash) -> Result<Arc<Prepared>, Pro
         |machine: &RoundJob| (Arc::new(machine.manifest().clone()), machine.job_key().cloned());
     let (manifest, key) = authority.driver.read(id, look).await?;
     let key = key.ok_or_else(no_letters)?;
-    let made = quorate_client::ports::compute(move || Prepared::of(manifest, key)).await;
+    let made = quorate_client::ports::compute(move || PreparedPaymentsJob::of(manifest, key)).await;
     Ok(authority.prepared.put(*id, made.map_err(|_| Failure::Interrupted)??))
 }
 
 /// The job's machine, as it is stored.
-async fn stored(authority: &Authority, id: &Hash, job: &Job) -> Result<AuthorityJob, Failure> {
+async fn stored(
+    authority: &Authority,
+    id: &Hash,
+    job: &PaymentsJob,
+) -> Result<PaymentsAuthorityJob, Failure> {
     match authority.payments.read(id, Clone::clone).await {
-        Err(Failure::Refused(_)) => Ok(AuthorityJob::new(job.clone())),
+        Err(Failure::Refused(_)) => Ok(PaymentsAuthorityJob::new(job.clone())),
         known => known,
     }
 }
 
-/// A refusal that is logged and answered.
-async fn refused<T>(authority: &Authority, id: &Hash, refusal: Refusal) -> Result<T, Problem> {
-    authority.driver.log_refusal(id, &refusal).await?;
-    Err(refusal.into())
+/// A rejection that is logged and answered.
+async fn refused<T>(authority: &Authority, id: &Hash, rejection: Rejection) -> Result<T, Problem> {
+    authority.driver.log_refusal(id, &rejection).await?;
+    Err(rejection.into())
 }
 
 async fn handled(
@@ -180,30 +186,34 @@ async fn handled(
     let identity = authority.driver.shared_identity();
     let message = match read(authority, (&id, &network), &letter, &identity) {
         Ok(message) => message,
-        Err(refusal) => return refused(authority, &id, refusal).await,
+        Err(rejection) => return refused(authority, &id, rejection).await,
     };
-    let turn = Turn::of(authority, id);
+    let turn = ComputationLock::of(authority, id);
     let _only_one = turn.lock.lock().await;
     let prepared = prepared(authority, &id).await?;
     let machine = stored(authority, &id, &prepared.job).await?;
     if machine.is_over() {
-        return refused(authority, &id, Refusal::new(Code::WrongState, "the job is over")).await;
+        return refused(authority, &id, Rejection::new(Code::WrongState, "the job is over")).await;
     }
     let job = &prepared.job;
-    let seal = |answers: Vec<Inner>| {
+    let seal = |answers: Vec<RelayedMessage>| {
         let (me, to) = ((&*identity, &job.authority.name), (&network.exchange, &network.party));
-        let seal = |answer: &Inner| Envelope::seal(id, me, to, answer);
+        let seal = |answer: &RelayedMessage| Envelope::seal(id, me, to, answer);
         answers.iter().map(|answer| Ok(seal(answer)?.signed().clone())).collect()
     };
     // The operator may have raised them since the job was signed off.
-    if let Err(refusal) = authority.config.minima.check_running(&prepared.manifest) {
-        authority.driver.log_refusal(&id, &refusal).await?;
-        return seal(refusing(&identity, &machine, &message, refusal)?);
+    if let Err(rejection) = authority.config.minima.check_running(&prepared.manifest) {
+        authority.driver.log_refusal(&id, &rejection).await?;
+        return seal(refusing(&identity, &machine, &message, rejection)?);
     }
     let share = key_posts::share(authority, &id, &prepared.manifest, &prepared.key).await?;
-    let kept = Kept::new(authority.payments.store(), &id.to_string());
-    let tools =
-        Tools { prepared: Arc::clone(&prepared), share, kept, identity: Arc::clone(&identity) };
+    let kept = JobBlobs::new(authority.payments.store(), &id.to_string());
+    let tools = AuthorityResources {
+        prepared: Arc::clone(&prepared),
+        share,
+        kept,
+        identity: Arc::clone(&identity),
+    };
     // Heavy, and for as long as nobody else steps this job's machine.
     let work = move || {
         let (machine, outputs) = step(&tools, machine, &message)?;
@@ -214,16 +224,16 @@ async fn handled(
     seal(commit(authority, id, &tools, &message, (machine, outputs)).await?)
 }
 
-/// The answer by which the network hears of a refusal.
+/// The answer by which the network hears of a rejection.
 fn refusing(
     identity: &Identity,
-    machine: &AuthorityJob,
-    message: &Inner,
-    refusal: Refusal,
-) -> Result<Vec<Inner>, Problem> {
-    match in_context(identity, |cx| machine.refuse(cx, message, &refusal)) {
+    machine: &PaymentsAuthorityJob,
+    message: &RelayedMessage,
+    rejection: Rejection,
+) -> Result<Vec<RelayedMessage>, Problem> {
+    match in_context(identity, |cx| machine.refuse(cx, message, &rejection)) {
         Output::Send { message, .. } => Ok(vec![message]),
-        _ => Err(refusal.into()),
+        _ => Err(rejection.into()),
     }
 }
 
@@ -235,26 +245,26 @@ async fn ended(
     close: Signed<Close>,
 ) -> Result<Vec<Signed<Envelope>>, Problem> {
     let network = network_of(authority, &id).await?;
-    if let Err(refusal) = close.verify(&network.verify) {
-        return refused(authority, &id, refusal).await;
+    if let Err(rejection) = close.verify(&network.verify) {
+        return refused(authority, &id, rejection).await;
     }
-    let turn = Turn::of(authority, id);
+    let turn = ComputationLock::of(authority, id);
     let _only_one = turn.lock.lock().await;
     let prepared = prepared(authority, &id).await?;
     let machine = stored(authority, &id, &prepared.job).await?;
     let known = machine.is_over();
     let machine = match machine.end(&close) {
         Ok(machine) => machine,
-        Err(refusal) => return refused(authority, &id, refusal).await,
+        Err(rejection) => return refused(authority, &id, rejection).await,
     };
     if known {
         // Said again: there is nothing to write, but what was erased may still lie in the log.
         authority.payments.store().scrub().await?;
         return Ok(Vec::new());
     }
-    let kept = Kept::new(authority.payments.store(), &id.to_string());
+    let kept = JobBlobs::new(authority.payments.store(), &id.to_string());
     let batch = kept.erase(key_posts::erase(authority, &id, Batch::new()).await?);
-    let over = vec![Output::Log(Fact::job("job.over", "the network ended it"))];
+    let over = vec![Output::Log(AuditEvent::job("job.over", "the network ended it"))];
     authority.payments.create::<()>(id, move |_, _| Ok((machine, over, batch))).await?;
     authority.payments.store().scrub().await?;
     authority.prepared.forget(&id);
@@ -267,12 +277,12 @@ fn read(
     (id, network): (&Hash, &RosterEntry),
     letter: &Signed<Envelope>,
     identity: &Identity,
-) -> Result<Inner, Refusal> {
+) -> Result<RelayedMessage, Rejection> {
     let letter = letter.verify(&network.verify)?;
     let ours =
         letter.job == *id && letter.from == network.party && letter.to == authority.config.name;
     if !ours {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             Code::UnknownParty,
             "a letter of another job, sender or receiver",
         ));
@@ -281,10 +291,10 @@ fn read(
 }
 
 fn step(
-    tools: &Tools,
-    machine: AuthorityJob,
-    message: &Inner,
-) -> Result<(AuthorityJob, Vec<AuthorityOutput>), Failure> {
+    tools: &AuthorityResources,
+    machine: PaymentsAuthorityJob,
+    message: &RelayedMessage,
+) -> Result<(PaymentsAuthorityJob, Vec<PaymentsAuthorityOutput>), Failure> {
     let (key, values) = (&tools.prepared.choice, tools.prepared.values.as_ref());
     let world = JobTools { key, values, blobs: &tools.kept };
     let world = AuthorityTools { world, share: &tools.share };
@@ -295,24 +305,24 @@ fn step(
 async fn commit(
     authority: &Authority,
     id: Hash,
-    tools: &Tools,
-    message: &Inner,
-    (machine, outputs): (AuthorityJob, Vec<AuthorityOutput>),
-) -> Result<Vec<Inner>, Problem> {
+    tools: &AuthorityResources,
+    message: &RelayedMessage,
+    (machine, outputs): (PaymentsAuthorityJob, Vec<PaymentsAuthorityOutput>),
+) -> Result<Vec<RelayedMessage>, Problem> {
     let (mut answers, mut rest, mut batch) = (Vec::new(), Vec::new(), Batch::new());
-    let mut refusal = None;
+    let mut rejection = None;
     for output in outputs {
         match output {
             Output::Send { message, .. } => answers.push(message),
             Output::Work(keep) => batch = tools.kept.put(batch, &keep),
             Output::Charge(charge) => rest.push(Output::Charge(charge)),
             Output::Refund(charge) => rest.push(Output::Refund(charge)),
-            Output::Log(fact) => rest.push(Output::Log(fact)),
-            Output::Reject(why) => refusal = Some(why),
+            Output::Log(audit_event) => rest.push(Output::Log(audit_event)),
+            Output::Reject(why) => rejection = Some(why),
         }
     }
-    if let Some(refusal) = refusal {
-        authority.driver.log_refusal(&id, &refusal).await?;
+    if let Some(rejection) = rejection {
+        authority.driver.log_refusal(&id, &rejection).await?;
         return Ok(answers);
     }
     let before = machine.clone();
@@ -320,7 +330,7 @@ async fn commit(
     match stored {
         Ok(_) => Ok(answers),
         // A ledger refuses: nothing of the step is stored, and the network hears of it.
-        Err(Failure::Refused(refusal)) => refusing(&tools.identity, &before, message, refusal),
+        Err(Failure::Refused(rejection)) => refusing(&tools.identity, &before, message, rejection),
         Err(error) => Err(error.into()),
     }
 }

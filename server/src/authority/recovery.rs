@@ -5,11 +5,11 @@
 //! ciphertext.
 
 use anyhow::{Context as _, bail};
+use quorate_client::accountant::Books;
 use quorate_client::clock::now_ms;
 use quorate_client::identity::StoredIdentity;
 use quorate_client::joining;
-use quorate_client::ledger::Books;
-use quorate_client::store::{Batch, Fact, Store};
+use quorate_client::store::{AuditRecord, Batch, Store};
 use quorate_crypto::keys::Identity;
 use quorate_protocols::continuity::{SignedSuccession, Succession};
 use quorate_protocols::fedv;
@@ -102,7 +102,7 @@ impl Lasting {
         }
         let mut running = closed(store).await?.unwrap_or_default();
         let jobs = manifests(store, super::JOB, AuthorityJob::manifest).await?;
-        let vertical = fedv::authority::AuthorityJob::manifest;
+        let vertical = fedv::authority::VerticalAuthorityJob::manifest;
         let vertical = manifests(store, "vertical-authority-job", vertical).await?;
         for manifest in jobs.iter().chain(&vertical) {
             if let Some((data_set, charges)) = most_charged(manifest) {
@@ -184,9 +184,15 @@ fn succession(
     SignedSuccession::new(Succession { tenant, old, new: new_key }, signing, &new.identity)
 }
 
-fn fact(name: &Name, predicate: &str, epoch: u32) -> Fact {
+fn fact(name: &Name, predicate: &str, epoch: u32) -> AuditRecord {
     let (actor, predicate) = (name.to_string(), predicate.to_owned());
-    Fact { at_ms: now_ms(), job: String::new(), actor, predicate, body: json!({ "epoch": epoch }) }
+    AuditRecord {
+        at_ms: now_ms(),
+        job: String::new(),
+        actor,
+        predicate,
+        body: json!({ "epoch": epoch }),
+    }
 }
 
 /// Begins new keys with what lasts of a store, or of a backup for a fresh one; jobs and secrets of before are
@@ -254,7 +260,8 @@ pub async fn recover(
             "recovered from a copy of the store; the log starts again, and events after that copy are missing"
         }
     };
-    let restart = Fact { body: json!({ "reason": reason }), ..fact(&name, "log.restarted", 0) };
+    let restart =
+        AuditRecord { body: json!({ "reason": reason }), ..fact(&name, "log.restarted", 0) };
     batch = batch.renewed().fact(restart).fact(fact(&name, "authority.recovered", new.epoch));
     store.commit(batch).await?;
     store.blobs().delete_all().await?;
@@ -313,7 +320,9 @@ pub async fn open_accounts(store: &Store, others: &[Books], created: &Books) -> 
     }
     let name = name_of(store).await?.context("this is no store of an authority")?;
     let compared = json!({ "compared_with": others.len() });
-    let fact = Fact { body: compared, ..fact(&name, "accounts.opened", 0) };
-    store.commit(books.write(Batch::new()).del_record(CLOSED_ACCOUNTS, "").fact(fact)).await?;
+    let audit_event = AuditRecord { body: compared, ..fact(&name, "accounts.opened", 0) };
+    store
+        .commit(books.write(Batch::new()).del_record(CLOSED_ACCOUNTS, "").fact(audit_event))
+        .await?;
     Ok(())
 }

@@ -3,28 +3,30 @@
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
-use quorate_client::bulk::{Bulk, Opening};
+use quorate_client::blob::{Blob, UploadStart};
 use quorate_client::machine::{in_context, rejected};
 use quorate_client::store::Batch;
 use quorate_client::vectors::bulk_ref;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::{Context, Output};
-use quorate_protocols::refusal::{Code, Refusal};
-use quorate_protocols::round::authority::{AuthorityJob, AuthorityWork, ComputeKey, Event};
-use quorate_protocols::round::messages::{KeyRequest, Message, PromiseRequest};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::authority::{
+    AuthorityEvent, AuthorityJob, AuthorityWork, ComputeKey,
+};
+use quorate_protocols::round::messages::{KeyRequest, Message, PrepareRequest};
 use quorate_protocols::wire::encode;
 use tokio::sync::oneshot;
 
-use super::companions::{Enrolled, Stage};
-use super::{Authority, Shared, keys, promises};
+use super::companions::{EnrolledMembers, SetStage};
+use super::{Authority, SharedAuthority, keys, prepare_votes};
 use crate::driver::Failure;
 use crate::http::Problem;
 use crate::http::problem::Answer;
 use crate::routes;
 
 pub(crate) async fn release(
-    State(authority): State<Shared>,
+    State(authority): State<SharedAuthority>,
     Path(job): Path<String>,
     body: Bytes,
 ) -> Answer {
@@ -60,30 +62,30 @@ pub(crate) async fn release(
     let promise = promise.ok_or_else(|| Problem::internal(&"the machine gave no promise"))?;
     let header = encode(&(promise.to_wire(), answer.to_wire()));
     let bytes = key.whole().ok_or_else(|| Problem::internal(&"a long key"))?;
-    Ok(routes::octets(Opening { header, leaves: bytes.to_vec() }.encode()?))
+    Ok(routes::octets(UploadStart { header, leaves: bytes.to_vec() }.encode()?))
 }
 
 /// Promises and releases in one step: what the machine says, and to `computing` of what the key is computed.
 async fn bind(
-    authority: &Shared,
+    authority: &SharedAuthority,
     job: Hash,
-    request: PromiseRequest,
+    request: PrepareRequest,
     computing: oneshot::Sender<(Manifest, ComputeKey)>,
 ) -> Result<Vec<Message>, Failure> {
-    let (state, records) = (Shared::clone(authority), promises::records(&request));
+    let (state, records) = (SharedAuthority::clone(authority), prepare_votes::records(&request));
     let freeze = request.freeze.clone();
-    let bind = move |enrolled: Enrolled, noted: Batch| async move {
-        let minima = state.config.minima.clone();
+    let bind = move |enrolled: EnrolledMembers, noted: Batch| async move {
+        let minimums = state.config.minima.clone();
         let step = move |machine: AuthorityJob, cx: &mut Context<'_>| {
             let manifest = machine.manifest();
-            minima.check_running(manifest)?;
+            minimums.check_running(manifest)?;
             if !manifest.has_one_key() {
                 let why = "the key of this job is asked for step by step";
-                return Err(Refusal::new(Code::WrongState, why).into());
+                return Err(Rejection::new(Code::WrongState, why).into());
             }
             let (before, manifest) = (machine.clone(), manifest.clone());
-            let rows = promises::row(&request.freeze).and(noted);
-            let asked = Event::Message(Message::PromiseRequest(request).into());
+            let rows = prepare_votes::row(&request.freeze).and(noted);
+            let asked = AuthorityEvent::Message(Message::PromiseRequest(request).into());
             let (next, mut outputs) = machine.handle(cx, &enrolled, asked)?;
             let promise = outputs.iter().find_map(|output| match output {
                 Output::Send { message: Message::Promise(promise), .. } => Some(promise.clone()),
@@ -93,7 +95,7 @@ async fn bind(
             let (label, promises) = (promise.peek()?.label, vec![promise]);
             let asked = KeyRequest { manifest: manifest.hash(), label, promises };
             let asked = Message::KeyRequest(asked);
-            let (next, more) = next.handle(cx, &enrolled, Event::Message(asked.into()))?;
+            let (next, more) = next.handle(cx, &enrolled, AuthorityEvent::Message(asked.into()))?;
             if rejected(&more).is_some() {
                 return Ok((before, more, rows));
             }
@@ -106,7 +108,7 @@ async fn bind(
         };
         state.driver.step_about::<AuthorityWork>(job, records, step).await
     };
-    let done = authority.guarded(job, &freeze, Stage::Released, bind).await?;
+    let done = authority.guarded(job, &freeze, SetStage::Released, bind).await?;
     Ok(done.sends.into_iter().map(|(_, message)| message).collect())
 }
 
@@ -115,9 +117,9 @@ async fn signed(
     authority: &Authority,
     job: &Hash,
     work: &ComputeKey,
-    key: &Bulk,
+    key: &Blob,
 ) -> Result<Message, Problem> {
-    let ready = Event::KeyReady { label: work.label, key: bulk_ref(key) };
+    let ready = AuthorityEvent::KeyReady { label: work.label, key: bulk_ref(key) };
     let parties = authority.parties();
     let sign = |machine: &AuthorityJob| {
         in_context(authority.driver.identity(), |cx| machine.clone().handle(cx, &*parties, ready))

@@ -4,26 +4,26 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
+use quorate_client::invitations::{InvitationLine, ServiceKind};
 use quorate_client::joining;
-use quorate_client::lines::{Line, ServiceKind};
 use quorate_client::store::Batch;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use serde_json::json;
 
-use super::Shared;
-use crate::access::{Who, act};
+use super::SharedAuthority;
+use crate::access::{Principal, act};
 use crate::http::Problem;
 use crate::http::problem::Answer;
 
 pub(super) async fn join(
-    State(authority): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(authority): State<SharedAuthority>,
+    Extension(principal): Extension<Principal>,
     body: Bytes,
 ) -> Answer<StatusCode> {
-    let refuse = |why: String| Err(Refusal::new(Code::Malformed, why).into());
-    let line = core::str::from_utf8(&body).unwrap_or_default().parse::<Line>();
+    let refuse = |why: String| Err(Rejection::new(Code::Malformed, why).into());
+    let line = core::str::from_utf8(&body).unwrap_or_default().parse::<InvitationLine>();
     let service = match line {
-        Ok(Line::Address(service)) if service.kind == ServiceKind::Aggregator => service,
+        Ok(InvitationLine::Address(service)) if service.kind == ServiceKind::Aggregator => service,
         Ok(_) => {
             return refuse("an authority joins an aggregator, by the line of its address".into());
         }
@@ -34,8 +34,8 @@ pub(super) async fn join(
     }
     authority.http.trust(&service).map_err(|error| Problem::internal(&error))?;
     let about = json!({ "url": service.url, "key": hex::encode(service.verify.0) });
-    let fact = act(&authority.guard, &who, "aggregator.named", about);
-    authority.guard.store().commit(joining::keep(Batch::new(), &service).fact(fact)).await?;
+    let audit_event = act(&authority.guard, &principal, "aggregator.named", about);
+    authority.guard.store().commit(joining::keep(Batch::new(), &service).fact(audit_event)).await?;
     let mut url = authority.aggregator.write().unwrap_or_else(std::sync::PoisonError::into_inner);
     *url = Some(service.url);
     drop(url);

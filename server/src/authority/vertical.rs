@@ -3,24 +3,24 @@
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
-use quorate_client::ledger::LedgerError;
+use quorate_client::accountant::BudgetError;
 use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::fedv::authority::{AuthorityJob, EvaluateBatch};
+use quorate_protocols::fedv::authority::{EvaluateBatch, VerticalAuthorityJob};
 use quorate_protocols::fedv::label_charge;
 use quorate_protocols::fedv::messages::VerticalMessage;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Context;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::Message;
 
-use super::Shared;
+use super::SharedAuthority;
 use crate::driver::Failure;
 use crate::http::problem::Answer;
 use crate::routes;
 
 pub(super) async fn ask(
-    State(authority): State<Shared>,
+    State(authority): State<SharedAuthority>,
     Path(job): Path<String>,
     body: Bytes,
 ) -> Answer {
@@ -28,7 +28,7 @@ pub(super) async fn ask(
     let authority = authority.of(&job).await;
     let message = routes::message(&body)?;
     let (parties, state) = (authority.parties(), authority.clone());
-    // What a score key began may be finished; nothing else begins under other minima.
+    // What a score key began may be finished; nothing else begins under other minimums.
     let finishes = matches!(message, Message::Vertical(VerticalMessage::ProductAsk(_)));
     let mut done = authority
         .vertical
@@ -51,23 +51,29 @@ pub(super) async fn ask(
 }
 
 /// Signs off a vertical job.
-pub(super) async fn register(authority: &Shared, job: Hash, manifest: Box<Manifest>) -> Answer {
+pub(super) async fn register(
+    authority: &SharedAuthority,
+    job: Hash,
+    manifest: Box<Manifest>,
+) -> Answer {
     // A job whose label noise finds no room is refused at once, not after its rows are aligned.
     if let Some(charge) = label_charge(&manifest) {
         match authority.ledgers.check(authority.vertical.store(), &charge).await {
             Ok(()) => {}
-            Err(LedgerError::Refused(refusal)) => {
-                authority.vertical.log_refusal(&job, &refusal).await?;
-                return Err(refusal.into());
+            Err(BudgetError::Refused(rejection)) => {
+                authority.vertical.log_refusal(&job, &rejection).await?;
+                return Err(rejection.into());
             }
-            Err(LedgerError::Store(error)) => return Err(Failure::from(error).into()),
+            Err(BudgetError::Store(error)) => return Err(Failure::from(error).into()),
         }
     }
     let (parties, state) = (authority.parties(), authority.clone());
-    let register = move |known: Option<AuthorityJob>, cx: &mut Context<'_>| {
+    let register = move |known: Option<VerticalAuthorityJob>, cx: &mut Context<'_>| {
         let config = &state.config;
         if manifest.tenant != config.tenant {
-            return Err(Refusal::new(Code::BadManifest, "the manifest names another tenant").into());
+            return Err(
+                Rejection::new(Code::BadManifest, "the manifest names another tenant").into()
+            );
         }
         let (next, outputs) = match known {
             Some(job) => job.handle(cx, &*parties, Message::Register(manifest))?,
@@ -75,7 +81,7 @@ pub(super) async fn register(authority: &Shared, job: Hash, manifest: Box<Manife
                 manifest.check_new()?;
                 config.policy().check(&manifest)?;
                 let epoch = state.vertical.epoch();
-                AuthorityJob::register(cx, &config.name, epoch, &config.minima, *manifest)?
+                VerticalAuthorityJob::register(cx, &config.name, epoch, &config.minima, *manifest)?
             }
         };
         Ok((next, outputs, Batch::new()))

@@ -12,8 +12,8 @@ use quorate_client::api::TokenRole;
 
 use super::client::address;
 use super::store_args::StoreArgs;
-use crate::access::{ClientSecret, Enrolment, OidcSettings, Setup};
-use crate::http::door::CONNECTIONS;
+use crate::access::{AccessSetup, ClientSecret, Enrolment, OidcSettings};
+use crate::http::peer_filter::CONNECTIONS;
 use crate::http::tls::{TlsFiles, certificates};
 
 /// The flags that control access to a service.
@@ -105,7 +105,7 @@ fn network(text: &str) -> Result<IpNet, String> {
 }
 
 impl AccessArgs {
-    pub(super) fn setup(&self, store_args: &StoreArgs) -> anyhow::Result<Setup> {
+    pub(super) fn setup(&self, store_args: &StoreArgs) -> anyhow::Result<AccessSetup> {
         let files = self.tls_cert.clone().zip(self.tls_key.clone());
         let secret = match &self.oidc_secret {
             None => None,
@@ -124,7 +124,7 @@ impl AccessArgs {
             claim: self.oidc_claim.clone(),
             roles: self.oidc_role.clone(),
         });
-        Ok(Setup {
+        Ok(AccessSetup {
             enrolment: self.enrolment,
             public_url: self.public_url.clone(),
             proxies: self.behind_proxy.clone(),

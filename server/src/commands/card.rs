@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use quorate_client::learn::model_document::{ModelDocument, Origin};
+use quorate_client::learn::model_document::{ModelDocument, ModelOrigin};
 use quorate_client::learn::row_limit::{RowCut, RowLimit};
 use quorate_protocols::policy::NoiseSpec;
 use quorate_protocols::workload::{ColumnKind, Missing, Quantity};
@@ -167,7 +167,7 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
 }
 
 /// The earlier model that a training continued from, and what is left of it.
-fn continues(model: &ModelDocument, origin: &Origin) -> String {
+fn continues(model: &ModelDocument, origin: &ModelOrigin) -> String {
     let whose = match &origin.model {
         Some(earlier) => format!("model `{}` of job `{}`", earlier.model, earlier.job),
         None => "an earlier model, which nobody has named".to_owned(),
@@ -176,7 +176,7 @@ fn continues(model: &ModelDocument, origin: &Origin) -> String {
 }
 
 /// How many trees of a model come from an earlier one, if it has any.
-pub(super) fn trees_from(model: &ModelDocument, origin: &Origin) -> String {
+pub(super) fn trees_from(model: &ModelDocument, origin: &ModelOrigin) -> String {
     let all = model.state.count_scoring_trees(&model.workload);
     all.map_or_else(String::new, |all| {
         format!("; {} of the {all} trees come from it", origin.trees.min(all))

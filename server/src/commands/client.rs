@@ -7,7 +7,7 @@ use anyhow::{anyhow, bail};
 use quorate_client::address::service_address;
 use quorate_client::api::{Hex32, JobStatus};
 use quorate_client::clock::now_ms;
-use quorate_client::party::Told;
+use quorate_client::party::ThrottledMessage;
 use quorate_client::service::Service;
 use quorate_client::transport::CallError;
 
@@ -50,7 +50,7 @@ pub(super) fn service(address: &str) -> anyhow::Result<Service> {
 
 /// Prints whom a command waits for, ever more rarely.
 pub(super) fn say_waits() -> impl Fn(&CallError) + Send + Sync + 'static {
-    let told = Mutex::new(Told::default());
+    let told = Mutex::new(ThrottledMessage::default());
     move |error| {
         let why = error.to_string();
         if told.lock().unwrap_or_else(PoisonError::into_inner).tells(&why, now_ms()) {

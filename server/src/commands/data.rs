@@ -87,12 +87,12 @@ mod tests {
                 json: true,
             }),
         };
-        let refusal = run(&payments(2)).unwrap_err().to_string();
-        assert!(refusal.contains("banks must be within 3 to 64"), "{refusal}");
+        let rejection = run(&payments(2)).unwrap_err().to_string();
+        assert!(rejection.contains("banks must be within 3 to 64"), "{rejection}");
         run(&payments(3)).unwrap();
         let table = std::fs::read_to_string(folder.path().join("payments/network.csv")).unwrap();
         assert_eq!(table.lines().count(), 1001);
-        let refusal = run(&payments(3)).unwrap_err().to_string();
-        assert!(refusal.contains("is not empty"), "{refusal}");
+        let rejection = run(&payments(3)).unwrap_err().to_string();
+        assert!(rejection.contains("is not empty"), "{rejection}");
     }
 }

@@ -7,8 +7,8 @@ use anyhow::bail;
 use clap::Args;
 use quorate_client::api::{Checkup, Finding, Weight};
 use quorate_client::clock::now_ms;
+use quorate_client::invitations::{InvitationLine, KnownService, ServiceKind};
 use quorate_client::joining;
-use quorate_client::lines::{KnownService, Line, ServiceKind};
 use quorate_client::party::{Party, PartyConfig};
 use quorate_client::service::Service;
 use quorate_client::store::{DATABASE, Store, StoreError};
@@ -85,7 +85,7 @@ async fn of_service(args: &DoctorArgs) -> anyhow::Result<Vec<Finding>> {
         }
         Err(error) => return Err(error.into()),
     };
-    let line: Line = address.parse()?;
+    let line: InvitationLine = address.parse()?;
     let known = line.service();
     if known.url != asked.url("") {
         findings.extend(reached(known).await?);
@@ -215,12 +215,12 @@ async fn reached(known: &KnownService) -> anyhow::Result<Option<Finding>> {
 
 /// What either service tells of itself, as far as it is looked at here.
 #[derive(serde::Deserialize)]
-struct About {
+struct ServiceSummary {
     verify: quorate_client::api::Hex32,
     #[serde(default)]
     now_ms: Option<u64>,
 }
 
-async fn about(asked: &Service, path: &str) -> Result<About, CallError> {
+async fn about(asked: &Service, path: &str) -> Result<ServiceSummary, CallError> {
     asked.json(path).await
 }

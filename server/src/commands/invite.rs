@@ -3,7 +3,7 @@
 use anyhow::bail;
 use clap::Args;
 use quorate_client::api::{NewInvitation, NewLine};
-use quorate_client::lines::{Invited, ServiceKind};
+use quorate_client::invitations::{Invited, ServiceKind};
 use quorate_protocols::wire::Name;
 
 use super::operator_args::Operator;

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use quorate_client::joining::{self, Joined};
-use quorate_client::lines::{Invited, Line, ServiceKind, lines_in};
+use quorate_client::invitations::{InvitationLine, Invited, ServiceKind, lines_in};
+use quorate_client::joining::{self, JoinedDeployment};
 use quorate_client::store::{Store, StoreError};
 use quorate_client::transport::Transport;
 use serde_json::json;
 use zeroize::Zeroizing;
 
 use super::client::{say_waits, service};
-use super::operator_args::{Word, operator_of};
+use super::operator_args::{SecretArgument, operator_of};
 use super::shared::SharedArgs;
 use super::store_args::StoreArgs;
 
@@ -27,7 +27,7 @@ pub(super) struct JoinArgs {
     /// Invitations from `quorate invite`. If you give none, they are read from standard input, which keeps them out of
     /// the process list.
     #[arg(value_name = "INVITATION")]
-    lines: Vec<Word>,
+    lines: Vec<SecretArgument>,
     /// Store folder of the party, aggregator or authority that joins. It is created if it does not exist.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
@@ -51,7 +51,7 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
     let lines = lines_in(&text)?;
     let mut how = args.store_args.options()?;
     // Only aggregators share a store, whatever the environment says.
-    let of_party = |line: &Line| matches!(line, Line::Invitation(_, invitation) if invitation.role == Invited::Party);
+    let of_party = |line: &InvitationLine| matches!(line, InvitationLine::Invitation(_, invitation) if invitation.role == Invited::Party);
     if !lines.iter().any(of_party) {
         how = args.shared.with(how)?;
     }
@@ -62,7 +62,7 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
     let http = Transport::new(Duration::from_secs(args.retry_timeout))?.telling(say_waits());
     let joined = joining::join(&store, &http, &lines).await;
     store.close().await;
-    let Joined { name, services } = joined?;
+    let JoinedDeployment { name, services } = joined?;
     if args.json {
         let services: Vec<_> = services
             .iter()
@@ -90,7 +90,7 @@ fn from_input() -> anyhow::Result<Zeroizing<String>> {
 }
 
 /// Tells a running authority where the aggregator is.
-async fn tell(store: &Path, lines: &[Line]) -> anyhow::Result<()> {
+async fn tell(store: &Path, lines: &[InvitationLine]) -> anyhow::Result<()> {
     let busy =
         || format!("{} is in use; stop the process that uses it, then join", store.display());
     let Ok(operator) = operator_of(store) else { bail!(busy()) };
@@ -101,7 +101,7 @@ async fn tell(store: &Path, lines: &[Line]) -> anyhow::Result<()> {
     let running = service(&authority.url)?;
     running.connections().follow(&operator)?;
     for line in lines {
-        let Line::Address(of) = line else {
+        let InvitationLine::Address(of) = line else {
             bail!(
                 "an authority can join only the aggregator; use the invitation that `quorate invite` prints there"
             )

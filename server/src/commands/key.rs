@@ -21,11 +21,11 @@ use super::store_args::StoreArgs;
 #[derive(Debug, Args)]
 pub(super) struct KeyArgs {
     #[command(subcommand)]
-    action: Action,
+    action: KeyAction,
 }
 
 #[derive(Debug, Subcommand)]
-enum Action {
+enum KeyAction {
     /// Replace a party's keys by those of a new epoch, at every authority it is enrolled at.
     ///
     /// Stop the party first. The new keys are signed by the old ones, which are erased once every
@@ -68,7 +68,7 @@ enum Action {
 /// What could not be done, and what to do about it.
 pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
     match args.action {
-        Action::Rotate { store, authorities, patience, store_args } => {
+        KeyAction::Rotate { store, authorities, patience, store_args } => {
             let (store, name) = stopped(&store, &store_args).await?;
             let Some(name) = name else {
                 say!("no authority knows keys of this store, so there are none to replace");
@@ -76,7 +76,7 @@ pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
             };
             rotate(&store, &name, authorities, Duration::from_secs(patience)).await
         }
-        Action::Show { store, json, store_args } => {
+        KeyAction::Show { store, json, store_args } => {
             let (store, name) = open(store, &store_args).await?;
             show(&store, &name, json).await
         }

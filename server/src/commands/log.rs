@@ -6,13 +6,13 @@ use anyhow::{bail, ensure};
 use clap::Args;
 use quorate_client::payments::civil::{format_time, parse_time};
 use quorate_client::service::Service;
-use quorate_client::store::{Fact, LoggedFact, folder};
+use quorate_client::store::{AuditEntry, AuditRecord, folder};
 use quorate_protocols::text::Clean;
 use serde_json::Value;
 
 use super::client::{address, id_in};
-use super::operator_args::{Operator, Word, either_service};
-use crate::facts::redaction;
+use super::operator_args::{Operator, SecretArgument, either_service};
+use crate::audit_log::redaction;
 
 /// Events that are read from a store at once.
 const PAGE: u32 = 1000;
@@ -48,7 +48,7 @@ pub(super) struct LogArgs {
     aggregator: Option<String>,
     /// Token of an operator or observer: a file, or - for standard input.
     #[arg(long, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
-    token: Option<Word>,
+    token: Option<SecretArgument>,
     /// Only events after this number.
     #[arg(long, default_value_t = 0, value_name = "NUMBER")]
     after: u64,
@@ -105,7 +105,7 @@ fn is_of_kind(action: &str, kind: &str) -> bool {
 }
 
 /// Returns whether an event names `person` as its actor, its object, or the person whose tokens were revoked.
-fn involves(event: &Fact, person: &str) -> bool {
+fn involves(event: &AuditRecord, person: &str) -> bool {
     let names = [Some(actor(event)), object(event), event.body["person"].as_str()];
     names
         .into_iter()
@@ -163,7 +163,7 @@ impl EventFilter {
         Ok("no event matches".to_owned())
     }
 
-    fn admits(&self, event: &Fact) -> bool {
+    fn admits(&self, event: &AuditRecord) -> bool {
         let second = event.at_ms / 1000;
         let is_kind = |kind: &String| is_of_kind(&event.predicate, kind);
         self.job.as_ref().is_none_or(|job| event.job.starts_with(job))
@@ -196,7 +196,7 @@ impl<'a> LogSource<'a> {
     }
 
     /// Returns whether any event in the whole log meets a condition.
-    async fn contains(&self, is_meant: impl Fn(&Fact) -> bool) -> anyhow::Result<bool> {
+    async fn contains(&self, is_meant: impl Fn(&AuditRecord) -> bool) -> anyhow::Result<bool> {
         let mut page = self.page(0, None).await?;
         while let Some(last) = page.last().map(|event| event.seq) {
             if page.iter().any(|event| is_meant(&event.fact)) {
@@ -208,7 +208,7 @@ impl<'a> LogSource<'a> {
     }
 
     /// Returns the next events after the number `after`. A service can select those of a job by its whole id.
-    async fn page(&self, after: u64, job: Option<&str>) -> anyhow::Result<Vec<LoggedFact>> {
+    async fn page(&self, after: u64, job: Option<&str>) -> anyhow::Result<Vec<AuditEntry>> {
         Ok(match self {
             Self::Folder(dir) => redaction::logged(folder::audit_events(dir, after, PAGE).await?),
             Self::Service(service) => {
@@ -251,17 +251,17 @@ pub(super) async fn run(args: LogArgs) -> anyhow::Result<()> {
 }
 
 /// Returns the token or login that caused an event, or else the service or party that recorded it.
-fn actor(event: &Fact) -> &str {
+fn actor(event: &AuditRecord) -> &str {
     event.body["by"].as_str().unwrap_or(&event.actor)
 }
 
 /// Returns the party or token that an event is about.
-fn object(event: &Fact) -> Option<&str> {
+fn object(event: &AuditRecord) -> Option<&str> {
     event.body["party"].as_str().or_else(|| event.body["name"].as_str())
 }
 
 /// Returns the values of the [`COLUMNS`], without control characters.
-fn cells(LoggedFact { seq, fact: event }: &LoggedFact) -> [String; 7] {
+fn cells(AuditEntry { seq, fact: event }: &AuditEntry) -> [String; 7] {
     let object = object(event);
     let fields = event.body.as_object().into_iter().flatten();
     let details = fields.filter_map(|(key, value)| match (key.as_str(), value) {
@@ -309,7 +309,8 @@ mod tests {
         let body = json!({ "by": "=1+1", "name": "a\n2,\"b\"\u{1b}[2J" });
         let (job, actor, predicate) =
             (String::new(), "auth".to_owned(), "token.created".to_owned());
-        let event = LoggedFact { seq: 7, fact: Fact { at_ms: 0, job, actor, predicate, body } };
+        let event =
+            AuditEntry { seq: 7, fact: AuditRecord { at_ms: 0, job, actor, predicate, body } };
         assert_eq!(
             cells(&event).map(|cell| csv_cell(&cell)).join(","),
             "7,1970-01-01T00:00:00Z,'=1+1,token.created,\"a\u{fffd}2,\"\"b\"\"\u{fffd}[2J\",,"

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use quorate_client::lines::{KnownService, Line, MAX_LINE_BYTES, ServiceKind};
+use quorate_client::invitations::{InvitationLine, KnownService, MAX_LINE_BYTES, ServiceKind};
 use quorate_client::service::Service;
 use quorate_client::transport::stay_here;
 use zeroize::Zeroizing;
@@ -24,15 +24,15 @@ pub(super) const AUTHORITY: &str = "http://127.0.0.1:7101";
 
 /// An argument that may be a secret.
 #[derive(Clone)]
-pub(super) struct Word(Zeroizing<String>);
+pub(super) struct SecretArgument(Zeroizing<String>);
 
-impl fmt::Debug for Word {
+impl fmt::Debug for SecretArgument {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Word")
     }
 }
 
-impl Deref for Word {
+impl Deref for SecretArgument {
     type Target = str;
 
     fn deref(&self) -> &str {
@@ -40,7 +40,7 @@ impl Deref for Word {
     }
 }
 
-impl FromStr for Word {
+impl FromStr for SecretArgument {
     type Err = Infallible;
 
     fn from_str(text: &str) -> Result<Self, Infallible> {
@@ -56,7 +56,7 @@ pub(super) struct Operator {
     store: Option<PathBuf>,
     /// File with a token for a remote service, or - for standard input.
     #[arg(long, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
-    token: Option<Word>,
+    token: Option<SecretArgument>,
 }
 
 impl Operator {
@@ -104,7 +104,7 @@ impl Operator {
 const START: Duration = Duration::from_secs(30);
 
 /// The token that a running service left for its operator.
-pub(super) fn operator_of(store: &Path) -> anyhow::Result<Line> {
+pub(super) fn operator_of(store: &Path) -> anyhow::Result<InvitationLine> {
     let file = store.join(OPERATOR_TOKEN);
     let asked = Instant::now();
     if !file.exists() {
@@ -138,7 +138,7 @@ fn is_login(text: &str) -> bool {
 }
 
 /// The line of a service's own token.
-fn token_in(argument: &str) -> anyhow::Result<Line> {
+fn token_in(argument: &str) -> anyhow::Result<InvitationLine> {
     let text = text_in(argument)?;
     if is_login(&text) {
         bail!("--token: expected a token from `quorate token create`");
@@ -146,9 +146,9 @@ fn token_in(argument: &str) -> anyhow::Result<Line> {
     line_in(&text)
 }
 
-fn line_in(text: &str) -> anyhow::Result<Line> {
+fn line_in(text: &str) -> anyhow::Result<InvitationLine> {
     match text.parse().context("--token")? {
-        line @ Line::Token(..) => Ok(line),
+        line @ InvitationLine::Token(..) => Ok(line),
         _ => {
             bail!(
                 "--token: this is an invitation for `quorate join`; `quorate token create` prints a token"
@@ -176,7 +176,7 @@ pub(super) fn at(place: &str) -> anyhow::Result<Service> {
 }
 
 /// The service of a token, at another address if one is given.
-fn with(line: &Line, address: Option<&str>) -> anyhow::Result<Service> {
+fn with(line: &InvitationLine, address: Option<&str>) -> anyhow::Result<Service> {
     Ok(service(address.unwrap_or(&line.service().url))?.showing(line)?)
 }
 

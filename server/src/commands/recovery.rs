@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::bail;
 use clap::{Args, Subcommand};
+use quorate_client::accountant::Books;
 use quorate_client::api::JobStatus;
-use quorate_client::ledger::Books;
 use quorate_client::service::Service;
 use quorate_client::store::{DATABASE, Store, StoreError, StoreOptions};
 use quorate_client::transport::CallError;

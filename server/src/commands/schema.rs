@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::{bail, ensure};
 use clap::{Args, Subcommand};
 use quorate_client::learn::data::{Hints, LeftOut, Table};
-use quorate_client::schema_file::{Agreed, PartySchema, agree_on};
+use quorate_client::schema_file::{AgreedSchema, PartySchema, agree_on};
 use quorate_client::table::args::TableArgs;
 use serde_json::json;
 
@@ -13,11 +13,11 @@ use serde_json::json;
 #[derive(Debug, Args)]
 pub(super) struct SchemaArgs {
     #[command(subcommand)]
-    action: Action,
+    action: SchemaAction,
 }
 
 #[derive(Debug, Subcommand)]
-enum Action {
+enum SchemaAction {
     /// Print a schema of a table that you can share. Ranges are rounded to powers of two. The schema omits text values
     /// that occur in fewer than 20 rows, and columns and values that identify people or accounts.
     Infer {
@@ -66,7 +66,7 @@ enum Action {
 /// When a file can't be used, or files contradict each other.
 pub(super) fn run(args: SchemaArgs) -> anyhow::Result<()> {
     match args.action {
-        Action::Infer {
+        SchemaAction::Infer {
             file,
             target,
             positive,
@@ -110,7 +110,7 @@ pub(super) fn run(args: SchemaArgs) -> anyhow::Result<()> {
             print!("{}", schema.text(&[about.to_owned()]));
             Ok(())
         }
-        Action::Check { files, json } => check(&files, json),
+        SchemaAction::Check { files, json } => check(&files, json),
     }
 }
 
@@ -128,7 +128,7 @@ fn check(files: &[PathBuf], json: bool) -> anyhow::Result<()> {
         schemas.push((name, file));
     }
     match agree_on(&schemas) {
-        Ok(Agreed { schema, notes }) => {
+        Ok(AgreedSchema { schema, notes }) => {
             notes.iter().for_each(|note| eprintln!("note: {note}"));
             let parties = schemas.len();
             let about = format!(

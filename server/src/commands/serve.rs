@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
-use quorate_client::lines::{KnownService, Line, ServiceKind};
-use quorate_protocols::job::Minima;
+use quorate_client::invitations::{InvitationLine, KnownService, ServiceKind};
+use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::net::TcpListener;
@@ -114,7 +114,7 @@ struct AuthorityService {
     /// jobs. The default is QUORATE_AGGREGATOR.
     // Not clap's own variable: its value would count as an argument beside a subcommand.
     #[arg(long, value_name = "URL", value_parser = aggregator_at)]
-    aggregator: Option<Aggregator>,
+    aggregator: Option<AggregatorLocation>,
     /// Rejection of jobs without noise, and of jobs with an epsilon above 10 unless --max-epsilon allows more.
     #[arg(long)]
     require_privacy: bool,
@@ -130,14 +130,14 @@ struct AuthorityService {
     #[arg(long, group = "accounts", conflicts_with = "data_sets")]
     any_data_set: bool,
     #[command(flatten)]
-    readers: Readers,
+    readers: BackupReaderArgs,
 }
 
 /// Who can read an authority's backups.
 // A group of its own: a variable that is set for `AuthorityService` would count as an argument beside a
 // subcommand.
 #[derive(Debug, Args)]
-struct Readers {
+struct BackupReaderArgs {
     /// Public `age` key that can decrypt the backups that remote operators request. Can be repeated. `quorate backup
     /// --make-key` creates a key. Without this flag, only `quorate backup --store` on this machine can make backups.
     #[arg(long, value_name = "AGE1...", env = "QUORATE_BACKUP_TO", value_delimiter = ',')]
@@ -162,22 +162,22 @@ pub(super) struct AggregatorArgs {
 
 /// Where an authority finds the aggregator.
 #[derive(Clone, Debug)]
-enum Aggregator {
+enum AggregatorLocation {
     At(String),
     Known(KnownService),
 }
 
 pub(super) fn parse_name(text: &str) -> Result<Name, String> {
-    Name::new(text).map_err(|refusal| refusal.detail)
+    Name::new(text).map_err(|rejection| rejection.detail)
 }
 
-fn aggregator_at(text: &str) -> Result<Aggregator, String> {
+fn aggregator_at(text: &str) -> Result<AggregatorLocation, String> {
     if !text.trim_start().starts_with("quorate-") {
-        return address(text).map(Aggregator::At);
+        return address(text).map(AggregatorLocation::At);
     }
-    match text.parse::<Line>().map_err(|error| error.to_string())? {
-        Line::Address(service) if service.kind == ServiceKind::Aggregator => {
-            Ok(Aggregator::Known(service))
+    match text.parse::<InvitationLine>().map_err(|error| error.to_string())? {
+        InvitationLine::Address(service) if service.kind == ServiceKind::Aggregator => {
+            Ok(AggregatorLocation::Known(service))
         }
         _ => Err("this is not an aggregator's invitation".to_owned()),
     }
@@ -278,12 +278,12 @@ pub(super) async fn authority(args: AuthorityArgs) -> anyhow::Result<()> {
         return recovery::run(action).await;
     }
     let args = args.service.context("specify the authority with --name and --store")?;
-    let minima = Minima {
+    let minimums = AcceptanceMinimums {
         k_min: args.min_k,
         colluders: args.min_colluders,
         require_noise: args.require_privacy,
         data_sets: args.data_sets,
-        ..Minima::default()
+        ..AcceptanceMinimums::default()
     };
     let mut setup = args.common.access_args.setup(&args.common.store_args)?;
     let default = std::env::var("QUORATE_AGGREGATOR").ok().filter(|url| !url.is_empty());
@@ -293,11 +293,11 @@ pub(super) async fn authority(args: AuthorityArgs) -> anyhow::Result<()> {
         None => default.map_err(|why| anyhow::anyhow!("QUORATE_AGGREGATOR: {why}"))?,
     };
     let aggregator = match aggregator {
-        Some(Aggregator::Known(service)) => {
+        Some(AggregatorLocation::Known(service)) => {
             setup.aggregator = Some(service);
             None
         }
-        Some(Aggregator::At(url)) => Some(url),
+        Some(AggregatorLocation::At(url)) => Some(url),
         None => None,
     };
     // A variable may be set and say nothing.
@@ -305,12 +305,12 @@ pub(super) async fn authority(args: AuthorityArgs) -> anyhow::Result<()> {
     setup.backup_to = readers.filter(|reader| !reader.trim().is_empty()).collect();
     let stop = args.common.stop()?;
     let otlp = args.common.otlp.clone();
-    let config = authority::Config {
+    let config = authority::AuthorityConfig {
         name: args.name,
         access: args.common.access(),
         tenant: args.common.tenant,
         store: args.common.store,
-        minima,
+        minima: minimums,
         aggregator,
         max_epsilon: args.max_epsilon,
         limits: with_files(Limits::default()),
@@ -327,7 +327,7 @@ pub(super) async fn aggregator(args: AggregatorArgs) -> anyhow::Result<()> {
     setup.store = args.shared.with(setup.store)?;
     let stop = args.common.stop()?;
     let otlp = args.common.otlp.clone();
-    let config = aggregator::Config {
+    let config = aggregator::AggregatorConfig {
         access: args.common.access(),
         tenant: args.common.tenant,
         store: args.common.store,
@@ -348,7 +348,7 @@ mod tests {
     use super::*;
 
     #[derive(Debug, Parser)]
-    struct Command {
+    struct AuthorityCommandLine {
         #[command(flatten)]
         args: AuthorityArgs,
     }
@@ -374,7 +374,8 @@ mod tests {
     fn an_authority_with_a_limit_says_of_which_data() {
         let parse = |line: &str| {
             let whole = format!("authority --name a --store s{line}");
-            Command::try_parse_from(whole.split(' ')).map(|line| line.args.service.unwrap())
+            AuthorityCommandLine::try_parse_from(whole.split(' '))
+                .map(|line| line.args.service.unwrap())
         };
         let args = parse(" --max-epsilon 1.5 --data-set books --data-set trips").unwrap();
         let names: Vec<&str> = args.data_sets.iter().map(Name::as_str).collect();

@@ -14,7 +14,7 @@ use quorate_client::store::{Copied, Places, Store, StoreError};
 #[cfg(feature = "shared")]
 use serde_json::json;
 
-use super::operator_args::Word;
+use super::operator_args::SecretArgument;
 use super::store_args::StoreArgs;
 
 /// The flags that locate a store that several aggregators share.
@@ -30,7 +30,7 @@ pub(super) struct SharedArgs {
         hide_env_values = true,
         requires = "vectors"
     )]
-    database: Option<Word>,
+    database: Option<SecretArgument>,
     /// S3 bucket for the vectors, as s3://BUCKET/FOLDER. AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and
     /// AWS_ENDPOINT_URL configure the connection.
     #[arg(long, value_name = "URL", env = "QUORATE_VECTORS", requires = "database")]

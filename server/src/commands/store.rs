@@ -20,7 +20,7 @@ pub(super) enum StoreCommand {
     /// Show the size of a store, by kind of record and by job. The service can keep running.
     Size(SizeArgs),
     /// Copy the folder of a running aggregator. For an authority, use `quorate backup`.
-    Backup(BackupArgs),
+    Backup(StoreBackupArgs),
     /// Declare that the store of a stopped aggregator is an older copy.
     ///
     /// The next start suspends all tokens until you run `quorate token keep`. An aggregator detects most copies by itself. Run
@@ -103,7 +103,7 @@ pub(super) struct SizeArgs {
 
 /// Arguments of `quorate store backup`.
 #[derive(Debug, Args)]
-pub(super) struct BackupArgs {
+pub(super) struct StoreBackupArgs {
     /// Folder of the store.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
@@ -199,7 +199,7 @@ async fn size(args: &SizeArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn backup(args: &BackupArgs) -> anyhow::Result<()> {
+async fn backup(args: &StoreBackupArgs) -> anyhow::Result<()> {
     is_there(&args.store)?;
     if !folder::is_of_aggregator(&args.store).await? {
         bail!(

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use quorate_client::api::{Checkup, JobStatus, ListedToken};
-use quorate_client::lines::{KnownService, ServiceKind};
+use quorate_client::invitations::{KnownService, ServiceKind};
 use quorate_client::service::Service;
 
 use super::client;

@@ -22,11 +22,11 @@ use crate::access::{is_person, role_name};
 #[derive(Debug, Args)]
 pub(super) struct TokenArgs {
     #[command(subcommand)]
-    action: Action,
+    action: TokenAction,
 }
 
 #[derive(Debug, Subcommand)]
-enum Action {
+enum TokenAction {
     /// Create a token and print it. The token is shown only once.
     Create {
         /// Name of the token, by which the audit log identifies its holder.
@@ -95,7 +95,7 @@ fn role() -> impl clap::builder::TypedValueParser<Value = TokenRole> {
 
 pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
     match args.action {
-        Action::Create { name, role, days, earlier_jobs, operator, json } => {
+        TokenAction::Create { name, role, days, earlier_jobs, operator, json } => {
             let mut request = TokenRequest::from(NewToken { name, role, days });
             request.earlier_jobs = earlier_jobs;
             let asked = serde_json::to_vec(&request)?;
@@ -119,7 +119,7 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
                 None => say!("{made}"),
             }
         }
-        Action::List { person, operator, json } => {
+        TokenAction::List { person, operator, json } => {
             let mut tokens: Vec<TokenDetails> = operator.service()?.0.json("/v1/tokens").await?;
             tokens.retain(|token| person.as_ref().is_none_or(|person| token.stems_from(person)));
             if json {
@@ -128,8 +128,8 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
                 tokens.iter().for_each(|token| say!("{}", describe(token)));
             }
         }
-        Action::Keep { names, all, operator } => keep(&operator, &names, all).await?,
-        Action::Revoke { name: Some(name), operator, .. } => {
+        TokenAction::Keep { names, all, operator } => keep(&operator, &names, all).await?,
+        TokenAction::Revoke { name: Some(name), operator, .. } => {
             let (service, _) = operator.service()?;
             // Callers that revoke their own token cannot list afterwards.
             let mut created: Vec<TokenDetails> = service.json("/v1/tokens").await?;
@@ -144,7 +144,7 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
                 created.iter().for_each(|token| eprintln!("  {}", describe(token)));
             }
         }
-        Action::Revoke { name: None, person, operator } => {
+        TokenAction::Revoke { name: None, person, operator } => {
             let person = person.context("give the name of a token, or --person")?;
             let path =
                 format!("/v1/tokens?person={}", utf8_percent_encode(&person, NON_ALPHANUMERIC));

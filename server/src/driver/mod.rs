@@ -8,17 +8,17 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
 use axum::http::StatusCode;
+use quorate_client::accountant::{Accountant, BudgetError};
 use quorate_client::api::Hex32;
 use quorate_client::clock::now_ms;
 use quorate_client::host::{AppliedStep, Host, HostStep, RoleStep};
 use quorate_client::identity::StoredIdentity;
-use quorate_client::ledger::{LedgerError, Ledgers};
 use quorate_client::machine::{Recorder, in_context, rejected};
-use quorate_client::store::{Batch, Fact as StoredFact, Store, StoreError};
+use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::machine::{Bug, Context, Fact, Output, Peer};
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::machine::{AuditEvent, Bug, Context, Output, Peer};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::role::Role;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::stored::{Record, Stored};
@@ -26,9 +26,9 @@ use quorate_protocols::wire::Name;
 use serde_json::json;
 use tokio::sync::watch;
 
-use crate::facts::redaction;
+use crate::audit_log::redaction;
 use crate::http::Problem;
-use crate::refusals::{Log, Refusals};
+use crate::rejection_throttle::{Log, RejectionThrottle};
 use crate::traces;
 pub(crate) use follow::TICK;
 
@@ -37,7 +37,7 @@ pub(crate) use follow::TICK;
 pub enum Failure {
     /// The peer's message was refused.
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Refused(#[from] Rejection),
     /// Our own mistake.
     #[error(transparent)]
     Bug(#[from] Bug),
@@ -56,31 +56,31 @@ impl Failure {
     /// Whether the job is not, or no longer, in the store.
     #[must_use]
     pub fn is_unknown_job(&self) -> bool {
-        matches!(self, Self::Refused(refusal) if refusal.code == Code::UnknownJob)
+        matches!(self, Self::Refused(rejection) if rejection.code == Code::UnknownJob)
     }
 }
 
-impl From<LedgerError> for Failure {
-    fn from(error: LedgerError) -> Self {
+impl From<BudgetError> for Failure {
+    fn from(error: BudgetError) -> Self {
         match error {
-            LedgerError::Refused(refusal) => refusal.into(),
-            LedgerError::Store(error) => error.into(),
+            BudgetError::Refused(rejection) => rejection.into(),
+            BudgetError::Store(error) => error.into(),
         }
     }
 }
 
-impl From<Refusal> for Problem {
-    fn from(refusal: Refusal) -> Self {
-        let status = StatusCode::from_u16(refusal.code.status())
+impl From<Rejection> for Problem {
+    fn from(rejection: Rejection) -> Self {
+        let status = StatusCode::from_u16(rejection.code.status())
             .unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-        let mut problem = Self::new(status, refusal.code.as_str(), refusal.detail);
-        if !refusal.concerns.is_empty() {
-            problem = problem.with("concerns", serde_json::json!(refusal.concerns));
+        let mut problem = Self::new(status, rejection.code.as_str(), rejection.detail);
+        if !rejection.concerns.is_empty() {
+            problem = problem.with("concerns", serde_json::json!(rejection.concerns));
         }
-        if refusal.culprits.is_empty() {
+        if rejection.culprits.is_empty() {
             problem
         } else {
-            let culprits: Vec<String> = refusal.culprits.iter().map(culprit_text).collect();
+            let culprits: Vec<String> = rejection.culprits.iter().map(culprit_text).collect();
             problem.with("culprits", culprits)
         }
     }
@@ -89,11 +89,11 @@ impl From<Refusal> for Problem {
 impl From<Failure> for Problem {
     fn from(failure: Failure) -> Self {
         match failure {
-            Failure::Refused(refusal) => refusal.into(),
+            Failure::Refused(rejection) => rejection.into(),
             // A lost race for the row or a full disk: the same request may succeed later.
             other => {
                 tracing::error!(cause = %other, "step failed");
-                Refusal::new(Code::Unavailable, "the service could not store its state").into()
+                Rejection::new(Code::Unavailable, "the service could not store its state").into()
             }
         }
     }
@@ -133,7 +133,7 @@ impl<W> Done<W> {
 pub type Transition<M, W> = Result<(M, Vec<Output<Message, W>>, Batch), Failure>;
 
 /// One job: its machine, loaded on first use, behind a lock, and a signal of changes.
-struct Slot<M> {
+struct JobSlot<M> {
     loaded: tokio::sync::Mutex<Option<Host<M>>>,
     changed: watch::Sender<()>,
 }
@@ -144,11 +144,11 @@ pub struct Driver<M> {
     keys: StoredIdentity,
     kind: &'static str,
     actor: Name,
-    slots: Mutex<HashMap<Hash, Arc<Slot<M>>>>,
-    refusals: Mutex<Refusals>,
-    ledgers: Arc<Ledgers>,
+    slots: Mutex<HashMap<Hash, Arc<JobSlot<M>>>>,
+    refusals: Mutex<RejectionThrottle>,
+    ledgers: Arc<Accountant>,
     /// What is said of a job that is not known.
-    unknown: Refusal,
+    unknown: Rejection,
 }
 
 impl<M: Stored + Send + 'static> Driver<M> {
@@ -156,22 +156,22 @@ impl<M: Stored + Send + 'static> Driver<M> {
     #[must_use]
     pub fn new(store: Store, keys: StoredIdentity, kind: &'static str, actor: Name) -> Self {
         let (slots, refusals) = (Mutex::default(), Mutex::default());
-        let (ledgers, unknown) = (Arc::default(), unknown_job());
-        Self { store, keys, kind, actor, slots, refusals, ledgers, unknown }
+        let (accountant, unknown) = (Arc::default(), unknown_job());
+        Self { store, keys, kind, actor, slots, refusals, ledgers: accountant, unknown }
     }
 
     /// The same with an owner's own limits on what data sets may spend: one value for all drivers of a
     /// store, so that two charges of one data set wait for each other.
     #[must_use]
-    pub fn with_ledgers(mut self, ledgers: Arc<Ledgers>) -> Self {
-        self.ledgers = ledgers;
+    pub fn with_ledgers(mut self, accountant: Arc<Accountant>) -> Self {
+        self.ledgers = accountant;
         self
     }
 
     /// The same with another answer about jobs that are not known.
     #[must_use]
-    pub(crate) fn with_unknown(self, refusal: Option<Refusal>) -> Self {
-        Self { unknown: refusal.unwrap_or(self.unknown), ..self }
+    pub(crate) fn with_unknown(self, rejection: Option<Rejection>) -> Self {
+        Self { unknown: rejection.unwrap_or(self.unknown), ..self }
     }
 
     /// The store.
@@ -230,7 +230,7 @@ impl<M: Stored + Send + 'static> Driver<M> {
     /// goes away does not interrupt it.
     ///
     /// # Errors
-    /// [`Failure`]; refusals have been logged as facts.
+    /// [`Failure`]; rejections have been logged as facts.
     pub async fn step<W: Send + Sync + 'static>(
         self: &Arc<Self>,
         job: Hash,
@@ -290,7 +290,7 @@ impl<M: Stored + Send + 'static> Driver<M> {
     async fn run<W: Send + Sync + 'static>(
         self: &Arc<Self>,
         job: Hash,
-        slot: Arc<Slot<M>>,
+        slot: Arc<JobSlot<M>>,
         records: Vec<Record>,
         transition: impl FnOnce(Option<M>, &mut Context<'_>) -> Result<HostStep<M, Message, W>, Failure>
         + Send
@@ -299,7 +299,7 @@ impl<M: Stored + Send + 'static> Driver<M> {
         let driver = Arc::clone(self);
         // A task of its own: an HTTP handler is dropped when its peer hangs up.
         let task = quorate_client::ports::spawn(async move {
-            let Self { store, ledgers, kind, actor, .. } = &*driver;
+            let Self { store, ledgers: accountant, kind, actor, .. } = &*driver;
             let (mut host, id) = (slot.loaded.lock().await, job.to_string());
             // Other processes step the same machine: each waits instead of working in vain.
             let turn = store.turn(&format!("{kind}/{job}")).await?;
@@ -311,16 +311,16 @@ impl<M: Stored + Send + 'static> Driver<M> {
             let transition = |machine| {
                 in_context(driver.identity(), |cx| transition(machine, cx)).map(for_service)
             };
-            let recorder = Recorder { store, ledgers, actor: actor.as_str(), job: &id };
+            let recorder = Recorder { store, ledgers: accountant, actor: actor.as_str(), job: &id };
             let applied = Host::advance(&mut host, recorder, kind, transition).await;
             let applied = applied.and_then(|applied| match rejected(&applied.outputs) {
-                Some(refusal) => Err(Failure::Refused(refusal.clone())),
+                Some(rejection) => Err(Failure::Refused(rejection.clone())),
                 None => Ok(applied),
             });
             turn.end().await;
             drop(host);
-            if let Err(Failure::Refused(refusal)) = &applied {
-                driver.log_refusal(&job, refusal).await?;
+            if let Err(Failure::Refused(rejection)) = &applied {
+                driver.log_refusal(&job, rejection).await?;
             }
             let AppliedStep { outputs, is_deferred } = applied?;
             if !is_deferred {
@@ -331,17 +331,17 @@ impl<M: Stored + Send + 'static> Driver<M> {
         task.await.map_err(|_| Failure::Interrupted)?
     }
 
-    /// Logs a refusal as a fact, before it is answered. Anybody can cause one, so of many alike
+    /// Logs a rejection as an audit event, before it is answered. Anybody can cause one, so of many alike
     /// the first are stored and the rest are counted.
     ///
     /// # Errors
     /// Failures of the store.
-    pub async fn log_refusal(&self, job: &Hash, refusal: &Refusal) -> Result<(), StoreError> {
-        let code = refusal.code.as_str();
+    pub async fn log_refusal(&self, job: &Hash, rejection: &Rejection) -> Result<(), StoreError> {
+        let code = rejection.code.as_str();
         metrics::counter!("quorate_refusals_total", "code" => code).increment(1);
-        tracing::warn!(%job, code, detail = refusal.detail, "refused");
+        tracing::warn!(%job, code, detail = rejection.detail, "refused");
         let at_ms = now_ms();
-        let fact = |job: &Hash, predicate: &str, body| StoredFact {
+        let audit_event = |job: &Hash, predicate: &str, body| AuditRecord {
             at_ms,
             job: job.to_string(),
             actor: self.actor.to_string(),
@@ -350,18 +350,18 @@ impl<M: Stored + Send + 'static> Driver<M> {
         };
         let log = {
             let mut refusals = self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
-            refusals.log(at_ms, *job, refusal.code)
+            refusals.log(at_ms, *job, rejection.code)
         };
         let Log { stored, suppressed } = log;
         let mut batch = Batch::new();
         for (job, code, count) in suppressed {
             let body = json!({ "code": code.as_str(), "count": count });
-            batch = batch.fact(fact(&job, "refused.suppressed", body));
+            batch = batch.fact(audit_event(&job, "refused.suppressed", body));
         }
         if stored {
-            let culprits: Vec<String> = refusal.culprits.iter().map(culprit_text).collect();
-            let body = json!({ "code": code, "note": refusal.detail, "culprits": culprits });
-            batch = batch.fact(fact(job, "refused", body));
+            let culprits: Vec<String> = rejection.culprits.iter().map(culprit_text).collect();
+            let body = json!({ "code": code, "note": rejection.detail, "culprits": culprits });
+            batch = batch.fact(audit_event(job, "refused", body));
         }
         if !batch.is_empty() {
             self.store.commit(batch).await?;
@@ -377,14 +377,14 @@ impl<M: Stored + Send + 'static> Driver<M> {
             return Ok(());
         }
         *host = Host::load(&self.store, self.kind, &id).await.map_err(|error| match error {
-            LedgerError::Refused(_) => Failure::Unreadable(*job),
-            LedgerError::Store(error) => error.into(),
+            BudgetError::Refused(_) => Failure::Unreadable(*job),
+            BudgetError::Store(error) => error.into(),
         })?;
         Ok(())
     }
 
     /// The slot of a job that exists: a request for an unknown one must leave nothing behind.
-    async fn known(&self, job: &Hash) -> Result<Arc<Slot<M>>, Failure> {
+    async fn known(&self, job: &Hash) -> Result<Arc<JobSlot<M>>, Failure> {
         if let Some(slot) = self.lock_slots().get(job) {
             return Ok(Arc::clone(slot));
         }
@@ -395,10 +395,10 @@ impl<M: Stored + Send + 'static> Driver<M> {
     }
 
     /// As [`Driver::known`]; a message for an unknown job is logged.
-    async fn asked_for(&self, job: &Hash) -> Result<Arc<Slot<M>>, Failure> {
+    async fn asked_for(&self, job: &Hash) -> Result<Arc<JobSlot<M>>, Failure> {
         let known = self.known(job).await;
-        if let Err(Failure::Refused(refusal)) = &known {
-            self.log_refusal(job, refusal).await?;
+        if let Err(Failure::Refused(rejection)) = &known {
+            self.log_refusal(job, rejection).await?;
         }
         known
     }
@@ -408,9 +408,9 @@ impl<M: Stored + Send + 'static> Driver<M> {
         self.lock_slots().remove(job);
     }
 
-    fn slot(&self, job: &Hash) -> Arc<Slot<M>> {
+    fn slot(&self, job: &Hash) -> Arc<JobSlot<M>> {
         let fresh = || {
-            Arc::new(Slot {
+            Arc::new(JobSlot {
                 loaded: tokio::sync::Mutex::default(),
                 changed: watch::Sender::new(()),
             })
@@ -418,7 +418,7 @@ impl<M: Stored + Send + 'static> Driver<M> {
         Arc::clone(self.lock_slots().entry(*job).or_insert_with(fresh))
     }
 
-    fn lock_slots(&self) -> std::sync::MutexGuard<'_, HashMap<Hash, Arc<Slot<M>>>> {
+    fn lock_slots(&self) -> std::sync::MutexGuard<'_, HashMap<Hash, Arc<JobSlot<M>>>> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -449,7 +449,7 @@ fn for_service<M, W>(mut step: HostStep<M, Message, W>) -> HostStep<M, Message, 
     let mut has_work = false;
     for output in &mut step.outputs {
         match output {
-            Output::Log(fact) => redaction::note(fact),
+            Output::Log(audit_event) => redaction::note(audit_event),
             Output::Work(_) => has_work = true,
             _ => {}
         }
@@ -460,7 +460,7 @@ fn for_service<M, W>(mut step: HostStep<M, Message, W>) -> HostStep<M, Message, 
 /// Reports the audit events of an applied step, and returns its messages and work.
 fn release<W>(job: &Hash, begun: SystemTime, outputs: Vec<Output<Message, W>>) -> Done<W> {
     let facts = outputs.iter().filter_map(|output| match output {
-        Output::Log(fact) => Some(fact),
+        Output::Log(audit_event) => Some(audit_event),
         _ => None,
     });
     traces::step(job, begun, facts);
@@ -469,7 +469,7 @@ fn release<W>(job: &Hash, begun: SystemTime, outputs: Vec<Output<Message, W>>) -
         match output {
             Output::Send { to, message } => done.sends.push((to, message)),
             Output::Work(work) => done.work.push(work),
-            Output::Log(Fact { what, round, attempt, note }) => {
+            Output::Log(AuditEvent { what, round, attempt, note }) => {
                 metrics::counter!("quorate_facts_total", "what" => what.clone()).increment(1);
                 tracing::info!(%job, what, round, attempt, note, "fact");
             }
@@ -479,8 +479,8 @@ fn release<W>(job: &Hash, begun: SystemTime, outputs: Vec<Output<Message, W>>) -
     done
 }
 
-fn unknown_job() -> Refusal {
-    Refusal::new(Code::UnknownJob, "no job of this id is known here")
+fn unknown_job() -> Rejection {
+    Rejection::new(Code::UnknownJob, "no job of this id is known here")
 }
 
 /// 64 lower-case hexadecimal digits as a hash.

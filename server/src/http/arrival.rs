@@ -17,13 +17,13 @@ const LEFT: u8 = 2;
 
 /// What became of the body of a connection's current request; clones share it.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Arrival(Arc<AtomicU8>);
+pub(super) struct BodyProgress(Arc<AtomicU8>);
 
-impl Arrival {
+impl BodyProgress {
     /// The same body, watched.
-    pub(super) fn watch<B: HttpBody>(&self, body: B) -> Watched<B> {
+    pub(super) fn watch<B: HttpBody>(&self, body: B) -> TrackedBody<B> {
         self.set(if body.is_end_stream() { ALL } else { READING });
-        Watched { body, arrival: self.clone() }
+        TrackedBody { body, arrival: self.clone() }
     }
 
     /// Whether the body is still being read.
@@ -42,12 +42,12 @@ impl Arrival {
 }
 
 /// A body that notes how far it was read.
-pub(super) struct Watched<B> {
+pub(super) struct TrackedBody<B> {
     body: B,
-    arrival: Arrival,
+    arrival: BodyProgress,
 }
 
-impl<B: HttpBody<Data = Bytes> + Unpin> HttpBody for Watched<B> {
+impl<B: HttpBody<Data = Bytes> + Unpin> HttpBody for TrackedBody<B> {
     type Data = Bytes;
     type Error = B::Error;
 
@@ -71,7 +71,7 @@ impl<B: HttpBody<Data = Bytes> + Unpin> HttpBody for Watched<B> {
     }
 }
 
-impl<B> Drop for Watched<B> {
+impl<B> Drop for TrackedBody<B> {
     fn drop(&mut self) {
         if self.arrival.is_reading() {
             self.arrival.set(LEFT);

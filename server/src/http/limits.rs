@@ -15,7 +15,7 @@ use tokio::sync::{Semaphore, watch};
 use tracing::Instrument as _;
 
 use super::Problem;
-use super::arrival::Arrival;
+use super::arrival::BodyProgress;
 
 /// The bounds of one service.
 #[derive(Clone, Debug)]
@@ -59,14 +59,14 @@ impl Default for Limits {
 }
 
 impl Limits {
-    pub(super) fn gate(&self) -> Gate {
-        Gate { places: Arc::new(Semaphore::new(self.requests)), limit: self.request_timeout }
+    pub(super) fn gate(&self) -> RequestGate {
+        RequestGate { places: Arc::new(Semaphore::new(self.requests)), limit: self.request_timeout }
     }
 }
 
 /// Places for requests, and how long each may take.
 #[derive(Clone)]
-pub(super) struct Gate {
+pub(super) struct RequestGate {
     places: Arc<Semaphore>,
     limit: Duration,
 }
@@ -80,14 +80,18 @@ pub fn body_limit(bytes: usize) -> DefaultBodyLimit {
 ///
 /// A caller may hang up at any moment, and its request is dropped then, wherever it waits. So whatever may
 /// change something runs in a task of its own, to its end, and keeps its place until then.
-pub(super) async fn work(State(gate): State<Gate>, request: Request, next: Next) -> Response {
+pub(super) async fn work(
+    State(gate): State<RequestGate>,
+    request: Request,
+    next: Next,
+) -> Response {
     let Ok(place) = Arc::clone(&gate.places).try_acquire_owned() else {
         let detail = "too many requests at a time";
         return Problem::new(StatusCode::SERVICE_UNAVAILABLE, "OVERLOADED", detail)
             .retry_after(1)
             .into_response();
     };
-    let arrival = request.extensions().get::<Arrival>().cloned().unwrap_or_default();
+    let arrival = request.extensions().get::<BodyProgress>().cloned().unwrap_or_default();
     let serving = request.extensions().get::<Serving>().cloned();
     let only_reads = request.method().is_safe();
     let handler = async move {

@@ -4,10 +4,10 @@
 //! A handler of a method other than `GET` and `HEAD` runs to its end even if its caller hangs up.
 
 mod arrival;
-pub mod bulk;
-pub mod door;
+pub mod blob;
 pub mod limits;
 pub mod observe;
+pub mod peer_filter;
 pub mod problem;
 mod proxied;
 pub mod serve;
@@ -22,12 +22,12 @@ use axum::middleware::{from_fn, from_fn_with_state, map_response};
 use axum::response::Response;
 use axum::routing::get;
 
-pub use door::{Door, PeerFilter};
 pub use limits::Limits;
 pub use observe::Readiness;
+pub use peer_filter::{Door, PeerFilter};
 pub use problem::Problem;
-pub(crate) use serve::Near;
-pub use serve::{Access, Caller, Server};
+pub(crate) use serve::LocalPeer;
+pub use serve::{Access, HttpCaller, Server};
 
 /// Wraps a service's routes into the application that [`Server::run`] serves: `/healthz`, `/readyz`
 /// and `/metrics`, problems for unknown routes, wrong methods, rejected bodies and panics, access
@@ -61,7 +61,7 @@ pub(crate) fn guarded_app(
         .merge(operations)
         .fallback(problem::not_found)
         .method_not_allowed_fallback(problem::method_not_allowed)
-        .layer(from_fn_with_state(access.into(), door::admit))
+        .layer(from_fn_with_state(access.into(), peer_filter::admit))
         .layer(from_fn(problem::normalise))
         .layer(from_fn(problem::catch_panic))
         .layer(from_fn(observe::observe))
@@ -75,6 +75,10 @@ async fn forbid_caching(mut response: Response) -> Response {
 }
 
 #[cfg(test)]
-mod bulk_tests;
+mod blob_tests;
 #[cfg(test)]
 mod tests;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{HttpCaller as Caller, blob as bulk, peer_filter as door};

@@ -296,7 +296,7 @@ fn describe() {
     }
 }
 
-/// Refusals that only an attacker or a bug causes.
+/// Rejections that only an attacker or a bug causes.
 const SUSPICIOUS: [&str; 5] = ["BAD_PROMISES", "BAD_Y", "BELOW_FLOOR", "LABEL_USED", "NOT_FROZEN"];
 
 /// Sets a figure without labels.

@@ -10,7 +10,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use futures_util::FutureExt;
-use quorate_client::bulk::BulkError;
+use quorate_client::blob::BlobError;
 use quorate_client::store::StoreError;
 use serde_json::{Map, Value};
 
@@ -148,11 +148,11 @@ impl From<StoreError> for Problem {
     }
 }
 
-impl From<BulkError> for Problem {
-    fn from(error: BulkError) -> Self {
+impl From<BlobError> for Problem {
+    fn from(error: BlobError) -> Self {
         match error {
-            BulkError::Store(error) => error.into(),
-            BulkError::OutOfRange => {
+            BlobError::Store(error) => error.into(),
+            BlobError::OutOfRange => {
                 Self::new(StatusCode::NOT_FOUND, error.code(), error.to_string())
             }
             error if error.is_peer_fault() => {

@@ -27,21 +27,21 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
-use super::arrival::Arrival;
-use super::door::{ConnectionLimit, PeerFilter, Place, Secure};
+use super::arrival::BodyProgress;
 use super::limits::Serving;
+use super::peer_filter::{ConnectionLimit, ConnectionSlot, PeerFilter, Secure};
 use super::stall::Stall;
 use super::{Limits, Problem, observe, proxied};
 
 /// Address of the connected peer.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Peer(pub(super) SocketAddr);
+pub(super) struct PeerAddress(pub(super) SocketAddr);
 
 /// Marks the requests of programs on the service's own machine, whatever address they took.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Near;
+pub(crate) struct LocalPeer;
 
-impl Near {
+impl LocalPeer {
     fn of(stream: &TcpStream, peer: SocketAddr) -> Option<Self> {
         let (own, peer) = (stream.local_addr().ok()?.ip(), peer.ip().to_canonical());
         (peer.is_loopback() || peer == own.to_canonical()).then_some(Self)
@@ -60,12 +60,12 @@ pub enum Access {
 
 /// What a handler knows about its client.
 #[derive(Clone, Debug)]
-pub struct Caller {
+pub struct HttpCaller {
     /// Address of the connection.
     pub addr: SocketAddr,
 }
 
-impl<S: Sync> FromRequestParts<S> for Caller {
+impl<S: Sync> FromRequestParts<S> for HttpCaller {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self, Problem> {
@@ -134,9 +134,9 @@ impl Server {
                             };
                             if let Some((stream, addr, own)) = passed {
                                 // Whoever comes through a balancer is elsewhere.
-                                let near = own.is_none().then(|| Near::of(&stream, addr)).flatten();
-                                let who = (addr, near);
-                                connection(stream, who, app, (limits, &door), (closing, tls)).await;
+                                let near = own.is_none().then(|| LocalPeer::of(&stream, addr)).flatten();
+                                let principal = (addr, near);
+                                connection(stream, principal, app, (limits, &door), (closing, tls)).await;
                                 drop(own);
                             }
                             drop((place, share));
@@ -165,9 +165,9 @@ impl Server {
         let application = move |request: axum::http::Request<bytes::Bytes>| {
             let mut request = request.map(Body::from);
             let extensions = request.extensions_mut();
-            extensions.insert(Peer(SocketAddr::from(([127, 0, 0, 1], 9))));
-            extensions.insert(Near);
-            extensions.insert(Arrival::default());
+            extensions.insert(PeerAddress(SocketAddr::from(([127, 0, 0, 1], 9))));
+            extensions.insert(LocalPeer);
+            extensions.insert(BodyProgress::default());
             extensions.insert(serving.clone());
             let mut app = app.clone();
             let answer = async move {
@@ -190,7 +190,7 @@ async fn passed_on(
     addr: SocketAddr,
     (door, limit): (&PeerFilter, &ConnectionLimit),
     limits: &Limits,
-) -> Option<(TcpStream, SocketAddr, Option<Place>)> {
+) -> Option<(TcpStream, SocketAddr, Option<ConnectionSlot>)> {
     if !door.is_proxy(addr.ip()) {
         return Some((stream, addr, None));
     }
@@ -220,7 +220,7 @@ const PROXY_IDLE: Duration = Duration::from_secs(620);
 
 async fn connection(
     stream: TcpStream,
-    (addr, near): (SocketAddr, Option<Near>),
+    (addr, near): (SocketAddr, Option<LocalPeer>),
     app: Router,
     (mut limits, door): (Limits, &PeerFilter),
     (mut closing, tls): (watch::Receiver<bool>, Option<TlsAcceptor>),
@@ -270,17 +270,17 @@ async fn connection(
 /// Answers the requests of one connection.
 async fn talk<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     stream: S,
-    (addr, near, secure): (SocketAddr, Option<Near>, Option<Secure>),
+    (addr, near, secure): (SocketAddr, Option<LocalPeer>, Option<Secure>),
     app: Router,
     limits: Limits,
     mut closing: watch::Receiver<bool>,
 ) {
-    let arrival = Arrival::default();
+    let arrival = BodyProgress::default();
     let stream = Stall::new(stream, limits.write_timeout, arrival.clone());
     let serving = Serving(closing.clone());
     let service = hyper::service::service_fn(move |request: hyper::Request<Incoming>| {
         let mut request = request.map(|body| Body::new(arrival.watch(body)));
-        request.extensions_mut().insert(Peer(addr));
+        request.extensions_mut().insert(PeerAddress(addr));
         if let Some(near) = near {
             request.extensions_mut().insert(near);
         }
@@ -361,3 +361,7 @@ pub fn signals() -> io::Result<impl Future<Output = ()>> {
         tracing::info!("stopping");
     })
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::HttpCaller as Caller;

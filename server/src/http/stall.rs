@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
 
-use super::arrival::Arrival;
+use super::arrival::BodyProgress;
 
 /// What is read at most, and for how long, of a body that nobody wants.
 const UNWANTED_BYTES: usize = 64 << 20;
@@ -20,13 +20,13 @@ pub(super) struct Stall<S> {
     limit: Duration,
     timer: Pin<Box<Sleep>>,
     waiting: bool,
-    arrival: Arrival,
+    arrival: BodyProgress,
     /// Bytes read since this side has closed.
     unwanted: Option<usize>,
 }
 
 impl<S> Stall<S> {
-    pub(super) fn new(stream: S, limit: Duration, arrival: Arrival) -> Self {
+    pub(super) fn new(stream: S, limit: Duration, arrival: BodyProgress) -> Self {
         let timer = Box::pin(sleep(limit));
         Self { stream, limit, timer, waiting: false, arrival, unwanted: None }
     }

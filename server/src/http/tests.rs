@@ -14,14 +14,14 @@ use tokio::task::JoinHandle;
 use super::*;
 
 /// A served application and the switch that stops it.
-pub(super) struct Running {
+pub(super) struct ServedApp {
     pub(super) url: String,
     addr: std::net::SocketAddr,
     stop: Option<oneshot::Sender<()>>,
     task: JoinHandle<()>,
 }
 
-impl Running {
+impl ServedApp {
     pub(super) async fn start(routes: Router, limits: Limits) -> Self {
         Self::with(routes, limits, Readiness::always()).await
     }
@@ -62,7 +62,7 @@ fn routes() -> Router {
         .route("/v1/echo", post(async |Json(v): Json<Value>| Json(v)))
         .route("/v1/number/{n}", get(async |Path(n): Path<u8>| n.to_string()))
         .route("/v1/panic", get(async || -> &'static str { panic!("in a test") }))
-        .route("/v1/caller", get(async |caller: Caller| caller.addr.ip().to_string()))
+        .route("/v1/caller", get(async |caller: HttpCaller| caller.addr.ip().to_string()))
         .route(
             "/v1/problem",
             get(async || {
@@ -74,7 +74,7 @@ fn routes() -> Router {
 #[tokio::test]
 async fn every_error_is_a_problem() {
     let limits = Limits { body_bytes: 100, ..Limits::default() };
-    let server = Running::start(routes(), limits).await;
+    let server = ServedApp::start(routes(), limits).await;
     let (client, url) = (Client::new(), &server.url);
     let get = |path: &str| client.get(format!("{url}{path}")).send();
     let echo = || client.post(format!("{url}/v1/echo")).header("content-type", "application/json");
@@ -117,7 +117,7 @@ async fn plain_http_from_elsewhere_is_refused() {
     ] {
         let mut request = axum::extract::Request::builder().uri("/v1/caller");
         if let Some(addr) = addr {
-            request = request.extension(serve::Peer(addr.parse().unwrap()));
+            request = request.extension(serve::PeerAddress(addr.parse().unwrap()));
         }
         let request = request.body(axum::body::Body::empty()).unwrap();
         let answer = tower::Service::call(&mut build(access), request).await.unwrap();
@@ -135,7 +135,7 @@ async fn a_full_service_sheds_load_and_says_so() {
         "done"
     });
     let limits = Limits { requests: 1, ..Limits::default() };
-    let server = Running::start(Router::new().route("/v1/wait", wait), limits).await;
+    let server = ServedApp::start(Router::new().route("/v1/wait", wait), limits).await;
     let wait_url = format!("{}/v1/wait", server.url);
     let first = tokio::spawn(Client::new().get(&wait_url).send());
     entered.notified().await;
@@ -150,7 +150,7 @@ async fn a_full_service_sheds_load_and_says_so() {
     server.stop().await;
 }
 
-async fn raw(server: &Running, bytes: &[u8]) -> String {
+async fn raw(server: &ServedApp, bytes: &[u8]) -> String {
     let mut stream = TcpStream::connect(server.addr).await.unwrap();
     stream.write_all(bytes).await.unwrap();
     let mut answer = Vec::new();
@@ -167,7 +167,7 @@ async fn a_client_that_trickles_is_cut() {
         header_bytes: 1000,
         ..Limits::default()
     };
-    let server = Running::start(routes(), limits).await;
+    let server = ServedApp::start(routes(), limits).await;
     // Each would wait forever without its limit.
     let body = "POST /v1/echo HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\n\
                 content-length: 50\r\n\r\n{";
@@ -183,14 +183,14 @@ async fn a_client_that_trickles_is_cut() {
 }
 
 /// A route that says when it was entered, waits, and says that it went on.
-struct Waiting {
+struct WaitingRoute {
     entered: Arc<Notify>,
     leave: Arc<Notify>,
     done: oneshot::Receiver<()>,
     routes: Router,
 }
 
-impl Waiting {
+impl WaitingRoute {
     fn new() -> Self {
         let (entered, leave) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
         let (e, l, (done, ended)) = (Arc::clone(&entered), Arc::clone(&leave), oneshot::channel());
@@ -209,9 +209,9 @@ impl Waiting {
 
 #[tokio::test]
 async fn a_change_is_finished_though_its_caller_hangs_up() {
-    let wait = Waiting::new();
+    let wait = WaitingRoute::new();
     let limits = Limits { connections: 1, ..Limits::default() };
-    let server = Running::start(wait.routes, limits).await;
+    let server = ServedApp::start(wait.routes, limits).await;
     let mut stream = TcpStream::connect(server.addr).await.unwrap();
     let request = b"POST /v1/wait HTTP/1.1\r\nhost: x\r\ncontent-length: 2\r\n\r\n{}";
     stream.write_all(request).await.unwrap();
@@ -226,8 +226,8 @@ async fn a_change_is_finished_though_its_caller_hangs_up() {
 
 #[tokio::test]
 async fn a_server_that_is_dropped_takes_its_handlers_with_it() {
-    let wait = Waiting::new();
-    let server = Running::start(wait.routes, Limits::default()).await;
+    let wait = WaitingRoute::new();
+    let server = ServedApp::start(wait.routes, Limits::default()).await;
     let url = format!("{}/v1/wait", server.url);
     let call = tokio::spawn(Client::new().post(url).send());
     wait.entered.notified().await;
@@ -240,8 +240,8 @@ async fn a_server_that_is_dropped_takes_its_handlers_with_it() {
 async fn a_slow_handler_is_the_services_fault() {
     let limits = Limits { request_timeout: Duration::from_millis(50), ..Limits::default() };
     for method in [reqwest::Method::GET, reqwest::Method::POST] {
-        let wait = Waiting::new();
-        let server = Running::start(wait.routes, limits.clone()).await;
+        let wait = WaitingRoute::new();
+        let server = ServedApp::start(wait.routes, limits.clone()).await;
         let url = format!("{}/v1/wait", server.url);
         let answer = Client::new().request(method.clone(), url).body("{}").send().await.unwrap();
         assert_eq!(answer.headers()["retry-after"], "1");
@@ -256,7 +256,7 @@ async fn a_slow_handler_is_the_services_fault() {
 #[tokio::test]
 async fn a_refused_long_body_does_not_hide_the_refusal() {
     let refuse = axum::middleware::from_fn(crate::routes::refuse_long);
-    let server = Running::start(routes().layer(refuse), Limits::default()).await;
+    let server = ServedApp::start(routes().layer(refuse), Limits::default()).await;
     let mut stream = TcpStream::connect(server.addr).await.unwrap();
     let bytes = 20 << 20;
     let head = format!("POST /v1/echo HTTP/1.1\r\nhost: x\r\ncontent-length: {bytes}\r\n\r\n");
@@ -283,7 +283,7 @@ async fn a_client_that_does_not_read_is_cut() {
         async { axum::body::Body::from_stream(parts) }
     });
     let limits = Limits { write_timeout: Duration::from_millis(100), ..Limits::default() };
-    let server = Running::start(Router::new().route("/v1/endless", endless), limits).await;
+    let server = ServedApp::start(Router::new().route("/v1/endless", endless), limits).await;
     let mut stream = TcpStream::connect(server.addr).await.unwrap();
     stream.write_all(b"GET /v1/endless HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
     let cut = tokio::time::timeout(Duration::from_secs(60), ended).await;
@@ -302,7 +302,7 @@ async fn a_stopping_service_answers_what_it_has_begun() {
         "done"
     });
     let routes = Router::new().route("/v1/wait", wait);
-    let mut server = Running::start(routes, Limits::default()).await;
+    let mut server = ServedApp::start(routes, Limits::default()).await;
     let url = format!("{}/v1/wait", server.url);
     let first = tokio::spawn(Client::new().get(&url).send());
     entered.notified().await;
@@ -319,7 +319,7 @@ async fn a_stopping_service_answers_what_it_has_begun() {
 #[tokio::test]
 async fn readiness_metrics_and_request_ids() {
     let ready = Readiness::new(|| async { Some("no authority answers".to_owned()) });
-    let server = Running::with(routes(), Limits::default(), ready).await;
+    let server = ServedApp::with(routes(), Limits::default(), ready).await;
     let get = |path: &str| reqwest::get(format!("{}{path}", server.url));
     assert_eq!(get("/healthz").await.unwrap().status(), 200);
     assert_eq!(problem(get("/readyz").await.unwrap()).await, (503, json!("NOT_READY")));

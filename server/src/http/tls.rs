@@ -52,11 +52,11 @@ pub struct TlsFiles {
 
 /// What a service shows to those who connect.
 pub struct Tls {
-    source: Source,
-    shown: Arc<Shown>,
+    source: CertificateSource,
+    shown: Arc<ServedCertificate>,
 }
 
-enum Source {
+enum CertificateSource {
     Own { root: Root, names: Vec<String> },
     Files(TlsFiles),
 }
@@ -68,22 +68,22 @@ struct Root {
     cert: CertificateDer<'static>,
 }
 
-struct Current {
+struct CurrentCertificate {
     key: Arc<CertifiedKey>,
     made_s: u64,
     /// Of the files.
     changed: Option<SystemTime>,
 }
 
-struct Shown(RwLock<Current>);
+struct ServedCertificate(RwLock<CurrentCertificate>);
 
-impl fmt::Debug for Shown {
+impl fmt::Debug for ServedCertificate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Shown")
     }
 }
 
-impl ResolvesServerCert for Shown {
+impl ResolvesServerCert for ServedCertificate {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         Some(Arc::clone(&self.0.read().unwrap_or_else(PoisonError::into_inner).key))
     }
@@ -212,20 +212,20 @@ impl Tls {
         files: Option<TlsFiles>,
     ) -> anyhow::Result<Self> {
         let source = match files {
-            Some(files) => Source::Files(files),
-            None => Source::Own { root: Root::load(store, name).await?, names },
+            Some(files) => CertificateSource::Files(files),
+            None => CertificateSource::Own { root: Root::load(store, name).await?, names },
         };
         let current = source.make()?;
-        Ok(Self { source, shown: Arc::new(Shown(RwLock::new(current))) })
+        Ok(Self { source, shown: Arc::new(ServedCertificate(RwLock::new(current))) })
     }
 
     /// The certificate above the service's own: what its lines name for others to trust.
     #[must_use]
     pub fn root(&self) -> Option<Vec<u8>> {
         match &self.source {
-            Source::Own { root, .. } => Some(root.cert.to_vec()),
+            CertificateSource::Own { root, .. } => Some(root.cert.to_vec()),
             // One that others have signed is replaced with its renewal: then this system's roots count.
-            Source::Files(_) => {
+            CertificateSource::Files(_) => {
                 let current = self.shown.0.read().unwrap_or_else(PoisonError::into_inner);
                 let last = current.key.cert.last().filter(|cert| is_self_issued(cert));
                 last.map(|cert| cert.to_vec())
@@ -239,7 +239,7 @@ impl Tls {
     /// None that a build meets which passed its tests.
     pub fn config(&self) -> anyhow::Result<Arc<ServerConfig>> {
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let shown: Arc<dyn ResolvesServerCert> = Arc::<Shown>::clone(&self.shown);
+        let shown: Arc<dyn ResolvesServerCert> = Arc::<ServedCertificate>::clone(&self.shown);
         let mut config = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&TLS13])?
             .with_no_client_auth()
@@ -259,8 +259,8 @@ impl Tls {
     fn renew(&self) {
         let current = self.shown.0.read().unwrap_or_else(PoisonError::into_inner);
         let due = match &self.source {
-            Source::Own { .. } => now_s().abs_diff(current.made_s) > RENEWED_AFTER_S,
-            Source::Files(files) => match files.changed() {
+            CertificateSource::Own { .. } => now_s().abs_diff(current.made_s) > RENEWED_AFTER_S,
+            CertificateSource::Files(files) => match files.changed() {
                 Ok(changed) => current.changed != Some(changed),
                 Err(error) => {
                     tracing::warn!(%error, "the files of the certificate cannot be read");
@@ -304,8 +304,8 @@ impl Tls {
     }
 }
 
-impl Source {
-    fn make(&self) -> anyhow::Result<Current> {
+impl CertificateSource {
+    fn make(&self) -> anyhow::Result<CurrentCertificate> {
         let (key, changed) = match self {
             Self::Own { root, names } => (root.certify(names, now_s())?, None),
             Self::Files(files) => {
@@ -315,7 +315,7 @@ impl Source {
                 (files.read()?, Some(changed))
             }
         };
-        Ok(Current { key: Arc::new(key), made_s: now_s(), changed })
+        Ok(CurrentCertificate { key: Arc::new(key), made_s: now_s(), changed })
     }
 }
 

@@ -12,13 +12,13 @@ use axum::Router;
 use axum::http::header::CONTENT_TYPE;
 use axum::routing::MethodFilter;
 use quorate_client::api::ServiceAnswer;
-use quorate_client::lines::ServiceKind;
+use quorate_client::invitations::ServiceKind;
 use serde_json::{Map, Value, json};
 use utoipa::openapi::path::Parameter;
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::access::Guard;
+use crate::access::AccessGuard;
 use crate::access::rights::{Right, Routes};
 use crate::http::problem::PROBLEM_JSON;
 
@@ -26,7 +26,7 @@ use crate::http::problem::PROBLEM_JSON;
 const ROUTES: &str = include_str!("../access/routes.txt");
 
 /// The route, for everybody.
-pub(crate) fn routes(guard: &Arc<Guard>) -> Router {
+pub(crate) fn routes(guard: &Arc<AccessGuard>) -> Router {
     let text = axum::body::Bytes::from(document(guard.service().kind).to_string());
     let answer = move || async move { ([(CONTENT_TYPE, "application/json")], text) };
     Routes::new(guard).on(MethodFilter::GET, "/v1/openapi.json", &[Right::Everyone], answer).done()
@@ -34,35 +34,35 @@ pub(crate) fn routes(guard: &Arc<Guard>) -> Router {
 
 /// Something that is sent, and the schemas that it names.
 #[derive(Default)]
-struct Content {
+struct BodyContent {
     /// By media type; empty for nothing.
     kinds: Map<String, Value>,
     parts: Vec<(String, RefOr<Schema>)>,
 }
 
-impl Content {
+impl BodyContent {
     fn of(kind: &str, schema: &Value) -> Self {
         let kinds = Map::from_iter([(kind.to_owned(), json!({ "schema": schema }))]);
         Self { kinds, parts: Vec::new() }
     }
 }
 
-fn nothing() -> Content {
-    Content::default()
+fn nothing() -> BodyContent {
+    BodyContent::default()
 }
 
 /// A value as JSON.
-fn one<T: ToSchema>() -> Content {
+fn one<T: ToSchema>() -> BodyContent {
     let name = T::name();
     let reference = json!({ "$ref": format!("#/components/schemas/{name}") });
-    let mut content = Content::of("application/json", &reference);
+    let mut content = BodyContent::of("application/json", &reference);
     T::schemas(&mut content.parts);
     content.parts.push((name.into_owned(), T::schema()));
     content
 }
 
 /// Who a service is, and what it accepts.
-fn service<T: ToSchema>() -> Content {
+fn service<T: ToSchema>() -> BodyContent {
     let mut content = one::<ServiceAnswer<T>>();
     // Of a generic type its own part is not among those that it names.
     T::schemas(&mut content.parts);
@@ -71,21 +71,21 @@ fn service<T: ToSchema>() -> Content {
 }
 
 /// Values as JSON.
-fn many<T: ToSchema>() -> Content {
-    let Content { mut kinds, parts } = one::<T>();
+fn many<T: ToSchema>() -> BodyContent {
+    let BodyContent { mut kinds, parts } = one::<T>();
     for content in kinds.values_mut() {
         content["schema"] = json!({ "type": "array", "items": content["schema"].take() });
     }
-    Content { kinds, parts }
+    BodyContent { kinds, parts }
 }
 
 /// A message or part of an object in the format of the wire.
-fn octets() -> Content {
-    Content::of("application/octet-stream", &json!({ "type": "string", "format": "binary" }))
+fn octets() -> BodyContent {
+    BodyContent::of("application/octet-stream", &json!({ "type": "string", "format": "binary" }))
 }
 
-fn text(kind: &str) -> Content {
-    Content::of(kind, &json!({ "type": "string" }))
+fn text(kind: &str) -> BodyContent {
+    BodyContent::of(kind, &json!({ "type": "string" }))
 }
 
 /// What a route does, takes and gives.
@@ -93,18 +93,23 @@ struct Operation {
     route: &'static str,
     does: &'static str,
     query: Vec<Parameter>,
-    takes: Content,
-    gives: Content,
+    takes: BodyContent,
+    gives: BodyContent,
     status: u16,
 }
 
 /// A route that takes nothing but its path.
-fn get(route: &'static str, does: &'static str, gives: Content) -> Operation {
+fn get(route: &'static str, does: &'static str, gives: BodyContent) -> Operation {
     send(route, does, nothing(), gives)
 }
 
 /// A route that takes a body.
-fn send(route: &'static str, does: &'static str, takes: Content, gives: Content) -> Operation {
+fn send(
+    route: &'static str,
+    does: &'static str,
+    takes: BodyContent,
+    gives: BodyContent,
+) -> Operation {
     let status = if gives.kinds.is_empty() { 204 } else { 200 };
     Operation { route, does, query: Vec::new(), takes, gives, status }
 }
@@ -155,7 +160,7 @@ impl Operation {
     }
 }
 
-impl Content {
+impl BodyContent {
     fn about(&self, status: u16) -> &'static str {
         match status {
             201 => "Created.",

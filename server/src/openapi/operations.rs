@@ -6,15 +6,15 @@ use quorate_client::api::{
     NewInvitation, NewLine, Offer, Offered, PackagesRequest, RoundReport, TokenDetails,
     TokenRequest, VerticalQuery, ViewQuery, WithSum, job_examples,
 };
-use quorate_client::bulk::Missing;
-use quorate_client::store::LoggedFact;
+use quorate_client::blob::MissingChunks;
+use quorate_client::store::AuditEntry;
 use quorate_protocols::policy::Spent;
 use serde_json::json;
 
-use super::{Content, Operation, get, many, nothing, octets, one, send, service, text};
+use super::{BodyContent, Operation, get, many, nothing, octets, one, send, service, text};
 use crate::access::PersonQuery;
 use crate::aggregator::PageQuery;
-use crate::facts::FactsQuery;
+use crate::audit_log::AuditQuery;
 
 /// Those of every service.
 fn shared() -> Vec<Operation> {
@@ -26,7 +26,7 @@ fn shared() -> Vec<Operation> {
             "expires_s": { "type": "integer", "description": "Expiry time, in seconds since 1970." },
         },
     });
-    let made = Content::of("application/json", &made);
+    let made = BodyContent::of("application/json", &made);
     vec![
         get("GET /healthz", "Checks that the process is alive", text("text/plain")),
         get(
@@ -45,15 +45,15 @@ fn shared() -> Vec<Operation> {
         get(
             "GET /v1/facts",
             "Returns up to 1,000 audit events, oldest first",
-            many::<LoggedFact>(),
+            many::<AuditEntry>(),
         )
-        .query::<FactsQuery>(),
+        .query::<AuditQuery>(),
         get(
             "GET /v1/events",
             "Streams audit events as server-sent events, as they are committed",
             text("text/event-stream"),
         )
-        .query::<FactsQuery>(),
+        .query::<AuditQuery>(),
         get("GET /v1/tokens", "Lists the tokens of users and programs", many::<TokenDetails>()),
         get(
             "DELETE /v1/tokens",
@@ -165,7 +165,7 @@ pub(super) fn aggregator() -> Vec<Operation> {
             "POST /v1/jobs/{job}/submissions/{label}/{party}",
             "Starts or resumes an upload, from its header and chunk hashes",
             octets(),
-            one::<Missing>(),
+            one::<MissingChunks>(),
         ),
         send(
             "PUT /v1/jobs/{job}/submissions/{label}/{party}",
@@ -176,7 +176,7 @@ pub(super) fn aggregator() -> Vec<Operation> {
         get(
             "GET /v1/jobs/{job}/submissions/{label}/{party}/missing",
             "Lists the missing chunks of an upload",
-            one::<Missing>(),
+            one::<MissingChunks>(),
         ),
         send(
             "PUT /v1/jobs/{job}/submissions/{label}/{party}/chunks/{index}",
@@ -280,13 +280,13 @@ pub(super) fn aggregator() -> Vec<Operation> {
 }
 
 /// A form with one field.
-fn form(field: &str) -> Content {
+fn form(field: &str) -> BodyContent {
     let schema = json!({
         "type": "object",
         "required": [field],
         "properties": { field: { "type": "string" } },
     });
-    Content::of("application/x-www-form-urlencoded", &schema)
+    BodyContent::of("application/x-www-form-urlencoded", &schema)
 }
 
 pub(super) fn authority() -> Vec<Operation> {

@@ -8,18 +8,18 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 
-use super::{Deployment, Running, fetch, quorate, text};
+use super::{ChildProcess, ProcessDeployment, fetch, quorate, text};
 
 const RULES: &str = include_str!("../../helm/quorate/alerts.yaml");
 
 struct Prometheus {
     url: String,
-    _process: Running,
+    _process: ChildProcess,
 }
 
 impl Prometheus {
     /// Starts Prometheus with the shipped rules, whose waiting times and windows are cut to seconds.
-    fn start(world: &Deployment, targets: &Value) -> Option<Self> {
+    fn start(world: &ProcessDeployment, targets: &Value) -> Option<Self> {
         let rules = RULES.lines().filter(|line| !line.trim_start().starts_with("for:"));
         let rules = rules.collect::<Vec<_>>().join("\n").replace("[1h]", "[15s]");
         let global = json!({ "scrape_interval": "2s", "evaluation_interval": "1s" });
@@ -34,11 +34,11 @@ impl Prometheus {
             quorate_tests::unchecked("alerts", "prometheus is not installed");
             return None;
         };
-        Some(Self { url: format!("http://{address}"), _process: Running(child) })
+        Some(Self { url: format!("http://{address}"), _process: ChildProcess(child) })
     }
 
     /// Waits until exactly these alerts fire. Free disk space depends on the machine, so that alert is ignored.
-    fn expect(&self, world: &Deployment, expected: &[&str]) {
+    fn expect(&self, world: &ProcessDeployment, expected: &[&str]) {
         let mut last = None;
         world.until(|| {
             let answer = fetch(&self.url, "GET", "/api/v1/alerts", "").unwrap_or_default();
@@ -63,8 +63,8 @@ fn target(name: &str, url: &str, authorization: &Value) -> Value {
 
 #[test]
 fn alerts_about_tokens_backups_and_a_stopped_service_fire_and_end() {
-    let mut world = Deployment::start();
-    let renew = |world: &Deployment, days: u32| {
+    let mut world = ProcessDeployment::start();
+    let renew = |world: &ProcessDeployment, days: u32| {
         let create = format!("token create prometheus --role metrics --days {days} --store auth-1");
         world.file("token", &world.run(&create));
     };
@@ -89,7 +89,7 @@ fn alerts_about_tokens_backups_and_a_stopped_service_fire_and_end() {
 
 #[test]
 fn alerts_about_a_missing_authority_and_a_failed_job_fire_and_end() {
-    let mut world = Deployment::start();
+    let mut world = ProcessDeployment::start();
     world.create("first", 2, 1);
     // The Prometheus operator copies the token into the settings without trimming it.
     let token = world.run("token create prometheus --role metrics --store agg");

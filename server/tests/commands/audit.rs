@@ -4,14 +4,14 @@ use quorate_client::clock::now_ms;
 use quorate_client::payments::civil::format_time;
 use serde_json::{Value, json};
 
-use super::{Deployment, fetch, quorate, text};
+use super::{ProcessDeployment, fetch, quorate, text};
 
 /// Creates an operator's token in a file of its name.
-fn create(world: &Deployment, name: &str, by: &str) {
+fn create(world: &ProcessDeployment, name: &str, by: &str) {
     world.file(name, &world.run(&format!("token create {name} --role operator {by}")));
 }
 
-fn names(world: &Deployment, more: &str) -> Vec<String> {
+fn names(world: &ProcessDeployment, more: &str) -> Vec<String> {
     let tokens: Vec<Value> =
         serde_json::from_str(&world.run(&format!("token list --json --store auth-1{more}")))
             .unwrap();
@@ -20,7 +20,7 @@ fn names(world: &Deployment, more: &str) -> Vec<String> {
 
 #[test]
 fn the_log_shows_who_did_what_and_when() {
-    let mut world = Deployment::start();
+    let mut world = ProcessDeployment::start();
     let job = world.create("one", 2, 1);
     create(&world, "anna", "--store auth-1");
     create(&world, "bert", "--token anna");
@@ -69,7 +69,7 @@ fn the_log_shows_who_did_what_and_when() {
 
 #[test]
 fn all_tokens_of_a_person_who_leaves_are_revoked_together() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     create(&world, "anna", "--store auth-1");
     for (name, by) in [("spare", "anna"), ("deep", "spare"), ("reused", "anna")] {
         create(&world, name, &format!("--token {by}"));
@@ -96,7 +96,7 @@ fn all_tokens_of_a_person_who_leaves_are_revoked_together() {
 
 #[test]
 fn the_doctor_names_tokens_that_expire_soon() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     world.run("token create brief --role metrics --days 13 --store agg");
     world.run("token create lasting --role metrics --days 15 --store agg");
     let found = text(&world.attempt("doctor --store agg").stdout);
@@ -113,7 +113,7 @@ fn the_documented_bounds_are_those_of_the_routes() {
         ("/v1/invitations", "NewInvitation", json!({ "name": "x", "role": "party" })),
     ] {
         for (bound, beyond) in [("minimum", -1), ("maximum", 1)] {
-            let world = Deployment::start();
+            let world = ProcessDeployment::start();
             let ask = |method, path, body: &str| -> Value {
                 serde_json::from_str(&fetch(&world.authority, method, path, body).unwrap()).unwrap()
             };
@@ -134,13 +134,13 @@ fn the_version_and_the_metrics_show_the_same_commit() {
     let version = text(&quorate().arg("--version").output().unwrap().stdout);
     let commit = version.strip_prefix(concat!("quorate ", env!("CARGO_PKG_VERSION"), " ("));
     let commit = commit.and_then(|rest| rest.strip_suffix(")\n")).unwrap();
-    let metrics = fetch(&Deployment::start().authority, "GET", "/metrics", "").unwrap();
+    let metrics = fetch(&ProcessDeployment::start().authority, "GET", "/metrics", "").unwrap();
     assert!(!commit.is_empty() && metrics.contains(&format!("commit=\"{commit}\"")), "{metrics}");
 }
 
 #[test]
 fn the_log_rejects_filters_that_can_match_nothing() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     create(&world, "anna", "--store agg");
     for (filter, remedy) in [
         ("--kind tok", "token"),
@@ -160,7 +160,7 @@ fn the_log_rejects_filters_that_can_match_nothing() {
 
 #[test]
 fn a_token_cannot_take_the_name_of_another_actor() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let job = world.create("one", 2, 1);
     let _party = world.spawn("bank", &world.file("d.csv", "1,2,3\n"), &["--job", &job]);
     world.until(|| world.said("bank", "enrolled"));
@@ -175,7 +175,7 @@ fn a_token_cannot_take_the_name_of_another_actor() {
 
 #[test]
 fn invitations_end_with_the_person_behind_a_revoked_token() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     create(&world, "anna", "--store auth-1");
     create(&world, "spare", "--token anna");
     world.run("invite bank --token spare");

@@ -6,18 +6,18 @@ use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
-use super::{Deployment, PATIENCE, Running, quorate, text};
+use super::{ChildProcess, PATIENCE, ProcessDeployment, quorate, text};
 
 /// A browser under control of W3C WebDriver.
 pub(super) struct Browser {
     session: String,
     runtime: Runtime,
-    _driver: Running,
+    _driver: ChildProcess,
 }
 
 impl Browser {
@@ -25,7 +25,7 @@ impl Browser {
         let mut command = Command::new("chromedriver");
         let mut driver = command.arg("--port=0").stdout(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(driver.stdout.take().unwrap()).lines();
-        let driver = Running(driver);
+        let driver = ChildProcess(driver);
         let port = lines.map_while(Result::ok).find_map(|line| {
             Some(line.split_once("successfully on port ")?.1.trim_end_matches('.').to_owned())
         });
@@ -137,7 +137,7 @@ impl Drop for Browser {
 
 #[test]
 fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let token = |name: &str, role: &str| {
         let mut create = quorate();
         create.args(["token", "create", name, "--role", role, "--store"]);
@@ -211,7 +211,7 @@ fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
         parties.push(world.spawn(&name, &data, &["--job", &id]));
         sees(&name);
     }
-    assert!(parties.iter_mut().all(Running::ends));
+    assert!(parties.iter_mut().all(ChildProcess::ends));
     sees("done, 2 of 2");
     let token = world.file("ana.token", &ana);
     let result = world.job(&["--token", token.to_str().unwrap(), "result", &id]);
@@ -235,8 +235,8 @@ fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
         let data = world.file(&format!("stats-{bank}.csv"), rows);
         world.spawn(&format!("bank-{bank}"), &data, &["--job", &id])
     };
-    let mut parties: Vec<Running> = (1..=3).map(join).collect();
-    assert!(parties.iter_mut().all(Running::ends));
+    let mut parties: Vec<ChildProcess> = (1..=3).map(join).collect();
+    assert!(parties.iter_mut().all(ChildProcess::ends));
     browser.reads("done, 1 of 1");
     let found = format!("{console}/jobs/{id}/found");
     browser.open(&found);
@@ -261,7 +261,7 @@ fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
 
 #[test]
 fn facts_are_sent_as_they_are_committed() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     // The facts after `last`, up to the creation of so many jobs.
     let events = |last: u64, jobs: usize| -> Vec<Value> {
         let request = reqwest::Client::new().get(format!("{}/v1/events", world.aggregator));
@@ -274,11 +274,11 @@ fn facts_are_sent_as_they_are_committed() {
             }
         });
         let data = text.lines().filter_map(|line| line.strip_prefix("data: "));
-        data.map(|fact| serde_json::from_str(fact).unwrap()).collect()
+        data.map(|audit_event| serde_json::from_str(audit_event).unwrap()).collect()
     };
     let created = |facts: &[Value]| -> Vec<Value> {
-        let created = facts.iter().filter(|fact| fact["predicate"] == "job.created");
-        created.map(|fact| fact["job"].clone()).collect()
+        let created = facts.iter().filter(|audit_event| audit_event["predicate"] == "job.created");
+        created.map(|audit_event| audit_event["job"].clone()).collect()
     };
     let first = world.create("first", 3, 1);
     let (all, second) = std::thread::scope(|scope| {
@@ -286,9 +286,9 @@ fn facts_are_sent_as_they_are_committed() {
         let second = world.create("second", 3, 1);
         (watching.join().unwrap(), second)
     });
-    assert!(all.iter().zip(1_u64..).all(|(fact, seq)| fact["seq"] == seq), "{all:?}");
+    assert!(all.iter().zip(1_u64..).all(|(audit_event, seq)| audit_event["seq"] == seq), "{all:?}");
     assert_eq!(created(&all), [json!(first), json!(second)]);
-    let place = all.iter().position(|fact| fact["job"] == json!(second)).unwrap();
+    let place = all.iter().position(|audit_event| audit_event["job"] == json!(second)).unwrap();
     assert_eq!(events(place as u64, 1).first(), all.get(place));
     for path in ["/v1/events", "/console/changes"] {
         let ask = reqwest::get(format!("{}{path}", world.aggregator));
@@ -300,7 +300,7 @@ fn facts_are_sent_as_they_are_committed() {
 
 #[test]
 fn who_has_no_token_any_more_sees_no_further_facts() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let token = |arguments: &[&str]| {
         let mut command = quorate();
         command.arg("token").args(arguments).arg("--store").arg(world.dir.path().join("agg"));

@@ -3,10 +3,10 @@
 use quorate_client::api::RENAMED_KEYS;
 use serde_json::{Value, json};
 
-use super::{Deployment, Running};
+use super::{ChildProcess, ProcessDeployment};
 
 /// Creates a job, runs it with three banks, and returns its id and its result.
-fn run_job(world: &Deployment, arguments: &str) -> (String, Value) {
+fn run_job(world: &ProcessDeployment, arguments: &str) -> (String, Value) {
     for bank in 0..3 {
         let row =
             |row: usize| format!("{},{}\n", (row * 7 + bank) % 100, ["no", "no", "yes"][row % 3]);
@@ -26,14 +26,14 @@ fn run_job(world: &Deployment, arguments: &str) -> (String, Value) {
         let data = world.dir.path().join(format!("{bank}.csv"));
         world.spawn(&format!("bank-{bank}"), &data, &["--job", &job])
     };
-    assert!([0, 1, 2].map(start).iter_mut().all(Running::ends), "{}", world.status(&job));
+    assert!([0, 1, 2].map(start).iter_mut().all(ChildProcess::ends), "{}", world.status(&job));
     let result = world.run(&format!("job result {job} --json --out model.json"));
     (job, serde_json::from_str(&result).unwrap())
 }
 
 #[test]
 fn flags_set_the_standard_keys_and_written_files_use_them() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let flags = "--subsample 0.5 --colsample 1 --validation-fraction 0.2 --pad-cipher chacha20";
     let (job, result) = run_job(&world, &format!("--train s.toml --parties 3 --rounds 1 {flags}"));
     let trees = &result["workload"]["boost"];
@@ -64,7 +64,7 @@ fn flags_set_the_standard_keys_and_written_files_use_them() {
 
 #[test]
 fn a_histogram_has_a_result_and_a_card() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     world.file(
         "h.toml",
         "title = 'ages'\nmax_parties = 3\nquorum = 3\n[histogram]\ncolumn = 'age'\nedges = [25]",

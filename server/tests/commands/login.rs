@@ -22,26 +22,26 @@ use tokio::task::JoinHandle;
 
 use super::console::Browser;
 use super::neighbours::LoggedService;
-use super::{Deployment, quorate, text};
+use super::{ProcessDeployment, quorate, text};
 
-type Pairs = BTreeMap<String, String>;
+type FormFields = BTreeMap<String, String>;
 
 /// A secret that looks different in a header and in a form.
 const SECRET: &str = "s3cret~ +/%:";
 
 /// What the provider knows.
-struct Known {
+struct ProviderState {
     url: String,
     key: KeyPair,
     /// How its client says who it is.
     method: &'static str,
     /// What browsers have asked for, by the code that they got.
-    asked: Mutex<BTreeMap<String, Pairs>>,
+    asked: Mutex<BTreeMap<String, FormFields>>,
     /// Further claims of a login's ID token and of the userinfo endpoint.
     person: Mutex<(Value, Value)>,
 }
 
-impl Known {
+impl ProviderState {
     fn claims(&self, more: &Value) -> Value {
         let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap();
         let mut claims = json!({
@@ -67,13 +67,13 @@ impl Known {
 }
 
 /// A provider whose only person is always logged in.
-struct Provider {
-    known: Arc<Known>,
+struct TestProvider {
+    known: Arc<ProviderState>,
     runtime: Runtime,
     serving: JoinHandle<()>,
 }
 
-async fn discovery(State(known): State<Arc<Known>>) -> Json<Value> {
+async fn discovery(State(known): State<Arc<ProviderState>>) -> Json<Value> {
     let at = |path: &str| format!("{}/{path}", known.url);
     let mut discovery = json!({
         "issuer": known.url, "authorization_endpoint": at("authorize"), "token_endpoint": at("token"),
@@ -87,7 +87,7 @@ async fn discovery(State(known): State<Arc<Known>>) -> Json<Value> {
     Json(discovery)
 }
 
-async fn jwks(State(known): State<Arc<Known>>) -> Json<Value> {
+async fn jwks(State(known): State<Arc<ProviderState>>) -> Json<Value> {
     let (x, y) = known.key.public_key_raw()[1..].split_at(32);
     let (x, y) = (BASE64URL.encode(x), BASE64URL.encode(y));
     // Keys for encryption may have the same name as the signing key.
@@ -100,7 +100,10 @@ async fn jwks(State(known): State<Arc<Known>>) -> Json<Value> {
     ] }))
 }
 
-async fn authorize(State(known): State<Arc<Known>>, Query(asked): Query<Pairs>) -> Redirect {
+async fn authorize(
+    State(known): State<Arc<ProviderState>>,
+    Query(asked): Query<FormFields>,
+) -> Redirect {
     assert_eq!((&*asked["response_type"], &*asked["client_id"]), ("code", "quorate"));
     let place = format!("{0}?code=c-{1}&state={1}", asked["redirect_uri"], asked["state"]);
     known.asked.lock().unwrap().insert(format!("c-{}", asked["state"]), asked);
@@ -108,9 +111,9 @@ async fn authorize(State(known): State<Arc<Known>>, Query(asked): Query<Pairs>) 
 }
 
 async fn exchange(
-    State(known): State<Arc<Known>>,
+    State(known): State<Arc<ProviderState>>,
     headers: HeaderMap,
-    Form(given): Form<Pairs>,
+    Form(given): Form<FormFields>,
 ) -> (StatusCode, Json<Value>) {
     let header = headers.get("authorization").map(|value| value.to_str().unwrap());
     let form = ["client_id", "client_secret"].map(|name| given.get(name).map(String::as_str));
@@ -136,21 +139,21 @@ async fn exchange(
     (StatusCode::OK, Json(tokens))
 }
 
-async fn userinfo(State(known): State<Arc<Known>>, headers: HeaderMap) -> Json<Value> {
+async fn userinfo(State(known): State<Arc<ProviderState>>, headers: HeaderMap) -> Json<Value> {
     assert_eq!(headers["authorization"], "Bearer opaque");
     let mut claims = known.person.lock().unwrap().1.clone();
     (claims["sub"], claims["groups"]) = (json!("ana"), json!(["modellers"]));
     Json(claims)
 }
 
-impl Provider {
+impl TestProvider {
     fn start(method: &'static str) -> Self {
         let runtime = Runtime::new().unwrap();
         let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap();
         let (asked, person) = Default::default();
-        let known = Arc::new(Known { url, key, method, asked, person });
+        let known = Arc::new(ProviderState { url, key, method, asked, person });
         let app = Router::new()
             .route("/.well-known/openid-configuration", get(discovery))
             .route("/jwks", get(jwks))
@@ -164,7 +167,7 @@ impl Provider {
     }
 
     /// What a person reads at the end of a login, who is sent back to another address than the provider's.
-    fn log_in(&self, world: &Deployment, back: impl Fn(String) -> String) -> String {
+    fn log_in(&self, world: &ProcessDeployment, back: impl Fn(String) -> String) -> String {
         let http = reqwest::Client::builder().redirect(Policy::none()).build().unwrap();
         let header =
             |answer: &reqwest::Response, name| answer.headers()[name].to_str().unwrap().to_owned();
@@ -180,8 +183,8 @@ impl Provider {
 
 #[test]
 fn people_and_programs_come_with_the_logins_of_their_organisation() {
-    let provider = Provider::start("none");
-    let world = Deployment::start_with(&[
+    let provider = TestProvider::start("none");
+    let world = ProcessDeployment::start_with(&[
         "--oidc-issuer",
         &provider.known.url,
         "--oidc-client",
@@ -260,13 +263,13 @@ fn providers_are_asked_in_their_own_way_and_say_why_they_refuse() {
             "openid email roles",
         ),
     ] {
-        let provider = Provider::start(method);
+        let provider = TestProvider::start(method);
         let secret = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&secret, SECRET).unwrap();
         let known = ["--oidc-issuer", &provider.known.url, "--oidc-client", "quorate"];
         let secret = ["--oidc-secret", secret.path().to_str().unwrap()];
         let role = ["--oidc-role", "creator=modellers"];
-        let world = Deployment::start_with(&[&known[..], &secret, &role, options].concat());
+        let world = ProcessDeployment::start_with(&[&known[..], &secret, &role, options].concat());
 
         let page = provider.log_in(&world, |back| {
             let asked = provider.known.asked.lock().unwrap();
@@ -284,10 +287,10 @@ fn providers_are_asked_in_their_own_way_and_say_why_they_refuse() {
 
 #[test]
 fn an_address_gives_a_role_only_if_the_provider_has_verified_it() {
-    let (provider, boss) = (Provider::start("none"), "boss@bank.example");
+    let (provider, boss) = (TestProvider::start("none"), "boss@bank.example");
     let known = ["--oidc-issuer", &provider.known.url, "--oidc-client", "quorate"];
     let role = ["--oidc-claim", "email", "--oidc-role", "operator=boss@bank.example"];
-    let world = Deployment::start_with(&[known, role].concat());
+    let world = ProcessDeployment::start_with(&[known, role].concat());
     for (verified, status) in [
         (json!(true), 200),
         (json!("true"), 200),
@@ -320,7 +323,7 @@ fn an_address_gives_a_role_only_if_the_provider_has_verified_it() {
 
 #[test]
 fn a_wrong_issuer_is_reported_with_the_right_one() {
-    let (provider, dir) = (Provider::start("none"), tempfile::tempdir().unwrap());
+    let (provider, dir) = (TestProvider::start("none"), tempfile::tempdir().unwrap());
     let issuer = &provider.known.url;
     let flags =
         format!("--oidc-issuer {issuer}/ --oidc-client quorate --oidc-role creator=modellers");
@@ -349,10 +352,11 @@ fn a_wrong_issuer_is_reported_with_the_right_one() {
 
 #[test]
 fn only_id_tokens_and_bearer_access_tokens_are_accepted() {
-    let provider = Provider::start("none");
+    let provider = TestProvider::start("none");
     let known = ["--oidc-issuer", &provider.known.url, "--oidc-client", "quorate"];
-    let world =
-        Deployment::start_with(&[&known[..], &["--oidc-role", "creator=modellers"]].concat());
+    let world = ProcessDeployment::start_with(
+        &[&known[..], &["--oidc-role", "creator=modellers"]].concat(),
+    );
     for (typ, more, status) in [
         (None, json!({}), 200),
         (Some("JWT"), json!({ "typ": "ID" }), 200),
@@ -377,9 +381,9 @@ fn only_id_tokens_and_bearer_access_tokens_are_accepted() {
 
 #[test]
 fn the_same_subject_of_another_issuer_owns_no_earlier_job() {
-    let (old, new) = (Provider::start("none"), Provider::start("none"));
-    let mut world = Deployment::start();
-    let log_in = |world: &mut Deployment, provider: &Provider| {
+    let (old, new) = (TestProvider::start("none"), TestProvider::start("none"));
+    let mut world = ProcessDeployment::start();
+    let log_in = |world: &mut ProcessDeployment, provider: &TestProvider| {
         world.stop(1);
         let flags = "--store agg --oidc-client quorate --oidc-role creator=modellers";
         world.resume(1, &format!("{flags} --oidc-issuer {}", provider.known.url));
@@ -414,10 +418,11 @@ fn the_same_subject_of_another_issuer_owns_no_earlier_job() {
 
 #[test]
 fn the_current_logins_of_a_person_who_leaves_are_revoked() {
-    let provider = Provider::start("none");
+    let provider = TestProvider::start("none");
     let issuer = ["--oidc-issuer", &provider.known.url, "--oidc-client", "quorate"];
-    let world =
-        Deployment::start_with(&[&issuer[..], &["--oidc-role", "operator=modellers"]].concat());
+    let world = ProcessDeployment::start_with(
+        &[&issuer[..], &["--oidc-role", "operator=modellers"]].concat(),
+    );
     let http = reqwest::Client::builder().redirect(Policy::none()).build().unwrap();
     let get = |url: &str, name: &str, value: &str| {
         provider.runtime.block_on(async { http.get(url).header(name, value).send().await }).unwrap()

@@ -51,16 +51,16 @@ fn fetch(base: &str, method: &str, path: &str, body: &str) -> std::io::Result<St
 }
 
 /// A process that ends with this value.
-struct Running(Child);
+struct ChildProcess(Child);
 
-impl Drop for Running {
+impl Drop for ChildProcess {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-impl Running {
+impl ChildProcess {
     /// Waits for its end, and says whether it was a success.
     fn ends(&mut self) -> bool {
         let start = Instant::now();
@@ -75,14 +75,14 @@ impl Running {
 }
 
 /// One authority and an aggregator.
-struct Deployment {
+struct ProcessDeployment {
     dir: tempfile::TempDir,
     aggregator: String,
     authority: String,
-    _services: Vec<Running>,
+    _services: Vec<ChildProcess>,
 }
 
-impl Deployment {
+impl ProcessDeployment {
     fn start() -> Self {
         Self::start_with(&[])
     }
@@ -102,7 +102,7 @@ impl Deployment {
             let mut child = command.spawn().unwrap();
             let mut line = String::new();
             BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-            services.push(Running(child));
+            services.push(ChildProcess(child));
             format!("http://{}", line.trim().strip_prefix("listening on ").unwrap())
         };
         let authority = start(&[&["authority", "--name", "auth-1"], authority].concat(), "auth-1");
@@ -169,7 +169,7 @@ impl Deployment {
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
         let mut line = String::new();
         BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        self._services[service] = Running(child);
+        self._services[service] = ChildProcess(child);
         assert!(line.starts_with("listening on"), "{arguments}");
     }
 
@@ -214,10 +214,10 @@ impl Deployment {
     }
 
     /// Starts a party that writes into a file of its own.
-    fn spawn(&self, name: &str, data: &Path, more: &[&str]) -> Running {
+    fn spawn(&self, name: &str, data: &Path, more: &[&str]) -> ChildProcess {
         let log = std::fs::File::create(self.log(name)).unwrap();
         let mut command = self.party(name, data, more);
-        Running(command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap())
+        ChildProcess(command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap())
     }
 
     fn log(&self, name: &str) -> PathBuf {
@@ -256,7 +256,7 @@ fn an_address_that_cannot_work_is_refused_with_one_that_can() {
 
 #[test]
 fn a_party_that_cannot_take_part_says_why_and_what_to_do() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let good = world.file("good.csv", "1,2,3\n4,5,6\n");
     let job = world.create("two rounds", 3, 2);
     // Its job by the beginning of the id.
@@ -295,7 +295,7 @@ fn a_party_that_cannot_take_part_says_why_and_what_to_do() {
 /// Whoever creates a job chooses its epsilon: a table `[privacy]` alone hides nothing.
 #[test]
 fn a_party_that_requires_privacy_refuses_hardly_any_noise() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let data = world.file("d.csv", "1,2,3\n");
     let weak = "title = \"weak\"\nmax_parties = 5\nquorum = 3\n[sum]\ndim = 3\nmax_abs = 1000\n\
                 [privacy]\ndata_set = \"d\"\nepsilon = 1000.0\nclip = 10.0\nnoise_multiplier = 0.5\n";
@@ -315,11 +315,11 @@ fn a_party_that_requires_privacy_refuses_hardly_any_noise() {
 
 #[test]
 fn a_budget_is_shown_whatever_the_environment_says() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let data = world.file("d.csv", "1,2,3\n");
     let job = world.create("one", 2, 1);
     let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
-    assert!(parties.iter_mut().all(Running::ends));
+    assert!(parties.iter_mut().all(ChildProcess::ends));
     let mut budget = quorate();
     budget.args(["party", "budget", "--store"]).arg(world.dir.path().join("a"));
     let done = budget.env("QUORATE_AGGREGATOR", &world.aggregator).output().unwrap();
@@ -328,18 +328,18 @@ fn a_budget_is_shown_whatever_the_environment_says() {
 
 #[test]
 fn parties_that_take_any_job_begin_the_one_that_has_enough() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let five = world.create("five", 5, 1);
     let long = world.create("three rounds", 2, 3);
     let three = world.create("three", 3, 1);
     // One line: too few for the job of three rounds.
     let files = ["1,2,3\n", "10,20,30\n", "100,200,300\n"];
-    let mut parties: Vec<Running> = Vec::new();
+    let mut parties: Vec<ChildProcess> = Vec::new();
     for (name, text) in ["a", "b", "c"].into_iter().zip(files) {
         let file = world.file(&format!("{name}.csv"), text);
         parties.push(world.spawn(name, &file, &["--auto-join"]));
     }
-    assert!(parties.iter_mut().all(Running::ends));
+    assert!(parties.iter_mut().all(ChildProcess::ends));
     assert!(world.said("a", "is skipped"));
     let done = world.status(&three);
     assert_eq!(done["outcome"]["status"], "done");
@@ -367,7 +367,7 @@ fn parties_that_take_any_job_begin_the_one_that_has_enough() {
 
 #[test]
 fn a_party_takes_part_in_several_jobs_at_a_time() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let long = world.create("long", 2, 5000);
     let rows: String = (0..5000).map(|row| format!("{},{},1\n", row % 1000, row / 1000)).collect();
     let start = |name: &str| {
@@ -386,7 +386,7 @@ fn a_party_takes_part_in_several_jobs_at_a_time() {
 
 #[test]
 fn a_party_that_stays_takes_the_next_job_and_looks_again_at_a_changed_file() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let first = world.create("first", 2, 1);
     let files = ["a", "b"].map(|name| (name, world.file(&format!("{name}.csv"), "1,2,3\n")));
     let start = |(name, file): &(&str, PathBuf)| {
@@ -410,7 +410,7 @@ fn a_party_that_stays_takes_the_next_job_and_looks_again_at_a_changed_file() {
 /// The creator of jobs chooses the limits, and sees who takes part.
 #[test]
 fn a_party_refuses_a_second_sum_whether_its_numbers_fit_or_not() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let first = world.create("first", 2, 1);
     let files = [("a", "1,41,0\n"), ("b", "1,1,0\n")];
     let start = |(name, text)| {

@@ -3,10 +3,10 @@
 use serde_json::{Value, json};
 
 use super::console::Browser;
-use super::{Deployment, fetch};
+use super::{ProcessDeployment, fetch};
 
 /// Creates sums of `dim` values for three parties, and returns their ids.
-fn enqueue(world: &Deployment, count: usize, dim: u32) -> Vec<String> {
+fn enqueue(world: &ProcessDeployment, count: usize, dim: u32) -> Vec<String> {
     let create = |number| {
         let job = json!({
             "title": format!("Sum {number} of {dim}"), "max_parties": 3, "quorum": 3, "sum": { "dim": dim, "max_abs": 1000 },
@@ -38,7 +38,7 @@ fn metric(service: &str, prefix: &str) -> u64 {
 
 /// Returns the requests that both services answer for each of the first ten sums, including the start of the parties.
 fn requests_per_sum(waiting: usize) -> u64 {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     enqueue(&world, waiting, 3);
     let requests = || {
         metric(&world.aggregator, "quorate_http_requests_total")
@@ -66,7 +66,7 @@ fn a_long_queue_adds_few_requests_to_a_sum() {
 
 #[test]
 fn parties_find_their_job_behind_more_than_a_page_of_others() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     enqueue(&world, 330, 4);
     let job = enqueue(&world, 1, 3).remove(0);
     let data = world.file("d.csv", "1,2,3\n");
@@ -76,7 +76,7 @@ fn parties_find_their_job_behind_more_than_a_page_of_others() {
 
 #[test]
 fn the_console_pages_and_filters_jobs() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let jobs = enqueue(&world, 60, 3);
     world.run(&format!("job cancel {}", jobs[7]));
     let browser = Browser::start();

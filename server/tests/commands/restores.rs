@@ -5,19 +5,19 @@ use std::process::{Command, Stdio};
 
 use quorate_tests::{Bucket, Postgres};
 
-use super::{Deployment, Running, quorate, text};
+use super::{ChildProcess, ProcessDeployment, quorate, text};
 
 /// Creates an operator's token in a file of its name.
-fn create(world: &Deployment, name: &str, by: &str) {
+fn create(world: &ProcessDeployment, name: &str, by: &str) {
     world.file(name, &world.run(&format!("token create {name} --role operator {by}")));
 }
 
-fn run_shell(world: &Deployment, script: &str) {
+fn run_shell(world: &ProcessDeployment, script: &str) {
     let mut shell = Command::new("sh");
     assert!(shell.args(["-ec", script]).current_dir(world.dir.path()).status().unwrap().success());
 }
 
-fn is_suspended(world: &Deployment, token: &str) -> bool {
+fn is_suspended(world: &ProcessDeployment, token: &str) -> bool {
     let done = world.attempt(&format!("token list --token {token}"));
     let is_suspended = text(&done.stderr).contains("TOKEN_SUSPENDED");
     assert_ne!(done.status.success(), is_suspended, "{}", text(&done.stderr));
@@ -26,7 +26,7 @@ fn is_suspended(world: &Deployment, token: &str) -> bool {
 
 #[test]
 fn tokens_in_a_backup_work_only_after_an_operator_keeps_them() {
-    let mut world = Deployment::start();
+    let mut world = ProcessDeployment::start();
     create(&world, "anna", "--store agg");
     create(&world, "bert", "--store agg");
     world.run("store backup --store agg --out copy");
@@ -48,7 +48,7 @@ fn tokens_in_a_backup_work_only_after_an_operator_keeps_them() {
 
 #[test]
 fn a_copied_folder_loses_its_credentials_but_a_renamed_folder_does_not() {
-    let mut world = Deployment::start();
+    let mut world = ProcessDeployment::start();
     create(&world, "anna", "--store auth-1");
     world.file("invitation", &world.run("invite bank --store auth-1"));
     world.stop(0);
@@ -68,7 +68,7 @@ fn a_copied_folder_loses_its_credentials_but_a_renamed_folder_does_not() {
 
 #[test]
 fn an_operator_declares_a_restore_that_keeps_the_files() {
-    let mut world = Deployment::start();
+    let mut world = ProcessDeployment::start();
     create(&world, "anna", "--store agg");
     world.stop(1);
     world.resume(1, "--store agg --witness guard");
@@ -91,15 +91,15 @@ fn an_operator_declares_a_restore_that_keeps_the_files() {
 
 /// Starts a command on a shared store, and waits for its first line of output.
 fn start_shared(
-    world: &Deployment,
+    world: &ProcessDeployment,
     arguments: &str,
     (database, bucket): (&str, &Bucket),
-) -> Running {
+) -> ChildProcess {
     let mut command = quorate();
     command.args(arguments.split(' ')).args(["--store", "agg", "--database", database]);
     command.args(["--vectors", &bucket.url()]).envs(bucket.settings());
     command.current_dir(world.dir.path()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut running = Running(command.spawn().unwrap());
+    let mut running = ChildProcess(command.spawn().unwrap());
     let mut line = String::new();
     BufReader::new(running.0.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
     assert!(!line.is_empty(), "{arguments}");
@@ -108,7 +108,8 @@ fn start_shared(
 
 #[test]
 fn a_database_from_a_dump_loses_its_credentials_but_a_moved_store_does_not() {
-    let (mut world, bucket, server) = (Deployment::start(), Bucket::start(), Postgres::start());
+    let (mut world, bucket, server) =
+        (ProcessDeployment::start(), Bucket::start(), Postgres::start());
     let (first, second) = (server.database(), server.database());
     create(&world, "anna", "--store agg");
     world.stop(1);
@@ -122,7 +123,7 @@ fn a_database_from_a_dump_loses_its_credentials_but_a_moved_store_does_not() {
     // An open transaction hides later audit events, but must not hide who created a token.
     let mut psql = Command::new("psql");
     psql.args(["-XAtq", "-d", &first]).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut psql = Running(psql.spawn().unwrap());
+    let mut psql = ChildProcess(psql.spawn().unwrap());
     writeln!(psql.0.stdin.as_mut().unwrap(), "BEGIN; SELECT pg_current_xact_id();").unwrap();
     BufReader::new(psql.0.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
     create(&world, "spare", "--token anna");

@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::{Deployment, Running, text};
+use super::{ChildProcess, ProcessDeployment, text};
 
 /// Writes a table for each of three banks, and their schema.
-fn deployment(rows: [usize; 3]) -> Deployment {
-    let world = Deployment::start();
+fn deployment(rows: [usize; 3]) -> ProcessDeployment {
+    let world = ProcessDeployment::start();
     for (bank, rows) in rows.into_iter().enumerate() {
         let row =
             |row: usize| format!("{},{}\n", (row * 7 + bank) % 1000, ["no", "no", "yes"][row % 3]);
@@ -21,7 +21,7 @@ fn deployment(rows: [usize; 3]) -> Deployment {
 }
 
 /// Runs a job, and returns its result as text and as JSON.
-fn result(world: &Deployment, settings: &str) -> (String, Value) {
+fn result(world: &ProcessDeployment, settings: &str) -> (String, Value) {
     let job = world.run(&format!("job create {settings} --parties 3"));
     let job = job.trim();
     let start = |bank| {
@@ -32,7 +32,7 @@ fn result(world: &Deployment, settings: &str) -> (String, Value) {
             &["--job", job, "--model", own.to_str().unwrap()],
         )
     };
-    assert!([0, 1, 2].map(start).iter_mut().all(Running::ends), "{}", world.status(job));
+    assert!([0, 1, 2].map(start).iter_mut().all(ChildProcess::ends), "{}", world.status(job));
     let json = world.run(&format!("job result {job} --json --out model.json"));
     (world.run(&format!("job result {job}")), serde_json::from_str(&json).unwrap())
 }
@@ -136,7 +136,11 @@ fn a_party_with_a_renamed_column_can_correct_its_file_and_join() {
     let start = |bank| {
         world.spawn(&format!("bank-{bank}"), &world.dir.path().join(format!("{bank}.csv")), &more)
     };
-    assert!([0, 1, 2].map(start).iter_mut().all(Running::ends), "{}", world.status(job.trim()));
+    assert!(
+        [0, 1, 2].map(start).iter_mut().all(ChildProcess::ends),
+        "{}",
+        world.status(job.trim())
+    );
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::Stdio;
 
-use super::{Deployment, PATIENCE, Running, quorate, text};
+use super::{ChildProcess, PATIENCE, ProcessDeployment, quorate, text};
 
 /// The answer of a service to a `GET` with a token.
 fn get(address: &str, path: &str, token: &str) -> String {
@@ -19,11 +19,11 @@ fn get(address: &str, path: &str, token: &str) -> String {
 }
 
 /// Starts a service, and says where it listens.
-fn serve(role: &[&str], store: &Path) -> (Running, String) {
+fn serve(role: &[&str], store: &Path) -> (ChildProcess, String) {
     let mut command = quorate();
     command.args(role).args(["--listen", "127.0.0.1:0", "--store"]).arg(store);
     let mut running =
-        Running(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
+        ChildProcess(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
     let mut line = String::new();
     BufReader::new(running.0.stdout.take().unwrap()).read_line(&mut line).unwrap();
     (running, line.trim().strip_prefix("listening on ").unwrap().to_owned())
@@ -89,7 +89,7 @@ fn a_balancer_that_passes_connections_on_says_whose_they_are() {
 
 #[test]
 fn a_store_is_measured_and_copied_while_its_service_runs_and_old_jobs_are_erased() {
-    let mut world = Deployment::start();
+    let mut world = ProcessDeployment::start();
     let job = world.create("old", 2, 1);
     assert!(world.job(&["cancel", &job]).status.success());
     let (agg, copy) = (world.dir.path().join("agg"), world.dir.path().join("copy"));
@@ -119,7 +119,7 @@ fn a_store_is_measured_and_copied_while_its_service_runs_and_old_jobs_are_erased
 
 #[test]
 fn a_job_names_who_created_it_and_ended_jobs_are_not_told_to_who_waits() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let operator = world.dir.path().join("agg");
     let mut create = quorate();
     create.args(["token", "create", "anna", "--role", "creator", "--store"]).arg(&operator);

@@ -6,11 +6,11 @@ use std::process::{Command, Stdio};
 
 use quorate_tests::{Bucket, Postgres};
 
-use super::{Deployment, Running, fetch, quorate, text};
+use super::{ChildProcess, ProcessDeployment, fetch, quorate, text};
 
 #[test]
 fn a_job_continues_after_its_authority_gets_a_new_store_key() {
-    let mut world = Deployment::start();
+    let mut world = ProcessDeployment::start();
     let job = world.create("before", 2, 1);
     world.until(|| world.run("log --store auth-1").contains("job.approved"));
     for (name, digit) in [("old", "1"), ("new", "2"), ("other", "3")] {
@@ -20,7 +20,7 @@ fn a_job_continues_after_its_authority_gets_a_new_store_key() {
     assert!(world.fail(&format!("{rekey} --new-key old")).contains("in use"));
     world.stop(0);
     world.run(&format!("{rekey} --new-key old"));
-    let files = |world: &Deployment| {
+    let files = |world: &ProcessDeployment| {
         let read =
             |name| std::fs::read(world.dir.path().join("auth-1").join(name)).unwrap_or_default();
         [read("store.sqlite"), read("store.sqlite-wal")].concat()
@@ -52,14 +52,14 @@ fn a_job_continues_after_its_authority_gets_a_new_store_key() {
         ["a", "b"]
             .map(|name| world.spawn(name, &data, &["--job", &job]))
             .iter_mut()
-            .all(Running::ends)
+            .all(ChildProcess::ends)
     );
     assert!(world.run(&format!("job result {job}")).contains("sum: [2,4,6]"));
 }
 
 #[test]
 fn the_command_of_the_timer_writes_a_backup_that_recovers_the_authority() {
-    let mut world = Deployment::start();
+    let mut world = ProcessDeployment::start();
     let reader = world.run("backup --make-key reader.key");
     world.stop(0);
     world.resume(0, &format!("--store auth-1 --backup-to {}", reader.trim()));
@@ -110,19 +110,19 @@ fn systemd_accepts_the_backup_units() {
 
 #[test]
 fn a_restored_aggregator_names_the_jobs_that_cannot_resume() {
-    let mut world = Deployment::start();
+    let mut world = ProcessDeployment::start();
     let file = "title = 't'\nmax_parties = 2\nquorum = 2\ncollect_seconds = 10\n[sum]\ndim = 2\nmax_abs = 9999\nrounds = 5000\n";
     world.file("job.toml", file);
     world.until(|| world.attempt("job create job.toml").status.success());
     let job = world.run("job create job.toml").trim().to_owned();
     let data = world.file("d.csv", &(0..5000).map(|row| format!("{row},1\n")).collect::<String>());
     let _parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
-    let opened = |world: &Deployment| world.status(&job)["opened"].as_u64().unwrap();
+    let opened = |world: &ProcessDeployment| world.status(&job)["opened"].as_u64().unwrap();
     world.until(|| opened(&world) > 1);
     world.run("store backup --store agg --out copy");
     let copied = opened(&world);
     world.until(|| opened(&world) > copied + 5);
-    let is_reported = |world: &Deployment, store: &str| {
+    let is_reported = |world: &ProcessDeployment, store: &str| {
         let found = text(&world.attempt(&format!("doctor --store {store}")).stdout);
         found.contains(&format!("ROUNDS_FORGOTTEN: a party of job {job}"))
     };
@@ -139,7 +139,7 @@ fn a_restored_aggregator_names_the_jobs_that_cannot_resume() {
 
 #[test]
 fn the_doctor_reports_a_party_that_is_ahead_of_the_store() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let job = world.create("t", 2, 9);
     let is_reported = |known: u32| {
         // The answer is not text; only its effect matters.
@@ -153,7 +153,8 @@ fn the_doctor_reports_a_party_that_is_ahead_of_the_store() {
 
 #[test]
 fn a_shared_store_keeps_its_identity_and_its_tokens_under_a_new_key() {
-    let (world, bucket, database) = (Deployment::start(), Bucket::start(), Postgres::common());
+    let (world, bucket, database) =
+        (ProcessDeployment::start(), Bucket::start(), Postgres::common());
     world.file("old", &"1".repeat(64));
     world.file("new", &"2".repeat(64));
     let shared = |arguments: &str| {
@@ -168,7 +169,7 @@ fn a_shared_store_keeps_its_identity_and_its_tokens_under_a_new_key() {
             "aggregator --listen 127.0.0.1:0 --authority {} --store-key {key}",
             world.authority
         );
-        let mut running = Running(shared(&role).stdout(Stdio::piped()).spawn().unwrap());
+        let mut running = ChildProcess(shared(&role).stdout(Stdio::piped()).spawn().unwrap());
         let mut line = String::new();
         BufReader::new(running.0.stdout.take().unwrap()).read_line(&mut line).unwrap();
         let address = line.trim().strip_prefix("listening on ")?;

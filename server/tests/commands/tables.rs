@@ -78,7 +78,7 @@ fn the_tutorial_and_the_guide_run_as_written() {
 /// Only one bank has new rows next month. The others' are the same, and they take part all the same.
 #[test]
 fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let table = portfolio::generate(12, 2_600);
     let (header, rows) = table.split_once('\n').unwrap();
     let rows: Vec<&str> = rows.lines().collect();
@@ -110,8 +110,8 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
             let more = ["--job", &job, "--model", model.to_str().unwrap()];
             world.spawn(&format!("bank-{bank}"), file, &more)
         });
-        let mut parties: Vec<Running> = parties.collect();
-        world.until(|| parties.iter_mut().all(Running::ends));
+        let mut parties: Vec<ChildProcess> = parties.collect();
+        world.until(|| parties.iter_mut().all(ChildProcess::ends));
         let log = std::fs::read_to_string(world.log("bank-2")).unwrap();
         assert_eq!(world.status(&job)["outcome"]["status"], "done", "{log}");
         assert!(log.contains("our own rows alone: average precision"), "{log}");

@@ -14,7 +14,7 @@ use opentelemetry_proto::tonic::trace::v1::Span;
 use prost::Message as _;
 use tokio::runtime::Runtime;
 
-use super::{Deployment, Running};
+use super::{ChildProcess, ProcessDeployment};
 
 #[test]
 fn a_round_is_one_trace_of_all_services() {
@@ -39,14 +39,14 @@ fn a_round_is_one_trace_of_all_services() {
     let app = Router::new().route("/v1/traces", post(collect));
     runtime.spawn(async move { axum::serve(listener, app).await.unwrap() });
 
-    let world = Deployment::start_as(&["--otlp", &url], &["--otlp", &url]);
+    let world = ProcessDeployment::start_as(&["--otlp", &url], &["--otlp", &url]);
     let job = world.create("traced", 3, 2);
     let mut parties = Vec::new();
     for name in ["a", "b", "c"] {
         let data = world.file(&format!("{name}.csv"), "1,2,3\n4,5,6\n");
         parties.push(world.spawn(name, &data, &["--job", &job]));
     }
-    assert!(parties.iter_mut().all(Running::ends));
+    assert!(parties.iter_mut().all(ChildProcess::ends));
     let named = |trace: &[(String, Span)], name: &str| {
         trace.iter().filter(|(_, span)| span.name == name).count()
     };
@@ -97,14 +97,14 @@ fn traces_do_not_follow_a_redirect() {
     let app = Router::new().route("/v1/traces", post(redirect)).route("/elsewhere", post(follow));
     runtime.spawn(async move { axum::serve(listener, app).await.unwrap() });
 
-    let world = Deployment::start_with(&["--otlp", &url]);
+    let world = ProcessDeployment::start_with(&["--otlp", &url]);
     // Batches are sent one after the other, so the first one is complete when a later one arrives.
     for value in 0..2 {
         let before = SENT.load(Ordering::SeqCst);
         let job = world.create("traced", 2, 1);
         let data = world.file("rows.csv", &format!("1,2,{value}\n"));
         let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
-        assert!(parties.iter_mut().all(Running::ends));
+        assert!(parties.iter_mut().all(ChildProcess::ends));
         world.until(|| SENT.load(Ordering::SeqCst) > before);
     }
     assert_eq!(FOLLOWED.load(Ordering::SeqCst), 0);

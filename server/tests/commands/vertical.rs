@@ -4,7 +4,7 @@ use quorate_client::api::VerticalView;
 use quorate_protocols::wire::decode;
 use tokio::runtime::Runtime;
 
-use super::{Deployment, Running, text};
+use super::{ChildProcess, ProcessDeployment, text};
 
 const JOB: &str = r#"
 title = "three tables"
@@ -36,7 +36,7 @@ blocks = [
 
 #[test]
 fn how_many_rows_are_common_is_for_the_parties_of_the_job() {
-    let world = Deployment::start();
+    let world = ProcessDeployment::start();
     let file = world.file("vertical.toml", JOB);
     let created = world.job(&["create", file.to_str().unwrap()]);
     assert!(created.status.success(), "{}", text(&created.stderr));
@@ -46,7 +46,7 @@ fn how_many_rows_are_common_is_for_the_parties_of_the_job() {
     let table = world.file("rows.csv", &table);
     let names = ["bureau", "lender", "shop"];
     let mut parties = names.map(|name| world.spawn(name, &table, &["--job", &job]));
-    assert!(parties.iter_mut().all(Running::ends));
+    assert!(parties.iter_mut().all(ChildProcess::ends));
     let url = format!("{}/v1/jobs/{job}/vertical/view?party=outsider", world.aggregator);
     let view = Runtime::new().unwrap().block_on(async {
         reqwest::get(url).await.unwrap().error_for_status().unwrap().bytes().await.unwrap()

@@ -16,20 +16,20 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use proxy::{Exchange, Proxy};
+use proxy::{HttpExchange, Proxy};
 use quorate_client::api::{Hex32, JobOutcome, JobSpec, TrainTable};
-use quorate_client::learn::cleartext::{FrozenSet, plain_sum};
 use quorate_client::learn::data::Dataset;
+use quorate_client::learn::plaintext_reference::{FrozenSet, plain_sum};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::workload::{ModelSpec, TrainSpec};
-use quorate_server::demo::data::{Prepared, Source};
+use quorate_server::demo::data::{LearningSource, PreparedData};
 use quorate_server::demo::fleet::Fleet;
-use quorate_server::demo::job::{Aggregator, OpenedRound};
-use quorate_server::demo::supervisor::Service;
+use quorate_server::demo::job::{AggregatorClient, WatchedRound};
+use quorate_server::demo::supervisor::ServiceProcess;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng};
-use threshold::{Moment, Noise};
+use threshold::{JobMoment, Noise};
 
 const BANKS: usize = 5;
 /// Rounds of weights in each job of training; with the moments, one more sum.
@@ -39,14 +39,14 @@ const HANGS: Duration = Duration::from_secs(120);
 
 /// The jobs of one deployment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum CrashJobKind {
     /// Training under functional encryption.
     Training,
     /// Noised trees under threshold encryption.
     Threshold,
 }
 
-impl Kind {
+impl CrashJobKind {
     const fn authorities(self) -> usize {
         match self {
             Self::Training => 2,
@@ -69,27 +69,27 @@ impl Kind {
     }
 
     /// Kills in each job, at most: a job may be over before the last.
-    const fn kills(self, moment: Moment) -> usize {
+    const fn kills(self, moment: JobMoment) -> usize {
         match (self, moment) {
-            (Self::Training, Moment::Other) => 4,
+            (Self::Training, JobMoment::Other) => 4,
             (Self::Training, _) => 0,
-            (Self::Threshold, Moment::Keying | Moment::Sharing) => 2,
-            (Self::Threshold, Moment::Other) => 1,
+            (Self::Threshold, JobMoment::Keying | JobMoment::Sharing) => 2,
+            (Self::Threshold, JobMoment::Other) => 1,
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_services_lose_nothing_and_open_every_round_once() -> anyhow::Result<()> {
-    run(Kind::Training, |jobs| jobs - jobs / 4).await
+    run(CrashJobKind::Training, |jobs| jobs - jobs / 4).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_holders_make_one_key_and_open_every_round_once() -> anyhow::Result<()> {
-    run(Kind::Threshold, |jobs| jobs / 4).await
+    run(CrashJobKind::Threshold, |jobs| jobs / 4).await
 }
 
-async fn run(kind: Kind, part: impl Fn(u64) -> u64) -> anyhow::Result<()> {
+async fn run(kind: CrashJobKind, part: impl Fn(u64) -> u64) -> anyhow::Result<()> {
     let setting = |name: &str, default| match std::env::var(name) {
         Ok(text) => text.parse::<u64>().with_context(|| format!("{name}={text:?}")),
         Err(_) => Ok(default),
@@ -110,23 +110,23 @@ async fn run(kind: Kind, part: impl Fn(u64) -> u64) -> anyhow::Result<()> {
 }
 
 struct Crash {
-    kind: Kind,
+    kind: CrashJobKind,
     folder: PathBuf,
-    prepared: Prepared,
+    prepared: PreparedData,
     fleet: Fleet,
-    aggregator: Aggregator,
+    aggregator: AggregatorClient,
     proxies: Vec<Proxy>,
     rng: ChaCha20Rng,
     /// Services to kill next; refilled and shuffled when empty, so that each gets its turn.
     deck: Vec<usize>,
-    killed: BTreeMap<(Moment, String), u32>,
+    killed: BTreeMap<(JobMoment, String), u32>,
 }
 
 impl Crash {
-    async fn start(kind: Kind, folder: &Path, seed: u64) -> anyhow::Result<Self> {
+    async fn start(kind: CrashJobKind, folder: &Path, seed: u64) -> anyhow::Result<Self> {
         let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
-        let prepared = Source::read(kind.data(), None, &[])?.prepare(0, BANKS, folder)?;
-        let address = (kind == Kind::Threshold).then(Fleet::reserve).transpose()?;
+        let prepared = LearningSource::read(kind.data(), None, &[])?.prepare(0, BANKS, folder)?;
+        let address = (kind == CrashJobKind::Threshold).then(Fleet::reserve).transpose()?;
         let authorities =
             Fleet::authorities_of(program, folder, kind.authorities(), address).await?;
         let mut proxies = Vec::new();
@@ -135,7 +135,7 @@ impl Crash {
         }
         let urls: Vec<String> = proxies.iter().map(|proxy| proxy.url.clone()).collect();
         let fleet = Fleet::start_at(program, folder, authorities, &urls, address).await?;
-        let aggregator = Aggregator::at(&fleet.aggregator.url()?)?;
+        let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
         let rng = ChaCha20Rng::seed_from_u64(seed);
         let (deck, killed, folder) = (Vec::new(), BTreeMap::new(), folder.to_owned());
         Ok(Self { kind, folder, prepared, fleet, aggregator, proxies, rng, deck, killed })
@@ -146,7 +146,8 @@ impl Crash {
         for job in 0..jobs {
             ids.insert(self.job(job).await.with_context(|| format!("job {job}"))?);
         }
-        let recordings: Vec<Vec<Exchange>> = self.proxies.iter().map(Proxy::exchanges).collect();
+        let recordings: Vec<Vec<HttpExchange>> =
+            self.proxies.iter().map(Proxy::exchanges).collect();
         let keys = check_recording(&recordings)?;
         for id in &ids {
             for round in 0..self.kind.rounds() {
@@ -158,14 +159,14 @@ impl Crash {
         let kills: u32 = self.killed.values().sum();
         println!("{jobs} jobs, {} rounds, {kills} kills: {:?}", keys.len(), self.killed);
         ensure!(u64::from(kills) >= jobs, "only {kills} kills: jobs end before they are killed");
-        if self.kind == Kind::Threshold {
+        if self.kind == CrashJobKind::Threshold {
             let at = |moment| self.killed.keys().filter(|(when, _)| *when == moment).count();
-            let (keying, sharing) = (at(Moment::Keying), at(Moment::Sharing));
+            let (keying, sharing) = (at(JobMoment::Keying), at(JobMoment::Sharing));
             ensure!(
                 keying > 0 && sharing > 0,
                 "{keying} services killed for keys, {sharing} for shares"
             );
-            self.fleet.services().for_each(Service::kill);
+            self.fleet.services().for_each(ServiceProcess::kill);
             threshold::check_stores(&self.folder, &self.prepared, &ids).await?;
         }
         Ok(())
@@ -174,15 +175,15 @@ impl Crash {
     /// One job under fire, checked against sums in the clear.
     async fn job(&mut self, number: u64) -> anyhow::Result<Hex32> {
         let spec = match self.kind {
-            Kind::Training => self.spec(number),
-            Kind::Threshold => threshold::spec(&self.prepared.schema, number),
+            CrashJobKind::Training => self.spec(number),
+            CrashJobKind::Threshold => threshold::spec(&self.prepared.schema, number),
         };
         let job = self.aggregator.create(&spec).await?;
         let mut followed = self.aggregator.follow(job).await?;
         self.fleet.banks.clear();
         let noise = match self.kind {
-            Kind::Training => Noise::None,
-            Kind::Threshold => Noise::of(number),
+            CrashJobKind::Training => Noise::None,
+            CrashJobKind::Threshold => Noise::of(number),
         };
         let seed = noise.seed().map(|seed| Hex32(seed).to_string());
         let mut options = Vec::new();
@@ -208,17 +209,17 @@ impl Crash {
                 opened.extend(new);
             }
             let status = followed.status().await.ok();
-            let moment = Moment::of(status.as_ref());
+            let moment = JobMoment::of(status.as_ref());
             match status.and_then(|status| status.outcome) {
                 Some(JobOutcome::Done) if opened.len() == self.kind.rounds() as usize => break,
                 None | Some(JobOutcome::Done) => {}
                 Some(other) => bail!("the job ended with {other:?}"),
             }
-            let due = moment != Moment::Other || Instant::now() >= next_kill;
+            let due = moment != JobMoment::Other || Instant::now() >= next_kill;
             let count = kills.entry(moment).or_insert(0);
             if due && *count < self.kind.kills(moment) {
                 *count += 1;
-                if moment != Moment::Other {
+                if moment != JobMoment::Other {
                     // Posts and shares are stored and sent within this time.
                     tokio::time::sleep(self.between(0, 100)).await;
                 }
@@ -268,7 +269,7 @@ impl Crash {
     }
 
     /// SIGKILL for the next service of the deck; it is started again a little later.
-    async fn kill(&mut self, moment: Moment) -> anyhow::Result<()> {
+    async fn kill(&mut self, moment: JobMoment) -> anyhow::Result<()> {
         if self.deck.is_empty() {
             let services = self.kind.authorities() + 1 + BANKS;
             self.deck = (0..services).collect();
@@ -279,7 +280,7 @@ impl Crash {
         }
         let victim = self.deck.pop().context("the deck is empty")?;
         let down = self.between(0, 200);
-        let service: &mut Service =
+        let service: &mut ServiceProcess =
             self.fleet.services().nth(victim).context("there is no such service")?;
         service.kill();
         *self.killed.entry((moment, service.name().to_owned())).or_default() += 1;
@@ -302,7 +303,7 @@ impl Crash {
         manifest: &quorate_protocols::job::Manifest,
         noise: Noise,
         sets: &[FrozenSet],
-        opened: &[OpenedRound],
+        opened: &[WatchedRound],
     ) -> anyhow::Result<()> {
         let datasets: BTreeMap<String, Dataset> =
             self.prepared.banks.iter().map(|bank| (bank.name.clone(), bank.rows.clone())).collect();
@@ -324,7 +325,9 @@ impl Crash {
 /// What the wire must not hold: two functional keys of one authority for one label, two bodies of
 /// one key, keys for two attempts of one round. Takes a recording per authority and returns the
 /// number of keys per job and round.
-fn check_recording(recordings: &[Vec<Exchange>]) -> anyhow::Result<BTreeMap<(Hex32, u32), usize>> {
+fn check_recording(
+    recordings: &[Vec<HttpExchange>],
+) -> anyhow::Result<BTreeMap<(Hex32, u32), usize>> {
     let mut keys = BTreeMap::new();
     let mut attempts: BTreeMap<(Hex32, u32), BTreeSet<[u8; 32]>> = BTreeMap::new();
     for exchanges in recordings {
@@ -362,8 +365,8 @@ fn check_recording(recordings: &[Vec<Exchange>]) -> anyhow::Result<BTreeMap<(Hex
 }
 
 fn promises(
-    exchanges: &[Exchange],
-) -> anyhow::Result<Vec<quorate_protocols::round::messages::Promise>> {
+    exchanges: &[HttpExchange],
+) -> anyhow::Result<Vec<quorate_protocols::round::messages::PrepareVote>> {
     let mut out = Vec::new();
     for exchange in exchanges {
         if let Ok(Message::Promise(promise)) = Message::from_wire(&exchange.answer) {
@@ -374,11 +377,11 @@ fn promises(
 }
 
 /// The answers of an authority that promises and releases these (round, attempt, key byte).
-fn released(releases: &[(u32, u16, u8)]) -> Vec<Exchange> {
+fn released(releases: &[(u32, u16, u8)]) -> Vec<HttpExchange> {
     use quorate_crypto::keys::Identity;
     use quorate_crypto::merkle::Hash;
     use quorate_crypto::sum::Label;
-    use quorate_protocols::round::messages::{BulkRef, FuncKey, Promise};
+    use quorate_protocols::round::messages::{BlobRef, FuncKey, PrepareVote};
     use quorate_protocols::wire::{Name, Signed};
 
     let identity = Identity::generate(&mut ChaCha20Rng::seed_from_u64(9));
@@ -388,10 +391,10 @@ fn released(releases: &[(u32, u16, u8)]) -> Vec<Exchange> {
         let (mut label, hash) = (Label([1; 32]), Hash([2; 32]));
         label.0[..2].copy_from_slice(&[round.to_le_bytes()[0], attempt.to_le_bytes()[0]]);
         let (manifest, authority) = (hash, authority.clone());
-        let key = BulkRef { len: 8, root: Hash([byte; 32]) };
+        let key = BlobRef { len: 8, root: Hash([byte; 32]) };
         let (freeze, y, request) = (hash, hash, hash);
         let key = FuncKey { authority: authority.clone(), label, request, key };
-        let promise = Promise { authority, manifest, round, attempt, label, freeze, y };
+        let promise = PrepareVote { authority, manifest, round, attempt, label, freeze, y };
         let promise = Message::Promise(Signed::sign(promise, &identity).signed().clone());
         let key = Message::FuncKey(Signed::sign(key, &identity).signed().clone());
         let answers = [
@@ -401,7 +404,7 @@ fn released(releases: &[(u32, u16, u8)]) -> Vec<Exchange> {
         ];
         exchanges.extend(answers.map(|(request, answer)| {
             let status = "HTTP/1.1 200 OK".to_owned();
-            Exchange { request, status, answer }
+            HttpExchange { request, status, answer }
         }));
     }
     exchanges

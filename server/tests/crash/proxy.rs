@@ -18,7 +18,7 @@ pub(crate) struct Proxy {
 }
 
 /// A request with the answer to it.
-pub(crate) struct Exchange {
+pub(crate) struct HttpExchange {
     /// Such as `GET /v1/authority HTTP/1.1`.
     pub(crate) request: String,
     /// Such as `HTTP/1.1 200 OK`.
@@ -52,14 +52,14 @@ impl Proxy {
     }
 
     /// Every complete exchange so far.
-    pub(crate) fn exchanges(&self) -> Vec<Exchange> {
+    pub(crate) fn exchanges(&self) -> Vec<HttpExchange> {
         let connections = self.connections.lock().unwrap();
         let mut all = Vec::new();
         for (up, down) in connections.iter() {
             let requests = messages(&up.lock().unwrap());
             let answers = messages(&down.lock().unwrap());
             for ((request, _), (status, answer)) in requests.into_iter().zip(answers) {
-                all.push(Exchange { request, status, answer });
+                all.push(HttpExchange { request, status, answer });
             }
         }
         all

@@ -8,25 +8,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use quorate_client::accountant::Accountant;
 use quorate_client::api::{Hex32, JobSpec, JobStatus, PrivacyTable, ThresholdTable};
 use quorate_client::clock::noise_rng;
-use quorate_client::learn::cleartext::FrozenSet;
-use quorate_client::ledger::Ledgers;
-use quorate_client::store::{Fact, Store};
+use quorate_client::learn::plaintext_reference::FrozenSet;
+use quorate_client::store::{AuditRecord, Store};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::policy::noise::{add_share, round_scale};
 use quorate_protocols::policy::{Mechanism, Unit};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Schema, TreeSpec, Workload};
-use quorate_server::demo::data::Prepared;
+use quorate_server::demo::data::PreparedData;
 
 /// Rounds of each job.
 pub(crate) const LEVELS: u32 = 3;
 
 /// What a job waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Moment {
+pub(crate) enum JobMoment {
     /// Posts to its threshold key.
     Keying,
     /// Partial decryptions.
@@ -35,7 +35,7 @@ pub(crate) enum Moment {
     Other,
 }
 
-impl Moment {
+impl JobMoment {
     pub(crate) fn of(status: Option<&JobStatus>) -> Self {
         match status.and_then(|status| status.threshold.as_ref()) {
             Some(key) if key.key.is_none() && key.key_calls > 0 => Self::Keying,
@@ -127,13 +127,13 @@ pub(crate) fn spec(schema: &Schema, number: u64) -> JobSpec {
 }
 
 /// A store and what its log says of each job.
-struct Logged {
+struct LoggedStore {
     name: String,
     store: Store,
-    facts: BTreeMap<Hex32, Vec<Fact>>,
+    facts: BTreeMap<Hex32, Vec<AuditRecord>>,
 }
 
-impl Logged {
+impl LoggedStore {
     async fn open(folder: &Path, name: &str, jobs: &BTreeSet<Hex32>) -> anyhow::Result<Self> {
         let store = Store::open(&folder.join(name).join("store")).await?;
         let mut facts = BTreeMap::new();
@@ -153,7 +153,11 @@ impl Logged {
     /// The bodies of a job's facts of one kind.
     fn bodies(&self, job: &Hex32, what: &str) -> Vec<&serde_json::Value> {
         let facts = self.facts.get(job).map_or(&[][..], Vec::as_slice);
-        facts.iter().filter(|fact| fact.predicate == what).map(|fact| &fact.body).collect()
+        facts
+            .iter()
+            .filter(|audit_event| audit_event.predicate == what)
+            .map(|audit_event| &audit_event.body)
+            .collect()
     }
 
     /// The rounds that a job's facts of one kind are of, in order.
@@ -174,7 +178,7 @@ impl Logged {
 
     /// Rounds charged to its only data set.
     async fn charged(&self) -> anyhow::Result<u64> {
-        let spent = Ledgers::spent(&self.store, 1e-6).await?;
+        let spent = Accountant::spent(&self.store, 1e-6).await?;
         ensure!(spent.len() == 1, "{}: {spent:?}", self.name);
         Ok(spent[0].rounds)
     }
@@ -185,11 +189,11 @@ impl Logged {
 /// and one charge.
 pub(crate) async fn check_stores(
     folder: &Path,
-    prepared: &Prepared,
+    prepared: &PreparedData,
     jobs: &BTreeSet<Hex32>,
 ) -> anyhow::Result<()> {
-    let authority = Logged::open(folder, "authority-a", jobs).await?;
-    let aggregator = Logged::open(folder, "aggregator", jobs).await?;
+    let authority = LoggedStore::open(folder, "authority-a", jobs).await?;
+    let aggregator = LoggedStore::open(folder, "aggregator", jobs).await?;
     let all: Vec<u64> = (0..u64::from(LEVELS)).collect();
     let rounds = jobs.len() as u64 * u64::from(LEVELS);
     for job in jobs {
@@ -204,7 +208,7 @@ pub(crate) async fn check_stores(
     ensure!(charged == rounds, "the authority charged {charged} of {rounds} rounds");
     let mut shares = 0;
     for bank in &prepared.banks {
-        let log = Logged::open(folder, &bank.name, jobs).await?;
+        let log = LoggedStore::open(folder, &bank.name, jobs).await?;
         let plaintexts = log.store.list_records("plaintext", "").await?;
         for job in jobs {
             let key = authority.only_key(job, "key.made")?;

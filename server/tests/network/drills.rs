@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::world::{World, alone, authority, sum};
+use crate::world::{HostWorld, alone, authority, sum};
 
 const PRIVATE: &str = "title = \"private totals\"\nmax_parties = 3\nquorum = 3\ngrace_seconds = 2\n\
                        [sum]\ndim = 3\nrounds = 2\nmax_abs = 1000\n\
@@ -25,7 +25,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 /// What a data set has spent at an authority.
-fn spent(world: &World, job: &str, authority: &str) -> Value {
+fn spent(world: &HostWorld, job: &str, authority: &str) -> Value {
     let token = format!("{authority}.token");
     if !world.path(&token).exists() {
         world.write(
@@ -46,13 +46,13 @@ fn an_authority_that_was_rolled_back_begins_anew_with_its_accounts() {
             for bank in ["bank-1", "bank-2", "bank-3"] {
                 world.admit(bank, "");
             }
-            let take_part = |world: &mut World, job: &str, rounds: u32| {
+            let take_part = |world: &mut HostWorld, job: &str, rounds: u32| {
                 for (bank, value) in [("bank-1", 1), ("bank-2", 2), ("bank-3", 3)] {
                     world.contribute(bank, job, value, rounds);
                 }
             };
             let end =
-                |world: &mut World| ["bank-1", "bank-2", "bank-3"].map(|bank| world.ends(bank));
+                |world: &mut HostWorld| ["bank-1", "bank-2", "bank-3"].map(|bank| world.ends(bank));
             world.kill("auth-1");
             copy(&world.path("auth-1"), &world.path("an-hour-ago"));
             world.serve("auth-1", &authority("auth-1"));

@@ -1,6 +1,6 @@
 //! Invitations, organisations, and banks that come while a job runs.
 
-use crate::world::{AGGREGATOR, World, alone, sum};
+use crate::world::{AGGREGATOR, HostWorld, alone, sum};
 
 #[test]
 fn banks_join_by_lines_and_a_fourth_comes_while_a_job_runs() {
@@ -12,7 +12,7 @@ fn banks_join_by_lines_and_a_fourth_comes_while_a_job_runs() {
             world.admit(bank, "");
             world.contribute(bank, &job, value, rounds);
         }
-        let opened = |world: &World| world.status(&job)["opened"].as_u64().unwrap();
+        let opened = |world: &HostWorld| world.status(&job)["opened"].as_u64().unwrap();
         world.until("the second round", |world| opened(world) >= 2);
         // Nobody else does anything for the fourth. An operator's token is a new one after each start.
         let others = [
@@ -23,7 +23,7 @@ fn banks_join_by_lines_and_a_fourth_comes_while_a_job_runs() {
             "analyst.token",
             "bank-1.csv",
         ];
-        let read = |world: &World| others.map(|file| std::fs::read(world.path(file)).unwrap());
+        let read = |world: &HostWorld| others.map(|file| std::fs::read(world.path(file)).unwrap());
         let before = read(&world);
         world.admit("bank-4", "");
         world.contribute("bank-4", &job, 4, rounds);

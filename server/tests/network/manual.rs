@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::world::{HOSTS, World, alone, text};
+use crate::world::{HOSTS, HostWorld, alone, text};
 
 const MANUAL: &str = include_str!("../../../docs/deploy.md");
 
@@ -25,7 +25,7 @@ fn blocks() -> Vec<(Vec<&'static str>, &'static str)> {
 }
 
 /// Programs that reach other hosts or tell which one this is.
-fn stand_ins(world: &World) -> std::path::PathBuf {
+fn stand_ins(world: &HostWorld) -> std::path::PathBuf {
     let folder = world.path("bin");
     std::fs::create_dir(&folder).unwrap();
     let tool = |name: &str, script: &str| {
@@ -39,7 +39,7 @@ fn stand_ins(world: &World) -> std::path::PathBuf {
     folder
 }
 
-fn run(world: &World, bin: &Path, host: &str, block: &str) -> String {
+fn run(world: &HostWorld, bin: &Path, host: &str, block: &str) -> String {
     let program = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
     let path = std::env::var("PATH").unwrap_or_default();
     let done = Command::new("timeout")

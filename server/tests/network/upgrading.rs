@@ -4,20 +4,20 @@
 
 use std::path::Path;
 
-use crate::world::{AGGREGATOR, World, alone, authority, sum};
+use crate::world::{AGGREGATOR, HostWorld, alone, authority, sum};
 
 const ROUNDS: u32 = 1000;
 const BANKS: [&str; 3] = ["bank-1", "bank-2", "bank-3"];
 
 /// Waits for three more rounds.
-fn rounds_go_on(world: &mut World, job: &str) {
-    let opened = |world: &World| world.status(job)["opened"].as_u64().unwrap();
+fn rounds_go_on(world: &mut HostWorld, job: &str) {
+    let opened = |world: &HostWorld| world.status(job)["opened"].as_u64().unwrap();
     let before = opened(world);
     world.until("further rounds", |world| opened(world) > before + 2);
 }
 
 /// Stops a service or a bank and starts it with another program.
-fn replace(world: &mut World, program: &Path, name: &str, job: &str) {
+fn replace(world: &mut HostWorld, program: &Path, name: &str, job: &str) {
     world.signal(name, "-TERM");
     world.ends(name);
     world.program = program.to_owned();
@@ -32,7 +32,7 @@ fn replace(world: &mut World, program: &Path, name: &str, job: &str) {
 }
 
 /// Runs a job over values from `first` on, and gives services and banks another program meanwhile, in this order.
-fn replaced(world: &mut World, program: &Path, order: &[&str], first: u32) {
+fn replaced(world: &mut HostWorld, program: &Path, order: &[&str], first: u32) {
     let job = world.create(&sum("goes on", 3, 3, ROUNDS));
     for (value, bank) in (first..).zip(BANKS) {
         world.contribute(bank, &job, value, ROUNDS);

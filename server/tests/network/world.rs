@@ -18,9 +18,9 @@ pub(crate) const HOSTS: [&str; 7] =
     ["auth-1", "auth-2", "agg", "bank-1", "bank-2", "bank-3", "bank-4"];
 
 /// Runs `body` in a network of its own, where every host has an address; `test` is the path of the test.
-pub(crate) fn alone(test: &str, body: impl FnOnce(World)) {
+pub(crate) fn alone(test: &str, body: impl FnOnce(HostWorld)) {
     if std::env::var_os(INSIDE).is_some() {
-        let world = World::new();
+        let world = HostWorld::new();
         world.name_hosts();
         return body(world);
     }
@@ -42,14 +42,14 @@ pub(crate) fn text(bytes: &[u8]) -> String {
 }
 
 /// The folders of all hosts, and what runs on them.
-pub(crate) struct World {
+pub(crate) struct HostWorld {
     dir: tempfile::TempDir,
     running: BTreeMap<String, Child>,
     /// What is started from now on.
     pub(crate) program: PathBuf,
 }
 
-impl Drop for World {
+impl Drop for HostWorld {
     fn drop(&mut self) {
         for (name, child) in &mut self.running {
             let _ = child.kill();
@@ -62,7 +62,7 @@ impl Drop for World {
     }
 }
 
-impl World {
+impl HostWorld {
     fn new() -> Self {
         let program = env!("CARGO_BIN_EXE_quorate").into();
         Self { dir: tempfile::tempdir().unwrap(), running: BTreeMap::new(), program }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Arg, ArgAction};
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use quorate_server::commands::ExitStatus;
 use quorate_server::http::observe::METRICS;
 use serde_json::Value;
@@ -181,7 +181,7 @@ fn describe_codes() -> String {
     let others: BTreeSet<String> =
         find_codes().into_iter().filter(|code| Code::parse(code).is_none()).collect();
     let mut rows = read_descriptions("codes.txt", &others);
-    let source = read_file("protocols/src/refusal.rs");
+    let source = read_file("protocols/src/rejection.rs");
     for code in Code::ALL {
         let comment = find_comment(&source, &format!(" = \"{code}\","));
         let [meaning, remedy] =

@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(300);
 
 /// A job of the fleet.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Job {
+pub(crate) struct FleetJob {
     pub(crate) kind: String,
     pub(crate) id: String,
     /// Rounds opened when the fleet was stopped.
@@ -35,19 +35,19 @@ pub(crate) struct Job {
 }
 
 /// The processes, ended with this value.
-pub(crate) struct Fleet {
+pub(crate) struct ReleasedFleet {
     binary: PathBuf,
     folder: PathBuf,
     running: BTreeMap<String, Child>,
 }
 
-impl Drop for Fleet {
+impl Drop for ReleasedFleet {
     fn drop(&mut self) {
         self.kill();
     }
 }
 
-impl Fleet {
+impl ReleasedFleet {
     pub(crate) fn new(binary: &str, folder: &Path) -> Self {
         let (binary, folder) = (PathBuf::from(binary), folder.to_owned());
         Self { binary, folder, running: BTreeMap::new() }
@@ -102,7 +102,7 @@ impl Fleet {
     }
 
     /// Starts the parties of a job.
-    pub(crate) fn parties(&mut self, job: &Job) -> Result<()> {
+    pub(crate) fn parties(&mut self, job: &FleetJob) -> Result<()> {
         let (aggregator, authority) =
             (format!("http://{AGGREGATOR}"), format!("http://{AUTHORITY}"));
         for (name, file, options) in &job.parties {
@@ -116,18 +116,18 @@ impl Fleet {
         Ok(())
     }
 
-    fn status(job: &Job) -> Result<Value> {
+    fn status(job: &FleetJob) -> Result<Value> {
         get(&format!("http://{AGGREGATOR}/v1/jobs/{}", job.id))
     }
 
     /// Rounds opened so far, and whether the job is over.
-    pub(crate) fn progress(&self, job: &Job) -> Result<(u64, bool)> {
+    pub(crate) fn progress(&self, job: &FleetJob) -> Result<(u64, bool)> {
         let status = Self::status(job)?;
         Ok((status["opened"].as_u64().context("no rounds")?, !status["outcome"].is_null()))
     }
 
     /// Waits until a job has done some of its work.
-    pub(crate) fn under_way(&self, job: &Job) -> Result<()> {
+    pub(crate) fn under_way(&self, job: &FleetJob) -> Result<()> {
         until("every job is under way", || {
             let status = Self::status(job)?;
             let phase = status["phase"].as_str().unwrap_or_default();
@@ -136,7 +136,7 @@ impl Fleet {
     }
 
     /// How a job ends.
-    pub(crate) fn ended(&mut self, job: &Job) -> Result<Value> {
+    pub(crate) fn ended(&mut self, job: &FleetJob) -> Result<Value> {
         let mut outcome = Value::Null;
         until("the job ends", || {
             outcome = Self::status(job)?["outcome"].take();
@@ -151,14 +151,14 @@ impl Fleet {
         Ok(outcome)
     }
 
-    pub(crate) fn last_sum(&self, job: &Job) -> Result<Vec<i64>> {
+    pub(crate) fn last_sum(&self, job: &FleetJob) -> Result<Vec<i64>> {
         let result: Value =
             serde_json::from_str(&self.command(&["job", "--json", "result", &job.id])?)?;
         Ok(serde_json::from_value(result["sum"].clone())?)
     }
 
     /// Writes the parties' files and creates one job of each kind.
-    pub(crate) fn create(&self) -> Result<Vec<Job>> {
+    pub(crate) fn create(&self) -> Result<Vec<FleetJob>> {
         let mut jobs = Vec::new();
         for (kind, toml) in [("sum", SUM), ("threshold", THRESHOLD)] {
             let mut parties = Vec::new();
@@ -208,10 +208,10 @@ impl Fleet {
         toml: &str,
         parties: Vec<(String, String, Vec<String>)>,
         last_sum: Option<Vec<i64>>,
-    ) -> Result<Job> {
+    ) -> Result<FleetJob> {
         write(self.folder.join("job.toml"), toml)?;
         let id = self.command(&["job", "create", "job.toml"])?;
-        Ok(Job { kind: kind.to_owned(), id, opened: 0, parties, last_sum })
+        Ok(FleetJob { kind: kind.to_owned(), id, opened: 0, parties, last_sum })
     }
 
     /// One table, cut by rows for training and by columns for the vertical job.

@@ -17,7 +17,7 @@ use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result, ensure};
-use fleet::{Fleet, Job};
+use fleet::{FleetJob, ReleasedFleet};
 
 /// The fleets listen on the same ports.
 static PORTS: Mutex<()> = Mutex::new(());
@@ -53,12 +53,13 @@ fn jobs_of_format_6_go_on() -> Result<()> {
     go_on(6, |_| true)
 }
 
-fn go_on(format: u32, chosen: impl Fn(&Job) -> bool) -> Result<()> {
+fn go_on(format: u32, chosen: impl Fn(&FleetJob) -> bool) -> Result<()> {
     let _alone = PORTS.lock().unwrap_or_else(PoisonError::into_inner);
     let folder = tempfile::tempdir()?;
     tar(&["-xzf", &fixture(format)], folder.path())?;
-    let jobs: Vec<Job> = serde_json::from_slice(&std::fs::read(folder.path().join("jobs.json"))?)?;
-    let jobs: Vec<Job> = jobs.into_iter().filter(chosen).collect();
+    let jobs: Vec<FleetJob> =
+        serde_json::from_slice(&std::fs::read(folder.path().join("jobs.json"))?)?;
+    let jobs: Vec<FleetJob> = jobs.into_iter().filter(chosen).collect();
     ensure!(!jobs.is_empty(), "no job is left");
     let done = finish(folder.path(), &jobs);
     if done.is_err() {
@@ -69,8 +70,8 @@ fn go_on(format: u32, chosen: impl Fn(&Job) -> bool) -> Result<()> {
     done
 }
 
-fn finish(folder: &Path, jobs: &[Job]) -> Result<()> {
-    let mut fleet = Fleet::new(env!("CARGO_BIN_EXE_quorate"), folder);
+fn finish(folder: &Path, jobs: &[FleetJob]) -> Result<()> {
+    let mut fleet = ReleasedFleet::new(env!("CARGO_BIN_EXE_quorate"), folder);
     fleet.services()?;
     for job in jobs {
         let (before, _) = fleet.progress(job)?;
@@ -98,7 +99,7 @@ fn make() -> Result<()> {
     let format =
         std::env::var("QUORATE_FLEET_FORMAT").context("QUORATE_FLEET_FORMAT is not set")?;
     let folder = tempfile::tempdir()?;
-    let mut fleet = Fleet::new(&binary, folder.path());
+    let mut fleet = ReleasedFleet::new(&binary, folder.path());
     fleet.services()?;
     let mut jobs = fleet.create()?;
     // The slowest first, so that all are under way at one moment and none is over.

@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobSpec, SumTable, TrainTable};
 use quorate_protocols::workload::{ModelSpec, TrainSpec};
-use quorate_server::demo::data::{Prepared, Source};
-use quorate_server::demo::job::OpenedRound;
-use world::{World, end, rows};
+use quorate_server::demo::data::{LearningSource, PreparedData};
+use quorate_server::demo::job::WatchedRound;
+use world::{ReplicaWorld, end, rows};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
 const BANKS: usize = 5;
 
-fn training(prepared: &Prepared) -> JobSpec {
+fn training(prepared: &PreparedData) -> JobSpec {
     let model = ModelSpec::Logistic { l2: 1e-3 };
     let spec = TrainSpec::default_for(prepared.schema.clone(), model);
     let table = TrainTable {
@@ -34,7 +34,7 @@ fn training(prepared: &Prepared) -> JobSpec {
 }
 
 /// The hash of the model that five banks train.
-async fn trained(mut world: World, prepared: &Prepared) -> Result<String> {
+async fn trained(mut world: ReplicaWorld, prepared: &PreparedData) -> Result<String> {
     let job = world.create(&training(prepared)).await?;
     let mut banks = Vec::new();
     for bank in &prepared.banks {
@@ -54,10 +54,12 @@ async fn three_aggregators_make_the_model_of_one() -> Result<()> {
         std::fs::create_dir(&place)?;
         Ok(place)
     };
-    let prepared = Source::read("credit_default", None, &[])?.prepare(0, BANKS, folder.path())?;
+    let prepared =
+        LearningSource::read("credit_default", None, &[])?.prepare(0, BANKS, folder.path())?;
     let program = Path::new(PROGRAM);
-    let one = trained(World::embedded(program, &place("one")?).await?, &prepared).await?;
-    let three = trained(World::start(program, &place("three")?, 3).await?, &prepared).await?;
+    let one = trained(ReplicaWorld::embedded(program, &place("one")?).await?, &prepared).await?;
+    let three =
+        trained(ReplicaWorld::start(program, &place("three")?, 3).await?, &prepared).await?;
     assert_eq!(one, three);
     Ok(())
 }
@@ -67,9 +69,9 @@ const DIM: usize = 400_000;
 const ROUNDS: usize = 4;
 
 async fn sums(
-    world: &mut World,
+    world: &mut ReplicaWorld,
     folder: &Path,
-    meanwhile: impl AsyncFnMut(&mut World, &[OpenedRound]) -> Result<()>,
+    meanwhile: impl AsyncFnMut(&mut ReplicaWorld, &[WatchedRound]) -> Result<()>,
 ) -> Result<()> {
     let table = SumTable { dim: DIM as u64, rounds: u32::try_from(ROUNDS)?, max_abs: 10_000 };
     let job = JobSpec::of_sum("long", 3, table);
@@ -97,10 +99,10 @@ async fn sums(
 #[tokio::test(flavor = "multi_thread")]
 async fn a_round_goes_on_without_the_aggregator_that_dies() -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let mut world = World::start(Path::new(PROGRAM), folder.path(), 3).await?;
+    let mut world = ReplicaWorld::start(Path::new(PROGRAM), folder.path(), 3).await?;
     // Each dies once, the one that runs the job among them, while chunks of a round arrive.
     let (mut killed, mut objects, mut died) = (0, 0, None::<Instant>);
-    let meanwhile = async |world: &mut World, opened: &[OpenedRound]| {
+    let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
         let count = world.bucket.count();
         if opened.len() > killed.max(1) - 1 && died.is_some() {
             let waited = died.take().map(|at| at.elapsed());
@@ -126,11 +128,11 @@ fn outage() -> Result<Duration> {
 }
 
 /// Sums go on although something is away for a while in the middle.
-async fn sums_without(stop: fn(&mut World), resume: fn(&mut World)) -> Result<()> {
+async fn sums_without(stop: fn(&mut ReplicaWorld), resume: fn(&mut ReplicaWorld)) -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let mut world = World::start(Path::new(PROGRAM), folder.path(), 2).await?;
+    let mut world = ReplicaWorld::start(Path::new(PROGRAM), folder.path(), 2).await?;
     let mut away = false;
-    let meanwhile = async |world: &mut World, opened: &[OpenedRound]| {
+    let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
         if !away && opened.len() == 1 {
             away = true;
             stop(world);
@@ -156,9 +158,9 @@ async fn jobs_go_on_once_the_bucket_is_back() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_job_goes_on_in_the_store_that_its_own_was_copied_into() -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let mut world = World::embedded(Path::new(PROGRAM), folder.path()).await?;
+    let mut world = ReplicaWorld::embedded(Path::new(PROGRAM), folder.path()).await?;
     let mut moved = false;
-    let meanwhile = async |world: &mut World, opened: &[OpenedRound]| {
+    let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
         if !moved && opened.len() == 2 {
             moved = true;
             world.share().await?;
@@ -175,9 +177,9 @@ async fn aggregators_are_replaced_by_a_newer_version_while_jobs_run() -> Result<
     let earlier =
         std::env::var("QUORATE_EARLIER").context("`make upgrade` sets QUORATE_EARLIER")?;
     let folder = tempfile::tempdir()?;
-    let mut world = World::start(Path::new(&earlier), folder.path(), 3).await?;
+    let mut world = ReplicaWorld::start(Path::new(&earlier), folder.path(), 3).await?;
     let mut replaced = 0;
-    let meanwhile = async |world: &mut World, opened: &[OpenedRound]| {
+    let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
         if replaced < 3 && opened.len() > replaced {
             world.replace(replaced, Path::new(PROGRAM)).await?;
             replaced += 1;
@@ -194,7 +196,7 @@ async fn aggregators_are_replaced_by_a_newer_version_while_jobs_run() -> Result<
 async fn parties_of_a_closed_service_wait_for_its_database() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let closed = &["--enrolment", "invited"];
-    let world = World::start_as(Path::new(PROGRAM), folder.path(), 2, closed).await?;
+    let world = ReplicaWorld::start_as(Path::new(PROGRAM), folder.path(), 2, closed).await?;
     let token = world.command("token create analyst --role creator --store aggregator-0")?;
     std::fs::write(folder.path().join("token"), token)?;
     let job = "title = 'closed'\nmax_parties = 3\nquorum = 3\ncollect_seconds = 120\n\

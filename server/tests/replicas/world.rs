@@ -8,19 +8,19 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{Hex32, JobOutcome, JobSpec};
 use quorate_server::demo::fleet::Fleet;
-use quorate_server::demo::job::{Aggregator, Followed, OpenedRound};
-use quorate_server::demo::supervisor::Service;
+use quorate_server::demo::job::{AggregatorClient, Followed, WatchedRound};
+use quorate_server::demo::supervisor::ServiceProcess;
 use quorate_tests::{Bucket, Postgres, balance};
 
 /// A job that takes longer hangs.
 const HANGS: Duration = Duration::from_secs(180);
 
 /// The processes, which end with this value, and what they share.
-pub(crate) struct World {
+pub(crate) struct ReplicaWorld {
     program: PathBuf,
     folder: PathBuf,
-    authorities: Vec<Service>,
-    pub(crate) aggregators: Vec<Service>,
+    authorities: Vec<ServiceProcess>,
+    pub(crate) aggregators: Vec<ServiceProcess>,
     pub(crate) postgres: Postgres,
     pub(crate) bucket: Bucket,
     /// The one address of all aggregators.
@@ -30,7 +30,7 @@ pub(crate) struct World {
     place: Vec<OsString>,
 }
 
-impl World {
+impl ReplicaWorld {
     /// Starts one authority and so many equal aggregators behind one address.
     pub(crate) async fn start(program: &Path, folder: &Path, aggregators: usize) -> Result<Self> {
         Self::start_as(program, folder, aggregators, &[]).await
@@ -62,7 +62,8 @@ impl World {
             service.start().await?;
             this.aggregators.push(service);
         }
-        let addresses = this.aggregators.iter().map(Service::address).collect::<Result<_>>()?;
+        let addresses =
+            this.aggregators.iter().map(ServiceProcess::address).collect::<Result<_>>()?;
         this.url = format!("http://{}", balance(addresses));
         Ok(this)
     }
@@ -124,7 +125,12 @@ impl World {
         self.aggregators[at].start().await
     }
 
-    fn aggregator(&self, at: usize, program: &Path, mut args: Vec<OsString>) -> Result<Service> {
+    fn aggregator(
+        &self,
+        at: usize,
+        program: &Path,
+        mut args: Vec<OsString>,
+    ) -> Result<ServiceProcess> {
         let name = format!("aggregator-{at}");
         args.extend(["aggregator", "--tenant", "demo"].iter().chain(self.more).map(OsString::from));
         args.push("--store".into());
@@ -133,7 +139,7 @@ impl World {
             args.extend(["--authority".into(), authority.url()?.into()]);
         }
         let log = self.folder.join(format!("{name}.log"));
-        Ok(Service::listening(program, &name, args, log))
+        Ok(ServiceProcess::listening(program, &name, args, log))
     }
 
     /// What a command prints that does its work in the folder of this world.
@@ -146,11 +152,11 @@ impl World {
     }
 
     pub(crate) async fn create(&self, spec: &JobSpec) -> Result<Hex32> {
-        Aggregator::at(&self.url)?.create(spec).await
+        AggregatorClient::at(&self.url)?.create(spec).await
     }
 
     /// Starts a bank that takes part in a job with the rows of a file.
-    pub(crate) async fn bank(&self, name: &str, data: &Path, job: Hex32) -> Result<Service> {
+    pub(crate) async fn bank(&self, name: &str, data: &Path, job: Hex32) -> Result<ServiceProcess> {
         let job = job.to_string();
         let given = ["party", "--json", "--name", name, "--job", &job, "--aggregator", &self.url];
         let mut args: Vec<OsString> = given.map(OsString::from).into();
@@ -160,7 +166,7 @@ impl World {
             args.extend(["--authority".into(), authority.url()?.into()]);
         }
         let log = self.folder.join(format!("{name}-{}.log", &job[..8]));
-        let mut bank = Service::connecting(&self.program, name, args, log);
+        let mut bank = ServiceProcess::connecting(&self.program, name, args, log);
         bank.start().await?;
         Ok(bank)
     }
@@ -169,11 +175,11 @@ impl World {
     pub(crate) async fn follow(
         &mut self,
         job: Hex32,
-        mut meanwhile: impl AsyncFnMut(&mut Self, &[OpenedRound]) -> Result<()>,
-    ) -> Result<(Followed, Vec<OpenedRound>)> {
+        mut meanwhile: impl AsyncFnMut(&mut Self, &[WatchedRound]) -> Result<()>,
+    ) -> Result<(Followed, Vec<WatchedRound>)> {
         let begun = Instant::now();
         let mut followed = loop {
-            match Aggregator::at(&self.url)?.follow(job).await {
+            match AggregatorClient::at(&self.url)?.follow(job).await {
                 Ok(followed) => break followed,
                 Err(error) => ensure!(begun.elapsed() < HANGS, "not approved: {error:#}"),
             }
@@ -200,13 +206,13 @@ impl World {
     }
 
     pub(crate) fn logs(&self) -> String {
-        let tails = self.aggregators.iter().map(Service::log_tail);
+        let tails = self.aggregators.iter().map(ServiceProcess::log_tail);
         tails.collect::<Vec<_>>().join("\n")
     }
 }
 
 /// Waits until all banks have ended well.
-pub(crate) async fn end(banks: Vec<Service>) -> Result<()> {
+pub(crate) async fn end(banks: Vec<ServiceProcess>) -> Result<()> {
     for mut bank in banks {
         let begun = Instant::now();
         let status = loop {

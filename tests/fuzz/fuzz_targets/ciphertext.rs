@@ -1,5 +1,5 @@
 //! Ciphertexts and functional keys of every served scheme of functional encryption: any bytes open to
-//! a refusal or a value.
+//! a rejection or a value.
 #![no_main]
 use libfuzzer_sys::fuzz_target;
 use quorate_crypto::schemes;

@@ -1,5 +1,5 @@
 //! Threshold schemes: public keys, ciphertexts with their proofs, partial decryptions, posts to a key
-//! and kept secrets. Any bytes end in a refusal or a value. The first byte picks the scheme.
+//! and kept secrets. Any bytes end in a rejection or a value. The first byte picks the scheme.
 #![no_main]
 use std::sync::OnceLock;
 
@@ -13,11 +13,11 @@ use quorate_crypto::threshold::conformance::{
 
 const SHAPE: SumShape = SumShape { ring: Ring::Z32, dim: 2, parties: 2, authorities: 1, bits: 8 };
 
-type Keyed = (&'static dyn ThresholdScheme, KeyFixture);
+type KeyedScheme = (&'static dyn ThresholdScheme, KeyFixture);
 
 /// A key of each scheme whose key is made in moments.
-fn keys() -> &'static [Keyed] {
-    static KEYS: OnceLock<Vec<Keyed>> = OnceLock::new();
+fn keys() -> &'static [KeyedScheme] {
+    static KEYS: OnceLock<Vec<KeyedScheme>> = OnceLock::new();
     KEYS.get_or_init(|| {
         let quick = schemes::threshold().iter().filter(|scheme| scheme.info().name != "paillier");
         quick.map(|scheme| (*scheme, KeyFixture::run(*scheme, 3, 2, 9))).collect()

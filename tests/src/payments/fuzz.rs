@@ -11,19 +11,20 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{
-    AggregatorJob, AuthorityJob, AuthorityTools, BankJob, BankTools, Blobs, Context, JobTools,
-    NetworkJob, NetworkTools, Sim, bank, decode, encode, identity, name, payments, terms, with,
+    AuthorityTools, BankJob, BankTools, BlobSource, Context, JobTools, NetworkJob, NetworkTools,
+    PaymentsAggregatorJob, PaymentsAuthorityJob, Sim, bank, decode, encode, identity, name,
+    payments, terms, with,
 };
 use quorate_protocols::pv4fad::forest::{ONE, PooledRule};
-use quorate_protocols::pv4fad::letters::{Close, Collect, Mail, PaymentsMessage};
-use quorate_protocols::pv4fad::messages::{Message as Inner, ReleaseAsk};
-use quorate_protocols::pv4fad::network::Asked;
+use quorate_protocols::pv4fad::messages::{RelayedMessage, ReleaseAsk};
+use quorate_protocols::pv4fad::network::PaymentQuery;
+use quorate_protocols::pv4fad::relay::{Close, Collect, PaymentsMessage, RelayDelivery};
 use quorate_protocols::pv4fad::strict::PooledAsk;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::{Body, Signature, Signed};
 
-struct Fixture {
+struct PaymentsFixture {
     sim: Sim,
     /// One of each message inside letters.
     inner: BTreeMap<&'static str, Vec<u8>>,
@@ -36,7 +37,7 @@ struct Fixture {
     aggregators: BTreeMap<String, Vec<u8>>,
 }
 
-impl Fixture {
+impl PaymentsFixture {
     fn record(&mut self) {
         let sim = &self.sim;
         for message in sim.seen.values().flatten() {
@@ -69,14 +70,15 @@ impl Fixture {
         let letter = sim.wire.iter().find(|letter| letter.from == name("network")).unwrap();
         let letter = Signed::sign(letter.clone(), &keys).signed().clone();
         let collect = Collect { job, party: name("network"), after: 3, wait_ms: 500 };
-        let mail = Mail { letters: vec![(4, letter.clone())], outcome: Some(Outcome::Done) };
-        let decoded = |kind: &str| -> Inner { decode(&self.inner[kind]).unwrap() };
-        let (Inner::Assigned(assigned), Inner::Logged(logged)) =
-            (self.sim.assigned.clone().map(Inner::Assigned).unwrap(), decoded("Logged"))
+        let mail =
+            RelayDelivery { letters: vec![(4, letter.clone())], outcome: Some(Outcome::Done) };
+        let decoded = |kind: &str| -> RelayedMessage { decode(&self.inner[kind]).unwrap() };
+        let (RelayedMessage::Assigned(assigned), RelayedMessage::Logged(logged)) =
+            (self.sim.assigned.clone().map(RelayedMessage::Assigned).unwrap(), decoded("Logged"))
         else {
             unreachable!("two records of the log")
         };
-        self.inner.insert("Assigned", encode(&Inner::Assigned(assigned.clone())));
+        self.inner.insert("Assigned", encode(&RelayedMessage::Assigned(assigned.clone())));
         let close = Signed::sign(Close { job, failure: None }, &keys).signed().clone();
         let all = [
             ("payments-letter", PaymentsMessage::Letter(letter.clone())),
@@ -95,23 +97,23 @@ impl Fixture {
 }
 
 /// A job that opens its counts, and a strict one.
-fn fixtures() -> &'static [Fixture; 2] {
-    static FIXTURES: OnceLock<[Fixture; 2]> = OnceLock::new();
-    FIXTURES.get_or_init(|| [false, true].map(Fixture::new))
+fn fixtures() -> &'static [PaymentsFixture; 2] {
+    static FIXTURES: OnceLock<[PaymentsFixture; 2]> = OnceLock::new();
+    FIXTURES.get_or_init(|| [false, true].map(PaymentsFixture::new))
 }
 
-impl Fixture {
+impl PaymentsFixture {
     fn new(strict: bool) -> Self {
         let terms = with(terms(3, 2), |figures| {
             (figures.class_bits, figures.trees, figures.cells, figures.part_rows) = (1, 1, 2, 2);
             figures.strict = strict;
         });
         // Every bank is behind a payment.
-        let (ledgers, mut made, cells) = payments(&terms, 3, 1);
+        let (accountant, mut made, cells) = payments(&terms, 3, 1);
         for (payment, sides) in made.iter_mut().zip([[0, 1], [2, 0], [1, 2]]) {
             payment.banks = sides.map(bank);
         }
-        let sim = Sim::with(terms, ledgers, made, cells, 0);
+        let sim = Sim::with(terms, accountant, made, cells, 0);
         let (inner, outer) = Default::default();
         let (networks, banks, authorities, aggregators) = Default::default();
         let mut fixture = Self { sim, inner, outer, networks, banks, authorities, aggregators };
@@ -124,12 +126,12 @@ impl Fixture {
             fixture.sim.query_pooled(0, banks, vec![row], PooledRule::new(1, None))
         } else {
             let scores = vec![0.1, 0.5, 0.5, 0.5];
-            let row = Asked { accounts: payment.accounts.clone(), scores };
+            let row = PaymentQuery { accounts: payment.accounts.clone(), scores };
             fixture.sim.query(0, banks, vec![row])
         };
         assert!(scores.unwrap().is_some());
         // Nobody takes another's request.
-        let strange: Inner = decode(&fixture.inner["SumAsk"]).unwrap();
+        let strange: RelayedMessage = decode(&fixture.inner["SumAsk"]).unwrap();
         fixture.sim.deliver(&bank(0), strange);
         fixture.run();
         fixture.record();
@@ -162,8 +164,8 @@ pub fn samples() -> &'static BTreeMap<&'static str, Vec<u8>> {
 /// Stored machines of all roles, in every state.
 #[must_use]
 pub fn states() -> Vec<&'static [u8]> {
-    let of = |fixture: &'static Fixture| {
-        let Fixture { networks, banks, authorities, aggregators, .. } = fixture;
+    let of = |fixture: &'static PaymentsFixture| {
+        let PaymentsFixture { networks, banks, authorities, aggregators, .. } = fixture;
         let parties = networks.values().chain(banks.values());
         parties.chain(authorities.values()).chain(aggregators.values()).map(Vec::as_slice)
     };
@@ -186,21 +188,21 @@ fn keys(role: &str) -> &'static Identity {
 }
 
 /// The machines of a fixture, read once.
-struct Live {
+struct PaymentsMachines {
     networks: Vec<NetworkJob>,
     banks: Vec<BankJob>,
-    authorities: Vec<AuthorityJob>,
-    aggregators: Vec<AggregatorJob>,
+    authorities: Vec<PaymentsAuthorityJob>,
+    aggregators: Vec<PaymentsAggregatorJob>,
 }
 
-fn live() -> &'static [(&'static Fixture, Live); 2] {
+fn live() -> &'static [(&'static PaymentsFixture, PaymentsMachines); 2] {
     fn read<T: DeserializeOwned>(machines: &BTreeMap<String, Vec<u8>>) -> Vec<T> {
         machines.values().map(|machine| decode(machine).unwrap()).collect()
     }
-    static LIVE: OnceLock<[(&'static Fixture, Live); 2]> = OnceLock::new();
+    static LIVE: OnceLock<[(&'static PaymentsFixture, PaymentsMachines); 2]> = OnceLock::new();
     LIVE.get_or_init(|| {
         fixtures().each_ref().map(|fixture| {
-            let live = Live {
+            let live = PaymentsMachines {
                 networks: read(&fixture.networks),
                 banks: read(&fixture.banks),
                 authorities: read(&fixture.authorities),
@@ -239,8 +241,8 @@ fn carried(message: &PaymentsMessage) {
 
 /// Bytes as what a letter holds: what decodes encodes back, and no machine panics on it.
 pub fn fuzz_inner(bytes: &[u8]) {
-    let Ok(message) = decode::<Inner>(bytes) else { return };
-    assert_eq!(encode(&decode::<Inner>(&encode(&message)).unwrap()), encode(&message));
+    let Ok(message) = decode::<RelayedMessage>(bytes) else { return };
+    assert_eq!(encode(&decode::<RelayedMessage>(&encode(&message)).unwrap()), encode(&message));
     handle_everywhere(&message);
 }
 
@@ -258,24 +260,24 @@ pub fn fuzz_signed_as(which: u8, bytes: &[u8]) {
     let [network, first, authority, aggregator] =
         ["network", "bank-0", "authority", "aggregator"].map(keys);
     let message = match which % SIGNED {
-        0 => Inner::JoinPart(sign_raw(network, bytes)),
-        1 => Inner::JoinEnd(sign_raw(network, bytes)),
-        2 => Inner::FlagAsk(sign_raw(network, bytes)),
-        3 => Inner::SumAsk(sign_raw(network, bytes)),
-        4 => Inner::FreezeAsk(sign_raw(network, bytes)),
-        5 => Inner::QueryAsk(sign_raw(network, bytes), sign_raw(network, bytes)),
-        6 => Inner::Joined(sign_raw(first, bytes)),
-        7 => Inner::FlagPart(sign_raw(first, bytes)),
-        8 => Inner::NoiseShare(sign_raw(first, bytes)),
-        9 => Inner::Partial(sign_raw(first, bytes)),
-        10 => Inner::Picked(sign_raw(first, bytes)),
-        11 => Inner::Refused(sign_raw(first, bytes)),
-        12 => Inner::Summed(sign_raw(authority, bytes)),
-        13 => Inner::Refused(sign_raw(authority, bytes)),
-        14 => Inner::Released(sign_raw(authority, bytes), sign_raw(authority, bytes)),
-        15 => Inner::Logged(sign_raw(aggregator, bytes)),
-        16 => Inner::Frozen(sign_raw(authority, bytes)),
-        17 => Inner::PooledAsk(Box::new(PooledAsk {
+        0 => RelayedMessage::JoinPart(sign_raw(network, bytes)),
+        1 => RelayedMessage::JoinEnd(sign_raw(network, bytes)),
+        2 => RelayedMessage::FlagAsk(sign_raw(network, bytes)),
+        3 => RelayedMessage::SumAsk(sign_raw(network, bytes)),
+        4 => RelayedMessage::FreezeAsk(sign_raw(network, bytes)),
+        5 => RelayedMessage::QueryAsk(sign_raw(network, bytes), sign_raw(network, bytes)),
+        6 => RelayedMessage::Joined(sign_raw(first, bytes)),
+        7 => RelayedMessage::FlagPart(sign_raw(first, bytes)),
+        8 => RelayedMessage::NoiseShare(sign_raw(first, bytes)),
+        9 => RelayedMessage::Partial(sign_raw(first, bytes)),
+        10 => RelayedMessage::Picked(sign_raw(first, bytes)),
+        11 => RelayedMessage::Refused(sign_raw(first, bytes)),
+        12 => RelayedMessage::Summed(sign_raw(authority, bytes)),
+        13 => RelayedMessage::Refused(sign_raw(authority, bytes)),
+        14 => RelayedMessage::Released(sign_raw(authority, bytes), sign_raw(authority, bytes)),
+        15 => RelayedMessage::Logged(sign_raw(aggregator, bytes)),
+        16 => RelayedMessage::Frozen(sign_raw(authority, bytes)),
+        17 => RelayedMessage::PooledAsk(Box::new(PooledAsk {
             ask: ReleaseAsk {
                 table: sign_raw(network, bytes),
                 ordering: sign_raw(first, bytes),
@@ -300,8 +302,8 @@ pub fn fuzz_state(bytes: &[u8]) {
     }
     state::<NetworkJob>(bytes);
     state::<BankJob>(bytes);
-    state::<AuthorityJob>(bytes);
-    state::<AggregatorJob>(bytes);
+    state::<PaymentsAuthorityJob>(bytes);
+    state::<PaymentsAggregatorJob>(bytes);
 }
 
 fn sign_raw<T: Body>(identity: &Identity, body: &[u8]) -> Signed<T> {
@@ -309,17 +311,17 @@ fn sign_raw<T: Body>(identity: &Identity, body: &[u8]) -> Signed<T> {
 }
 
 /// All roles' machines in every state take the message, or refuse it.
-fn handle_everywhere(message: &Inner) {
+fn handle_everywhere(message: &RelayedMessage) {
     live().iter().for_each(|(fixture, live)| handle_in(fixture, live, message));
 }
 
-fn handle_in(fixture: &Fixture, live: &Live, message: &Inner) {
+fn handle_in(fixture: &PaymentsFixture, live: &PaymentsMachines, message: &RelayedMessage) {
     let sim = &fixture.sim;
     let mut rng = ChaCha20Rng::seed_from_u64(7);
     let nothing = BTreeMap::new();
     let kept = |role: &str| sim.blobs.get(&name(role)).unwrap_or(&nothing);
     let world = |blobs| JobTools { key: &sim.key, values: sim.values.as_ref(), blobs };
-    let blobs: &dyn Blobs = kept("network");
+    let blobs: &dyn BlobSource = kept("network");
     for machine in &live.networks {
         let network = NetworkTools {
             world: world(blobs),
@@ -331,14 +333,14 @@ fn handle_in(fixture: &Fixture, live: &Live, message: &Inner) {
         let (next, _) = machine.clone().handle(&mut cx, &network, message).unwrap();
         let _ = next.advance(&mut cx, &network);
     }
-    let blobs: &dyn Blobs = kept("bank-0");
+    let blobs: &dyn BlobSource = kept("bank-0");
     for machine in &live.banks {
         let (share, accounts) = (&sim.fixture.shares[1], &sim.ledgers[&bank(0)]);
         let own = BankTools { world: world(blobs), share, accounts };
         let mut cx = Context { now_ms: 1, identity: keys("bank-0"), rng: &mut rng };
         assert!(machine.clone().handle(&mut cx, &own, message).is_ok());
     }
-    let blobs: &dyn Blobs = kept("authority");
+    let blobs: &dyn BlobSource = kept("authority");
     for machine in &live.authorities {
         let own = AuthorityTools { world: world(blobs), share: &sim.fixture.shares[0] };
         let mut cx = Context { now_ms: 1, identity: keys("authority"), rng: &mut rng };

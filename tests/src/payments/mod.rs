@@ -22,20 +22,22 @@ use rand_core::{Rng, SeedableRng};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use quorate_protocols::job::{AuthorityKey, Minima, RosterEntry};
-use quorate_protocols::machine::{Context, Fact, Output, Peer};
+use quorate_protocols::job::{AcceptanceMinimums, AuthorityKey, RosterEntry};
+use quorate_protocols::machine::{AuditEvent, Context, Output, Peer};
 use quorate_protocols::policy::{Charge, NoiseSpec};
-use quorate_protocols::pv4fad::aggregator::AggregatorJob;
-use quorate_protocols::pv4fad::authority::{AuthorityJob, AuthorityTools};
+use quorate_protocols::pv4fad::aggregator::PaymentsAggregatorJob;
+use quorate_protocols::pv4fad::authority::{AuthorityTools, PaymentsAuthorityJob};
 use quorate_protocols::pv4fad::bank::{Accounts, BankJob, BankTools};
-use quorate_protocols::pv4fad::messages::{Account, Assigned, Message};
+use quorate_protocols::pv4fad::messages::{Account, Assigned, RelayedMessage};
 use quorate_protocols::pv4fad::network::{
-    Asked, CellAssignment, Layout, NetworkJob, NetworkTools, Payment, Phase,
+    CellAssignment, NetworkJob, NetworkTools, PaymentLayout, PaymentQuery, PaymentSides,
+    VersionPhase,
 };
 use quorate_protocols::pv4fad::{
-    Blobs, Envelope, Job, JobTools, Keep, PaymentsParams, QueryLimits, Side, Terms,
+    BlobSource, Envelope, JobTools, Keep, PaymentsJob, PaymentsParams, PaymentsTerms, QueryLimits,
+    Side,
 };
-use quorate_protocols::refusal::Refusal;
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 
 /// A name.
@@ -61,9 +63,9 @@ fn entry(of: &Name) -> RosterEntry {
 /// Terms for `banks` banks of which `threshold` open, without noise: two class bits, 3 trees of 8
 /// cells.
 #[must_use]
-pub fn terms(banks: u32, threshold: u32) -> Terms {
+pub fn terms(banks: u32, threshold: u32) -> PaymentsTerms {
     let authority = name("authority");
-    Terms {
+    PaymentsTerms {
         manifest: Hash([7; 32]),
         aggregator: identity(&name("aggregator")).verify_key(),
         authority: AuthorityKey::of(&authority, 0, &identity(&authority)),
@@ -95,7 +97,7 @@ fn figures(banks: u32, threshold: u32) -> PaymentsParams {
 
 /// These terms with other figures.
 #[must_use]
-pub fn with(mut terms: Terms, change: impl FnOnce(&mut PaymentsParams)) -> Terms {
+pub fn with(mut terms: PaymentsTerms, change: impl FnOnce(&mut PaymentsParams)) -> PaymentsTerms {
     change(&mut terms.figures);
     terms
 }
@@ -122,9 +124,9 @@ pub fn noise(multiplier: f64) -> NoiseSpec {
 
 /// A bank's accounts: severity of their flags and their holder's name.
 #[derive(Clone, Debug, Default)]
-pub struct Ledger(pub BTreeMap<String, (u8, String)>);
+pub struct BankAccounts(pub BTreeMap<String, (u8, String)>);
 
-impl Accounts for Ledger {
+impl Accounts for BankAccounts {
     fn severity(&self, side: Side, account: &Account) -> u8 {
         match self.0.get(&account.account) {
             None => 2,
@@ -138,26 +140,26 @@ impl Accounts for Ledger {
 
 /// Leaves by tree and payment, and labels.
 #[derive(Clone, Debug)]
-pub struct Cells {
+pub struct LeafTable {
     /// Leaf of each payment, tree by tree.
     pub leaves: Vec<Vec<u16>>,
     /// Label of each payment.
     pub labels: Vec<bool>,
 }
 
-impl CellAssignment for Cells {
+impl CellAssignment for LeafTable {
     fn cell(&self, tree: u16, payment: usize) -> u16 {
         2 * self.leaves[usize::from(tree)][payment] + u16::from(self.labels[payment])
     }
 }
 
 /// What a test does to a message between its sender and its envelope.
-pub type Tamper = Box<dyn FnMut(&Name, &Name, &mut Message) + Send + Sync>;
+pub type Tamper = Box<dyn FnMut(&Name, &Name, &mut RelayedMessage) + Send + Sync>;
 
 /// All roles.
 pub struct Sim {
     /// The job.
-    pub job: Job,
+    pub job: PaymentsJob,
     /// Its key, prepared.
     pub key: ChoiceKey,
     /// The same.
@@ -165,21 +167,21 @@ pub struct Sim {
     /// Shares by number.
     pub fixture: KeyFixture,
     /// What banks know.
-    pub ledgers: BTreeMap<Name, Ledger>,
+    pub ledgers: BTreeMap<Name, BankAccounts>,
     /// The network's payments.
-    pub payments: Vec<Payment>,
+    pub payments: Vec<PaymentSides>,
     /// Their order.
-    pub layout: Layout,
+    pub layout: PaymentLayout,
     /// Their cells.
-    pub cells: Cells,
+    pub cells: LeafTable,
     /// The network's machine.
     pub network: NetworkJob,
     /// The banks' machines.
     pub banks: BTreeMap<Name, BankJob>,
     /// The authority's machine.
-    pub authority: AuthorityJob,
+    pub authority: PaymentsAuthorityJob,
     /// The aggregator's machine.
-    pub aggregator: AggregatorJob,
+    pub aggregator: PaymentsAggregatorJob,
     /// Kept bytes by role.
     pub blobs: BTreeMap<Name, BTreeMap<Hash, Vec<u8>>>,
     /// The assignment that was last to be logged.
@@ -189,11 +191,11 @@ pub struct Sim {
     /// Every envelope that ever travelled.
     pub wire: Vec<Envelope>,
     /// Every message that a role read, in order.
-    pub seen: BTreeMap<Name, Vec<Message>>,
-    /// Every refusal, by who refused.
-    pub rejects: Vec<(Name, Refusal)>,
+    pub seen: BTreeMap<Name, Vec<RelayedMessage>>,
+    /// Every rejection, by who refused.
+    pub rejects: Vec<(Name, Rejection)>,
     /// Operators' logs.
-    pub facts: Vec<(Name, Fact)>,
+    pub facts: Vec<(Name, AuditEvent)>,
     /// Charges by role.
     pub charges: Vec<(Name, Charge)>,
     /// Banks that stop answering from this kind of message on.
@@ -215,20 +217,20 @@ fn stored<T: Serialize + DeserializeOwned>(state: &T) -> T {
 /// Random payments of `terms`, with flags, mistyped and mismatched accounts.
 #[must_use]
 pub fn payments(
-    terms: &Terms,
+    terms: &PaymentsTerms,
     count: usize,
     seed: u64,
-) -> (BTreeMap<Name, Ledger>, Vec<Payment>, Cells) {
+) -> (BTreeMap<Name, BankAccounts>, Vec<PaymentSides>, LeafTable) {
     let mut rng = ChaCha20Rng::seed_from_u64(seed);
     let mut below = |n: u64| rng.next_u64() % n;
-    let mut ledgers = BTreeMap::new();
+    let mut accountant = BTreeMap::new();
     for entry in &terms.banks {
-        let mut ledger = Ledger::default();
+        let mut ledger = BankAccounts::default();
         for i in 0..8 {
             let flags = [0, 0, 1, 2][usize::try_from(below(4)).unwrap()];
             ledger.0.insert(format!("CANARY-{}-{i}", entry.party), (flags, format!("holder {i}")));
         }
-        ledgers.insert(entry.party.clone(), ledger);
+        accountant.insert(entry.party.clone(), ledger);
     }
     let banks = terms.banks.len() as u64;
     let made = (0..count)
@@ -244,43 +246,43 @@ pub fn payments(
                 (bank, account)
             };
             let (a, b) = (side(), side());
-            Payment { banks: [a.0, b.0], accounts: [a.1, b.1] }
+            PaymentSides { banks: [a.0, b.0], accounts: [a.1, b.1] }
         })
         .collect();
     let leaves = u64::from(terms.cells / 2);
-    let cells = Cells {
+    let cells = LeafTable {
         leaves: (0..terms.trees)
             .map(|_| (0..count).map(|_| u16::try_from(below(leaves)).unwrap()).collect())
             .collect(),
         labels: (0..count).map(|_| below(4) == 0).collect(),
     };
-    (ledgers, made, cells)
+    (accountant, made, cells)
 }
 
 impl Sim {
     /// A job of these terms over `count` random payments.
     #[must_use]
-    pub fn new(terms: Terms, count: usize, seed: u64) -> Self {
-        let (ledgers, payments, cells) = payments(&terms, count, seed);
-        Self::with(terms, ledgers, payments, cells, 0)
+    pub fn new(terms: PaymentsTerms, count: usize, seed: u64) -> Self {
+        let (accountant, payments, cells) = payments(&terms, count, seed);
+        Self::with(terms, accountant, payments, cells, 0)
     }
 
     /// A job over given payments, at a model version.
     #[must_use]
     pub fn with(
-        terms: Terms,
-        ledgers: BTreeMap<Name, Ledger>,
-        payments: Vec<Payment>,
-        cells: Cells,
+        terms: PaymentsTerms,
+        accountant: BTreeMap<Name, BankAccounts>,
+        payments: Vec<PaymentSides>,
+        cells: LeafTable,
         version: u32,
     ) -> Self {
         let banks = u32::try_from(terms.banks.len()).unwrap();
         let fixture = KeyFixture::run(&ElGamal, banks, terms.threshold, 3);
-        let job = Job::new(terms, fixture.public.clone()).unwrap();
+        let job = PaymentsJob::new(terms, fixture.public.clone()).unwrap();
         let key = ChoiceKey::parse(job.public()).unwrap();
         let values = ElGamal.load(job.public()).unwrap();
         let keys = identity(&job.network.party);
-        let layout = Layout::new(&job, &keys, version, &payments).unwrap();
+        let layout = PaymentLayout::new(&job, &keys, version, &payments).unwrap();
         let mut rng = ChaCha20Rng::seed_from_u64(9);
         let nothing = BTreeMap::new();
         let (network, outputs) = {
@@ -293,24 +295,24 @@ impl Sim {
             let cx = Context { now_ms: 0, identity: &keys, rng: &mut rng };
             NetworkJob::start(&cx, &world, job.clone(), version).unwrap()
         };
-        let minima = Minima::default();
+        let minimums = AcceptanceMinimums::default();
         let machines = job.banks.iter().map(|bank| {
             let keys = identity(&bank.party);
             let cx = Context { now_ms: 0, identity: &keys, rng: &mut rng };
             (
                 bank.party.clone(),
-                BankJob::new(&cx, bank.party.clone(), job.clone(), &minima).unwrap(),
+                BankJob::new(&cx, bank.party.clone(), job.clone(), &minimums).unwrap(),
             )
         });
         let mut sim = Self {
             banks: machines.collect(),
-            authority: AuthorityJob::new(job.clone()),
-            aggregator: AggregatorJob::new(job.clone()),
+            authority: PaymentsAuthorityJob::new(job.clone()),
+            aggregator: PaymentsAggregatorJob::new(job.clone()),
             job,
             key,
             values,
             fixture,
-            ledgers,
+            ledgers: accountant,
             payments,
             layout,
             cells,
@@ -345,7 +347,7 @@ impl Sim {
     }
 
     /// Seals a message as if `from` had sent it.
-    pub fn send(&mut self, from: &Name, to: &Name, mut message: Message) {
+    pub fn send(&mut self, from: &Name, to: &Name, mut message: RelayedMessage) {
         let mut tamper = self.tamper.take();
         if let Some(tamper) = &mut tamper {
             tamper(from, to, &mut message);
@@ -359,10 +361,13 @@ impl Sim {
         self.queue.push_back((*envelope).clone());
     }
 
-    fn outputs(&mut self, from: &Name, outputs: Vec<Output<Message, Keep>>) {
+    fn outputs(&mut self, from: &Name, outputs: Vec<Output<RelayedMessage, Keep>>) {
         for output in outputs {
             match output {
-                Output::Send { to: Peer::Aggregator, message: Message::Assigned(assigned) } => {
+                Output::Send {
+                    to: Peer::Aggregator,
+                    message: RelayedMessage::Assigned(assigned),
+                } => {
                     self.assigned = Some(assigned.clone());
                     let keys = identity(&name("aggregator"));
                     let cx = Context { now_ms: self.now_ms, identity: &keys, rng: &mut self.rng };
@@ -370,9 +375,9 @@ impl Sim {
                         Ok((_, logged)) => {
                             // Records of the log are public: they are not sealed.
                             let to = self.job.network.party.clone();
-                            self.deliver(&to, Message::Logged(logged));
+                            self.deliver(&to, RelayedMessage::Logged(logged));
                         }
-                        Err(refusal) => self.rejects.push((name("aggregator"), refusal)),
+                        Err(rejection) => self.rejects.push((name("aggregator"), rejection)),
                     }
                 }
                 Output::Send { to: Peer::Party(to) | Peer::Authority(to), message } => {
@@ -385,8 +390,8 @@ impl Sim {
                 }
                 Output::Charge(charge) => self.charges.push((from.clone(), charge)),
                 Output::Refund(_) => panic!("nothing is refunded"),
-                Output::Log(fact) => self.facts.push((from.clone(), fact)),
-                Output::Reject(refusal) => self.rejects.push((from.clone(), refusal)),
+                Output::Log(audit_event) => self.facts.push((from.clone(), audit_event)),
+                Output::Reject(rejection) => self.rejects.push((from.clone(), rejection)),
             }
         }
     }
@@ -398,7 +403,7 @@ impl Sim {
             NetworkJob,
             &mut Context<'_>,
             &NetworkTools<'_>,
-        ) -> (NetworkJob, Vec<Output<Message, Keep>>),
+        ) -> (NetworkJob, Vec<Output<RelayedMessage, Keep>>),
     ) -> usize {
         let me = self.job.network.party.clone();
         let (keys, kept) = (identity(&me), self.kept(&me));
@@ -428,7 +433,7 @@ impl Sim {
     }
 
     /// Hands a message to a role.
-    pub fn deliver(&mut self, to: &Name, message: Message) {
+    pub fn deliver(&mut self, to: &Name, message: RelayedMessage) {
         if self.leaves_at.get(to).is_some_and(|kind| *kind == message.name()) {
             self.away.insert(to.clone());
         }
@@ -442,7 +447,7 @@ impl Sim {
             return;
         }
         let (keys, kept) = (identity(to), self.kept(to));
-        let blobs: &dyn Blobs = &kept;
+        let blobs: &dyn BlobSource = &kept;
         let world = JobTools { key: &self.key, values: self.values.as_ref(), blobs };
         let mut cx = Context { now_ms: self.now_ms, identity: &keys, rng: &mut self.rng };
         let outputs = if *to == self.job.authority.name {
@@ -473,7 +478,7 @@ impl Sim {
             let gone: Vec<Name> =
                 lost.keys().filter(|bank| self.away.contains(*bank)).cloned().collect();
             self.leaves_at = lost.into_iter().filter(|(bank, _)| !gone.contains(bank)).collect();
-            if gone.is_empty() || phase >= Phase::Trained {
+            if gone.is_empty() || phase >= VersionPhase::Trained {
                 return;
             }
             for bank in gone {
@@ -491,20 +496,20 @@ impl Sim {
         &mut self,
         query: u64,
         banks: [&Name; 2],
-        asked: Vec<Asked>,
-    ) -> Result<Option<Vec<f64>>, Refusal> {
+        asked: Vec<PaymentQuery>,
+    ) -> Result<Option<Vec<f64>>, Rejection> {
         let mut failed = None;
         self.network_step(|network, cx, world| {
             match network.clone().query(cx, world, query, banks, asked) {
                 Ok(done) => done,
-                Err(refusal) => {
-                    failed = Some(refusal);
+                Err(rejection) => {
+                    failed = Some(rejection);
                     (network, Vec::new())
                 }
             }
         });
-        if let Some(refusal) = failed {
-            return Err(refusal);
+        if let Some(rejection) = failed {
+            return Err(rejection);
         }
         self.run();
         Ok(self.network.scores(query).map(<[f64]>::to_vec))
@@ -512,7 +517,7 @@ impl Sim {
 
     /// The classes of a payment's sides, in the clear.
     #[must_use]
-    pub fn classes(&self, payment: &Payment) -> [u8; 2] {
+    pub fn classes(&self, payment: &PaymentSides) -> [u8; 2] {
         let class = |side: usize| {
             let ledger = &self.ledgers[&payment.banks[side]];
             ledger.severity(Side::BOTH[side], &payment.accounts[side])
@@ -522,7 +527,7 @@ impl Sim {
 
     /// The counts in the clear, of payments that `counts` says.
     #[must_use]
-    pub fn plain_counts(&self, counts: impl Fn(&Payment) -> bool) -> Vec<i64> {
+    pub fn plain_counts(&self, counts: impl Fn(&PaymentSides) -> bool) -> Vec<i64> {
         let (cells, bits) = (usize::from(self.job.cells), usize::from(self.job.class_bits));
         let mut plain = vec![0; self.job.coordinates()];
         for (i, payment) in self.payments.iter().enumerate().filter(|(_, p)| counts(p)) {
@@ -538,12 +543,12 @@ impl Sim {
         plain
     }
 
-    /// Codes of all refusals with who refused.
+    /// Codes of all rejections with who refused.
     #[must_use]
     pub fn codes(&self) -> Vec<(String, String)> {
         self.rejects
             .iter()
-            .map(|(who, refusal)| (who.to_string(), refusal.code.to_string()))
+            .map(|(who, rejection)| (who.to_string(), rejection.code.to_string()))
             .collect()
     }
 }

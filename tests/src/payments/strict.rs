@@ -1,6 +1,6 @@
 //! Strict jobs in the simulator.
 
-use super::{Cells, Name, Payment, Refusal, Sim};
+use super::{LeafTable, Name, PaymentSides, Rejection, Sim};
 use quorate_protocols::pv4fad::forest::PooledRule;
 use quorate_protocols::pv4fad::network::Reaching;
 
@@ -8,7 +8,11 @@ impl Sim {
     /// What a strict query says of a payment in these leaves, one in each tree, with the network's own
     /// score of it.
     #[must_use]
-    pub fn reaching(payment: &Payment, leaves: impl Iterator<Item = u16>, own: u64) -> Reaching {
+    pub fn reaching(
+        payment: &PaymentSides,
+        leaves: impl Iterator<Item = u16>,
+        own: u64,
+    ) -> Reaching {
         let leaves = leaves.map(|leaf| [2 * leaf + 1, 2 * leaf]).collect();
         Reaching { accounts: payment.accounts.clone(), leaves, own }
     }
@@ -30,13 +34,13 @@ impl Sim {
         banks: [&Name; 2],
         asked: Vec<Reaching>,
         rule: PooledRule,
-    ) -> Result<Option<Vec<f64>>, Refusal> {
+    ) -> Result<Option<Vec<f64>>, Rejection> {
         let mut failed = None;
         self.network_step(|network, cx, world| {
             match network.clone().query_pooled(cx, world, query, banks, asked, rule) {
                 Ok(done) => done,
-                Err(refusal) => {
-                    failed = Some(refusal);
+                Err(rejection) => {
+                    failed = Some(rejection);
                     (network, Vec::new())
                 }
             }
@@ -47,7 +51,7 @@ impl Sim {
     }
 }
 
-impl Cells {
+impl LeafTable {
     /// The leaves of a training payment, tree by tree.
     pub fn leaves_of(&self, payment: usize) -> impl Iterator<Item = u16> + '_ {
         self.leaves.iter().map(move |tree| tree[payment])

@@ -5,30 +5,30 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{Label, Nonce};
 
-use super::world::Node;
-use quorate_protocols::machine::Fact;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use super::world::Actor;
+use quorate_protocols::machine::AuditEvent;
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::authority::ComputeKey;
 use quorate_protocols::wire::submission::SubmitHeader;
 use quorate_protocols::wire::{Name, Signed};
 
 /// A pair of a role's state and something that happened to it there.
-pub type Pair = (&'static str, &'static str, &'static str);
+pub type CoveragePair = (&'static str, &'static str, &'static str);
 
 /// Facts, violations and coverage of one run.
 #[derive(Debug, Default)]
-pub struct Audit {
+pub struct RunAudit {
     /// The first broken invariants, each a sentence.
     pub violations: Vec<String>,
     /// (role, state, fault) pairs met.
-    pub covered: BTreeSet<Pair>,
+    pub covered: BTreeSet<CoveragePair>,
     /// What happened, for reading after a failure.
     pub log: Vec<String>,
     /// Simulated milliseconds.
     pub now_ms: u64,
     /// The one who lies in this run.
     pub liar: Option<Culprit>,
-    /// Refusal codes met.
+    /// Rejection codes met.
     pub codes: BTreeSet<Code>,
     /// Facts by their name.
     pub facts: BTreeSet<String>,
@@ -40,12 +40,12 @@ pub struct Audit {
     shares: BTreeMap<(Name, u32), ComputeKey>,
     shares_sent: BTreeMap<(Name, Label), Vec<u8>>,
     posts_sent: BTreeMap<(Name, (Hash, u16)), Vec<u8>>,
-    charged: BTreeMap<Node, BTreeSet<u32>>,
+    charged: BTreeMap<Actor, BTreeSet<u32>>,
     /// Rounds that each authority decided to release, by its committed facts.
     decided: BTreeMap<String, BTreeSet<u32>>,
 }
 
-impl Audit {
+impl RunAudit {
     /// The audit of a run with this liar.
     #[must_use]
     pub fn of(liar: Option<Culprit>) -> Self {
@@ -71,24 +71,24 @@ impl Audit {
     }
 
     /// A machine's committed fact.
-    pub fn fact(&mut self, who: &str, fact: &Fact) {
-        self.facts.insert(fact.what.clone());
-        if let ("key.released", Some(round)) = (fact.what.as_str(), fact.round) {
+    pub fn fact(&mut self, who: &str, audit_event: &AuditEvent) {
+        self.facts.insert(audit_event.what.clone());
+        if let ("key.released", Some(round)) = (audit_event.what.as_str(), audit_event.round) {
             self.decided.entry(who.to_owned()).or_default().insert(round);
         }
-        let place = match (fact.round, fact.attempt) {
+        let place = match (audit_event.round, audit_event.attempt) {
             (Some(round), Some(attempt)) => format!("{round}.{attempt} "),
             _ => String::new(),
         };
-        self.note(format!("{who} {} {place}{}", fact.what, fact.note));
+        self.note(format!("{who} {} {place}{}", audit_event.what, audit_event.note));
     }
 
     /// A machine refused: only the liar may be named.
-    pub fn refusal(&mut self, who: &str, refusal: &Refusal) {
-        self.codes.insert(refusal.code);
-        for culprit in &refusal.culprits {
+    pub fn refusal(&mut self, who: &str, rejection: &Rejection) {
+        self.codes.insert(rejection.code);
+        for culprit in &rejection.culprits {
             if self.liar.as_ref() != Some(culprit) {
-                self.broken(format!("{who} blames the honest {culprit:?}: {refusal}"));
+                self.broken(format!("{who} blames the honest {culprit:?}: {rejection}"));
             }
         }
     }
@@ -213,12 +213,12 @@ impl Audit {
     }
 
     /// A step with this charge was committed.
-    pub fn charge(&mut self, node: Node, round: u32) {
+    pub fn charge(&mut self, node: Actor, round: u32) {
         self.charged.entry(node).or_default().insert(round);
     }
 
     /// A step with this refund was committed.
-    pub fn refund(&mut self, node: Node, round: u32) {
+    pub fn refund(&mut self, node: Actor, round: u32) {
         self.facts.insert("charge.refunded".to_owned());
         self.charged.entry(node).or_default().remove(&round);
     }
@@ -231,11 +231,11 @@ impl Audit {
 
     /// Rounds that were charged and not refunded.
     #[must_use]
-    pub fn charged(&self, node: Node) -> BTreeSet<u32> {
+    pub fn charged(&self, node: Actor) -> BTreeSet<u32> {
         self.charged.get(&node).cloned().unwrap_or_default()
     }
 
-    /// An authority's answer to a request: the same bytes each time, or a late refusal.
+    /// An authority's answer to a request: the same bytes each time, or a late rejection.
     pub fn answer(&mut self, authority: usize, request: &[u8], answer: &[u8]) {
         let key = (authority, request.to_vec());
         let known = self.answers.entry(key).or_insert_with(|| answer.to_vec()).clone();

@@ -1,6 +1,6 @@
 //! The (role, state, fault) pairs that a sweep must meet.
 
-pub use super::audit::Pair;
+pub use super::audit::CoveragePair;
 use super::drivers::CRASHES;
 use super::liar::{AuthorityLie, HolderLie, PartyLie, TO_AUTHORITY, TO_HOLDER, TO_PARTY};
 use super::world::threshold_scheme;
@@ -37,7 +37,7 @@ pub(super) const ROLLED_BACK: &str = "a store rolled back";
 
 /// All pairs a sweep must meet.
 #[must_use]
-pub fn listed() -> Vec<Pair> {
+pub fn listed() -> Vec<CoveragePair> {
     let mut pairs = Vec::new();
     let roles =
         [("aggregator", &AGGREGATOR[..]), ("authority", &AUTHORITY[..]), ("party", &PARTY[..])];
@@ -99,7 +99,7 @@ pub fn listed() -> Vec<Pair> {
 const HOLDER: [&str; 6] = ["Posting", "Posted", "Keyed", "Sharing", "Answered", "Taken"];
 
 /// Pairs that only threshold jobs meet.
-fn threshold_pairs() -> Vec<Pair> {
+fn threshold_pairs() -> Vec<CoveragePair> {
     let mut pairs = Vec::new();
     let roles = [
         ("aggregator", &["Keying"][..]),

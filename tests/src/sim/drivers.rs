@@ -9,14 +9,14 @@ use serde::{Serialize, de::DeserializeOwned};
 use super::coverage::{LEAVES, STERN};
 use super::lab::{bulk, context, draw};
 use super::liar::{AuthorityLie, HolderLie};
-use super::world::{Item, Node, Packet, Simulation, Work};
-use quorate_protocols::job::Minima;
+use super::world::{Actor, HeavyWork, Item, Packet, Simulation};
+use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::machine::{Output, Peer};
 use quorate_protocols::model::ModelState;
-use quorate_protocols::policy::Ledger;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::policy::PrivacyBudget;
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::STEP_SUBMIT;
-use quorate_protocols::round::aggregator::{self, AggregatorJob, Opened};
+use quorate_protocols::round::aggregator::{self, AggregatorJob, OpenedSumRef};
 use quorate_protocols::round::authority::{self, AuthorityJob, AuthorityWork};
 use quorate_protocols::round::authority::{ComputeKey, KeyMember};
 use quorate_protocols::round::keying::PostWork;
@@ -30,7 +30,7 @@ use quorate_protocols::wire::{Name, Signed, decode, encode};
 pub const CRASHES: [&str; 3] = ["crash before commit", "crash before send", "crash after send"];
 
 /// An encoded message, with the bytes of a functional key if it describes one.
-type Answer = (Vec<u8>, Option<Vec<u8>>);
+type EncodedAnswer = (Vec<u8>, Option<Vec<u8>>);
 
 /// Encodes a state, and proves that it reads back as itself.
 pub(super) fn stored<T: Serialize + DeserializeOwned>(value: &T) -> Vec<u8> {
@@ -71,20 +71,21 @@ impl Simulation {
     }
 
     /// Schedules heavy work, unless it is under way.
-    pub(super) fn begin(&mut self, node: Node, work: Work) {
+    pub(super) fn begin(&mut self, node: Actor, work: HeavyWork) {
         let process = self.processes.get_mut(&node).unwrap();
         if process.up && !core::mem::replace(&mut process.working, true) {
             let life = process.life;
-            let key = matches!(work, Work::Party(PartyWork::Post(_) | PartyWork::Share { .. }));
+            let key =
+                matches!(work, HeavyWork::Party(PartyWork::Post(_) | PartyWork::Share { .. }));
             let takes = draw(&mut self.rng, 1, if key { 150 } else { 60 });
             self.at(takes, Item::Work { node, life, work });
         }
     }
 
     /// A process begins a life.
-    pub(super) fn started(&mut self, node: Node) {
+    pub(super) fn started(&mut self, node: Actor) {
         self.check_store(node);
-        if node != Node::Aggregator || self.processes[&node].disk.state.is_some() {
+        if node != Actor::Aggregator || self.processes[&node].disk.state.is_some() {
             return;
         }
         let model = self.initial_model();
@@ -96,12 +97,12 @@ impl Simulation {
     }
 
     /// A driver's timer: time-outs, and everything that still waits for an answer.
-    pub(super) fn tick(&mut self, node: Node) {
+    pub(super) fn tick(&mut self, node: Actor) {
         match node {
-            Node::Aggregator => {
+            Actor::Aggregator => {
                 let Some(job) = self.aggregator_job() else { return };
                 if job.deadline_ms().is_some_and(|deadline| deadline <= self.now_ms) {
-                    self.aggregator_event(aggregator::Event::Wake);
+                    self.aggregator_event(aggregator::AggregatorEvent::Wake);
                 }
                 if self.processes[&node].up
                     && let Some(job) = self.aggregator_job()
@@ -109,8 +110,8 @@ impl Simulation {
                     self.send_aggregator(job.requests());
                 }
             }
-            Node::Authority(_) => {}
-            Node::Party(party) => self.party_tick(party),
+            Actor::Authority(_) => {}
+            Actor::Party(party) => self.party_tick(party),
         }
     }
 
@@ -132,7 +133,7 @@ impl Simulation {
                 self.news(party, &package, open, results, joined, (key, ask));
             }
             Packet::Taken { party, label } => {
-                self.party_event(party, party::Event::ShareTaken { label }, None);
+                self.party_event(party, party::RoundPartyEvent::ShareTaken { label }, None);
             }
             Packet::Control { bytes, party } => self.controlled(party, &bytes),
             Packet::Submit { party, header, ciphertext } => {
@@ -140,10 +141,10 @@ impl Simulation {
             }
             Packet::Reply { party, bytes } => match Message::from_wire(&bytes).unwrap() {
                 Message::Receipt(receipt) => {
-                    self.party_event(party, party::Event::Receipt(receipt), None);
+                    self.party_event(party, party::RoundPartyEvent::Receipt(receipt), None);
                 }
-                Message::Refused(refusal) => {
-                    self.audit.note(format!("party {party} is refused: {refusal}"));
+                Message::Refused(rejection) => {
+                    self.audit.note(format!("party {party} is refused: {rejection}"));
                 }
                 other => self.audit.broken(format!("a party is sent {other:?}")),
             },
@@ -151,13 +152,13 @@ impl Simulation {
     }
 
     /// Heavy work ends.
-    pub(super) fn worked(&mut self, node: Node, work: Work) {
+    pub(super) fn worked(&mut self, node: Actor, work: HeavyWork) {
         match (node, work) {
-            (Node::Aggregator, Work::Open(work)) => self.opened(&work),
-            (Node::Authority(a), Work::Post(work, request)) => {
+            (Actor::Aggregator, HeavyWork::Open(work)) => self.opened(&work),
+            (Actor::Authority(a), HeavyWork::Post(work, request)) => {
                 self.authority_post(a, &work, &request);
             }
-            (Node::Authority(a), Work::Key(work, request)) => {
+            (Actor::Authority(a), HeavyWork::Key(work, request)) => {
                 self.audit.key(a, &work, self.lab.manifest.floor());
                 let bytes = if self.lab.manifest.is_threshold() {
                     // The replies come from the aggregator, which asks again if it was away.
@@ -168,19 +169,19 @@ impl Simulation {
                 };
                 let key = bulk(&bytes);
                 self.processes.get_mut(&node).unwrap().disk.blobs.insert(key.root, bytes);
-                let event = authority::Event::KeyReady { label: work.label, key };
+                let event = authority::AuthorityEvent::KeyReady { label: work.label, key };
                 for (bytes, key) in self.authority_event(a, event, &request).unwrap_or_default() {
                     self.answer(a, request.clone(), bytes, key);
                 }
             }
-            (Node::Party(party), Work::Party(work)) => self.party_worked(party, &work),
+            (Actor::Party(party), HeavyWork::Party(work)) => self.party_worked(party, &work),
             other => self.audit.broken(format!("work of another role: {other:?}")),
         }
     }
 
     /// The replies of a frozen set, as the aggregator serves them.
     pub(super) fn replies(&self, members: &[KeyMember]) -> Option<Vec<Vec<u8>>> {
-        let aggregator = &self.processes[&Node::Aggregator];
+        let aggregator = &self.processes[&Actor::Aggregator];
         let reply = |m: &KeyMember| aggregator.disk.blobs.get(&m.ciphertext.root).cloned();
         if aggregator.up { members.iter().map(reply).collect() } else { None }
     }
@@ -195,17 +196,17 @@ impl Simulation {
     /// Charges and refunds among `outputs`, to be committed with them: all or none.
     pub(super) fn settle<M, W>(
         &mut self,
-        node: Node,
+        node: Actor,
         who: &str,
         outputs: &[Output<M, W>],
-    ) -> Result<Ledger, Refusal> {
+    ) -> Result<PrivacyBudget, Rejection> {
         let mut ledger = self.processes[&node].disk.ledger.clone();
         for output in outputs {
             match output {
                 Output::Charge(charge) => {
-                    if let Err(refusal) = ledger.charge(charge, None) {
-                        self.audit.refusal(who, &refusal);
-                        return Err(refusal);
+                    if let Err(rejection) = ledger.charge(charge, None) {
+                        self.audit.refusal(who, &rejection);
+                        return Err(rejection);
                     }
                 }
                 Output::Refund(charge) => ledger.refund(&charge.job, charge.round),
@@ -218,9 +219,9 @@ impl Simulation {
     /// Commits a state, its ledger and, after a post, the secret it left.
     pub(super) fn commit<M, W>(
         &mut self,
-        node: Node,
+        node: Actor,
         state: Vec<u8>,
-        ledger: Ledger,
+        ledger: PrivacyBudget,
         outputs: &[Output<M, W>],
     ) {
         let kept = self.kept.take();
@@ -246,19 +247,19 @@ impl Simulation {
     // --- aggregator ---
 
     pub(super) fn cancel(&mut self) {
-        self.aggregator_event(aggregator::Event::Cancel);
+        self.aggregator_event(aggregator::AggregatorEvent::Cancel);
     }
 
-    fn aggregator_event(&mut self, event: aggregator::Event) -> Option<Refusal> {
+    fn aggregator_event(&mut self, event: aggregator::AggregatorEvent) -> Option<Rejection> {
         self.aggregator_event_with(event, None)
     }
 
     fn aggregator_event_with(
         &mut self,
-        event: aggregator::Event,
+        event: aggregator::AggregatorEvent,
         next_model: Option<ModelState>,
-    ) -> Option<Refusal> {
-        let node = Node::Aggregator;
+    ) -> Option<Rejection> {
+        let node = Actor::Aggregator;
         let bytes = self.processes[&node].disk.state.clone()?;
         let (job, model): (AggregatorJob, ModelState) = decode(&bytes).unwrap();
         let before = job.results().len();
@@ -297,24 +298,24 @@ impl Simulation {
         state: &(AggregatorJob, ModelState),
         outputs: Vec<aggregator::AggregatorOutput>,
     ) {
-        let process = self.processes.get_mut(&Node::Aggregator).unwrap();
+        let process = self.processes.get_mut(&Actor::Aggregator).unwrap();
         process.disk.state = Some(stored(state));
         self.facts("aggregator", &outputs);
         if self.crash_point().is_some() {
-            return self.crash(Node::Aggregator, CRASHES[1]);
+            return self.crash(Actor::Aggregator, CRASHES[1]);
         }
         self.send_aggregator(outputs);
     }
 
-    /// Logs committed facts and checks refusals.
-    pub(super) fn facts<M, W>(&mut self, who: &str, outputs: &[Output<M, W>]) -> Option<Refusal> {
+    /// Logs committed facts and checks rejections.
+    pub(super) fn facts<M, W>(&mut self, who: &str, outputs: &[Output<M, W>]) -> Option<Rejection> {
         let mut refused = None;
         for output in outputs {
             match output {
-                Output::Log(fact) => self.audit.fact(who, fact),
-                Output::Reject(refusal) => {
-                    self.audit.refusal(who, refusal);
-                    refused = Some(refusal.clone());
+                Output::Log(audit_event) => self.audit.fact(who, audit_event),
+                Output::Reject(rejection) => {
+                    self.audit.refusal(who, rejection);
+                    refused = Some(rejection.clone());
                 }
                 _ => {}
             }
@@ -338,7 +339,7 @@ impl Simulation {
                 Output::Send { to: Peer::Aggregator, .. } => {
                     self.audit.broken("the aggregator writes to itself");
                 }
-                Output::Work(work) => self.begin(Node::Aggregator, Work::Open(work)),
+                Output::Work(work) => self.begin(Actor::Aggregator, HeavyWork::Open(work)),
                 Output::Log(_) | Output::Reject(_) | Output::Charge(_) | Output::Refund(_) => {}
             }
         }
@@ -348,35 +349,36 @@ impl Simulation {
         let by = self.lab.authorities[authority].name.clone();
         let message = Message::from_wire(bytes).unwrap();
         if let Some(key) = key {
-            let disk = &mut self.processes.get_mut(&Node::Aggregator).unwrap().disk;
+            let disk = &mut self.processes.get_mut(&Actor::Aggregator).unwrap().disk;
             disk.blobs.insert(bulk(&key).root, key);
         }
         let event = match message {
-            Message::Refused(refusal) if refusal.code == Code::Unavailable => return,
-            Message::Refused(refusal) => {
-                if refusal.code == Code::BelowMinima {
-                    self.strike(Node::Aggregator, STERN);
+            Message::Refused(rejection) if rejection.code == Code::Unavailable => return,
+            Message::Refused(rejection) => {
+                if rejection.code == Code::BelowMinima {
+                    self.strike(Actor::Aggregator, STERN);
                 }
                 let request = Box::new(Message::from_wire(request).unwrap());
-                aggregator::Event::Refused { by, request, refusal }
+                aggregator::AggregatorEvent::Refused { by, request, refusal: rejection }
             }
             Message::FuncKey(signed) => {
                 // A key counts once its bytes are here.
                 let root = signed.peek().map(|key| key.key.root);
-                let blobs = &self.processes[&Node::Aggregator].disk.blobs;
+                let blobs = &self.processes[&Actor::Aggregator].disk.blobs;
                 if !root.is_ok_and(|root| blobs.contains_key(&root)) {
                     return;
                 }
-                aggregator::Event::Message {
+                aggregator::AggregatorEvent::Message {
                     from: Peer::Authority(by),
                     message: Box::new(Message::FuncKey(signed)),
                 }
             }
-            message => {
-                aggregator::Event::Message { from: Peer::Authority(by), message: Box::new(message) }
-            }
+            message => aggregator::AggregatorEvent::Message {
+                from: Peer::Authority(by),
+                message: Box::new(message),
+            },
         };
-        let (_, state) = self.state(Node::Aggregator);
+        let (_, state) = self.state(Actor::Aggregator);
         let refused = self.aggregator_event(event);
         if let Some(lie) = self.lies.authority(authority)
             && lie.meets() == state
@@ -392,7 +394,7 @@ impl Simulation {
         let state = job.state_name();
         let message = Message::from_wire(bytes).unwrap();
         if matches!(message, Message::Leave(_)) {
-            self.strike(Node::Aggregator, LEAVES);
+            self.strike(Actor::Aggregator, LEAVES);
         }
         let holder = matches!(
             message,
@@ -404,15 +406,17 @@ impl Simulation {
             Message::ShareRefused(refused) => refused.peek().ok().map(|said| said.label),
             _ => None,
         };
-        let refusal = match message {
+        let rejection = match message {
             Message::Partial(partial, bytes) => self.partial(&job, from, partial, bytes),
-            message => self
-                .aggregator_event(aggregator::Event::Message { from, message: Box::new(message) }),
+            message => self.aggregator_event(aggregator::AggregatorEvent::Message {
+                from,
+                message: Box::new(message),
+            }),
         };
         if let Some(lie) = self.lies.holder(party).filter(|_| holder) {
-            self.lied(state, lie.text(), refusal.as_ref());
+            self.lied(state, lie.text(), rejection.as_ref());
         }
-        if let Some(label) = label.filter(|_| self.processes[&Node::Aggregator].up) {
+        if let Some(label) = label.filter(|_| self.processes[&Actor::Aggregator].up) {
             self.send(Packet::Taken { party, label });
         }
     }
@@ -424,21 +428,21 @@ impl Simulation {
         from: Peer,
         partial: Signed<Partial>,
         bytes: Vec<u8>,
-    ) -> Option<Refusal> {
+    ) -> Option<Rejection> {
         let early = job.admit_partial(&partial).and_then(|said| match bulk(&bytes) {
-            bulk if bulk == said.partial => Ok(bulk.root),
-            _ => Err(Refusal::new(Code::Malformed, "the bytes are not those of the message")),
+            blob if blob == said.partial => Ok(blob.root),
+            _ => Err(Rejection::new(Code::Malformed, "the bytes are not those of the message")),
         });
         match early {
             Ok(root) => {
-                let disk = &mut self.processes.get_mut(&Node::Aggregator).unwrap().disk;
+                let disk = &mut self.processes.get_mut(&Actor::Aggregator).unwrap().disk;
                 disk.blobs.insert(root, bytes);
                 let message = Box::new(Message::Partial(partial, Vec::new()));
-                self.aggregator_event(aggregator::Event::Message { from, message })
+                self.aggregator_event(aggregator::AggregatorEvent::Message { from, message })
             }
-            Err(refusal) => {
-                self.audit.refusal("aggregator", &refusal);
-                Some(refusal)
+            Err(rejection) => {
+                self.audit.refusal("aggregator", &rejection);
+                Some(rejection)
             }
         }
     }
@@ -446,7 +450,7 @@ impl Simulation {
     fn polled(&mut self, party: usize, next_round: u32, keyed: Option<u16>) {
         let Some(job) = self.aggregator_job() else { return };
         let Some(package) = job.package() else { return };
-        let blobs = &self.processes[&Node::Aggregator].disk.blobs;
+        let blobs = &self.processes[&Actor::Aggregator].disk.blobs;
         let results = job
             .results()
             .iter()
@@ -473,7 +477,7 @@ impl Simulation {
         let early = job.admit(self.now_ms, &header).err().or_else(|| {
             let claimed = header.peek().map(|header| header.ciphertext).ok();
             (claimed != Some(bulk(&ciphertext)))
-                .then(|| Refusal::new(Code::Malformed, "the bytes are not those of the header"))
+                .then(|| Rejection::new(Code::Malformed, "the bytes are not those of the header"))
         });
         // Only replies with a good proof count.
         let early = early.or_else(|| {
@@ -482,29 +486,29 @@ impl Simulation {
             let round = job.live_attempt()?.0.fields.round;
             self.lab.verify_reply(key, round, &said, &ciphertext).err()
         });
-        let refusal = if let Some(refusal) = early {
-            self.audit.refusal("aggregator", &refusal);
-            Some(refusal)
+        let rejection = if let Some(rejection) = early {
+            self.audit.refusal("aggregator", &rejection);
+            Some(rejection)
         } else {
-            let disk = &mut self.processes.get_mut(&Node::Aggregator).unwrap().disk;
+            let disk = &mut self.processes.get_mut(&Actor::Aggregator).unwrap().disk;
             disk.blobs.insert(bulk(&ciphertext).root, ciphertext);
             let from = Peer::Party(self.lab.parties[party].entry.party.clone());
             let message = Box::new(Message::Submit(header));
-            self.aggregator_event(aggregator::Event::Message { from, message })
+            self.aggregator_event(aggregator::AggregatorEvent::Message { from, message })
         };
         if let Some(lie) = self.lies.party(party) {
-            self.lied(state, lie.text(), refusal.as_ref());
+            self.lied(state, lie.text(), rejection.as_ref());
         }
-        if let Some(refusal) = refusal {
-            self.send(Packet::Reply { party, bytes: Message::Refused(refusal).to_wire() });
+        if let Some(rejection) = rejection {
+            self.send(Packet::Reply { party, bytes: Message::Refused(rejection).to_wire() });
         }
     }
 
     fn opened(&mut self, work: &aggregator::OpenSum) {
-        let blobs = &self.processes[&Node::Aggregator].disk.blobs;
+        let blobs = &self.processes[&Actor::Aggregator].disk.blobs;
         let of = |list: &[(quorate_protocols::wire::Name, _)]| -> Vec<Vec<u8>> {
-            let bulk = |(_, bulk): &(_, quorate_protocols::round::messages::BulkRef)| bulk.root;
-            list.iter().map(|one| blobs[&bulk(one)].clone()).collect()
+            let blob = |(_, blob): &(_, quorate_protocols::round::messages::BlobRef)| blob.root;
+            list.iter().map(|one| blobs[&blob(one)].clone()).collect()
         };
         let (mut ciphertexts, keys) = (of(&work.ciphertexts), of(&work.keys));
         // What hides a ciphertext's hash is no part of it.
@@ -513,7 +517,7 @@ impl Simulation {
         let holders = work.partials.iter().map(|(name, _)| name.clone());
         let partials: Vec<(Name, Vec<u8>)> = holders.zip(of(&work.partials)).collect();
         let (job, model): (AggregatorJob, ModelState) =
-            decode(self.processes[&Node::Aggregator].disk.state.as_ref().unwrap()).unwrap();
+            decode(self.processes[&Actor::Aggregator].disk.state.as_ref().unwrap()).unwrap();
         let lab = &self.lab;
         let (round, label) = (work.round, work.label);
         let outcome = match job.job_key() {
@@ -525,37 +529,41 @@ impl Simulation {
             Some(key) => lab.open_shares(key, round, label, &ciphertexts, &keys[0], &partials),
             None => lab
                 .open(round, label, ciphertexts, keys)
-                .map_err(|e| Refusal::new(Code::CheckSlot, e.to_string())),
+                .map_err(|e| Rejection::new(Code::CheckSlot, e.to_string())),
         };
         let outcome = outcome.and_then(|sum| {
             let read = lab.read(work.round, work.ciphertexts.len(), &sum)?;
             let next = model
                 .advance(&lab.manifest.workload, work.round, &read)
-                .map_err(|e| Refusal::new(Code::CheckSlot, e.to_string()))?;
+                .map_err(|e| Rejection::new(Code::CheckSlot, e.to_string()))?;
             Ok((sum, next))
         });
         let mut next_model = None;
         let outcome = match outcome {
             Ok((sum, next)) => {
                 self.check_sum(work, &sum);
-                let opened = Opened { sum: bulk(&sum), state: next.hash() };
-                let disk = &mut self.processes.get_mut(&Node::Aggregator).unwrap().disk;
+                let opened = OpenedSumRef { sum: bulk(&sum), state: next.hash() };
+                let disk = &mut self.processes.get_mut(&Actor::Aggregator).unwrap().disk;
                 disk.blobs.insert(opened.sum.root, sum);
                 next_model = Some(next);
                 Ok(opened)
             }
-            Err(refusal) if refusal.code == Code::BadShare => {
+            Err(rejection) if rejection.code == Code::BadShare => {
                 let liar = self.lies.holder(0).map(HolderLie::text);
-                self.lied("Opening", liar.unwrap_or("authority's key is garbage"), Some(&refusal));
-                self.audit.refusal("aggregator", &refusal);
-                Err(refusal)
+                self.lied(
+                    "Opening",
+                    liar.unwrap_or("authority's key is garbage"),
+                    Some(&rejection),
+                );
+                self.audit.refusal("aggregator", &rejection);
+                Err(rejection)
             }
-            Err(refusal) => {
-                self.strike(Node::Aggregator, "garbage sum");
-                Err(refusal)
+            Err(rejection) => {
+                self.strike(Actor::Aggregator, "garbage sum");
+                Err(rejection)
             }
         };
-        let event = aggregator::Event::Opened { label: work.label, outcome };
+        let event = aggregator::AggregatorEvent::Opened { label: work.label, outcome };
         self.aggregator_event_with(event, next_model);
     }
 
@@ -567,7 +575,7 @@ impl Simulation {
             .map(|(name, _)| {
                 let party = self.lab.parties.iter().position(|p| p.entry.party == *name).unwrap();
                 let root = self.audit.contribution_of(name, work.round);
-                self.processes[&Node::Party(party)].disk.blobs[&root].clone()
+                self.processes[&Actor::Party(party)].disk.blobs[&root].clone()
             })
             .collect();
         let members: Vec<usize> = (0..plains.len()).collect();
@@ -579,39 +587,48 @@ impl Simulation {
     // --- authority ---
 
     /// Hands a request to an authority; its answers, unless it died before it sent them.
-    pub(super) fn authority_request(&mut self, a: usize, bytes: &[u8]) -> Option<Vec<Answer>> {
-        let node = Node::Authority(a);
+    pub(super) fn authority_request(
+        &mut self,
+        a: usize,
+        bytes: &[u8],
+    ) -> Option<Vec<EncodedAnswer>> {
+        let node = Actor::Authority(a);
         let message = Message::from_wire(bytes).unwrap();
         if self.processes[&node].disk.state.is_none() {
             let Message::Register(manifest) = message else {
-                let refusal = Refusal::new(Code::Unavailable, "no such job yet");
-                return Some(vec![(Message::Refused(refusal).to_wire(), None)]);
+                let rejection = Rejection::new(Code::Unavailable, "no such job yet");
+                return Some(vec![(Message::Refused(rejection).to_wire(), None)]);
             };
             let crash = self.crash_point();
             let authority = &self.lab.authorities[a];
             let cx = context(self.now_ms, &authority.identity, &mut self.nonces);
-            let (job, outputs) =
-                AuthorityJob::register(&cx, &authority.name, 1, &Minima::default(), *manifest)
-                    .unwrap();
+            let (job, outputs) = AuthorityJob::register(
+                &cx,
+                &authority.name,
+                1,
+                &AcceptanceMinimums::default(),
+                *manifest,
+            )
+            .unwrap();
             return self.commit_authority(a, crash, &job, outputs, bytes);
         }
         if let Some((stern, from_ms)) = self.stern
             && matches!(message, Message::PromiseRequest(_))
             && (stern, true) == (a, self.now_ms >= from_ms)
         {
-            let refusal = Refusal::new(Code::BelowMinima, "the minima were raised");
-            return Some(vec![(Message::Refused(refusal).to_wire(), None)]);
+            let rejection = Rejection::new(Code::BelowMinima, "the minima were raised");
+            return Some(vec![(Message::Refused(rejection).to_wire(), None)]);
         }
-        self.authority_event(a, authority::Event::Message(Box::new(message)), bytes)
+        self.authority_event(a, authority::AuthorityEvent::Message(Box::new(message)), bytes)
     }
 
     fn authority_event(
         &mut self,
         a: usize,
-        event: authority::Event,
+        event: authority::AuthorityEvent,
         request: &[u8],
-    ) -> Option<Vec<Answer>> {
-        let node = Node::Authority(a);
+    ) -> Option<Vec<EncodedAnswer>> {
+        let node = Actor::Authority(a);
         let job: AuthorityJob = decode(self.processes[&node].disk.state.as_ref()?).unwrap();
         let crash = self.crash_point();
         let authority = &self.lab.authorities[a];
@@ -633,12 +650,12 @@ impl Simulation {
         job: &AuthorityJob,
         outputs: Vec<authority::AuthorityOutput>,
         request: &[u8],
-    ) -> Option<Vec<Answer>> {
-        let node = Node::Authority(a);
+    ) -> Option<Vec<EncodedAnswer>> {
+        let node = Actor::Authority(a);
         let ledger = match self.settle(node, &format!("authority {a}"), &outputs) {
             Ok(ledger) => ledger,
             // A step that passes the budget does not happen.
-            Err(refusal) => return Some(vec![(Message::Refused(refusal).to_wire(), None)]),
+            Err(rejection) => return Some(vec![(Message::Refused(rejection).to_wire(), None)]),
         };
         if crash == Some(0) {
             self.kept = None;
@@ -667,13 +684,13 @@ impl Simulation {
                     answers.push((bytes, key));
                 }
                 Output::Work(AuthorityWork::Key(work)) => {
-                    self.begin(node, Work::Key(work, request.to_vec()));
+                    self.begin(node, HeavyWork::Key(work, request.to_vec()));
                 }
                 Output::Work(AuthorityWork::Post(work)) => {
-                    self.begin(node, Work::Post(work, request.to_vec()));
+                    self.begin(node, HeavyWork::Post(work, request.to_vec()));
                 }
-                Output::Reject(refusal) => {
-                    answers.push((Message::Refused(refusal).to_wire(), None));
+                Output::Reject(rejection) => {
+                    answers.push((Message::Refused(rejection).to_wire(), None));
                 }
                 Output::Log(_) | Output::Charge(_) | Output::Refund(_) => {}
             }
@@ -686,21 +703,21 @@ impl Simulation {
 
     /// The authority's post to the threshold key.
     fn authority_post(&mut self, a: usize, work: &PostWork, request: &[u8]) {
-        let node = Node::Authority(a);
+        let node = Actor::Authority(a);
         let call = work.transcript.call.hash();
         let seed = self.fresh_seed();
         let secret = self.processes[&node].disk.secret(call, work.step);
         let identity = &self.lab.authorities[a].identity;
         let (bytes, kept) = self.lab.key_post(identity, &secret, work, seed).unwrap();
         self.kept = Some(((call, work.step), kept));
-        let event = authority::Event::Posted { call, step: work.step, bytes };
+        let event = authority::AuthorityEvent::Posted { call, step: work.step, bytes };
         for (bytes, key) in self.authority_event(a, event, request).unwrap_or_default() {
             self.answer(a, request.to_vec(), bytes, key);
         }
     }
 
     fn authority_partial(&self, a: usize, work: &ComputeKey, replies: &[Vec<u8>]) -> Vec<u8> {
-        let disk = &self.processes[&Node::Authority(a)].disk;
+        let disk = &self.processes[&Actor::Authority(a)].disk;
         let job: AuthorityJob = decode(disk.state.as_ref().unwrap()).unwrap();
         let key = job.job_key().unwrap();
         let call = key.keying().call().hash();
@@ -723,7 +740,7 @@ impl Simulation {
         a: usize,
         bytes: Vec<u8>,
         key: Option<Vec<u8>>,
-    ) -> Answer {
+    ) -> EncodedAnswer {
         let message = Message::from_wire(&bytes).unwrap();
         let lied = lie.answer(&self.lab, a, &message, key.as_deref());
         lied.unwrap_or((bytes, key))

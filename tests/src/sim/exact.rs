@@ -1,21 +1,21 @@
 //! Attacks by the difference of two sums: over exact counts, and over the groups of one step.
 
-use super::lab::{Kind, Lab, Size};
+use super::lab::{Lab, LabSize, SumKind};
 use super::scenario::{ALL, refused, size};
-use super::stage::{Stage, Submission, indicator};
+use super::stage::{HonestSide, Submission, indicator};
 use quorate_protocols::model::ModelState;
-use quorate_protocols::policy::companions::{CompanionLedger, DataSet};
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::policy::companions::{CompanionHistory, DataSet};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::STEP_SUBMIT;
-use quorate_protocols::round::messages::{Promise, RoundOpen, SubmitHeader};
+use quorate_protocols::round::messages::{PrepareVote, RoundOpen, SubmitHeader};
 use quorate_protocols::wire::Signed;
 use quorate_protocols::workload::{
     BoostSpec, Column, ColumnKind, DEFAULT_CODE, ModelSpec, Robust, RobustSpec, Schema, TableSpec,
     TrainSpec, TreeSpec, Workload,
 };
 
-fn text(refusal: Refusal) -> String {
-    refusal.to_string()
+fn text(rejection: Rejection) -> String {
+    rejection.to_string()
 }
 
 fn schema() -> Schema {
@@ -28,16 +28,16 @@ fn schema() -> Schema {
 }
 
 /// Some parties and two authorities; `most` take part.
-fn stage(workload: Workload, most: u32, quorum: u32) -> Stage {
-    let mut lab = Lab::new(5, &Size { parties: most.max(4), ..size(Kind::Sum, 1) });
+fn stage(workload: Workload, most: u32, quorum: u32) -> HonestSide {
+    let mut lab = Lab::new(5, &LabSize { parties: most.max(4), ..size(SumKind::Sum, 1) });
     (lab.manifest.workload, lab.manifest.code) = (workload, DEFAULT_CODE);
     (lab.manifest.max_parties, lab.manifest.quorum) = (most, quorum);
-    Stage::of(lab, 5)
+    HonestSide::of(lab, 5)
 }
 
 /// A round to which all of `parties` submitted.
 fn entered(
-    stage: &mut Stage,
+    stage: &mut HonestSide,
     round: u32,
     parties: &[usize],
 ) -> Result<(Signed<RoundOpen>, Vec<Submission>), String> {
@@ -48,7 +48,7 @@ fn entered(
 
 /// Opens a round's sum and tells everyone its result.
 fn opened(
-    stage: &mut Stage,
+    stage: &mut HonestSide,
     (open, members): &(Signed<RoundOpen>, Vec<Submission>),
 ) -> Result<(), String> {
     stage.open_set(open, members).map_err(text)?;
@@ -58,7 +58,7 @@ fn opened(
 }
 
 /// Another model: no sum over one is opened twice.
-fn changed(stage: &Stage) -> ModelState {
+fn changed(stage: &HonestSide) -> ModelState {
     let mut model = stage.model.clone();
     model.params.push(1);
     model
@@ -66,11 +66,11 @@ fn changed(stage: &Stage) -> ModelState {
 
 /// What the first authority says to a frozen set of `parties`, who would not enter the round themselves.
 fn forced(
-    stage: &mut Stage,
+    stage: &mut HonestSide,
     open: &Signed<RoundOpen>,
     parties: &[usize],
     like: &Submission,
-) -> Result<Signed<Promise>, Refusal> {
+) -> Result<Signed<PrepareVote>, Rejection> {
     let label = open.peek()?.fields.label(&stage.lab.manifest);
     let length = stage.lab.manifest.step_bytes(open.peek()?.fields.round, STEP_SUBMIT)?;
     let mut members = Vec::new();
@@ -126,7 +126,7 @@ pub(super) fn a_job_without_one_party() -> Result<(), String> {
         .parties
         .iter()
         .map(|keys| (DataSet { party: keys.entry.party.clone(), id: [0; 16] }, 0));
-    let mut earlier = CompanionLedger::default();
+    let mut earlier = CompanionHistory::default();
     earlier.open(&tables.collect());
     stage.lab.authorities.iter_mut().for_each(|one| one.companions = Some(earlier.clone()));
     let (open, members) = entered(&mut stage, 0, &ALL)?;
@@ -149,7 +149,7 @@ pub(super) fn other_groups() -> Result<(), String> {
     let groups = [[0, 1, 2], [3, 4, 5], [6, 7, 8]];
     let first = entered(&mut stage, 0, &groups[0])?;
     opened(&mut stage, &first)?;
-    let refuses = |stage: &mut Stage, round: u32, others: &[usize]| {
+    let refuses = |stage: &mut HonestSide, round: u32, others: &[usize]| {
         let open = stage.sign(stage.opening(round, 0, others));
         let again = stage.submit(1, &open);
         refused(stage, again, Code::BadRoster, &[])

@@ -5,17 +5,17 @@ use std::sync::OnceLock;
 
 use quorate_crypto::keys::Identity;
 
-use super::lab::{Kind, bulk, context, stream};
+use super::lab::{SumKind, bulk, context, stream};
 use super::scenario::size;
-use super::stage::{Stage, indicator};
+use super::stage::{HonestSide, indicator};
 use super::world::threshold_scheme;
 use quorate_protocols::machine::Peer;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::aggregator::{self, AggregatorJob};
 use quorate_protocols::round::authority::{self, AuthorityJob};
 use quorate_protocols::round::messages::{
-    Freeze, FuncKey, KeyRequest, KeyTranscript, Leave, PromiseRequest, RoundOpen, ShareAsk,
-    ShareRefused, Summed, TombstoneRequest, request_hash, y_hash,
+    AbortRequest, AlreadySummed, Freeze, FuncKey, KeyRequest, KeyTranscript, Leave, PrepareRequest,
+    RoundOpen, ShareAsk, ShareRefused, request_hash, y_hash,
 };
 use quorate_protocols::round::party::{self, PartyJob};
 use quorate_protocols::stored::Stored;
@@ -24,32 +24,32 @@ use quorate_protocols::wire::submission::{Receipt, SubmitHeader};
 use quorate_protocols::wire::{Body, Signature, Signed, decode, encode};
 
 /// Honest machines in several states, and a sample of every message.
-struct Fixture {
-    stage: Stage,
+struct RoundFixture {
+    stage: HonestSide,
     authorities: Vec<AuthorityJob>,
     aggregators: Vec<AggregatorJob>,
     parties: Vec<PartyJob>,
     samples: Vec<(&'static str, Vec<u8>)>,
     header: Vec<u8>,
-    keyed: Keyed,
+    keyed: KeyedMachines,
 }
 
 /// A threshold job's machines.
-struct Keyed {
-    stage: Stage,
+struct KeyedMachines {
+    stage: HonestSide,
     authorities: Vec<AuthorityJob>,
     parties: Vec<PartyJob>,
     transcript: KeyTranscript,
     ask: ShareAsk,
 }
 
-fn fixture() -> &'static Fixture {
-    static FIXTURE: OnceLock<Fixture> = OnceLock::new();
+fn fixture() -> &'static RoundFixture {
+    static FIXTURE: OnceLock<RoundFixture> = OnceLock::new();
     FIXTURE.get_or_init(build)
 }
 
-fn build() -> Fixture {
-    let mut stage = Stage::new(11, &size(Kind::Sum, 1));
+fn build() -> RoundFixture {
+    let mut stage = HonestSide::new(11, &size(SumKind::Sum, 1));
     let all = [0, 1, 2, 3, 4];
     let (mut authorities, mut parties) = (Vec::new(), Vec::new());
     let mut aggregators = Vec::new();
@@ -61,8 +61,10 @@ fn build() -> Fixture {
     let cx = context(1, &identity, &mut rng);
     let mut job = AggregatorJob::create(&cx, manifest.clone(), stage.model.hash()).unwrap().0;
     let mut tell = |job: &mut AggregatorJob, message: Message| {
-        let event =
-            aggregator::Event::Message { from: Peer::Aggregator, message: Box::new(message) };
+        let event = aggregator::AggregatorEvent::Message {
+            from: Peer::Aggregator,
+            message: Box::new(message),
+        };
         let next = job.clone().handle(&mut context(1, &identity, &mut rng), event).unwrap().0;
         aggregators.push(core::mem::replace(job, next));
     };
@@ -99,7 +101,7 @@ fn build() -> Fixture {
 
     let freeze = stage.freeze(&open, &members);
     let y = indicator(&open.peek().unwrap().roster, &members);
-    let request = PromiseRequest { freeze: freeze.clone(), y: y.clone() };
+    let request = PrepareRequest { freeze: freeze.clone(), y: y.clone() };
     samples.push(("promise-request", Message::PromiseRequest(request)));
     let promises = [0, 1].map(|a| stage.promise(a, &freeze, &y).unwrap());
     authorities.push(stage.authorities[0].clone());
@@ -125,25 +127,33 @@ fn build() -> Fixture {
     }
     stage.key(0, label, &promises).unwrap();
     authorities.push(stage.authorities[0].clone());
-    let request = TombstoneRequest { manifest, round: 1, attempt: 0 };
+    let request = AbortRequest { manifest, round: 1, attempt: 0 };
     let request = Signed::sign(request, &stage.lab.aggregator).signed().clone();
     samples.push(("tombstone-request", Message::TombstoneRequest(request)));
-    let tombstone = stage.tombstone(0, 1, 0).unwrap();
-    samples.push(("tombstone", Message::Tombstone(tombstone)));
+    let abort_certificate = stage.tombstone(0, 1, 0).unwrap();
+    samples.push(("tombstone", Message::Tombstone(abort_certificate)));
     authorities.push(stage.authorities[0].clone());
     samples.push(("result", Message::Result(stage.record(&open, &members))));
-    samples.push(("refused", Message::Refused(Refusal::new(Code::Late, "too late"))));
+    samples.push(("refused", Message::Refused(Rejection::new(Code::Late, "too late"))));
     aggregators.push(job);
     samples.dedup_by_key(|(name, _)| *name);
     let keyed = keyed_samples(&mut samples);
     let samples = samples.into_iter().map(|(name, m)| (name, m.to_wire())).collect();
-    Fixture { stage, authorities, aggregators, parties, samples, header: header.to_wire(), keyed }
+    RoundFixture {
+        stage,
+        authorities,
+        aggregators,
+        parties,
+        samples,
+        header: header.to_wire(),
+        keyed,
+    }
 }
 
 /// A threshold job: its machines in several states, and the messages that only such jobs send.
-fn keyed_samples(samples: &mut Vec<(&'static str, Message)>) -> Keyed {
+fn keyed_samples(samples: &mut Vec<(&'static str, Message)>) -> KeyedMachines {
     let scheme = threshold_scheme().unwrap();
-    let mut stage = Stage::new(11, &size(Kind::Sum, scheme));
+    let mut stage = HonestSide::new(11, &size(SumKind::Sum, scheme));
     let all = [0, 1, 2, 3, 4];
     let (mut parties, mut authorities) = (Vec::new(), Vec::new());
     parties.push(stage.parties[0].clone());
@@ -166,9 +176,9 @@ fn keyed_samples(samples: &mut Vec<(&'static str, Message)>) -> Keyed {
     parties.push(stage.parties[0].clone());
     let said = partial.peek().unwrap();
     samples.push(("partial", Message::Partial(partial, bytes)));
-    let refusal = Refusal::new(Code::BadCiphertext, "a wrong reply")
+    let rejection = Rejection::new(Code::BadCiphertext, "a wrong reply")
         .blaming(Culprit::Party(stage.lab.parties[1].entry.party.clone()));
-    let refused = ShareRefused { holder: said.holder, label: said.label, refusal };
+    let refused = ShareRefused { holder: said.holder, label: said.label, refusal: rejection };
     let refused = Signed::sign(refused, &stage.lab.parties[0].identity).signed().clone();
     samples.push(("share-refused", Message::ShareRefused(refused)));
     let party = &stage.lab.parties[0];
@@ -180,14 +190,14 @@ fn keyed_samples(samples: &mut Vec<(&'static str, Message)>) -> Keyed {
         at_ms: 1,
     };
     samples.push(("leave", leave.signed(&party.identity)));
-    let summed = Summed {
+    let summed = AlreadySummed {
         label: said.label,
         party: party.entry.party.clone(),
         record: stage.record(&open, &members),
     };
     samples
         .push(("summed", Message::Summed(Signed::sign(summed, &party.identity).signed().clone())));
-    Keyed { stage, authorities, parties, transcript, ask }
+    KeyedMachines { stage, authorities, parties, transcript, ask }
 }
 
 /// One encoded message of each kind, by name; the same in every build of one wire version.
@@ -229,7 +239,7 @@ pub fn fuzz_submit_header(bytes: &[u8]) {
 /// Bytes as the body of every message that the aggregator or a party signs, with a good
 /// signature: what lies behind the check of signatures.
 pub fn fuzz_signed(bytes: &[u8]) {
-    let Fixture { stage, .. } = fixture();
+    let RoundFixture { stage, .. } = fixture();
     let (aggregator, party) = (&stage.lab.aggregator, &stage.lab.parties[0].identity);
     let open = sign_raw::<RoundOpen>(aggregator, bytes);
     handle_everywhere(&Message::RoundOpen(open));
@@ -241,7 +251,7 @@ pub fn fuzz_signed(bytes: &[u8]) {
     handle_everywhere(&Message::Leave(sign_raw(party, bytes)));
     handle_everywhere(&Message::Summed(sign_raw(party, bytes)));
     let freeze = sign_raw::<Freeze>(aggregator, bytes);
-    let request = PromiseRequest { freeze, y: vec![1; 5] };
+    let request = PrepareRequest { freeze, y: vec![1; 5] };
     handle_everywhere(&Message::PromiseRequest(request));
     let authority = &stage.lab.authorities[0].identity;
     handle_everywhere(&Message::Approval(sign_raw(authority, bytes)));
@@ -251,7 +261,7 @@ pub fn fuzz_signed(bytes: &[u8]) {
     handle_everywhere(&Message::KeyPost(sign_raw(party, bytes)));
     handle_everywhere(&Message::Partial(sign_raw(party, bytes), Vec::new()));
     handle_everywhere(&Message::ShareRefused(sign_raw(party, bytes)));
-    let Keyed { stage, transcript, ask, .. } = &fixture().keyed;
+    let KeyedMachines { stage, transcript, ask, .. } = &fixture().keyed;
     let call = sign_raw(&stage.lab.aggregator, bytes);
     show_key(&KeyTranscript { call, posts: Vec::new() });
     let mut posts = transcript.posts.clone();
@@ -276,22 +286,22 @@ pub fn fuzz_holder(bytes: &[u8]) {
 /// Seeds for [`fuzz_holder`].
 #[must_use]
 pub fn holder_samples() -> [Vec<u8>; 2] {
-    let Keyed { transcript, ask, .. } = &fixture().keyed;
+    let KeyedMachines { transcript, ask, .. } = &fixture().keyed;
     [encode(transcript), encode(ask)]
 }
 
 fn show_key(transcript: &KeyTranscript) {
-    tell_parties(&party::Event::Key(transcript.clone()));
+    tell_parties(&party::RoundPartyEvent::Key(transcript.clone()));
     let message = Message::KeyAsk(Box::new(transcript.clone()));
     handle_everywhere(&message);
 }
 
 fn ask_share(ask: &ShareAsk) {
-    tell_parties(&party::Event::Share(ask.clone()));
+    tell_parties(&party::RoundPartyEvent::Share(ask.clone()));
 }
 
-fn tell_parties(event: &party::Event) {
-    let Keyed { stage, parties, .. } = &fixture().keyed;
+fn tell_parties(event: &party::RoundPartyEvent) {
+    let KeyedMachines { stage, parties, .. } = &fixture().keyed;
     let mut rng = stream(14, "fuzz", &[]);
     for job in parties {
         let mut cx = context(1, &stage.lab.parties[0].identity, &mut rng);
@@ -315,7 +325,7 @@ pub fn fuzz_state(bytes: &[u8]) {
 /// Seeds for [`fuzz_state`].
 #[must_use]
 pub fn state_samples() -> Vec<Vec<u8>> {
-    let Fixture { authorities, aggregators, parties, .. } = fixture();
+    let RoundFixture { authorities, aggregators, parties, .. } = fixture();
     let mut all: Vec<Vec<u8>> = authorities.iter().map(Stored::to_state).collect();
     all.extend(aggregators.iter().map(Stored::to_state));
     all.extend(parties.iter().map(Stored::to_state));
@@ -328,33 +338,34 @@ fn sign_raw<T: Body>(identity: &Identity, body: &[u8]) -> Signed<T> {
 
 /// Every machine in every state takes the message, or refuses it.
 fn handle_everywhere(message: &Message) {
-    let Fixture { stage, authorities, aggregators, parties, keyed, .. } = fixture();
+    let RoundFixture { stage, authorities, aggregators, parties, keyed, .. } = fixture();
     let mut rng = stream(13, "fuzz", &[]);
     let keys = &keyed.stage.lab.authorities[0];
     for job in &keyed.authorities {
-        let event = authority::Event::Message(Box::new(message.clone()));
+        let event = authority::AuthorityEvent::Message(Box::new(message.clone()));
         let mut cx = context(1, &keys.identity, &mut rng);
         let handled = job.clone().handle(&mut cx, keys, event);
         assert!(handled.is_ok(), "a peer's message is a bug of ours");
     }
     let keys = &stage.lab.authorities[0];
     for job in authorities {
-        let event = authority::Event::Message(Box::new(message.clone()));
+        let event = authority::AuthorityEvent::Message(Box::new(message.clone()));
         let mut cx = context(1, &keys.identity, &mut rng);
         let handled = job.clone().handle(&mut cx, keys, event);
         assert!(handled.is_ok(), "a peer's message is a bug of ours");
     }
     for job in aggregators {
         let from = Peer::Party(stage.lab.parties[0].entry.party.clone());
-        let event = aggregator::Event::Message { from, message: Box::new(message.clone()) };
+        let event =
+            aggregator::AggregatorEvent::Message { from, message: Box::new(message.clone()) };
         let mut cx = context(1, &stage.lab.aggregator, &mut rng);
         assert!(job.clone().handle(&mut cx, event).is_ok(), "a peer's message is a bug of ours");
     }
     let event = match message {
-        Message::RoundOpen(open) => party::Event::Open(open.clone()),
-        Message::Receipt(receipt) => party::Event::Receipt(receipt.clone()),
+        Message::RoundOpen(open) => party::RoundPartyEvent::Open(open.clone()),
+        Message::Receipt(receipt) => party::RoundPartyEvent::Receipt(receipt.clone()),
         Message::Result(record) => {
-            party::Event::Result { record: record.clone(), state: stage.model.hash() }
+            party::RoundPartyEvent::Result { record: record.clone(), state: stage.model.hash() }
         }
         _ => return,
     };

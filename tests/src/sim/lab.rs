@@ -23,15 +23,15 @@ use quorate_protocols::job::{
 };
 use quorate_protocols::machine::Context;
 use quorate_protocols::payload::{MOMENT_BITS, OpenedSum, PayloadKind, plaintext_bytes, read_sum};
-use quorate_protocols::policy::companions::CompanionLedger;
+use quorate_protocols::policy::companions::CompanionHistory;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::authority::Directory;
 use quorate_protocols::round::authority::{ComputeKey, KeyMember};
 use quorate_protocols::round::keying::{JobKey, Keying, PostWork};
 use quorate_protocols::round::messages::reply_binding;
 use quorate_protocols::round::{STEP_KEY, STEP_PARTIAL, STEP_SUBMIT};
-use quorate_protocols::wire::submission::{BulkRef, SubmitHeader};
+use quorate_protocols::wire::submission::{BlobRef, SubmitHeader};
 use quorate_protocols::wire::{Name, Signed};
 use quorate_protocols::workload::{
     Column, ColumnKind, EvaluatedSpec, LocalSpec, ModelSpec, Schema, TrainSpec, Workload,
@@ -63,9 +63,9 @@ pub fn draw(rng: &mut ChaCha20Rng, low: u64, high: u64) -> u64 {
 
 /// Length and tree hash of `bytes`.
 #[must_use]
-pub fn bulk(bytes: &[u8]) -> BulkRef {
+pub fn bulk(bytes: &[u8]) -> BlobRef {
     let leaves: Vec<Hash> = bytes.chunks(CHUNK_BYTES).map(leaf_hash).collect();
-    BulkRef { len: bytes.len() as u64, root: root(&leaves) }
+    BlobRef { len: bytes.len() as u64, root: root(&leaves) }
 }
 
 /// One authority's keys and its enrolled parties.
@@ -81,7 +81,7 @@ pub struct AuthorityKeys {
     /// The epoch of its keys since the last recovery.
     pub first_epoch: u32,
     /// What earlier jobs have opened, where a test is about it.
-    pub companions: Option<CompanionLedger>,
+    pub companions: Option<CompanionHistory>,
 }
 
 impl Directory for AuthorityKeys {
@@ -97,7 +97,7 @@ impl Directory for AuthorityKeys {
         self.first_epoch
     }
 
-    fn companions(&self) -> Option<&CompanionLedger> {
+    fn companions(&self) -> Option<&CompanionHistory> {
         self.companions.as_ref()
     }
 }
@@ -114,7 +114,7 @@ pub struct PartyKeys {
 
 /// What kind of sums a lab runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum SumKind {
     /// Plain sums of integer vectors.
     Sum,
     /// A moments round, then rounds of weights.
@@ -125,7 +125,7 @@ pub enum Kind {
 
 /// The size of a lab.
 #[derive(Clone, Copy, Debug)]
-pub struct Size {
+pub struct LabSize {
     /// n.
     pub parties: u32,
     /// m.
@@ -139,7 +139,7 @@ pub struct Size {
     /// Scheme id.
     pub scheme: u16,
     /// Kind of sums.
-    pub kind: Kind,
+    pub kind: SumKind,
     /// N and T; with a threshold scheme only.
     pub threshold: Option<ThresholdSpec>,
     /// Rounds that the privacy budget of the data set allows, all its jobs together.
@@ -169,7 +169,7 @@ pub fn entry(party: &Name, epoch: u32, identity: &Identity) -> RosterEntry {
 impl Lab {
     /// All keys and the manifest; every party is enrolled at every authority.
     #[must_use]
-    pub fn new(seed: u64, size: &Size) -> Self {
+    pub fn new(seed: u64, size: &LabSize) -> Self {
         let mut rng = stream(seed, "keys", &[]);
         let aggregator = Identity::generate(&mut rng);
         let authorities: Vec<AuthorityKeys> = (0..size.authorities)
@@ -213,7 +213,7 @@ impl Lab {
         &mut self,
         a: usize,
         request: &EnrollRequest,
-    ) -> Result<Signed<Enrolled>, Refusal> {
+    ) -> Result<Signed<Enrolled>, Rejection> {
         let authority = &mut self.authorities[a];
         let party = request.enroll.peek()?.entry.party;
         let checked = request.check(&self.manifest.tenant, authority.directory.get(&party))?;
@@ -357,7 +357,7 @@ impl Lab {
         round: u32,
         header: &SubmitHeader,
         reply: &[u8],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let binding = reply_binding(&header.label, &header.party, &header.nonce);
         let shape = self.manifest.shape(round).unwrap();
         let scheme = self.manifest.threshold_scheme().unwrap();
@@ -378,7 +378,7 @@ impl Lab {
         secret: &[u8],
         work: &ComputeKey,
         replies: &[Vec<u8>],
-    ) -> Result<Vec<u8>, Refusal> {
+    ) -> Result<Vec<u8>, Rejection> {
         let label = work.label;
         let share = self.key_share(key, (number, identity), secret).unwrap();
         let binding = |m: &KeyMember| reply_binding(&label, &m.party, &m.nonce);
@@ -428,7 +428,7 @@ impl Lab {
         replies: &[Vec<u8>],
         authority: &[u8],
         partials: &[(Name, Vec<u8>)],
-    ) -> Result<Vec<u8>, Refusal> {
+    ) -> Result<Vec<u8>, Rejection> {
         let context = self.key_context(key, round, label);
         self.open_with(key, &context, replies, &[authority.to_vec()], partials)
     }
@@ -444,7 +444,7 @@ impl Lab {
         masked: &[(Name, Vec<u8>)],
         keys: &[Vec<u8>],
         shares: &[(Name, Vec<u8>)],
-    ) -> Result<Vec<u8>, Refusal> {
+    ) -> Result<Vec<u8>, Rejection> {
         let names = masked.iter().map(|(name, _)| name);
         let context = self.opening_context(key, (round, label), names);
         let vectors: Vec<Vec<u8>> = masked.iter().map(|(_, bytes)| bytes.clone()).collect();
@@ -458,7 +458,7 @@ impl Lab {
         replies: &[Vec<u8>],
         keys: &[Vec<u8>],
         partials: &[(Name, Vec<u8>)],
-    ) -> Result<Vec<u8>, Refusal> {
+    ) -> Result<Vec<u8>, Rejection> {
         let all = 0..context.shape.dim;
         let members = u32::try_from(replies.len()).unwrap();
         let mut opener = self.scheme().opener(context, members).unwrap();
@@ -467,7 +467,7 @@ impl Lab {
             opener.absorb(STEP_SUBMIT, reply).unwrap();
         }
         let wrong = |culprit: Culprit, why: &dyn core::fmt::Display| {
-            Refusal::new(Code::BadShare, format!("a partial decryption is wrong: {why}"))
+            Rejection::new(Code::BadShare, format!("a partial decryption is wrong: {why}"))
                 .blaming(culprit)
         };
         for (authority, bytes) in self.authorities.iter().zip(keys) {
@@ -491,7 +491,7 @@ impl Lab {
                 let holder = &key.keying().holders()[from as usize - 1];
                 Err(wrong(Culprit::Party(holder.party.clone()), &error))
             }
-            Err(error) => Err(Refusal::new(Code::Overflow, error.to_string())),
+            Err(error) => Err(Rejection::new(Code::Overflow, error.to_string())),
         }
     }
 
@@ -588,11 +588,11 @@ impl Lab {
     ///
     /// # Errors
     /// [`Code::CheckSlot`] when no honest contributions add up to it.
-    pub fn read(&self, round: u32, members: usize, sum: &[u8]) -> Result<OpenedSum, Refusal> {
+    pub fn read(&self, round: u32, members: usize, sum: &[u8]) -> Result<OpenedSum, Rejection> {
         let Manifest { ring, code, workload, .. } = &self.manifest;
         let payload = self.manifest.payload(round)?;
         read_sum(&payload, *ring, code, workload.max_rows(), members as u64, sum)
-            .map_err(|e| Refusal::new(Code::CheckSlot, e.to_string()))
+            .map_err(|e| Rejection::new(Code::CheckSlot, e.to_string()))
     }
 
     /// The contribution of `party` in `round`, a function of the model state, as training is.
@@ -639,8 +639,8 @@ impl Lab {
     }
 }
 
-fn bad_reply(party: &Name, error: &SchemeError) -> Refusal {
-    Refusal::new(Code::BadCiphertext, format!("the reply of {party}: {error}"))
+fn bad_reply(party: &Name, error: &SchemeError) -> Rejection {
+    Rejection::new(Code::BadCiphertext, format!("the reply of {party}: {error}"))
         .blaming(Culprit::Party(party.clone()))
 }
 
@@ -680,7 +680,7 @@ pub fn context<'a>(now_ms: u64, identity: &'a Identity, rng: &'a mut ChaCha20Rng
 
 fn manifest(
     seed: u64,
-    size: &Size,
+    size: &LabSize,
     aggregator: &Identity,
     authorities: &[AuthorityKeys],
 ) -> Manifest {
@@ -691,20 +691,22 @@ fn manifest(
     let threshold = is_threshold(size.scheme);
     let workload = match size.kind {
         // Short sums of values that a discrete logarithm is quickly found for.
-        Kind::Sum if threshold => Workload::Sum { dim: 3, rounds: size.rounds, max_abs: 1 << 13 },
+        SumKind::Sum if threshold => {
+            Workload::Sum { dim: 3, rounds: size.rounds, max_abs: 1 << 13 }
+        }
         // Wide values: two plaintexts of one run are never equal by chance.
-        Kind::Sum => Workload::Sum {
+        SumKind::Sum => Workload::Sum {
             dim: if ddh { 2 } else { draw(&mut rng, 3, 7) },
             rounds: size.rounds,
             max_abs: 1 << 27,
         },
-        Kind::Train => Workload::Train(training(seed, size)),
-        Kind::Evaluated => {
+        SumKind::Train => Workload::Train(training(seed, size)),
+        SumKind::Evaluated => {
             let train = training(seed, size);
             Workload::Evaluated(EvaluatedSpec { train, held_out_permille: 200 })
         }
     };
-    let small = size.kind == Kind::Sum && seed.is_multiple_of(2);
+    let small = size.kind == SumKind::Sum && seed.is_multiple_of(2);
     let keys_of = |keys: &AuthorityKeys| AuthorityKey::of(&keys.name, 1, &keys.identity);
     let authorities = authorities.iter().map(keys_of).collect();
     let protocol = match size.scheme {
@@ -729,7 +731,7 @@ fn manifest(
     }
 }
 
-fn training(seed: u64, size: &Size) -> TrainSpec {
+fn training(seed: u64, size: &LabSize) -> TrainSpec {
     TrainSpec {
         schema: Schema {
             columns: vec![Column {

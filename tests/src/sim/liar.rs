@@ -9,12 +9,12 @@ use quorate_crypto::sum::Label;
 use rand_chacha::ChaCha20Rng;
 
 use super::lab::{Lab, PartyKeys, bulk, draw};
-use super::world::{Node, Simulation};
+use super::world::{Actor, Simulation};
 use quorate_protocols::job::{RosterEntry, roster_root};
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::messages::{
-    Freeze, FuncKey, KeyCall, KeyPosted, KeyRequest, KeyTranscript, Partial, Promise,
-    PromiseRequest, ResultRecord, RoundFields, RoundOpen, ShareAsk, ShareRefused, Tombstone,
+    AbortCertificate, Freeze, FuncKey, KeyCall, KeyPosted, KeyRequest, KeyTranscript, Partial,
+    PrepareRequest, PrepareVote, ResultRecord, RoundFields, RoundOpen, ShareAsk, ShareRefused,
     y_hash,
 };
 use quorate_protocols::round::party::{self, PartyJob};
@@ -302,10 +302,10 @@ impl HolderLie {
                     Self::NoShare => Vec::new(),
                     Self::Accuses => {
                         let victim = lab.parties.last().unwrap().entry.party.clone();
-                        let refusal = Refusal::new(Code::BadCiphertext, "invented")
+                        let rejection = Rejection::new(Code::BadCiphertext, "invented")
                             .blaming(Culprit::Party(victim));
                         let (holder, label) = (said.holder, said.label);
-                        let refused = ShareRefused { holder, label, refusal };
+                        let refused = ShareRefused { holder, label, refusal: rejection };
                         let refused = Signed::sign(refused, &keys.identity).signed().clone();
                         vec![Message::ShareRefused(refused)]
                     }
@@ -328,7 +328,7 @@ pub enum AuthorityLie {
     GarbageKey,
     /// Sends a functional key for another request.
     OtherRequest,
-    /// Sends a tombstone after it released.
+    /// Sends an abort certificate after it released.
     LateTombstone,
 }
 
@@ -373,7 +373,7 @@ impl AuthorityLie {
         key: Option<&[u8]>,
     ) -> Option<(Vec<u8>, Option<Vec<u8>>)> {
         let me = &lab.authorities[a].identity;
-        let promise = |change: &dyn Fn(&mut Promise)| match message {
+        let promise = |change: &dyn Fn(&mut PrepareVote)| match message {
             Message::Promise(signed) => {
                 let mut promise = signed.peek().unwrap();
                 change(&mut promise);
@@ -405,13 +405,14 @@ impl AuthorityLie {
             Self::OtherRequest => func_key(&|key| key.request.0[0] ^= 1, key?.to_vec()),
             Self::LateTombstone => match message {
                 Message::FuncKey(_) => {
-                    let tombstone = Tombstone {
+                    let abort_certificate = AbortCertificate {
                         authority: lab.authorities[a].name.clone(),
                         manifest: lab.manifest.hash(),
                         round: 0,
                         attempt: 0,
                     };
-                    let lie = Message::Tombstone(Signed::sign(tombstone, me).signed().clone());
+                    let lie =
+                        Message::Tombstone(Signed::sign(abort_certificate, me).signed().clone());
                     Some((lie.to_wire(), None))
                 }
                 _ => None,
@@ -473,7 +474,7 @@ impl Lies {
         Self { liar: Liar::Holder(lie), kept: None, open: None }
     }
 
-    /// The liar as refusals name it.
+    /// The liar as rejections name it.
     #[must_use]
     pub fn liar(&self, lab: &Lab) -> Option<Culprit> {
         match self.liar {
@@ -584,18 +585,19 @@ fn opening(
     open: &RoundOpen,
     roster: Vec<RosterEntry>,
     change: impl Fn(&mut RoundFields),
-    tombstones: Vec<Signed<Tombstone>>,
+    abort_certificates: Vec<Signed<AbortCertificate>>,
 ) -> Signed<RoundOpen> {
     let mut fields = open.fields;
     fields.roster_root = roster_root(&roster);
     change(&mut fields);
-    let open = RoundOpen { fields, roster, deadline_ms: open.deadline_ms, tombstones };
+    let open =
+        RoundOpen { fields, roster, deadline_ms: open.deadline_ms, tombstones: abort_certificates };
     Signed::sign(open, key).signed().clone()
 }
 
-/// Tombstones of an attempt that no authority signed.
-fn forged_tombstones(lab: &Lab, fields: &RoundFields) -> Vec<Signed<Tombstone>> {
-    let tombstone = |authority: &super::lab::AuthorityKeys| Tombstone {
+/// Abort certificates of an attempt that no authority signed.
+fn forged_tombstones(lab: &Lab, fields: &RoundFields) -> Vec<Signed<AbortCertificate>> {
+    let abort_certificate = |authority: &super::lab::AuthorityKeys| AbortCertificate {
         authority: authority.name.clone(),
         manifest: fields.manifest,
         round: fields.round,
@@ -603,7 +605,7 @@ fn forged_tombstones(lab: &Lab, fields: &RoundFields) -> Vec<Signed<Tombstone>> 
     };
     lab.authorities
         .iter()
-        .map(|a| Signed::sign(tombstone(a), &lab.aggregator).signed().clone())
+        .map(|a| Signed::sign(abort_certificate(a), &lab.aggregator).signed().clone())
         .collect()
 }
 
@@ -613,12 +615,12 @@ impl Simulation {
         &mut self,
         state: &'static str,
         lie: &'static str,
-        refused: Option<&Refusal>,
+        refused: Option<&Rejection>,
     ) {
         self.audit.hit("aggregator", state, lie);
-        if let Some(refusal) = refused
+        if let Some(rejection) = refused
             && matches!(
-                refusal.code,
+                rejection.code,
                 Code::WrongLength
                     | Code::Duplicate
                     | Code::BadPromises
@@ -626,9 +628,9 @@ impl Simulation {
                     | Code::BadShare
                     | Code::BadKey
             )
-            && refusal.culprits.is_empty()
+            && rejection.culprits.is_empty()
         {
-            self.audit.broken(format!("a provable lie blames nobody: {refusal}"));
+            self.audit.broken(format!("a provable lie blames nobody: {rejection}"));
         }
     }
 
@@ -673,7 +675,7 @@ impl Simulation {
     }
 
     fn lie_to_authority(&mut self, a: usize, lie: &'static str, open: &RoundOpen) {
-        let node = Node::Authority(a);
+        let node = Actor::Authority(a);
         if !self.processes[&node].up || self.processes[&node].disk.state.is_none() {
             return;
         }
@@ -688,7 +690,7 @@ impl Simulation {
         let key_lie = matches!(lie, "no promises" | "forged promises");
         for (bytes, _) in answers {
             match Message::from_wire(&bytes).unwrap() {
-                Message::Refused(refusal) => self.must_blame(lie, &refusal),
+                Message::Refused(rejection) => self.must_blame(lie, &rejection),
                 // Bytes that were given before are given again.
                 Message::FuncKey(_) if key_lie && state == "Released" => {}
                 // Before the honest set is asked for, any frozen set may come first.
@@ -699,8 +701,8 @@ impl Simulation {
     }
 
     /// Lies that signed bytes show must name the aggregator.
-    fn must_blame(&mut self, lie: &str, refusal: &Refusal) {
-        let provable = match refusal.code {
+    fn must_blame(&mut self, lie: &str, rejection: &Rejection) {
+        let provable = match rejection.code {
             Code::BelowFloor
             | Code::SetTooSmall
             | Code::LabelUsed
@@ -712,8 +714,8 @@ impl Simulation {
             Code::OutOfOrder => lie == "forked result",
             _ => false,
         };
-        if provable && refusal.culprits.is_empty() {
-            self.audit.broken(format!("{lie} blames nobody: {refusal}"));
+        if provable && rejection.culprits.is_empty() {
+            self.audit.broken(format!("{lie} blames nobody: {rejection}"));
         }
     }
 
@@ -738,7 +740,7 @@ impl Simulation {
         let request = |key: &Identity, open, members: Vec<Signed<SubmitHeader>>, y| {
             let freeze = Freeze { open, members, log_proof: Vec::new() };
             let freeze = Signed::sign(freeze, key).signed().clone();
-            Some(Message::PromiseRequest(PromiseRequest { freeze, y }))
+            Some(Message::PromiseRequest(PrepareRequest { freeze, y }))
         };
         let all = headers.to_vec();
         let (enough, y) = (all.len() >= floor, y_of(headers));
@@ -775,7 +777,7 @@ impl Simulation {
                 request(aggregator, same(), all, y)
             }
             "retry without tombstones" | "retry with forged tombstones" if enough => {
-                let tombstones = match lie {
+                let abort_certificates = match lie {
                     "retry without tombstones" => Vec::new(),
                     _ => forged_tombstones(lab, &open.fields),
                 };
@@ -784,7 +786,7 @@ impl Simulation {
                     open,
                     open.roster.clone(),
                     |fields| fields.attempt += 1,
-                    tombstones,
+                    abort_certificates,
                 );
                 request(aggregator, retry, all, y)
             }
@@ -809,7 +811,7 @@ impl Simulation {
                 request(aggregator, other, all, y)
             }
             "no promises" | "forged promises" => {
-                let promise = |authority: &super::lab::AuthorityKeys| Promise {
+                let promise = |authority: &super::lab::AuthorityKeys| PrepareVote {
                     authority: authority.name.clone(),
                     manifest: open.fields.manifest,
                     round: open.fields.round,
@@ -832,7 +834,7 @@ impl Simulation {
     }
 
     fn lie_to_party(&mut self, party: usize, lie: &'static str, open: &RoundOpen) {
-        let node = Node::Party(party);
+        let node = Actor::Party(party);
         let (Some(job), true) = (self.party_job(party), self.processes[&node].up) else { return };
         // The lie must be about what this party waits for, or it is only late.
         if job.next_round() != open.fields.round || !open.roster.contains(job.me()) {
@@ -847,7 +849,7 @@ impl Simulation {
         let refused = self.party_event(party, event, None);
         self.audit.hit(role, state, lie);
         match refused {
-            Some(refusal) => self.must_blame(lie, &refusal),
+            Some(rejection) => self.must_blame(lie, &rejection),
             // The first label this party sees of the attempt: the honest one comes second.
             None if lie == "second label of an attempt" && !entered => {}
             None if self.processes[&node].disk.state == committed => {}
@@ -892,7 +894,7 @@ impl Simulation {
                 KeyTranscript { call: transcript.call, posts }
             }
         };
-        self.deceive_holder(party, state, lie, party::Event::Key(told));
+        self.deceive_holder(party, state, lie, party::RoundPartyEvent::Key(told));
     }
 
     fn lie_to_holder(&mut self, party: usize, lie: &'static str, open: &RoundOpen) {
@@ -906,7 +908,7 @@ impl Simulation {
         let label = open.fields.label(&self.lab.manifest);
         let headers = self.audit.headers(label);
         let Some(ask) = self.build_for_holder(lie, state, open, &headers) else { return };
-        self.deceive_holder(party, state, lie, party::Event::Share(ask));
+        self.deceive_holder(party, state, lie, party::RoundPartyEvent::Share(ask));
     }
 
     /// A holder is told a lie: its state must stay as it was.
@@ -915,9 +917,9 @@ impl Simulation {
         party: usize,
         state: &'static str,
         lie: &'static str,
-        event: party::Event,
+        event: party::RoundPartyEvent,
     ) {
-        let node = Node::Party(party);
+        let node = Actor::Party(party);
         if !self.processes[&node].up {
             return;
         }
@@ -925,7 +927,7 @@ impl Simulation {
         let refused = self.party_event(party, event, None);
         self.audit.hit("holder", state, lie);
         match refused {
-            Some(refusal) => self.must_blame(lie, &refusal),
+            Some(rejection) => self.must_blame(lie, &rejection),
             None if self.processes[&node].disk.state == committed => {}
             // Some posts left out again are no contradiction before the own step depends on them.
             None if lie == "other posts than before" => {}
@@ -944,8 +946,8 @@ impl Simulation {
         let floor = lab.manifest.floor() as usize;
         let stranger = Identity::from_bytes(&[9; 64]);
         let opened = |change: &dyn Fn(&mut RoundFields)| {
-            let tombstones = open.tombstones.clone();
-            opening(&lab.aggregator, open, open.roster.clone(), change, tombstones)
+            let abort_certificates = open.tombstones.clone();
+            opening(&lab.aggregator, open, open.roster.clone(), change, abort_certificates)
         };
         let freeze = |key: &Identity, open, members: &[Signed<SubmitHeader>]| {
             let freeze = Freeze { open, members: members.to_vec(), log_proof: Vec::new() };
@@ -962,7 +964,7 @@ impl Simulation {
             let y: Vec<u8> =
                 open.roster.iter().map(|entry| u8::from(names.contains(&entry.party))).collect();
             let authority = &lab.authorities[0];
-            let promise = Promise {
+            let promise = PrepareVote {
                 authority: authority.name.clone(),
                 manifest: open.fields.manifest,
                 round: open.fields.round,
@@ -1018,13 +1020,18 @@ impl Simulation {
         }
     }
 
-    fn build_for_party(&self, lie: &str, open: &RoundOpen, job: &PartyJob) -> Option<party::Event> {
+    fn build_for_party(
+        &self,
+        lie: &str,
+        open: &RoundOpen,
+        job: &PartyJob,
+    ) -> Option<party::RoundPartyEvent> {
         let (me, state) = (job.me(), job.state_name());
         let lab = &self.lab;
         let aggregator = &lab.aggregator;
         let floor = lab.manifest.floor() as usize;
         let label = open.fields.label(&lab.manifest);
-        let tombstones = open.tombstones.clone();
+        let abort_certificates = open.tombstones.clone();
         let others: Vec<RosterEntry> =
             open.roster.iter().filter(|entry| *entry != me).cloned().collect();
         // The roster cut to `size`, with this party in it.
@@ -1047,19 +1054,19 @@ impl Simulation {
             };
             change(&mut record);
             let record = Signed::sign(record, aggregator).signed().clone();
-            Some(party::Event::Result { record, state: Hash([4; 32]) })
+            Some(party::RoundPartyEvent::Result { record, state: Hash([4; 32]) })
         };
-        let opened = |open| Some(party::Event::Open(open));
+        let opened = |open| Some(party::RoundPartyEvent::Open(open));
         // What contradicts nothing that this party saw is not yet a lie to it.
         let entered = job.entered() == Some(label);
         let full = open.roster.clone();
         match lie {
             "wrong model" => {
-                opened(opening(aggregator, open, full, |f| f.model.0[0] ^= 1, tombstones))
+                opened(opening(aggregator, open, full, |f| f.model.0[0] ^= 1, abort_certificates))
             }
             "second label of an attempt" if full.len() > floor => {
                 let roster = cut(full.len() - 1)?;
-                opened(opening(aggregator, open, roster, |_| {}, tombstones))
+                opened(opening(aggregator, open, roster, |_| {}, abort_certificates))
             }
             "retry without tombstones" => {
                 opened(opening(aggregator, open, full, |f| f.attempt += 1, Vec::new()))
@@ -1071,10 +1078,16 @@ impl Simulation {
             "roster not in the label" if full.len() > floor => {
                 let root = open.fields.roster_root;
                 let roster = cut(full.len() - 1)?;
-                opened(opening(aggregator, open, roster, |f| f.roster_root = root, tombstones))
+                opened(opening(
+                    aggregator,
+                    open,
+                    roster,
+                    |f| f.roster_root = root,
+                    abort_certificates,
+                ))
             }
             "roster below the floor" => {
-                opened(opening(aggregator, open, cut(floor - 1)?, |_| {}, tombstones))
+                opened(opening(aggregator, open, cut(floor - 1)?, |_| {}, abort_certificates))
             }
             "round skipped" => {
                 let next = open.fields.round + 1;
@@ -1088,7 +1101,7 @@ impl Simulation {
             }
             "opening by another key" => {
                 let stranger = Identity::from_bytes(&[9; 64]);
-                opened(opening(&stranger, open, full, |_| {}, tombstones))
+                opened(opening(&stranger, open, full, |_| {}, abort_certificates))
             }
             "forked result" => record(&|record| record.previous.0[0] ^= 1),
             "result below the floor" => record(&|record| record.members.truncate(floor - 1)),
@@ -1103,7 +1116,9 @@ impl Simulation {
             "receipt not honoured" if matches!(state, "Sent" | "Training" | "Sealing") => {
                 // No receipt was given yet: one for bytes that were never sent.
                 let receipt = Receipt { label, party: me.party.clone(), header: Hash([5; 32]) };
-                Some(party::Event::Receipt(Signed::sign(receipt, aggregator).signed().clone()))
+                Some(party::RoundPartyEvent::Receipt(
+                    Signed::sign(receipt, aggregator).signed().clone(),
+                ))
             }
             _ => None,
         }

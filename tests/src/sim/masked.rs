@@ -7,12 +7,12 @@ use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Nonce, SumScheme};
 use quorate_crypto::threshold::{AUTHORITY, KeyPost};
 
-use super::lab::{Kind, Size, bulk};
+use super::lab::{LabSize, SumKind, bulk};
 use super::scenario::{ALL, LESS, Scenario, collected, late_submission_to, refused, size, y};
-use super::stage::{Stage, Submission};
+use super::stage::{HonestSide, Submission};
 use quorate_protocols::checks::Check;
 use quorate_protocols::masking::openers;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::STEP_SUBMIT;
 use quorate_protocols::round::keying::{JobKey, Keying, PostWork};
 use quorate_protocols::round::messages::{
@@ -35,18 +35,18 @@ pub const CHECKS: [(Check, Scenario); 11] = [
     (Check::Agreement, few_promises),
 ];
 
-fn text(refusal: Refusal) -> String {
-    refusal.to_string()
+fn text(rejection: Rejection) -> String {
+    rejection.to_string()
 }
 
 /// A job whose parties have masks in common for its first attempt.
-fn stage(kind: Kind) -> Stage {
-    Stage::keyed(11, &size(kind, SecAggPlus.info().id))
+fn stage(kind: SumKind) -> HonestSide {
+    HonestSide::keyed(11, &size(kind, SecAggPlus.info().id))
 }
 
 /// A frozen set of everyone and one without the last party.
 fn two_sets(
-    stage: &Stage,
+    stage: &HonestSide,
     open: &Signed<RoundOpen>,
     members: &[Submission],
 ) -> [Signed<Freeze>; 2] {
@@ -58,7 +58,7 @@ fn two_sets(
 /// # Errors
 /// When it goes on with them.
 pub fn other_keys_for_one() -> Result<(), String> {
-    let mut stage = Stage::new(11, &size(Kind::Sum, SecAggPlus.info().id));
+    let mut stage = HonestSide::new(11, &size(SumKind::Sum, SecAggPlus.info().id));
     // Consents, mask keys and shares are there; the verdicts are not.
     let keying = stage.posts_before(3, 0, &ALL).map_err(text)?;
     let mut other = keying.transcript();
@@ -81,8 +81,8 @@ pub fn other_keys_for_one() -> Result<(), String> {
 /// When they are given.
 pub fn unmasked_below_the_floor() -> Result<(), String> {
     // One more than have to unmask it.
-    let size = Size { quorum: 4, ..size(Kind::Sum, SecAggPlus.info().id) };
-    let mut stage = Stage::keyed(11, &size);
+    let size = LabSize { quorum: 4, ..size(SumKind::Sum, SecAggPlus.info().id) };
+    let mut stage = HonestSide::keyed(11, &size);
     let (open, members) = collected(&mut stage)?;
     let few = stage.freeze(&open, &members[..3]);
     let ask = stage.ask(&few, &stage.stolen_proofs(&few, &[1, 2, 3]));
@@ -95,7 +95,7 @@ pub fn unmasked_below_the_floor() -> Result<(), String> {
 /// # Errors
 /// When it gives shares of both masks.
 pub fn both_shares_of_a_mask() -> Result<(), String> {
-    let mut stage = stage(Kind::Sum);
+    let mut stage = stage(SumKind::Sum);
     let (open, members) = collected(&mut stage)?;
     let [whole, less] = two_sets(&stage, &open, &members);
     let asks = [&whole, &less].map(|set| stage.ask(set, &stage.stolen_proofs(set, &[1, 2, 3])));
@@ -114,7 +114,7 @@ pub fn both_shares_of_a_mask() -> Result<(), String> {
 /// # Errors
 /// When the authority or a party promises it.
 pub fn another_set_after_a_restart() -> Result<(), String> {
-    let mut stage = stage(Kind::Sum);
+    let mut stage = stage(SumKind::Sum);
     let (open, members) = collected(&mut stage)?;
     let [whole, less] = two_sets(&stage, &open, &members);
     stage.promise(0, &whole, &y(&open, &members)).map_err(text)?;
@@ -132,11 +132,11 @@ pub fn another_set_after_a_restart() -> Result<(), String> {
 /// # Errors
 /// When the aggregator takes it.
 pub fn late_vector() -> Result<(), String> {
-    late_submission_to(Stage::new(11, &size(Kind::Sum, SecAggPlus.info().id)))
+    late_submission_to(HonestSide::new(11, &size(SumKind::Sum, SecAggPlus.info().id)))
 }
 
 /// The next attempt of round 0, given up before by the authority.
-fn retry(stage: &mut Stage, parties: &[usize]) -> Result<Signed<RoundOpen>, String> {
+fn retry(stage: &mut HonestSide, parties: &[usize]) -> Result<Signed<RoundOpen>, String> {
     let mut retry = stage.opening(0, 1, parties);
     retry.tombstones = vec![stage.tombstone(0, 0, 0).map_err(text)?];
     Ok(stage.sign(retry))
@@ -147,7 +147,7 @@ fn retry(stage: &mut Stage, parties: &[usize]) -> Result<Signed<RoundOpen>, Stri
 /// # Errors
 /// When a party uses them again.
 pub fn masks_used_twice() -> Result<(), String> {
-    let mut stage = stage(Kind::Sum);
+    let mut stage = stage(SumKind::Sum);
     collected(&mut stage)?;
     let again = retry(&mut stage, &ALL)?;
     let submission = stage.submit(0, &again);
@@ -163,7 +163,7 @@ pub fn masks_used_twice() -> Result<(), String> {
 /// # Errors
 /// When the party trains on it.
 pub fn another_model_for_one() -> Result<(), String> {
-    let mut stage = stage(Kind::Train);
+    let mut stage = stage(SumKind::Train);
     let mut open = stage.opening(0, 0, &ALL);
     open.fields.model.0[0] ^= 1;
     let open = stage.sign(open);
@@ -176,7 +176,7 @@ pub fn another_model_for_one() -> Result<(), String> {
 /// # Errors
 /// When a party makes its values again.
 pub fn a_second_vector() -> Result<(), String> {
-    let mut stage = stage(Kind::Train);
+    let mut stage = stage(SumKind::Train);
     collected(&mut stage)?;
     let before = stage.trainings;
     stage.key_again(1, &ALL);
@@ -190,7 +190,7 @@ pub fn a_second_vector() -> Result<(), String> {
 /// # Errors
 /// When a party helps with both.
 pub fn two_sums_of_one_round() -> Result<(), String> {
-    let mut stage = stage(Kind::Sum);
+    let mut stage = stage(SumKind::Sum);
     let (open, members) = collected(&mut stage)?;
     // Invented by an authority that sides with the aggregator, so that it can still give the attempt up.
     let whole = stage.freeze(&open, &members);
@@ -210,7 +210,7 @@ pub fn two_sums_of_one_round() -> Result<(), String> {
 /// # Errors
 /// When a party submits for it.
 pub fn vectors_of_another_roster() -> Result<(), String> {
-    let mut stage = stage(Kind::Sum);
+    let mut stage = stage(SumKind::Sum);
     let mut open = stage.opening(0, 0, &ALL);
     open.fields.roster_root.0[0] ^= 1;
     let open = stage.sign(open);
@@ -223,7 +223,7 @@ pub fn vectors_of_another_roster() -> Result<(), String> {
 /// # Errors
 /// When they are given.
 pub fn few_promises() -> Result<(), String> {
-    let mut stage = stage(Kind::Sum);
+    let mut stage = stage(SumKind::Sum);
     let (open, members) = collected(&mut stage)?;
     let set = stage.freeze(&open, &members);
     for parties in [&[][..], &[1, 2], &[1, 1, 1]] {
@@ -238,15 +238,15 @@ pub fn few_promises() -> Result<(), String> {
 /// As few parties as have masks in common with some others only.
 const SPARSE: u32 = 129;
 
-fn sparse_stage() -> Stage {
-    let size = size(Kind::Sum, SecAggPlus.info().id);
+fn sparse_stage() -> HonestSide {
+    let size = size(SumKind::Sum, SecAggPlus.info().id);
     let threshold = openers(SPARSE, 0);
     let (parties, quorum) = (SPARSE, threshold.threshold);
-    Stage::new(11, &Size { parties, quorum, threshold: Some(threshold), ..size })
+    HonestSide::new(11, &LabSize { parties, quorum, threshold: Some(threshold), ..size })
 }
 
 /// All parties, sorted as rosters are.
-fn by_name(stage: &Stage) -> Vec<usize> {
+fn by_name(stage: &HonestSide) -> Vec<usize> {
     let mut parties: Vec<usize> = (0..stage.lab.parties.len()).collect();
     parties.sort_by_key(|party| &stage.lab.parties[*party].entry.party);
     parties
@@ -316,7 +316,7 @@ pub fn unmasked_by_a_stranger() -> Result<(), String> {
 }
 
 /// What a party signs of some masked vector.
-fn submission(stage: &Stage, party: usize, open: &Signed<RoundOpen>) -> Submission {
+fn submission(stage: &HonestSide, party: usize, open: &Signed<RoundOpen>) -> Submission {
     let manifest = &stage.lab.manifest;
     let (keys, fields) = (&stage.lab.parties[party], open.peek().unwrap().fields);
     let ciphertext =

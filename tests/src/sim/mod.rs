@@ -29,13 +29,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Mutex;
 
-use audit::{Audit, Pair};
+use audit::{CoveragePair, RunAudit};
 
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 
 /// Runs a seed to its end.
 #[must_use]
-pub fn run(seed: u64) -> Audit {
+pub fn run(seed: u64) -> RunAudit {
     let mut world = world::Simulation::new(seed);
     world.run();
     world.audit
@@ -43,7 +43,7 @@ pub fn run(seed: u64) -> Audit {
 
 /// A run that broke an invariant, with its log.
 #[derive(Debug)]
-pub struct Failure {
+pub struct FailedRun {
     /// Run it again with this.
     pub seed: u64,
     /// The broken invariants.
@@ -58,13 +58,13 @@ pub struct Sweep {
     /// Runs.
     pub seeds: u64,
     /// How many runs met each pair.
-    pub covered: BTreeMap<Pair, u64>,
-    /// Refusal codes met.
+    pub covered: BTreeMap<CoveragePair, u64>,
+    /// Rejection codes met.
     pub codes: BTreeSet<Code>,
     /// Simulated time of all runs.
     pub simulated_ms: u64,
     /// Broken runs.
-    pub failures: Vec<Failure>,
+    pub failures: Vec<FailedRun>,
 }
 
 /// Runs `seeds` on `threads` threads; stops early at a broken run.
@@ -78,7 +78,7 @@ pub fn sweep(seeds: Range<u64>, threads: u64) -> Sweep {
                 let step = usize::try_from(threads).unwrap();
                 for seed in seeds.skip(usize::try_from(thread).unwrap()).step_by(step) {
                     let audit = std::panic::catch_unwind(|| run(seed)).unwrap_or_else(|_| {
-                        let mut audit = Audit::default();
+                        let mut audit = RunAudit::default();
                         audit.broken("a panic, printed above");
                         audit
                     });
@@ -90,8 +90,8 @@ pub fn sweep(seeds: Range<u64>, threads: u64) -> Sweep {
                     }
                     total.codes.extend(audit.codes);
                     if !audit.violations.is_empty() {
-                        let Audit { violations, log, .. } = audit;
-                        total.failures.push(Failure { seed, violations, log });
+                        let RunAudit { violations, log, .. } = audit;
+                        total.failures.push(FailedRun { seed, violations, log });
                     }
                     if !total.failures.is_empty() {
                         return;
@@ -105,15 +105,15 @@ pub fn sweep(seeds: Range<u64>, threads: u64) -> Sweep {
 
 #[cfg(test)]
 mod tests {
-    use super::lab::{Kind, Lab, Size};
+    use super::lab::{Lab, LabSize, SumKind};
     use super::liar::HolderLie;
-    use super::stage::Stage;
+    use super::stage::HonestSide;
     use super::world::{Item, Simulation, threshold_scheme};
     use quorate_crypto::masking::SecAggPlus;
     use quorate_crypto::sum::SumScheme as _;
     use quorate_protocols::job::ThresholdSpec;
     use quorate_protocols::masking::openers;
-    use quorate_protocols::refusal::{Code, Culprit};
+    use quorate_protocols::rejection::{Code, Culprit};
     use quorate_protocols::round::aggregator::{AggregatorJob, Outcome};
     use quorate_protocols::round::messages::KeyTranscript;
     use quorate_protocols::wire::Signed;
@@ -139,7 +139,7 @@ mod tests {
         let broken = total.failures.first().map(|failure| (failure.seed, &failure.violations));
         assert_eq!(broken, None);
         if seeds >= 2_000 {
-            let met = |pair: &super::audit::Pair| total.covered.contains_key(pair);
+            let met = |pair: &super::audit::CoveragePair| total.covered.contains_key(pair);
             let mut missed = super::coverage::listed();
             missed.retain(|pair| !met(pair));
             assert_eq!(missed, []);
@@ -151,7 +151,8 @@ mod tests {
     fn with_a_bad_holder(lie: HolderLie, also: &[(u64, Item)]) -> (AggregatorJob, Vec<String>) {
         let threshold = Some(ThresholdSpec { holders: 4, threshold: 3 });
         let scheme = threshold_scheme().unwrap();
-        let mut lab = Lab::new(3, &Size { threshold, ..super::scenario::size(Kind::Sum, scheme) });
+        let mut lab =
+            Lab::new(3, &LabSize { threshold, ..super::scenario::size(SumKind::Sum, scheme) });
         lab.manifest.deadlines.max_attempts = 2;
         let mut world = Simulation::calm(lab, lie);
         for (ms, item) in also {
@@ -183,12 +184,12 @@ mod tests {
     #[ignore = "takes minutes: part of `make soak`"]
     fn more_parties_than_a_complete_graph_has_sum_exactly() {
         let threshold = openers(130, 0);
-        let size = Size {
+        let size = LabSize {
             parties: 130,
             quorum: threshold.threshold,
             threshold: Some(threshold),
             rounds: 1,
-            ..super::scenario::size(Kind::Sum, SecAggPlus.info().id)
+            ..super::scenario::size(SumKind::Sum, SecAggPlus.info().id)
         };
         let mut world = Simulation::calm(Lab::new(3, &size), HolderLie::FlippedShare);
         world.trouble = 20;
@@ -203,7 +204,7 @@ mod tests {
     #[test]
     fn a_party_checks_a_step_when_it_is_complete() {
         let scheme = threshold_scheme().unwrap();
-        let mut stage = Stage::new(11, &super::scenario::size(Kind::Sum, scheme));
+        let mut stage = HonestSide::new(11, &super::scenario::size(SumKind::Sum, scheme));
         let call = stage.call(0, &[0, 1, 2, 3, 4]);
         let mut shown = KeyTranscript { call, posts: Vec::new() };
         let mut posts: Vec<_> =
@@ -221,8 +222,8 @@ mod tests {
                 shown.posts.push(post);
             }
         }
-        let refusal = stage.show_key(4, &shown).unwrap_err();
-        assert_eq!((refusal.code, refusal.culprits), (Code::BadKey, vec![liar]));
+        let rejection = stage.show_key(4, &shown).unwrap_err();
+        assert_eq!((rejection.code, rejection.culprits), (Code::BadKey, vec![liar]));
     }
 
     #[test]

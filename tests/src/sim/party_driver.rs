@@ -8,11 +8,11 @@ use super::coverage::UNCHANGED;
 use super::drivers::{CRASHES, load_party, stored};
 use super::lab::{PartyKeys, bulk, context, draw, entry};
 use super::liar::{HolderLie, PartyLie};
-use super::world::{Item, Node, Packet, Rotation, Simulation, Work};
-use quorate_protocols::job::{JobPackage, Minima};
+use super::world::{Actor, HeavyWork, Item, KeyRotation, Packet, Simulation};
+use quorate_protocols::job::{AcceptanceMinimums, JobPackage};
 use quorate_protocols::machine::Output;
 use quorate_protocols::model::ModelState;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::ComputeKey;
 use quorate_protocols::round::keying::PostWork;
 use quorate_protocols::round::messages::{Leave, ResultRecord, RoundOpen};
@@ -24,12 +24,12 @@ use quorate_protocols::workload::Purpose;
 
 impl Simulation {
     pub(super) fn party_tick(&mut self, party: usize) {
-        let node = Node::Party(party);
+        let node = Actor::Party(party);
         if let Some(job) = self.party_job(party)
             && *job.me() != *self.entry(party)
         {
             let entry = self.entry(party).clone();
-            self.party_event(party, party::Event::Rotated(entry), None);
+            self.party_event(party, party::RoundPartyEvent::Rotated(entry), None);
         }
         if !self.processes[&node].up {
             return;
@@ -53,14 +53,15 @@ impl Simulation {
         joined: bool,
         (key, ask): (Option<Vec<u8>>, Option<Vec<u8>>),
     ) {
-        let node = Node::Party(party);
+        let node = Actor::Party(party);
         let life = self.processes[&node].life;
         let alive = |world: &Self| world.processes[&node].life == life;
         if self.processes[&node].disk.state.is_none() {
             let package: JobPackage = decode(package).unwrap();
             let model = self.initial_model();
             let me = self.entry(party).clone();
-            let job = PartyJob::join(me, &Minima::default(), &package, model.hash()).unwrap();
+            let job =
+                PartyJob::join(me, &AcceptanceMinimums::default(), &package, model.hash()).unwrap();
             if let Some(crash) = self.crash_point() {
                 if crash > 0 {
                     let process = self.processes.get_mut(&node).unwrap();
@@ -82,14 +83,14 @@ impl Simulation {
                 model.advance(&self.lab.manifest.workload, said.round, &read).ok()
             });
             let Some(next) = next else { continue };
-            let event = party::Event::Result { record, state: next.hash() };
+            let event = party::RoundPartyEvent::Result { record, state: next.hash() };
             self.party_event(party, event, Some(next));
             if !alive(self) {
                 return;
             }
         }
-        let shown = key.map(|bytes| party::Event::Key(decode(&bytes).unwrap()));
-        let asked = ask.map(|bytes| party::Event::Share(decode(&bytes).unwrap()));
+        let shown = key.map(|bytes| party::RoundPartyEvent::Key(decode(&bytes).unwrap()));
+        let asked = ask.map(|bytes| party::RoundPartyEvent::Share(decode(&bytes).unwrap()));
         for event in shown.into_iter().chain(asked) {
             self.party_event(party, event, None);
             if !alive(self) {
@@ -104,7 +105,7 @@ impl Simulation {
             joined &= open.peek().is_ok_and(|open| {
                 open.roster.iter().all(|known| known.party != me.party || known == me)
             });
-            self.party_event(party, party::Event::Open(open), None);
+            self.party_event(party, party::RoundPartyEvent::Open(open), None);
             if !alive(self) {
                 return;
             }
@@ -126,14 +127,14 @@ impl Simulation {
         }
     }
 
-    /// A party handles one event; the refusal, if it refused.
+    /// A party handles one event; the rejection, if it refused.
     pub(super) fn party_event(
         &mut self,
         party: usize,
-        event: party::Event,
+        event: party::RoundPartyEvent,
         next_model: Option<ModelState>,
-    ) -> Option<Refusal> {
-        let node = Node::Party(party);
+    ) -> Option<Rejection> {
+        let node = Actor::Party(party);
         let (job, model) = load_party(self.processes[&node].disk.state.as_ref()?);
         let before = job.next_round();
         let crash = self.crash_point();
@@ -150,7 +151,7 @@ impl Simulation {
         let ledger = match self.settle(node, &format!("party {party}"), &outputs) {
             Ok(ledger) => ledger,
             // A step that passes the budget does not happen.
-            Err(refusal) => return Some(refusal),
+            Err(rejection) => return Some(rejection),
         };
         if crash == Some(0) {
             self.kept = None;
@@ -179,11 +180,11 @@ impl Simulation {
     fn send_party(&mut self, party: usize, outputs: Vec<party::PartyOutput>) {
         for output in outputs {
             match output {
-                Output::Work(work) => self.begin(Node::Party(party), Work::Party(work)),
+                Output::Work(work) => self.begin(Actor::Party(party), HeavyWork::Party(work)),
                 Output::Send { message: Message::Submit(header), .. } => {
                     let said = header.peek().unwrap();
                     self.audit.submission(&said, &header.to_wire());
-                    let blobs = &self.processes[&Node::Party(party)].disk.blobs;
+                    let blobs = &self.processes[&Actor::Party(party)].disk.blobs;
                     let ciphertext = blobs[&said.ciphertext.root].clone();
                     let honest = (header.to_wire(), ciphertext);
                     for (header, ciphertext) in self.submissions(party, honest) {
@@ -206,7 +207,7 @@ impl Simulation {
         let message = match message {
             Message::Partial(partial, _) => {
                 let said = partial.peek().unwrap();
-                let bytes = &self.processes[&Node::Party(party)].disk.blobs[&said.partial.root];
+                let bytes = &self.processes[&Actor::Party(party)].disk.blobs[&said.partial.root];
                 let message = Message::Partial(partial, bytes.clone());
                 self.audit.share_sent(&name, said.label, &message.to_wire());
                 message
@@ -226,7 +227,7 @@ impl Simulation {
         };
         match self.lies.holder(party) {
             Some(lie) => {
-                let others = &self.processes[&Node::Aggregator].disk.blobs;
+                let others = &self.processes[&Actor::Aggregator].disk.blobs;
                 lie.messages(&self.lab, self.keys(party), others, message)
             }
             None => vec![message],
@@ -251,7 +252,7 @@ impl Simulation {
     fn copied_reply(&self, party: usize, honest: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
         let mine = Signed::<SubmitHeader>::from_wire(honest).unwrap().peek().unwrap();
         let others = self.audit.headers(mine.label);
-        let blobs = &self.processes[&Node::Aggregator].disk.blobs;
+        let blobs = &self.processes[&Actor::Aggregator].disk.blobs;
         others.iter().find_map(|header| {
             let said = header.peek().unwrap();
             let copied = blobs.get(&said.ciphertext.root).filter(|_| said.party != mine.party)?;
@@ -265,7 +266,7 @@ impl Simulation {
     /// What a party contributes to a round: for some the same weights as in the round before.
     fn trained(&mut self, party: usize, round: u32, state: Hash) -> Vec<u8> {
         let purpose = |round| self.lab.manifest.workload.purpose(round);
-        let node = Node::Party(party);
+        let node = Actor::Party(party);
         if self.unchanged.contains(&party)
             && let Some(before) = round.checked_sub(1)
             && (purpose(round), purpose(before)) == (Some(Purpose::Train), Some(Purpose::Train))
@@ -296,7 +297,7 @@ impl Simulation {
     }
 
     pub(super) fn party_worked(&mut self, party: usize, work: &PartyWork) {
-        let node = Node::Party(party);
+        let node = Actor::Party(party);
         match work {
             PartyWork::Train { round, state } => {
                 let bytes = self.trained(party, *round, *state);
@@ -304,7 +305,7 @@ impl Simulation {
                 let name = self.lab.parties[party].entry.party.clone();
                 self.audit.contribution(&name, *round, plaintext.root);
                 self.processes.get_mut(&node).unwrap().disk.blobs.insert(plaintext.root, bytes);
-                let event = party::Event::Trained { round: *round, plaintext };
+                let event = party::RoundPartyEvent::Trained { round: *round, plaintext };
                 self.party_event(party, event, None);
             }
             PartyWork::Seal { round, label, nonce, plaintext } => {
@@ -361,9 +362,9 @@ impl Simulation {
                 self.processes.get_mut(&node).unwrap().disk.blobs.insert(ciphertext.root, bytes);
                 let event = if extends {
                     let extension = SubmitExtension::default();
-                    party::Event::SealedWith { label, ciphertext, extension }
+                    party::RoundPartyEvent::SealedWith { label, ciphertext, extension }
                 } else {
-                    party::Event::Sealed { label, ciphertext }
+                    party::RoundPartyEvent::Sealed { label, ciphertext }
                 };
                 self.party_event(party, event, None);
             }
@@ -387,7 +388,7 @@ impl Simulation {
         let key = job.job_key().filter(|key| key.keying().holders().contains(job.me()))?;
         let keys = self.keys(party);
         let number = key.holder(&keys.entry.party).filter(|_| *job.me() == keys.entry)?;
-        let disk = &self.processes[&Node::Party(party)].disk;
+        let disk = &self.processes[&Actor::Party(party)].disk;
         let secret = disk.secret(key.keying().call().hash(), u16::MAX);
         let mut plain = plain.to_vec();
         if lie == Some(PartyLie::HugeValue) {
@@ -405,7 +406,7 @@ impl Simulation {
 
     /// A holder's post to the threshold key.
     fn holder_post(&mut self, party: usize, work: &PostWork) {
-        let node = Node::Party(party);
+        let node = Actor::Party(party);
         let holders = work.transcript.call.peek().unwrap().holders;
         if holders.get(work.number as usize - 1) != Some(self.entry(party)) {
             // Rotated meanwhile: these keys are no participant's.
@@ -418,7 +419,7 @@ impl Simulation {
         match self.lab.key_post(identity, &secret, work, seed) {
             Ok((bytes, kept)) => {
                 self.kept = Some(((call, work.step), kept));
-                let event = party::Event::Posted { call, step: work.step, bytes };
+                let event = party::RoundPartyEvent::Posted { call, step: work.step, bytes };
                 self.party_event(party, event, None);
             }
             // A liar's secret is not that of its post.
@@ -429,7 +430,7 @@ impl Simulation {
 
     /// A holder's partial decryption of a frozen set's sum.
     fn holder_share(&mut self, party: usize, mut work: ComputeKey) {
-        let node = Node::Party(party);
+        let node = Actor::Party(party);
         let is_masked = self.lab.manifest.is_masked();
         // The replies come from the aggregator; if it is away the work is wanted again.
         let replies = if is_masked { Some(Vec::new()) } else { self.replies(&work.members) };
@@ -473,12 +474,13 @@ impl Simulation {
                 disk.blobs.insert(partial.root, bytes);
                 Ok(partial)
             }
-            Err(refusal) => {
-                self.audit.broken(format!("{name} refuses a reply the aggregator took: {refusal}"));
-                Err(refusal)
+            Err(rejection) => {
+                self.audit
+                    .broken(format!("{name} refuses a reply the aggregator took: {rejection}"));
+                Err(rejection)
             }
         };
-        let event = party::Event::Shared { label: work.label, outcome };
+        let event = party::RoundPartyEvent::Shared { label: work.label, outcome };
         self.party_event(party, event, None);
     }
 
@@ -490,7 +492,7 @@ impl Simulation {
             let entry = entry(&old.party, old.epoch + 1, &identity);
             let fresh = PartyKeys { entry, identity, certificates: Vec::new() };
             let keys = core::mem::replace(&mut self.lab.parties[party], fresh);
-            self.rotations.insert(party, Rotation { keys });
+            self.rotations.insert(party, KeyRotation { keys });
         }
         if done == self.lab.authorities.len() {
             self.audit.note(format!("party {party} has new keys"));
@@ -498,7 +500,7 @@ impl Simulation {
             return;
         }
         let pause = draw(&mut self.rng, 1, 80);
-        if !self.processes[&Node::Authority(done)].up {
+        if !self.processes[&Actor::Authority(done)].up {
             return self.at(pause, Item::Rotate { party, done });
         }
         let request = self.lab.enrolment(party, Some(&self.rotations[&party].keys.identity));

@@ -2,21 +2,21 @@
 //! recovers them ends the jobs of before. An aggregator that lies then asks for a second set.
 
 use super::coverage::ROLLED_BACK;
-use super::world::{Item, Node, Simulation};
+use super::world::{Actor, Item, Simulation};
 use quorate_protocols::continuity::check_witness;
-use quorate_protocols::round::messages::{Freeze, KeyRequest, Promise, PromiseRequest};
+use quorate_protocols::round::messages::{Freeze, KeyRequest, PrepareRequest, PrepareVote};
 use quorate_protocols::wire::Signed;
 use quorate_protocols::wire::message::Message;
 
 impl Simulation {
-    fn authority_nodes(&self) -> impl Iterator<Item = Node> + use<> {
-        (0..self.lab.authorities.len()).map(Node::Authority)
+    fn authority_nodes(&self) -> impl Iterator<Item = Actor> + use<> {
+        (0..self.lab.authorities.len()).map(Actor::Authority)
     }
 
     /// Copies the authorities' stores, once a round is open and before anything is promised for it.
     pub(super) fn copy_stores(&mut self) {
         let open = self.aggregator_job().and_then(|job| job.open_round().cloned());
-        let collecting = self.state(Node::Aggregator).1 == "Collecting";
+        let collecting = self.state(Actor::Aggregator).1 == "Collecting";
         match open.filter(|_| collecting) {
             Some(open) => {
                 let disks = self.authority_nodes().map(|a| self.processes[&a].disk.clone());
@@ -47,16 +47,16 @@ impl Simulation {
     }
 
     /// What an authority does when it starts. Its operator recovers a store that is not the latest.
-    pub(super) fn check_store(&mut self, node: Node) {
-        let Node::Authority(a) = node else { return };
+    pub(super) fn check_store(&mut self, node: Actor) {
+        let Actor::Authority(a) = node else { return };
         let process = self.processes.get_mut(&node).unwrap();
-        if let Err(refusal) = check_witness(process.disk.commits, process.witness) {
+        if let Err(rejection) = check_witness(process.disk.commits, process.witness) {
             process.witness = process.disk.commits;
             // The keys of the job have epoch 1.
             self.lab.authorities[a].first_epoch = 2;
             self.recovered = true;
-            self.audit.codes.insert(refusal.code);
-            self.audit.note(format!("authority {a} is recovered: {refusal}"));
+            self.audit.codes.insert(rejection.code);
+            self.audit.note(format!("authority {a} is recovered: {rejection}"));
         }
     }
 
@@ -77,8 +77,8 @@ impl Simulation {
         let open = Signed::sign(open, &self.lab.aggregator).signed().clone();
         let freeze = Freeze { open, members, log_proof: Vec::new() };
         let freeze = Signed::sign(freeze, &self.lab.aggregator).signed().clone();
-        let ask = Message::PromiseRequest(PromiseRequest { freeze, y }).to_wire();
-        let promises: Vec<Signed<Promise>> = (0..self.lab.authorities.len())
+        let ask = Message::PromiseRequest(PrepareRequest { freeze, y }).to_wire();
+        let promises: Vec<Signed<PrepareVote>> = (0..self.lab.authorities.len())
             .flat_map(|a| self.authority_request(a, &ask).unwrap_or_default())
             .filter_map(|(answer, _)| match Message::from_wire(&answer) {
                 Ok(Message::Promise(promise)) => Some(promise),

@@ -9,18 +9,18 @@ use quorate_crypto::threshold::KeyPost;
 use super::exact::{
     a_job_without_one_party, a_round_nobody_entered, levels_over_other_parties, other_groups,
 };
-use super::lab::{Kind, Size, context, entry, is_masked, is_threshold, name};
+use super::lab::{LabSize, SumKind, context, entry, is_masked, is_threshold, name};
 use super::masked::{a_second_vector, few_promises, masks_used_twice, unmasked_by_a_stranger};
-use super::stage::{Stage, Submission, indicator};
+use super::stage::{HonestSide, Submission, indicator};
 use super::world::threshold_scheme;
 use quorate_protocols::checks::Check;
 use quorate_protocols::continuity::check_witness;
-use quorate_protocols::job::{JobPackage, Minima, ThresholdSpec, roster_root};
+use quorate_protocols::job::{AcceptanceMinimums, JobPackage, ThresholdSpec, roster_root};
 use quorate_protocols::machine::{Output, Peer};
 use quorate_protocols::masking::openers;
 use quorate_protocols::payload::{OpenedSum, PayloadKind};
-use quorate_protocols::policy::Ledger;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::policy::PrivacyBudget;
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::aggregator::{self, AggregatorJob};
 use quorate_protocols::round::authority::AuthorityJob;
 use quorate_protocols::round::keying::PostWork;
@@ -71,10 +71,10 @@ pub(super) const LESS: [usize; 4] = [0, 1, 2, 3];
 /// Five parties, two authorities, a floor of three. With a threshold scheme one authority, and three
 /// of five holders.
 #[must_use]
-pub fn size(kind: Kind, scheme: u16) -> Size {
+pub fn size(kind: SumKind, scheme: u16) -> LabSize {
     let keyed = is_threshold(scheme);
     let masked = is_masked(scheme).then(|| openers(5, 0));
-    Size {
+    LabSize {
         parties: 5,
         authorities: if keyed || masked.is_some() { 1 } else { 2 },
         quorum: 3,
@@ -87,33 +87,35 @@ pub fn size(kind: Kind, scheme: u16) -> Size {
     }
 }
 
-fn stage() -> Stage {
-    Stage::new(11, &size(Kind::Sum, 1))
+fn stage() -> HonestSide {
+    HonestSide::new(11, &size(SumKind::Sum, 1))
 }
 
-/// `outcome` must be a refusal with `code`, written to the log, naming exactly `culprits`.
+/// `outcome` must be a rejection with `code`, written to the log, naming exactly `culprits`.
 pub(super) fn refused<T>(
-    stage: &Stage,
-    outcome: Result<T, Refusal>,
+    stage: &HonestSide,
+    outcome: Result<T, Rejection>,
     code: Code,
     culprits: &[Culprit],
 ) -> Result<(), String> {
     match outcome {
         Ok(_) => Err(format!("not refused, {code} expected")),
-        Err(refusal) if refusal.code != code => Err(format!("{refusal}, {code} expected")),
-        Err(refusal) if refusal.culprits != culprits => {
-            Err(format!("{refusal} names {:?}, not {culprits:?}", refusal.culprits))
+        Err(rejection) if rejection.code != code => Err(format!("{rejection}, {code} expected")),
+        Err(rejection) if rejection.culprits != culprits => {
+            Err(format!("{rejection} names {:?}, not {culprits:?}", rejection.culprits))
         }
-        Err(refusal) => {
-            let fact = refusal.to_string();
-            let logged = stage.facts.iter().any(|f| f.what == "refused" && f.note == fact);
-            if logged { Ok(()) } else { Err(format!("{refusal} is not in the log")) }
+        Err(rejection) => {
+            let audit_event = rejection.to_string();
+            let logged = stage.facts.iter().any(|f| f.what == "refused" && f.note == audit_event);
+            if logged { Ok(()) } else { Err(format!("{rejection} is not in the log")) }
         }
     }
 }
 
 /// A fresh round to which all five submitted.
-pub(super) fn collected(stage: &mut Stage) -> Result<(Signed<RoundOpen>, Vec<Submission>), String> {
+pub(super) fn collected(
+    stage: &mut HonestSide,
+) -> Result<(Signed<RoundOpen>, Vec<Submission>), String> {
     let open = stage.sign(stage.opening(0, 0, &ALL));
     let members = stage.submit_all(&ALL, &open).map_err(|e| e.to_string())?;
     Ok((open, members))
@@ -128,7 +130,7 @@ pub(super) fn y(open: &Signed<RoundOpen>, members: &[Submission]) -> Vec<u8> {
 /// # Errors
 /// When it does not.
 pub fn honest_sum(scheme: u16) -> Result<(), String> {
-    let mut stage = Stage::keyed(11, &size(Kind::Sum, scheme));
+    let mut stage = HonestSide::keyed(11, &size(SumKind::Sum, scheme));
     let (open, members) = collected(&mut stage)?;
     let sum = stage.open_set(&open, &members).map_err(|e| e.to_string())?;
     let plains: Vec<Vec<u8>> =
@@ -214,12 +216,12 @@ pub fn second_key() -> Result<(), String> {
     stage.open_set(&open, &members).map_err(|e| e.to_string())?;
     let promise = stage.promise(0, &second, &y(&open, less));
     refused(&stage, promise, Code::LabelUsed, &[Culprit::Aggregator])?;
-    let tombstone = stage.tombstone(0, 0, 0);
-    refused(&stage, tombstone, Code::Released, &[])
+    let abort_certificate = stage.tombstone(0, 0, 0);
+    refused(&stage, abort_certificate, Code::Released, &[])
 }
 
 /// Authorities whose stores were copied before a round that they opened, and copied back after it.
-fn copied_back(stage: &mut Stage) -> Result<(Signed<RoundOpen>, Vec<Submission>), String> {
+fn copied_back(stage: &mut HonestSide) -> Result<(Signed<RoundOpen>, Vec<Submission>), String> {
     let (open, members) = collected(stage)?;
     let copies = stage.authorities.clone();
     stage.open_set(&open, &members).map_err(|e| e.to_string())?;
@@ -236,8 +238,8 @@ pub fn older_stores() -> Result<(), String> {
     let (open, less) = copied_back(&mut stage)?;
     // The copy was made after the job's approval; promise, release and key are missing in it.
     match check_witness(1, 4) {
-        Err(refusal) if refusal.code == Code::StoreRolledBack => Ok(()),
-        Err(refusal) => Err(refusal.to_string()),
+        Err(rejection) if rejection.code == Code::StoreRolledBack => Ok(()),
+        Err(rejection) => Err(rejection.to_string()),
         Ok(()) => match stage.open_set(&open, &less) {
             Ok(_) => Err("a second sum was opened".into()),
             Err(_) => Ok(()),
@@ -283,8 +285,8 @@ pub fn retry_without_tombstones() -> Result<(), String> {
     let mut retry = stage.opening(0, 1, &LESS);
     // One of two, and that one twice.
     let one = stage.tombstone(0, 0, 0).map_err(|e| e.to_string())?;
-    for tombstones in [Vec::new(), vec![one.clone()], vec![one.clone(), one.clone()]] {
-        retry.tombstones = tombstones;
+    for abort_certificates in [Vec::new(), vec![one.clone()], vec![one.clone(), one.clone()]] {
+        retry.tombstones = abort_certificates;
         let retry = stage.sign(retry.clone());
         let submission = stage.submit(0, &retry);
         refused(&stage, submission, Code::MissingTombstones, &[Culprit::Aggregator])?;
@@ -352,7 +354,7 @@ pub fn sybils() -> Result<(), String> {
 /// # Errors
 /// When the party trains on it.
 pub fn another_model_for_one() -> Result<(), String> {
-    let mut stage = Stage::new(11, &size(Kind::Train, 1));
+    let mut stage = HonestSide::new(11, &size(SumKind::Train, 1));
     let mut open = stage.opening(0, 0, &ALL);
     open.fields.model.0[0] ^= 1;
     let open = stage.sign(open);
@@ -381,7 +383,7 @@ pub fn late_submission() -> Result<(), String> {
 }
 
 /// The same for the job of a stage without keys yet.
-pub(super) fn late_submission_to(mut stage: Stage) -> Result<(), String> {
+pub(super) fn late_submission_to(mut stage: HonestSide) -> Result<(), String> {
     let manifest = stage.lab.manifest.clone();
     let mut rng = super::lab::stream(1, "late", &[]);
     let state = stage.model.hash();
@@ -393,8 +395,10 @@ pub(super) fn late_submission_to(mut stage: Stage) -> Result<(), String> {
     let mut handle = |job: AggregatorJob, now_ms, event| {
         job.handle(&mut context(now_ms, &keys, &mut rng), event).map_err(|bug| bug.to_string())
     };
-    let message =
-        |message| aggregator::Event::Message { from: Peer::Aggregator, message: Box::new(message) };
+    let message = |message| aggregator::AggregatorEvent::Message {
+        from: Peer::Aggregator,
+        message: Box::new(message),
+    };
     for authority in &stage.authorities {
         let approval = Message::Approval(authority.approval().signed().clone());
         job = handle(job, now_ms, message(approval))?.0;
@@ -429,17 +433,17 @@ pub(super) fn late_submission_to(mut stage: Stage) -> Result<(), String> {
         job = handle(job, now_ms, message(Message::Submit(one.header.clone())))?.0;
     }
     now_ms += manifest.deadlines.collect_ms;
-    job = handle(job, now_ms, aggregator::Event::Wake)?.0;
+    job = handle(job, now_ms, aggregator::AggregatorEvent::Wake)?.0;
     if job.state_name() != "Promising" {
         return Err(format!("{} after the deadline", job.state_name()));
     }
     let (_, outputs) = handle(job, now_ms, message(Message::Submit(late.header)))?;
-    let refusal = outputs.into_iter().find_map(|output| match output {
-        Output::Reject(refusal) => Some(refusal),
+    let rejection = outputs.into_iter().find_map(|output| match output {
+        Output::Reject(rejection) => Some(rejection),
         _ => None,
     });
-    match refusal {
-        Some(refusal) if refusal.code == Code::Late && refusal.culprits.is_empty() => Ok(()),
+    match rejection {
+        Some(rejection) if rejection.code == Code::Late && rejection.culprits.is_empty() => Ok(()),
         other => Err(format!("a late submission: {other:?}")),
     }
 }
@@ -455,7 +459,7 @@ pub fn wrong_check_slot() -> Result<(), String> {
     members[0].ciphertext[0] = members[0].ciphertext[0].wrapping_add(1);
     let sum = stage.open_set(&open, &members).map_err(|e| e.to_string())?;
     match stage.lab.read(0, members.len(), &sum) {
-        Err(refusal) if refusal.code == Code::CheckSlot => Ok(()),
+        Err(rejection) if rejection.code == Code::CheckSlot => Ok(()),
         other => Err(format!("a wrong check slot: {other:?}")),
     }
 }
@@ -467,48 +471,52 @@ pub fn wrong_check_slot() -> Result<(), String> {
 pub fn manifest_below_the_minima() -> Result<(), String> {
     let stage = stage();
     let accepted = vec![stage.lab.authorities[0].identity.verify_key()];
-    let minima = [
-        Minima { k_min: 3, ..Minima::default() },
-        Minima { colluders: 1, ..Minima::default() },
-        Minima { authorities: 3, ..Minima::default() },
-        Minima { accepted, ..Minima::default() },
-        Minima { require_noise: true, ..Minima::default() },
+    let minimums = [
+        AcceptanceMinimums { k_min: 3, ..AcceptanceMinimums::default() },
+        AcceptanceMinimums { colluders: 1, ..AcceptanceMinimums::default() },
+        AcceptanceMinimums { authorities: 3, ..AcceptanceMinimums::default() },
+        AcceptanceMinimums { accepted, ..AcceptanceMinimums::default() },
+        AcceptanceMinimums { require_noise: true, ..AcceptanceMinimums::default() },
     ];
-    refuses(&stage, &minima)?;
+    refuses(&stage, &minimums)?;
     // A job with noise, under a name for its data that is on no list.
-    let noised = Stage::new(11, &Size { rounds: 2, budget: Some(3), ..size(Kind::Sum, 1) });
-    let listed = |names: &[&str]| Minima {
+    let noised =
+        HonestSide::new(11, &LabSize { rounds: 2, budget: Some(3), ..size(SumKind::Sum, 1) });
+    let listed = |names: &[&str]| AcceptanceMinimums {
         require_noise: true,
         data_sets: names.iter().map(|text| name(text)).collect(),
-        ..Minima::default()
+        ..AcceptanceMinimums::default()
     };
     refuses(&noised, &[listed(&["clients", "claims"])])?;
     accepts(&noised, &listed(&["claims", "customers"]))?;
-    accepts(&stage, &Minima { require_noise: false, ..listed(&["claims"]) })
+    accepts(&stage, &AcceptanceMinimums { require_noise: false, ..listed(&["claims"]) })
 }
 
 /// A party and an authority refuse a stage's job by each of `minima`.
-fn refuses(stage: &Stage, minima: &[Minima]) -> Result<(), String> {
-    let below = |outcome: Result<(), Refusal>, minima: &Minima| match outcome {
-        Err(refusal) if refusal.code == Code::BelowMinima => Ok(()),
-        other => Err(format!("{minima:?}: {other:?}")),
+fn refuses(stage: &HonestSide, minimums: &[AcceptanceMinimums]) -> Result<(), String> {
+    let below = |outcome: Result<(), Rejection>, minimums: &AcceptanceMinimums| match outcome {
+        Err(rejection) if rejection.code == Code::BelowMinima => Ok(()),
+        other => Err(format!("{minimums:?}: {other:?}")),
     };
-    for minima in minima {
-        let (party, authority) = pinned(stage, minima);
-        below(party, minima)?;
-        below(authority, minima)?;
+    for minimums in minimums {
+        let (party, authority) = pinned(stage, minimums);
+        below(party, minimums)?;
+        below(authority, minimums)?;
     }
-    accepts(stage, &Minima::default())
+    accepts(stage, &AcceptanceMinimums::default())
 }
 
 /// Both accept it.
-fn accepts(stage: &Stage, minima: &Minima) -> Result<(), String> {
-    let (party, authority) = pinned(stage, minima);
-    party.and(authority).map_err(|refusal| refusal.to_string())
+fn accepts(stage: &HonestSide, minimums: &AcceptanceMinimums) -> Result<(), String> {
+    let (party, authority) = pinned(stage, minimums);
+    party.and(authority).map_err(|rejection| rejection.to_string())
 }
 
-/// What a party and an authority with these minima say of a stage's job.
-fn pinned(stage: &Stage, minima: &Minima) -> (Result<(), Refusal>, Result<(), Refusal>) {
+/// What a party and an authority with these minimums say of a stage's job.
+fn pinned(
+    stage: &HonestSide,
+    minimums: &AcceptanceMinimums,
+) -> (Result<(), Rejection>, Result<(), Rejection>) {
     let manifest = &stage.lab.manifest;
     let package = JobPackage {
         manifest: manifest.clone(),
@@ -517,9 +525,9 @@ fn pinned(stage: &Stage, minima: &Minima) -> (Result<(), Refusal>, Result<(), Re
     let (me, state) = (&stage.lab.parties[0].entry, stage.model.hash());
     let keys = &stage.lab.authorities[0];
     let mut rng = super::lab::stream(3, "minima", &[]);
-    let party = PartyJob::join(me.clone(), minima, &package, state).map(|_| ());
+    let party = PartyJob::join(me.clone(), minimums, &package, state).map(|_| ());
     let cx = context(1, &keys.identity, &mut rng);
-    let authority = AuthorityJob::register(&cx, &keys.name, 1, minima, manifest.clone());
+    let authority = AuthorityJob::register(&cx, &keys.name, 1, minimums, manifest.clone());
     (party, authority.map(|_| ()))
 }
 
@@ -529,8 +537,8 @@ fn pinned(stage: &Stage, minima: &Minima) -> (Result<(), Refusal>, Result<(), Re
 /// # Errors
 /// When a second sum over one model is promised.
 pub fn one_model_twice() -> Result<(), String> {
-    let mut stage = Stage::new(11, &size(Kind::Train, 1));
-    let text = |refusal: Refusal| refusal.to_string();
+    let mut stage = HonestSide::new(11, &size(SumKind::Train, 1));
+    let text = |rejection: Rejection| rejection.to_string();
     let (open, members) = collected(&mut stage)?;
     let sum = stage.open_set(&open, &members).map_err(text)?;
     let read = stage.lab.read(0, members.len(), &sum).map_err(text)?;
@@ -566,7 +574,7 @@ pub fn one_model_twice() -> Result<(), String> {
 }
 
 /// Opens the next round of a stage and tells everyone its result.
-fn open_round(stage: &mut Stage, round: u32) -> Result<(), Refusal> {
+fn open_round(stage: &mut HonestSide, round: u32) -> Result<(), Rejection> {
     let open = stage.sign(stage.opening(round, 0, &ALL));
     let members = stage.submit_all(&ALL, &open)?;
     stage.open_set(&open, &members)?;
@@ -581,25 +589,25 @@ fn open_round(stage: &mut Stage, round: u32) -> Result<(), Refusal> {
 /// # Errors
 /// When a grant past the budget is made, or one within it is not.
 pub fn past_the_budget() -> Result<(), String> {
-    let text = |refusal: Refusal| refusal.to_string();
-    let size = Size { rounds: 2, budget: Some(3), ..size(Kind::Sum, 1) };
-    let mut first = Stage::new(11, &size);
+    let text = |rejection: Rejection| rejection.to_string();
+    let size = LabSize { rounds: 2, budget: Some(3), ..size(SumKind::Sum, 1) };
+    let mut first = HonestSide::new(11, &size);
     open_round(&mut first, 0).map_err(text)?;
     open_round(&mut first, 1).map_err(text)?;
     // What a restart brings back.
     let stored = encode(&(&first.authority_ledgers, &first.party_ledgers));
     for parties_keep_account in [true, false] {
-        let mut second = Stage::new(12, &size);
+        let mut second = HonestSide::new(12, &size);
         let (authorities, parties) = decode(&stored).map_err(text)?;
         second.authority_ledgers = authorities;
         if parties_keep_account {
             second.party_ledgers = parties;
         }
-        let rounds = |stage: &Stage| -> Vec<u64> {
-            let spent = |ledger: &Ledger| ledger.spent(name("customers"), 1e-6).rounds;
+        let rounds = |stage: &HonestSide| -> Vec<u64> {
+            let spent = |ledger: &PrivacyBudget| ledger.spent(name("customers"), 1e-6).rounds;
             stage.authority_ledgers.iter().map(spent).collect()
         };
-        // The one round that is left is charged at the promise and given back at the tombstone.
+        // The one round that is left is charged at the promise and given back at the abort certificate.
         let open = second.sign(second.opening(0, 0, &ALL));
         let members = second.submit_all(&ALL, &open).map_err(text)?;
         let freeze = second.freeze(&open, &members);
@@ -640,9 +648,9 @@ pub fn past_the_budget() -> Result<(), String> {
 }
 
 /// A job whose key is made by holders, where there is such a scheme.
-fn keyed_stage() -> Result<Stage, String> {
+fn keyed_stage() -> Result<HonestSide, String> {
     let scheme = threshold_scheme().ok_or("no threshold scheme")?;
-    Ok(Stage::keyed(11, &size(Kind::Sum, scheme)))
+    Ok(HonestSide::keyed(11, &size(SumKind::Sum, scheme)))
 }
 
 /// A second set of one round, promised by an authority that colludes.
@@ -673,7 +681,7 @@ pub fn two_shares_of_one_round() -> Result<(), String> {
 /// When a party takes the key that was never made so.
 pub fn two_transcripts_of_one_key() -> Result<(), String> {
     let scheme = threshold_scheme().ok_or("no threshold scheme")?;
-    let mut stage = Stage::new(11, &size(Kind::Sum, scheme));
+    let mut stage = HonestSide::new(11, &size(SumKind::Sum, scheme));
     let honest = stage.make_key(0, &ALL).map_err(|e| e.to_string())?;
     let mut other = honest.clone();
     let liar = &stage.lab.parties[0];

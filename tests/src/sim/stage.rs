@@ -9,17 +9,17 @@ use quorate_crypto::threshold::AUTHORITY;
 use rand_chacha::ChaCha20Rng;
 use rand_core::Rng;
 
-use super::lab::{Lab, PartyKeys, Size, bulk, context, stream};
-use quorate_protocols::job::{JobPackage, Minima, RosterEntry, roster_root};
-use quorate_protocols::machine::{Fact, Output};
+use super::lab::{Lab, LabSize, PartyKeys, bulk, context, stream};
+use quorate_protocols::job::{AcceptanceMinimums, JobPackage, RosterEntry, roster_root};
+use quorate_protocols::machine::{AuditEvent, Output};
 use quorate_protocols::model::ModelState;
-use quorate_protocols::policy::Ledger;
-use quorate_protocols::refusal::Refusal;
+use quorate_protocols::policy::PrivacyBudget;
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::round::authority::{self, AuthorityJob, AuthorityWork, ComputeKey};
 use quorate_protocols::round::keying::{JobKey, Keying, PostWork};
 use quorate_protocols::round::messages::{
-    Freeze, FuncKey, KeyCall, KeyPosted, KeyRequest, KeyTranscript, Partial, Promise,
-    PromiseRequest, ResultRecord, RoundFields, RoundOpen, ShareAsk, Tombstone, TombstoneRequest,
+    AbortCertificate, AbortRequest, Freeze, FuncKey, KeyCall, KeyPosted, KeyRequest, KeyTranscript,
+    Partial, PrepareRequest, PrepareVote, ResultRecord, RoundFields, RoundOpen, ShareAsk,
     request_hash, y_hash,
 };
 use quorate_protocols::round::model_field;
@@ -38,7 +38,7 @@ pub struct Submission {
 }
 
 /// The honest side of one job.
-pub struct Stage {
+pub struct HonestSide {
     /// Keys and manifest; the aggregator's are the adversary's.
     pub lab: Lab,
     /// Honest authorities.
@@ -50,7 +50,7 @@ pub struct Stage {
     /// Hash of the last result.
     pub head: Hash,
     /// What the honest wrote in their logs.
-    pub facts: Vec<Fact>,
+    pub facts: Vec<AuditEvent>,
     /// Functional keys of the last opened set, by authority.
     pub released: Vec<Vec<u8>>,
     /// The time.
@@ -58,13 +58,13 @@ pub struct Stage {
     /// The job's threshold key, where it has one.
     pub key: Option<JobKey>,
     /// What authorities released, as masked jobs show it.
-    releases: Vec<Signed<Promise>>,
+    releases: Vec<Signed<PrepareVote>>,
     /// How often a party was asked for its values of a round.
     pub trainings: usize,
     /// Ledgers of the authorities, all for one data set.
-    pub authority_ledgers: Vec<Ledger>,
+    pub authority_ledgers: Vec<PrivacyBudget>,
     /// Ledgers of the parties.
-    pub party_ledgers: Vec<Ledger>,
+    pub party_ledgers: Vec<PrivacyBudget>,
     /// Every ciphertext that can be fetched, by root.
     pub spool: BTreeMap<Hash, Vec<u8>>,
     /// What each participant of a key keeps, by call and number.
@@ -74,10 +74,10 @@ pub struct Stage {
     rng: ChaCha20Rng,
 }
 
-impl Stage {
+impl HonestSide {
     /// A job that every authority approved and every party joined.
     #[must_use]
-    pub fn new(seed: u64, size: &Size) -> Self {
+    pub fn new(seed: u64, size: &LabSize) -> Self {
         Self::of(Lab::new(seed, size), seed)
     }
 
@@ -92,7 +92,9 @@ impl Stage {
             .map(|keys| {
                 let cx = context(1, &keys.identity, &mut rng);
                 let manifest = lab.manifest.clone();
-                AuthorityJob::register(&cx, &keys.name, 1, &Minima::default(), manifest).unwrap().0
+                AuthorityJob::register(&cx, &keys.name, 1, &AcceptanceMinimums::default(), manifest)
+                    .unwrap()
+                    .0
             })
             .collect();
         let package = JobPackage {
@@ -104,12 +106,12 @@ impl Stage {
             .iter()
             .map(|keys| {
                 let me = keys.entry.clone();
-                PartyJob::join(me, &Minima::default(), &package, model.hash()).unwrap()
+                PartyJob::join(me, &AcceptanceMinimums::default(), &package, model.hash()).unwrap()
             })
             .collect();
         let head = Hash([0; 32]);
-        let authority_ledgers = authorities.iter().map(|_| Ledger::default()).collect();
-        let party_ledgers = lab.parties.iter().map(|_| Ledger::default()).collect();
+        let authority_ledgers = authorities.iter().map(|_| PrivacyBudget::default()).collect();
+        let party_ledgers = lab.parties.iter().map(|_| PrivacyBudget::default()).collect();
         Self {
             lab,
             authorities,
@@ -133,7 +135,7 @@ impl Stage {
 
     /// The same, whose threshold key is made and known to everyone, where the job has one.
     #[must_use]
-    pub fn keyed(seed: u64, size: &Size) -> Self {
+    pub fn keyed(seed: u64, size: &LabSize) -> Self {
         let mut stage = Self::new(seed, size);
         if let Some(spec) = size.threshold {
             let holders: Vec<usize> = (0..spec.holders as usize).collect();
@@ -160,21 +162,21 @@ impl Stage {
     /// A whole key: every post of a call among these parties.
     ///
     /// # Errors
-    /// The first refusal.
-    pub fn make_key(&mut self, number: u16, holders: &[usize]) -> Result<KeyTranscript, Refusal> {
+    /// The first rejection.
+    pub fn make_key(&mut self, number: u16, holders: &[usize]) -> Result<KeyTranscript, Rejection> {
         Ok(self.posts_before(u16::MAX, number, holders)?.transcript())
     }
 
     /// The posts of a call up to a step.
     ///
     /// # Errors
-    /// The first refusal.
+    /// The first rejection.
     pub fn posts_before(
         &mut self,
         end: u16,
         number: u16,
         holders: &[usize],
-    ) -> Result<Keying, Refusal> {
+    ) -> Result<Keying, Rejection> {
         let call = self.call(number, holders);
         let mut keying = Keying::new(&self.lab.manifest, &call)?;
         let scheme = self.lab.manifest.key_making()?;
@@ -197,8 +199,8 @@ impl Stage {
     /// Everyone is shown a complete key, which becomes the job's.
     ///
     /// # Errors
-    /// The first refusal.
-    pub fn accept_key(&mut self, transcript: &KeyTranscript) -> Result<(), Refusal> {
+    /// The first rejection.
+    pub fn accept_key(&mut self, transcript: &KeyTranscript) -> Result<(), Rejection> {
         for party in 0..self.parties.len() {
             self.show_key(party, transcript)?;
         }
@@ -209,18 +211,19 @@ impl Stage {
     /// A party is shown posts; its own, if it makes one.
     ///
     /// # Errors
-    /// The party's refusal.
+    /// The party's rejection.
     pub fn show_key(
         &mut self,
         party: usize,
         transcript: &KeyTranscript,
-    ) -> Result<Option<Signed<KeyPosted>>, Refusal> {
-        let mut outputs = self.party_handles(party, party::Event::Key(transcript.clone()))?;
+    ) -> Result<Option<Signed<KeyPosted>>, Rejection> {
+        let mut outputs =
+            self.party_handles(party, party::RoundPartyEvent::Key(transcript.clone()))?;
         while let Some(output) = outputs.pop() {
             match output {
                 Output::Work(PartyWork::Post(work)) => {
                     let (call, bytes) = self.post(Some(party), &work);
-                    let event = party::Event::Posted { call, step: work.step, bytes };
+                    let event = party::RoundPartyEvent::Posted { call, step: work.step, bytes };
                     outputs = self.party_handles(party, event)?;
                 }
                 Output::Send { message: Message::KeyPost(post), .. } => return Ok(Some(post)),
@@ -233,15 +236,15 @@ impl Stage {
     /// The authority is asked for its post.
     ///
     /// # Errors
-    /// Its refusal.
-    pub fn ask_key(&mut self, transcript: &KeyTranscript) -> Result<Signed<KeyPosted>, Refusal> {
+    /// Its rejection.
+    pub fn ask_key(&mut self, transcript: &KeyTranscript) -> Result<Signed<KeyPosted>, Rejection> {
         let message = Box::new(Message::KeyAsk(Box::new(transcript.clone())));
-        let mut outputs = self.authority_handles(0, authority::Event::Message(message))?;
+        let mut outputs = self.authority_handles(0, authority::AuthorityEvent::Message(message))?;
         loop {
             match outputs.pop() {
                 Some(Output::Work(AuthorityWork::Post(work))) => {
                     let (call, bytes) = self.post(None, &work);
-                    let event = authority::Event::Posted { call, step: work.step, bytes };
+                    let event = authority::AuthorityEvent::Posted { call, step: work.step, bytes };
                     outputs = self.authority_handles(0, event)?;
                 }
                 Some(Output::Send { message: Message::KeyPost(post), .. }) => return Ok(post),
@@ -274,25 +277,25 @@ impl Stage {
 
     /// An ask for partial decryptions of a frozen set.
     #[must_use]
-    pub fn ask(&self, freeze: &Signed<Freeze>, promises: &[Signed<Promise>]) -> ShareAsk {
+    pub fn ask(&self, freeze: &Signed<Freeze>, promises: &[Signed<PrepareVote>]) -> ShareAsk {
         let asked = self.lab.parties.iter().map(|keys| keys.entry.party.clone()).collect();
         ShareAsk { freeze: freeze.clone(), promises: promises.to_vec(), asked }
     }
 
     /// A promise for this set in the authority's name, by someone who has its keys.
     #[must_use]
-    pub fn stolen_promise(&self, freeze: &Signed<Freeze>) -> Signed<Promise> {
+    pub fn stolen_promise(&self, freeze: &Signed<Freeze>) -> Signed<PrepareVote> {
         let authority = &self.lab.authorities[0];
         Signed::sign(self.promised(&authority.name, freeze), &authority.identity).signed().clone()
     }
 
-    fn promised(&self, name: &Name, freeze: &Signed<Freeze>) -> Promise {
+    fn promised(&self, name: &Name, freeze: &Signed<Freeze>) -> PrepareVote {
         let set = freeze.peek().unwrap();
         let open = set.open.peek().unwrap();
         let members: Vec<_> = set.members.iter().map(|one| one.peek().unwrap().party).collect();
         let y: Vec<u8> =
             open.roster.iter().map(|entry| u8::from(members.contains(&entry.party))).collect();
-        Promise {
+        PrepareVote {
             authority: name.clone(),
             manifest: open.fields.manifest,
             round: open.fields.round,
@@ -310,9 +313,9 @@ impl Stage {
         &self,
         freeze: &Signed<Freeze>,
         parties: &[usize],
-    ) -> Vec<Signed<Promise>> {
+    ) -> Vec<Signed<PrepareVote>> {
         let authority = &self.lab.authorities[0];
-        let Promise { label, freeze: hash, y, .. } = self.promised(&authority.name, freeze);
+        let PrepareVote { label, freeze: hash, y, .. } = self.promised(&authority.name, freeze);
         let release = FuncKey {
             authority: authority.name.clone(),
             label,
@@ -330,13 +333,14 @@ impl Stage {
     /// A party is asked to promise a frozen set before it gives shares of masks.
     ///
     /// # Errors
-    /// Its refusal.
+    /// Its rejection.
     pub fn agree(
         &mut self,
         party: usize,
         freeze: &Signed<Freeze>,
-    ) -> Result<Signed<Promise>, Refusal> {
-        let outputs = self.party_handles(party, party::Event::Share(self.ask(freeze, &[])))?;
+    ) -> Result<Signed<PrepareVote>, Rejection> {
+        let outputs =
+            self.party_handles(party, party::RoundPartyEvent::Share(self.ask(freeze, &[])))?;
         let promise = outputs.into_iter().find_map(|output| match output {
             Output::Send { message: Message::Promise(promise), .. } => Some(promise),
             _ => None,
@@ -347,21 +351,21 @@ impl Stage {
     /// Whether a holder sets out to answer, without its work.
     ///
     /// # Errors
-    /// Its refusal.
-    pub fn accepts(&mut self, party: usize, ask: &ShareAsk) -> Result<(), Refusal> {
-        self.party_handles(party, party::Event::Share(ask.clone())).map(drop)
+    /// Its rejection.
+    pub fn accepts(&mut self, party: usize, ask: &ShareAsk) -> Result<(), Rejection> {
+        self.party_handles(party, party::RoundPartyEvent::Share(ask.clone())).map(drop)
     }
 
     /// A holder is asked for its partial decryption.
     ///
     /// # Errors
-    /// Its refusal, also of a member's reply.
+    /// Its rejection, also of a member's reply.
     pub fn share(
         &mut self,
         party: usize,
         ask: &ShareAsk,
-    ) -> Result<(Signed<Partial>, Vec<u8>), Refusal> {
-        let mut outputs = self.party_handles(party, party::Event::Share(ask.clone()))?;
+    ) -> Result<(Signed<Partial>, Vec<u8>), Rejection> {
+        let mut outputs = self.party_handles(party, party::RoundPartyEvent::Share(ask.clone()))?;
         loop {
             let output = outputs.iter().position(|output| {
                 matches!(
@@ -390,7 +394,7 @@ impl Stage {
                         self.partials.insert(partial.root, bytes);
                         partial
                     });
-                    let event = party::Event::Shared { label, outcome };
+                    let event = party::RoundPartyEvent::Shared { label, outcome };
                     outputs = self.party_handles(party, event)?;
                 }
                 Output::Send { message: Message::Partial(partial, _), .. } => {
@@ -447,8 +451,8 @@ impl Stage {
     fn party_handles(
         &mut self,
         party: usize,
-        event: party::Event,
-    ) -> Result<Vec<party::PartyOutput>, Refusal> {
+        event: party::RoundPartyEvent,
+    ) -> Result<Vec<party::PartyOutput>, Rejection> {
         let identity = &self.lab.parties[party].identity;
         let mut cx = context(self.now_ms, identity, &mut self.rng);
         let (job, outputs) = self.parties[party].clone().handle(&mut cx, event).unwrap();
@@ -460,13 +464,13 @@ impl Stage {
     /// A party is shown an opening, and trains, encrypts and submits if it believes it.
     ///
     /// # Errors
-    /// The party's refusal.
+    /// The party's rejection.
     pub fn submit(
         &mut self,
         party: usize,
         open: &Signed<RoundOpen>,
-    ) -> Result<Submission, Refusal> {
-        let mut outputs = self.party_handles(party, party::Event::Open(open.clone()))?;
+    ) -> Result<Submission, Rejection> {
+        let mut outputs = self.party_handles(party, party::RoundPartyEvent::Open(open.clone()))?;
         let mut plain = self.stored_plaintext(party, open);
         let mut sealed = Vec::new();
         loop {
@@ -474,7 +478,7 @@ impl Stage {
                 Some(Output::Work(PartyWork::Train { round, state })) => {
                     self.trainings += 1;
                     plain = self.lab.plaintext(party, round, state);
-                    party::Event::Trained { round, plaintext: bulk(&plain) }
+                    party::RoundPartyEvent::Trained { round, plaintext: bulk(&plain) }
                 }
                 Some(Output::Work(PartyWork::Seal { round, label, nonce, .. })) => {
                     let keys = &self.lab.parties[party];
@@ -488,7 +492,7 @@ impl Stage {
                         None => self.lab.seal(keys, round, label, nonce, &plain),
                     };
                     self.spool.insert(bulk(&sealed).root, sealed.clone());
-                    party::Event::Sealed { label, ciphertext: bulk(&sealed) }
+                    party::RoundPartyEvent::Sealed { label, ciphertext: bulk(&sealed) }
                 }
                 Some(Output::Send { message: Message::Submit(header), .. }) => {
                     return Ok(Submission { header, ciphertext: sealed });
@@ -507,38 +511,38 @@ impl Stage {
     /// Every one of `parties` submits.
     ///
     /// # Errors
-    /// The first refusal.
+    /// The first rejection.
     pub fn submit_all(
         &mut self,
         parties: &[usize],
         open: &Signed<RoundOpen>,
-    ) -> Result<Vec<Submission>, Refusal> {
+    ) -> Result<Vec<Submission>, Rejection> {
         parties.iter().map(|party| self.submit(*party, open)).collect()
     }
 
     /// A party is given a receipt for its submission.
     ///
     /// # Errors
-    /// The party's refusal.
-    pub fn receipt(&mut self, party: usize, submission: &Submission) -> Result<(), Refusal> {
+    /// The party's rejection.
+    pub fn receipt(&mut self, party: usize, submission: &Submission) -> Result<(), Rejection> {
         let header = submission.header.peek().unwrap();
         let receipt =
             Receipt { label: header.label, party: header.party, header: submission.header.hash() };
         let receipt = Signed::sign(receipt, &self.lab.aggregator).signed().clone();
-        self.party_handles(party, party::Event::Receipt(receipt)).map(|_| ())
+        self.party_handles(party, party::RoundPartyEvent::Receipt(receipt)).map(|_| ())
     }
 
     /// A party is told a result.
     ///
     /// # Errors
-    /// The party's refusal.
+    /// The party's rejection.
     pub fn tell(
         &mut self,
         party: usize,
         record: &Signed<ResultRecord>,
         state: Hash,
-    ) -> Result<(), Refusal> {
-        let event = party::Event::Result { record: record.clone(), state };
+    ) -> Result<(), Rejection> {
+        let event = party::RoundPartyEvent::Result { record: record.clone(), state };
         self.party_handles(party, event).map(|_| ())
     }
 
@@ -556,8 +560,8 @@ impl Stage {
     fn authority_handles(
         &mut self,
         a: usize,
-        event: authority::Event,
-    ) -> Result<Vec<authority::AuthorityOutput>, Refusal> {
+        event: authority::AuthorityEvent,
+    ) -> Result<Vec<authority::AuthorityOutput>, Rejection> {
         let keys = &self.lab.authorities[a];
         let mut cx = context(self.now_ms, &keys.identity, &mut self.rng);
         let (job, outputs) = self.authorities[a].clone().handle(&mut cx, keys, event).unwrap();
@@ -569,16 +573,16 @@ impl Stage {
     /// Asks authority `a` to promise.
     ///
     /// # Errors
-    /// Its refusal.
+    /// Its rejection.
     pub fn promise(
         &mut self,
         a: usize,
         freeze: &Signed<Freeze>,
         y: &[u8],
-    ) -> Result<Signed<Promise>, Refusal> {
-        let request = PromiseRequest { freeze: freeze.clone(), y: y.to_vec() };
+    ) -> Result<Signed<PrepareVote>, Rejection> {
+        let request = PrepareRequest { freeze: freeze.clone(), y: y.to_vec() };
         let message = Box::new(Message::PromiseRequest(request));
-        let outputs = self.authority_handles(a, authority::Event::Message(message))?;
+        let outputs = self.authority_handles(a, authority::AuthorityEvent::Message(message))?;
         outputs
             .into_iter()
             .find_map(|output| match output {
@@ -591,17 +595,17 @@ impl Stage {
     /// Asks authority `a` for a functional key.
     ///
     /// # Errors
-    /// Its refusal.
+    /// Its rejection.
     pub fn key(
         &mut self,
         a: usize,
         label: Label,
-        promises: &[Signed<Promise>],
-    ) -> Result<Vec<u8>, Refusal> {
+        promises: &[Signed<PrepareVote>],
+    ) -> Result<Vec<u8>, Rejection> {
         let manifest = self.lab.manifest.hash();
         let request = KeyRequest { manifest, label, promises: promises.to_vec() };
         let message = Box::new(Message::KeyRequest(request));
-        let outputs = self.authority_handles(a, authority::Event::Message(message))?;
+        let outputs = self.authority_handles(a, authority::AuthorityEvent::Message(message))?;
         for output in outputs {
             if let Output::Work(AuthorityWork::Key(work)) = output {
                 let bytes = match self.authorities[a].job_key() {
@@ -612,7 +616,7 @@ impl Stage {
                     }
                     None => self.lab.functional_key(a, &work),
                 };
-                let event = authority::Event::KeyReady { label, key: bulk(&bytes) };
+                let event = authority::AuthorityEvent::KeyReady { label, key: bulk(&bytes) };
                 for output in self.authority_handles(a, event)? {
                     if let Output::Send { message: Message::FuncKey(release), .. } = output {
                         self.releases.push(release.retyped());
@@ -627,21 +631,23 @@ impl Stage {
     /// Asks authority `a` to give an attempt up.
     ///
     /// # Errors
-    /// Its refusal.
+    /// Its rejection.
     pub fn tombstone(
         &mut self,
         a: usize,
         round: u32,
         attempt: u16,
-    ) -> Result<Signed<Tombstone>, Refusal> {
-        let request = TombstoneRequest { manifest: self.lab.manifest.hash(), round, attempt };
+    ) -> Result<Signed<AbortCertificate>, Rejection> {
+        let request = AbortRequest { manifest: self.lab.manifest.hash(), round, attempt };
         let request = Signed::sign(request, &self.lab.aggregator).signed().clone();
         let message = Box::new(Message::TombstoneRequest(request));
-        let outputs = self.authority_handles(a, authority::Event::Message(message))?;
+        let outputs = self.authority_handles(a, authority::AuthorityEvent::Message(message))?;
         outputs
             .into_iter()
             .find_map(|output| match output {
-                Output::Send { message: Message::Tombstone(tombstone), .. } => Some(tombstone),
+                Output::Send { message: Message::Tombstone(abort_certificate), .. } => {
+                    Some(abort_certificate)
+                }
                 _ => None,
             })
             .ok_or_else(|| unreachable!("neither tombstone nor refusal"))
@@ -650,12 +656,12 @@ impl Stage {
     /// Promises, then keys, of every authority for a frozen set: the legal way to a sum's words.
     ///
     /// # Errors
-    /// The first refusal.
+    /// The first rejection.
     pub fn open_set(
         &mut self,
         open: &Signed<RoundOpen>,
         members: &[Submission],
-    ) -> Result<Vec<u8>, Refusal> {
+    ) -> Result<Vec<u8>, Rejection> {
         let opened = open.peek().unwrap();
         let y = indicator(&opened.roster, members);
         let freeze = self.freeze(open, members);
@@ -683,7 +689,7 @@ impl Stage {
                     let (_, bytes) = self.share(holder, &ask)?;
                     Ok((self.lab.parties[holder].entry.party.clone(), bytes))
                 })
-                .collect::<Result<Vec<_>, Refusal>>()?;
+                .collect::<Result<Vec<_>, Rejection>>()?;
             let key = self.key.as_ref().unwrap();
             let round = opened.fields.round;
             if self.lab.manifest.is_masked() {
@@ -716,12 +722,12 @@ impl Stage {
     /// Everyone is told this result and that `model` follows from it.
     ///
     /// # Errors
-    /// The first refusal.
+    /// The first rejection.
     pub fn advance(
         &mut self,
         record: &Signed<ResultRecord>,
         model: ModelState,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         for party in 0..self.parties.len() {
             self.tell(party, record, model.hash())?;
         }
@@ -740,15 +746,15 @@ pub fn indicator(roster: &[RosterEntry], members: &[Submission]) -> Vec<u8> {
 
 /// Charges and refunds of a step, all or none. A step that passes a budget does not happen.
 fn settle<M, W>(
-    facts: &mut Vec<Fact>,
-    ledger: &mut Ledger,
+    facts: &mut Vec<AuditEvent>,
+    ledger: &mut PrivacyBudget,
     outputs: &[Output<M, W>],
-) -> Result<(), Refusal> {
+) -> Result<(), Rejection> {
     let mut next = ledger.clone();
     for output in outputs {
         match output {
-            Output::Charge(charge) => next.charge(charge, None).inspect_err(|refusal| {
-                facts.push(Fact::job("refused", refusal.to_string()));
+            Output::Charge(charge) => next.charge(charge, None).inspect_err(|rejection| {
+                facts.push(AuditEvent::job("refused", rejection.to_string()));
             })?,
             Output::Refund(charge) => next.refund(&charge.job, charge.round),
             _ => {}
@@ -758,16 +764,16 @@ fn settle<M, W>(
     Ok(())
 }
 
-/// Outputs without log lines, which are kept, or the refusal.
+/// Outputs without log lines, which are kept, or the rejection.
 fn keep<M, W>(
-    facts: &mut Vec<Fact>,
+    facts: &mut Vec<AuditEvent>,
     outputs: Vec<Output<M, W>>,
-) -> Result<Vec<Output<M, W>>, Refusal> {
+) -> Result<Vec<Output<M, W>>, Rejection> {
     let mut rest = Vec::new();
     for output in outputs {
         match output {
-            Output::Log(fact) => facts.push(fact),
-            Output::Reject(refusal) => return Err(refusal),
+            Output::Log(audit_event) => facts.push(audit_event),
+            Output::Reject(rejection) => return Err(rejection),
             other => rest.push(other),
         }
     }

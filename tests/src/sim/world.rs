@@ -10,14 +10,14 @@ use quorate_crypto::schemes;
 use quorate_crypto::sum::{Label, SumScheme};
 use rand_chacha::ChaCha20Rng;
 
-use super::audit::Audit;
-use super::lab::{Kind, Lab, Size, draw, stream};
+use super::audit::RunAudit;
+use super::lab::{Lab, LabSize, SumKind, draw, stream};
 use super::liar::{HolderLie, Lies};
 use quorate_protocols::job::{Privacy, RosterEntry, ThresholdSpec};
 use quorate_protocols::masking::openers;
 use quorate_protocols::model::ModelState;
-use quorate_protocols::policy::{Charge, Ledger};
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::policy::{Charge, PrivacyBudget};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::aggregator::{AggregatorJob, Outcome};
 use quorate_protocols::round::authority::{AuthorityJob, ComputeKey};
 use quorate_protocols::round::keying::PostWork;
@@ -27,7 +27,7 @@ use quorate_protocols::wire::{self, Name};
 
 /// Who acts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Node {
+pub enum Actor {
     /// The aggregator.
     Aggregator,
     /// An authority, in manifest order.
@@ -38,7 +38,7 @@ pub enum Node {
 
 /// What survives a crash.
 #[derive(Clone, Debug, Default)]
-pub struct Disk {
+pub struct SimulatedDisk {
     /// How often something was committed.
     pub commits: u64,
     /// The last committed state.
@@ -48,10 +48,10 @@ pub struct Disk {
     /// What posts to a threshold key left, by call and step, committed with the post.
     pub secrets: BTreeMap<(Hash, u16), Vec<u8>>,
     /// The ledger of the job's data set, committed with the state.
-    pub ledger: Ledger,
+    pub ledger: PrivacyBudget,
 }
 
-impl Disk {
+impl SimulatedDisk {
     /// What the last post before `step` left; empty at first.
     #[must_use]
     pub fn secret(&self, call: Hash, step: u16) -> Vec<u8> {
@@ -62,9 +62,9 @@ impl Disk {
 
 /// One role's process.
 #[derive(Debug, Default)]
-pub struct Process {
+pub struct RoleProcess {
     /// Its disk.
-    pub disk: Disk,
+    pub disk: SimulatedDisk,
     /// The last commit, as noted on another disk.
     pub witness: u64,
     /// Counts crashes: what was in memory belongs to one life.
@@ -155,15 +155,15 @@ pub enum Packet {
 }
 
 impl Packet {
-    const fn to(&self) -> Node {
+    const fn to(&self) -> Actor {
         match self {
-            Self::Request { authority, .. } => Node::Authority(*authority),
+            Self::Request { authority, .. } => Actor::Authority(*authority),
             Self::Answer { .. }
             | Self::Poll { .. }
             | Self::Control { .. }
-            | Self::Submit { .. } => Node::Aggregator,
+            | Self::Submit { .. } => Actor::Aggregator,
             Self::News { party, .. } | Self::Reply { party, .. } | Self::Taken { party, .. } => {
-                Node::Party(*party)
+                Actor::Party(*party)
             }
         }
     }
@@ -182,23 +182,23 @@ pub enum Item {
     /// Heavy work of one life ends.
     Work {
         /// Whose.
-        node: Node,
+        node: Actor,
         /// Its life.
         life: u32,
         /// What.
-        work: Work,
+        work: HeavyWork,
     },
     /// A driver's timer.
     Tick {
         /// Whose.
-        node: Node,
+        node: Actor,
         /// Its life.
         life: u32,
     },
     /// A process starts (again).
-    Start(Node),
+    Start(Actor),
     /// A process dies.
-    Kill(Node),
+    Kill(Actor),
     /// A party makes new keys and enrols them at one authority after the other.
     Rotate {
         /// Party.
@@ -231,7 +231,7 @@ pub enum Item {
 
 /// Heavy work.
 #[derive(Clone, Debug)]
-pub enum Work {
+pub enum HeavyWork {
     /// Aggregator.
     Open(quorate_protocols::round::aggregator::OpenSum),
     /// Authority.
@@ -243,7 +243,7 @@ pub enum Work {
 }
 
 /// A rotation under way.
-pub struct Rotation {
+pub struct KeyRotation {
     /// The keys before.
     pub keys: super::lab::PartyKeys,
 }
@@ -253,7 +253,7 @@ pub struct Simulation {
     /// Keys and manifest.
     pub lab: Lab,
     /// Invariants and coverage.
-    pub audit: Audit,
+    pub audit: RunAudit,
     /// Randomness of the schedule.
     pub rng: ChaCha20Rng,
     /// Randomness of the machines.
@@ -265,9 +265,9 @@ pub struct Simulation {
     /// Error of each authority's clock.
     pub skew_ms: Vec<u64>,
     /// The processes.
-    pub processes: BTreeMap<Node, Process>,
+    pub processes: BTreeMap<Actor, RoleProcess>,
     /// Rotations: keys before, until every authority certified the new ones.
-    pub rotations: BTreeMap<usize, Rotation>,
+    pub rotations: BTreeMap<usize, KeyRotation>,
     /// Lies of this run.
     pub lies: Lies,
     /// Probability of a fault per event, in 1/1000.
@@ -277,13 +277,13 @@ pub struct Simulation {
     /// What a post leaves, until the event that brings it is committed.
     pub(super) kept: Option<((Hash, u16), Vec<u8>)>,
     /// Whose data set has budget left for how many rounds, if not for all.
-    pub(super) short: Option<(Node, u32)>,
-    /// The authority whose operator raises its minima above the job's, and when.
+    pub(super) short: Option<(Actor, u32)>,
+    /// The authority whose operator raises its minimums above the job's, and when.
     pub(super) stern: Option<(usize, u64)>,
     /// Parties whose training comes out alike in every round.
     pub(super) unchanged: BTreeSet<usize>,
     /// Copies of the authorities' stores, and the round that was open then.
-    pub(super) copies: Option<(RoundOpen, Vec<Disk>)>,
+    pub(super) copies: Option<(RoundOpen, Vec<SimulatedDisk>)>,
     /// Whether the copies took the stores' places.
     pub(super) rolled_back: bool,
     /// Whether authorities were recovered.
@@ -337,21 +337,21 @@ impl Simulation {
         let colluders = draw(&mut rng, 0, 1).min(parties - 3);
         let quorum = draw(&mut rng, 2, parties - 1);
         let number = |drawn: u64| u32::try_from(drawn).unwrap();
-        let mut size = Size {
+        let mut size = LabSize {
             parties: number(parties),
             authorities: number(draw(&mut rng, 1, 4)),
             quorum: number(quorum),
             colluders: number(colluders),
             rounds: number(draw(&mut rng, 2, 3)),
             scheme: if seed % 16 == 7 { Rlwe.info().id } else { 1 },
-            kind: if draw(&mut rng, 0, 1) == 0 { Kind::Sum } else { Kind::Train },
+            kind: if draw(&mut rng, 0, 1) == 0 { SumKind::Sum } else { SumKind::Train },
             threshold: None,
             budget: None,
         };
         if let Some(scheme) = keyed {
             let holders = draw(&mut rng, colluders + 1, parties - 1);
             let threshold = draw(&mut rng, colluders + 1, holders);
-            (size.authorities, size.scheme, size.kind) = (1, scheme, Kind::Sum);
+            (size.authorities, size.scheme, size.kind) = (1, scheme, SumKind::Sum);
             size.threshold =
                 Some(ThresholdSpec { holders: number(holders), threshold: number(threshold) });
         }
@@ -360,10 +360,10 @@ impl Simulation {
             size.quorum = size.quorum.max(openers.threshold);
             (size.scheme, size.threshold) = (SecAggPlus.info().id, Some(openers));
         }
-        if size.kind == Kind::Train && seed % 4 == 2 {
-            size.kind = Kind::Evaluated;
+        if size.kind == SumKind::Train && seed % 4 == 2 {
+            size.kind = SumKind::Evaluated;
         }
-        if size.kind == Kind::Sum && draw(&mut rng, 0, 2) == 0 {
+        if size.kind == SumKind::Sum && draw(&mut rng, 0, 2) == 0 {
             size.budget = Some(size.rounds);
         }
         let lab = Lab::new(seed, &size);
@@ -388,7 +388,7 @@ impl Simulation {
 
     fn of(lab: Lab, lies: Lies, trouble: u64, rng: ChaCha20Rng) -> Self {
         Self {
-            audit: Audit::of(lies.liar(&lab)),
+            audit: RunAudit::of(lies.liar(&lab)),
             skew_ms: vec![0; lab.authorities.len()],
             nonces: stream(lab.seed, "nonces", &[]),
             lab,
@@ -425,9 +425,9 @@ impl Simulation {
 
     /// Starts every process.
     fn start(&mut self) {
-        let mut nodes = vec![Node::Aggregator];
-        nodes.extend((0..self.lab.authorities.len()).map(Node::Authority));
-        nodes.extend((0..self.lab.parties.len()).map(Node::Party));
+        let mut nodes = vec![Actor::Aggregator];
+        nodes.extend((0..self.lab.authorities.len()).map(Actor::Authority));
+        nodes.extend((0..self.lab.parties.len()).map(Actor::Party));
         for node in nodes {
             self.processes.entry(node).or_default();
             self.at(0, Item::Start(node));
@@ -450,19 +450,19 @@ impl Simulation {
                 // Late: the process is not there yet.
                 let start = draw(&mut self.rng, 100, 1500);
                 self.away.insert(party);
-                self.at(0, Item::Kill(Node::Party(party)));
-                self.at(start, Item::Start(Node::Party(party)));
+                self.at(0, Item::Kill(Actor::Party(party)));
+                self.at(start, Item::Start(Actor::Party(party)));
             }
             if self.chance(15) {
                 let from = draw(&mut self.rng, 50, 2500);
                 self.away.insert(party);
-                self.at(from, Item::Kill(Node::Party(party)));
+                self.at(from, Item::Kill(Actor::Party(party)));
                 if spare > 0 && self.chance(40) {
                     // Gone for good.
                     spare -= 1;
                 } else {
                     let back = from + draw(&mut self.rng, 100, 3000);
-                    self.at(back, Item::Start(Node::Party(party)));
+                    self.at(back, Item::Start(Actor::Party(party)));
                 }
             } else if self.chance(10) {
                 let when = draw(&mut self.rng, 50, 2500);
@@ -481,14 +481,14 @@ impl Simulation {
         for a in 0..self.lab.authorities.len() {
             if self.chance(12) {
                 let from = draw(&mut self.rng, 50, 1500);
-                self.at(from, Item::Kill(Node::Authority(a)));
+                self.at(from, Item::Kill(Actor::Authority(a)));
                 let back = from + draw(&mut self.rng, 200, 4500);
-                self.at(back, Item::Start(Node::Authority(a)));
+                self.at(back, Item::Start(Actor::Authority(a)));
             }
             if self.chance(12) {
                 let start = draw(&mut self.rng, 100, 900);
-                self.at(0, Item::Kill(Node::Authority(a)));
-                self.at(start, Item::Start(Node::Authority(a)));
+                self.at(0, Item::Kill(Actor::Authority(a)));
+                self.at(start, Item::Start(Actor::Authority(a)));
             }
             if self.chance(6) {
                 self.skew_ms[a] = draw(&mut self.rng, 500, 4_000);
@@ -514,9 +514,9 @@ impl Simulation {
         }
         if self.chance(8) {
             let from = draw(&mut self.rng, 50, 2500);
-            self.at(from, Item::Kill(Node::Aggregator));
+            self.at(from, Item::Kill(Actor::Aggregator));
             let back = from + draw(&mut self.rng, 100, 2500);
-            self.at(back, Item::Start(Node::Aggregator));
+            self.at(back, Item::Start(Actor::Aggregator));
         }
         if self.chance(8) {
             let states: &[_] = match spec {
@@ -554,9 +554,9 @@ impl Simulation {
         let left = u32::try_from(draw(&mut self.rng, 0, u64::from(rounds) - 1)).unwrap();
         let node = if *spare > 0 && self.chance(40) {
             *spare -= 1;
-            Node::Party(self.lab.parties.len() - 1)
+            Actor::Party(self.lab.parties.len() - 1)
         } else {
-            Node::Authority(0)
+            Actor::Authority(0)
         };
         let ledger = &mut self.processes.entry(node).or_default().disk.ledger;
         for round in left..rounds {
@@ -600,18 +600,18 @@ impl Simulation {
 
     /// Role and committed state of a node, for the coverage table.
     #[must_use]
-    pub fn state(&self, node: Node) -> (&'static str, &'static str) {
+    pub fn state(&self, node: Actor) -> (&'static str, &'static str) {
         let state = self.processes[&node].disk.state.as_ref();
         match node {
-            Node::Aggregator => {
+            Actor::Aggregator => {
                 let job = state.map(|bytes| super::drivers::load_aggregator(bytes).0);
                 ("aggregator", job.map_or("Absent", |job| job.state_name()))
             }
-            Node::Authority(_) => {
+            Actor::Authority(_) => {
                 let job = state.map(|bytes| wire::decode::<AuthorityJob>(bytes).unwrap());
                 ("authority", job.map_or("Unregistered", |job| job.state_name()))
             }
-            Node::Party(_) => {
+            Actor::Party(_) => {
                 let job = state.map(|bytes| super::drivers::load_party(bytes).0);
                 ("party", job.map_or("Joining", |job| job.state_name()))
             }
@@ -621,29 +621,29 @@ impl Simulation {
     /// A party's job as stored.
     #[must_use]
     pub fn party_job(&self, party: usize) -> Option<PartyJob> {
-        let state = self.processes[&Node::Party(party)].disk.state.as_ref()?;
+        let state = self.processes[&Actor::Party(party)].disk.state.as_ref()?;
         Some(super::drivers::load_party(state).0)
     }
 
     /// The aggregator's job as stored.
     #[must_use]
     pub fn aggregator_job(&self) -> Option<AggregatorJob> {
-        let state = self.processes[&Node::Aggregator].disk.state.as_ref()?;
+        let state = self.processes[&Actor::Aggregator].disk.state.as_ref()?;
         Some(super::drivers::load_aggregator(state).0)
     }
 
     /// The model the aggregator computed.
     #[must_use]
     pub fn aggregator_model(&self) -> ModelState {
-        let state = self.processes[&Node::Aggregator].disk.state.as_ref().unwrap();
+        let state = self.processes[&Actor::Aggregator].disk.state.as_ref().unwrap();
         super::drivers::load_aggregator(state).1
     }
 
     /// Notes a fault at a node, with the state it strikes.
-    pub fn strike(&mut self, node: Node, fault: &'static str) {
+    pub fn strike(&mut self, node: Actor, fault: &'static str) {
         let (role, state) = self.state(node);
         self.audit.hit(role, state, fault);
-        if let Node::Party(party) = node
+        if let Actor::Party(party) = node
             && let Some(state) = self.holder_state(party)
         {
             self.audit.hit("holder", state, fault);
@@ -657,14 +657,14 @@ impl Simulation {
     }
 
     /// Kills a process; it starts again by itself unless something else was planned.
-    pub fn crash(&mut self, node: Node, fault: &'static str) {
+    pub fn crash(&mut self, node: Actor, fault: &'static str) {
         self.strike(node, fault);
         self.kill(node);
         let down = draw(&mut self.rng, 5, 300);
         self.at(down, Item::Start(node));
     }
 
-    pub(super) fn kill(&mut self, node: Node) {
+    pub(super) fn kill(&mut self, node: Actor) {
         let process = self.processes.get_mut(&node).unwrap();
         process.up = false;
         process.life += 1;
@@ -734,17 +734,18 @@ impl Simulation {
             Item::Rotate { party, done } => self.rotate(party, done),
             Item::Lose { party, state } => {
                 if self.holder_state(party) == Some(state) {
-                    self.strike(Node::Party(party), "gone for good");
-                    self.kill(Node::Party(party));
+                    self.strike(Actor::Party(party), "gone for good");
+                    self.kill(Actor::Party(party));
                 } else if self.now_ms < self.calm_ms {
                     self.at(8, Item::Lose { party, state });
                 }
             }
             Item::Stop(state) => {
-                if self.processes[&Node::Aggregator].up && self.state(Node::Aggregator).1 == state {
-                    self.strike(Node::Aggregator, super::coverage::STOPPED);
-                    self.kill(Node::Aggregator);
-                    self.at(LONG_STOP_MS, Item::Start(Node::Aggregator));
+                if self.processes[&Actor::Aggregator].up && self.state(Actor::Aggregator).1 == state
+                {
+                    self.strike(Actor::Aggregator, super::coverage::STOPPED);
+                    self.kill(Actor::Aggregator);
+                    self.at(LONG_STOP_MS, Item::Start(Actor::Aggregator));
                     self.back_ms = Some(self.now_ms + LONG_STOP_MS);
                 } else if self.now_ms < self.calm_ms {
                     self.at(2, Item::Stop(state));
@@ -754,14 +755,14 @@ impl Simulation {
                 // Its process is over. The word is sent again until what it sent before has arrived.
                 let since = *self.leaving.get(&party).unwrap_or(&self.now_ms);
                 self.leaving.insert(party, since);
-                self.kill(Node::Party(party));
+                self.kill(Actor::Party(party));
                 self.leave(party);
                 if self.now_ms < since + LINGER_MS * 10 {
                     self.at(60, Item::Leave(party));
                 }
             }
             Item::Cancel => {
-                if self.processes[&Node::Aggregator].up {
+                if self.processes[&Actor::Aggregator].up {
                     self.cancelled = true;
                     self.cancel();
                 }
@@ -794,7 +795,7 @@ impl Simulation {
 
     /// The job is over and everyone who is up has heard of it.
     fn settled(&self) -> bool {
-        let process = &self.processes[&Node::Aggregator];
+        let process = &self.processes[&Actor::Aggregator];
         let Some(job) = process.up.then(|| self.aggregator_job()).flatten() else {
             return false;
         };
@@ -808,7 +809,7 @@ impl Simulation {
         }
         let opened = job.results().len();
         (0..self.lab.parties.len()).all(|party| {
-            !self.processes[&Node::Party(party)].up
+            !self.processes[&Actor::Party(party)].up
                 || self.party_job(party).is_some_and(|job| job.next_round() as usize >= opened)
         }) || self.lies.liar(&self.lab).is_some()
     }
@@ -841,7 +842,7 @@ impl Simulation {
             }
             Some(Outcome::Failed(why)) if why.code == Code::BudgetSpent => {
                 let left = match self.short {
-                    Some((Node::Authority(_), left)) => Some(left as usize),
+                    Some((Actor::Authority(_), left)) => Some(left as usize),
                     _ => None,
                 };
                 if left != Some(job.results().len()) {
@@ -892,7 +893,7 @@ impl Simulation {
     }
 
     /// A job that ends for want of holders: enough of them may have been away.
-    fn quorum_lost(&mut self, why: &Refusal) {
+    fn quorum_lost(&mut self, why: &Rejection) {
         let spec = self.lab.manifest.threshold.unwrap();
         let waited = |back: u64| {
             self.over_ms.is_some_and(|over| over >= back + self.lab.manifest.deadlines.collect_ms)
@@ -907,12 +908,12 @@ impl Simulation {
             let party = self.lab.parties.iter().position(|p| p.entry.party == *name).unwrap();
             self.away.contains(&party)
                 || self.lies.holder(party).is_some()
-                || self.short == Some((Node::Party(party), 0))
-                || matches!(self.short, Some((Node::Party(short), _)) if short == party)
+                || self.short == Some((Actor::Party(party), 0))
+                || matches!(self.short, Some((Actor::Party(short), _)) if short == party)
         };
         let holders = key.keying().holders();
         let there = holders.iter().filter(|holder| !away(&holder.party)).count();
-        let calm = self.trouble == 0 && self.processes[&Node::Aggregator].life == 0;
+        let calm = self.trouble == 0 && self.processes[&Actor::Aggregator].life == 0;
         if calm && !self.lies.aggregator() && there >= spec.threshold as usize {
             self.audit.broken(format!("{there} holders were there all the time: {why}"));
         }
@@ -923,9 +924,9 @@ impl Simulation {
         let Privacy::Noise(noise) = self.lab.manifest.privacy.clone() else { return };
         let rounds = self.lab.manifest.workload.rounds();
         let answered = self.aggregator_job().is_some_and(|job| job.requests().is_empty());
-        let nodes: Vec<Node> = self.processes.keys().copied().collect();
+        let nodes: Vec<Actor> = self.processes.keys().copied().collect();
         for node in nodes {
-            if let Node::Authority(a) = node
+            if let Actor::Authority(a) = node
                 && answered
                 && self.lies.authority(a).is_none()
                 && !self.lies.aggregator()
@@ -949,9 +950,9 @@ impl Simulation {
             }
             for result in results {
                 let concerned = match node {
-                    Node::Aggregator => false,
-                    Node::Authority(_) => true,
-                    Node::Party(party) => {
+                    Actor::Aggregator => false,
+                    Actor::Authority(_) => true,
+                    Actor::Party(party) => {
                         result.members.contains(&self.lab.parties[party].entry.party)
                     }
                 };

@@ -13,15 +13,16 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{
-    AggregatorJob, AuthorityJob, Context, Faults, LabelPrivacy, Message, Name, Parcel, PartyJob,
-    Plan, RosterEntry, Signed, Simulation, VerticalModel, aggregator, decode, encode, load, party,
+    Context, FaultRates, LabelPrivacy, Message, Name, Parcel, RosterEntry, RunPlan, Signed,
+    VerticalAggregatorJob, VerticalAuthorityJob, VerticalModel, VerticalPartyJob,
+    VerticalSimulation, aggregator, decode, encode, load, party,
 };
-use quorate_protocols::fedv::messages::{Evaluate, PartyView, VerticalMessage};
+use quorate_protocols::fedv::messages::{Evaluate, VerticalMessage, VerticalPartyView};
 use quorate_protocols::wire::submission::SubmitHeader;
 use quorate_protocols::wire::{Body, Signature};
 
-struct Fixture {
-    world: Simulation,
+struct VerticalFixture {
+    world: VerticalSimulation,
     samples: BTreeMap<&'static str, Vec<u8>>,
     /// Stored machines, by state.
     aggregators: BTreeMap<String, Vec<u8>>,
@@ -47,7 +48,7 @@ const fn kind(message: &VerticalMessage) -> &'static str {
     }
 }
 
-impl Fixture {
+impl VerticalFixture {
     fn record(&mut self) {
         let world = &self.world;
         for parcel in &world.parcels {
@@ -63,7 +64,7 @@ impl Fixture {
         }
         for (index, party) in world.parties.iter().enumerate() {
             if let Some(machine) = &party.machine {
-                let state = load::<PartyJob>(machine).state_name();
+                let state = load::<VerticalPartyJob>(machine).state_name();
                 self.parties.entry((index, state)).or_insert_with(|| machine.clone());
             }
             let view = world.job().view(&party.name);
@@ -94,10 +95,10 @@ impl Fixture {
     }
 }
 
-fn fixture() -> &'static Fixture {
-    static FIXTURE: OnceLock<Fixture> = OnceLock::new();
+fn fixture() -> &'static VerticalFixture {
+    static FIXTURE: OnceLock<VerticalFixture> = OnceLock::new();
     FIXTURE.get_or_init(|| {
-        let plan = Plan {
+        let plan = RunPlan {
             model: VerticalModel::Svm,
             classes: 2,
             features: vec![1, 1, 2],
@@ -110,10 +111,10 @@ fn fixture() -> &'static Fixture {
             static_features: true,
             lone_changes: false,
             given: None,
-            faults: Faults::NONE,
+            faults: FaultRates::NONE,
         };
-        let mut fixture = Fixture {
-            world: Simulation::new(1, plan),
+        let mut fixture = VerticalFixture {
+            world: VerticalSimulation::new(1, plan),
             samples: BTreeMap::new(),
             aggregators: BTreeMap::new(),
             authorities: BTreeMap::new(),
@@ -144,7 +145,7 @@ pub fn views() -> Vec<&'static [u8]> {
 /// Stored machines of all roles, in every state.
 #[must_use]
 pub fn states() -> Vec<&'static [u8]> {
-    let Fixture { aggregators, authorities, parties, .. } = fixture();
+    let VerticalFixture { aggregators, authorities, parties, .. } = fixture();
     let services = aggregators.values().chain(authorities.values());
     services.chain(parties.values()).map(Vec::as_slice).collect()
 }
@@ -194,7 +195,7 @@ pub fn fuzz_signed_as(which: u8, bytes: &[u8]) {
         11 => {
             let epoch = sign_raw(aggregator, bytes);
             return live().views.iter().for_each(|view| {
-                look(&PartyView {
+                look(&VerticalPartyView {
                     epoch: view.epoch.as_ref().map(|_| epoch.clone()),
                     ..view.clone()
                 });
@@ -203,7 +204,11 @@ pub fn fuzz_signed_as(which: u8, bytes: &[u8]) {
         _ => {
             let gradient = Some(sign_raw(holder, bytes));
             return live().views.iter().for_each(|view| {
-                look(&PartyView { epoch: None, gradient: gradient.clone(), ..view.clone() });
+                look(&VerticalPartyView {
+                    epoch: None,
+                    gradient: gradient.clone(),
+                    ..view.clone()
+                });
             });
         }
     };
@@ -212,8 +217,8 @@ pub fn fuzz_signed_as(which: u8, bytes: &[u8]) {
 
 /// Bytes as what a party sees.
 pub fn fuzz_view(bytes: &[u8]) {
-    if let Ok(view) = decode::<PartyView>(bytes) {
-        assert_eq!(decode::<PartyView>(&encode(&view)).unwrap(), view);
+    if let Ok(view) = decode::<VerticalPartyView>(bytes) {
+        assert_eq!(decode::<VerticalPartyView>(&encode(&view)).unwrap(), view);
         look(&view);
     }
 }
@@ -225,9 +230,9 @@ pub fn fuzz_state(bytes: &[u8]) {
             assert!(decode::<T>(&encode(&state)).is_ok());
         }
     }
-    state::<AuthorityJob>(bytes);
-    state::<AggregatorJob>(bytes);
-    state::<PartyJob>(bytes);
+    state::<VerticalAuthorityJob>(bytes);
+    state::<VerticalAggregatorJob>(bytes);
+    state::<VerticalPartyJob>(bytes);
 }
 
 fn sign_raw<T: Body>(identity: &Identity, body: &[u8]) -> Signed<T> {
@@ -235,20 +240,20 @@ fn sign_raw<T: Body>(identity: &Identity, body: &[u8]) -> Signed<T> {
 }
 
 /// The machines of the fixture, read once.
-struct Live {
-    aggregators: Vec<AggregatorJob>,
-    authorities: Vec<AuthorityJob>,
-    parties: Vec<(usize, PartyJob)>,
-    views: Vec<PartyView>,
+struct VerticalMachines {
+    aggregators: Vec<VerticalAggregatorJob>,
+    authorities: Vec<VerticalAuthorityJob>,
+    parties: Vec<(usize, VerticalPartyJob)>,
+    views: Vec<VerticalPartyView>,
     directory: BTreeMap<Name, RosterEntry>,
 }
 
-fn live() -> &'static Live {
-    static LIVE: OnceLock<Live> = OnceLock::new();
+fn live() -> &'static VerticalMachines {
+    static LIVE: OnceLock<VerticalMachines> = OnceLock::new();
     LIVE.get_or_init(|| {
-        let Fixture { world, aggregators, authorities, parties, views, .. } = fixture();
+        let VerticalFixture { world, aggregators, authorities, parties, views, .. } = fixture();
         let entries = world.parties.iter().map(|party| (party.name.clone(), party.entry.clone()));
-        Live {
+        VerticalMachines {
             aggregators: aggregators.values().map(|machine| load(machine)).collect(),
             authorities: authorities.values().map(|machine| load(machine)).collect(),
             parties: parties.iter().map(|((index, _), machine)| (*index, load(machine))).collect(),
@@ -265,7 +270,7 @@ fn handle_everywhere(message: &Message) {
     let identity = &world.aggregator_identity;
     for job in &live().aggregators {
         let mut cx = Context { now_ms: 1, identity, rng: &mut rng };
-        let event = aggregator::Event::Message(Box::new(message.clone()));
+        let event = aggregator::VerticalAggregatorEvent::Message(Box::new(message.clone()));
         assert!(job.clone().handle(&mut cx, event).is_ok());
     }
     let identity = &world.authorities[0].identity;
@@ -276,12 +281,12 @@ fn handle_everywhere(message: &Message) {
 }
 
 /// Every party in every state looks, and refuses or goes on.
-fn look(view: &PartyView) {
+fn look(view: &VerticalPartyView) {
     let mut rng = ChaCha20Rng::seed_from_u64(7);
     for (index, job) in &live().parties {
         let identity = &fixture().world.parties[*index].identity;
         let mut cx = Context { now_ms: 1, identity, rng: &mut rng };
-        let event = party::Event::View(Box::new(view.clone()));
+        let event = party::VerticalPartyEvent::View(Box::new(view.clone()));
         assert!(job.clone().handle(&mut cx, event).is_ok());
     }
 }

@@ -9,12 +9,12 @@
 pub mod fuzz;
 mod rows;
 
-pub use rows::Given;
+pub use rows::GivenRows;
 
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::oprf::{Blinder, Evaluated};
-use quorate_crypto::psi::{self, Identifier, PartyRows, PartyTags, TAG_BYTES, TagList};
+use quorate_crypto::psi::{self, IdentifierHash, PartyRows, PartyTags, TAG_BYTES, TagList};
 use quorate_crypto::sum::{Label, Nonce};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng};
@@ -22,27 +22,29 @@ use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_protocols::enrol::Enrolled;
-use quorate_protocols::fedv::aggregator::{self, AggregatorJob, Intersect};
+use quorate_protocols::fedv::aggregator::{self, Intersect, VerticalAggregatorJob};
 use quorate_protocols::fedv::align::{self, AlignedRows, Next, Tags};
-use quorate_protocols::fedv::authority::{AuthorityJob, EvaluateBatch};
-use quorate_protocols::fedv::executor::{Executor, Opening};
-use quorate_protocols::fedv::linear::{FEATURE_BITS, Features, Targets, Weights, residuals};
-use quorate_protocols::fedv::messages::{
-    BatchFields, BatchPurpose, Evaluate, PartyView, VerticalMessage,
+use quorate_protocols::fedv::authority::{EvaluateBatch, VerticalAuthorityJob};
+use quorate_protocols::fedv::executor::{BatchOpening, Executor};
+use quorate_protocols::fedv::linear::{
+    FEATURE_BITS, PartyFeatures, PartyWeights, Targets, residuals,
 };
-use quorate_protocols::fedv::party::{self, Mixed, PartyJob, PartyWork};
+use quorate_protocols::fedv::messages::{
+    BatchFields, BatchPurpose, Evaluate, VerticalMessage, VerticalPartyView,
+};
+use quorate_protocols::fedv::party::{self, Mixed, VerticalPartyJob, VerticalPartyWork};
 use quorate_protocols::fedv::work::{
-    Batch, Order, Participant, row_bits, stored_rows, with_stored,
+    Order, Participant, PartyBatch, row_bits, stored_rows, with_stored,
 };
 use quorate_protocols::fedv::{check_epoch, shape_of, spec};
-use quorate_protocols::job::{AuthorityKey, JobPackage, Manifest, Minima, RosterEntry};
+use quorate_protocols::job::{AcceptanceMinimums, AuthorityKey, JobPackage, Manifest, RosterEntry};
 use quorate_protocols::machine::{Context, Output, Peer};
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::round::messages::{Join, Leave};
 use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::message::Message;
-use quorate_protocols::wire::submission::{BulkRef, SubmitHeader};
+use quorate_protocols::wire::submission::{BlobRef, SubmitHeader};
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 use quorate_protocols::workload::{
     Block, Column, ColumnKind, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec, Workload,
@@ -51,7 +53,7 @@ use rows::MadeUp;
 
 /// How unkind a run is, in percent.
 #[derive(Clone, Copy, Debug)]
-pub struct Faults {
+pub struct FaultRates {
     /// Messages that are lost.
     pub loss: u32,
     /// Messages that come twice.
@@ -62,7 +64,7 @@ pub struct Faults {
     pub away: u32,
 }
 
-impl Faults {
+impl FaultRates {
     /// None.
     pub const NONE: Self = Self { loss: 0, repeat: 0, crash: 0, away: 0 };
     /// All of them.
@@ -71,7 +73,7 @@ impl Faults {
 
 /// What a run does.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct RunPlan {
     /// The model.
     pub model: VerticalModel,
     /// Classes of the target; 0 for numbers.
@@ -95,17 +97,17 @@ pub struct Plan {
     /// Weight of the feature selection.
     pub selection: f64,
     /// Rows to use instead of made-up ones.
-    pub given: Option<Given>,
+    pub given: Option<GivenRows>,
     /// Faults.
-    pub faults: Faults,
+    pub faults: FaultRates,
 }
 
 /// Scores by row and output.
-pub type Scores = BTreeMap<(u32, u32), i64>;
+pub type RowScores = BTreeMap<(u32, u32), i64>;
 
 /// What came out of a run.
 #[derive(Debug)]
-pub struct Report {
+pub struct RunReport {
     /// How the job ended.
     pub outcome: Outcome,
     /// Hash of every party's weights.
@@ -113,7 +115,7 @@ pub struct Report {
     /// The same of the twin, trained on joined plaintext rows in the order of the opened batches.
     pub twin: Vec<(Name, Hash)>,
     /// Scores of the rows without a label, by row and output, and the twin's.
-    pub scores: (Scores, Scores),
+    pub scores: (RowScores, RowScores),
     /// Batches opened.
     pub opened: u64,
     /// Attempts that were burned.
@@ -131,9 +133,9 @@ struct PartySim {
     identity: Identity,
     entry: RosterEntry,
     machine: Option<Vec<u8>>,
-    weights: Weights,
+    weights: PartyWeights,
     /// Of its own rows, then, once aligned, of the common ones in the shared order.
-    features: Features,
+    features: PartyFeatures,
     targets: Option<Targets>,
     /// The identifier of each of its own rows.
     identifiers: Vec<u32>,
@@ -146,7 +148,7 @@ struct PartySim {
     /// Away until this time.
     away_until: u64,
     /// A look from before, to be seen late.
-    stale: Option<PartyView>,
+    stale: Option<VerticalPartyView>,
 }
 
 struct AuthoritySim {
@@ -156,7 +158,7 @@ struct AuthoritySim {
 }
 
 /// A batch that the label holder finished: what the twin repeats.
-struct Opened {
+struct FinishedBatch {
     fields: BatchFields,
     roster: Vec<Name>,
     rows: Vec<u32>,
@@ -167,19 +169,19 @@ enum Parcel {
     ToAuthority(usize, Message),
 }
 
-struct Simulation {
-    plan: Plan,
+struct VerticalSimulation {
+    plan: RunPlan,
     rng: ChaCha20Rng,
     now_ms: u64,
     aggregator_identity: Identity,
     /// As it was stored and read back.
-    aggregator: AggregatorJob,
+    aggregator: VerticalAggregatorJob,
     authorities: Vec<AuthoritySim>,
     parties: Vec<PartySim>,
     manifest: Manifest,
     parcels: Vec<Parcel>,
-    opened: Vec<Opened>,
-    scores: Scores,
+    opened: Vec<FinishedBatch>,
+    scores: RowScores,
     /// The common tags.
     common: Vec<u8>,
     burned: u32,
@@ -196,11 +198,11 @@ fn name(text: &str) -> Name {
 }
 
 fn load<T: DeserializeOwned>(bytes: &[u8]) -> T {
-    decode(bytes).unwrap_or_else(|refusal| panic!("a stored machine does not load: {refusal}"))
+    decode(bytes).unwrap_or_else(|rejection| panic!("a stored machine does not load: {rejection}"))
 }
 
-impl Simulation {
-    fn new(seed: u64, plan: Plan) -> Self {
+impl VerticalSimulation {
+    fn new(seed: u64, plan: RunPlan) -> Self {
         let mut rng = ChaCha20Rng::seed_from_u64(seed);
         let aggregator_identity = Identity::generate(&mut rng);
         let authorities: Vec<AuthoritySim> = (0..plan.authorities)
@@ -300,7 +302,7 @@ impl Simulation {
             .map(|(i, (((party, identity), columns), identifiers))| {
                 let entry = RosterEntry::of(&party, 1, &identity);
                 let own = Participant { me: &party, identity: &identity, manifest: &manifest };
-                let weights = Weights::initial(&own.weights_seed(), *columns, outputs, i == 0);
+                let weights = PartyWeights::initial(&own.weights_seed(), *columns, outputs, i == 0);
                 PartySim {
                     weights,
                     features: features_of(i, &identifiers),
@@ -320,12 +322,12 @@ impl Simulation {
             })
             .collect();
         let mut cx = Context { now_ms: 0, identity: &aggregator_identity, rng: &mut rng };
-        let (job, _) = AggregatorJob::create(&cx_now(&mut cx, 0), manifest.clone())
-            .unwrap_or_else(|refusal| panic!("the job is refused: {refusal}"));
+        let (job, _) = VerticalAggregatorJob::create(&cx_now(&mut cx, 0), manifest.clone())
+            .unwrap_or_else(|rejection| panic!("the job is refused: {rejection}"));
         // Every run begins with a state of format 1, which lacks the fields that came later.
         let state = encode(&job);
-        let first = &state[..state.len() - AggregatorJob::SINCE_1];
-        let aggregator = AggregatorJob::from_state(first).unwrap();
+        let first = &state[..state.len() - VerticalAggregatorJob::SINCE_1];
+        let aggregator = VerticalAggregatorJob::from_state(first).unwrap();
         Self {
             plan,
             rng,
@@ -357,11 +359,14 @@ impl Simulation {
         }
     }
 
-    const fn job(&self) -> &AggregatorJob {
+    const fn job(&self) -> &VerticalAggregatorJob {
         &self.aggregator
     }
 
-    fn aggregator_event(&mut self, event: aggregator::Event) -> Option<Refusal> {
+    fn aggregator_event(
+        &mut self,
+        event: aggregator::VerticalAggregatorEvent,
+    ) -> Option<Rejection> {
         let mut cx = Context {
             now_ms: self.now_ms,
             identity: &self.aggregator_identity,
@@ -383,7 +388,7 @@ impl Simulation {
                         && !lost
                     {
                         let index = self.parties.iter().position(|p| p.name == party);
-                        let event = party::Event::Received { label: receipt.label };
+                        let event = party::VerticalPartyEvent::Received { label: receipt.label };
                         index.into_iter().for_each(|index| self.party_event(index, event.clone()));
                     }
                 }
@@ -393,8 +398,8 @@ impl Simulation {
                         self.send(Parcel::ToAuthority(index, message.clone()));
                     });
                 }
-                Output::Log(fact) if fact.what == "batch.burned" => self.burned += 1,
-                Output::Reject(refusal) => refused = Some(refusal),
+                Output::Log(audit_event) if audit_event.what == "batch.burned" => self.burned += 1,
+                Output::Reject(rejection) => refused = Some(rejection),
                 _ => {}
             }
         }
@@ -431,24 +436,34 @@ impl Simulation {
             Context { now_ms: self.now_ms, identity: &authority.identity, rng: &mut self.rng };
         let done = match (&authority.machine, message) {
             (None, Message::Register(manifest)) => {
-                let registered =
-                    AuthorityJob::register(&cx, &authority.name, 1, &Minima::default(), *manifest);
-                registered.unwrap_or_else(|refusal| panic!("not approved: {refusal}"))
+                let registered = VerticalAuthorityJob::register(
+                    &cx,
+                    &authority.name,
+                    1,
+                    &AcceptanceMinimums::default(),
+                    *manifest,
+                );
+                registered.unwrap_or_else(|rejection| panic!("not approved: {rejection}"))
             }
             (None, _) => return None,
-            (Some(machine), message) => load::<AuthorityJob>(machine)
+            (Some(machine), message) => load::<VerticalAuthorityJob>(machine)
                 .handle(&mut cx, &directory, message)
                 .unwrap_or_else(|bug| panic!("{bug}")),
         };
         let (job, outputs) = done;
         // Nothing that comes later changes this answer; others may be to a message repeated late.
         let below_floor = outputs.iter().find_map(|output| match output {
-            Output::Reject(refusal) if refusal.code == Code::BelowFloor => Some(refusal.clone()),
+            Output::Reject(rejection) if rejection.code == Code::BelowFloor => {
+                Some(rejection.clone())
+            }
             _ => None,
         });
-        if let Some(refusal) = below_floor {
+        if let Some(rejection) = below_floor {
             let by = authority.name.clone();
-            let _ = self.aggregator_event(aggregator::Event::Refused { by, refusal });
+            let _ = self.aggregator_event(aggregator::VerticalAggregatorEvent::Refused {
+                by,
+                refusal: rejection,
+            });
             return None;
         }
         if self.percent(self.plan.faults.crash / 2) {
@@ -498,12 +513,13 @@ impl Simulation {
         }
     }
 
-    fn party_event(&mut self, index: usize, event: party::Event) {
+    fn party_event(&mut self, index: usize, event: party::VerticalPartyEvent) {
         let Some(party) = self.parties.get(index) else { return };
         let Some(machine) = &party.machine else { return };
         let mut cx = Context { now_ms: self.now_ms, identity: &party.identity, rng: &mut self.rng };
-        let (job, outputs) =
-            load::<PartyJob>(machine).handle(&mut cx, event).unwrap_or_else(|bug| panic!("{bug}"));
+        let (job, outputs) = load::<VerticalPartyJob>(machine)
+            .handle(&mut cx, event)
+            .unwrap_or_else(|bug| panic!("{bug}"));
         if self.percent(self.plan.faults.crash / 2) {
             return;
         }
@@ -527,8 +543,8 @@ impl Simulation {
                     let by = self.parties[index].name.clone();
                     self.charges.insert((by, charge.job, charge.round));
                 }
-                Output::Reject(refusal) => {
-                    panic!("party {index}: {refusal}");
+                Output::Reject(rejection) => {
+                    panic!("party {index}: {rejection}");
                 }
                 _ => {}
             }
@@ -558,11 +574,11 @@ impl Simulation {
         row_bits(aligned.map_or(&[][..], |(ids, _)| ids.as_slice()).iter().map(|id| *id >= without))
     }
 
-    fn work(&mut self, index: usize, work: PartyWork) {
+    fn work(&mut self, index: usize, work: VerticalPartyWork) {
         let manifest = self.manifest.clone();
-        let fail = |e: Refusal| -> ! { panic!("party {index}: {e}") };
+        let fail = |e: Rejection| -> ! { panic!("party {index}: {e}") };
         match work {
-            PartyWork::EncryptFeatures { label, nonce, holder } => {
+            VerticalPartyWork::EncryptFeatures { label, nonce, holder } => {
                 let Some(party) = self.parties.get_mut(index) else { return };
                 let own =
                     Participant { me: &party.name, identity: &party.identity, manifest: &manifest };
@@ -570,27 +586,27 @@ impl Simulation {
                 let words = own.encrypt_features(keys, (label, nonce), &party.features);
                 let words = words.unwrap_or_else(|e| fail(e));
                 let root = hash_parts("test", &[&words]);
-                let ciphertext = BulkRef { len: words.len() as u64, root };
+                let ciphertext = BlobRef { len: words.len() as u64, root };
                 party.uploads.insert(label, words);
-                self.party_event(index, party::Event::Encrypted { label, ciphertext });
+                self.party_event(index, party::VerticalPartyEvent::Encrypted { label, ciphertext });
             }
-            PartyWork::Encrypt { epoch, fields, nonce } => {
+            VerticalPartyWork::Encrypt { epoch, fields, nonce } => {
                 let words =
                     self.execute(index, &epoch, &fields, |executor| executor.encrypt(nonce));
                 let label = fields.label(&manifest);
                 let root = hash_parts("test", &[&words]);
-                let ciphertext = BulkRef { len: words.len() as u64, root };
+                let ciphertext = BlobRef { len: words.len() as u64, root };
                 let Some(party) = self.parties.get_mut(index) else { return };
                 party.uploads.insert(label, words);
-                self.party_event(index, party::Event::Encrypted { label, ciphertext });
+                self.party_event(index, party::VerticalPartyEvent::Encrypted { label, ciphertext });
             }
-            PartyWork::Apply { epoch, fields, nonce, gradient } => {
+            VerticalPartyWork::Apply { epoch, fields, nonce, gradient } => {
                 let apply = |executor: &Executor<'_>| executor.apply(nonce, &gradient);
                 let weights = self.execute(index, &epoch, &fields, apply);
                 let label = fields.label(&manifest);
-                self.commit(index, weights, party::Event::Applied { label });
+                self.commit(index, weights, party::VerticalPartyEvent::Applied { label });
             }
-            PartyWork::Open { epoch, freeze, fields, keys } => {
+            VerticalPartyWork::Open { epoch, freeze, fields, keys } => {
                 let (rows, opening, asks) = self.execute(index, &epoch, &fields, |executor| {
                     let rows = executor.batch.rows;
                     let opening = self.open(executor, &freeze, &keys)?;
@@ -609,9 +625,9 @@ impl Simulation {
                     }
                 }
                 let label = fields.label(&manifest);
-                self.party_event(index, party::Event::Opened { label, asks });
+                self.party_event(index, party::VerticalPartyEvent::Opened { label, asks });
             }
-            PartyWork::Combine { epoch, freeze, fields, score_keys, product_keys } => {
+            VerticalPartyWork::Combine { epoch, freeze, fields, score_keys, product_keys } => {
                 let (done, gradients, weights) = self.execute(index, &epoch, &fields, |executor| {
                     let rows = executor.batch.rows;
                     let opening = self.open(executor, &freeze, &score_keys)?;
@@ -625,10 +641,10 @@ impl Simulation {
                     )?;
                     let roster = executor.epoch.roster.iter();
                     let roster = roster.map(|entry| entry.party.clone()).collect();
-                    Ok((Opened { fields, roster, rows: rows.to_vec() }, gradients, weights))
+                    Ok((FinishedBatch { fields, roster, rows: rows.to_vec() }, gradients, weights))
                 });
                 let label = fields.label(&manifest);
-                let event = party::Event::Combined { label, gradients };
+                let event = party::VerticalPartyEvent::Combined { label, gradients };
                 if self.commit(index, weights, event) {
                     self.opened.push(done);
                 }
@@ -642,7 +658,7 @@ impl Simulation {
         index: usize,
         epoch: &Mixed,
         fields: &BatchFields,
-        work: impl FnOnce(&Executor<'_>) -> Result<T, Refusal>,
+        work: impl FnOnce(&Executor<'_>) -> Result<T, Rejection>,
     ) -> T {
         let (open, order) = self.order(index, epoch);
         let Some(party) = self.parties.get(index) else { unreachable!("a party") };
@@ -654,21 +670,27 @@ impl Simulation {
                 manifest: &self.manifest,
             },
             epoch: &open,
-            batch: Batch { fields, label, rows: order.rows(fields.counter).unwrap_or(&[]) },
+            batch: PartyBatch { fields, label, rows: order.rows(fields.counter).unwrap_or(&[]) },
             features: &party.features,
             targets: party.targets.as_ref(),
             weights: &party.weights,
         };
-        work(&executor).unwrap_or_else(|refusal| panic!("party {index}: {refusal}"))
+        work(&executor).unwrap_or_else(|rejection| panic!("party {index}: {rejection}"))
     }
 
     /// Weights and event in one transaction: both are stored, or neither.
-    fn commit(&mut self, index: usize, weights: Weights, event: party::Event) -> bool {
-        let state = |party: &PartySim| party.machine.as_deref().map(load::<PartyJob>);
+    fn commit(
+        &mut self,
+        index: usize,
+        weights: PartyWeights,
+        event: party::VerticalPartyEvent,
+    ) -> bool {
+        let state = |party: &PartySim| party.machine.as_deref().map(load::<VerticalPartyJob>);
         let before = self.parties.get(index).and_then(state).map(|job| job.state_name());
         self.party_event(index, event);
         let Some(party) = self.parties.get_mut(index) else { return false };
-        let after = party.machine.as_deref().map(load::<PartyJob>).map(|job| job.state_name());
+        let after =
+            party.machine.as_deref().map(load::<VerticalPartyJob>).map(|job| job.state_name());
         let stored = before != after;
         if stored {
             party.weights = weights;
@@ -716,7 +738,7 @@ impl Simulation {
         executor: &Executor<'_>,
         freeze: &Signed<quorate_protocols::fedv::messages::BatchFreeze>,
         keys: &[Signed<quorate_protocols::fedv::messages::ScoreKey>],
-    ) -> Result<Opening, Refusal> {
+    ) -> Result<BatchOpening, Rejection> {
         let ciphertexts = self.ciphertexts(freeze, executor.batch.fields, executor.batch.rows);
         let parts: Vec<&[u8]> = ciphertexts.iter().map(Vec::as_slice).collect();
         executor.open(&parts, keys)
@@ -747,7 +769,7 @@ impl Simulation {
             None => return,
         };
         if !self.percent(self.plan.faults.loss) {
-            self.party_event(index, party::Event::View(Box::new(seen)));
+            self.party_event(index, party::VerticalPartyEvent::View(Box::new(seen)));
         }
     }
 
@@ -789,11 +811,13 @@ impl Simulation {
                 let mut rng = ChaCha20Rng::seed_from_u64(0);
                 let cx = Context { now_ms: self.now_ms, identity: &party.identity, rng: &mut rng };
                 let count = u32::try_from(rows.len()).unwrap_or(0);
-                let minima = Minima::default();
+                let minimums = AcceptanceMinimums::default();
                 let entry = party.entry.clone();
                 let aligned = AlignedRows { count, order: root, holder: tags.holder };
-                let joined = PartyJob::join(&cx, entry, &minima, package, aligned, trained);
-                let (machine, _) = joined.unwrap_or_else(|refusal| panic!("not joined: {refusal}"));
+                let joined =
+                    VerticalPartyJob::join(&cx, entry, &minimums, package, aligned, trained);
+                let (machine, _) =
+                    joined.unwrap_or_else(|rejection| panic!("not joined: {rejection}"));
                 party.machine = Some(encode(&machine));
             }
         }
@@ -808,10 +832,10 @@ impl Simulation {
             let Some(party) = self.parties.get(index) else { return };
             let own =
                 Participant { me: &party.name, identity: &party.identity, manifest: &manifest };
-            let identifiers: Vec<Option<Identifier>> = party
+            let identifiers: Vec<Option<IdentifierHash>> = party
                 .identifiers
                 .iter()
-                .map(|id| Some(Identifier::of(&[&id.to_le_bytes()])))
+                .map(|id| Some(IdentifierHash::of(&[&id.to_le_bytes()])))
                 .collect();
             let declared = u32::try_from(identifiers.len()).unwrap_or(0) + 2;
             let seed = own.blinds_seed(&tags.epoch);
@@ -868,7 +892,7 @@ impl Simulation {
         };
         party.nonce = Some((tags.label, nonce));
         let bytes = made.encode();
-        let list = BulkRef { len: bytes.len() as u64, root: hash_parts("test", &[&bytes]) };
+        let list = BlobRef { len: bytes.len() as u64, root: hash_parts("test", &[&bytes]) };
         party.uploads.insert(tags.label, bytes);
         let own = Participant { me: &party.name, identity: &party.identity, manifest: &manifest };
         let header = align::tags_header(&own, &party.entry, tags.label, nonce, list);
@@ -889,15 +913,19 @@ impl Simulation {
             .collect();
         self.common = psi::encode_tags(&psi::common(&lists));
         let root = hash_parts("test", &[&self.common]);
-        let common = BulkRef { len: self.common.len() as u64, root };
-        let event = aggregator::Event::Intersected { label: work.label, outcome: Ok(common) };
+        let common = BlobRef { len: self.common.len() as u64, root };
+        let event = aggregator::VerticalAggregatorEvent::Intersected {
+            label: work.label,
+            outcome: Ok(common),
+        };
         self.aggregator_event(event);
     }
 
     fn announce(&mut self, index: usize) {
         let Some(party) = self.parties.get(index) else { return };
         let join = self.join(&party.entry, &party.identity);
-        let ready = party.machine.as_deref().map(|m| load::<PartyJob>(m).ready().signed().clone());
+        let ready =
+            party.machine.as_deref().map(|m| load::<VerticalPartyJob>(m).ready().signed().clone());
         self.send(Parcel::ToAggregator(join));
         if let Some(ready) = ready {
             self.send(Parcel::ToAggregator(Message::Vertical(VerticalMessage::Ready(ready))));
@@ -944,9 +972,11 @@ impl Simulation {
                     self.parcels.push(Parcel::ToAggregator(message.clone()));
                 }
                 // Out of order, some messages are refused and sent again; nobody here lies.
-                let refused = self.aggregator_event(aggregator::Event::Message(Box::new(message)));
-                if let Some(refusal) = refused {
-                    assert!(refusal.culprits.is_empty(), "{refusal}: {:?}", refusal.culprits);
+                let refused = self.aggregator_event(aggregator::VerticalAggregatorEvent::Message(
+                    Box::new(message),
+                ));
+                if let Some(rejection) = refused {
+                    assert!(rejection.culprits.is_empty(), "{rejection}: {:?}", rejection.culprits);
                 }
             }
             Parcel::ToAuthority(index, message) => {
@@ -978,13 +1008,13 @@ impl Simulation {
             }
         }
         if self.job().deadline_ms().is_some_and(|at| self.now_ms >= at) {
-            self.aggregator_event(aggregator::Event::Wake);
+            self.aggregator_event(aggregator::VerticalAggregatorEvent::Wake);
         }
     }
 
     /// The same training on joined plaintext rows, batch by batch: a second, plain computation of
     /// scores and products, in wide integers.
-    fn twin(&self) -> (Vec<(Name, Hash)>, Scores) {
+    fn twin(&self) -> (Vec<(Name, Hash)>, RowScores) {
         let spec = spec_of(&self.manifest);
         let outputs = spec.outputs();
         let holder = self.parties.first();
@@ -993,7 +1023,7 @@ impl Simulation {
         };
         let own =
             Participant { me: &holder.name, identity: &holder.identity, manifest: &self.manifest };
-        let mut models: Vec<Weights> = self
+        let mut models: Vec<PartyWeights> = self
             .parties
             .iter()
             .enumerate()
@@ -1004,10 +1034,10 @@ impl Simulation {
                     manifest: &self.manifest,
                 };
                 let columns = party.features.columns();
-                Weights::initial(&own.weights_seed(), columns, outputs, i == 0)
+                PartyWeights::initial(&own.weights_seed(), columns, outputs, i == 0)
             })
             .collect();
-        let score = |models: &[Weights], roster: &[Name], row: u32, output: usize| -> i64 {
+        let score = |models: &[PartyWeights], roster: &[Name], row: u32, output: usize| -> i64 {
             let mut sum = 0i128;
             for (party, model) in self.parties.iter().zip(models) {
                 if !roster.contains(&party.name) {
@@ -1076,7 +1106,7 @@ impl Simulation {
 
     /// Who took part in the scoring epoch.
     fn scores_roster(&self) -> Option<Vec<Name>> {
-        let machine: PartyJob = load(self.parties.first()?.machine.as_deref()?);
+        let machine: VerticalPartyJob = load(self.parties.first()?.machine.as_deref()?);
         machine.roster()
     }
 }
@@ -1091,8 +1121,8 @@ fn cx_now<'a>(cx: &'a mut Context<'_>, now_ms: u64) -> Context<'a> {
 
 /// A job's manifest and its parties, the label holder first.
 #[must_use]
-pub fn job(seed: u64, plan: Plan) -> (Manifest, Vec<RosterEntry>) {
-    let world = Simulation::new(seed, plan);
+pub fn job(seed: u64, plan: RunPlan) -> (Manifest, Vec<RosterEntry>) {
+    let world = VerticalSimulation::new(seed, plan);
     (world.manifest, world.parties.into_iter().map(|party| party.entry).collect())
 }
 
@@ -1102,9 +1132,9 @@ pub fn job(seed: u64, plan: Plan) -> (Manifest, Vec<RosterEntry>) {
 /// # Panics
 /// When the party accepts them.
 #[must_use]
-pub fn refusal_of_other_rows(seed: u64, plan: Plan) -> Refusal {
+pub fn refusal_of_other_rows(seed: u64, plan: RunPlan) -> Rejection {
     let (with, without) = plan.rows;
-    let world = Simulation::new(seed, plan);
+    let world = VerticalSimulation::new(seed, plan);
     let [holder, passive, ..] = world.parties.as_slice() else { panic!("two parties") };
     let of = |party: &PartySim,
               act: &dyn Fn(
@@ -1164,14 +1194,14 @@ pub fn refusal_of_other_rows(seed: u64, plan: Plan) -> Refusal {
     me.order((&epoch, &open), &commits, &shares(&other), None).unwrap_err()
 }
 
-/// A party's refusals of an alignment, and of an epoch, in whose roster the aggregator gave the label holder
+/// A party's rejections of an alignment, and of an epoch, in whose roster the aggregator gave the label holder
 /// keys of its own.
 ///
 /// # Panics
 /// When the party accepts them, or none comes within the steps.
 #[must_use]
-pub fn refusals_of_other_keys(seed: u64, plan: Plan) -> [Refusal; 2] {
-    let mut world = Simulation::new(seed, plan);
+pub fn refusals_of_other_keys(seed: u64, plan: RunPlan) -> [Rejection; 2] {
+    let mut world = VerticalSimulation::new(seed, plan);
     let other = Identity::generate(&mut world.rng);
     let mut refusals = Vec::new();
     for _ in 0..100_000 {
@@ -1201,10 +1231,10 @@ pub fn refusals_of_other_keys(seed: u64, plan: Plan) -> [Refusal; 2] {
                 let mut rng = ChaCha20Rng::seed_from_u64(0);
                 let mut cx =
                     Context { now_ms: world.now_ms, identity: &party.identity, rng: &mut rng };
-                let event = party::Event::View(Box::new(view));
-                let outputs = load::<PartyJob>(machine).handle(&mut cx, event).unwrap().1;
+                let event = party::VerticalPartyEvent::View(Box::new(view));
+                let outputs = load::<VerticalPartyJob>(machine).handle(&mut cx, event).unwrap().1;
                 outputs.into_iter().find_map(|output| match output {
-                    Output::Reject(refusal) => Some(refusal),
+                    Output::Reject(rejection) => Some(rejection),
                     _ => None,
                 })
             }
@@ -1217,14 +1247,14 @@ pub fn refusals_of_other_keys(seed: u64, plan: Plan) -> [Refusal; 2] {
     panic!("no epoch was opened")
 }
 
-/// The aggregator's refusal of a passive party that comes back with other keys once its features are
+/// The aggregator's rejection of a passive party that comes back with other keys once its features are
 /// stored under the old ones.
 ///
 /// # Panics
 /// When the aggregator takes it, or no features are stored within the steps.
 #[must_use]
-pub fn refusal_of_rotated_keys(seed: u64, plan: Plan) -> Refusal {
-    let mut world = Simulation::new(seed, plan);
+pub fn refusal_of_rotated_keys(seed: u64, plan: RunPlan) -> Rejection {
+    let mut world = VerticalSimulation::new(seed, plan);
     for _ in 0..100_000 {
         world.step();
         if world.job().status().opened > 0 {
@@ -1236,8 +1266,8 @@ pub fn refusal_of_rotated_keys(seed: u64, plan: Plan) -> Refusal {
     let [_, party, ..] = world.parties.as_slice() else { panic!("two parties") };
     let entry = RosterEntry::of(&party.name, party.entry.epoch + 1, &identity);
     let join = Box::new(world.join(&entry, &identity));
-    let refusal = world.aggregator_event(aggregator::Event::Message(join));
-    refusal.unwrap_or_else(|| panic!("the aggregator took other keys"))
+    let rejection = world.aggregator_event(aggregator::VerticalAggregatorEvent::Message(join));
+    rejection.unwrap_or_else(|| panic!("the aggregator took other keys"))
 }
 
 /// How a job ends that parties leave, each with its reason once so many batches are opened; with where it
@@ -1248,10 +1278,10 @@ pub fn refusal_of_rotated_keys(seed: u64, plan: Plan) -> Refusal {
 #[must_use]
 pub fn outcome_without(
     seed: u64,
-    plan: Plan,
+    plan: RunPlan,
     leaving: &[(usize, u64, Code)],
-) -> (Outcome, aggregator::Status, u64) {
-    let mut world = Simulation::new(seed, plan);
+) -> (Outcome, aggregator::VerticalStatus, u64) {
+    let mut world = VerticalSimulation::new(seed, plan);
     let (mut leaving, mut since) = (leaving.to_vec(), None);
     for _ in 0..2_000_000 {
         world.step();
@@ -1266,12 +1296,14 @@ pub fn outcome_without(
             // It asked to take part before it left, not after.
             world.parcels.retain(|p| !matches!(p, Parcel::ToAggregator(Message::Join(_))));
             let leave = world.leave(party, code, 5);
-            let refused = world.aggregator_event(aggregator::Event::Message(Box::new(leave)));
+            let refused = world
+                .aggregator_event(aggregator::VerticalAggregatorEvent::Message(Box::new(leave)));
             assert_eq!(refused, None);
             // What it said before is void.
             if world.job().outcome().is_none() {
                 let earlier = Box::new(world.leave(party, Code::StateUnreadable, 4));
-                let refused = world.aggregator_event(aggregator::Event::Message(earlier));
+                let refused =
+                    world.aggregator_event(aggregator::VerticalAggregatorEvent::Message(earlier));
                 assert_eq!(refused, None);
             }
         }
@@ -1288,8 +1320,8 @@ pub fn outcome_without(
 /// # Panics
 /// When an invariant breaks, or the job does not end within its steps.
 #[must_use]
-pub fn run(seed: u64, plan: Plan) -> Report {
-    let mut world = Simulation::new(seed, plan);
+pub fn run(seed: u64, plan: RunPlan) -> RunReport {
+    let mut world = VerticalSimulation::new(seed, plan);
     let mut steps = 0u32;
     let outcome = loop {
         world.step();
@@ -1301,7 +1333,10 @@ pub fn run(seed: u64, plan: Plan) -> Report {
             world
                 .parties
                 .iter()
-                .map(|party| party.machine.as_deref().map(|m| load::<PartyJob>(m).state_name()))
+                .map(|party| party
+                    .machine
+                    .as_deref()
+                    .map(|m| load::<VerticalPartyJob>(m).state_name()))
                 .collect::<Vec<_>>()
         );
         if let Some(outcome) = world.job().outcome() {
@@ -1309,7 +1344,7 @@ pub fn run(seed: u64, plan: Plan) -> Report {
         }
     };
     // The last gradients are still to be fetched.
-    world.plan.faults = Faults::NONE;
+    world.plan.faults = FaultRates::NONE;
     for party in &mut world.parties {
         (party.away_until, party.stale) = (0, None);
     }
@@ -1320,7 +1355,7 @@ pub fn run(seed: u64, plan: Plan) -> Report {
                 return;
             };
             let view = world.job().view(&name);
-            world.party_event(index, party::Event::View(Box::new(view)));
+            world.party_event(index, party::VerticalPartyEvent::View(Box::new(view)));
         });
     }
     for (party, label, nonce) in &world.nonces {
@@ -1339,7 +1374,7 @@ pub fn run(seed: u64, plan: Plan) -> Report {
         }
     }
     let spec = spec_of(&world.manifest);
-    Report {
+    RunReport {
         outcome,
         weights: world.parties.iter().map(|p| (p.name.clone(), p.weights.hash())).collect(),
         twin,

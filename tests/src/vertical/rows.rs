@@ -1,13 +1,13 @@
 //! The rows that a simulated job is over: made up, or given.
 
 use quorate_crypto::merkle::hash_parts;
-use quorate_protocols::fedv::linear::{Features, Targets};
+use quorate_protocols::fedv::linear::{PartyFeatures, Targets};
 
 /// Given rows: every party's features of the same rows, the label holder's first, and their targets.
 #[derive(Clone, Debug)]
-pub struct Given {
+pub struct GivenRows {
     /// One block per party.
-    pub blocks: Vec<Features>,
+    pub blocks: Vec<PartyFeatures>,
     /// One target per row.
     pub targets: Targets,
 }
@@ -43,13 +43,13 @@ impl MadeUp<'_> {
     }
 
     /// A party's features of rows.
-    pub(super) fn features(&self, party: usize, ids: &[u32]) -> Features {
+    pub(super) fn features(&self, party: usize, ids: &[u32]) -> PartyFeatures {
         let columns = self.features[party];
         let row = |id: &u32| {
             let id = *id;
             (0..columns).map(move |column| self.value(party, id, column))
         };
-        Features::new(columns, ids.iter().flat_map(row))
+        PartyFeatures::new(columns, ids.iter().flat_map(row))
     }
 
     /// The targets of rows.

@@ -4,38 +4,38 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_crypto::threshold::KeySecret;
-use quorate_protocols::machine::{Fact, Output};
+use quorate_protocols::machine::{AuditEvent, Output};
 use quorate_protocols::pv4fad::bank::{BankJob, BankTools};
-use quorate_protocols::pv4fad::messages::Message;
-use quorate_protocols::pv4fad::{Job, JobTools};
+use quorate_protocols::pv4fad::messages::RelayedMessage;
+use quorate_protocols::pv4fad::{JobTools, PaymentsJob};
 use quorate_protocols::round::aggregator::Outcome;
 
-use super::super::run::{Run, elapsed_ms};
+use super::super::run::{JobRun, elapsed_ms};
 use super::super::{PartyError, PartyEvent};
-use super::stored_role::{Committed, Outputs, StoredRole};
-use super::{Keys, PaymentsFinished, off_thread};
+use super::stored_role::{Committed, PaymentsOutput, StoredRole};
+use super::{PaymentsFinished, PreparedJobKey, off_thread};
 use crate::api::MAX_WAIT_MS;
 use crate::machine::in_context;
 use crate::payments::bank::AccountBook;
-use crate::payments::kept::Kept;
+use crate::payments::kept::JobBlobs;
 use crate::store::Batch;
 
 /// Kind of the stored machine, by job.
 const BANK: &str = "payments-bank";
 
 /// What the machine works with besides its state.
-struct Tools {
-    keys: Arc<Keys>,
+struct BankResources {
+    keys: Arc<PreparedJobKey>,
     share: KeySecret,
     book: AccountBook,
-    kept: Kept,
+    kept: JobBlobs,
 }
 
 /// Answers until the job ends.
 pub(super) async fn run(
-    run: &Run<'_>,
-    job: Job,
-    keys: Arc<Keys>,
+    run: &JobRun<'_>,
+    job: PaymentsJob,
+    keys: Arc<PreparedJobKey>,
     book: AccountBook,
 ) -> Result<PaymentsFinished, PartyError> {
     let party = run.party;
@@ -47,7 +47,7 @@ pub(super) async fn run(
         Ok((bank?, Vec::new()))
     };
     let mut role = StoredRole::open(party, (BANK, &run.id), job.clone(), fresh).await?;
-    let tools = Arc::new(Tools { keys, share, book, kept: role.kept.clone() });
+    let tools = Arc::new(BankResources { keys, share, book, kept: role.kept.clone() });
     let outcome = loop {
         let sent = role.send().await?;
         let mail = role.collect(Duration::from_millis(MAX_WAIT_MS), &sent).await?;
@@ -67,9 +67,9 @@ pub(super) async fn run(
 /// Handles one letter.
 async fn answer(
     role: &mut StoredRole<'_, BankJob>,
-    tools: &Arc<Tools>,
+    tools: &Arc<BankResources>,
     number: u64,
-    message: Message,
+    message: RelayedMessage,
 ) -> Result<(), PartyError> {
     let start = Instant::now();
     let name = message.name().to_owned();
@@ -85,13 +85,14 @@ async fn answer(
     .await?;
     let (next, said) = stepped?;
     let before = role.machine().clone();
-    if let Committed::Spent(refusal) = role.commit(next, said, Some(number), Batch::new()).await? {
-        let detail = refusal.detail.clone();
+    if let Committed::Spent(rejection) = role.commit(next, said, Some(number), Batch::new()).await?
+    {
+        let detail = rejection.detail.clone();
         role.party.report(&PartyEvent::BudgetSpent { round: message.version(), detail });
-        let fact = Fact::job("refused", refusal.to_string());
+        let audit_event = AuditEvent::job("refused", rejection.to_string());
         let identity = &role.party.keys.identity;
-        let answer = in_context(identity, |cx| before.refuse(cx, &message, &refusal));
-        let said: Vec<Outputs> = vec![Output::Log(fact), answer];
+        let answer = in_context(identity, |cx| before.refuse(cx, &message, &rejection));
+        let said: Vec<PaymentsOutput> = vec![Output::Log(audit_event), answer];
         role.commit(before, said, Some(number), Batch::new()).await?;
     }
     role.party.report(&PartyEvent::Handled { message: name, ms: elapsed_ms(start) });
@@ -100,7 +101,7 @@ async fn answer(
 
 /// Erases lists, answers and the share of the key.
 async fn end(
-    run: &Run<'_>,
+    run: &JobRun<'_>,
     role: &StoredRole<'_, BankJob>,
     outcome: &Outcome,
 ) -> Result<(), PartyError> {

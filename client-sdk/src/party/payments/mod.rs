@@ -15,20 +15,20 @@ use quorate_crypto::threshold::elgamal::ElGamal;
 use quorate_crypto::threshold::elgamal::choice::ChoiceKey;
 use quorate_crypto::threshold::{ThresholdKey, ThresholdScheme};
 use quorate_protocols::machine::Output;
-use quorate_protocols::pv4fad::Job;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::pv4fad::PaymentsJob;
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::round::keying::JobKey;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::round::party::PartyWork;
 use quorate_protocols::workload::Workload;
 
-use super::run::Run;
-use super::{Inner, PartyError, off_thread};
+use super::run::JobRun;
+use super::{PartyCore, PartyError, off_thread};
 use crate::api::MAX_WAIT_MS;
 use crate::payments::bank::AccountBook;
 use crate::payments::record::Payment;
-use crate::payments::replay::Replay;
+use crate::payments::replay::PaymentsReplay;
 
 /// What a party brings to a payments job.
 pub enum PaymentsPart {
@@ -66,18 +66,18 @@ pub struct NetworkFinished {
     pub unscored: Vec<usize>,
     /// What repeats counts and scores in the clear, where
     /// [`PartyConfig::replayable`](super::PartyConfig::replayable) asked for it.
-    pub replay: Option<Replay>,
+    pub replay: Option<PaymentsReplay>,
 }
 
 /// The job's key, prepared.
-struct Keys {
+struct PreparedJobKey {
     choice: ChoiceKey,
     values: Arc<dyn ThresholdKey>,
 }
 
-impl Keys {
-    fn of(job: &Job) -> Result<Self, Refusal> {
-        let bad = |e: &dyn std::fmt::Display| Refusal::new(Code::BadKey, e.to_string());
+impl PreparedJobKey {
+    fn of(job: &PaymentsJob) -> Result<Self, Rejection> {
+        let bad = |e: &dyn std::fmt::Display| Rejection::new(Code::BadKey, e.to_string());
         let choice = ChoiceKey::parse(job.public()).map_err(|e| bad(&e))?;
         let values = ElGamal.load(job.public()).map_err(|e| bad(&e))?;
         Ok(Self { choice, values })
@@ -86,22 +86,22 @@ impl Keys {
 
 /// Takes part in a payments job until it ends.
 pub(super) async fn run(
-    party: &Inner,
+    party: &PartyCore,
     job: Hash,
     part: PaymentsPart,
 ) -> Result<PaymentsFinished, PartyError> {
-    let mut run = Run::load_or_join(party, job.into()).await?;
+    let mut run = JobRun::load_or_join(party, job.into()).await?;
     let Workload::Payments(spec) = &run.manifest.workload else {
-        return Err(Refusal::new(Code::BadManifest, "not a job on payments").into());
+        return Err(Rejection::new(Code::BadManifest, "not a job on payments").into());
     };
     let is_network = spec.network == party.name;
     if !spec.names(&party.name) {
         let why = format!("the job names no party {}: check --name", party.name);
-        return Err(Refusal::new(Code::UnknownParty, why).into());
+        return Err(Rejection::new(Code::UnknownParty, why).into());
     }
     let (key, over) = run.until_key().await?;
-    let job = Job::of(&run.manifest, &key)?;
-    let keys = Arc::new(Keys::of(&job)?);
+    let job = PaymentsJob::of(&run.manifest, &key)?;
+    let keys = Arc::new(PreparedJobKey::of(&job)?);
     match (part, is_network) {
         (PaymentsPart::Network(task), true) => network::run(&run, job, keys, task).await,
         (PaymentsPart::Bank(book), false) => match over {
@@ -113,7 +113,7 @@ pub(super) async fn run(
     }
 }
 
-impl Run<'_> {
+impl JobRun<'_> {
     /// Takes part in the making of the job's key until it is made; with the job's end, if it is over.
     async fn until_key(&mut self) -> Result<(JobKey, Option<Outcome>), PartyError> {
         let mut busy = true;

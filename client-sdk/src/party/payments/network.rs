@@ -8,31 +8,32 @@ use std::time::{Duration, Instant};
 use quorate_crypto::keys::Identity;
 use quorate_protocols::machine::{Context, Output};
 use quorate_protocols::pv4fad::forest::{
-    BITS, Cells, Forest, ONE, PooledRule, Prior, Scores, Totals,
+    BITS, ForestCells, LeafScores, ONE, PaymentsForest, PooledRule, Prior, Totals,
 };
-use quorate_protocols::pv4fad::letters::{Close, PaymentsMessage};
-use quorate_protocols::pv4fad::messages::{Account, Message};
+use quorate_protocols::pv4fad::messages::{Account, RelayedMessage};
 use quorate_protocols::pv4fad::network::{
-    Asked, CellAssignment, Layout, NetworkJob, NetworkTools, Payment, Phase, Reaching,
+    CellAssignment, NetworkJob, NetworkTools, PaymentLayout, PaymentQuery, PaymentSides, Reaching,
+    VersionPhase,
 };
-use quorate_protocols::pv4fad::{Job, JobTools, MAX_QUERY_ROWS};
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::pv4fad::relay::{Close, PaymentsMessage};
+use quorate_protocols::pv4fad::{JobTools, MAX_QUERY_ROWS, PaymentsJob};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::wire::{Name, Signed};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::super::run::{Run, elapsed_ms};
+use super::super::run::{JobRun, elapsed_ms};
 use super::super::{PartyError, PartyEvent};
-use super::stored_role::{Committed, Outputs, Sent, StoredRole};
-use super::{Keys, NetworkFinished, NetworkTask, PaymentsFinished, off_thread};
+use super::stored_role::{Committed, PaymentsOutput, SendOutcome, StoredRole};
+use super::{NetworkFinished, NetworkTask, PaymentsFinished, PreparedJobKey, off_thread};
 use crate::api::MAX_WAIT_MS;
 use crate::machine::in_context;
 use crate::payments::bank_name;
-use crate::payments::features::Columns;
-use crate::payments::kept::Kept;
+use crate::payments::features::FeatureMatrix;
+use crate::payments::kept::JobBlobs;
 use crate::payments::model::{PRIOR_ROWS, Sample, forest_spec, result_hash};
-use crate::payments::reference::replay::Replay;
+use crate::payments::reference::replay::PaymentsReplay;
 use crate::store::Batch;
 
 /// Kind of the stored machine, by job.
@@ -44,15 +45,15 @@ const QUERIES: usize = 8;
 
 /// What the network makes of its payments before it asks anybody: a function of its keys, the job and
 /// the payments, so that it is made again after a restart.
-struct Plan {
+struct NetworkPlan {
     sample: Sample,
-    columns: Columns,
-    forest: Forest,
+    columns: FeatureMatrix,
+    forest: PaymentsForest,
     forest_seed: [u8; 32],
     model_seed: u64,
     /// The training payments.
-    payments: Vec<Payment>,
-    layout: Layout,
+    payments: Vec<PaymentSides>,
+    layout: PaymentLayout,
     /// Leaves of the training payments, payment by payment.
     leaves: Vec<u16>,
     trees: usize,
@@ -62,7 +63,7 @@ struct Plan {
     all: Vec<crate::payments::record::Payment>,
 }
 
-impl CellAssignment for Plan {
+impl CellAssignment for NetworkPlan {
     fn cell(&self, tree: u16, payment: usize) -> u16 {
         let leaf = self.leaves.get(payment * self.trees + usize::from(tree)).copied().unwrap_or(0);
         let row = self.sample.training.get(payment).copied().unwrap_or(usize::MAX);
@@ -71,10 +72,10 @@ impl CellAssignment for Plan {
     }
 }
 
-fn of_record(payment: &crate::payments::record::Payment) -> Result<Payment, Refusal> {
+fn of_record(payment: &crate::payments::record::Payment) -> Result<PaymentSides, Rejection> {
     let account =
         |account: &str, name: &str| Account { account: account.into(), name: name.into() };
-    Ok(Payment {
+    Ok(PaymentSides {
         banks: [bank_name(&payment.sender_bank)?, bank_name(&payment.receiver_bank)?],
         accounts: [
             account(&payment.ordering_account, ""),
@@ -83,8 +84,8 @@ fn of_record(payment: &crate::payments::record::Payment) -> Result<Payment, Refu
     })
 }
 
-impl Plan {
-    fn new(job: &Job, identity: &Identity, task: NetworkTask) -> Result<Self, PartyError> {
+impl NetworkPlan {
+    fn new(job: &PaymentsJob, identity: &Identity, task: NetworkTask) -> Result<Self, PartyError> {
         let config = |why: String| PartyError::Config(why);
         if usize::from(job.class_bits) != BITS {
             return Err(config(format!("this build's forest has {BITS} class bits")));
@@ -97,13 +98,13 @@ impl Plan {
         let columns = sample.network_columns(model_seed);
         let depth = u32::from(job.cells / 2).ilog2();
         let spec = forest_spec(&columns, job.trees.into(), depth, forest_seed);
-        let forest = Forest::draw(&spec).map_err(|error| config(error.to_string()))?;
+        let forest = PaymentsForest::draw(&spec).map_err(|error| config(error.to_string()))?;
         let record = |row: &usize| -> Result<_, PartyError> {
             let payment = all.get(*row).ok_or_else(|| config("no such payment".to_owned()))?;
             Ok(of_record(payment)?)
         };
         let payments = sample.training.iter().map(record).collect::<Result<Vec<_>, _>>()?;
-        let layout = Layout::new(job, identity, VERSION, &payments)?;
+        let layout = PaymentLayout::new(job, identity, VERSION, &payments)?;
         let mut leaves = Vec::with_capacity(payments.len() * usize::from(job.trees));
         for row in &sample.training {
             let own = forest.leaves(columns.row(*row));
@@ -145,14 +146,14 @@ impl Plan {
     }
 
     /// What the network asks about the payments of a query.
-    fn asked(&self, scored: &Scored, query: u64) -> Result<([Name; 2], Rows), Refusal> {
-        let no_query = || Refusal::new(Code::WrongState, "no such query is planned");
+    fn asked(&self, scored: &ScoreParts, query: u64) -> Result<([Name; 2], QueryRows), Rejection> {
+        let no_query = || Rejection::new(Code::WrongState, "no such query is planned");
         let number = usize::try_from(query).map_err(|_| no_query())?;
         let (pair, rows) = self.queries.get(number).ok_or_else(no_query)?;
         let payment = |row: &usize| of_record(self.all.get(*row).ok_or_else(no_query)?);
         let rows = match scored {
             // The scores of each pair of severities, which depend on the greater one.
-            Scored::Open(scores) => {
+            ScoreParts::Open(scores) => {
                 let row = |row: &usize| {
                     let table = scores.of(&self.forest, self.columns.row(*row));
                     let table = table.map(|score| score as f64 / ONE as f64);
@@ -162,11 +163,11 @@ impl Plan {
                         })
                     };
                     let scores = (0..table.len()).flat_map(of).collect();
-                    Ok(Asked { accounts: payment(row)?.accounts, scores })
+                    Ok(PaymentQuery { accounts: payment(row)?.accounts, scores })
                 };
-                Rows::Open(rows.iter().map(row).collect::<Result<_, Refusal>>()?)
+                QueryRows::Open(rows.iter().map(row).collect::<Result<_, Rejection>>()?)
             }
-            Scored::Strict { own, rule } => {
+            ScoreParts::Strict { own, rule } => {
                 let row = |row: &usize| {
                     let features = self.columns.row(*row);
                     let cells = |leaf: u32| {
@@ -177,7 +178,7 @@ impl Plan {
                     let leaves = self.forest.leaves(features).map(cells).collect();
                     Ok(Reaching { accounts: payment(row)?.accounts, leaves, own })
                 };
-                Rows::Strict(rows.iter().map(row).collect::<Result<_, Refusal>>()?, *rule)
+                QueryRows::Strict(rows.iter().map(row).collect::<Result<_, Rejection>>()?, *rule)
             }
         };
         Ok((pair.clone(), rows))
@@ -185,46 +186,51 @@ impl Plan {
 }
 
 /// The payments of a query, as the job scores them.
-enum Rows {
-    Open(Vec<Asked>),
+enum QueryRows {
+    Open(Vec<PaymentQuery>),
     Strict(Vec<Reaching>, PooledRule),
 }
 
 /// What scores are made of once the version is trained.
-enum Scored {
+enum ScoreParts {
     /// The forest's scores by class.
-    Open(Scores),
+    Open(LeafScores),
     /// In a strict job: the forest's scores without banks, and how pooled counts move them.
-    Strict { own: Scores, rule: PooledRule },
+    Strict { own: LeafScores, rule: PooledRule },
 }
 
-impl Scored {
+impl ScoreParts {
     fn new(
-        plan: &Plan,
-        job: &Job,
+        plan: &NetworkPlan,
+        job: &PaymentsJob,
         machine: &NetworkJob,
         counted: &[bool],
-    ) -> Result<Self, Refusal> {
-        let wrong = |why: String| Refusal::new(Code::WrongState, why);
+    ) -> Result<Self, Rejection> {
+        let wrong = |why: String| Rejection::new(Code::WrongState, why);
         let mut totals = Totals::new(&plan.forest);
         for (row, _) in plan.sample.training.iter().zip(counted).filter(|(_, counts)| **counts) {
             let label = plan.sample.labels.get(*row).copied().unwrap_or(false);
             totals.add(&plan.forest, plan.columns.row(*row), label);
         }
         if job.strict {
-            let none = Cells::new(&plan.forest);
-            let own = Scores::new(&plan.forest, &totals, &none, Prior::new(PRIOR_ROWS, None));
+            let none = ForestCells::new(&plan.forest);
+            let own = LeafScores::new(&plan.forest, &totals, &none, Prior::new(PRIOR_ROWS, None));
             let sigma = job.pooled_sigma(machine.noise_shares());
             return Ok(Self::Strict { own, rule: PooledRule::new(job.trees.into(), sigma) });
         }
         let counts = machine.counts().ok_or_else(|| wrong("no counts are opened".to_owned()))?;
-        let cells = Cells::opened(&plan.forest, counts.to_vec());
+        let cells = ForestCells::opened(&plan.forest, counts.to_vec());
         let cells = cells.map_err(|error| wrong(error.to_string()))?;
         let sigma = job.sigma().map(|sigma| {
             let shares = machine.noise_shares() as f64 / f64::from(job.noise_divisor().max(1));
             sigma * libm::sqrt(shares)
         });
-        Ok(Self::Open(Scores::new(&plan.forest, &totals, &cells, Prior::new(PRIOR_ROWS, sigma))))
+        Ok(Self::Open(LeafScores::new(
+            &plan.forest,
+            &totals,
+            &cells,
+            Prior::new(PRIOR_ROWS, sigma),
+        )))
     }
 }
 
@@ -236,17 +242,17 @@ struct Flight {
 }
 
 /// One run of the network.
-struct Progress<'a> {
+struct NetworkRun<'a> {
     role: StoredRole<'a, NetworkJob>,
-    plan: Arc<Plan>,
-    keys: Arc<Keys>,
-    job: Job,
+    plan: Arc<NetworkPlan>,
+    keys: Arc<PreparedJobKey>,
+    job: PaymentsJob,
     /// How long a bank may take.
     patience: Duration,
     /// When a letter came last.
     last: Instant,
-    phase: Phase,
-    scored: Option<Arc<Scored>>,
+    phase: VersionPhase,
+    scored: Option<Arc<ScoreParts>>,
     counted: Vec<bool>,
     flying: BTreeMap<u64, Flight>,
     /// Queries that will not be answered.
@@ -255,21 +261,21 @@ struct Progress<'a> {
 
 /// Trains and scores until the job ends.
 pub(super) async fn run(
-    run: &Run<'_>,
-    job: Job,
-    keys: Arc<Keys>,
+    run: &JobRun<'_>,
+    job: PaymentsJob,
+    keys: Arc<PreparedJobKey>,
     task: NetworkTask,
 ) -> Result<PaymentsFinished, PartyError> {
     let party = run.party;
     let (identity, of) = (Arc::clone(&party.keys.identity), job.clone());
-    let planned = off_thread(move || Plan::new(&of, &identity, task)).await?;
+    let planned = off_thread(move || NetworkPlan::new(&of, &identity, task)).await?;
     if let Err(PartyError::Config(_)) = &planned
         && let Err(error) = party.leave(&run.job, Code::DataUnfit).await
     {
         tracing::debug!(%error, "the aggregator was not told that the payments do not fit the job");
     }
     let plan = Arc::new(planned?);
-    let kept = Kept::new(&party.store, &run.id);
+    let kept = JobBlobs::new(&party.store, &run.id);
     let (planned, prepared, of) = (Arc::clone(&plan), Arc::clone(&keys), job.clone());
     let fresh = move || {
         let world = world(&planned, &prepared, &kept);
@@ -277,14 +283,14 @@ pub(super) async fn run(
         Ok(in_context(&party.keys.identity, start)?)
     };
     let role = StoredRole::open(party, (NETWORK, &run.id), job.clone(), fresh).await?;
-    let mut course = Progress {
+    let mut course = NetworkRun {
         role,
         plan,
         keys,
         job,
         patience: Duration::from_millis(run.manifest.deadlines.collect_ms),
         last: Instant::now(),
-        phase: Phase::Setup,
+        phase: VersionPhase::Setup,
         scored: None,
         counted: Vec::new(),
         flying: BTreeMap::new(),
@@ -294,7 +300,11 @@ pub(super) async fn run(
     course.finish(outcome).await
 }
 
-fn world<'a>(plan: &'a Plan, keys: &'a Keys, kept: &'a Kept) -> NetworkTools<'a> {
+fn world<'a>(
+    plan: &'a NetworkPlan,
+    keys: &'a PreparedJobKey,
+    kept: &'a JobBlobs,
+) -> NetworkTools<'a> {
     NetworkTools {
         world: JobTools { key: &keys.choice, values: keys.values.as_ref(), blobs: kept },
         payments: &plan.payments,
@@ -303,20 +313,20 @@ fn world<'a>(plan: &'a Plan, keys: &'a Keys, kept: &'a Kept) -> NetworkTools<'a>
     }
 }
 
-impl Progress<'_> {
+impl NetworkRun<'_> {
     async fn until_end(&mut self) -> Result<Outcome, PartyError> {
         self.advance().await?;
         loop {
             // Before anything is sent: what it asks is not to wait for a letter.
             self.serve().await?;
             let mut sent = self.role.send().await?;
-            while let Sent::Answer(message, also) = sent {
+            while let SendOutcome::Answer(message, also) = sent {
                 self.take(*message, None, also).await?;
                 sent = self.role.send().await?;
             }
-            if let Some(refusal) = self.role.machine().failure().cloned() {
-                self.close(Some(refusal.clone())).await?;
-                return Err(refusal.into());
+            if let Some(rejection) = self.role.machine().failure().cloned() {
+                self.close(Some(rejection.clone())).await?;
+                return Err(rejection.into());
             }
             if self.is_done() {
                 self.close(None).await?;
@@ -379,7 +389,7 @@ impl Progress<'_> {
     /// out while that is possible.
     async fn take(
         &mut self,
-        message: Message,
+        message: RelayedMessage,
         letter: Option<u64>,
         also: Batch,
     ) -> Result<(), PartyError> {
@@ -396,14 +406,14 @@ impl Progress<'_> {
     async fn commit(
         &mut self,
         next: NetworkJob,
-        said: Vec<Outputs>,
+        said: Vec<PaymentsOutput>,
         letter: Option<u64>,
         also: Batch,
     ) -> Result<(), PartyError> {
         match self.role.commit(next, said, letter, also).await? {
             Committed::Done => Ok(()),
             // The network's machine charges nothing.
-            Committed::Spent(refusal) => Err(refusal.into()),
+            Committed::Spent(rejection) => Err(rejection.into()),
         }
     }
 
@@ -437,7 +447,7 @@ impl Progress<'_> {
 
     /// Asks the next queries and looks at those under way.
     async fn serve(&mut self) -> Result<(), PartyError> {
-        if !matches!(self.role.machine().phase(), Phase::Trained | Phase::Serving) {
+        if !matches!(self.role.machine().phase(), VersionPhase::Trained | VersionPhase::Serving) {
             return Ok(());
         }
         let scored = match &self.scored {
@@ -448,7 +458,7 @@ impl Progress<'_> {
                     let rows = 0..world.payments.len();
                     let counted: Vec<bool> =
                         rows.map(|row| machine.counts_payment(world, row)).collect();
-                    let scored = Scored::new(&plan, &job, &machine, &counted);
+                    let scored = ScoreParts::new(&plan, &job, &machine, &counted);
                     scored.map(|scored| (Arc::new(scored), counted))
                 });
                 let (scored, counted) = made.await??;
@@ -477,8 +487,8 @@ impl Progress<'_> {
                 continue;
             }
             let stepped = self.step(move |machine, cx, world| match asked {
-                Rows::Open(rows) => machine.query(cx, world, query, pair.each_ref(), rows),
-                Rows::Strict(rows, rule) => {
+                QueryRows::Open(rows) => machine.query(cx, world, query, pair.each_ref(), rows),
+                QueryRows::Strict(rows, rule) => {
                     machine.query_pooled(cx, world, query, pair.each_ref(), rows, rule)
                 }
             });
@@ -496,15 +506,15 @@ impl Progress<'_> {
         for (query, flight) in &mut self.flying {
             if let Some(scores) = machine.scores(*query) {
                 done.push((*query, scores.len(), elapsed_ms(flight.since)));
-            } else if let Some(refusal) = machine.query_refusal(*query) {
-                match refusal.code {
+            } else if let Some(rejection) = machine.query_refusal(*query) {
+                match rejection.code {
                     Code::RateLimited => {
                         flight.again.get_or_insert(Instant::now() + window);
                     }
                     Code::Unavailable => {
                         flight.again.get_or_insert(Instant::now() + Duration::from_secs(1));
                     }
-                    _ => failed.push((*query, refusal.clone())),
+                    _ => failed.push((*query, rejection.clone())),
                 }
             }
         }
@@ -512,10 +522,10 @@ impl Progress<'_> {
             self.flying.remove(&query);
             self.role.party.report(&PartyEvent::Scored { query, rows, ms });
         }
-        for (query, refusal) in failed {
+        for (query, rejection) in failed {
             self.flying.remove(&query);
             self.failed.insert(query);
-            let (code, detail) = (refusal.code.as_str().to_owned(), refusal.detail);
+            let (code, detail) = (rejection.code.as_str().to_owned(), rejection.detail);
             self.role.party.report(&PartyEvent::Refused { code, detail });
         }
     }
@@ -571,7 +581,7 @@ impl Progress<'_> {
     }
 
     /// Ends the job: the banks leave.
-    async fn close(&self, failure: Option<Refusal>) -> Result<(), PartyError> {
+    async fn close(&self, failure: Option<Rejection>) -> Result<(), PartyError> {
         let close = Close { job: self.role.manifest(), failure };
         let close = Signed::sign(close, &self.role.party.keys.identity).signed().clone();
         self.role.tell(PaymentsMessage::Close(close)).await
@@ -595,7 +605,7 @@ impl Progress<'_> {
             rounds: VERSION + 1,
             state: result_hash(&counts, &scores).into(),
         });
-        let replay = self.role.party.replayable.then(|| Replay {
+        let replay = self.role.party.replayable.then(|| PaymentsReplay {
             forest_seed: crate::api::Hex32(self.plan.forest_seed),
             model_seed: self.plan.model_seed,
             rows: (0..self.plan.payments.len())
@@ -613,11 +623,11 @@ impl Progress<'_> {
 }
 
 /// Banks whose own bytes were refused.
-fn culprits(output: &Outputs) -> Vec<Name> {
-    let Output::Reject(refusal) = output else { return Vec::new() };
+fn culprits(output: &PaymentsOutput) -> Vec<Name> {
+    let Output::Reject(rejection) = output else { return Vec::new() };
     let party = |culprit: &Culprit| match culprit {
         Culprit::Party(name) => Some(name.clone()),
         _ => None,
     };
-    refusal.culprits.iter().filter_map(party).collect()
+    rejection.culprits.iter().filter_map(party).collect()
 }

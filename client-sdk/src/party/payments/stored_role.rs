@@ -5,25 +5,25 @@ use std::time::Duration;
 
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::machine::{Output, Peer};
-use quorate_protocols::pv4fad::aggregator::AggregatorJob;
+use quorate_protocols::pv4fad::aggregator::PaymentsAggregatorJob;
 use quorate_protocols::pv4fad::bank::BankJob;
-use quorate_protocols::pv4fad::letters::{Collect, Mail, PaymentsMessage};
-use quorate_protocols::pv4fad::messages::Message;
+use quorate_protocols::pv4fad::messages::RelayedMessage;
 use quorate_protocols::pv4fad::network::NetworkJob;
-use quorate_protocols::pv4fad::{Envelope, Job, Keep, blob_hash};
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::pv4fad::relay::{Collect, PaymentsMessage, RelayDelivery};
+use quorate_protocols::pv4fad::{Envelope, Keep, PaymentsJob, blob_hash};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::Message as Control;
 use quorate_protocols::stored::Stored;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, decode, encode};
 use serde::{Deserialize, Serialize};
 
-use super::super::calls::Reply;
+use super::super::calls::CallReply;
 use super::super::run::AGGREGATOR;
-use super::super::{Inner, PartyError, PartyEvent};
+use super::super::{PartyCore, PartyError, PartyEvent};
+use crate::accountant::BudgetError;
 use crate::api::Hex32;
 use crate::host::{Host, HostStep};
-use crate::ledger::LedgerError;
-use crate::payments::kept::Kept;
+use crate::payments::kept::JobBlobs;
 use crate::store::{Batch, StoreError};
 use crate::transport::{Ask, CallError};
 
@@ -33,7 +33,7 @@ const OUT: &str = "payments-out";
 const AGAIN: Duration = Duration::from_millis(300);
 
 /// An output of a bank's or the network's machine.
-pub(super) type Outputs = Output<Message, Keep>;
+pub(super) type PaymentsOutput = Output<RelayedMessage, Keep>;
 
 /// Kind of the records with the pieces of a role's machine, by job and name.
 const PIECE: &str = "payments-piece";
@@ -57,7 +57,7 @@ impl Stored for LetterCounters {
         encode(self)
     }
 
-    fn from_state(state: &[u8]) -> Result<Self, Refusal> {
+    fn from_state(state: &[u8]) -> Result<Self, Rejection> {
         decode(state)
     }
 }
@@ -105,12 +105,12 @@ impl Pieces for NetworkJob {
 
 /// A role's machine in its store.
 pub(super) struct StoredRole<'a, M> {
-    pub(super) party: &'a Inner,
-    pub(super) kept: Kept,
+    pub(super) party: &'a PartyCore,
+    pub(super) kept: JobBlobs,
     kind: &'static str,
     id: String,
     url: String,
-    job: Job,
+    job: PaymentsJob,
     machine: M,
     /// `None` until the first step is stored.
     host: Option<Host<LetterCounters>>,
@@ -119,13 +119,13 @@ pub(super) struct StoredRole<'a, M> {
 }
 
 /// How sending went.
-pub(super) enum Sent {
+pub(super) enum SendOutcome {
     /// Everything left.
     All,
     /// The aggregator takes no more now.
     Later,
     /// An answer, which is handled in the commit that `also` joins.
-    Answer(Box<Message>, Batch),
+    Answer(Box<RelayedMessage>, Batch),
 }
 
 /// How a commit went.
@@ -133,19 +133,19 @@ pub(super) enum Committed {
     /// It is stored.
     Done,
     /// A ledger refuses: nothing is stored.
-    Spent(Refusal),
+    Spent(Rejection),
 }
 
 impl<'a, M: Pieces> StoredRole<'a, M> {
     /// Takes up what is stored, or stores the state that `fresh` makes with what it says.
     pub(super) async fn open(
-        party: &'a Inner,
+        party: &'a PartyCore,
         (kind, id): (&'static str, &str),
-        job: Job,
-        fresh: impl FnOnce() -> Result<(M, Vec<Outputs>), PartyError>,
+        job: PaymentsJob,
+        fresh: impl FnOnce() -> Result<(M, Vec<PaymentsOutput>), PartyError>,
     ) -> Result<Self, PartyError> {
         let url = format!("{}/payments", party.job_url(&Hex32::from(job.manifest)));
-        let kept = Kept::new(&party.store, id);
+        let kept = JobBlobs::new(&party.store, id);
         let id = id.to_owned();
         let host = Host::load(&party.store, kind, &id).await?;
         if host.is_some() {
@@ -179,7 +179,7 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
     pub(super) async fn commit(
         &mut self,
         mut machine: M,
-        said: Vec<Outputs>,
+        said: Vec<PaymentsOutput>,
         letter: Option<u64>,
         also: Batch,
     ) -> Result<Committed, PartyError> {
@@ -194,7 +194,7 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
                     next += 1;
                 }
                 Output::Work(keep) => batch = self.kept.put(batch, &keep),
-                Output::Reject(refusal) => refused.push(refusal),
+                Output::Reject(rejection) => refused.push(rejection),
                 Output::Log(_) | Output::Charge(_) | Output::Refund(_) => booked.push(output),
             }
         }
@@ -222,11 +222,11 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
         };
         match stored {
             Ok(()) => {}
-            Err(LedgerError::Refused(refusal)) => return Ok(Committed::Spent(refusal)),
-            Err(LedgerError::Store(error)) => return Err(error.into()),
+            Err(BudgetError::Refused(rejection)) => return Ok(Committed::Spent(rejection)),
+            Err(BudgetError::Store(error)) => return Err(error.into()),
         }
         (self.machine, self.pieces) = (machine, pieces);
-        for Refusal { code, detail, .. } in refused {
+        for Rejection { code, detail, .. } in refused {
             self.party.report(&PartyEvent::Refused { code: code.as_str().to_owned(), detail });
         }
         Ok(Committed::Done)
@@ -237,13 +237,13 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
     }
 
     /// A message as it travels.
-    fn address(&self, to: &Peer, message: Message) -> Result<Control, Refusal> {
+    fn address(&self, to: &Peer, message: RelayedMessage) -> Result<Control, Rejection> {
         match (to, message) {
-            (Peer::Aggregator, Message::Assigned(assigned)) => {
+            (Peer::Aggregator, RelayedMessage::Assigned(assigned)) => {
                 Ok(Control::Payments(PaymentsMessage::Assigned(assigned)))
             }
             (Peer::Aggregator, _) => {
-                Err(Refusal::new(Code::WrongState, "nothing for the aggregator"))
+                Err(Rejection::new(Code::WrongState, "nothing for the aggregator"))
             }
             (Peer::Authority(name), message) => {
                 self.seal((&self.job.authority.exchange, name), &message)
@@ -259,23 +259,23 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
     fn seal(
         &self,
         to: (&quorate_crypto::keys::ExchangeKey, &Name),
-        message: &Message,
-    ) -> Result<Control, Refusal> {
+        message: &RelayedMessage,
+    ) -> Result<Control, Rejection> {
         let me = (self.party.keys.identity.as_ref(), &self.party.name);
         let letter = Envelope::seal(self.job.manifest, me, to, message)?;
         Ok(Control::Payments(PaymentsMessage::Letter(letter.signed().clone())))
     }
 
     /// Sends what the outbox holds, in order.
-    pub(super) async fn send(&self) -> Result<Sent, PartyError> {
+    pub(super) async fn send(&self) -> Result<SendOutcome, PartyError> {
         let store = &self.party.store;
         let mut gone = Batch::new();
-        let mut sent = Sent::All;
+        let mut sent = SendOutcome::All;
         for key in store.list_keys(OUT, &format!("{}/", self.id)).await? {
             let Some(out) = store.get_record(OUT, &key).await? else { continue };
             match self.party.tell(&self.job_id(), "payments", out).await? {
-                Reply::Taken(answer) if answer.is_empty() => gone = gone.del_record(OUT, &key),
-                Reply::Taken(answer) => {
+                CallReply::Taken(answer) if answer.is_empty() => gone = gone.del_record(OUT, &key),
+                CallReply::Taken(answer) => {
                     let Control::Payments(PaymentsMessage::Logged(logged)) =
                         Control::from_wire(&answer)?
                     else {
@@ -283,13 +283,13 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
                         return Err(CallError::BadAnswer { peer: AGGREGATOR.into(), why }.into());
                     };
                     let also = Batch::new().del_record(OUT, &key);
-                    sent = Sent::Answer(Box::new(Message::Logged(logged)), also);
+                    sent = SendOutcome::Answer(Box::new(RelayedMessage::Logged(logged)), also);
                     break;
                 }
                 // The job is over, as the next look at the box says.
-                Reply::Refused => gone = gone.del_record(OUT, &key),
-                Reply::Later => {
-                    sent = Sent::Later;
+                CallReply::Refused => gone = gone.del_record(OUT, &key),
+                CallReply::Later => {
+                    sent = SendOutcome::Later;
                     break;
                 }
             }
@@ -301,8 +301,12 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
     }
 
     /// Looks into the box, waiting for a letter for a while; what was handled is erased there.
-    pub(super) async fn collect(&self, wait: Duration, sent: &Sent) -> Result<Mail, PartyError> {
-        let wait = if matches!(sent, Sent::Later) { wait.min(AGAIN) } else { wait };
+    pub(super) async fn collect(
+        &self,
+        wait: Duration,
+        sent: &SendOutcome,
+    ) -> Result<RelayDelivery, PartyError> {
+        let wait = if matches!(sent, SendOutcome::Later) { wait.min(AGAIN) } else { wait };
         let collect = Collect {
             job: self.job.manifest,
             party: self.party.name.clone(),
@@ -328,18 +332,19 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
         &mut self,
         number: u64,
         letter: &Signed<Envelope>,
-    ) -> Result<Option<Message>, PartyError> {
-        let opened = AggregatorJob::new(self.job.clone()).route(letter).and_then(|(_, letter)| {
-            match letter.to == self.party.name {
-                true => letter.open(&self.party.keys.identity),
-                false => Err(Refusal::new(Code::UnknownParty, "a letter to somebody else")),
-            }
-        });
+    ) -> Result<Option<RelayedMessage>, PartyError> {
+        let opened =
+            PaymentsAggregatorJob::new(self.job.clone()).route(letter).and_then(|(_, letter)| {
+                match letter.to == self.party.name {
+                    true => letter.open(&self.party.keys.identity),
+                    false => Err(Rejection::new(Code::UnknownParty, "a letter to somebody else")),
+                }
+            });
         match opened {
             Ok(message) => Ok(Some(message)),
-            Err(refusal) => {
+            Err(rejection) => {
                 let machine = self.machine.clone();
-                self.commit(machine, vec![Output::Reject(refusal)], Some(number), Batch::new())
+                self.commit(machine, vec![Output::Reject(rejection)], Some(number), Batch::new())
                     .await?;
                 Ok(None)
             }

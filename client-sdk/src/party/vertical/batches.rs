@@ -5,21 +5,23 @@ use std::sync::Arc;
 use quorate_crypto::fe::product::pick;
 use quorate_crypto::sum::Label;
 use quorate_protocols::fedv::executor::Executor;
-use quorate_protocols::fedv::linear::Weights;
+use quorate_protocols::fedv::linear::PartyWeights;
 use quorate_protocols::fedv::messages::{
     BatchFields, BatchFreeze, BatchPurpose, EpochOpen, ScoreKey,
 };
-use quorate_protocols::fedv::party::{Event, Mixed, PartyOutput, PartyWork};
+use quorate_protocols::fedv::party::{
+    Mixed, VerticalPartyEvent, VerticalPartyOutput, VerticalPartyWork,
+};
 use quorate_protocols::fedv::work::{self, Order, Participant, with_stored};
 use quorate_protocols::fedv::{shape_of, spec};
 use quorate_protocols::job::RosterEntry;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::SubmitHeader;
 use quorate_protocols::wire::Signed;
 
-use super::{CIPHERTEXT, ORDERS, Read, SCORES, STORED, VerticalRun, WEIGHTS, write};
+use super::{CIPHERTEXT, HolderBatch, ORDERS, SCORES, STORED, VerticalRun, WEIGHTS, write};
 use crate::api::Hex32;
-use crate::bulk::{BulkReader, BulkWriter, download};
+use crate::blob::{BlobReader, BlobWriter, download};
 use crate::party::run::quick;
 use crate::party::{PartyError, off_thread};
 use crate::store::{Batch, StoreError};
@@ -60,9 +62,12 @@ impl VerticalRun<'_> {
         }
     }
 
-    pub(super) async fn work(&mut self, work: PartyWork) -> Result<Vec<PartyOutput>, PartyError> {
+    pub(super) async fn work(
+        &mut self,
+        work: VerticalPartyWork,
+    ) -> Result<Vec<VerticalPartyOutput>, PartyError> {
         match work {
-            PartyWork::EncryptFeatures { label, nonce, holder } => {
+            VerticalPartyWork::EncryptFeatures { label, nonce, holder } => {
                 let (identity, data) =
                     (Arc::clone(&self.party.keys.identity), Arc::clone(&self.data));
                 let (manifest, entry) = (Arc::clone(&self.manifest), self.party.entry.clone());
@@ -74,20 +79,20 @@ impl VerticalRun<'_> {
                 .await??;
                 self.encrypted(label, &words).await
             }
-            PartyWork::Encrypt { epoch, fields, nonce } => {
+            VerticalPartyWork::Encrypt { epoch, fields, nonce } => {
                 let label = fields.label(&self.manifest);
                 let at = self.order(&epoch).await?;
                 let words = self.compute(&at, fields, move |it| it.encrypt(nonce)).await??;
                 self.encrypted(label, &words).await
             }
-            PartyWork::Apply { epoch, fields, nonce, gradient } => {
+            VerticalPartyWork::Apply { epoch, fields, nonce, gradient } => {
                 let label = fields.label(&self.manifest);
                 let at = self.order(&epoch).await?;
                 let apply = move |it: &Executor<'_>| it.apply(nonce, &gradient);
                 let weights = self.compute(&at, fields, apply).await??;
-                self.moved(weights, Event::Applied { label }).await
+                self.moved(weights, VerticalPartyEvent::Applied { label }).await
             }
-            PartyWork::Open { epoch, freeze, fields, keys } => {
+            VerticalPartyWork::Open { epoch, freeze, fields, keys } => {
                 let label = fields.label(&self.manifest);
                 let at = self.order(&epoch).await?;
                 let read = self.open(&at, &freeze, fields, &keys).await?;
@@ -103,13 +108,15 @@ impl VerticalRun<'_> {
                     let bytes =
                         postcard::to_allocvec(&scores).map_err(|_| StoreError::BadNumber)?;
                     let record = Batch::new().put_record(SCORES, &key, bytes);
-                    return self.apply(Event::Opened { label, asks: Vec::new() }, record).await;
+                    return self
+                        .apply(VerticalPartyEvent::Opened { label, asks: Vec::new() }, record)
+                        .await;
                 }
                 let ask = move |it: &Executor<'_>| it.product_asks(&read.opening.residuals);
                 let asks = self.compute(&at, fields, ask).await??;
-                self.apply(Event::Opened { label, asks }, Batch::new()).await
+                self.apply(VerticalPartyEvent::Opened { label, asks }, Batch::new()).await
             }
-            PartyWork::Combine { epoch, freeze, fields, score_keys, product_keys } => {
+            VerticalPartyWork::Combine { epoch, freeze, fields, score_keys, product_keys } => {
                 let label = fields.label(&self.manifest);
                 let at = self.order(&epoch).await?;
                 let read = self.open(&at, &freeze, fields, &score_keys).await?;
@@ -118,7 +125,7 @@ impl VerticalRun<'_> {
                     it.combine(&freeze.peek()?, &parts, &read.opening.residuals, &product_keys)
                 };
                 let (gradients, weights) = self.compute(&at, fields, combine).await??;
-                self.moved(weights, Event::Combined { label, gradients }).await
+                self.moved(weights, VerticalPartyEvent::Combined { label, gradients }).await
             }
         }
     }
@@ -126,9 +133,9 @@ impl VerticalRun<'_> {
     /// Commits new weights together with the event that they belong to.
     pub(super) async fn moved(
         &mut self,
-        weights: Weights,
-        event: Event,
-    ) -> Result<Vec<PartyOutput>, PartyError> {
+        weights: PartyWeights,
+        event: VerticalPartyEvent,
+    ) -> Result<Vec<VerticalPartyOutput>, PartyError> {
         let bytes = postcard::to_allocvec(&weights).map_err(|_| StoreError::BadNumber)?;
         let record = Batch::new().put_record(WEIGHTS, &self.id, bytes);
         let outputs = self.apply(event, record).await?;
@@ -151,7 +158,7 @@ impl VerticalRun<'_> {
             work(&Executor {
                 own: Participant { me: &me, identity: &identity, manifest: &manifest },
                 epoch: &epoch,
-                batch: work::Batch { fields: &fields, label: fields.label(&manifest), rows },
+                batch: work::PartyBatch { fields: &fields, label: fields.label(&manifest), rows },
                 features: &data.features,
                 targets: data.targets.as_ref(),
                 weights: &weights,
@@ -174,13 +181,13 @@ impl VerticalRun<'_> {
         &mut self,
         label: Label,
         words: &[u8],
-    ) -> Result<Vec<PartyOutput>, PartyError> {
+    ) -> Result<Vec<VerticalPartyOutput>, PartyError> {
         let (kind, space) = self.place(&label);
         self.party.store.blobs().delete_namespace(&space).await?;
-        let bulk = write(self.party, &space, words).await?;
-        let record = Batch::new().put_record(kind, &self.id, bulk.to_record());
-        let ciphertext = bulk_ref(&bulk);
-        self.apply(Event::Encrypted { label, ciphertext }, record).await
+        let blob = write(self.party, &space, words).await?;
+        let record = Batch::new().put_record(kind, &self.id, blob.to_record());
+        let ciphertext = bulk_ref(&blob);
+        self.apply(VerticalPartyEvent::Encrypted { label, ciphertext }, record).await
     }
 
     /// Fetches what another party submitted.
@@ -188,7 +195,7 @@ impl VerticalRun<'_> {
         &self,
         header: &SubmitHeader,
         space: &str,
-    ) -> Result<BulkReader, PartyError> {
+    ) -> Result<BlobReader, PartyError> {
         let (label, name) = (Hex32::from(header.label), &header.party);
         let base = format!("{}/submissions/{label}/{name}", self.party.job_url(&self.job));
         let (client, blobs) = (self.party.http.connections(), self.party.store.blobs());
@@ -202,7 +209,7 @@ impl VerticalRun<'_> {
         roster: &[RosterEntry],
         header: &SubmitHeader,
         column: u64,
-    ) -> Result<BulkReader, PartyError> {
+    ) -> Result<BlobReader, PartyError> {
         let blobs = self.party.store.blobs();
         let (covered, space) = (
             format!("{}/vertical/covered", self.job),
@@ -211,7 +218,7 @@ impl VerticalRun<'_> {
         blobs.delete_namespace(&covered).await?;
         blobs.delete_namespace(&space).await?;
         let reader = self.fetch(header, &covered).await?;
-        let mut writer = BulkWriter::new(blobs, &space);
+        let mut writer = BlobWriter::new(blobs, &space);
         let mut at = 0;
         while at < header.ciphertext.len {
             let end = at.saturating_add(column.max(8)).min(header.ciphertext.len);
@@ -220,9 +227,9 @@ impl VerticalRun<'_> {
             writer.write(&words).await?;
             at = end;
         }
-        let bulk = writer.finish().await?;
+        let blob = writer.finish().await?;
         blobs.delete_namespace(&covered).await?;
-        Ok(BulkReader::new(blobs, &space, bulk))
+        Ok(BlobReader::new(blobs, &space, blob))
     }
 
     /// Puts the batch's rows of the stored features into the ciphertexts, where a job has them sent once.
@@ -252,7 +259,7 @@ impl VerticalRun<'_> {
             for number in 0..shape.columns as u64 {
                 let all = reader.read_range(number * column..(number + 1) * column).await?;
                 pick(&all, rows, &mut features)
-                    .map_err(|e| Refusal::new(Code::Malformed, e.to_string()))?;
+                    .map_err(|e| Rejection::new(Code::Malformed, e.to_string()))?;
             }
             *upload = with_stored(&shape, upload, &features)?;
         }
@@ -266,7 +273,7 @@ impl VerticalRun<'_> {
         freeze: &Signed<BatchFreeze>,
         fields: BatchFields,
         keys: &[Signed<ScoreKey>],
-    ) -> Result<Arc<Read>, PartyError> {
+    ) -> Result<Arc<HolderBatch>, PartyError> {
         let label = fields.label(&self.manifest);
         if let Some((of, opening)) = &self.opened
             && *of == label
@@ -292,7 +299,7 @@ impl VerticalRun<'_> {
         let open = move |it: &Executor<'_>| {
             let parts: Vec<&[u8]> = ciphertexts.iter().map(Vec::as_slice).collect();
             let opening = it.open(&parts, &keys)?;
-            Ok::<_, Refusal>(Read { ciphertexts, opening })
+            Ok::<_, Rejection>(HolderBatch { ciphertexts, opening })
         };
         let opening = Arc::new(self.compute(at, fields, open).await??);
         self.opened = Some((label, Arc::clone(&opening)));

@@ -2,7 +2,7 @@
 //!
 //! Rows are aligned first; then every look at the aggregator is handed to the machine, every change is
 //! committed before anything leaves, and what the stored machine still wants to send or to compute,
-//! [`PartyJob::requests`] says. Work that is repeated after a crash gives the same bytes.
+//! [`VerticalPartyJob::requests`] says. Work that is repeated after a crash gives the same bytes.
 
 mod batches;
 mod rows;
@@ -15,29 +15,29 @@ use std::sync::Arc;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::Label;
-use quorate_protocols::fedv::executor::Opening;
-use quorate_protocols::fedv::linear::{Features, Targets, Weights, decisions};
-use quorate_protocols::fedv::party::{Event, PartyJob, PartyOutput};
+use quorate_protocols::fedv::executor::BatchOpening;
+use quorate_protocols::fedv::linear::{PartyFeatures, PartyWeights, Targets, decisions};
+use quorate_protocols::fedv::party::{VerticalPartyEvent, VerticalPartyJob, VerticalPartyOutput};
 use quorate_protocols::fedv::work::{Order, Participant};
 use quorate_protocols::fedv::{label_charge, spec};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Output;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{TargetKind, VerticalSpec};
 
-use super::{Inner, PartyError, PartyEvent, fetch_package};
+use super::{PartyCore, PartyError, PartyEvent, fetch_package};
 use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::backoff::Backoff;
-use crate::bulk::{Bulk, BulkReader, BulkWriter};
+use crate::blob::{Blob, BlobReader, BlobWriter};
 use crate::host::Host;
 use crate::learn::LearnError;
 use crate::learn::data::Table;
 use crate::store::{Batch, StoreError};
 use crate::vertical::block;
-use crate::vertical::replay::Replay;
+use crate::vertical::replay::VerticalReplay;
 
 /// Kind of the records that hold a vertical machine.
 pub(super) const MACHINE: &str = "vertical-party";
@@ -62,7 +62,7 @@ pub struct VerticalFinished {
     /// How the job ended.
     pub outcome: Outcome,
     /// The party's own weights.
-    pub weights: Weights,
+    pub weights: PartyWeights,
     /// For each aligned row, in the shared order, its row in the party's table, from 0.
     pub rows: Vec<u32>,
     /// At the label holder: summed scores at scale 2^36 of the rows without a label, one per output, by
@@ -72,7 +72,7 @@ pub struct VerticalFinished {
     pub batches: u64,
     /// What repeats the job, where [`PartyConfig::replayable`](super::PartyConfig::replayable) asked
     /// for it.
-    pub replay: Option<Replay>,
+    pub replay: Option<VerticalReplay>,
 }
 
 impl VerticalFinished {
@@ -92,36 +92,36 @@ impl VerticalFinished {
 }
 
 /// A party's new machine, what it says, and its aligned rows.
-struct Aligned {
-    machine: PartyJob,
-    said: Vec<PartyOutput>,
+struct AlignedParty {
+    machine: VerticalPartyJob,
+    said: Vec<VerticalPartyOutput>,
     rows: Vec<u32>,
 }
 
 /// A vertical job this party takes part in.
 struct VerticalRun<'a> {
-    party: &'a Inner,
+    party: &'a PartyCore,
     job: Hex32,
     id: String,
     manifest: Arc<Manifest>,
-    machine: Host<PartyJob>,
+    machine: Host<VerticalPartyJob>,
     rows: Vec<u32>,
-    data: Arc<Data>,
-    weights: Weights,
+    data: Arc<AlignedData>,
+    weights: PartyWeights,
     /// The order of the epoch it was computed for.
     order: Option<(Hash, Arc<Order>)>,
     /// The scores and residuals of the batch that the label holder is at.
-    opened: Option<(Label, Arc<Read>)>,
+    opened: Option<(Label, Arc<HolderBatch>)>,
     /// Others' stored features, at the label holder of a job that has them sent once.
-    stored: BTreeMap<Name, BulkReader>,
+    stored: BTreeMap<Name, BlobReader>,
     /// Messages that the aggregator took.
     sent: HashSet<Hash>,
     backoff: Backoff,
 }
 
 /// A party's aligned rows.
-struct Data {
-    features: Features,
+struct AlignedData {
+    features: PartyFeatures,
     targets: Option<Targets>,
 }
 
@@ -137,20 +137,20 @@ enum Pursued {
 }
 
 /// What the label holder reads in a frozen batch.
-struct Read {
+struct HolderBatch {
     ciphertexts: Vec<Vec<u8>>,
-    opening: Opening,
+    opening: BatchOpening,
 }
 
 /// Takes part in a vertical job until it ends.
 pub(super) async fn run(
-    party: &Inner,
+    party: &PartyCore,
     job: Hash,
     table: Table,
 ) -> Result<VerticalFinished, PartyError> {
     let job = Hex32::from(job);
     let id = job.to_string();
-    let known = Host::<PartyJob>::load(&party.store, MACHINE, &id).await?;
+    let known = Host::<VerticalPartyJob>::load(&party.store, MACHINE, &id).await?;
     let (machine, rows) = match known {
         Some(machine) => {
             party.trusted().minima.check_running(machine.manifest())?;
@@ -165,7 +165,8 @@ pub(super) async fn run(
             package.verify()?;
             package.manifest.check_new()?;
             can_pay(party, &job, &package.manifest).await?;
-            let Aligned { machine, said, rows } = align_rows(party, job, &package, &table).await?;
+            let AlignedParty { machine, said, rows } =
+                align_rows(party, job, &package, &table).await?;
             let stored = postcard::to_allocvec(&rows).map_err(|_| StoreError::BadNumber)?;
             let stored = Batch::new().put_record(ROWS, &id, stored);
             let recorder = party.recorder(&id);
@@ -178,7 +179,7 @@ pub(super) async fn run(
 
 /// Whether the account of the label holder has room for the job's label noise: asked before rows are
 /// aligned, charged when the first batch is opened.
-async fn can_pay(party: &Inner, job: &Hex32, manifest: &Manifest) -> Result<(), PartyError> {
+async fn can_pay(party: &PartyCore, job: &Hex32, manifest: &Manifest) -> Result<(), PartyError> {
     let holder = spec(manifest)?.holder == party.name;
     let Some(charge) = label_charge(manifest).filter(|_| holder) else { return Ok(()) };
     match party.ledgers.check(&party.store, &charge).await {
@@ -191,26 +192,26 @@ fn learn(error: LearnError) -> PartyError {
     PartyError::Training(error.into())
 }
 
-async fn write(party: &Inner, space: &str, bytes: &[u8]) -> Result<Bulk, PartyError> {
-    let mut writer = BulkWriter::for_record(party.store.blobs(), space);
+async fn write(party: &PartyCore, space: &str, bytes: &[u8]) -> Result<Blob, PartyError> {
+    let mut writer = BlobWriter::for_record(party.store.blobs(), space);
     writer.write(bytes).await?;
     Ok(writer.finish().await?)
 }
 
 impl<'a> VerticalRun<'a> {
     async fn with(
-        party: &'a Inner,
+        party: &'a PartyCore,
         job: Hex32,
-        machine: Host<PartyJob>,
+        machine: Host<VerticalPartyJob>,
         rows: Vec<u32>,
         table: &Table,
     ) -> Result<Self, PartyError> {
         let manifest = Arc::new(machine.manifest().clone());
         let spec = spec(&manifest)?;
         let own: Vec<usize> = rows.iter().map(|row| *row as usize).collect();
-        let block = spec
-            .block(&party.name)
-            .ok_or_else(|| Refusal::new(Code::UnknownParty, "the job names no columns of mine"))?;
+        let block = spec.block(&party.name).ok_or_else(|| {
+            Rejection::new(Code::UnknownParty, "the job names no columns of mine")
+        })?;
         // Standardised over all aligned rows: a party does not know which have a label.
         let all = vec![true; own.len()];
         let features = block::features(table, block, &own, &all).map_err(learn)?;
@@ -229,7 +230,7 @@ impl<'a> VerticalRun<'a> {
                     manifest: &manifest,
                 };
                 let columns = features.columns();
-                Weights::initial(&own.weights_seed(), columns, spec.outputs(), holder)
+                PartyWeights::initial(&own.weights_seed(), columns, spec.outputs(), holder)
             }
         };
         party.report(&PartyEvent::Joined {
@@ -244,7 +245,7 @@ impl<'a> VerticalRun<'a> {
             id,
             machine,
             rows,
-            data: Arc::new(Data { features, targets }),
+            data: Arc::new(AlignedData { features, targets }),
             weights,
             order: None,
             opened: None,
@@ -264,7 +265,8 @@ impl<'a> VerticalRun<'a> {
             if shown.outcome.is_none() && shown.view.epoch.is_none() {
                 self.party.ask_in(&self.job, &self.manifest).await?;
             }
-            let outputs = self.apply(Event::View(Box::new(shown.view)), Batch::new()).await?;
+            let outputs =
+                self.apply(VerticalPartyEvent::View(Box::new(shown.view)), Batch::new()).await?;
             match self.pursue(outputs).await? {
                 Pursued::Nothing => self.backoff.reset(),
                 // What was seen may hold the next step, too.
@@ -312,7 +314,7 @@ impl<'a> VerticalRun<'a> {
     }
 
     /// What repeats this party's part of the job in the clear.
-    async fn replay(&self) -> Result<Replay, PartyError> {
+    async fn replay(&self) -> Result<VerticalReplay, PartyError> {
         let (own, spec) = (self.own(), spec(&self.manifest)?);
         let prefix = format!("{}/", self.id);
         let mut orders = Vec::new();
@@ -333,7 +335,7 @@ impl<'a> VerticalRun<'a> {
             };
             noise = (0..spec.epochs).map(of_epoch).collect();
         }
-        Ok(Replay {
+        Ok(VerticalReplay {
             party: self.party.name.clone(),
             rows: self.rows.clone(),
             weights: Hex32(*own.weights_seed().expose()),
@@ -343,12 +345,16 @@ impl<'a> VerticalRun<'a> {
     }
 
     /// Handles an event and commits the new state with `also`.
-    async fn apply(&mut self, event: Event, also: Batch) -> Result<Vec<PartyOutput>, PartyError> {
+    async fn apply(
+        &mut self,
+        event: VerticalPartyEvent,
+        also: Batch,
+    ) -> Result<Vec<VerticalPartyOutput>, PartyError> {
         Ok(self.party.handle((&self.id, None), &mut self.machine, event, also).await??)
     }
 
     /// Sends and computes what outputs ask for, and what follows from it.
-    async fn pursue(&mut self, outputs: Vec<PartyOutput>) -> Result<Pursued, PartyError> {
+    async fn pursue(&mut self, outputs: Vec<VerticalPartyOutput>) -> Result<Pursued, PartyError> {
         let mut todo = outputs;
         let mut done = Pursued::Nothing;
         loop {
@@ -360,10 +366,10 @@ impl<'a> VerticalRun<'a> {
                         let (kind, space) = self.place(&label);
                         let record = self.party.store.get_record(kind, &self.id).await?;
                         let record = record.ok_or(StoreError::BadNumber)?;
-                        let bulk = Bulk::from_record(&record)?;
-                        let reader = BulkReader::new(self.party.store.blobs(), &space, bulk);
+                        let blob = Blob::from_record(&record)?;
+                        let reader = BlobReader::new(self.party.store.blobs(), &space, blob);
                         if submit(self.party, &self.job, &header, &reader).await? {
-                            let event = Event::Received { label };
+                            let event = VerticalPartyEvent::Received { label };
                             next.extend(self.apply(event, Batch::new()).await?);
                         } else {
                             done = Pursued::TryAgain;

@@ -4,32 +4,32 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_crypto::oprf::{Blinder, Evaluated, PublicKey};
+use quorate_crypto::oprf::{Blinder, Evaluated, OprfPublicKey};
 use quorate_crypto::psi::{PartyRows, PartyTags, RowCounts};
 use quorate_crypto::sum::{Label, Nonce};
 use quorate_protocols::fedv::align::{self, AlignedRows, Next, Tags};
 use quorate_protocols::fedv::messages::{Evaluate, VerticalMessage};
-use quorate_protocols::fedv::party::PartyJob;
+use quorate_protocols::fedv::party::VerticalPartyJob;
 use quorate_protocols::fedv::spec;
 use quorate_protocols::fedv::work::{Participant, row_bits};
 use quorate_protocols::job::JobPackage;
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
-use quorate_protocols::round::messages::{BulkRef, Message};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
+use quorate_protocols::round::messages::{BlobRef, Message};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed};
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
 use zeroize::Zeroizing;
 
 use super::service::{look, mark, submit, tell};
-use super::{Aligned, BATCH_BITS, learn, write};
+use super::{AlignedParty, BATCH_BITS, learn, write};
 use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::backoff::Backoff;
-use crate::bulk::{BulkReader, download};
+use crate::blob::{BlobReader, download};
 use crate::learn::data::Table;
 use crate::machine::in_context;
 use crate::party::data::NoColumn;
 use crate::party::run::quick;
-use crate::party::{Inner, PartyError, PartyEvent, off_thread};
+use crate::party::{PartyCore, PartyError, PartyEvent, off_thread};
 use crate::transport::{Ask, CallError};
 use crate::vectors::{bulk_info, bulk_ref};
 use crate::vertical::block;
@@ -37,15 +37,15 @@ use crate::vertical::rows::OwnRows;
 
 /// Finds the rows that all parties have, and makes the party's machine.
 pub(super) async fn align_rows(
-    party: &Inner,
+    party: &PartyCore,
     job: Hex32,
     package: &JobPackage,
     table: &Table,
-) -> Result<Aligned, PartyError> {
+) -> Result<AlignedParty, PartyError> {
     let manifest = Arc::new(package.manifest.clone());
     let spec = spec(&manifest)?;
     if spec.block(&party.name).is_none() {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             Code::UnknownParty,
             format!("the job names no columns of {}: check --name", party.name),
         )
@@ -95,13 +95,13 @@ pub(super) async fn align_rows(
         let Some(common) = common else {
             if submitted != Some(tags.label) {
                 let space = format!("{job}/vertical/tags");
-                let bulk = write(party, &space, &own_tags.encode()).await?;
+                let blob = write(party, &space, &own_tags.encode()).await?;
                 // A list of tags has no pad: its nonce has no role, and a fixed one makes a repeated
                 // upload the same upload.
                 let nonce = Nonce([0; 16]);
-                let reference = bulk_ref(&bulk);
+                let reference = bulk_ref(&blob);
                 let header = align::tags_header(&me, &party.entry, tags.label, nonce, reference);
-                let reader = BulkReader::new(party.store.blobs(), &space, bulk);
+                let reader = BlobReader::new(party.store.blobs(), &space, blob);
                 if submit(party, &job, &header, &reader).await? {
                     submitted = Some(tags.label);
                     backoff.reset();
@@ -127,23 +127,23 @@ pub(super) async fn align_rows(
 
 /// The tags of all identifiers, evaluated at every authority batch by batch.
 pub(super) async fn evaluate(
-    party: &Inner,
+    party: &PartyCore,
     job: &Hex32,
     package: &JobPackage,
     (tags, mix): (&Tags, u16),
-    identifiers: &[Option<quorate_crypto::psi::Identifier>],
+    identifiers: &[Option<quorate_crypto::psi::IdentifierHash>],
 ) -> Result<(PartyTags, RowCounts), PartyError> {
     let manifest = &package.manifest;
     let own = Participant { me: &party.name, identity: &party.keys.identity, manifest };
-    let keys: Vec<PublicKey> = package
+    let keys: Vec<OprfPublicKey> = package
         .approvals
         .iter()
         .map(|approval| approval.peek().map(|approval| approval.evaluation))
         .collect::<Result<Option<Vec<_>>, _>>()?
-        .ok_or_else(|| Refusal::new(Code::BadManifest, "an authority names no evaluation key"))?;
+        .ok_or_else(|| Rejection::new(Code::BadManifest, "an authority names no evaluation key"))?;
     let count = u32::try_from(identifiers.len()).unwrap_or(u32::MAX);
     let mut rng = ChaCha20Rng::from_seed(*own.blinds_seed(&tags.epoch).expose());
-    let bad = |e: &dyn std::fmt::Display| Refusal::new(Code::Malformed, e.to_string());
+    let bad = |e: &dyn std::fmt::Display| Rejection::new(Code::Malformed, e.to_string());
     let rows = PartyRows::new(identifiers, count, &mut rng).map_err(|e| bad(&e))?;
     let blinder = Arc::new(Blinder::new(own.blinds_seed(&tags.epoch)));
     let trusted = party.trusted();
@@ -191,16 +191,16 @@ pub(super) async fn evaluate(
 
 /// The party's rows by the common tags, and its machine.
 pub(super) async fn aligned(
-    party: &Inner,
+    party: &PartyCore,
     job: Hex32,
     package: &JobPackage,
     (table, own): (&Table, &OwnRows),
-    (own_tags, tags, common): (&PartyTags, &Tags, BulkRef),
-) -> Result<Aligned, PartyError> {
+    (own_tags, tags, common): (&PartyTags, &Tags, BlobRef),
+) -> Result<AlignedParty, PartyError> {
     let spec = spec(&package.manifest)?;
     let most = spec.max_rows.saturating_mul(quorate_crypto::psi::TAG_BYTES as u64);
     if common.len > most {
-        return Err(Refusal::new(Code::TooLarge, "more common rows than the job allows")
+        return Err(Rejection::new(Code::TooLarge, "more common rows than the job allows")
             .blaming(Culprit::Aggregator)
             .into());
     }
@@ -211,10 +211,10 @@ pub(super) async fn aligned(
     let reader = download(party.http.connections(), &base, &info, blobs, &space, &quick()).await?;
     let bytes = reader.read_range(0..common.len).await?;
     let aligned = own_tags.align(&bytes, spec.batch).map_err(|e| {
-        let refusal = Refusal::new(Code::BelowFloor, e.to_string());
+        let rejection = Rejection::new(Code::BelowFloor, e.to_string());
         match e {
-            quorate_crypto::psi::PsiError::TooFew { .. } => refusal,
-            _ => refusal.blaming(Culprit::Aggregator),
+            quorate_crypto::psi::PsiError::TooFew { .. } => rejection,
+            _ => rejection.blaming(Culprit::Aggregator),
         }
     })?;
     let rows: Vec<u32> = aligned.rows().iter().map(|row| own.place(*row)).collect();
@@ -230,10 +230,17 @@ pub(super) async fn aligned(
     let entry = party.entry.clone();
     let aligned = AlignedRows { count, order: root, holder: tags.holder.clone() };
     let (machine, said) = in_context(&party.keys.identity, |cx| {
-        PartyJob::join(cx, entry, &party.trusted().minima, package.clone(), aligned, trained)
+        VerticalPartyJob::join(
+            cx,
+            entry,
+            &party.trusted().minima,
+            package.clone(),
+            aligned,
+            trained,
+        )
     })?;
     for space in ["tags", "common"] {
         blobs.delete_namespace(&format!("{job}/vertical/{space}")).await?;
     }
-    Ok(Aligned { machine, said, rows })
+    Ok(AlignedParty { machine, said, rows })
 }

@@ -1,20 +1,20 @@
 //! Calls to the aggregator's routes for vertical jobs.
 
 use quorate_crypto::merkle::hash_parts;
-use quorate_protocols::fedv::messages::PartyView;
+use quorate_protocols::fedv::messages::VerticalPartyView;
 use quorate_protocols::round::messages::{Message, SubmitHeader};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, encode};
 
 use crate::api::{Hex32, VerticalQuery, VerticalView};
-use crate::bulk::BulkReader;
+use crate::blob::BlobReader;
 use crate::clock::now_ms;
-use crate::party::calls::Reply;
+use crate::party::calls::CallReply;
 use crate::party::run::AGGREGATOR;
-use crate::party::{Inner, PartyError};
+use crate::party::{PartyCore, PartyError};
 use crate::transport::{Ask, CallError};
 
 pub(super) async fn look(
-    party: &Inner,
+    party: &PartyCore,
     job: &Hex32,
     seen: Option<Hex32>,
     wait_ms: u64,
@@ -28,29 +28,31 @@ pub(super) async fn look(
     Ok(view)
 }
 
-pub(super) fn mark(view: &PartyView) -> Hex32 {
+pub(super) fn mark(view: &VerticalPartyView) -> Hex32 {
     hash_parts("view", &[&encode(view)]).into()
 }
 
 /// Sends a message to the aggregator; says whether it was taken. One that was refused is overtaken by what the next look
 /// shows.
 pub(super) async fn tell(
-    party: &Inner,
+    party: &PartyCore,
     job: &Hex32,
     message: &Message,
 ) -> Result<bool, PartyError> {
     let reply = party.insist(job, "vertical/messages", message.to_wire()).await?;
-    Ok(matches!(reply, Reply::Taken(_)))
+    Ok(matches!(reply, CallReply::Taken(_)))
 }
 
 /// Uploads an object under a signed header; says whether the aggregator has it.
 pub(super) async fn submit(
-    party: &Inner,
+    party: &PartyCore,
     job: &Hex32,
     header: &Signed<SubmitHeader>,
-    object: &BulkReader,
+    object: &BlobReader,
 ) -> Result<bool, PartyError> {
-    let Reply::Taken(receipt) = party.upload(job, header, object).await? else { return Ok(false) };
+    let CallReply::Taken(receipt) = party.upload(job, header, object).await? else {
+        return Ok(false);
+    };
     let receipt = receipt.verify(&party.aggregator)?;
     Ok(receipt.label == header.peek()?.label && receipt.header == header.hash())
 }

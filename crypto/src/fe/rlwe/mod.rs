@@ -38,7 +38,7 @@ use crate::sum::{
     SumScheme, SumShape,
 };
 use ntt::{Prime, to_double};
-use set::{Layout, Set};
+use set::{RlweLayout, Set};
 
 /// The scheme `rlwe`.
 #[derive(Clone, Copy, Debug)]
@@ -65,11 +65,11 @@ impl SumScheme for Rlwe {
 
     fn check(&self, shape: &SumShape) -> Result<(), SchemeError> {
         check_shape(shape)?;
-        Layout::new(shape).map(drop)
+        RlweLayout::new(shape).map(drop)
     }
 
     fn encoded_len(&self, shape: &SumShape, step: usize) -> Option<EncodedLen> {
-        let layout = Layout::new(shape).ok()?;
+        let layout = RlweLayout::new(shape).ok()?;
         match step {
             SUBMIT => Some(EncodedLen::Fixed(layout.ciphertext_bytes())),
             KEY => Some(EncodedLen::Fixed(layout.set.length * KEY_WORD)),
@@ -85,7 +85,7 @@ impl SumScheme for Rlwe {
     ) -> Result<Box<dyn Contributor + Send>, SchemeError> {
         self.check(&context.shape)?;
         check_keys(step, &context.shape, input.keys)?;
-        let layout = Layout::new(&context.shape)?;
+        let layout = RlweLayout::new(&context.shape)?;
         Ok(if step == SUBMIT {
             Box::new(seal::Sealer::new(layout, context, input.keys)?)
         } else {
@@ -100,11 +100,11 @@ impl SumScheme for Rlwe {
     ) -> Result<Box<dyn Opener + Send>, SchemeError> {
         self.check(&context.shape)?;
         check_members(&context.shape, members)?;
-        Ok(Box::new(open::Adder::new(Layout::new(&context.shape)?, context, members)))
+        Ok(Box::new(open::Adder::new(RlweLayout::new(&context.shape)?, context, members)))
     }
 }
 
-/// A keystream ended early, which [`Layout`]'s bounds exclude.
+/// A keystream ended early, which [`RlweLayout`]'s bounds exclude.
 const ENDED: SchemeError = SchemeError::Shape("more coordinates than one keystream covers");
 
 /// The public polynomials of a label: uniform, in transformed form.
@@ -119,7 +119,7 @@ impl Public {
     /// Random words beyond those that are needed on average: one of a thousand at most is drawn again.
     const SPARE: usize = 64;
 
-    fn new(layout: &Layout, context: &SumContext) -> Self {
+    fn new(layout: &RlweLayout, context: &SumContext) -> Self {
         let mut hash = Sha256::new();
         hash.update(b"quorate/rlwe-public/1");
         hash.update((layout.set.length as u64).to_le_bytes());

@@ -160,7 +160,7 @@ impl Transform {
     /// of their own.
     #[inline(always)]
     pub(super) fn forward<S: Simd>(&self, simd: S, values: &mut [f64]) {
-        let prime = Vector::new(simd, self.prime);
+        let prime = VectorPrime::new(simd, self.prime);
         let (mut half, mut count) = (values.len() / 2, 1);
         while half >= LANES {
             let roots = self.forward.all.iter().skip(count);
@@ -203,7 +203,7 @@ impl Transform {
         factor: f64,
         sums: &mut [f64],
     ) {
-        let (prime, factor) = (Vector::new(simd, self.prime), simd.splat_f64s(factor));
+        let (prime, factor) = (VectorPrime::new(simd, self.prime), simd.splat_f64s(factor));
         let (bits, whole) = (simd.splat_u64s(WHOLE.to_bits()), simd.splat_f64s(WHOLE));
         let sums = S::as_mut_simd_f64s(sums).0.iter_mut();
         for (sum, word) in sums.zip(S::as_simd_u64s(words).0) {
@@ -216,7 +216,7 @@ impl Transform {
     /// Transforms values below 2^45 in magnitude back, to some residues below p in magnitude.
     #[inline(always)]
     pub(super) fn backward<S: Simd>(&self, simd: S, values: &mut [f64]) {
-        let prime = Vector::new(simd, self.prime);
+        let prime = VectorPrime::new(simd, self.prime);
         for (group, roots) in values.as_chunks_mut::<GROUP>().0.iter_mut().zip(&self.inverse.last) {
             let mut rows = [[0.0; LANES]; LANES];
             rows.as_flattened_mut().copy_from_slice(group);
@@ -260,7 +260,7 @@ impl Transform {
 
 /// A prime at work on as many numbers as a register holds.
 #[derive(Clone, Copy)]
-struct Vector<S: Simd> {
+struct VectorPrime<S: Simd> {
     simd: S,
     p: S::f64s,
     inverse: S::f64s,
@@ -268,7 +268,7 @@ struct Vector<S: Simd> {
     whole: S::f64s,
 }
 
-impl<S: Simd> Vector<S> {
+impl<S: Simd> VectorPrime<S> {
     #[inline(always)]
     fn new(simd: S, prime: Prime) -> Self {
         let [p, inverse, whole] =
@@ -314,7 +314,7 @@ impl<S: Simd> Vector<S> {
 
 /// One step for as many pairs as there are lanes, each with a root of its own.
 #[inline(always)]
-fn split<S: Simd>(prime: Vector<S>, x: &mut Lanes, y: &mut Lanes, roots: &Lanes) {
+fn split<S: Simd>(prime: VectorPrime<S>, x: &mut Lanes, y: &mut Lanes, roots: &Lanes) {
     let pairs = S::as_mut_simd_f64s(x).0.iter_mut().zip(S::as_mut_simd_f64s(y).0);
     for ((x, y), root) in pairs.zip(S::as_simd_f64s(roots).0) {
         (*x, *y) = prime.split(*x, *y, *root);
@@ -323,7 +323,7 @@ fn split<S: Simd>(prime: Vector<S>, x: &mut Lanes, y: &mut Lanes, roots: &Lanes)
 
 /// The same backwards.
 #[inline(always)]
-fn join<S: Simd>(prime: Vector<S>, x: &mut Lanes, y: &mut Lanes, roots: &Lanes) {
+fn join<S: Simd>(prime: VectorPrime<S>, x: &mut Lanes, y: &mut Lanes, roots: &Lanes) {
     let pairs = S::as_mut_simd_f64s(x).0.iter_mut().zip(S::as_mut_simd_f64s(y).0);
     for ((x, y), root) in pairs.zip(S::as_simd_f64s(roots).0) {
         (*x, *y) = prime.join(*x, *y, *root);

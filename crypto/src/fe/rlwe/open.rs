@@ -4,7 +4,7 @@ use core::ops::Range;
 
 use super::ntt::{Prime, Transform, from_double, to_double};
 use super::seal::transformed;
-use super::set::{Layout, most_error};
+use super::set::{RlweLayout, most_error};
 use super::{ENDED, KEY, KEY_WORD, Public, SUBMIT, word};
 use crate::fe::{check_absorbed, check_len, count};
 use crate::sum::{Opener, SchemeError, SumContext, SumShape};
@@ -14,7 +14,7 @@ const LOW_BITS: u32 = 44;
 
 /// The opener of one sum.
 pub(super) struct Adder {
-    layout: Layout,
+    layout: RlweLayout,
     context: SumContext,
     members: u32,
     range: Range<u64>,
@@ -26,7 +26,7 @@ pub(super) struct Adder {
 }
 
 impl Adder {
-    pub(super) fn new(layout: Layout, context: &SumContext, members: u32) -> Self {
+    pub(super) fn new(layout: RlweLayout, context: &SumContext, members: u32) -> Self {
         Self {
             layout,
             context: context.clone(),

@@ -6,7 +6,7 @@ use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
 
 use super::ntt::{Transform, from_double, to_double};
-use super::set::Layout;
+use super::set::RlweLayout;
 use super::{ENDED, KEY_WORD, Public, gauss};
 use crate::fe::keystream::Keystream;
 use crate::fe::{check_len, derive};
@@ -55,7 +55,7 @@ fn forward<'a, S: pulp::Simd>(simd: S, transform: &'a Transform, values: &'a mut
 
 /// A party encrypting.
 pub(super) struct Sealer {
-    layout: Layout,
+    layout: RlweLayout,
     shape: SumShape,
     public: Public,
     errors: Keystream,
@@ -65,7 +65,7 @@ pub(super) struct Sealer {
 
 impl Sealer {
     pub(super) fn new(
-        layout: Layout,
+        layout: RlweLayout,
         context: &SumContext,
         keys: &[KeyedNonce<'_>],
     ) -> Result<Self, SchemeError> {
@@ -90,7 +90,12 @@ impl Sealer {
     }
 
     /// Encrypts one block of values, of which the last one may lack some.
-    fn seal(&mut self, block: u64, work: &mut Work, out: &mut [u8]) -> Result<(), SchemeError> {
+    fn seal(
+        &mut self,
+        block: u64,
+        work: &mut BlockMemory,
+        out: &mut [u8],
+    ) -> Result<(), SchemeError> {
         let layout = self.layout;
         gauss::sample(&mut self.errors, &mut work.values).map_err(|_| ENDED)?;
         // The error counts in units of T.
@@ -166,14 +171,14 @@ fn reduce<S: pulp::Simd>(
 }
 
 /// Memory of one block, wiped when it is dropped.
-struct Work {
+struct BlockMemory {
     /// Values of one slot, or errors.
     values: Zeroizing<Vec<u64>>,
     limbs: [Zeroizing<Vec<u64>>; LIMBS],
     residues: Zeroizing<Vec<f64>>,
 }
 
-impl Work {
+impl BlockMemory {
     fn new(length: usize) -> Self {
         let values = || Zeroizing::new(vec![0; length]);
         let residues = Zeroizing::new(vec![0.0; length]);
@@ -184,7 +189,7 @@ impl Work {
         self.limbs.iter_mut().for_each(|limb| limb.fill(0));
     }
 
-    /// Puts values of a slot, each plus 2^(bits - 1), where [`Work::add`] takes them; whether all have so many bits.
+    /// Puts values of a slot, each plus 2^(bits - 1), where [`BlockMemory::add`] takes them; whether all have so many bits.
     fn take(&mut self, ring: Ring, bits: u32, plain: &[u8]) -> bool {
         let offset = 1u64 << (bits - 1);
         let mut above = 0;
@@ -247,7 +252,7 @@ impl Contributor for Sealer {
         }
         check_len(plain, usize::try_from(dim).unwrap_or(usize::MAX), ring.word_bytes())?;
         check_len(out, self.layout.ciphertext_bytes(), 1)?;
-        let mut work = Work::new(self.layout.set.length);
+        let mut work = BlockMemory::new(self.layout.set.length);
         // The same message again, and no second one: errors that differ would average out.
         self.errors.seek(0).map_err(|_| ENDED)?;
         let mut fits = true;
@@ -277,7 +282,7 @@ pub(super) struct KeyWriter {
 
 impl KeyWriter {
     pub(super) fn new(
-        layout: Layout,
+        layout: RlweLayout,
         context: &SumContext,
         keys: &[KeyedNonce<'_>],
     ) -> Result<Self, SchemeError> {

@@ -65,7 +65,7 @@ pub(super) const fn most_error(parties: u32) -> u64 {
 /// A block is one polynomial in each of the set's residue fields. Its coefficient i holds the values i, N + i, 2N + i and so
 /// on of the block, `width` bits each, the first one lowest.
 #[derive(Clone, Copy)]
-pub(super) struct Layout {
+pub(super) struct RlweLayout {
     pub(super) set: &'static Set,
     /// b, the bits of one party's value.
     pub(super) bits: u32,
@@ -76,7 +76,7 @@ pub(super) struct Layout {
     dim: u64,
 }
 
-impl Layout {
+impl RlweLayout {
     /// The layout with the shortest ciphertexts.
     pub(super) fn new(shape: &SumShape) -> Result<Self, SchemeError> {
         if shape.dim > MAX_DIM {
@@ -166,13 +166,13 @@ mod tests {
     fn long_vectors_take_the_set_with_the_shortest_ciphertexts() {
         let shape =
             |dim, parties, bits| SumShape { ring: Ring::Z64, dim, parties, authorities: 1, bits };
-        let layout = Layout::new(&shape(1_000_000, 10, 24)).unwrap();
+        let layout = RlweLayout::new(&shape(1_000_000, 10, 24)).unwrap();
         assert_eq!((layout.set.length, layout.slots), (8192, 7));
         let values = 3_000_000.0;
         assert!((layout.ciphertext_bytes() as f64) < 1.6 * values);
-        assert_eq!(Layout::new(&shape(100, 10, 24)).unwrap().set.length, 2048);
+        assert_eq!(RlweLayout::new(&shape(100, 10, 24)).unwrap().set.length, 2048);
         // The widest sum there is.
-        assert_eq!(Layout::new(&shape(1, 1 << 14, 64)).unwrap().width, 78);
-        assert!(Layout::new(&shape(1, 10, 0)).is_err());
+        assert_eq!(RlweLayout::new(&shape(1, 1 << 14, 64)).unwrap().width, 78);
+        assert!(RlweLayout::new(&shape(1, 10, 0)).is_err());
     }
 }

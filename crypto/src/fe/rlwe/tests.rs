@@ -1,5 +1,5 @@
 use super::*;
-use crate::conformance::{Fixture, context, plain_sum, run_sum};
+use crate::conformance::{SchemeFixture, context, plain_sum, run_sum};
 use crate::fixed::to_ring;
 use crate::sum::{PadSuite, Ring};
 
@@ -10,9 +10,9 @@ fn sums_of_every_set_are_exact_in_any_range() {
         [(3000, 20, 5, 2048), (9000, 60, 3, 4096), (60_000, 24, 4, 8192)]
     {
         let shape = SumShape { ring: Ring::Z64, dim, parties, authorities: 2, bits };
-        assert_eq!(Layout::new(&shape).unwrap().set.length, length);
+        assert_eq!(RlweLayout::new(&shape).unwrap().set.length, length);
         let context = context(shape, PadSuite::Aes256Ctr, 9);
-        let fixture = Fixture::new(&shape, 9);
+        let fixture = SchemeFixture::new(&shape, 9);
         let (low, high) = (-(1i64 << (bits - 1)), (1i64 << (bits - 1)) - 1);
         let plains: Vec<Vec<u8>> = (0..i64::from(parties))
             .map(|party| {
@@ -39,7 +39,7 @@ fn sums_of_every_set_are_exact_in_any_range() {
 fn a_value_with_more_bits_than_agreed_is_refused() {
     let shape = SumShape { ring: Ring::Z32, dim: 2, parties: 3, authorities: 1, bits: 8 };
     let context = context(shape, PadSuite::ChaCha20, 1);
-    let fixture = Fixture::new(&shape, 1);
+    let fixture = SchemeFixture::new(&shape, 1);
     for (value, fits) in [(127, true), (128, false), (-128, true), (-129, false)] {
         let mut plain = Vec::new();
         to_ring(&[0, value], shape.ring, &mut plain);

@@ -58,7 +58,7 @@ fn open(ciphers: &Ciphers, most: i64) -> Vec<i64> {
     key.open(ciphers, &partials, -most..=most).unwrap().to_vec()
 }
 
-fn encrypt(of: &str, bits: &[u8], drawn: u8) -> Chosen {
+fn encrypt(of: &str, bits: &[u8], drawn: u8) -> ChosenCiphertexts {
     key().encrypt_bits(&bindings(of, bits.len()), &secret(bits), &seed(drawn)).unwrap()
 }
 
@@ -68,7 +68,7 @@ fn point_of(bytes: &[u8]) -> RistrettoPoint {
 
 /// Changes both halves of ciphertext `at`.
 fn map(
-    chosen: &mut Chosen,
+    chosen: &mut ChosenCiphertexts,
     at: usize,
     change: impl Fn(RistrettoPoint, RistrettoPoint) -> [RistrettoPoint; 2],
 ) {
@@ -124,7 +124,7 @@ fn a_wrong_bit_is_refused_by_index() {
     let bits = [0, 1, 0, 1, 0];
     let honest = encrypt("a", &bits, 1);
     let names = bindings("a", 5);
-    let refused = |chosen: &Chosen| key().check_bits(&names, chosen).err();
+    let refused = |chosen: &ChosenCiphertexts| key().check_bits(&names, chosen).err();
     let g = RistrettoPoint::mul_base(&Scalar::ONE);
     for at in 0..5 {
         // Two, minus one, negated, doubled, scaled by 2^40, re-randomised.
@@ -203,7 +203,8 @@ fn a_wrong_or_is_refused_by_index() {
     let names = bindings("b", 4);
     let honest = key().or_bits(&names, &inputs.ciphers, &secret(&[0, 0, 1, 1]), &seed(2)).unwrap();
     assert!(key().check_or(&names, &inputs.ciphers, &honest).is_ok());
-    let refused = |inputs: &[u8], outs: &Chosen| key().check_or(&names, inputs, outs).err();
+    let refused =
+        |inputs: &[u8], outs: &ChosenCiphertexts| key().check_or(&names, inputs, outs).err();
     // An answer to another row's input, the input itself, twice the input, a fresh 0.
     let mut moved = inputs.ciphers.clone();
     moved.copy_within(0..64, 128);
@@ -234,7 +235,7 @@ fn a_row_put_together_from_two_rows_is_refused() {
     let [name, other] = [[1; 32], [2; 32]];
     let first = key().select(&name, &table.ciphers, 3, 0, &seed(2)).unwrap();
     let second = key().select(&name, &table.ciphers, 3, 1, &seed(3)).unwrap();
-    let refused = |binding: &Binding, table: &[u8], rows, chosen: &Chosen| {
+    let refused = |binding: &Binding, table: &[u8], rows, chosen: &ChosenCiphertexts| {
         key().check_select(binding, table, rows, chosen).err()
     };
     let mut mixed = first.clone();
@@ -319,7 +320,7 @@ fn the_bytes_are_those_of_before() {
     let names = bindings("b", 2);
     let outs = key().or_bits(&names, &bits.ciphers, &secret(&[0, 1]), &seed(2)).unwrap();
     let row = key().select(&names[0], &bits.ciphers, 2, 1, &seed(3)).unwrap();
-    let hash = |chosen: &Chosen| {
+    let hash = |chosen: &ChosenCiphertexts| {
         hash_parts("vector", &[&chosen.ciphers, &chosen.proofs]).to_string()[..16].to_owned()
     };
     assert_eq!(

@@ -39,24 +39,24 @@ use hkdf::Hkdf;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
-use super::key::PublicKey;
+use super::key::ElGamalPublicKey;
 use super::proof::{
-    Draw, PROOF_BYTES, Transcript, equal_holds, evaluate_vartime, matches, point, possession_holds,
-    proper_point, prove_equal, prove_possession, scalar,
+    PROOF_BYTES, ScalarStream, Transcript, equal_holds, evaluate_vartime, matches, point,
+    possession_holds, proper_point, prove_equal, prove_possession, scalar,
 };
 use crate::keys::Identity;
 use crate::secret::Secret;
-use crate::sum::{Role, SchemeError, Step};
+use crate::sum::{ContributorRole, SchemeError, Step};
 use crate::threshold::{
     AUTHORITY, KeyFault, KeyPost, KeySecret, KeySetup, MAX_HOLDERS, checked_number,
 };
 
 /// The steps, the authority's last.
 pub static KEY_STEPS: &[Step] = &[
-    Step { name: "receive key and commitment", by: Role::Decryptor },
-    Step { name: "dealing", by: Role::Decryptor },
-    Step { name: "confirmation or complaint", by: Role::Decryptor },
-    Step { name: "authority's key", by: Role::Authority },
+    Step { name: "receive key and commitment", by: ContributorRole::Decryptor },
+    Step { name: "dealing", by: ContributorRole::Decryptor },
+    Step { name: "confirmation or complaint", by: ContributorRole::Decryptor },
+    Step { name: "authority's key", by: ContributorRole::Authority },
 ];
 
 const RECEIVE: u16 = 0;
@@ -97,7 +97,7 @@ struct Board<'a> {
 
 /// What checked posts say.
 #[derive(Default)]
-struct Said {
+struct CheckedPosts {
     receive: BTreeMap<u32, Receive>,
     dealings: BTreeMap<u32, Dealing>,
     authority: Option<RistrettoPoint>,
@@ -108,9 +108,9 @@ const fn fault(from: u32, why: &'static str) -> KeyFault {
 }
 
 /// Reads a post front to back.
-struct Reader<'a>(&'a [u8]);
+struct PostReader<'a>(&'a [u8]);
 
-impl<'a> Reader<'a> {
+impl<'a> PostReader<'a> {
     fn take<const N: usize>(&mut self) -> Option<&'a [u8; N]> {
         let (first, rest) = self.0.split_first_chunk()?;
         self.0 = rest;
@@ -182,12 +182,12 @@ impl<'a> Board<'a> {
     }
 
     /// The checked posts.
-    fn read(&self) -> Result<Said, KeyFault> {
+    fn read(&self) -> Result<CheckedPosts, KeyFault> {
         let early = self.posts.keys().find(|(step, _)| self.missing(*step).is_some());
         if let Some((_, from)) = early {
             return Err(fault(*from, "a post before its step was open"));
         }
-        let mut said = Said::default();
+        let mut said = CheckedPosts::default();
         for ((step, from), bytes) in &self.posts {
             let from = *from;
             match *step {
@@ -207,7 +207,7 @@ impl<'a> Board<'a> {
 
     fn read_receive(&self, from: u32, bytes: &[u8]) -> Result<Receive, KeyFault> {
         let parse = || {
-            let mut reader = Reader(bytes);
+            let mut reader = PostReader(bytes);
             let (bytes, proof, commitment) = (reader.take()?, reader.take()?, reader.take()?);
             reader.end((bytes, proof, *commitment))
         };
@@ -220,7 +220,12 @@ impl<'a> Board<'a> {
         Ok(Receive { key, bytes: *bytes, commitment })
     }
 
-    fn read_dealing(&self, said: &Said, from: u32, bytes: &[u8]) -> Result<Dealing, KeyFault> {
+    fn read_dealing(
+        &self,
+        said: &CheckedPosts,
+        from: u32,
+        bytes: &[u8],
+    ) -> Result<Dealing, KeyFault> {
         let parse = || {
             let (points, rest) = bytes.split_at_checked(self.threshold.checked_mul(32)?)?;
             let (proof, shares) = rest.split_first_chunk::<PROOF_BYTES>()?;
@@ -249,9 +254,9 @@ impl<'a> Board<'a> {
         Ok(Dealing { commitments, shares: shares.to_vec() })
     }
 
-    fn read_verdict(&self, said: &Said, from: u32, bytes: &[u8]) -> Result<(), KeyFault> {
+    fn read_verdict(&self, said: &CheckedPosts, from: u32, bytes: &[u8]) -> Result<(), KeyFault> {
         let malformed = fault(from, "a malformed confirmation or complaint");
-        let mut reader = Reader(bytes);
+        let mut reader = PostReader(bytes);
         match reader.take::<1>() {
             Some([CONFIRMED]) => {
                 let seen = reader.take::<32>().copied();
@@ -276,7 +281,7 @@ impl<'a> Board<'a> {
     /// Who is at fault in a complaint: the dealer, or the one who complains.
     fn judge(
         &self,
-        said: &Said,
+        said: &CheckedPosts,
         from: u32,
         dealer: u32,
         opened: &RistrettoPoint,
@@ -300,7 +305,7 @@ impl<'a> Board<'a> {
     /// Diffie-Hellman point `common`.
     fn pad(
         &self,
-        said: &Said,
+        said: &CheckedPosts,
         dealer: u32,
         holder: u32,
         common: &RistrettoPoint,
@@ -327,7 +332,7 @@ impl<'a> Board<'a> {
     /// The share that `dealer` gave to `holder`, if it fits the commitments.
     fn open_share(
         &self,
-        said: &Said,
+        said: &CheckedPosts,
         dealer: u32,
         holder: u32,
         common: &RistrettoPoint,
@@ -344,7 +349,7 @@ impl<'a> Board<'a> {
 
     fn read_final(&self, bytes: &[u8]) -> Result<RistrettoPoint, KeyFault> {
         let parse = || {
-            let mut reader = Reader(bytes);
+            let mut reader = PostReader(bytes);
             let (key, proof) = (reader.take()?, reader.take()?);
             reader.end((key, proof))
         };
@@ -361,7 +366,7 @@ impl<'a> Board<'a> {
     }
 
     /// The public key, once all posts are there.
-    fn public_key(&self, said: &Said) -> Result<PublicKey, KeyFault> {
+    fn public_key(&self, said: &CheckedPosts) -> Result<ElGamalPublicKey, KeyFault> {
         let authority = said.authority.ok_or(fault(AUTHORITY, "its post is missing"))?;
         let mut sums = vec![RistrettoPoint::default(); self.threshold];
         for dealing in said.dealings.values() {
@@ -369,7 +374,7 @@ impl<'a> Board<'a> {
         }
         let shares = (1..=self.holders).map(|j| evaluate_vartime(&sums, j)).collect();
         let together = sums.first().copied().unwrap_or_default();
-        PublicKey::new(self.setup.threshold, authority, together, shares)
+        ElGamalPublicKey::new(self.setup.threshold, authority, together, shares)
             // Only if all holders made their dealings together.
             .ok_or(fault(1, "the holders' dealings cancel out"))
     }
@@ -413,7 +418,7 @@ pub(super) fn post(
     }
     let said = board.read().map_err(refused)?;
     let domain = ["receive", "deal", "judge", "authority"].get(usize::from(step));
-    let mut draw = Draw::new(
+    let mut draw = ScalarStream::new(
         seed,
         domain.ok_or(SchemeError::WrongStep)?,
         &[&setup.context, &me.to_le_bytes(), &board.seen(step), secret.expose()],
@@ -500,7 +505,7 @@ fn commit(polynomial: &[Scalar]) -> Vec<u8> {
 }
 
 impl Board<'_> {
-    fn post_receive(&self, me: u32, draw: &mut Draw) -> (Vec<u8>, KeySecret) {
+    fn post_receive(&self, me: u32, draw: &mut ScalarStream) -> (Vec<u8>, KeySecret) {
         let mut secrets = Zeroizing::new(Vec::with_capacity(self.threshold.saturating_add(1)));
         secrets.extend((0..=self.threshold).map(|_| draw.scalar()));
         let (receive, polynomial) = secrets.split_at(1);
@@ -514,10 +519,10 @@ impl Board<'_> {
 
     fn post_dealing(
         &self,
-        said: &Said,
+        said: &CheckedPosts,
         me: u32,
         secret: &KeySecret,
-        draw: &mut Draw,
+        draw: &mut ScalarStream,
     ) -> Result<(Vec<u8>, KeySecret), SchemeError> {
         let wrong = SchemeError::Key("not the secret of this participant's earlier post");
         let secrets = stored_all(secret, SECRET_DEALER)?;
@@ -540,10 +545,10 @@ impl Board<'_> {
 
     fn post_verdict(
         &self,
-        said: &Said,
+        said: &CheckedPosts,
         me: u32,
         secret: &KeySecret,
-        draw: &mut Draw,
+        draw: &mut ScalarStream,
     ) -> Result<(Vec<u8>, KeySecret), SchemeError> {
         let receive = stored_one(secret, SECRET_RECEIVER)?;
         let mine = said.receive.get(&me).filter(|mine| matches(&receive, &mine.key));
@@ -570,7 +575,7 @@ impl Board<'_> {
         Ok((out, store(SECRET_SHARE, &[*share])))
     }
 
-    fn post_final(&self, draw: &mut Draw) -> (Vec<u8>, KeySecret) {
+    fn post_final(&self, draw: &mut ScalarStream) -> (Vec<u8>, KeySecret) {
         let secret = Zeroizing::new(draw.scalar());
         let mut out = RistrettoPoint::mul_base(&secret).compress().to_bytes().to_vec();
         out.extend(prove_possession(self.final_statement(), &secret, draw));

@@ -12,8 +12,8 @@ use subtle::{ConditionallySelectable, ConstantTimeEq};
 use zeroize::Zeroizing;
 
 use super::proof::{
-    Draw, PROOF_BYTES, Transcript, equal_holds, half_generator, lagrange_vartime, matches, point,
-    proper_point, prove_equal, scalar, weighted_sum_vartime, weights,
+    PROOF_BYTES, ScalarStream, Transcript, equal_holds, half_generator, lagrange_vartime, matches,
+    point, proper_point, prove_equal, scalar, weighted_sum_vartime, weights,
 };
 use super::{ElGamal, bound};
 use crate::dlog;
@@ -37,14 +37,14 @@ const HEADER_BYTES: usize = 1 + 4 + 4;
 pub(super) const BATCH: usize = 128;
 
 /// The key's points.
-pub(super) struct PublicKey {
+pub(super) struct ElGamalPublicKey {
     threshold: u32,
     authority: RistrettoPoint,
     together: RistrettoPoint,
     shares: Vec<RistrettoPoint>,
 }
 
-impl PublicKey {
+impl ElGamalPublicKey {
     /// A key, unless one of its points is the identity.
     pub(super) fn new(
         threshold: u32,
@@ -131,17 +131,17 @@ impl PublicKey {
 pub(super) struct ElGamalKey {
     bytes: Vec<u8>,
     id: [u8; 32],
-    key: PublicKey,
+    key: ElGamalPublicKey,
     table: RistrettoBasepointTable,
     checked: Arc<Checked>,
 }
 
 /// The reply that was checked last and its points, for the [`CipherSum::add`] that follows: decoding
 /// costs ten times an addition.
-type Checked = Mutex<Option<(Vec<u8>, Vec<Cipher>)>>;
+type Checked = Mutex<Option<(Vec<u8>, Vec<ElGamalCiphertext>)>>;
 
 /// C1, C2.
-pub(super) type Cipher = [RistrettoPoint; 2];
+pub(super) type ElGamalCiphertext = [RistrettoPoint; 2];
 
 /// Multiples of G/2 by small integers, a nibble at a time.
 struct Multiples([[RistrettoPoint; 16]; 8]);
@@ -186,7 +186,7 @@ fn signed(value: i64) -> Scalar {
     Scalar::from((value ^ i64::MIN).cast_unsigned()) - Scalar::from(1u64 << 63)
 }
 
-fn decode(ciphers: &[u8]) -> Result<Vec<Cipher>, SchemeError> {
+fn decode(ciphers: &[u8]) -> Result<Vec<ElGamalCiphertext>, SchemeError> {
     let halves = ciphers.as_chunks::<POINT_BYTES>().0;
     (0u64..)
         .zip(halves.as_chunks::<2>().0)
@@ -215,9 +215,9 @@ fn split_reply<'a>(
 }
 
 /// A partial decryption's number, points and proof.
-type Partial<'a> = (u32, &'a [[u8; POINT_BYTES]], &'a [u8; PROOF_BYTES]);
+type ElGamalPartial<'a> = (u32, &'a [[u8; POINT_BYTES]], &'a [u8; PROOF_BYTES]);
 
-fn split_partial(count: usize, partial: &[u8]) -> Result<Partial<'_>, SchemeError> {
+fn split_partial(count: usize, partial: &[u8]) -> Result<ElGamalPartial<'_>, SchemeError> {
     let expected = partial_len(count);
     check_len(partial.len(), Some(expected))?;
     let parse = || {
@@ -235,7 +235,7 @@ pub(super) const fn partial_len(count: usize) -> usize {
 
 impl ElGamalKey {
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, SchemeError> {
-        let key = PublicKey::parse(bytes)?;
+        let key = ElGamalPublicKey::parse(bytes)?;
         Ok(Self {
             bytes: bytes.to_vec(),
             id: Transcript::new("public key").with(bytes).digest(),
@@ -269,7 +269,7 @@ impl ElGamalKey {
         shape: &SumShape,
         binding: &ReplyBinding,
         ciphers: &[u8],
-        commitments: &Cipher,
+        commitments: &ElGamalCiphertext,
     ) -> [u8; 32] {
         let [first, second] = commitments.map(|point| point.compress());
         self.statement("reply", shape)
@@ -324,7 +324,7 @@ impl ThresholdKey for ElGamalKey {
         let mut plain = Zeroizing::new(Vec::with_capacity(values.len().saturating_mul(8)));
         values.iter().for_each(|value| plain.extend(value.to_le_bytes()));
         let said = self.statement("encrypt", shape).with(&binding.0).digest();
-        let draw = Draw::new(seed, "encrypt", &[&said, &plain]);
+        let draw = ScalarStream::new(seed, "encrypt", &[&said, &plain]);
         let table = Multiples::shared();
         let least = -(Scalar::from(half.unsigned_abs()) * half_generator());
         let encoded = values.iter().map(|value| {
@@ -345,14 +345,14 @@ impl ThresholdKey for ElGamalKey {
     ) -> Result<(), SchemeError> {
         ElGamal.check(shape)?;
         let said = self.statement("void", shape).with(&binding.0).digest();
-        let mut plain = Draw::new(seed, "void", &[&said]);
+        let mut plain = ScalarStream::new(seed, "void", &[&said]);
         let count = super::coordinates(shape).ok_or(SchemeError::Shape("too many coordinates"))?;
         let half = Scalar::from(2u8).invert();
         let encoded = (0..count).map(|_| {
             let value = plain.scalar();
             (value, move |start| start + RistrettoPoint::mul_base(&(value * half)))
         });
-        self.reply(shape, binding, encoded, Draw::new(seed, "encrypt void", &[&said]), out)
+        self.reply(shape, binding, encoded, ScalarStream::new(seed, "encrypt void", &[&said]), out)
     }
 
     fn verify_reply(
@@ -448,7 +448,7 @@ impl ElGamalKey {
         shape: &SumShape,
         binding: &ReplyBinding,
         mut plain: impl Iterator<Item = (Scalar, E)>,
-        mut draw: Draw,
+        mut draw: ScalarStream,
         out: &mut [u8],
     ) -> Result<(), SchemeError> {
         check_len(out.len(), ElGamal.reply_bytes(shape))?;
@@ -529,7 +529,7 @@ impl ElGamalKey {
     /// number, into `out` of [`partial_len`].
     pub(super) fn write_partial(
         &self,
-        points: &[Cipher],
+        points: &[ElGamalCiphertext],
         statement: impl FnOnce(u32) -> Transcript,
         share: &KeySecret,
         seed: &Secret<[u8; 32]>,
@@ -562,7 +562,7 @@ impl ElGamalKey {
             points.iter().map(|[first, _]| first),
         );
         let mut draw =
-            Draw::new(seed, "partial", &[&statement.clone().digest(), secret.as_bytes()]);
+            ScalarStream::new(seed, "partial", &[&statement.clone().digest(), secret.as_bytes()]);
         let (_, proven) = prove_equal(statement, &secret, &base, &mut draw);
         proof.iter_mut().zip(proven.as_chunks().0).for_each(|(to, part)| *to = *part);
         Ok(())
@@ -571,7 +571,7 @@ impl ElGamalKey {
     /// Checks a partial decryption of `points` and returns its participant's number.
     pub(super) fn check_partial(
         &self,
-        points: &[Cipher],
+        points: &[ElGamalCiphertext],
         statement: impl FnOnce(u32) -> Transcript,
         partial: &[u8],
     ) -> Result<u32, SchemeError> {
@@ -596,7 +596,7 @@ impl ElGamalKey {
     /// different holders.
     pub(super) fn combine(
         &self,
-        points: &[Cipher],
+        points: &[ElGamalCiphertext],
         partials: &[&[u8]],
     ) -> Result<Zeroizing<Vec<RistrettoPoint>>, SchemeError> {
         let mut authority = None;
@@ -635,7 +635,7 @@ struct ElGamalSum {
     key: [u8; 32],
     shape: SumShape,
     members: u32,
-    points: Vec<Cipher>,
+    points: Vec<ElGamalCiphertext>,
     digest: OnceCell<[u8; 32]>,
     checked: Arc<Checked>,
 }

@@ -72,9 +72,9 @@ impl Transcript {
 /// # Security
 /// Bound to the secret inputs of its use too: a seed used twice by mistake, on other inputs, does
 /// not repeat a scalar.
-pub(crate) struct Draw(ChaCha20);
+pub(crate) struct ScalarStream(ChaCha20);
 
-impl Draw {
+impl ScalarStream {
     /// Scalars for `domain` and `inputs`.
     pub(crate) fn new(seed: &Secret<[u8; 32]>, domain: &str, inputs: &[&[u8]]) -> Self {
         let mut said = Transcript::new(domain);
@@ -156,7 +156,7 @@ fn proof_scalars(proof: &[u8; PROOF_BYTES]) -> Option<[Scalar; 2]> {
 pub(crate) fn prove_possession(
     statement: Transcript,
     secret: &Scalar,
-    draw: &mut Draw,
+    draw: &mut ScalarStream,
 ) -> [u8; PROOF_BYTES] {
     let nonce = Zeroizing::new(draw.scalar());
     let public = RistrettoPoint::mul_base(secret);
@@ -185,7 +185,7 @@ pub(crate) fn prove_equal(
     statement: Transcript,
     secret: &Scalar,
     base: &RistrettoPoint,
-    draw: &mut Draw,
+    draw: &mut ScalarStream,
 ) -> (RistrettoPoint, [u8; PROOF_BYTES]) {
     let nonce = Zeroizing::new(draw.scalar());
     let public = RistrettoPoint::mul_base(secret);

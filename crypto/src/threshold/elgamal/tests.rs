@@ -10,7 +10,7 @@ use zeroize::Zeroizing;
 use super::*;
 use crate::keys::ExchangeKey;
 use crate::merkle::hash_parts;
-use crate::sum::{Ring, Role};
+use crate::sum::{ContributorRole, Ring};
 use crate::threshold::{AUTHORITY, CipherSum, ReplyBinding};
 
 const CONTEXT: [u8; 32] = [3; 32];
@@ -24,7 +24,7 @@ fn binding(party: u32) -> ReplyBinding {
 }
 
 /// The participants of one key: the authority first.
-struct Keys {
+struct KeyParticipants {
     identities: Vec<Identity>,
     holders: Vec<ExchangeKey>,
     threshold: u32,
@@ -32,7 +32,7 @@ struct Keys {
     secrets: Vec<KeySecret>,
 }
 
-impl Keys {
+impl KeyParticipants {
     fn new(holders: u32, threshold: u32) -> Self {
         let identities: Vec<_> = (0..=holders)
             .map(|number| {
@@ -70,7 +70,7 @@ impl Keys {
     /// Everyone's post of a step, checked by nobody yet.
     fn step(&mut self, step: usize) {
         let numbers = match ElGamal.key_steps()[step].by {
-            Role::Authority => 0..=0,
+            ContributorRole::Authority => 0..=0,
             _ => 1..=u32::try_from(self.holders.len()).unwrap(),
         };
         let mut made = Vec::new();
@@ -169,7 +169,7 @@ fn plain(all: &[Vec<i64>]) -> Vec<i64> {
 
 #[test]
 fn every_t_subset_of_five_opens_and_no_other_set() {
-    let keys = Keys::complete(5, 3);
+    let keys = KeyParticipants::complete(5, 3);
     let key = keys.load();
     let shape = shape(3, 4, 20);
     let all = vec![vec![-(1 << 19), (1 << 19) - 1, 7], vec![1, -1, 0], vec![5, 6, -7]];
@@ -202,7 +202,7 @@ fn every_t_subset_of_five_opens_and_no_other_set() {
 
 #[test]
 fn extremes_of_fifty_parties_are_exact() {
-    let keys = Keys::complete(1, 1);
+    let keys = KeyParticipants::complete(1, 1);
     let key = keys.load();
     let shape = shape(3, 50, 12);
     let low = -(1i64 << 11);
@@ -237,7 +237,7 @@ proptest! {
         bits in 2u32..=18,
         words in proptest::collection::vec(proptest::collection::vec(any::<i64>(), 4), 2..6),
     ) {
-        let keys = Keys::complete(2, 1);
+        let keys = KeyParticipants::complete(2, 1);
         let key = keys.load();
         let shape = shape(4, 5, bits);
         let all: Vec<Vec<i64>> =
@@ -262,7 +262,7 @@ fn put(bytes: &mut [u8], at: usize, point: RistrettoPoint) {
 
 #[test]
 fn replies_made_of_another_are_refused() {
-    let keys = Keys::complete(3, 2);
+    let keys = KeyParticipants::complete(3, 2);
     let key = keys.load();
     let shape = shape(2, 3, 16);
     let honest = reply(key.as_ref(), &shape, 1, &[5, -6]);
@@ -298,13 +298,13 @@ fn replies_made_of_another_are_refused() {
         let refused = key.verify_reply(&other, &binding(1), &honest);
         assert_eq!(refused, Err(SchemeError::BadProof), "of another shape");
     }
-    let other = Keys::complete(3, 1).load();
+    let other = KeyParticipants::complete(3, 1).load();
     assert_eq!(other.verify_reply(&shape, &binding(1), &honest), Err(SchemeError::BadProof));
 }
 
 #[test]
 fn replies_have_one_encoding() {
-    let key = Keys::complete(1, 1).load();
+    let key = KeyParticipants::complete(1, 1).load();
     let shape = shape(2, 2, 16);
     let honest = reply(key.as_ref(), &shape, 1, &[5, -6]);
     let check = |bytes: &[u8]| key.verify_reply(&shape, &binding(1), bytes);
@@ -333,7 +333,7 @@ fn replies_have_one_encoding() {
 /// What was checked last is only a shortcut for what is added next.
 #[test]
 fn adding_does_not_depend_on_what_was_checked() {
-    let key = Keys::complete(1, 1).load();
+    let key = KeyParticipants::complete(1, 1).load();
     let shape = shape(2, 3, 16);
     let replies: Vec<_> =
         (0..3).map(|party| reply(key.as_ref(), &shape, party, &[i64::from(party), -1])).collect();
@@ -354,7 +354,7 @@ fn adding_does_not_depend_on_what_was_checked() {
 
 #[test]
 fn a_lying_partial_decryption_is_refused() {
-    let keys = Keys::complete(3, 2);
+    let keys = KeyParticipants::complete(3, 2);
     let key = keys.load();
     let shape = shape(2, 3, 16);
     let all = vec![vec![1, 2], vec![3, 4]];
@@ -397,7 +397,7 @@ fn a_lying_partial_decryption_is_refused() {
 
 #[test]
 fn public_keys_have_one_encoding_and_fit_together() {
-    let keys = Keys::complete(3, 2);
+    let keys = KeyParticipants::complete(3, 2);
     let bytes = keys.public().unwrap();
     assert!(ElGamal.load(&bytes).is_ok());
     let refused = |bytes: &[u8]| matches!(ElGamal.load(bytes), Err(SchemeError::Key(_)));
@@ -451,7 +451,7 @@ fn shapes_beyond_the_solver_are_refused() {
 
 #[test]
 fn posts_do_not_depend_on_order_and_are_bound_to_their_call() {
-    let mut keys = Keys::complete(4, 3);
+    let mut keys = KeyParticipants::complete(4, 3);
     let public = keys.public().unwrap();
     keys.posts.reverse();
     assert_eq!(keys.check(), Ok(()));
@@ -482,7 +482,7 @@ fn posts_do_not_depend_on_order_and_are_bound_to_their_call() {
 #[test]
 fn altered_posts_name_their_sender() {
     for step in 0..4u16 {
-        let mut keys = Keys::until(3, 2, usize::from(step) + 1);
+        let mut keys = KeyParticipants::until(3, 2, usize::from(step) + 1);
         assert_eq!(keys.culprit(), None);
         let from = if step == 3 { AUTHORITY } else { 2 };
         let honest = keys.post(step, from).clone();
@@ -508,7 +508,7 @@ fn altered_posts_name_their_sender() {
 
 #[test]
 fn posts_out_of_turn_name_their_sender() {
-    let keys = Keys::until(3, 2, 3);
+    let keys = KeyParticipants::until(3, 2, 3);
     let with = |post: KeyPost| {
         let mut posts = keys.posts.clone();
         posts.push(post);
@@ -521,7 +521,7 @@ fn posts_out_of_turn_name_their_sender() {
     assert_eq!(with(post(0, AUTHORITY)), AUTHORITY);
     assert_eq!(with(keys.posts[1].clone()), 2, "twice");
     assert_eq!(keys.public().unwrap_err().from, AUTHORITY, "missing");
-    let mut early = Keys::until(3, 2, 2);
+    let mut early = KeyParticipants::until(3, 2, 2);
     early.posts.retain(|post| (post.step, post.from) != (0, 3));
     assert_eq!(early.culprit(), Some(1), "dealt before the step was open");
     assert_eq!(early.public().unwrap_err().from, 3, "missing");
@@ -536,9 +536,9 @@ fn posts_out_of_turn_name_their_sender() {
 
 #[test]
 fn a_dealing_after_sight_of_others_names_the_dealer() {
-    let mut keys = Keys::until(3, 2, 1);
+    let mut keys = KeyParticipants::until(3, 2, 1);
     // Holder 2 forgets its polynomial and deals another.
-    let other = Keys::new(3, 2);
+    let other = KeyParticipants::new(3, 2);
     let me = (2, &other.identities[2]);
     let (late, secret) =
         ElGamal.key_post(&other.setup(), 0, me, &other.secrets[2], &[], &seed("late", 2)).unwrap();
@@ -550,7 +550,7 @@ fn a_dealing_after_sight_of_others_names_the_dealer() {
     *keys.post(0, 2) = late;
     assert_eq!(keys.culprit(), None);
     // The secret does not fit the post: the holder itself notices.
-    let mut torn = Keys::until(3, 2, 1);
+    let mut torn = KeyParticipants::until(3, 2, 1);
     torn.secrets[2] = Secret::new(torn.secrets[1].expose().clone());
     assert!(matches!(torn.make(1, 2), Err(SchemeError::Key(_))));
 }
@@ -558,7 +558,7 @@ fn a_dealing_after_sight_of_others_names_the_dealer() {
 #[test]
 fn a_bad_share_is_complained_of_and_names_the_dealer() {
     for holder in 1..=3u32 {
-        let mut keys = Keys::until(3, 2, 2);
+        let mut keys = KeyParticipants::until(3, 2, 2);
         // Holder 2 cheats on one share: no one else can see it.
         let at = 2 * 32 + 64 + 32 * (holder as usize - 1);
         keys.post(1, 2)[at] ^= 1;
@@ -574,12 +574,12 @@ fn a_bad_share_is_complained_of_and_names_the_dealer() {
 
 #[test]
 fn false_complaints_name_the_one_who_complains() {
-    let mut cheated = Keys::until(3, 2, 2);
+    let mut cheated = KeyParticipants::until(3, 2, 2);
     cheated.post(1, 2)[2 * 32 + 64 + 32 * 2] ^= 1;
     cheated.step(2);
     let complaint = cheated.post(2, 3).clone();
     // The same complaint, where the dealer was honest.
-    let mut keys = Keys::until(3, 2, 2);
+    let mut keys = KeyParticipants::until(3, 2, 2);
     keys.step(2);
     *keys.post(2, 3) = complaint.clone();
     assert_eq!(keys.culprit(), Some(3));
@@ -602,10 +602,10 @@ fn false_complaints_name_the_one_who_complains() {
 
 #[test]
 fn a_confirmation_of_other_posts_names_its_sender() {
-    let mut keys = Keys::until(3, 2, 3);
+    let mut keys = KeyParticipants::until(3, 2, 3);
     let honest = keys.post(2, 1).clone();
     assert_eq!(*keys.post(2, 2), honest, "all say the same");
-    let mut other = Keys::until(3, 2, 2);
+    let mut other = KeyParticipants::until(3, 2, 2);
     other.post(1, 3)[2 * 32 + 64 + 2 * 32] ^= 1;
     // Holder 1 saw another dealing of holder 3 to itself.
     *keys.post(2, 1) = other.make(2, 1).unwrap().0;
@@ -614,8 +614,8 @@ fn a_confirmation_of_other_posts_names_its_sender() {
 
 #[test]
 fn secrets_of_the_key_are_wiped_step_by_step() {
-    let scalars = |keys: &Keys| (keys.secrets[1].expose().len() - 1) / 32;
-    let mut keys = Keys::new(3, 2);
+    let scalars = |keys: &KeyParticipants| (keys.secrets[1].expose().len() - 1) / 32;
+    let mut keys = KeyParticipants::new(3, 2);
     let left: Vec<_> = (0..3)
         .map(|step| {
             keys.step(step);
@@ -629,7 +629,7 @@ fn secrets_of_the_key_are_wiped_step_by_step() {
 
 #[test]
 fn the_same_inputs_give_the_same_reply_and_others_other_randomness() {
-    let key = Keys::complete(1, 1).load();
+    let key = KeyParticipants::complete(1, 1).load();
     let shape = shape(2, 2, 16);
     let make = |party, values: &[i64]| {
         let mut out = vec![0; ElGamal.reply_bytes(&shape).unwrap()];

@@ -8,8 +8,8 @@ use rug::{Assign, Integer};
 
 use super::Paillier;
 use super::number::{from_le, window};
-use super::public::PublicKey;
-use super::size::Layout;
+use super::public::PaillierPublicKey;
+use super::size::PaillierLayout;
 use crate::sum::{SchemeError, SumShape};
 use crate::threshold::baseline::ThresholdBaseline;
 
@@ -17,27 +17,27 @@ use crate::threshold::baseline::ThresholdBaseline;
 const WINDOW: usize = 6;
 
 /// Bare operations under one public key.
-pub struct Bare {
-    key: PublicKey,
+pub struct BarePaillier {
+    key: PaillierPublicKey,
     ciphertexts: usize,
     /// `rows[k][d]` is h_s^(d 64^k).
     rows: Vec<Vec<Integer>>,
 }
 
-impl core::fmt::Debug for Bare {
+impl core::fmt::Debug for BarePaillier {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.debug_struct("Bare").finish_non_exhaustive()
     }
 }
 
-impl Bare {
+impl BarePaillier {
     /// Builds the table of powers; replies have the shape's number of ciphertexts.
     ///
     /// # Errors
     /// [`SchemeError::Key`] when the bytes are no public key; [`SchemeError::Shape`].
     pub fn new(scheme: Paillier, public_key: &[u8], shape: &SumShape) -> Result<Self, SchemeError> {
-        let key = PublicKey::parse(scheme.size, public_key)?;
-        let ciphertexts = Layout::new(scheme.size, shape)?.count;
+        let key = PaillierPublicKey::parse(scheme.size, public_key)?;
+        let ciphertexts = PaillierLayout::new(scheme.size, shape)?.count;
         let mut rows = Vec::new();
         let mut unit = key.h_s.clone();
         for _ in 0..(scheme.size.exponent_bits() as usize).div_ceil(WINDOW) {
@@ -61,7 +61,7 @@ impl Bare {
     }
 }
 
-impl ThresholdBaseline for Bare {
+impl ThresholdBaseline for BarePaillier {
     fn ciphertexts(&self) -> usize {
         self.ciphertexts
     }

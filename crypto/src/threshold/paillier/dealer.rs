@@ -8,9 +8,9 @@ use zeroize::Zeroizing;
 use super::super::{AUTHORITY, KeySecret, KeySetup, MAX_HOLDERS};
 use super::number::{SecretInteger, random_limbs};
 use super::primes::safe_prime;
-use super::public::PublicKey;
-use super::share::{SEALED_OVERHEAD, Share, seal_info};
-use super::size::Size;
+use super::public::PaillierPublicKey;
+use super::share::{PaillierShare, SEALED_OVERHEAD, seal_info};
+use super::size::ModulusSize;
 use crate::merkle::hash_parts;
 use crate::secret::Secret;
 use crate::sum::SchemeError;
@@ -20,7 +20,7 @@ fn stream(domain: &str, seed: &[u8; 32]) -> ChaCha20Rng {
 }
 
 /// Both primes of a key, each searched on a thread of its own from its own stream.
-pub(super) fn primes(size: Size, seed: &Secret<[u8; 32]>) -> [SecretInteger; 2] {
+pub(super) fn primes(size: ModulusSize, seed: &Secret<[u8; 32]>) -> [SecretInteger; 2] {
     let search = |domain| safe_prime(size.prime_bits(), &mut stream(domain, seed.expose()));
     std::thread::scope(|scope| {
         let other = scope.spawn(|| search("quorate/paillier/dealer/q/1"));
@@ -42,7 +42,7 @@ pub(super) fn primes(size: Size, seed: &Secret<[u8; 32]>) -> [SecretInteger; 2] 
 /// # Security
 /// Whoever runs this knows the factors until it returns.
 pub(super) fn deal(
-    size: Size,
+    size: ModulusSize,
     setup: &KeySetup<'_>,
     [p, q]: &[SecretInteger; 2],
     seed: &Secret<[u8; 32]>,
@@ -98,14 +98,14 @@ pub(super) fn deal(
         share.0 += &steps.0 * &order.0;
         verifiers.push(Integer::from(raised.secure_pow_mod_ref(&share.0, &n_squared)));
     }
-    let public = PublicKey::encode(size, setup.threshold, &n, [&h_s, &v], &verifiers)
+    let public = PaillierPublicKey::encode(size, setup.threshold, &n, [&h_s, &v], &verifiers)
         .ok_or(SchemeError::Key("no such threshold among these holders"))?;
     let key = hash_parts("quorate/paillier/key/1", &[&public]).0;
 
     let mut post = public;
     let mut kept = None;
     for (number, value) in (AUTHORITY..).zip(shares) {
-        let share = Share { number, value };
+        let share = PaillierShare { number, value };
         if let Some(holder) = number.checked_sub(1).and_then(|at| setup.holders.get(at as usize)) {
             let info = seal_info(&setup.context, &key, number);
             let bytes = share.to_bytes(size);
@@ -122,7 +122,7 @@ pub(super) fn deal(
 }
 
 /// A random number below `modulus`, which is coprime to it but for a chance of 2^-`prime_bits`.
-fn unit(size: Size, rng: &mut impl Rng, modulus: &Integer) -> Integer {
+fn unit(size: ModulusSize, rng: &mut impl Rng, modulus: &Integer) -> Integer {
     let limbs = random_limbs(rng, modulus.significant_bits() + size.prime_bits());
     let mut x = Integer::from_digits(&limbs, rug::integer::Order::Lsf);
     x %= modulus;

@@ -14,9 +14,9 @@ use super::number::{
 };
 use super::pack::{pack, unpack};
 use super::proof::{PartialStatement, ReplyStatement, shape_bytes};
-use super::public::PublicKey;
-use super::share::Share;
-use super::size::{Layout, NUMBER_BYTES};
+use super::public::PaillierPublicKey;
+use super::share::PaillierShare;
+use super::size::{NUMBER_BYTES, PaillierLayout};
 use super::table::{FixedBase, power};
 use crate::merkle::hash_parts;
 use crate::secret::Secret;
@@ -27,7 +27,7 @@ const PARTIAL: usize = 2;
 
 /// A public key with the table of powers of h_s, built when it is first needed.
 pub(super) struct PaillierKey {
-    public: Arc<PublicKey>,
+    public: Arc<PaillierPublicKey>,
     table: OnceLock<FixedBase>,
 }
 
@@ -36,7 +36,7 @@ const fn sized(expected: usize, got: usize) -> Result<(), SchemeError> {
 }
 
 impl PaillierKey {
-    pub(super) fn new(public: PublicKey) -> Self {
+    pub(super) fn new(public: PaillierPublicKey) -> Self {
         Self { public: Arc::new(public), table: OnceLock::new() }
     }
 
@@ -45,17 +45,21 @@ impl PaillierKey {
         self.table.get_or_init(|| FixedBase::new(&key.pairs, &key.h_s, key.size.answer_bits()))
     }
 
-    fn layout(&self, shape: &SumShape) -> Result<Layout, SchemeError> {
-        Layout::new(self.public.size, shape)
+    fn layout(&self, shape: &SumShape) -> Result<PaillierLayout, SchemeError> {
+        PaillierLayout::new(self.public.size, shape)
     }
 
     /// Encoded elements, or the coordinate of the first that is malformed.
-    fn elements(&self, layout: &Layout, bytes: &[u8]) -> Result<Vec<Integer>, SchemeError> {
+    fn elements(&self, layout: &PaillierLayout, bytes: &[u8]) -> Result<Vec<Integer>, SchemeError> {
         self.public.elements(bytes).map_err(|j| SchemeError::Malformed(layout.coordinate(j)))
     }
 
-    fn added<'a>(&self, shape: &SumShape, sum: &'a dyn CipherSum) -> Result<&'a Sum, SchemeError> {
-        let sum: Option<&Sum> = sum.as_any().downcast_ref();
+    fn added<'a>(
+        &self,
+        shape: &SumShape,
+        sum: &'a dyn CipherSum,
+    ) -> Result<&'a CiphertextProduct, SchemeError> {
+        let sum: Option<&CiphertextProduct> = sum.as_any().downcast_ref();
         sum.filter(|sum| sum.key.hash == self.public.hash && sum.shape == *shape)
             .ok_or(SchemeError::Key("a sum under another key or of another shape"))
     }
@@ -159,7 +163,7 @@ impl ThresholdKey for PaillierKey {
     fn sum(&self, shape: &SumShape) -> Box<dyn CipherSum> {
         let layout = self.layout(shape);
         let count = layout.as_ref().map_or(0, |layout| layout.count);
-        Box::new(Sum {
+        Box::new(CiphertextProduct {
             key: self.public.clone(),
             shape: *shape,
             layout,
@@ -180,7 +184,7 @@ impl ThresholdKey for PaillierKey {
         let layout = self.layout(shape)?;
         sized(layout.partial_bytes(key.size), out.len())?;
         let sum = self.added(shape, sum)?;
-        let share = Share::parse(key, share)?;
+        let share = PaillierShare::parse(key, share)?;
         let (number, rest) =
             out.split_first_chunk_mut::<NUMBER_BYTES>().ok_or(SchemeError::BadProof)?;
         let (raised, proof) = rest
@@ -301,7 +305,7 @@ impl PaillierKey {
     /// Number, raised ciphertexts and proof of a partial decryption of the right length.
     fn split<'a>(
         &self,
-        layout: &Layout,
+        layout: &PaillierLayout,
         partial: &'a [u8],
     ) -> Result<(u32, &'a [u8], &'a [u8]), SchemeError> {
         let (number, rest) =
@@ -314,14 +318,14 @@ impl PaillierKey {
 }
 
 /// The product of replies, ciphertext by ciphertext.
-struct Sum {
-    key: Arc<PublicKey>,
+struct CiphertextProduct {
+    key: Arc<PaillierPublicKey>,
     shape: SumShape,
-    layout: Result<Layout, SchemeError>,
+    layout: Result<PaillierLayout, SchemeError>,
     ciphers: Vec<Integer>,
 }
 
-impl CipherSum for Sum {
+impl CipherSum for CiphertextProduct {
     fn add(&mut self, reply: &[u8]) -> Result<(), SchemeError> {
         let layout = self.layout.clone()?;
         sized(layout.reply_bytes(self.key.size), reply.len())?;

@@ -47,23 +47,23 @@ mod tests;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-pub use baseline::Bare;
+pub use baseline::BarePaillier;
 
 use key::PaillierKey;
-use public::PublicKey;
-use share::{SEALED_OVERHEAD, Share, seal_info};
-use size::{Layout, Size};
+use public::PaillierPublicKey;
+use share::{PaillierShare, SEALED_OVERHEAD, seal_info};
+use size::{ModulusSize, PaillierLayout};
 
 use super::{
     AUTHORITY, KeyFault, KeyPost, KeySecret, KeySetup, STEPS, ThresholdKey, ThresholdScheme,
 };
 use crate::keys::Identity;
 use crate::secret::Secret;
-use crate::sum::{Family, Role, SchemeError, SchemeInfo, Step, SumShape};
+use crate::sum::{ContributorRole, Family, SchemeError, SchemeInfo, Step, SumShape};
 
 /// The scheme, with a modulus of 3072 bits.
 pub const PAILLIER: Paillier = Paillier {
-    size: Size(3072),
+    size: ModulusSize(3072),
     info: &SchemeInfo {
         id: 0x0101,
         name: "paillier",
@@ -79,7 +79,7 @@ pub const PAILLIER: Paillier = Paillier {
 /// The scheme with a modulus of 512 bits, which anybody can factor: for simulators only.
 #[cfg(any(test, feature = "testkit"))]
 pub const PAILLIER_512_INSECURE: Paillier = Paillier {
-    size: Size(512),
+    size: ModulusSize(512),
     info: &SchemeInfo {
         id: 0x7f02,
         name: "paillier-512-insecure",
@@ -94,11 +94,12 @@ pub const PAILLIER_512_INSECURE: Paillier = Paillier {
 /// Threshold Paillier of one modulus size; the constants of this module are the only ones.
 #[derive(Clone, Copy, Debug)]
 pub struct Paillier {
-    size: Size,
+    size: ModulusSize,
     info: &'static SchemeInfo,
 }
 
-static KEY_STEPS: &[Step] = &[Step { name: "key and sealed shares", by: Role::Authority }];
+static KEY_STEPS: &[Step] =
+    &[Step { name: "key and sealed shares", by: ContributorRole::Authority }];
 
 /// The key loaded last, by the hash of its encoding.
 static LOADED: Mutex<Option<([u8; 32], Arc<PaillierKey>)>> = Mutex::new(None);
@@ -108,8 +109,8 @@ const fn fault<T>(from: u32, why: &'static str) -> Result<T, KeyFault> {
 }
 
 /// The dealer's post.
-struct Posted<'a> {
-    key: PublicKey,
+struct DealerPost<'a> {
+    key: PaillierPublicKey,
     /// Of the key.
     bytes: &'a [u8],
     /// Every holder's sealed share.
@@ -118,12 +119,12 @@ struct Posted<'a> {
 
 impl Paillier {
     const fn sealed_bytes(self) -> usize {
-        Share::bytes(self.size) + SEALED_OVERHEAD
+        PaillierShare::bytes(self.size) + SEALED_OVERHEAD
     }
 
     /// Splits the dealer's post into the encoding of the public key and the sealed shares.
     fn split_post(self, bytes: &[u8], holders: usize) -> Option<(&[u8], &[u8])> {
-        let key = PublicKey::bytes(self.size, holders);
+        let key = PaillierPublicKey::bytes(self.size, holders);
         let all = key + holders * self.sealed_bytes();
         if bytes.len() == all { bytes.split_at_checked(key) } else { None }
     }
@@ -133,7 +134,7 @@ impl Paillier {
         self,
         setup: &KeySetup<'_>,
         posts: &'a [KeyPost],
-    ) -> Result<Option<Posted<'a>>, KeyFault> {
+    ) -> Result<Option<DealerPost<'a>>, KeyFault> {
         if let Some(stray) = posts.iter().find(|post| post.from != AUTHORITY || post.step != 0) {
             return fault(stray.from, "a post that is not part of the key");
         }
@@ -145,12 +146,12 @@ impl Paillier {
         let Some((bytes, sealed)) = self.split_post(&post.bytes, setup.holders.len()) else {
             return fault(AUTHORITY, "the post has the wrong length");
         };
-        match PublicKey::parse(self.size, bytes) {
+        match PaillierPublicKey::parse(self.size, bytes) {
             Ok(key)
                 if key.threshold == setup.threshold
                     && key.holders() as usize == setup.holders.len() =>
             {
-                Ok(Some(Posted { key, bytes, sealed }))
+                Ok(Some(DealerPost { key, bytes, sealed }))
             }
             Ok(_) => fault(AUTHORITY, "the key has another threshold or other holders"),
             Err(SchemeError::Key(why)) => fault(AUTHORITY, why),
@@ -165,15 +166,15 @@ impl ThresholdScheme for Paillier {
     }
 
     fn check(&self, shape: &SumShape) -> Result<(), SchemeError> {
-        Layout::new(self.size, shape).map(|_| ())
+        PaillierLayout::new(self.size, shape).map(|_| ())
     }
 
     fn reply_bytes(&self, shape: &SumShape) -> Option<usize> {
-        Layout::new(self.size, shape).ok().map(|layout| layout.reply_bytes(self.size))
+        PaillierLayout::new(self.size, shape).ok().map(|layout| layout.reply_bytes(self.size))
     }
 
     fn partial_bytes(&self, shape: &SumShape) -> Option<usize> {
-        Layout::new(self.size, shape).ok().map(|layout| layout.partial_bytes(self.size))
+        PaillierLayout::new(self.size, shape).ok().map(|layout| layout.partial_bytes(self.size))
     }
 
     fn key_steps(&self) -> &'static [Step] {
@@ -215,7 +216,7 @@ impl ThresholdScheme for Paillier {
     ) -> Result<KeySecret, SchemeError> {
         let (number, identity) = me;
         let posted = self.posted(setup, posts).map_err(|fault| SchemeError::Key(fault.why))?;
-        let Posted { key, sealed, .. } = posted.ok_or(SchemeError::Key("no post"))?;
+        let DealerPost { key, sealed, .. } = posted.ok_or(SchemeError::Key("no post"))?;
         let opened = match number.checked_sub(1) {
             None => Secret::new(secret.expose().clone()),
             Some(at) => {
@@ -227,7 +228,7 @@ impl ThresholdScheme for Paillier {
                     .ok_or(SchemeError::Key("the sealed share does not open"))?
             }
         };
-        let share = Share::parse(&key, &opened)?;
+        let share = PaillierShare::parse(&key, &opened)?;
         if share.number == number {
             Ok(opened)
         } else {
@@ -236,7 +237,7 @@ impl ThresholdScheme for Paillier {
     }
 
     fn load(&self, public_key: &[u8]) -> Result<Arc<dyn ThresholdKey>, SchemeError> {
-        let parsed = PublicKey::parse(self.size, public_key)?;
+        let parsed = PaillierPublicKey::parse(self.size, public_key)?;
         let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
         match loaded.as_ref() {
             Some((hash, key)) if *hash == parsed.hash => Ok(key.clone()),
@@ -249,3 +250,7 @@ impl ThresholdScheme for Paillier {
         }
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::BarePaillier as Bare;

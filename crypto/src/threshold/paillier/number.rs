@@ -5,7 +5,7 @@ use rug::Integer;
 use rug::integer::Order;
 use zeroize::Zeroizing;
 
-use super::pair::{Pair, Pairs, Scratch};
+use super::pair::{LimbPair, ProductScratch, SquareModulus};
 
 /// A secret integer.
 ///
@@ -113,24 +113,24 @@ pub(super) fn window(limbs: &[u64], at: usize, bits: usize) -> usize {
 /// # Security
 /// Variable time: all arguments are public.
 pub(super) fn product_of_powers_vartime(
-    pairs: &Pairs,
+    pairs: &SquareModulus,
     bases: &[Integer],
     exponents: &[Integer],
 ) -> Integer {
     let scratch = &mut pairs.scratch();
-    let bases: Vec<Pair> = bases.iter().map(|base| pairs.pair(base, scratch)).collect();
+    let bases: Vec<LimbPair> = bases.iter().map(|base| pairs.pair(base, scratch)).collect();
     let digits: Vec<Vec<u64>> =
         exponents.iter().map(|exponent| exponent.to_digits(Order::Lsf)).collect();
     let bits = exponents.iter().map(Integer::significant_bits).max().unwrap_or(0) as usize;
     // Buckets (Pippenger): of the sensible widths, the one with the fewest products.
     let cost = |width: usize| bits.div_ceil(width) * (bases.len() + (2 << width));
     let width = (1..=12).min_by_key(|&width| cost(width)).unwrap_or(1);
-    let mut product: Option<Pair> = None;
+    let mut product: Option<LimbPair> = None;
     for step in (0..bits.div_ceil(width)).rev() {
         if let Some(product) = &mut product {
             (0..width).for_each(|_| pairs.square(product, scratch));
         }
-        let mut buckets: Vec<Option<Pair>> = vec![None; (1 << width) - 1];
+        let mut buckets: Vec<Option<LimbPair>> = vec![None; (1 << width) - 1];
         for (base, digits) in bases.iter().zip(&digits) {
             let digit = window(digits, step * width, width);
             if let Some(bucket) = digit.checked_sub(1).and_then(|at| buckets.get_mut(at)) {
@@ -138,7 +138,7 @@ pub(super) fn product_of_powers_vartime(
             }
         }
         // The sum of k times bucket k, as running products from the top.
-        let mut running: Option<Pair> = None;
+        let mut running: Option<LimbPair> = None;
         for bucket in buckets.into_iter().rev() {
             if let Some(bucket) = bucket {
                 multiply(pairs, &mut running, &bucket, scratch);
@@ -153,7 +153,12 @@ pub(super) fn product_of_powers_vartime(
 }
 
 /// `x` times `y`, `x` being 1 if there is none.
-fn multiply(pairs: &Pairs, x: &mut Option<Pair>, y: &Pair, scratch: &mut Scratch) {
+fn multiply(
+    pairs: &SquareModulus,
+    x: &mut Option<LimbPair>,
+    y: &LimbPair,
+    scratch: &mut ProductScratch,
+) {
     match x {
         Some(x) => pairs.multiply(x, y, scratch),
         None => *x = Some(y.clone()),

@@ -4,16 +4,16 @@ use rug::Integer;
 use rug::integer::Order;
 use zeroize::Zeroizing;
 
-use super::size::{Layout, Size};
+use super::size::{ModulusSize, PaillierLayout};
 use crate::sum::SchemeError;
 
 /// The plaintexts of `values`, one number in as many words as the modulus per ciphertext.
 ///
 /// # Security
-/// No branch or index depends on a value, but for the refusal of one that does not fit.
+/// No branch or index depends on a value, but for the rejection of one that does not fit.
 pub(super) fn pack(
-    size: Size,
-    layout: &Layout,
+    size: ModulusSize,
+    layout: &PaillierLayout,
     values: &[i64],
 ) -> Result<Vec<Zeroizing<Vec<u64>>>, SchemeError> {
     let low = i64::MIN >> (64 - layout.bits);
@@ -40,7 +40,7 @@ pub(super) fn pack(
 ///
 /// A sum of more than 63 bits comes as its word of Z / 2^64.
 pub(super) fn unpack(
-    layout: &Layout,
+    layout: &PaillierLayout,
     members: u32,
     j: usize,
     plaintext: &Integer,

@@ -35,19 +35,19 @@ use subtle::{Choice, ConditionallySelectable};
 use zeroize::Zeroizing;
 
 /// Limbs that are handled at once, the least significant first unless reversed.
-pub(super) type Block = [u64; LIMBS];
+pub(super) type LimbBlock = [u64; LIMBS];
 
 /// a and b in turn, each in the blocks of n.
-pub(super) type Pair = Zeroizing<Vec<Block>>;
+pub(super) type LimbPair = Zeroizing<Vec<LimbBlock>>;
 
 /// Sums of the products in as many columns as a block has limbs.
-type Sums = [u128; LIMBS];
+type ColumnSums = [u128; LIMBS];
 
 const LIMBS: usize = 4;
 /// Bits of a limb.
 const BITS: usize = 60;
 const MASK: u64 = (1 << BITS) - 1;
-const ZERO: Block = [0; LIMBS];
+const ZERO: LimbBlock = [0; LIMBS];
 /// Most bits of n: of 84 limbs, three products have sums of at most 252 terms in a column.
 const MAX_BITS: u32 = 84 * 60 - SPARE_BITS;
 /// Bits by which R is longer than n.
@@ -55,26 +55,26 @@ const SPARE_BITS: u32 = 3;
 
 /// The modulus n^2 of an odd n.
 #[derive(Clone)]
-pub(super) struct Pairs {
+pub(super) struct SquareModulus {
     /// n, reversed.
-    n: Vec<Block>,
+    n: Vec<LimbBlock>,
     /// -1 / n modulo 2^60.
     inverse: u64,
     integer: Integer,
     /// R^2, not times R: times this is times R.
-    shift: Pair,
-    one: Pair,
+    shift: LimbPair,
+    one: LimbPair,
 }
 
 /// What products work in, wiped when dropped.
-pub(super) struct Scratch {
-    reversed: Zeroizing<Vec<Block>>,
-    m: Zeroizing<Vec<Block>>,
-    first: Zeroizing<Vec<Block>>,
-    second: Zeroizing<Vec<Block>>,
+pub(super) struct ProductScratch {
+    reversed: Zeroizing<Vec<LimbBlock>>,
+    m: Zeroizing<Vec<LimbBlock>>,
+    first: Zeroizing<Vec<LimbBlock>>,
+    second: Zeroizing<Vec<LimbBlock>>,
 }
 
-impl Pairs {
+impl SquareModulus {
     /// Arithmetic modulo the square of `n`, which is odd.
     ///
     /// # Panics
@@ -90,7 +90,7 @@ impl Pairs {
         let inverse =
             (0..5).fold(low, |x, _| x.wrapping_mul(2u64.wrapping_sub(low.wrapping_mul(x))));
         let inverse = inverse.wrapping_neg() & MASK;
-        let [shift, one] = [Pair::default(), Pair::default()];
+        let [shift, one] = [LimbPair::default(), LimbPair::default()];
         let mut pairs = Self { n: reversed, inverse, integer: n.clone(), shift, one };
         let r = Integer::from(1) << (BITS * LIMBS * pairs.len());
         pairs.one = pairs.halves(&r);
@@ -104,28 +104,28 @@ impl Pairs {
     }
 
     /// The number 1.
-    pub(super) const fn one(&self) -> &Pair {
+    pub(super) const fn one(&self) -> &LimbPair {
         &self.one
     }
 
-    pub(super) fn scratch(&self) -> Scratch {
+    pub(super) fn scratch(&self) -> ProductScratch {
         let zeros = |blocks| Zeroizing::new(vec![ZERO; blocks]);
         let [m, first, second] = [self.len(); 3].map(zeros);
-        Scratch { reversed: zeros(2 * self.len()), m, first, second }
+        ProductScratch { reversed: zeros(2 * self.len()), m, first, second }
     }
 
     /// A public number.
-    pub(super) fn pair(&self, x: &Integer, scratch: &mut Scratch) -> Pair {
+    pub(super) fn pair(&self, x: &Integer, scratch: &mut ProductScratch) -> LimbPair {
         let mut pair = self.halves(x);
         self.multiply(&mut pair, &self.shift, scratch);
         pair
     }
 
     /// A public number, not times R.
-    fn halves(&self, x: &Integer) -> Pair {
+    fn halves(&self, x: &Integer) -> LimbPair {
         let (b, a) = x.clone().div_rem(self.integer.clone());
         let b = b % &self.integer;
-        let mut pair = Pair::new(vec![ZERO; 2 * self.len()]);
+        let mut pair = LimbPair::new(vec![ZERO; 2 * self.len()]);
         let (low, high) = pair.split_at_mut(self.len());
         split(&a.to_digits(Order::Lsf), low);
         split(&b.to_digits(Order::Lsf), high);
@@ -133,9 +133,14 @@ impl Pairs {
     }
 
     /// x times 1 + m n, below n^2, for m below n in words of 64 bits.
-    pub(super) fn integer(&self, x: &mut Pair, m: &[u64], scratch: &mut Scratch) -> Integer {
+    pub(super) fn integer(
+        &self,
+        x: &mut LimbPair,
+        m: &[u64],
+        scratch: &mut ProductScratch,
+    ) -> Integer {
         // Times what is not kept times R, so that R falls out.
-        let mut factor = Pair::new(vec![ZERO; 2 * self.len()]);
+        let mut factor = LimbPair::new(vec![ZERO; 2 * self.len()]);
         let (one, rest) = factor.split_at_mut(self.len());
         one.as_flattened_mut().iter_mut().take(1).for_each(|limb| *limb = 1);
         split(m, rest);
@@ -162,8 +167,8 @@ impl Pairs {
     }
 
     /// x y, in place of x.
-    pub(super) fn multiply(&self, x: &mut Pair, y: &Pair, scratch: &mut Scratch) {
-        let Scratch { reversed, m, first, second } = scratch;
+    pub(super) fn multiply(&self, x: &mut LimbPair, y: &LimbPair, scratch: &mut ProductScratch) {
+        let ProductScratch { reversed, m, first, second } = scratch;
         let (a, b) = x.split_at_mut(self.len());
         for (out, block) in reversed.iter_mut().rev().zip(y.iter()) {
             *out = reverse(block);
@@ -179,8 +184,8 @@ impl Pairs {
     }
 
     /// x^2, in place of x.
-    pub(super) fn square(&self, x: &mut Pair, scratch: &mut Scratch) {
-        let Scratch { reversed, m, first, second } = scratch;
+    pub(super) fn square(&self, x: &mut LimbPair, scratch: &mut ProductScratch) {
+        let ProductScratch { reversed, m, first, second } = scratch;
         let (a, b) = x.split_at_mut(self.len());
         let (twice, _) = reversed.split_at_mut(self.len());
         for (out, block) in twice.iter_mut().rev().zip(a.iter()) {
@@ -198,9 +203,9 @@ impl Pairs {
     fn reduce(
         &self,
         minus: bool,
-        m: &mut [Block],
-        out: &mut [Block],
-        add: impl Fn(&mut Sums, usize),
+        m: &mut [LimbBlock],
+        out: &mut [LimbBlock],
+        add: impl Fn(&mut ColumnSums, usize),
     ) {
         let Some(last) = self.n.last() else { return };
         let mut carry = 0;
@@ -226,7 +231,7 @@ impl Pairs {
     }
 
     /// Takes n off unless that is more than `x`: 1 if so.
-    fn subtract_once(&self, x: &mut [Block]) -> u64 {
+    fn subtract_once(&self, x: &mut [LimbBlock]) -> u64 {
         let n = || self.n.as_flattened().iter().rev();
         let mut borrow = 0;
         for (limb, n) in x.as_flattened().iter().zip(n()) {
@@ -249,12 +254,12 @@ const fn low(x: u128) -> u64 {
     x as u64
 }
 
-const fn reverse([x0, x1, x2, x3]: &Block) -> Block {
+const fn reverse([x0, x1, x2, x3]: &LimbBlock) -> LimbBlock {
     [*x3, *x2, *x1, *x0]
 }
 
 /// A number in words of 64 bits as limbs; what does not fit is left out.
-fn split(words: &[u64], out: &mut [Block]) {
+fn split(words: &[u64], out: &mut [LimbBlock]) {
     let word = |at: usize| u128::from(words.get(at).copied().unwrap_or(0));
     for (k, limb) in out.as_flattened_mut().iter_mut().enumerate() {
         let at = k * BITS;
@@ -263,7 +268,7 @@ fn split(words: &[u64], out: &mut [Block]) {
 }
 
 /// A number in limbs as words of 64 bits.
-fn join(limbs: &[Block]) -> Zeroizing<Vec<u64>> {
+fn join(limbs: &[LimbBlock]) -> Zeroizing<Vec<u64>> {
     let limbs = limbs.as_flattened();
     let limb = |at: usize| u128::from(limbs.get(at).copied().unwrap_or(0));
     let word = |at: usize| {
@@ -276,7 +281,7 @@ fn join(limbs: &[Block]) -> Zeroizing<Vec<u64>> {
 
 /// Limbs of 60 bits out of columns and what is carried into them.
 #[inline(always)]
-fn settle(sums: Sums, carry: &mut u128) -> Block {
+fn settle(sums: ColumnSums, carry: &mut u128) -> LimbBlock {
     sums.map(|sum| {
         let sum = sum.wrapping_add(*carry);
         *carry = sum >> BITS;
@@ -287,7 +292,7 @@ fn settle(sums: Sums, carry: &mut u128) -> Block {
 /// Four limbs of m, such that their products with the first limbs of n, `n` reversed, make the columns
 /// and what is carried into them zero.
 #[inline(always)]
-fn quotient(sums: Sums, carry: &mut u128, n: &Block, inverse: u64) -> Block {
+fn quotient(sums: ColumnSums, carry: &mut u128, n: &LimbBlock, inverse: u64) -> LimbBlock {
     let [n3, n2, n1, n0] = *n;
     let mut m = ZERO;
     let [m0, m1, m2, m3] = &mut m;
@@ -318,7 +323,7 @@ fn add(sum: &mut u128, x: u64, y: u64) {
 
 /// Adds what one block times a reversed one has in the first four columns.
 #[inline(always)]
-fn head(sums: &mut Sums, x: &Block, y: &Block) {
+fn head(sums: &mut ColumnSums, x: &LimbBlock, y: &LimbBlock) {
     let ([x0, x1, x2, x3], [y3, y2, y1, y0]) = (*x, *y);
     let [s0, s1, s2, s3] = sums;
     add(s0, x0, y0);
@@ -335,7 +340,7 @@ fn head(sums: &mut Sums, x: &Block, y: &Block) {
 
 /// Adds what one block times a reversed one has in the other three columns.
 #[inline(always)]
-fn tail(sums: &mut Sums, x: &Block, y: &Block) {
+fn tail(sums: &mut ColumnSums, x: &LimbBlock, y: &LimbBlock) {
     let ([_, x1, x2, x3], [y3, y2, y1, _]) = (*x, *y);
     let [s0, s1, s2, _] = sums;
     add(s0, x1, y3);
@@ -350,7 +355,7 @@ fn tail(sums: &mut Sums, x: &Block, y: &Block) {
 ///
 /// Nearly all time is spent here. Out of line, all sums stay in registers.
 #[inline(never)]
-fn slide(sums: &mut Sums, x: &[Block], y: &[Block]) {
+fn slide(sums: &mut ColumnSums, x: &[LimbBlock], y: &[LimbBlock]) {
     let [mut s0, mut s1, mut s2, mut s3] = *sums;
     for (x, y) in x.as_flattened().iter().zip(y.as_flattened().windows(LIMBS)) {
         let &[y3, y2, y1, y0] = y else { return };
@@ -364,7 +369,7 @@ fn slide(sums: &mut Sums, x: &[Block], y: &[Block]) {
 
 /// Adds four columns, from block `at` on, of x times y, reversed, whose blocks are as many.
 #[inline(always)]
-fn product(sums: &mut Sums, x: &[Block], y: &[Block], at: usize) {
+fn product(sums: &mut ColumnSums, x: &[LimbBlock], y: &[LimbBlock], at: usize) {
     product_from(sums, x.get(..at).unwrap_or(x), y, at);
     if let (Some(x), Some(y)) = (x.get(at), y.last()) {
         head(sums, x, y);
@@ -373,7 +378,7 @@ fn product(sums: &mut Sums, x: &[Block], y: &[Block], at: usize) {
 
 /// As [`product`] for the lower blocks of a number, all below `at`.
 #[inline(always)]
-fn product_from(sums: &mut Sums, mut x: &[Block], y: &[Block], at: usize) {
+fn product_from(sums: &mut ColumnSums, mut x: &[LimbBlock], y: &[LimbBlock], at: usize) {
     if let Some(passed) = at.checked_sub(y.len()) {
         let (Some([first, rest @ ..]), Some(y)) = (x.get(passed..), y.first()) else { return };
         tail(sums, first, y);
@@ -385,7 +390,7 @@ fn product_from(sums: &mut Sums, mut x: &[Block], y: &[Block], at: usize) {
 
 /// As [`product`] for x times x, given 2 x, reversed.
 #[inline(always)]
-fn square(sums: &mut Sums, x: &[Block], twice: &[Block], at: usize) {
+fn square(sums: &mut ColumnSums, x: &[LimbBlock], twice: &[LimbBlock], at: usize) {
     // Limbs of blocks below the middle meet those above, in either order; those of the middle one
     // each other.
     let middle = at / 2;
@@ -436,9 +441,9 @@ mod tests {
     fn check(n: &Integer, seed: u8, drawn: usize) {
         let rng = &mut ChaCha20Rng::from_seed([seed; 32]);
         let modulus = Integer::from(n.square_ref());
-        let pairs = Pairs::new(n);
+        let pairs = SquareModulus::new(n);
         let scratch = &mut pairs.scratch();
-        let assert_below = |pair: &Pair| {
+        let assert_below = |pair: &LimbPair| {
             for half in pair.chunks(pairs.len()) {
                 let number = Integer::from_digits(&join(half), Order::Lsf);
                 assert!(number < Integer::from(n << 1), "{number} {n}");
@@ -446,7 +451,7 @@ mod tests {
             }
         };
         let numbers = values(n, rng, drawn);
-        let as_pairs: Vec<Pair> = numbers.iter().map(|x| pairs.pair(x, scratch)).collect();
+        let as_pairs: Vec<LimbPair> = numbers.iter().map(|x| pairs.pair(x, scratch)).collect();
         for (x, pair) in numbers.iter().zip(&as_pairs) {
             for m in [Integer::new(), Integer::from(1), Integer::from(n - 1)] {
                 let shifted = Integer::from(&m * n) + 1;

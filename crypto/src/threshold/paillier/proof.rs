@@ -44,8 +44,8 @@ use super::number::{
     SecretInteger, from_le, product_of_powers_vartime, random_limbs, times, to_le, without_sign,
     words, write_le,
 };
-use super::public::PublicKey;
-use super::share::Share;
+use super::public::PaillierPublicKey;
+use super::share::PaillierShare;
 use super::size::CHALLENGE_BYTES;
 use super::table::{FixedBase, power};
 use crate::merkle::hash_parts;
@@ -77,7 +77,7 @@ fn exponents(hash: [u8; 32], count: usize) -> Vec<Integer> {
 
 /// What a reply's proof speaks of.
 pub(super) struct ReplyStatement<'a> {
-    pub(super) key: &'a PublicKey,
+    pub(super) key: &'a PaillierPublicKey,
     pub(super) table: &'a FixedBase,
     pub(super) shape: &'a SumShape,
     pub(super) binding: &'a ReplyBinding,
@@ -154,7 +154,7 @@ impl ReplyStatement<'_> {
 
 /// What a partial decryption's proof speaks of.
 pub(super) struct PartialStatement<'a> {
-    pub(super) key: &'a PublicKey,
+    pub(super) key: &'a PaillierPublicKey,
     pub(super) shape: &'a SumShape,
     pub(super) context: &'a [u8; 32],
     pub(super) number: u32,
@@ -190,7 +190,7 @@ impl PartialStatement<'_> {
     /// Writes challenge and z.
     pub(super) fn prove(
         &self,
-        share: &Share,
+        share: &PaillierShare,
         rng: &mut impl Rng,
         out: &mut [u8],
     ) -> Result<(), SchemeError> {

@@ -4,8 +4,8 @@ use rug::Integer;
 
 use super::super::{AUTHORITY, MAX_HOLDERS};
 use super::number::{from_le, write_le};
-use super::pair::Pairs;
-use super::size::Size;
+use super::pair::SquareModulus;
+use super::size::ModulusSize;
 use crate::merkle::hash_parts;
 use crate::sum::SchemeError;
 
@@ -15,12 +15,12 @@ const VERSION: u8 = 1;
 const HEADER_BYTES: usize = 9;
 
 /// n, h_s, v and what the shares raise v to.
-pub(super) struct PublicKey {
-    pub(super) size: Size,
+pub(super) struct PaillierPublicKey {
+    pub(super) size: ModulusSize,
     pub(super) n: Integer,
     pub(super) n_squared: Integer,
     /// Arithmetic modulo n^2.
-    pub(super) pairs: Pairs,
+    pub(super) pairs: SquareModulus,
     /// h^n with h = -x^2: its powers are encryptions of zero.
     pub(super) h_s: Integer,
     /// A random square.
@@ -34,15 +34,15 @@ pub(super) struct PublicKey {
     pub(super) hash: [u8; 32],
 }
 
-impl PublicKey {
+impl PaillierPublicKey {
     /// Bytes of a key with `holders` holders.
-    pub(super) const fn bytes(size: Size, holders: usize) -> usize {
+    pub(super) const fn bytes(size: ModulusSize, holders: usize) -> usize {
         HEADER_BYTES + size.modulus_bytes() + (3 + holders) * size.square_bytes()
     }
 
     /// The encoding of these values: version, T, N, n, h_s, v, verifiers, all little-endian.
     pub(super) fn encode(
-        size: Size,
+        size: ModulusSize,
         threshold: u32,
         n: &Integer,
         [h_s, v]: [&Integer; 2],
@@ -69,7 +69,7 @@ impl PublicKey {
     ///
     /// What cannot be seen from outside (that n is a product of two safe primes, that h_s is an n-th
     /// power and v a square, that the shares are those of one polynomial) rests on the dealer.
-    pub(super) fn parse(size: Size, bytes: &[u8]) -> Result<Self, SchemeError> {
+    pub(super) fn parse(size: ModulusSize, bytes: &[u8]) -> Result<Self, SchemeError> {
         let refuse = |why| Err(SchemeError::Key(why));
         let header = bytes.split_first_chunk::<HEADER_BYTES>();
         let Some((&[VERSION, t0, t1, t2, t3, n0, n1, n2, n3], rest)) = header else {
@@ -103,7 +103,7 @@ impl PublicKey {
         };
         let hash = hash_parts("quorate/paillier/key/1", &[bytes]).0;
         let delta = Integer::from(Integer::factorial(holders));
-        let pairs = Pairs::new(&n);
+        let pairs = SquareModulus::new(&n);
         Ok(Self { size, n, n_squared, pairs, h_s, v, verifiers, threshold, delta, hash })
     }
 

@@ -2,8 +2,8 @@
 
 use super::super::KeySecret;
 use super::number::{SecretInteger, write_le};
-use super::public::PublicKey;
-use super::size::{NUMBER_BYTES, Size};
+use super::public::PaillierPublicKey;
+use super::size::{ModulusSize, NUMBER_BYTES};
 use super::table::power;
 use crate::secret::Secret;
 use crate::sum::SchemeError;
@@ -12,20 +12,20 @@ use crate::sum::SchemeError;
 pub(super) const SEALED_OVERHEAD: usize = crate::keys::SEALED_OVERHEAD;
 
 /// A share and whose it is.
-pub(super) struct Share {
+pub(super) struct PaillierShare {
     pub(super) number: u32,
     /// The share modulo n m, a multiple of n m added so that its top bit is where all have it.
     pub(super) value: SecretInteger,
 }
 
-impl Share {
+impl PaillierShare {
     /// Bytes of every share of this size.
-    pub(super) const fn bytes(size: Size) -> usize {
+    pub(super) const fn bytes(size: ModulusSize) -> usize {
         NUMBER_BYTES + size.share_bytes()
     }
 
     /// Number and value, little-endian.
-    pub(super) fn to_bytes(&self, size: Size) -> KeySecret {
+    pub(super) fn to_bytes(&self, size: ModulusSize) -> KeySecret {
         let mut out = Secret::new(vec![0; Self::bytes(size)]);
         if let Some((number, value)) = out.expose_mut().split_first_chunk_mut() {
             *number = self.number.to_le_bytes();
@@ -35,7 +35,7 @@ impl Share {
     }
 
     /// Reads a share and checks it against the public key.
-    pub(super) fn parse(key: &PublicKey, bytes: &KeySecret) -> Result<Self, SchemeError> {
+    pub(super) fn parse(key: &PaillierPublicKey, bytes: &KeySecret) -> Result<Self, SchemeError> {
         let refuse = SchemeError::Key("this is no share of the public key");
         if bytes.expose().len() != Self::bytes(key.size) {
             return Err(refuse);

@@ -18,8 +18,8 @@ use super::number::{
     SecretInteger, from_le, product_of_powers_vartime, random_limbs, random_limbs_with_top_bit,
     times, to_le, words, write_le,
 };
-use super::pair::Pairs;
-use super::size::Size;
+use super::pair::SquareModulus;
+use super::size::ModulusSize;
 use super::table::FixedBase;
 use crate::sum::SchemeError;
 
@@ -29,15 +29,15 @@ const MASK_BITS: u32 = 216;
 pub const MASKED_BYTES: usize = 28;
 
 /// What encrypts, with the table of powers.
-pub struct PublicKey {
-    size: Size,
+pub struct SinglePublicKey {
+    size: ModulusSize,
     n: Integer,
     n_squared: Integer,
     table: FixedBase,
 }
 
 /// One prime, and what decrypts modulo it.
-struct Side {
+struct PrimeSide {
     prime: SecretInteger,
     square: SecretInteger,
     exponent: SecretInteger,
@@ -48,20 +48,20 @@ struct Side {
 /// What decrypts.
 pub struct PrivateKey {
     n: Integer,
-    p: Side,
-    q: Side,
+    p: PrimeSide,
+    q: PrimeSide,
     /// 1 / p mod q.
     inverse: SecretInteger,
 }
 
 /// An encrypted number.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Cipher(Integer);
+pub struct PaillierCiphertext(Integer);
 
 /// A random number that hides what it is added to.
 pub struct Mask(SecretInteger);
 
-impl Side {
+impl PrimeSide {
     fn new(prime: Integer, n: &Integer) -> Option<Self> {
         let square = prime.clone().square();
         let exponent = Integer::from(&prime - 1);
@@ -91,7 +91,7 @@ pub fn from_primes(
     bits: u32,
     primes: [&str; 2],
     rng: &mut impl CryptoRng,
-) -> Result<(PublicKey, PrivateKey), SchemeError> {
+) -> Result<(SinglePublicKey, PrivateKey), SchemeError> {
     let bad =
         || SchemeError::Key("two primes of half of the modulus's bits, as hexadecimal numbers");
     let [p, q] = primes.map(|prime| Integer::from_str_radix(prime, 16).map_err(|_| bad()));
@@ -100,26 +100,26 @@ pub fn from_primes(
     if n.significant_bits() != bits || p == q {
         return Err(bad());
     }
-    let size = Size(bits);
+    let size = ModulusSize(bits);
     let n_squared = n.clone().square();
     let mut x = Integer::from_digits(&random_limbs(rng, bits + 128), rug::integer::Order::Lsf);
     x %= &n;
     let h_s = (&n - x.square() % &n).secure_pow_mod(&n, &n_squared);
-    let table = FixedBase::new(&Pairs::new(&n), &h_s, size.exponent_bits());
+    let table = FixedBase::new(&SquareModulus::new(&n), &h_s, size.exponent_bits());
     let inverse = SecretInteger(Integer::from(p.invert_ref(&q).ok_or_else(bad)?));
-    let sides = (Side::new(p, &n), Side::new(q, &n));
+    let sides = (PrimeSide::new(p, &n), PrimeSide::new(q, &n));
     let (Some(p), Some(q)) = sides else { return Err(bad()) };
-    Ok((PublicKey { size, n: n.clone(), n_squared, table }, PrivateKey { n, p, q, inverse }))
+    Ok((SinglePublicKey { size, n: n.clone(), n_squared, table }, PrivateKey { n, p, q, inverse }))
 }
 
-impl PublicKey {
+impl SinglePublicKey {
     /// Bytes of a ciphertext.
     #[must_use]
     pub const fn cipher_bytes(&self) -> usize {
         self.size.square_bytes()
     }
 
-    fn encrypt_all(&self, plain: &[Integer], rng: &mut impl CryptoRng) -> Vec<Cipher> {
+    fn encrypt_all(&self, plain: &[Integer], rng: &mut impl CryptoRng) -> Vec<PaillierCiphertext> {
         let bits = self.size.exponent_bits();
         let exponents: Vec<Zeroizing<Vec<u64>>> =
             plain.iter().map(|_| random_limbs_with_top_bit(rng, bits)).collect();
@@ -127,29 +127,33 @@ impl PublicKey {
         let plain: Vec<Zeroizing<Vec<u64>>> = plain.iter().map(reduced).collect();
         let inputs: Vec<(&[u64], &[u64])> =
             plain.iter().zip(&exponents).map(|(m, a)| (m.as_slice(), a.as_slice())).collect();
-        self.table.encryptions(&inputs, bits).into_iter().map(Cipher).collect()
+        self.table.encryptions(&inputs, bits).into_iter().map(PaillierCiphertext).collect()
     }
 
     /// Encrypts numbers, each with fresh randomness.
     #[must_use]
-    pub fn encrypt(&self, values: &[i128], rng: &mut impl CryptoRng) -> Vec<Cipher> {
+    pub fn encrypt(&self, values: &[i128], rng: &mut impl CryptoRng) -> Vec<PaillierCiphertext> {
         let plain: Vec<Integer> = values.iter().map(|value| Integer::from(*value)).collect();
         self.encrypt_all(&plain, rng)
     }
 
     /// Encrypts masks, each with fresh randomness.
     #[must_use]
-    pub fn encrypt_masks(&self, masks: &[Mask], rng: &mut impl CryptoRng) -> Vec<Cipher> {
+    pub fn encrypt_masks(
+        &self,
+        masks: &[Mask],
+        rng: &mut impl CryptoRng,
+    ) -> Vec<PaillierCiphertext> {
         let plain: Vec<Integer> = masks.iter().map(|mask| mask.0.0.clone()).collect();
         self.encrypt_all(&plain, rng)
     }
 
     /// An encryption of the sum, with the randomness of both.
     #[must_use]
-    pub fn add(&self, a: &Cipher, b: &Cipher) -> Cipher {
+    pub fn add(&self, a: &PaillierCiphertext, b: &PaillierCiphertext) -> PaillierCiphertext {
         let mut sum = a.0.clone();
         times(&mut sum, &b.0, &self.n_squared);
-        Cipher(sum)
+        PaillierCiphertext(sum)
     }
 
     /// An encryption of sum_i weights_i m_i, with no randomness of its own.
@@ -161,9 +165,9 @@ impl PublicKey {
     /// Variable time in the weights.
     pub fn inner_product_vartime(
         &self,
-        ciphers: &[Cipher],
+        ciphers: &[PaillierCiphertext],
         weights: &[i64],
-    ) -> Result<Cipher, SchemeError> {
+    ) -> Result<PaillierCiphertext, SchemeError> {
         let power = |sign: i64| {
             let (bases, exponents): (Vec<Integer>, Vec<Integer>) = ciphers
                 .iter()
@@ -177,12 +181,12 @@ impl PublicKey {
         let below = power(-1).invert(&self.n_squared);
         let below = below.map_err(|_| SchemeError::Key("a ciphertext that is not a unit"))?;
         times(&mut sum, &below, &self.n_squared);
-        Ok(Cipher(sum))
+        Ok(PaillierCiphertext(sum))
     }
 
     /// Little-endian ciphertexts, one after the other.
     #[must_use]
-    pub fn encode(&self, ciphers: &[Cipher]) -> Vec<u8> {
+    pub fn encode(&self, ciphers: &[PaillierCiphertext]) -> Vec<u8> {
         let mut out = vec![0; ciphers.len() * self.cipher_bytes()];
         for (out, cipher) in out.chunks_exact_mut(self.cipher_bytes()).zip(ciphers) {
             write_le(&cipher.0, out);
@@ -190,11 +194,11 @@ impl PublicKey {
         out
     }
 
-    /// Reads what [`PublicKey::encode`] wrote.
+    /// Reads what [`SinglePublicKey::encode`] wrote.
     ///
     /// # Errors
     /// [`SchemeError::Malformed`] for the first that is out of range; [`SchemeError::Length`].
-    pub fn decode(&self, bytes: &[u8]) -> Result<Vec<Cipher>, SchemeError> {
+    pub fn decode(&self, bytes: &[u8]) -> Result<Vec<PaillierCiphertext>, SchemeError> {
         let (width, got) = (self.cipher_bytes(), bytes.len());
         if !got.is_multiple_of(width) {
             return Err(SchemeError::Length { expected: got / width * width, got });
@@ -206,7 +210,7 @@ impl PublicKey {
                 if number < 1 || number >= self.n_squared {
                     return Err(SchemeError::Malformed(at));
                 }
-                Ok(Cipher(number))
+                Ok(PaillierCiphertext(number))
             })
             .collect()
     }
@@ -227,7 +231,7 @@ impl Mask {
 }
 
 impl PrivateKey {
-    fn open(&self, cipher: &Cipher) -> Integer {
+    fn open(&self, cipher: &PaillierCiphertext) -> Integer {
         let (low, high) = (self.p.open(&cipher.0), self.q.open(&cipher.0));
         let mut steps = (high - &low) * &self.inverse.0;
         steps.modulo_mut(&self.q.prime.0);
@@ -236,7 +240,7 @@ impl PrivateKey {
 
     /// The number, if it has at most 128 bits.
     #[must_use]
-    pub fn decrypt(&self, cipher: &Cipher) -> Option<i128> {
+    pub fn decrypt(&self, cipher: &PaillierCiphertext) -> Option<i128> {
         let open = self.open(cipher);
         let twice = Integer::from(&open * 2);
         if twice > self.n { (open - &self.n).to_i128() } else { open.to_i128() }
@@ -244,7 +248,7 @@ impl PrivateKey {
 
     /// A number under a mask; `None` when it is too long to be one.
     #[must_use]
-    pub fn decrypt_masked(&self, cipher: &Cipher) -> Option<[u8; MASKED_BYTES]> {
+    pub fn decrypt_masked(&self, cipher: &PaillierCiphertext) -> Option<[u8; MASKED_BYTES]> {
         let open = self.open(cipher);
         if open.significant_bits() as usize > 8 * MASKED_BYTES {
             return None;
@@ -252,6 +256,10 @@ impl PrivateKey {
         to_le(&open, MASKED_BYTES).try_into().ok()
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::SinglePublicKey as PublicKey;
 
 #[cfg(test)]
 mod tests {

@@ -30,9 +30,9 @@ const fn bytes(bits: u32) -> usize {
 
 /// The size of a modulus n, in bits; everything else follows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Size(pub(super) u32);
+pub(super) struct ModulusSize(pub(super) u32);
 
-impl Size {
+impl ModulusSize {
     /// Bytes of a number below n.
     pub(super) const fn modulus_bytes(self) -> usize {
         bytes(self.0)
@@ -96,7 +96,7 @@ impl Size {
 /// stays within bits + ceil(log2 parties) bits and never carries into its neighbour; one bit is
 /// spare. All slots together have fewer bits than n.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Layout {
+pub(super) struct PaillierLayout {
     pub(super) bits: u32,
     pub(super) width: u32,
     pub(super) slots: usize,
@@ -105,8 +105,8 @@ pub(super) struct Layout {
     pub(super) parties: u32,
 }
 
-impl Layout {
-    pub(super) fn new(size: Size, shape: &SumShape) -> Result<Self, SchemeError> {
+impl PaillierLayout {
+    pub(super) fn new(size: ModulusSize, shape: &SumShape) -> Result<Self, SchemeError> {
         if !(2..=64).contains(&shape.bits) || shape.bits > shape.ring.bits() {
             return Err(SchemeError::Shape("values of 2 bits up to the ring's"));
         }
@@ -127,17 +127,17 @@ impl Layout {
     }
 
     /// Bytes of the ciphertexts alone.
-    pub(super) const fn cipher_bytes(&self, size: Size) -> usize {
+    pub(super) const fn cipher_bytes(&self, size: ModulusSize) -> usize {
         self.count * size.square_bytes()
     }
 
     /// Ciphertexts, challenge, masked plaintext, masked exponent.
-    pub(super) const fn reply_bytes(&self, size: Size) -> usize {
+    pub(super) const fn reply_bytes(&self, size: ModulusSize) -> usize {
         self.cipher_bytes(size) + CHALLENGE_BYTES + size.modulus_bytes() + size.answer_bytes()
     }
 
     /// Number, raised ciphertexts, challenge, masked share.
-    pub(super) const fn partial_bytes(&self, size: Size) -> usize {
+    pub(super) const fn partial_bytes(&self, size: ModulusSize) -> usize {
         NUMBER_BYTES + self.cipher_bytes(size) + CHALLENGE_BYTES + size.share_answer_bytes()
     }
 

@@ -5,7 +5,7 @@ use subtle::{Choice, ConditionallySelectable};
 use zeroize::Zeroizing;
 
 use super::number::{window, words};
-use super::pair::{Block, Pair, Pairs};
+use super::pair::{LimbBlock, LimbPair, SquareModulus};
 
 /// Bits of one digit of an exponent.
 const WINDOW: usize = 6;
@@ -13,11 +13,11 @@ const WINDOW: usize = 6;
 const ROWS: usize = 1 << WINDOW;
 
 /// What is read at once of each row.
-type Line = [Block; 2];
+type CacheLine = [LimbBlock; 2];
 
 /// The first 64 powers of a unit: the first line of each, then the second line of each, and so on;
 /// returned is its 64th power.
-fn fill(pairs: &Pairs, rows: &mut [Line], unit: &Pair) -> Pair {
+fn fill(pairs: &SquareModulus, rows: &mut [CacheLine], unit: &LimbPair) -> LimbPair {
     let mut scratch = pairs.scratch();
     let mut power = pairs.one().clone();
     for row in 0..ROWS {
@@ -32,7 +32,7 @@ fn fill(pairs: &Pairs, rows: &mut [Line], unit: &Pair) -> Pair {
 }
 
 /// Copies row `digit` to `out`, reading all of them; `masks` is for work.
-fn select(rows: &[Line], digit: usize, masks: &mut [u64; ROWS], out: &mut Pair) {
+fn select(rows: &[CacheLine], digit: usize, masks: &mut [u64; ROWS], out: &mut LimbPair) {
     // All ones where the bits of the row's number are the digit's.
     let [first, ..] = masks;
     *first = u64::MAX;
@@ -46,7 +46,7 @@ fn select(rows: &[Line], digit: usize, masks: &mut [u64; ROWS], out: &mut Pair) 
         }
     }
     for (rows, out) in rows.as_chunks::<ROWS>().0.iter().zip(out.as_chunks_mut().0) {
-        let mut line: Line = [[0; 4]; 2];
+        let mut line: CacheLine = [[0; 4]; 2];
         for (row, mask) in rows.iter().zip(masks.iter()) {
             for (limb, candidate) in line.as_flattened_mut().iter_mut().zip(row.as_flattened()) {
                 *limb |= candidate & mask;
@@ -58,15 +58,15 @@ fn select(rows: &[Line], digit: usize, masks: &mut [u64; ROWS], out: &mut Pair) 
 
 /// Row d of digit k holds base^(d 64^k): 16 MB at 3072 bits.
 pub(super) struct FixedBase {
-    pairs: Pairs,
-    rows: Vec<Line>,
+    pairs: SquareModulus,
+    rows: Vec<CacheLine>,
 }
 
 impl FixedBase {
     /// A table for exponents of up to `bits` bits.
-    pub(super) fn new(pairs: &Pairs, base: &Integer, bits: u32) -> Self {
+    pub(super) fn new(pairs: &SquareModulus, base: &Integer, bits: u32) -> Self {
         let digits = (bits as usize).div_ceil(WINDOW);
-        let mut rows = vec![Line::default(); digits * ROWS * pairs.len()];
+        let mut rows = vec![CacheLine::default(); digits * ROWS * pairs.len()];
         let mut unit = pairs.pair(base, &mut pairs.scratch());
         for rows in rows.chunks_exact_mut(ROWS * pairs.len()) {
             unit = fill(pairs, rows, &unit);
@@ -76,7 +76,7 @@ impl FixedBase {
 
     /// The arithmetic that it belongs to.
     #[cfg(any(test, feature = "testkit"))]
-    pub(super) const fn pairs(&self) -> &Pairs {
+    pub(super) const fn pairs(&self) -> &SquareModulus {
         &self.pairs
     }
 
@@ -106,9 +106,14 @@ impl FixedBase {
 ///
 /// # Security
 /// Constant time in exponents of so many words; the result is to become public.
-pub(super) fn power(pairs: &Pairs, base: &Integer, exponent: &Integer, bits: u32) -> Integer {
+pub(super) fn power(
+    pairs: &SquareModulus,
+    base: &Integer,
+    exponent: &Integer,
+    bits: u32,
+) -> Integer {
     let limbs = words(exponent, bits);
-    let mut rows = vec![Line::default(); ROWS * pairs.len()];
+    let mut rows = vec![CacheLine::default(); ROWS * pairs.len()];
     let mut scratch = pairs.scratch();
     fill(pairs, &mut rows, &pairs.pair(base, &mut scratch));
     let mut masks = Zeroizing::new([0; ROWS]);

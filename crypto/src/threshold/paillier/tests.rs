@@ -12,7 +12,7 @@ use super::*;
 use crate::schemes;
 use crate::sum::Ring;
 use crate::threshold::ReplyBinding;
-use crate::threshold::conformance::{self as checks, KeyFixture, Summed};
+use crate::threshold::conformance::{self as checks, CheckedSum, KeyFixture};
 
 const SMALL: Paillier = PAILLIER_512_INSECURE;
 
@@ -97,7 +97,7 @@ fn every_quorum_opens_fifty_parties_at_their_extremes_in_full_size() {
     let expected = checks::plain_sum(&plains);
     // 50 * 2^63 is a multiple of 2^64.
     assert_eq!(expected, [0, -50, -50, 0, 50, 1225]);
-    let summed = Summed::of(&PAILLIER, &fixture, shape, plains, sum, 1);
+    let summed = CheckedSum::of(&PAILLIER, &fixture, shape, plains, sum, 1);
     let mut opened = 0;
     for (a, b, c) in (1..=5).flat_map(|a| (1..a).flat_map(move |b| (1..b).map(move |c| (a, b, c))))
     {
@@ -115,7 +115,7 @@ fn sums_of_the_full_size_reach_beyond_32_bits() {
     let shape = shape(4, 50, 40);
     let (low, high) = (-(1i64 << 39), (1i64 << 39) - 1);
     let plains = vec![vec![low, high, low + 1, -1]; 50];
-    let summed = Summed::run(&PAILLIER, &fixture, shape, plains, 1);
+    let summed = CheckedSum::run(&PAILLIER, &fixture, shape, plains, 1);
     assert_eq!(summed.open(&[0, 1]), Ok(vec![50 * low, 50 * high, 50 * (low + 1), -50]));
 }
 
@@ -125,7 +125,7 @@ fn many_holders_open() {
         let fixture = small(holders, threshold, 1);
         let shape = shape(3, 2, 20);
         let plains = (0..2).map(|party| checks::values(&shape, party, 1)).collect();
-        let summed = Summed::run(&SMALL, &fixture, shape, plains, 1);
+        let summed = CheckedSum::run(&SMALL, &fixture, shape, plains, 1);
         let (holders, threshold) = (holders as usize, threshold as usize);
         let last: Vec<usize> = (holders - threshold + 1..=holders).chain([0]).collect();
         let spread: Vec<usize> = (0..threshold).chain([holders]).collect();
@@ -158,7 +158,7 @@ proptest! {
         let plains: Vec<Vec<i64>> =
             (0..parties).map(|party| checks::values(&shape, party, drawn)).collect();
         let expected = checks::plain_sum(&plains);
-        let summed = Summed::run(&SMALL, &one_key().0, shape, plains, drawn);
+        let summed = CheckedSum::run(&SMALL, &one_key().0, shape, plains, drawn);
         prop_assert_eq!(summed.open(&[0, 1, 3]).unwrap(), expected);
     }
 
@@ -186,7 +186,7 @@ fn naive_power(base: &Integer, exponent: &Integer, modulus: &Integer) -> Integer
 #[test]
 fn tables_and_products_of_powers_agree_with_the_library() {
     let (fixture, _) = one_key();
-    let key = PublicKey::parse(SMALL.size, &fixture.public).unwrap();
+    let key = PaillierPublicKey::parse(SMALL.size, &fixture.public).unwrap();
     let modulus = &key.n_squared;
     let table = table::FixedBase::new(&key.pairs, &key.h_s, 130);
     let exponents: [[u64; 3]; 5] =
@@ -230,7 +230,7 @@ fn tables_and_products_of_powers_agree_with_the_library() {
 #[test]
 fn lagrange_integers_recombine_any_polynomial() {
     let fixture = small(6, 4, 1);
-    let key = PublicKey::parse(SMALL.size, &fixture.public).unwrap();
+    let key = PaillierPublicKey::parse(SMALL.size, &fixture.public).unwrap();
     // 3 x^3 - 5 x^2 + 2 x + 11, and the authority's part 100.
     let f = |x: i64| Integer::from(3 * x * x * x - 5 * x * x + 2 * x + 11);
     for numbers in [[0, 1, 2, 3, 4], [6, 2, 0, 5, 3], [3, 4, 5, 6, 0]] {
@@ -261,9 +261,9 @@ fn lagrange_integers_recombine_any_polynomial() {
 
 /// A party's reply and the parts that an attacker works on.
 struct Target {
-    key: PublicKey,
+    key: PaillierPublicKey,
     shape: SumShape,
-    layout: Layout,
+    layout: PaillierLayout,
     reply: Vec<u8>,
 }
 
@@ -275,8 +275,8 @@ impl Target {
         let values = checks::values(&shape, 0, 3);
         let seed = Secret::new([1; 32]);
         loaded.encrypt(&shape, &checks::binding(0), &values, &seed, &mut reply).unwrap();
-        let key = PublicKey::parse(SMALL.size, &fixture.public).unwrap();
-        let layout = Layout::new(SMALL.size, &shape).unwrap();
+        let key = PaillierPublicKey::parse(SMALL.size, &fixture.public).unwrap();
+        let layout = PaillierLayout::new(SMALL.size, &shape).unwrap();
         assert!(layout.count > 1);
         Self { key, shape, layout, reply }
     }
@@ -363,7 +363,7 @@ fn a_wrong_exponent_on_one_ciphertext_is_caught_whoever_proves() {
     sum.add(&target.reply).unwrap();
     let sum_bytes = sum.to_bytes();
     let elements = target.key.elements(&sum_bytes).unwrap();
-    let share = Share::parse(&target.key, &fixture.copied_share(1)).unwrap();
+    let share = PaillierShare::parse(&target.key, &fixture.copied_share(1)).unwrap();
     let exponent = Integer::from(&share.value.0 * &target.key.delta) * 2;
     let honest: Vec<Integer> = elements
         .iter()
@@ -412,7 +412,7 @@ fn forged_partial_decryptions_open_nothing() {
     let (fixture, key) = one_key();
     let shape = shape(25, 3, 33);
     let plains = (0..3).map(|party| checks::values(&shape, party, 2)).collect();
-    let summed = Summed::run(&SMALL, fixture, shape, plains, 2);
+    let summed = CheckedSum::run(&SMALL, fixture, shape, plains, 2);
     let partial = |number: usize| summed.partials[number].clone();
     let renumbered = |number: usize, to: u32| {
         let mut forged = partial(number);
@@ -450,18 +450,18 @@ fn forged_partial_decryptions_open_nothing() {
 macro_rules! lacks {
     ($type:ty: $($bound:path),*) => {$(
         const _: fn() = || {
-            trait Ambiguous<A> {
+            trait AmbiguousIfImplemented<A> {
                 fn call() {}
             }
             struct Has;
-            impl<T: ?Sized> Ambiguous<()> for T {}
-            impl<T: ?Sized + $bound> Ambiguous<Has> for T {}
-            let _ = <$type as Ambiguous<_>>::call;
+            impl<T: ?Sized> AmbiguousIfImplemented<()> for T {}
+            impl<T: ?Sized + $bound> AmbiguousIfImplemented<Has> for T {}
+            let _ = <$type as AmbiguousIfImplemented<_>>::call;
         };
     )*};
 }
 lacks!(number::SecretInteger: Clone, core::fmt::Debug, serde::Serialize, PartialEq);
-lacks!(Share: Clone, core::fmt::Debug, serde::Serialize, PartialEq);
+lacks!(PaillierShare: Clone, core::fmt::Debug, serde::Serialize, PartialEq);
 lacks!(KeySecret: Clone, serde::Serialize, PartialEq);
 
 #[test]
@@ -469,7 +469,7 @@ fn sums_that_no_members_have_are_refused() {
     let (fixture, key) = one_key();
     let shape = shape(20, 3, 16);
     let plains = vec![vec![i64::from(i16::MAX); 20]; 3];
-    let summed = Summed::run(&SMALL, fixture, shape, plains, 1);
+    let summed = CheckedSum::run(&SMALL, fixture, shape, plains, 1);
     let open = |members: u32| {
         let partials: Vec<&[u8]> =
             [0, 1, 2].into_iter().map(|i: usize| summed.partials[i].as_slice()).collect();
@@ -490,7 +490,7 @@ fn sums_that_no_members_have_are_refused() {
 fn keys_of_other_sizes_and_broken_elements_do_not_load() {
     let (fixture, _) = one_key();
     assert!(PAILLIER.load(&fixture.public).is_err());
-    let key = PublicKey::parse(SMALL.size, &fixture.public).unwrap();
+    let key = PaillierPublicKey::parse(SMALL.size, &fixture.public).unwrap();
     let each = SMALL.size.square_bytes();
     let first = 9 + SMALL.size.modulus_bytes();
     let with = |at: usize, bytes: &[u8]| {

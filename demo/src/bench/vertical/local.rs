@@ -12,30 +12,32 @@ use std::hint::black_box;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::vertical::cleartext::Joined;
+use quorate_client::vertical::plaintext_reference::JoinedRows;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, hash_parts, leaf_hash, root};
 use quorate_crypto::psi::TAG_BYTES;
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Label, Nonce};
 use quorate_protocols::enrol::Enrolled;
-use quorate_protocols::fedv::aggregator::{self, AggregatorJob, AggregatorOutput};
+use quorate_protocols::fedv::aggregator::{self, VerticalAggregatorJob, VerticalAggregatorOutput};
 use quorate_protocols::fedv::align::{self, AlignedRows, Next};
-use quorate_protocols::fedv::authority::AuthorityJob;
+use quorate_protocols::fedv::authority::VerticalAuthorityJob;
 use quorate_protocols::fedv::executor::Executor;
-use quorate_protocols::fedv::linear::{Features, Targets, Weights};
+use quorate_protocols::fedv::linear::{PartyFeatures, PartyWeights, Targets};
 use quorate_protocols::fedv::messages::{
-    BatchFields, BatchFreeze, EpochOpen, PartyView, VerticalMessage,
+    BatchFields, BatchFreeze, EpochOpen, VerticalMessage, VerticalPartyView,
 };
-use quorate_protocols::fedv::party::{self, Mixed, PartyJob, PartyWork};
+use quorate_protocols::fedv::party::{self, Mixed, VerticalPartyJob, VerticalPartyWork};
 use quorate_protocols::fedv::work::{
-    Batch, Order, Participant, row_bits, stored_rows, with_stored,
+    Order, Participant, PartyBatch, row_bits, stored_rows, with_stored,
 };
 use quorate_protocols::fedv::{PROTOCOL_ID, shape_of, spec};
-use quorate_protocols::job::{AuthorityKey, Deadlines, JobPackage, Manifest, Minima, RosterEntry};
+use quorate_protocols::job::{
+    AcceptanceMinimums, AuthorityKey, Deadlines, JobPackage, Manifest, RosterEntry,
+};
 use quorate_protocols::machine::{Context, Output, Peer};
 use quorate_protocols::round::aggregator::Outcome;
-use quorate_protocols::round::messages::{BulkRef, Join, Message, SubmitHeader};
+use quorate_protocols::round::messages::{BlobRef, Join, Message, SubmitHeader};
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 use quorate_protocols::workload::{VerticalSpec, Workload};
 use rand_chacha::ChaCha20Rng;
@@ -51,9 +53,9 @@ const LOOKS: usize = 3;
 const ROUNDS: usize = 16;
 
 /// Where the rows come from. A job asks for one batch's rows at a time, by their numbers.
-pub trait Rows: Sync {
+pub trait RowSource: Sync {
     /// The features of `rows` at the party of this number in the spec's blocks.
-    fn features(&self, party: usize, rows: &[u32]) -> Features;
+    fn features(&self, party: usize, rows: &[u32]) -> PartyFeatures;
 
     /// The targets of `rows`.
     fn targets(&self, rows: &[u32]) -> Targets;
@@ -65,7 +67,7 @@ pub trait Rows: Sync {
 /// Who sends what to whom.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Link {
+pub enum RoleLink {
     /// Ciphertexts, their headers, commitments and contributions.
     PassiveToAggregator,
     /// Views with their gradients, and receipts.
@@ -82,7 +84,7 @@ pub enum Link {
 
 /// What a stretch of a job cost. Times are CPU time in nanoseconds.
 #[derive(Clone, Debug, Default)]
-pub struct Costs {
+pub struct VerticalCosts {
     /// The label holder's.
     pub holder_ns: u64,
     /// All passive parties'.
@@ -95,10 +97,10 @@ pub struct Costs {
     /// same time, and so do authorities.
     pub critical_ns: u64,
     /// Bytes by link, without what HTTP adds.
-    pub bytes: BTreeMap<Link, u64>,
+    pub bytes: BTreeMap<RoleLink, u64>,
 }
 
-impl Costs {
+impl VerticalCosts {
     /// All roles together.
     #[must_use]
     pub const fn total_ns(&self) -> u64 {
@@ -111,15 +113,15 @@ impl Costs {
         self.bytes.values().sum()
     }
 
-    fn sent(&mut self, link: Link, bytes: usize) {
+    fn sent(&mut self, link: RoleLink, bytes: usize) {
         *self.bytes.entry(link).or_default() += bytes as u64;
     }
 }
 
 /// A job to run.
 #[derive(Clone, Debug)]
-pub struct Plan {
-    /// The model and who holds which columns. The order of blocks is that of [`Rows`].
+pub struct LocalJobPlan {
+    /// The model and who holds which columns. The order of blocks is that of [`RowSource`].
     pub spec: VerticalSpec,
     /// Authorities.
     pub authorities: usize,
@@ -130,34 +132,34 @@ pub struct Plan {
 }
 
 /// The rows of the batch in hand.
-struct Block {
+struct BatchRows {
     position: (u32, u32),
-    /// Numbers within [`Block::features`], in order.
+    /// Numbers within [`BatchRows::features`], in order.
     numbers: Vec<u32>,
-    features: Features,
+    features: PartyFeatures,
     targets: Option<Targets>,
 }
 
 /// What the label holder read in the batch in hand.
-struct Opening {
+struct HolderReading {
     label: Label,
     /// Uncovered.
     uploads: Vec<Vec<u8>>,
     residuals: Secret<Vec<i64>>,
 }
 
-struct Member {
+struct LocalParty {
     /// Its place in the spec's blocks.
     at: usize,
     name: Name,
     identity: Identity,
     entry: RosterEntry,
-    machine: Option<PartyJob>,
-    weights: Weights,
+    machine: Option<VerticalPartyJob>,
+    weights: PartyWeights,
     rng: ChaCha20Rng,
     order: Option<(Hash, Arc<Order>)>,
-    block: Option<Block>,
-    opening: Option<Opening>,
+    block: Option<BatchRows>,
+    opening: Option<HolderReading>,
     /// Others' stored features, uncovered, at the label holder.
     stored: BTreeMap<Name, Vec<u8>>,
     upload: Option<Vec<u8>>,
@@ -170,8 +172,8 @@ struct Member {
 #[derive(Clone, Copy)]
 struct Desk<'a> {
     manifest: &'a Manifest,
-    rows: &'a dyn Rows,
-    aggregator: &'a AggregatorJob,
+    rows: &'a dyn RowSource,
+    aggregator: &'a VerticalAggregatorJob,
     /// The ciphertexts of the batch.
     uploads: &'a BTreeMap<Name, Vec<u8>>,
     /// The features that were sent once, where the job has it so.
@@ -183,7 +185,7 @@ struct Desk<'a> {
 
 /// What one turn of a party came to.
 #[derive(Default)]
-struct Turn {
+struct TurnOutcome {
     messages: Vec<Vec<u8>>,
     /// Bytes that the party read.
     read: usize,
@@ -192,28 +194,28 @@ struct Turn {
     served_ns: u64,
 }
 
-struct Authority {
+struct LocalAuthority {
     name: Name,
     identity: Identity,
-    machine: Option<AuthorityJob>,
+    machine: Option<VerticalAuthorityJob>,
 }
 
 /// One vertical job, all roles of it.
 pub struct LocalJob<'a> {
     manifest: Manifest,
-    rows: &'a dyn Rows,
+    rows: &'a dyn RowSource,
     trained: Vec<u8>,
     identity: Identity,
     rng: ChaCha20Rng,
-    aggregator: AggregatorJob,
-    authorities: Vec<Authority>,
+    aggregator: VerticalAggregatorJob,
+    authorities: Vec<LocalAuthority>,
     directory: BTreeMap<Name, RosterEntry>,
-    holder: Member,
-    passive: Vec<Member>,
+    holder: LocalParty,
+    passive: Vec<LocalParty>,
     uploads: BTreeMap<Name, Vec<u8>>,
     stored: BTreeMap<Name, Vec<u8>>,
     asked: HashSet<Hash>,
-    costs: Costs,
+    costs: VerticalCosts,
     count: u32,
 }
 
@@ -221,16 +223,16 @@ fn name(text: &str) -> anyhow::Result<Name> {
     Ok(Name::new(text)?)
 }
 
-fn bulk(bytes: &[u8]) -> BulkRef {
+fn bulk(bytes: &[u8]) -> BlobRef {
     let leaves: Vec<Hash> = bytes.chunks(CHUNK_BYTES).map(leaf_hash).collect();
-    BulkRef { len: bytes.len() as u64, root: root(&leaves) }
+    BlobRef { len: bytes.len() as u64, root: root(&leaves) }
 }
 
 /// A manifest of this plan by these services.
 fn manifest(
-    plan: &Plan,
+    plan: &LocalJobPlan,
     aggregator: &Identity,
-    authorities: &[Authority],
+    authorities: &[LocalAuthority],
 ) -> anyhow::Result<Manifest> {
     let authorities = authorities
         .iter()
@@ -263,13 +265,13 @@ impl<'a> LocalJob<'a> {
     ///
     /// # Errors
     /// What a machine refuses, such as a spec that no manifest may have.
-    pub fn open(plan: &Plan, rows: &'a dyn Rows) -> anyhow::Result<Self> {
+    pub fn open(plan: &LocalJobPlan, rows: &'a dyn RowSource) -> anyhow::Result<Self> {
         let mut rng = ChaCha20Rng::seed_from_u64(plan.seed);
         let identity = Identity::generate(&mut rng);
         let authorities = (0..plan.authorities)
             .map(|i| {
                 let name = name(&format!("authority-{i}"))?;
-                Ok(Authority { name, identity: Identity::generate(&mut rng), machine: None })
+                Ok(LocalAuthority { name, identity: Identity::generate(&mut rng), machine: None })
             })
             .collect::<anyhow::Result<Vec<_>>>()?;
         let manifest = manifest(plan, &identity, &authorities)?;
@@ -281,9 +283,9 @@ impl<'a> LocalJob<'a> {
             let own = Participant { me: &name, identity: &identity, manifest: &manifest };
             let columns = usize::try_from(block.features())?;
             let holder = name == plan.spec.holder;
-            let weights = Weights::initial(&own.weights_seed(), columns, outputs, holder);
+            let weights = PartyWeights::initial(&own.weights_seed(), columns, outputs, holder);
             let entry = RosterEntry::of(&name, 1, &identity);
-            members.push(Member {
+            members.push(LocalParty {
                 at,
                 name,
                 identity,
@@ -305,7 +307,7 @@ impl<'a> LocalJob<'a> {
         let at = members.iter().position(|member| member.name == plan.spec.holder);
         let holder = members.remove(at.context("no block of the label holder")?);
         let cx = Context { now_ms: 0, identity: &identity, rng: &mut rng };
-        let (aggregator, requests) = AggregatorJob::create(&cx, manifest.clone())?;
+        let (aggregator, requests) = VerticalAggregatorJob::create(&cx, manifest.clone())?;
         let trained = row_bits((0..plan.rows).map(|_| true));
         let mut job = Self {
             manifest,
@@ -321,7 +323,7 @@ impl<'a> LocalJob<'a> {
             uploads: BTreeMap::new(),
             stored: BTreeMap::new(),
             asked: HashSet::new(),
-            costs: Costs::default(),
+            costs: VerticalCosts::default(),
             count: plan.rows,
         };
         job.follow(requests)?;
@@ -337,14 +339,14 @@ impl<'a> LocalJob<'a> {
 
     /// The weights of every block's party.
     #[must_use]
-    pub fn weights(&self) -> Vec<Weights> {
-        let mut all: Vec<&Member> = self.passive.iter().chain([&self.holder]).collect();
+    pub fn weights(&self) -> Vec<PartyWeights> {
+        let mut all: Vec<&LocalParty> = self.passive.iter().chain([&self.holder]).collect();
         all.sort_unstable_by_key(|member| member.at);
         all.into_iter().map(|member| member.weights.clone()).collect()
     }
 
     /// What was spent since the last call.
-    pub fn take_costs(&mut self) -> Costs {
+    pub fn take_costs(&mut self) -> VerticalCosts {
         std::mem::take(&mut self.costs)
     }
 
@@ -393,16 +395,16 @@ impl<'a> LocalJob<'a> {
     /// When no sampler has the job's label noise.
     pub fn plain_batch(
         &self,
-        models: &mut [Weights],
+        models: &mut [PartyWeights],
         position: (u32, u32),
         rows: &[u32],
     ) -> anyhow::Result<()> {
         let Workload::Vertical(spec) = &self.manifest.workload else { bail!("no vertical job") };
-        let blocks: Vec<Features> =
+        let blocks: Vec<PartyFeatures> =
             (0..spec.blocks.len()).map(|party| self.rows.features(party, rows)).collect();
         let targets = self.rows.targets(rows);
         let numbers: Vec<u32> = (0..u32::try_from(rows.len())?).collect();
-        let joined = Joined { spec, blocks: &blocks, targets: &targets, trained: &numbers };
+        let joined = JoinedRows { spec, blocks: &blocks, targets: &targets, trained: &numbers };
         let holder = &self.holder;
         let own =
             Participant { me: &holder.name, identity: &holder.identity, manifest: &self.manifest };
@@ -410,7 +412,7 @@ impl<'a> LocalJob<'a> {
     }
 
     /// The parties, and what they can reach.
-    fn split(&mut self) -> (Desk<'_>, &mut Member, &mut [Member], &mut Costs) {
+    fn split(&mut self) -> (Desk<'_>, &mut LocalParty, &mut [LocalParty], &mut VerticalCosts) {
         let desk = Desk {
             manifest: &self.manifest,
             rows: self.rows,
@@ -423,21 +425,24 @@ impl<'a> LocalJob<'a> {
         (desk, &mut self.holder, &mut self.passive, &mut self.costs)
     }
 
-    fn aggregate(&mut self, event: aggregator::Event) -> anyhow::Result<Vec<AggregatorOutput>> {
+    fn aggregate(
+        &mut self,
+        event: aggregator::VerticalAggregatorEvent,
+    ) -> anyhow::Result<Vec<VerticalAggregatorOutput>> {
         let mut cx = Context { now_ms: 0, identity: &self.identity, rng: &mut self.rng };
         let (job, outputs) = self.aggregator.clone().handle(&mut cx, event)?;
         black_box(encode(&job));
         self.aggregator = job;
         for output in &outputs {
-            if let Output::Reject(refusal) = output {
-                bail!("the aggregator refuses: {refusal}");
+            if let Output::Reject(rejection) = output {
+                bail!("the aggregator refuses: {rejection}");
             }
         }
         Ok(outputs)
     }
 
     /// Delivers messages to the aggregator, and what follows from them to the authorities.
-    fn deliver(&mut self, link: Link, messages: &[Vec<u8>]) -> anyhow::Result<()> {
+    fn deliver(&mut self, link: RoleLink, messages: &[Vec<u8>]) -> anyhow::Result<()> {
         let mut outputs = Vec::new();
         for wire in messages {
             self.costs.sent(link, wire.len());
@@ -446,7 +451,9 @@ impl<'a> LocalJob<'a> {
             if let Message::Submit(header) = &message {
                 self.take_upload(header)?;
             }
-            outputs.extend(self.aggregate(aggregator::Event::Message(Box::new(message)))?);
+            outputs.extend(
+                self.aggregate(aggregator::VerticalAggregatorEvent::Message(Box::new(message)))?,
+            );
             let spent = cpu_ns() - start;
             self.costs.aggregator_ns += spent;
             self.costs.critical_ns += spent;
@@ -468,11 +475,13 @@ impl<'a> LocalJob<'a> {
         let header = self.aggregator.admit(header)?;
         let member = self.passive.iter_mut().find(|member| member.name == header.party);
         // Tags are not made here: their header alone is delivered.
-        let features =
-            member.as_deref().and_then(|m| m.machine.as_ref()).map(PartyJob::features_label);
+        let features = member
+            .as_deref()
+            .and_then(|m| m.machine.as_ref())
+            .map(VerticalPartyJob::features_label);
         if let Some(words) = member.and_then(|member| member.upload.take()) {
             let chunks = words.len().div_ceil(CHUNK_BYTES);
-            self.costs.sent(Link::PassiveToAggregator, words.len() + 32 * chunks);
+            self.costs.sent(RoleLink::PassiveToAggregator, words.len() + 32 * chunks);
             ensure!(bulk(&words) == header.ciphertext, "another ciphertext than announced");
             let kept =
                 if features == Some(header.label) { &mut self.stored } else { &mut self.uploads };
@@ -481,7 +490,7 @@ impl<'a> LocalJob<'a> {
         Ok(())
     }
 
-    fn follow(&mut self, outputs: Vec<AggregatorOutput>) -> anyhow::Result<()> {
+    fn follow(&mut self, outputs: Vec<VerticalAggregatorOutput>) -> anyhow::Result<()> {
         let (mut replies, mut slowest) = (Vec::new(), 0);
         for output in outputs {
             match output {
@@ -491,7 +500,7 @@ impl<'a> LocalJob<'a> {
                     if !self.asked.insert(key) {
                         continue;
                     }
-                    self.costs.sent(Link::AggregatorToAuthority, wire.len());
+                    self.costs.sent(RoleLink::AggregatorToAuthority, wire.len());
                     let authority = self.authorities.iter_mut().find(|known| known.name == to);
                     let authority = authority.context("no such authority")?;
                     let start = cpu_ns();
@@ -503,14 +512,18 @@ impl<'a> LocalJob<'a> {
                 }
                 Output::Send { to: Peer::Party(party), message: message @ Message::Receipt(_) } => {
                     let wire = message.to_wire();
-                    self.costs.sent(Link::AggregatorToPassive, wire.len());
+                    self.costs.sent(RoleLink::AggregatorToPassive, wire.len());
                     self.received(&party, &wire)?;
                 }
                 Output::Work(work) => {
                     let len = u64::from(self.count) * TAG_BYTES as u64;
-                    let common = BulkRef { len, root: Hash([1; 32]) };
+                    let common = BlobRef { len, root: Hash([1; 32]) };
                     let (label, outcome) = (work.label, Ok(common));
-                    let more = self.aggregate(aggregator::Event::Intersected { label, outcome })?;
+                    let more =
+                        self.aggregate(aggregator::VerticalAggregatorEvent::Intersected {
+                            label,
+                            outcome,
+                        })?;
                     self.follow(more)?;
                 }
                 _ => {}
@@ -520,7 +533,7 @@ impl<'a> LocalJob<'a> {
         if replies.is_empty() {
             Ok(())
         } else {
-            self.deliver(Link::AuthorityToAggregator, &replies)
+            self.deliver(RoleLink::AuthorityToAggregator, &replies)
         }
     }
 
@@ -529,7 +542,7 @@ impl<'a> LocalJob<'a> {
         let start = cpu_ns();
         let Message::Receipt(receipt) = Message::from_wire(wire)? else { bail!("no receipt") };
         let receipt = receipt.verify(&self.manifest.aggregator)?;
-        let event = party::Event::Received { label: receipt.label };
+        let event = party::VerticalPartyEvent::Received { label: receipt.label };
         let member = self.passive.iter_mut().find(|member| member.name == *party);
         if let Some(member) = member.filter(|member| member.machine.is_some()) {
             member.event(event)?;
@@ -546,7 +559,7 @@ impl<'a> LocalJob<'a> {
         };
         for at in 0..=self.passive.len() {
             let join = self.join(self.member(at))?.to_wire();
-            self.deliver(Link::PassiveToAggregator, &[join])?;
+            self.deliver(RoleLink::PassiveToAggregator, &[join])?;
         }
         for _ in 0..ROUNDS {
             for at in 0..=self.passive.len() {
@@ -557,18 +570,18 @@ impl<'a> LocalJob<'a> {
                     Some(_) => self.take_turn(at)?.messages,
                     None => self.align_member(at, &package)?,
                 };
-                self.deliver(Link::PassiveToAggregator, &messages)?;
+                self.deliver(RoleLink::PassiveToAggregator, &messages)?;
             }
         }
         bail!("no epoch was opened: {:?}", self.aggregator.status())
     }
 
     /// The label holder is the first.
-    fn member(&self, at: usize) -> &Member {
+    fn member(&self, at: usize) -> &LocalParty {
         at.checked_sub(1).and_then(|at| self.passive.get(at)).unwrap_or(&self.holder)
     }
 
-    fn join(&self, member: &Member) -> anyhow::Result<Message> {
+    fn join(&self, member: &LocalParty) -> anyhow::Result<Message> {
         let certificates = self.authorities.iter().map(|authority| {
             let certificate = Enrolled {
                 authority: authority.name.clone(),
@@ -590,7 +603,7 @@ impl<'a> LocalJob<'a> {
         let own =
             Participant { me: &member.name, identity: &member.identity, manifest: &self.manifest };
         let view = self.aggregator.view(&member.name);
-        let tags = BulkRef { len: u64::from(self.count) * TAG_BYTES as u64, root: Hash([1; 32]) };
+        let tags = BlobRef { len: u64::from(self.count) * TAG_BYTES as u64, root: Hash([1; 32]) };
         match align::next(&own, &member.entry, self.count, &view)? {
             Next::Wait => Ok(Vec::new()),
             Next::Send(messages) => Ok(messages.iter().map(Message::to_wire).collect()),
@@ -610,9 +623,9 @@ impl<'a> LocalJob<'a> {
                 let cx = Context { now_ms: 0, identity: &member.identity, rng: &mut member.rng };
                 let entry = member.entry.clone();
                 let rows = AlignedRows { count: self.count, order, holder: tags.holder };
-                let minima = Minima::default();
+                let minimums = AcceptanceMinimums::default();
                 let (machine, _) =
-                    PartyJob::join(&cx, entry, &minima, package.clone(), rows, trained)?;
+                    VerticalPartyJob::join(&cx, entry, &minimums, package.clone(), rows, trained)?;
                 let ready = VerticalMessage::Ready(machine.ready().signed().clone());
                 member.machine = Some(machine);
                 Ok(vec![Message::Vertical(ready).to_wire()])
@@ -621,13 +634,14 @@ impl<'a> LocalJob<'a> {
     }
 
     /// One look of one party, and what it sends.
-    fn take_turn(&mut self, at: usize) -> anyhow::Result<Turn> {
+    fn take_turn(&mut self, at: usize) -> anyhow::Result<TurnOutcome> {
         let (desk, holder, passive, costs) = self.split();
         let turn = match at.checked_sub(1) {
             Some(at) => passive.get_mut(at).context("no such party")?.turn(desk)?,
             None => holder.turn(desk)?,
         };
-        let link = if at == 0 { Link::AggregatorToHolder } else { Link::AggregatorToPassive };
+        let link =
+            if at == 0 { RoleLink::AggregatorToHolder } else { RoleLink::AggregatorToPassive };
         costs.sent(link, turn.read);
         costs.aggregator_ns += turn.served_ns;
         let total = if at == 0 { &mut costs.holder_ns } else { &mut costs.passive_ns };
@@ -638,13 +652,13 @@ impl<'a> LocalJob<'a> {
     fn holder_turn(&mut self) -> anyhow::Result<()> {
         let turn = self.take_turn(0)?;
         self.costs.critical_ns += turn.own_ns + turn.served_ns;
-        self.deliver(Link::HolderToAggregator, &turn.messages)
+        self.deliver(RoleLink::HolderToAggregator, &turn.messages)
     }
 
     /// All passive parties at the same time: what is left of the batch before, then this one's ciphertext.
     fn passive_turns(&mut self) -> anyhow::Result<()> {
         let (desk, _, passive, costs) = self.split();
-        let turns: Vec<anyhow::Result<Vec<Turn>>> = std::thread::scope(|scope| {
+        let turns: Vec<anyhow::Result<Vec<TurnOutcome>>> = std::thread::scope(|scope| {
             let threads: Vec<_> = passive
                 .iter_mut()
                 .map(|member| {
@@ -672,7 +686,7 @@ impl<'a> LocalJob<'a> {
         for turns in turns {
             let mut spent = 0;
             for turn in turns? {
-                costs.sent(Link::AggregatorToPassive, turn.read);
+                costs.sent(RoleLink::AggregatorToPassive, turn.read);
                 costs.aggregator_ns += turn.served_ns;
                 costs.passive_ns += turn.own_ns;
                 spent += turn.own_ns + turn.served_ns;
@@ -682,11 +696,11 @@ impl<'a> LocalJob<'a> {
         }
         costs.critical_ns += slowest;
         self.uploads.clear();
-        self.deliver(Link::PassiveToAggregator, &messages)
+        self.deliver(RoleLink::PassiveToAggregator, &messages)
     }
 }
 
-impl Authority {
+impl LocalAuthority {
     fn answer(
         &mut self,
         wire: &[u8],
@@ -696,9 +710,13 @@ impl Authority {
         let message = Message::from_wire(wire)?;
         let mut cx = Context { now_ms: 0, identity: &self.identity, rng };
         let (job, outputs) = match (&self.machine, message) {
-            (None, Message::Register(manifest)) => {
-                AuthorityJob::register(&cx, &self.name, 1, &Minima::default(), *manifest)?
-            }
+            (None, Message::Register(manifest)) => VerticalAuthorityJob::register(
+                &cx,
+                &self.name,
+                1,
+                &AcceptanceMinimums::default(),
+                *manifest,
+            )?,
             (None, _) => bail!("no job at {}", self.name),
             (Some(machine), message) => machine.clone().handle(&mut cx, directory, message)?,
         };
@@ -707,7 +725,7 @@ impl Authority {
         for output in outputs {
             match output {
                 Output::Send { message, .. } => return Ok(message.to_wire()),
-                Output::Reject(refusal) => bail!("{} refuses: {refusal}", self.name),
+                Output::Reject(rejection) => bail!("{} refuses: {rejection}", self.name),
                 _ => {}
             }
         }
@@ -715,9 +733,9 @@ impl Authority {
     }
 }
 
-impl Member {
+impl LocalParty {
     /// A look at the aggregator, the work that follows, and the messages that come of it.
-    fn turn(&mut self, desk: Desk<'_>) -> anyhow::Result<Turn> {
+    fn turn(&mut self, desk: Desk<'_>) -> anyhow::Result<TurnOutcome> {
         let start = cpu_ns();
         let view = encode(&desk.aggregator.view(&self.name));
         // By this mark the service knows whether anything changed since the last look.
@@ -725,9 +743,9 @@ impl Member {
         let served_ns = cpu_ns() - start;
         let start = cpu_ns();
         self.rows_ns = 0;
-        let mut turn = Turn { read: view.len(), served_ns, ..Turn::default() };
-        let view: PartyView = decode(&view)?;
-        let mut todo = VecDeque::from(self.event(party::Event::View(Box::new(view)))?);
+        let mut turn = TurnOutcome { read: view.len(), served_ns, ..TurnOutcome::default() };
+        let view: VerticalPartyView = decode(&view)?;
+        let mut todo = VecDeque::from(self.event(party::VerticalPartyEvent::View(Box::new(view)))?);
         while let Some(output) = todo.pop_front() {
             match output {
                 Output::Send { message, .. } => {
@@ -740,7 +758,7 @@ impl Member {
                     let event = self.work(desk, work, &mut turn.read)?;
                     todo.extend(self.event(event)?);
                 }
-                Output::Reject(refusal) => bail!("{} refuses: {refusal}", self.name),
+                Output::Reject(rejection) => bail!("{} refuses: {rejection}", self.name),
                 _ => {}
             }
         }
@@ -748,7 +766,10 @@ impl Member {
         Ok(turn)
     }
 
-    fn event(&mut self, event: party::Event) -> anyhow::Result<Vec<party::PartyOutput>> {
+    fn event(
+        &mut self,
+        event: party::VerticalPartyEvent,
+    ) -> anyhow::Result<Vec<party::VerticalPartyOutput>> {
         let machine = self.machine.as_ref().context("not joined")?.clone();
         let mut cx = Context { now_ms: 0, identity: &self.identity, rng: &mut self.rng };
         let (next, outputs) = machine.handle(&mut cx, event)?;
@@ -760,25 +781,25 @@ impl Member {
     fn work(
         &mut self,
         desk: Desk<'_>,
-        work: PartyWork,
+        work: VerticalPartyWork,
         read: &mut usize,
-    ) -> anyhow::Result<party::Event> {
+    ) -> anyhow::Result<party::VerticalPartyEvent> {
         let manifest = desk.manifest;
-        if let PartyWork::EncryptFeatures { label, nonce, holder } = work {
+        if let VerticalPartyWork::EncryptFeatures { label, nonce, holder } = work {
             let rows: Vec<u32> = (0..desk.rows_count).collect();
             let features = desk.rows.features(self.at, &rows);
             let own = Participant { me: &self.name, identity: &self.identity, manifest };
             let words = own.encrypt_features((&self.entry, &holder), (label, nonce), &features)?;
             let ciphertext = bulk(&words);
             self.upload = Some(words);
-            return Ok(party::Event::Encrypted { label, ciphertext });
+            return Ok(party::VerticalPartyEvent::Encrypted { label, ciphertext });
         }
         let (epoch, fields) = match &work {
-            PartyWork::Encrypt { epoch, fields, .. }
-            | PartyWork::Apply { epoch, fields, .. }
-            | PartyWork::Open { epoch, fields, .. }
-            | PartyWork::Combine { epoch, fields, .. } => (epoch, *fields),
-            PartyWork::EncryptFeatures { .. } => bail!("features were encrypted above"),
+            VerticalPartyWork::Encrypt { epoch, fields, .. }
+            | VerticalPartyWork::Apply { epoch, fields, .. }
+            | VerticalPartyWork::Open { epoch, fields, .. }
+            | VerticalPartyWork::Combine { epoch, fields, .. } => (epoch, *fields),
+            VerticalPartyWork::EncryptFeatures { .. } => bail!("features were encrypted above"),
         };
         let open = self.prepare(desk, epoch, &fields)?;
         let Self { name, identity, block, weights, opening, order, stored, .. } = self;
@@ -790,38 +811,38 @@ impl Member {
         let executor = Executor {
             own,
             epoch: &open,
-            batch: Batch { fields: &fields, label, rows: &block.numbers },
+            batch: PartyBatch { fields: &fields, label, rows: &block.numbers },
             features: &block.features,
             targets: block.targets.as_ref(),
             weights: &*weights,
         };
         Ok(match work {
-            PartyWork::EncryptFeatures { .. } => bail!("features were encrypted above"),
-            PartyWork::Encrypt { nonce, .. } => {
+            VerticalPartyWork::EncryptFeatures { .. } => bail!("features were encrypted above"),
+            VerticalPartyWork::Encrypt { nonce, .. } => {
                 let words = executor.encrypt(nonce)?;
                 let ciphertext = bulk(&words);
                 self.upload = Some(words);
-                party::Event::Encrypted { label, ciphertext }
+                party::VerticalPartyEvent::Encrypted { label, ciphertext }
             }
-            PartyWork::Apply { nonce, gradient, .. } => {
+            VerticalPartyWork::Apply { nonce, gradient, .. } => {
                 *weights = executor.apply(nonce, &gradient)?;
                 black_box(encode(&self.weights));
-                party::Event::Applied { label }
+                party::VerticalPartyEvent::Applied { label }
             }
-            PartyWork::Open { freeze, keys, .. } => {
+            VerticalPartyWork::Open { freeze, keys, .. } => {
                 let uploads = fetch(desk, (&own, &open.roster), &freeze, read)?;
                 let parts: Vec<&[u8]> = uploads.iter().map(Vec::as_slice).collect();
                 let residuals = executor.open(&parts, &keys)?.residuals;
                 // Rows are made for one batch at a time; authorities are told their true numbers.
-                let named = Executor { batch: Batch { rows, ..executor.batch }, ..executor };
+                let named = Executor { batch: PartyBatch { rows, ..executor.batch }, ..executor };
                 let asks = named.product_asks(&residuals)?;
                 let residuals = Secret::new(residuals.to_vec());
-                *opening = Some(Opening { label, uploads, residuals });
-                party::Event::Opened { label, asks }
+                *opening = Some(HolderReading { label, uploads, residuals });
+                party::VerticalPartyEvent::Opened { label, asks }
             }
-            PartyWork::Combine { freeze, product_keys, .. } => {
+            VerticalPartyWork::Combine { freeze, product_keys, .. } => {
                 let known = opening.as_ref().filter(|opening| opening.label == label);
-                let Opening { uploads, residuals, .. } = known.context("not opened")?;
+                let HolderReading { uploads, residuals, .. } = known.context("not opened")?;
                 let frozen = freeze.peek()?;
                 uncover_stored(desk, (&own, &open.roster), &frozen, stored)?;
                 let whole = with_features(desk, uploads, stored, &frozen, &fields, rows)?;
@@ -830,7 +851,7 @@ impl Member {
                     executor.combine(&frozen, &parts, residuals.expose(), &product_keys)?;
                 *weights = moved;
                 black_box(encode(&self.weights));
-                party::Event::Combined { label, gradients }
+                party::VerticalPartyEvent::Combined { label, gradients }
             }
         })
     }
@@ -852,7 +873,7 @@ impl Member {
                     identity: &self.identity,
                     manifest: desk.manifest,
                 };
-                let holder = self.machine.as_ref().and_then(PartyJob::trained).is_some();
+                let holder = self.machine.as_ref().and_then(VerticalPartyJob::trained).is_some();
                 let trained = holder.then_some(desk.trained);
                 let order = own.order((&hash, &open), &epoch.commits, &epoch.shares, trained)?;
                 let order = Arc::new(order);
@@ -864,8 +885,8 @@ impl Member {
         if self.block.as_ref().is_none_or(|block| block.position != position) {
             let start = cpu_ns();
             let rows = order.rows(fields.counter).context("no such batch in the order")?;
-            let holder = self.machine.as_ref().and_then(PartyJob::trained).is_some();
-            self.block = Some(Block {
+            let holder = self.machine.as_ref().and_then(VerticalPartyJob::trained).is_some();
+            self.block = Some(BatchRows {
                 position,
                 numbers: (0..u32::try_from(rows.len())?).collect(),
                 features: desk.rows.features(self.at, rows),
@@ -939,3 +960,7 @@ fn with_features<'a>(
     };
     uploads.iter().zip(&frozen.features).map(whole).collect()
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{LocalJobPlan as Plan, RoleLink as Link, RowSource as Rows, VerticalCosts as Costs};

@@ -8,7 +8,7 @@ use std::io::Write as _;
 use std::time::Instant;
 
 use anyhow::ensure;
-use quorate_protocols::fedv::linear::Weights;
+use quorate_protocols::fedv::linear::PartyWeights;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     Block, Column, ColumnKind, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec,
@@ -18,7 +18,7 @@ use serde::Serialize;
 use quorate_lab::clock::peak_rss_bytes;
 
 use super::round;
-use local::{Costs, Link, LocalJob, Plan, Rows};
+use local::{LocalJob, LocalJobPlan, RoleLink, RowSource, VerticalCosts};
 use rows::{Generated, Resident};
 
 /// Measure one epoch of vertical training on generated rows.
@@ -58,7 +58,7 @@ pub struct BenchVertical {
 
 /// The result. Names are stable.
 #[derive(Debug, Serialize)]
-struct Report {
+struct VerticalBenchReport {
     rows: u32,
     columns: Vec<u64>,
     parties: u32,
@@ -85,7 +85,7 @@ struct Report {
     ms_per_batch: f64,
     critical_ms_per_batch: f64,
     bytes_per_batch: f64,
-    bytes_by_link: BTreeMap<Link, f64>,
+    bytes_by_link: BTreeMap<RoleLink, f64>,
     /// Joining, the alignment's messages, and those that mix the epoch's order.
     opening_ms: f64,
     opening_bytes: u64,
@@ -148,7 +148,7 @@ fn spec(args: &BenchVertical, columns: &[usize]) -> anyhow::Result<VerticalSpec>
     })
 }
 
-fn measure(args: &BenchVertical) -> anyhow::Result<Report> {
+fn measure(args: &BenchVertical) -> anyhow::Result<VerticalBenchReport> {
     ensure!((3..=64).contains(&args.parties), "parties must be within 3..=64");
     ensure!(args.columns >= args.parties, "every party needs a column");
     let (parties, all) = (args.parties as usize, args.columns as usize);
@@ -158,11 +158,11 @@ fn measure(args: &BenchVertical) -> anyhow::Result<Report> {
     let generated =
         Generated { columns: columns.clone(), classes: args.classes as usize, seed: args.seed };
     let resident = args.resident.then(|| Resident::new(&generated, args.rows));
-    let rows: &dyn Rows = match &resident {
+    let rows: &dyn RowSource = match &resident {
         Some(rows) => rows,
         None => &generated,
     };
-    let plan = Plan {
+    let plan = LocalJobPlan {
         spec: spec.clone(),
         authorities: args.authorities as usize,
         rows: args.rows,
@@ -186,7 +186,8 @@ fn measure(args: &BenchVertical) -> anyhow::Result<Report> {
     let start = Instant::now();
     job.finish()?;
     wall += start.elapsed().as_secs_f64();
-    let exact = plain.iter().map(Weights::hash).eq(job.weights().iter().map(Weights::hash));
+    let exact =
+        plain.iter().map(PartyWeights::hash).eq(job.weights().iter().map(PartyWeights::hash));
     let costs = job.take_costs();
     Ok(report(args, &spec, &opening, &costs, (batches, trained, wall), exact))
 }
@@ -194,15 +195,15 @@ fn measure(args: &BenchVertical) -> anyhow::Result<Report> {
 fn report(
     args: &BenchVertical,
     spec: &VerticalSpec,
-    opening: &Costs,
-    costs: &Costs,
+    opening: &VerticalCosts,
+    costs: &VerticalCosts,
     (batches, trained, wall): (u32, u64, f64),
     exact: bool,
-) -> Report {
+) -> VerticalBenchReport {
     let per_row = |ns: u64, roles: u32| round(ns as f64 / trained as f64 / f64::from(roles));
     let per_batch = |value: f64| round(value / f64::from(batches));
     let whole: u64 = spec.blocks.iter().map(Block::features).sum();
-    Report {
+    VerticalBenchReport {
         rows: args.rows,
         columns: spec.blocks.iter().map(Block::features).collect(),
         parties: args.parties,
@@ -243,7 +244,7 @@ fn report(
     }
 }
 
-fn print(out: &mut impl std::io::Write, report: &Report) -> std::io::Result<()> {
+fn print(out: &mut impl std::io::Write, report: &VerticalBenchReport) -> std::io::Result<()> {
     writeln!(
         out,
         "vertical: {} rows x {:?} columns, batches of {}, {} outputs, {} authorities, {}",
@@ -312,7 +313,7 @@ mod tests {
         let columns = vec![3, 3, 3];
         let spec = spec(&args, &columns).unwrap();
         let rows = Generated { columns, classes: 2, seed: 1 };
-        let plan = Plan { spec, authorities: 1, rows: 200, seed: 1 };
+        let plan = LocalJobPlan { spec, authorities: 1, rows: 200, seed: 1 };
         let mut job = LocalJob::open(&plan, &rows).unwrap();
         let mut plain = job.weights();
         let mut numbers = job.batch().unwrap().unwrap();
@@ -328,11 +329,13 @@ mod tests {
         let of = |link| report.bytes_by_link[&link];
         // Two passive parties with four columns each: 8 (s + 4 s + 4) bytes, with a header and a hash.
         let ciphertexts = f64::from(2 * 8 * (64 + 4 * 64 + 4));
-        let up = of(Link::PassiveToAggregator) - ciphertexts;
+        let up = of(RoleLink::PassiveToAggregator) - ciphertexts;
         assert!((2.0 * 256.0..2.0 * 360.0).contains(&up), "{up}");
-        assert!(of(Link::AggregatorToHolder) > ciphertexts);
+        assert!(of(RoleLink::AggregatorToHolder) > ciphertexts);
         let asked = f64::from(2 * 2 * 8 * 64);
-        assert!(of(Link::HolderToAggregator) > asked && of(Link::AggregatorToAuthority) > asked);
+        assert!(
+            of(RoleLink::HolderToAggregator) > asked && of(RoleLink::AggregatorToAuthority) > asked
+        );
     }
 
     /// The label holder's contribution has one bit a row: it is shown once in an epoch.
@@ -342,11 +345,11 @@ mod tests {
             let columns = vec![3, 3, 3];
             let spec = spec(&args(count, 9, 3, 64, 2), &columns).unwrap();
             let rows = Generated { columns, classes: 2, seed: 1 };
-            let plan = Plan { spec, authorities: 1, rows: count, seed: 1 };
+            let plan = LocalJobPlan { spec, authorities: 1, rows: count, seed: 1 };
             let mut job = LocalJob::open(&plan, &rows).unwrap();
             [(); 2].map(|()| {
                 job.batch().unwrap().unwrap();
-                job.take_costs().bytes[&Link::AggregatorToPassive]
+                job.take_costs().bytes[&RoleLink::AggregatorToPassive]
             })
         };
         let (few, many) = (seen(400), seen(4000));

@@ -2,11 +2,11 @@
 //! again without the others.
 
 use quorate_crypto::merkle::hash_parts;
-use quorate_protocols::fedv::linear::{Features, Targets};
+use quorate_protocols::fedv::linear::{PartyFeatures, Targets};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::local::Rows;
+use super::local::RowSource;
 
 /// Words of one keystream block: every row begins with a block of its own.
 const BLOCK_WORDS: u128 = 16;
@@ -44,11 +44,11 @@ impl Generated {
     }
 }
 
-impl Rows for Generated {
-    fn features(&self, party: usize, rows: &[u32]) -> Features {
+impl RowSource for Generated {
+    fn features(&self, party: usize, rows: &[u32]) -> PartyFeatures {
         let mut values = Vec::with_capacity(rows.len() * self.width(party));
         self.values(party, rows, |value| values.push(value));
-        Features::new(self.width(party), values.into_iter())
+        PartyFeatures::new(self.width(party), values.into_iter())
     }
 
     fn targets(&self, rows: &[u32]) -> Targets {
@@ -82,7 +82,7 @@ impl Rows for Generated {
 
 /// All rows in memory, as a party of the SDK holds its own.
 pub(super) struct Resident {
-    blocks: Vec<Features>,
+    blocks: Vec<PartyFeatures>,
     targets: Targets,
 }
 
@@ -94,11 +94,11 @@ impl Resident {
     }
 }
 
-impl Rows for Resident {
-    fn features(&self, party: usize, rows: &[u32]) -> Features {
+impl RowSource for Resident {
+    fn features(&self, party: usize, rows: &[u32]) -> PartyFeatures {
         match self.blocks.get(party) {
             Some(block) => block.select(rows),
-            None => Features::new(0, std::iter::empty()),
+            None => PartyFeatures::new(0, std::iter::empty()),
         }
     }
 

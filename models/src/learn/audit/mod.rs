@@ -22,10 +22,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::LearnError;
-use super::cleartext::alone;
 use super::data::{Dataset, real_value};
-use super::learner::{Apart, Learner, Model, NewLearner, Turn, learner};
+use super::learner::{HeldOutParts, Learner, Model, NewLearner, RoundInput, learner};
 use super::model_file::ModelFile;
+use super::plaintext_reference::alone;
 use super::progress::report_step;
 use super::train::shuffle;
 
@@ -48,22 +48,22 @@ impl NewLearner for AuditSpec {
 }
 
 impl Learner for AuditLearner {
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         Ok((turn.data.count() as u64, counts(&self.0, turn.data, turn.party)?))
     }
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
-        Ok(json!({ "audit": Audit::new(&self.0, &file.state.params)? }))
+        Ok(json!({ "audit": PrivacyAudit::new(&self.0, &file.state.params)? }))
     }
 
     fn lines(&self, file: &ModelFile) -> Result<Vec<String>, LearnError> {
-        Ok(Audit::new(&self.0, &file.state.params)?.lines())
+        Ok(PrivacyAudit::new(&self.0, &file.state.params)?.lines())
     }
 }
 
 /// What attacks on the models of a training found. It is no proof that others would find no more.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Audit {
+pub struct PrivacyAudit {
     /// Rows of the training that were attacked, and as many others.
     pub rows: u64,
     /// Whoever trains with a smaller epsilon would hardly ever (once in 20 audits) have been found out so well; 0 where nothing
@@ -82,24 +82,24 @@ pub struct Audit {
 pub struct AuditedModel {
     /// The round that made it.
     pub round: u32,
-    /// As [`Audit::epsilon`], for this model.
+    /// As [`PrivacyAudit::epsilon`], for this model.
     pub epsilon: f64,
     /// By attack.
-    pub attacks: Vec<Attack>,
+    pub attacks: Vec<MembershipAttack>,
 }
 
 /// How well an attack tells members from others.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Attack {
+pub struct MembershipAttack {
     /// Its name.
     pub attack: String,
-    /// As [`Audit::epsilon`], for this attack.
+    /// As [`PrivacyAudit::epsilon`], for this attack.
     pub epsilon: f64,
     /// Share of the others that it took for members, and share of the members that it found.
     pub points: Vec<(f64, f64)>,
 }
 
-impl Audit {
+impl PrivacyAudit {
     /// What an audit has opened; `None` for the file of another job.
     #[must_use]
     pub fn of(file: &ModelFile) -> Option<Self> {
@@ -132,7 +132,7 @@ impl Audit {
                 let share = |part: u64| part as f64 / (*rows).max(1) as f64;
                 let points = counts.iter().map(|[right, wrong]| (share(*wrong), share(*right)));
                 let (epsilon, points) = (bounds.fold(0.0, f64::max), points.collect());
-                attacks.push(Attack { attack: (*attack).to_owned(), epsilon, points });
+                attacks.push(MembershipAttack { attack: (*attack).to_owned(), epsilon, points });
             }
             let epsilon = attacks.iter().map(|attack| attack.epsilon).fold(0.0, f64::max);
             audited.push(AuditedModel { round: *round, epsilon, attacks });
@@ -158,7 +158,7 @@ impl Audit {
             None => "the training adds no noise and claims nothing".to_owned(),
         });
         for model in &self.models {
-            for Attack { attack, epsilon, points } in &model.attacks {
+            for MembershipAttack { attack, epsilon, points } in &model.attacks {
                 // Of a hundred others one.
                 let near = points.iter().rfind(|(wrong, _)| *wrong <= 0.015).or(points.first());
                 let (wrong, right) = near.copied().unwrap_or_default();
@@ -215,7 +215,7 @@ pub fn wanted(files: &[ModelFile], member: Option<&str>) -> Result<Workload, Lea
 }
 
 /// Rows that were in a training, and others, for a training of the same kind.
-fn apart(spec: &AuditSpec, data: &Dataset, party: &str) -> Result<Apart, LearnError> {
+fn apart(spec: &AuditSpec, data: &Dataset, party: &str) -> Result<HeldOutParts, LearnError> {
     let AuditedTraining { workload, models, .. } = &*spec.training.0;
     let Some(_) = &spec.member else {
         let (_, state) = models.last().ok_or(LearnError::State)?;
@@ -227,7 +227,11 @@ fn apart(spec: &AuditSpec, data: &Dataset, party: &str) -> Result<Apart, LearnEr
     let (seen, others): (Vec<usize>, Vec<usize>) = (0..data.rows).partition(is_member);
     let numbers = data.numeric.len() / data.rows.max(1);
     let rows = data.first_columns(numbers, categories.saturating_sub(1));
-    Ok(Apart { seen: rows.select(&seen), held_out: rows.select(&others), own: workload.clone() })
+    Ok(HeldOutParts {
+        seen: rows.select(&seen),
+        held_out: rows.select(&others),
+        own: workload.clone(),
+    })
 }
 
 /// What a party adds to the sum, as [`AuditSpec`] lays it out.
@@ -246,7 +250,7 @@ fn attack(spec: &AuditSpec, data: &Dataset, party: &str) -> Result<Vec<i64>, Lea
     if data.rows == 0 {
         return Ok(sum);
     }
-    let Apart { seen, held_out, own } = apart(spec, data, party)?;
+    let HeldOutParts { seen, held_out, own } = apart(spec, data, party)?;
 
     // A third of the others trains references, one adjusts the attacks, and one is attacked like the members.
     let seed = hash_parts("quorate/audit/1", &[&encode(spec), party.as_bytes()]);
@@ -388,3 +392,7 @@ fn losses(
 
 #[cfg(test)]
 mod tests;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{MembershipAttack as Attack, PrivacyAudit as Audit};

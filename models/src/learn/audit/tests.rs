@@ -3,7 +3,7 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{DEFAULT_CODE, LocalSpec, ModelSpec, Schema, TrainSpec};
 use rand_core::Rng as _;
 
-use super::super::sweep::{Draws, Regime, Setting};
+use super::super::sweep::{Draws, NoiseRegime, Setting};
 use super::*;
 
 /// Rows of many columns whose class is drawn: there is nothing to learn but the rows themselves. The second half is in no
@@ -32,7 +32,7 @@ fn audited(
     workload: &Workload,
     states: &[(u32, &ModelState)],
     claimed: Option<(f64, f64)>,
-) -> Audit {
+) -> PrivacyAudit {
     audited_by(&[(ROWS / 2, ROWS / 2); 3], workload, states, claimed)
 }
 
@@ -42,7 +42,7 @@ fn audited_by(
     workload: &Workload,
     states: &[(u32, &ModelState)],
     claimed: Option<(f64, f64)>,
-) -> Audit {
+) -> PrivacyAudit {
     let mut schema = workload.schema().unwrap().clone();
     let kind = ColumnKind::Category { levels: vec!["yes".into()] };
     schema.columns.push(Column { name: "trained".into(), kind });
@@ -59,7 +59,7 @@ fn audited_by(
         let own = counts(&spec, &data, &party.to_string()).unwrap();
         sum.iter_mut().zip(&own).for_each(|(sum, count)| *sum += count);
     }
-    Audit::new(&spec, &sum).unwrap()
+    PrivacyAudit::new(&spec, &sum).unwrap()
 }
 
 fn parties() -> Vec<(Name, Dataset)> {
@@ -93,7 +93,7 @@ fn a_network_that_knows_its_rows_by_heart_is_found_out() {
     let setting = setting(&workload, &own, 1.0);
     let mut state = ModelState::initial(&workload, &setting.code, &setting.job);
     let last = setting
-        .train(Regime::NoPrivacy, Draws::Aggregate(0), |round, sum| {
+        .train(NoiseRegime::NoPrivacy, Draws::Aggregate(0), |round, sum| {
             state = state.advance(&workload, round, sum).unwrap();
             states.push((round, state.clone()));
         })
@@ -124,7 +124,7 @@ fn noise_withstands_the_attacks_and_a_broken_sampler_raises_the_alarm() {
     let workload = Workload::Train(spec);
     let own = parties();
     let setting = setting(&workload, &own, 0.5);
-    for (regime, alarm) in [(Regime::Hybrid, false), (Regime::NoPrivacy, true)] {
+    for (regime, alarm) in [(NoiseRegime::Hybrid, false), (NoiseRegime::NoPrivacy, true)] {
         let state = setting.train(regime, Draws::Aggregate(1), |_, _| {}).unwrap();
         let found = audited(&workload, &[(119, &state)], Some((0.5, 1e-6)));
         assert_eq!(found.alarm, alarm, "{found:#?}");

@@ -12,7 +12,7 @@ use super::super::LearnError;
 use super::super::data::{Dataset, real_value};
 use super::super::held_out::Bins;
 use super::super::model::ROW_LOSS;
-use super::{Binned, SCORE_UNIT, leanings, missing_place, places, probabilities, trees};
+use super::{BinnedRows, SCORE_UNIT, leanings, missing_place, places, probabilities, trees};
 
 /// 2^-[`SLOPE_BITS`]: the unit of gradients and second derivatives.
 pub(super) const SLOPE_UNIT: f64 = 1.0 / (1u64 << SLOPE_BITS) as f64;
@@ -24,7 +24,7 @@ const AT_A_TIME: usize = 64;
 pub struct Booster {
     /// Of each row where its values lie, until their bins are known.
     places: Vec<Vec<u32>>,
-    binned: Binned,
+    binned: BinnedRows,
     /// Of each row whether no tree sees it.
     held_out: Vec<bool>,
     /// Trees that are in the scores.
@@ -36,12 +36,12 @@ pub struct Booster {
     /// Of each row a number by which its slopes are rounded; empty where each is rounded to the nearest one.
     keys: Vec<u64>,
     /// Of each output where the rows stand in the growing tree.
-    standing: Vec<Standing>,
+    standing: Vec<NodeRowOrder>,
 }
 
 /// The rows that a growing tree sees, those of each node together: so the sums of one node at a time are in reach.
 #[derive(Clone, Default)]
-struct Standing {
+struct NodeRowOrder {
     rows: Vec<u32>,
     /// Each node and where its rows end. They begin where those of the node before end.
     nodes: Vec<(u32, usize)>,
@@ -49,7 +49,7 @@ struct Standing {
     spare: Vec<u32>,
 }
 
-impl Standing {
+impl NodeRowOrder {
     /// All rows at the root.
     fn begin(&mut self, rows: impl Iterator<Item = u32>) {
         self.rows.clear();
@@ -59,7 +59,7 @@ impl Standing {
     }
 
     /// Lets the rows go down a tree that has grown since.
-    fn follow(&mut self, tree: &BoostTree, binned: &Binned) {
+    fn follow(&mut self, tree: &BoostTree, binned: &BinnedRows) {
         let (mut start, mut ahead) = (0, Vec::new());
         for (node, end) in core::mem::take(&mut self.nodes) {
             ahead.push((node, start, end));
@@ -142,7 +142,7 @@ impl Booster {
             return body;
         }
         if !own.places.is_empty() {
-            own.binned = Binned::of(spec, boost, core::mem::take(&mut own.places))?;
+            own.binned = BinnedRows::of(spec, boost, core::mem::take(&mut own.places))?;
             own.scores = vec![boost.base; spec.outputs() * data.rows];
             own.keys = if spec.pair_bits == 0 { Vec::new() } else { keys(&own.binned, data) };
         }
@@ -165,12 +165,12 @@ impl Booster {
         Ok(Self {
             held_out: held_out(spec, &places, &data.labels),
             places,
-            binned: Binned::default(),
+            binned: BinnedRows::default(),
             grown: 0,
             scores: Vec::new(),
             slopes: Vec::new(),
             keys: Vec::new(),
-            standing: vec![Standing::default(); spec.outputs()],
+            standing: vec![NodeRowOrder::default(); spec.outputs()],
         })
     }
 
@@ -434,7 +434,7 @@ impl Rounding {
 }
 
 /// What the lots of rows are drawn from.
-fn keys(binned: &Binned, data: &Dataset) -> Vec<u64> {
+fn keys(binned: &BinnedRows, data: &Dataset) -> Vec<u64> {
     let mut alike: HashMap<u64, u64> = HashMap::new();
     let key = |(row, label): (&[u16], &u32)| {
         let first = mixed(u64::from(*label));

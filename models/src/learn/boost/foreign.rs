@@ -20,7 +20,7 @@ pub struct XgboostFile {
     /// Of each output what a score begins with.
     base: Vec<f32>,
     /// The trees, each with the output that it adds to.
-    trees: Vec<(usize, Tree)>,
+    trees: Vec<(usize, XgboostTree)>,
     /// The factor of each tree's leaves: 1 unless the model was trained with dropout (DART).
     weights: Vec<f32>,
     /// The number of trees up to and including the best iteration.
@@ -43,17 +43,17 @@ enum Objective {
 }
 
 #[derive(Deserialize)]
-struct File {
-    learner: Learner,
+struct XgboostDocument {
+    learner: XgboostLearner,
 }
 
 #[derive(Deserialize)]
-struct Learner {
+struct XgboostLearner {
     #[serde(default)]
     attributes: Attributes,
     #[serde(default)]
     feature_names: Vec<String>,
-    gradient_booster: Booster,
+    gradient_booster: XgboostBooster,
     learner_model_param: Params,
     objective: Named,
 }
@@ -67,7 +67,7 @@ struct Attributes {
 }
 
 #[derive(Deserialize)]
-struct Booster {
+struct XgboostBooster {
     name: String,
     #[serde(default)]
     model: Value,
@@ -90,9 +90,9 @@ struct Named {
 }
 
 #[derive(Deserialize)]
-struct Forest {
+struct XgboostForest {
     tree_info: Vec<usize>,
-    trees: Vec<Tree>,
+    trees: Vec<XgboostTree>,
     /// The factors of the trees after dropout. XGBoost 3.4 writes them here, and calls the booster `gbtree`.
     weight_drop: Option<Vec<f32>>,
     /// The index of the first tree of each iteration, followed by the number of trees.
@@ -101,7 +101,7 @@ struct Forest {
     gbtree_model_param: Value,
 }
 
-impl Forest {
+impl XgboostForest {
     /// Returns the number of trees in the first `iterations` iterations, or `None` if the file does not record it.
     fn count_trees(&self, iterations: usize, outputs: usize) -> Option<usize> {
         let count = match &self.iteration_indptr {
@@ -117,7 +117,7 @@ impl Forest {
 
 /// A tree as the file has it: an entry for each node, the root first.
 #[derive(Clone, Debug, Deserialize)]
-struct Tree {
+struct XgboostTree {
     /// -1 for a leaf.
     left_children: Vec<i64>,
     right_children: Vec<i64>,
@@ -145,7 +145,7 @@ impl Flag {
     }
 }
 
-impl Tree {
+impl XgboostTree {
     /// Whether every row ends in a leaf.
     fn is_sound(&self, features: usize) -> bool {
         let nodes = self.left_children.len();
@@ -216,21 +216,21 @@ impl XgboostFile {
         if keys.get("learner").is_none() {
             return Ok(None);
         }
-        let found: File = serde_json::from_value(keys).map_err(|error| {
+        let found: XgboostDocument = serde_json::from_value(keys).map_err(|error| {
             wrong(file, &format!("is no model of XGBoost that is known here ({error})"))
         })?;
         Self::new(found.learner).map(Some).map_err(|why| wrong(file, &why))
     }
 
-    fn new(learner: Learner) -> Result<Self, String> {
-        let Learner {
+    fn new(learner: XgboostLearner) -> Result<Self, String> {
+        let XgboostLearner {
             attributes,
             feature_names: features,
             gradient_booster,
             learner_model_param,
             objective,
         } = learner;
-        let Booster { name, model, gbtree, weight_drop } = gradient_booster;
+        let XgboostBooster { name, model, gbtree, weight_drop } = gradient_booster;
         let model = match (name.as_str(), gbtree) {
             ("gbtree", _) => model,
             ("dart", Some(inner)) if weight_drop.is_some() => inner.model,
@@ -261,14 +261,14 @@ impl XgboostFile {
         if objective == Objective::Logistic {
             base.iter_mut().for_each(|chance| *chance = (*chance / (1.0 - *chance)).ln());
         }
-        let forest: Forest = serde_json::from_value(model)
+        let forest: XgboostForest = serde_json::from_value(model)
             .map_err(|error| format!("has trees that are not known here ({error})"))?;
         if forest.trees.iter().any(|tree| tree.split_type.contains(&1)) {
             return Err(
                 "splits by categories: give XGBoost a column of 0 and 1 for each level".into()
             );
         }
-        let is_vector = |tree: &Tree| {
+        let is_vector = |tree: &XgboostTree| {
             let size = tree.tree_param.get("size_leaf_vector").and_then(Value::as_str);
             !matches!(size, None | Some("0" | "1"))
         };
@@ -290,9 +290,11 @@ impl XgboostFile {
                 weights.len()
             ));
         }
-        let trees: Vec<(usize, Tree)> = forest.tree_info.into_iter().zip(forest.trees).collect();
-        let sound =
-            |(output, tree): &(usize, Tree)| *output < outputs && tree.is_sound(features.len());
+        let trees: Vec<(usize, XgboostTree)> =
+            forest.tree_info.into_iter().zip(forest.trees).collect();
+        let sound = |(output, tree): &(usize, XgboostTree)| {
+            *output < outputs && tree.is_sound(features.len())
+        };
         if base.len() != outputs || !trees.iter().all(sound) {
             return Err("is damaged: some rows would end in no leaf".into());
         }
@@ -346,7 +348,7 @@ impl XgboostFile {
         for row in 0..table.rows() {
             for (value, column) in values.iter_mut().zip(&columns) {
                 let number = match column.get(row).or_truth() {
-                    table::Value::Number(number) => Some(number),
+                    table::CellValue::Number(number) => Some(number),
                     _ => column.optional(row)?,
                 };
                 #[expect(clippy::cast_possible_truncation, reason = "XGBoost takes singles")]

@@ -2,20 +2,21 @@
 
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::OpenedSum;
-use quorate_protocols::workload::{BoostSpec, Part, Schema, Splits, Workload};
+use quorate_protocols::workload::{BoostSpec, ColumnPart, Schema, Splits, Workload};
 use serde_json::{Value, json};
 
 use super::super::LearnError;
 use super::super::data::Dataset;
 use super::super::export::{ExpectedInput, ExportFormat, ExportedModel, PortableModel};
 use super::super::learner::{
-    Apart, Continued, Learner, Model, NewLearner, Turn, Usual, Wish, nothing_to_go_on_from,
+    Continued, HeldOutParts, JobPreset, Learner, Model, NewLearner, RoundInput, TrainingRequest,
+    nothing_to_go_on_from,
 };
 use super::super::model_file::ModelFile;
 use super::super::reasons::Reasons;
 use super::portable::portable;
 use super::{
-    Binned, Booster, contributions, feature_names, features, importance, leanings, split,
+    BinnedRows, Booster, contributions, feature_names, features, importance, leanings, split,
     to_xgboost, trees, xgboost_names,
 };
 
@@ -53,14 +54,14 @@ impl NewLearner for BoostSpec {
 }
 
 impl Learner for BoostLearner {
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         let body = Booster::contribution(&mut self.kept, &self.spec, turn.model.state, turn.data)?;
         Ok((turn.data.count() as u64, body))
     }
 
     fn scores(&self, model: Model<'_>, data: &Dataset) -> Result<Vec<Vec<f64>>, LearnError> {
         let boost = trees(model.state)?;
-        let scores = Binned::new(&self.spec, boost, data)?.scores(&self.spec, boost);
+        let scores = BinnedRows::new(&self.spec, boost, data)?.scores(&self.spec, boost);
         Ok(scores.iter().map(|scores| leanings(&self.spec, scores)).collect())
     }
 
@@ -77,7 +78,7 @@ impl Learner for BoostLearner {
         let content = serde_json::to_vec(&trees).map_err(|_| LearnError::State)?;
         let mut names = xgboost_names(&self.spec).into_iter();
         let inputs = self.spec.schema.columns.iter().flat_map(|column| {
-            let Some(Part::Levels(levels)) = column.kind.parts().next() else {
+            let Some(ColumnPart::Levels(levels)) = column.kind.parts().next() else {
                 return inputs_of(names.by_ref().take(1), |_| ["number", "NaN"]);
             };
             let other = levels.len();
@@ -138,7 +139,7 @@ impl Learner for BoostLearner {
         state: &ModelState,
         data: &Dataset,
         _: &str,
-    ) -> Result<Option<Apart>, LearnError> {
+    ) -> Result<Option<HeldOutParts>, LearnError> {
         let spec = &self.spec;
         if spec.held_out_permille == 0 {
             return Ok(None);
@@ -148,7 +149,7 @@ impl Learner for BoostLearner {
         let grown = trees(state)?.chosen(spec).len() / spec.outputs();
         let trees = u32::try_from(grown.max(1)).unwrap_or(spec.trees);
         let own = BoostSpec { held_out_permille: 0, patience: 0, trees, ..spec.clone() };
-        Ok(Some(Apart { seen, held_out, own: Workload::Boost(own) }))
+        Ok(Some(HeldOutParts { seen, held_out, own: Workload::Boost(own) }))
     }
 
     /// With a fifth of the trees that there are, if it is left open how many.
@@ -171,7 +172,7 @@ impl Learner for BoostLearner {
     }
 }
 
-pub(in super::super) const USUAL: Usual = Usual {
+pub(in super::super) const USUAL: JobPreset = JobPreset {
     name: "boost",
     about: "Boosted trees, as XGBoost grows them (--train)",
     workload: usual,
@@ -181,8 +182,8 @@ pub(in super::super) const USUAL: Usual = Usual {
 const MANY_COLUMNS: usize = 5;
 
 /// Returns trees that are more cautious than those of a job file. Otherwise they learn a few hundred cases by heart.
-fn usual(schema: Schema, wish: &Wish) -> Workload {
+fn usual(schema: Schema, request: &TrainingRequest) -> Workload {
     let column_share = if schema.columns.len() >= MANY_COLUMNS { 0.8 } else { 1.0 };
     let spec = BoostSpec { l2: 10.0, gamma: 1.0, column_share, ..BoostSpec::default_for(schema) };
-    Workload::Boost(BoostSpec { trees: wish.rounds.unwrap_or(spec.trees), ..spec })
+    Workload::Boost(BoostSpec { trees: request.rounds.unwrap_or(spec.trees), ..spec })
 }

@@ -8,7 +8,7 @@ mod shapley;
 mod xgboost;
 
 use quorate_protocols::model::{Boost, BoostNode, BoostTree, ModelState, SCORE_BITS};
-use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, Missing, Part};
+use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, ColumnPart, Missing};
 
 pub use booster::{Booster, split};
 pub use foreign::XgboostFile;
@@ -50,7 +50,8 @@ fn places(spec: &BoostSpec, data: &Dataset) -> Result<Vec<Vec<u32>>, LearnError>
     let place = |u: f64| if u.is_nan() { missing } else { place(spec, u) };
     let kinds: Vec<_> =
         spec.schema.columns.iter().map(|column| column.kind.parts().collect::<Vec<_>>()).collect();
-    let numbers = kinds.iter().flatten().filter(|part| matches!(part, Part::Number { .. })).count();
+    let numbers =
+        kinds.iter().flatten().filter(|part| matches!(part, ColumnPart::Number { .. })).count();
     let levels = kinds.iter().flatten().count() - numbers;
     if data.numeric.len() != numbers * data.rows || data.levels.len() != levels * data.rows {
         return Err(LearnError::State);
@@ -63,10 +64,10 @@ fn places(spec: &BoostSpec, data: &Dataset) -> Result<Vec<Vec<u32>>, LearnError>
                 matches!(column.kind, ColumnKind::Measure { missing: Missing::Marked, .. });
             for part in parts {
                 match part {
-                    Part::Number { .. } => {
+                    ColumnPart::Number { .. } => {
                         found.push(place(*numeric.next().unwrap_or(&0.0)));
                     }
-                    Part::Levels(_) => {
+                    ColumnPart::Levels(_) => {
                         let level = *level.next().unwrap_or(&0);
                         match found.last_mut().filter(|_| marked) {
                             // Its only level says that the number before is missing.
@@ -85,7 +86,7 @@ fn places(spec: &BoostSpec, data: &Dataset) -> Result<Vec<Vec<u32>>, LearnError>
 
 /// Rows as the trees see them.
 #[derive(Default)]
-pub struct Binned {
+pub struct BinnedRows {
     columns: usize,
     /// n x columns: bin or level.
     values: Vec<u16>,
@@ -93,7 +94,7 @@ pub struct Binned {
     bins: Vec<Option<u32>>,
 }
 
-impl Binned {
+impl BinnedRows {
     /// The rows of `data` in the bins of `boost`.
     ///
     /// # Errors
@@ -235,3 +236,7 @@ pub fn importance(spec: &BoostSpec, state: &ModelState) -> Result<Vec<(String, f
 
 #[cfg(test)]
 mod tests;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::BinnedRows as Binned;

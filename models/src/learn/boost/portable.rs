@@ -1,11 +1,12 @@
 //! Boosted trees as arithmetic on the columns of a table.
 
 use quorate_protocols::model::{BoostSplit, BoostTree, ModelState};
-use quorate_protocols::workload::{BoostSpec, Column, ColumnKind, Missing, Part};
+use quorate_protocols::workload::{BoostSpec, Column, ColumnKind, ColumnPart, Missing};
 
 use super::super::LearnError;
 use super::super::export::{
-    Link, PortableModel, Split, Sums, Test, Tree, edge_where, portable_columns,
+    DecisionTree, LinkFunction, ModelSums, PortableModel, Test, TreeDecision, edge_where,
+    portable_columns,
 };
 use super::{SCORE_UNIT, place, trees, unweighted};
 
@@ -39,11 +40,11 @@ pub(super) fn portable(spec: &BoostSpec, state: &ModelState) -> Result<PortableM
         classes: spec.schema.classes.clone(),
         columns,
         inputs,
-        sums: Sums::Trees(sums),
+        sums: ModelSums::Trees(sums),
         link: match (spec.real, outputs) {
-            (Some(_), _) => Link::None,
-            (None, 1) => Link::Logistic,
-            (None, _) => Link::Softmax,
+            (Some(_), _) => LinkFunction::None,
+            (None, 1) => LinkFunction::Logistic,
+            (None, _) => LinkFunction::Softmax,
         },
     })
 }
@@ -67,7 +68,7 @@ impl Edges {
     pub(super) fn new(spec: &BoostSpec, cuts: &[Vec<u32>]) -> Result<Self, LearnError> {
         let mut cuts = cuts.iter();
         let mut of_column = |column: &Column| {
-            let Some(Part::Number { offset, scale_log2 }) = column.kind.parts().next() else {
+            let Some(ColumnPart::Number { offset, scale_log2 }) = column.kind.parts().next() else {
                 return Ok(None);
             };
             let half = 2f64.powi(scale_log2.into());
@@ -91,19 +92,25 @@ impl Edges {
         Some((edge, if *fills { *middle < edge } else { split.missing_left }))
     }
 
-    fn tree(&self, tree: &BoostTree, at: u32, unit: f64) -> Result<Tree, LearnError> {
+    fn tree(&self, tree: &BoostTree, at: u32, unit: f64) -> Result<DecisionTree, LearnError> {
         let node = tree.nodes.get(at as usize).ok_or(LearnError::State)?;
-        let Some(split) = node.split else { return Ok(Tree::Leaf(node.leaf as f64 * unit)) };
+        let Some(split) = node.split else {
+            return Ok(DecisionTree::Leaf(node.leaf as f64 * unit));
+        };
         let child = |place| self.tree(tree, place, unit);
         let (left, right) = (child(split.first)?, child(split.first + 1)?);
         let input = split.column as usize;
-        Ok(Tree::Split(Box::new(match self.of(&split) {
-            Some((edge, missing_passes)) => {
-                Split { input, test: Test::Below(edge), missing_passes, pass: left, fail: right }
-            }
+        Ok(DecisionTree::Split(Box::new(match self.of(&split) {
+            Some((edge, missing_passes)) => TreeDecision {
+                input,
+                test: Test::Below(edge),
+                missing_passes,
+                pass: left,
+                fail: right,
+            },
             None => {
                 let test = Test::Equals(split.value);
-                Split { input, test, missing_passes: false, pass: right, fail: left }
+                TreeDecision { input, test, missing_passes: false, pass: right, fail: left }
             }
         })))
     }

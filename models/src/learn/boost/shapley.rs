@@ -8,11 +8,11 @@ use quorate_protocols::workload::BoostSpec;
 
 use super::super::LearnError;
 use super::super::data::Dataset;
-use super::{Binned, SCORE_UNIT, unweighted};
+use super::{BinnedRows, SCORE_UNIT, unweighted};
 
 /// A feature on the way to a node.
 #[derive(Clone, Copy)]
-struct Step {
+struct PathFeature {
     feature: usize,
     /// Share of the rows that go this way if the feature is not known.
     zero: f64,
@@ -24,13 +24,13 @@ struct Step {
 
 /// The features on the way from the root, each once.
 #[derive(Clone, Default)]
-struct Path(Vec<Step>);
+struct Path(Vec<PathFeature>);
 
 impl Path {
     fn extend(&mut self, feature: usize, zero: f64, one: f64) {
         let depth = self.0.len();
         let weight = if depth == 0 { 1.0 } else { 0.0 };
-        self.0.push(Step { feature, zero, one, weight });
+        self.0.push(PathFeature { feature, zero, one, weight });
         let all = (depth + 1) as f64;
         for place in (0..depth).rev() {
             let before = self.0[place].weight;
@@ -41,7 +41,7 @@ impl Path {
 
     /// The weights without the feature at `index`, from the last on.
     fn without(&self, index: usize) -> impl Iterator<Item = f64> + '_ {
-        let Step { zero, one, .. } = self.0[index];
+        let PathFeature { zero, one, .. } = self.0[index];
         let depth = self.0.len() - 1;
         let (all, mut next) = ((depth + 1) as f64, self.0[depth].weight);
         (0..depth).rev().map(move |place| {
@@ -129,7 +129,7 @@ pub fn contributions(
     boost: &Boost,
     data: &Dataset,
 ) -> Result<Vec<Vec<Vec<f64>>>, LearnError> {
-    let binned = Binned::new(spec, boost, data)?;
+    let binned = BinnedRows::new(spec, boost, data)?;
     let mut count = 0;
     let firsts: Vec<usize> = spec
         .features()

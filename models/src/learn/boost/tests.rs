@@ -5,7 +5,7 @@ use quorate_crypto::sum::Ring;
 use quorate_protocols::model::Progress;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::policy::Mechanism;
-use quorate_protocols::workload::{DEFAULT_CODE, NextSpec, RealTarget, Splits, Terms, Workload};
+use quorate_protocols::workload::{DEFAULT_CODE, JobTerms, NextSpec, RealTarget, Splits, Workload};
 
 use super::*;
 use crate::learn::data::{Hints, infer_schema};
@@ -127,7 +127,7 @@ fn more_trees_tell_more_and_every_leaf_has_its_least_rows() {
         let spec = BoostSpec { trees: count, pair_bits, ..spec.clone() };
         let state = trained(&spec, std::slice::from_ref(&data));
         let boost = trees(&state).unwrap();
-        let binned = Binned::new(&spec, boost, &data).unwrap();
+        let binned = BinnedRows::new(&spec, boost, &data).unwrap();
         for tree in &boost.trees {
             let mut rows = vec![0u32; tree.nodes.len()];
             binned.rows().for_each(|row| rows[tree.leaf(row, &binned.bins) as usize] += 1);
@@ -255,12 +255,12 @@ fn reasons_add_up_to_scores_and_a_training_goes_on() {
         let state = trained(&spec, std::slice::from_ref(&data));
         let boost = trees(&state).unwrap();
         let some = data.select(&[0, 7, 99]);
-        let scores = Binned::new(&spec, boost, &some).unwrap().scores(&spec, boost);
+        let scores = BinnedRows::new(&spec, boost, &some).unwrap().scores(&spec, boost);
         for (moved, scores) in contributions(&spec, boost, &some).unwrap().iter().zip(&scores) {
             let (sum, chances) = (moved[0].iter().sum::<f64>(), leanings(&spec, scores));
             assert!((sum - libm::log(chances[1] / chances[0])).abs() < 1e-6, "{sum} {chances:?}");
         }
-        let mean = Binned::new(&spec, boost, &data).unwrap().scores(&spec, boost);
+        let mean = BinnedRows::new(&spec, boost, &data).unwrap().scores(&spec, boost);
         let mean = mean.iter().map(|scores| leanings(&spec, scores)[1]).sum::<f64>() / 3000.0;
         let share = data.labels.iter().sum::<u32>() as f64 / 3000.0;
         assert!((mean / share - 1.0).abs() < 0.1, "{mean} {share}");
@@ -279,7 +279,7 @@ fn reasons_add_up_to_scores_and_a_training_goes_on() {
         let paired = Workload::Next(Box::new(paired));
         let has_room = |next: &Workload| next.check_ring(Ring::Z64, 5, &DEFAULT_CODE).is_ok();
         assert!(!has_room(&paired));
-        assert!(has_room(&paired.settled(&Terms { parties: 5, ..Terms::default() })));
+        assert!(has_room(&paired.settled(&JobTerms { parties: 5, ..JobTerms::default() })));
         // What is no tree is refused: children before their parent, or shared.
         for child in [0, 3] {
             let mut wrong = boost.going_on(&longer, boost.chosen(&spec));

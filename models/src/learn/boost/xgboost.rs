@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use quorate_protocols::model::ModelState;
-use quorate_protocols::workload::{BoostSpec, Column, Part};
+use quorate_protocols::workload::{BoostSpec, Column, ColumnPart};
 use serde_json::{Value, json};
 
 use super::super::LearnError;
@@ -22,7 +22,7 @@ pub fn xgboost_names(spec: &BoostSpec) -> Vec<String> {
 #[must_use]
 pub fn feature_names(spec: &BoostSpec) -> Vec<String> {
     let of = |column: &Column| match column.kind.parts().next() {
-        Some(Part::Levels(levels)) => {
+        Some(ColumnPart::Levels(levels)) => {
             let other = core::iter::once("(other)");
             let levels = levels.iter().map(String::as_str).chain(other);
             levels.map(|level| format!("{}={level}", column.name)).collect()
@@ -180,12 +180,12 @@ pub fn features(spec: &BoostSpec, data: &Dataset) -> Vec<f32> {
             let first = found.len();
             for part in column.kind.parts() {
                 match part {
-                    Part::Number { offset, scale_log2 } => {
+                    ColumnPart::Number { offset, scale_log2 } => {
                         let u = numeric.next().unwrap_or(&0.0);
                         #[expect(clippy::cast_possible_truncation, reason = "meant to be rounded")]
                         found.push((offset + 2f64.powi(scale_log2.into()) * u) as f32);
                     }
-                    Part::Levels(names) => {
+                    ColumnPart::Levels(names) => {
                         let own = *levels.next().unwrap_or(&0) as usize;
                         match found.get_mut(first) {
                             // The only level of a number says that it is missing.

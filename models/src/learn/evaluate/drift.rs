@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use quorate_protocols::workload::{
-    Buckets, EvaluateSpec, JOINED_BUCKETS, MISSING_LEVEL, Part, Schema,
+    Buckets, ColumnPart, EvaluateSpec, JOINED_BUCKETS, MISSING_LEVEL, Schema,
 };
 use serde::{Deserialize, Serialize};
 
@@ -15,7 +15,7 @@ use super::super::held_out::{Bins, Evaluation, LEAST_ROWS as CASES};
 use super::super::model_document::ModelDocument;
 use super::super::model_file::ModelFile;
 use super::super::words::{figure, printable, with_other};
-use super::Opened;
+use super::EvaluationCounts;
 
 /// Rows that a time must have to be compared.
 pub(super) const LEAST_ROWS: u64 = 100;
@@ -49,7 +49,7 @@ const GROUPS: f64 = 10.0;
 
 /// Something that is otherwise than before.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Change {
+pub struct DriftChange {
     /// The column by which rows are counted apart, where one evaluation tells of several times.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub column: String,
@@ -67,8 +67,8 @@ pub struct Change {
     pub now: String,
 }
 
-fn opened(file: &ModelFile) -> Result<Opened<'_>, LearnError> {
-    Opened::new(file).map_err(|_| {
+fn opened(file: &ModelFile) -> Result<EvaluationCounts<'_>, LearnError> {
+    EvaluationCounts::new(file).map_err(|_| {
         LearnError::Data(format!(
             "{:?} is no evaluation: drift compares the results (`quorate job result JOB --out FILE.json`) of two jobs that \
              `quorate job create --evaluate` makes. The first can also be a model that was trained with --held-out",
@@ -81,7 +81,7 @@ fn opened(file: &ModelFile) -> Result<Opened<'_>, LearnError> {
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Drift {
     /// What has changed.
-    pub changes: Vec<Change>,
+    pub changes: Vec<DriftChange>,
     /// What the two cannot tell, as sentences. Without changes and doubts nothing has changed that matters.
     pub doubts: Vec<String>,
 }
@@ -112,7 +112,7 @@ fn compare_with_training(
         let why = format!("{:?} is no evaluation of the model {:?}", after.title, model.title);
         return Err(LearnError::Data(why));
     }
-    let (before, now) = (Side::held_out(model.schema()?, held_out), opened(after)?.all()?);
+    let (before, now) = (PeriodRows::held_out(model.schema()?, held_out), opened(after)?.all()?);
     let mut doubts = before.doubts(&now);
     if before.own == 0 {
         doubts.push("the held-out rows cannot tell whether the model got worse".to_owned());
@@ -150,7 +150,7 @@ fn compare_figures(before: &ModelFile, after: &ModelFile) -> Result<Drift, Learn
 ///
 /// # Errors
 /// As [`compare`].
-pub fn between(before: &ModelFile, after: &ModelFile) -> Result<Vec<Change>, LearnError> {
+pub fn between(before: &ModelFile, after: &ModelFile) -> Result<Vec<DriftChange>, LearnError> {
     Ok(compare_figures(before, after)?.changes)
 }
 
@@ -160,7 +160,7 @@ pub(super) fn is_time(value: &str) -> bool {
 }
 
 /// What the rows with the values of one column are too few to tell.
-pub(super) fn doubts_among(sides: &[Side]) -> Vec<String> {
+pub(super) fn doubts_among(sides: &[PeriodRows]) -> Vec<String> {
     let first = sides.iter().position(|side| side.rows() >= LEAST_ROWS);
     let mut doubts = Vec::new();
     for (at, side) in sides.iter().enumerate() {
@@ -181,7 +181,7 @@ pub(super) fn doubts_among(sides: &[Side]) -> Vec<String> {
 }
 
 /// The rows of one time.
-pub(super) struct Side {
+pub(super) struct PeriodRows {
     /// The column by which they are counted apart, and its value.
     pub(super) column: String,
     pub(super) value: String,
@@ -215,7 +215,7 @@ enum Scale {
     Classes(Vec<String>),
 }
 
-impl Side {
+impl PeriodRows {
     pub(super) fn new(
         spec: &EvaluateSpec,
         (column, value): (&str, String),
@@ -262,18 +262,18 @@ impl Side {
                 let (own, others) = own.ok_or(LearnError::State)?;
                 rest = others;
                 let scale = match part {
-                    Part::Number { offset, scale_log2 } => {
+                    ColumnPart::Number { offset, scale_log2 } => {
                         Scale::Numbers(offset, 2f64.powi(scale_log2.into()))
                     }
                     // Its only level marks the numbers before it that are missing, and that count at the centre.
-                    Part::Levels(levels) if *levels == [MISSING_LEVEL] => {
+                    ColumnPart::Levels(levels) if *levels == [MISSING_LEVEL] => {
                         let missing = own.first().copied().unwrap_or(0);
                         seen.last_mut()
                             .into_iter()
                             .for_each(|numbers| numbers.move_missing(missing));
                         continue;
                     }
-                    Part::Levels(levels) => Scale::Levels(with_other(&levels)),
+                    ColumnPart::Levels(levels) => Scale::Levels(with_other(&levels)),
                 };
                 let (what, cells) = (column.name.clone(), own.to_vec());
                 seen.push(Distribution { what, scale, cells, is_of_column: true });
@@ -320,10 +320,10 @@ impl Side {
     }
 
     /// What is otherwise in `now`.
-    pub(super) fn changes(&self, now: &Self) -> Vec<Change> {
+    pub(super) fn changes(&self, now: &Self) -> Vec<DriftChange> {
         let noise = self.noise + now.noise;
         let shared = self.seen.iter().filter_map(|before| Some((before, before.find_same(now)?)));
-        let mut all: Vec<Change> =
+        let mut all: Vec<DriftChange> =
             shared.filter_map(|(before, now)| before.change(now, noise)).collect();
         all.extend(self.worse(now));
         for change in &mut all {
@@ -434,9 +434,9 @@ impl Side {
     }
 
     /// A loss of AUC that is no accident.
-    fn worse(&self, now: &Self) -> Option<Change> {
+    fn worse(&self, now: &Self) -> Option<DriftChange> {
         let (before, after, unseen) = self.aucs(now)?;
-        (before - after >= WORSE && before - after > unseen).then(|| Change {
+        (before - after >= WORSE && before - after > unseen).then(|| DriftChange {
             column: String::new(),
             value: String::new(),
             what: "AUC".to_owned(),
@@ -453,7 +453,7 @@ impl Distribution {
     }
 
     /// The same distribution of another side, if it counts the same cells.
-    fn find_same<'a>(&self, side: &'a Side) -> Option<&'a Self> {
+    fn find_same<'a>(&self, side: &'a PeriodRows) -> Option<&'a Self> {
         side.seen.iter().find(|other| {
             (&self.what, self.is_of_column, self.cells.len())
                 == (&other.what, other.is_of_column, other.cells.len())
@@ -503,7 +503,7 @@ impl Distribution {
         groups
     }
 
-    fn change(&self, now: &Self, noise: f64) -> Option<Change> {
+    fn change(&self, now: &Self, noise: f64) -> Option<DriftChange> {
         let (n, m) = (self.rows(), now.rows());
         if n < LEAST_ROWS as f64 || m < LEAST_ROWS as f64 {
             return None;
@@ -534,7 +534,7 @@ impl Distribution {
         }
         let (before, now) = self.texts(now);
         let (column, value) = (String::new(), String::new());
-        Some(Change { column, value, what: self.what.clone(), psi: Some(psi), before, now })
+        Some(DriftChange { column, value, what: self.what.clone(), psi: Some(psi), before, now })
     }
 
     /// How both are, in the same words.
@@ -663,3 +663,7 @@ fn chance(freedom: f64) -> f64 {
     let spread = 2.0 / (9.0 * freedom);
     freedom * (1.0 - spread + ACCIDENT * spread.sqrt()).powi(3)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::DriftChange as Change;

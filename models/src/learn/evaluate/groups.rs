@@ -35,12 +35,12 @@ pub struct GroupStanding {
 }
 
 /// Rows of a group, by class and by what was decided.
-struct Counts {
+struct GroupCounts {
     value: String,
     cells: [f64; 4],
 }
 
-impl Counts {
+impl GroupCounts {
     fn rows(&self) -> f64 {
         self.cells.iter().sum()
     }
@@ -66,12 +66,12 @@ pub(super) fn of(spec: &EvaluateSpec, cells: &[i64]) -> Result<Vec<GroupStanding
         let count = |value| {
             // Noise may make a count negative.
             let cells = cells.next().ok_or(LearnError::State)?.map(|rows| rows.max(0) as f64);
-            Ok(Counts { value, cells })
+            Ok(GroupCounts { value, cells })
         };
         let groups = level_names(spec, column).into_iter().map(count);
         let groups = groups.collect::<Result<Vec<_>, LearnError>>()?;
         let largest = groups.iter().max_by(|a, b| a.rows().total_cmp(&b.rows()));
-        let [all_decided, all_found, all_false] = largest.map_or([None; 3], Counts::shares);
+        let [all_decided, all_found, all_false] = largest.map_or([None; 3], GroupCounts::shares);
         for group in &groups {
             let [decided, found, false_alarms] = group.shares();
             let less = |own: Option<f64>, other: Option<f64>| Some(own? - other?);

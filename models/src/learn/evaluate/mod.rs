@@ -11,7 +11,7 @@ use std::borrow::Cow;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::policy::noise::round_scale;
 use quorate_protocols::workload::{
-    Buckets, Column, EvaluateSpec, JOINED_BUCKETS, NUMBER_CELLS, Part, ScoredModel, Workload,
+    Buckets, Column, ColumnPart, EvaluateSpec, JOINED_BUCKETS, NUMBER_CELLS, ScoredModel, Workload,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -19,10 +19,10 @@ use serde_json::{Value, json};
 use super::LearnError;
 use super::data::{Dataset, real_value};
 use super::held_out::{Bins, CalibrationBin, Evaluation};
-use super::learner::{Learner, Model, NewLearner, Turn, learner};
+use super::learner::{Learner, Model, NewLearner, RoundInput, learner};
 use super::model_file::ModelFile;
 use super::words::{figure, printable, with_other};
-use drift::{Change, Side};
+use drift::{DriftChange, PeriodRows};
 pub use groups::GroupStanding;
 
 /// A party that scores its rows for an evaluation.
@@ -35,7 +35,7 @@ impl NewLearner for EvaluateSpec {
 }
 
 impl Learner for EvaluateLearner {
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         Ok((turn.data.count() as u64, counts(&self.0, turn.data)?))
     }
 
@@ -67,7 +67,7 @@ pub struct Assessment {
     /// What it decides for groups of people.
     pub groups: Vec<GroupStanding>,
     /// What is otherwise for a value of a column than for its first one with enough rows.
-    pub changes: Vec<Change>,
+    pub changes: Vec<DriftChange>,
 }
 
 /// An [`Assessment`], and what readers must know before they trust it.
@@ -141,7 +141,7 @@ impl Findings {
     /// # Errors
     /// As [`Assessment::new`].
     pub fn new(file: &ModelFile) -> Result<Self, LearnError> {
-        let opened = Opened::new(file)?;
+        let opened = EvaluationCounts::new(file)?;
         let spec = opened.spec;
         let all = opened.all()?;
         let mut doubts: Vec<String> = all.describe_losses().into_iter().collect();
@@ -155,11 +155,13 @@ impl Findings {
             if let Some(first) = enough.next() {
                 changes.extend(enough.flat_map(|side| first.changes(side)));
             }
-            by.extend(sides.into_iter().map(|Side { column, value, evaluation, .. }| Slice {
-                column,
-                value,
-                // Thresholds are chosen for all rows, and there may be thousands of slices.
-                evaluation: Evaluation { alerts: evaluation.coarse_alerts(), ..evaluation },
+            by.extend(sides.into_iter().map(|PeriodRows { column, value, evaluation, .. }| {
+                Slice {
+                    column,
+                    value,
+                    // Thresholds are chosen for all rows, and there may be thousands of slices.
+                    evaluation: Evaluation { alerts: evaluation.coarse_alerts(), ..evaluation },
+                }
             }));
         }
         let groups = groups::of(spec, opened.groups)?;
@@ -177,7 +179,7 @@ pub const fn alert_score(file: &ModelFile) -> Option<f64> {
 }
 
 /// The opened counts of an evaluation.
-struct Opened<'a> {
+struct EvaluationCounts<'a> {
     spec: &'a EvaluateSpec,
     slices: Vec<&'a [i64]>,
     groups: &'a [i64],
@@ -185,7 +187,7 @@ struct Opened<'a> {
     noise: f64,
 }
 
-impl<'a> Opened<'a> {
+impl<'a> EvaluationCounts<'a> {
     fn new(file: &'a ModelFile) -> Result<Self, LearnError> {
         let Workload::Evaluate(spec) = &file.workload else { return Err(LearnError::State) };
         let cells = file.state.params.as_slice();
@@ -202,20 +204,20 @@ impl<'a> Opened<'a> {
         Ok(Self { spec, slices: slices.chunks_exact(size).collect(), groups, noise })
     }
 
-    fn all(&self) -> Result<Side, LearnError> {
+    fn all(&self) -> Result<PeriodRows, LearnError> {
         let first = self.slices.first().ok_or(LearnError::State)?;
-        Side::new(self.spec, ("", String::new()), first, self.noise)
+        PeriodRows::new(self.spec, ("", String::new()), first, self.noise)
     }
 
     /// The rows with each value of a column of `by`.
-    fn sides(&self, column: &str) -> Result<Vec<Side>, LearnError> {
+    fn sides(&self, column: &str) -> Result<Vec<PeriodRows>, LearnError> {
         let before = self.spec.by.iter().take_while(|name| *name != column);
         let first: u64 = 1 + before.filter_map(|name| self.spec.levels(name)).sum::<u64>();
         let first = usize::try_from(first).map_err(|_| LearnError::State)?;
         let slices = self.slices.get(first..).unwrap_or_default();
         let sides = level_names(self.spec, column).into_iter().zip(slices);
         sides
-            .map(|(value, cells)| Side::new(self.spec, (column, value), cells, self.noise))
+            .map(|(value, cells)| PeriodRows::new(self.spec, (column, value), cells, self.noise))
             .collect()
     }
 }
@@ -249,11 +251,13 @@ fn count(spec: &EvaluateSpec, data: &Dataset, cells: &mut [i64]) -> Result<(), L
     let (bins, is_number) = (Bins::wide(spec.bins), spec.real_target().is_some());
 
     // Where the value of a watched column counts in a slice, and of which slices and groups a row is.
-    let watched = Place::all(spec).filter(|(column, ..)| spec.watches(column));
+    let watched = ValuePosition::all(spec).filter(|(column, ..)| spec.watches(column));
     let watched = starts(watched.map(|(_, place, width)| (place, width)), score_cells);
-    let levels_of = |names: &'_ [String]| -> Vec<(Place, u64)> {
+    let levels_of = |names: &'_ [String]| -> Vec<(ValuePosition, u64)> {
         let found = names.iter().filter_map(|name| spec.schema.category(name));
-        found.map(|(place, levels)| (Place::Level(place), levels.len() as u64 + 1)).collect()
+        found
+            .map(|(place, levels)| (ValuePosition::Level(place), levels.len() as u64 + 1))
+            .collect()
     };
     let by = starts(levels_of(&spec.by).into_iter(), 1);
     let first_group = cells.len() - size(spec.group_cells())?;
@@ -263,7 +267,7 @@ fn count(spec: &EvaluateSpec, data: &Dataset, cells: &mut [i64]) -> Result<(), L
     for (row, (scores, (label, weight))) in scores.iter().zip(data.weighted_labels()).enumerate() {
         let numeric = data.numeric.get(row * numbers..(row + 1) * numbers).unwrap_or_default();
         let levels = data.levels.get(row * categories..(row + 1) * categories).unwrap_or_default();
-        let place = |(place, first): &(Place, usize)| first + place.value(numeric, levels);
+        let place = |(place, first): &(ValuePosition, usize)| first + place.value(numeric, levels);
         own.clear();
         own.extend(watched.iter().map(place));
         for slice in [0].into_iter().chain(by.iter().map(place)) {
@@ -287,8 +291,11 @@ fn count(spec: &EvaluateSpec, data: &Dataset, cells: &mut [i64]) -> Result<(), L
 }
 
 /// Places, each with where its cells begin: one after the other, from `first` on.
-fn starts(places: impl Iterator<Item = (Place, u64)>, first: usize) -> Vec<(Place, usize)> {
-    let next = |start: &mut usize, (place, width): (Place, u64)| {
+fn starts(
+    places: impl Iterator<Item = (ValuePosition, u64)>,
+    first: usize,
+) -> Vec<(ValuePosition, usize)> {
+    let next = |start: &mut usize, (place, width): (ValuePosition, u64)| {
         let own = *start;
         *start += usize::try_from(width).unwrap_or(usize::MAX);
         Some((place, own))
@@ -306,8 +313,8 @@ fn scores(
     let model = spec.model.as_ref().map(|model| &*model.0);
     let Some(ScoredModel { workload, code, state }) = model else {
         let score = spec.score.as_ref().ok_or(LearnError::State)?;
-        let found = Place::all(spec).find(|(column, ..)| column.name == *score);
-        let Some((_, Place::Number(place, offset, scale), _)) = found else {
+        let found = ValuePosition::all(spec).find(|(column, ..)| column.name == *score);
+        let Some((_, ValuePosition::Number(place, offset, scale), _)) = found else {
             return Err(LearnError::State);
         };
         let of_row = |row: &[f64]| {
@@ -344,14 +351,14 @@ fn scores(
 
 /// Where a column's value stands in a row.
 #[derive(Clone, Copy)]
-enum Place {
+enum ValuePosition {
     /// Among the numbers, with the centre of the range and half its width.
     Number(usize, f64, f64),
     /// Among the levels.
     Level(usize),
 }
 
-impl Place {
+impl ValuePosition {
     /// The parts of all columns, each with the cells of its distribution.
     fn all(spec: &EvaluateSpec) -> impl Iterator<Item = (&Column, Self, u64)> {
         let columns = spec.schema.columns.iter();
@@ -360,11 +367,11 @@ impl Place {
         parts.map(move |(column, part)| {
             let width = EvaluateSpec::width(&part);
             let place = match part {
-                Part::Number { offset, scale_log2 } => {
+                ColumnPart::Number { offset, scale_log2 } => {
                     numbers += 1;
                     Self::Number(numbers - 1, offset, 2f64.powi(scale_log2.into()))
                 }
-                Part::Levels(_) => {
+                ColumnPart::Levels(_) => {
                     levels += 1;
                     Self::Level(levels - 1)
                 }

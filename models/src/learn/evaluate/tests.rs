@@ -4,18 +4,18 @@ use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
-    BayesSpec, BoostSpec, Column, ColumnKind, DEFAULT_CODE, Missing, ModelSpec, Quantity,
-    RealTarget, Schema, Terms, TrainSpec, TreeSpec,
+    BayesSpec, BoostSpec, Column, ColumnKind, DEFAULT_CODE, JobTerms, Missing, ModelSpec, Quantity,
+    RealTarget, Schema, TrainSpec, TreeSpec,
 };
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::super::cleartext::alone;
 use super::super::data::{Hints, infer_schema};
 use super::super::metrics::{auc, average_precision};
+use super::super::plaintext_reference::alone;
 use super::super::tests::toy;
 use super::super::words::OTHER;
-use super::wanted::Apart;
+use super::wanted::GroupingRule;
 use super::*;
 use crate::table::Table;
 
@@ -74,10 +74,10 @@ fn the_sum_tells_what_the_pooled_rows_do() {
         let model = model_file(workload.clone(), state);
         let by = vec!["group".to_owned()];
         let groups = vec!["group=plain,+".to_owned()];
-        let wanted = Apart { by, groups: groups.clone() }.of_model(&model);
+        let wanted = GroupingRule { by, groups: groups.clone() }.of_model(&model);
         // A column that the model has is not declared again.
         assert!(wanted.is_err());
-        let apart = Apart { by: vec!["group".to_owned()], groups: vec!["group".to_owned()] };
+        let apart = GroupingRule { by: vec!["group".to_owned()], groups: vec!["group".to_owned()] };
         let result = evaluated(&apart.of_model(&model).unwrap(), &new);
         let found = Assessment::new(&result).unwrap();
 
@@ -161,7 +161,8 @@ fn a_column_of_scores_is_judged_whatever_made_it() {
     let columns = vec![Column { name: "chance".into(), kind }];
     let schema = Schema { columns, target: "late".into(), classes: vec!["0".into(), "1".into()] };
     let by = vec!["when=2026-01..2026-02".to_owned()];
-    let workload = Apart { by, groups: Vec::new() }.of_scores(schema.clone(), "chance").unwrap();
+    let workload =
+        GroupingRule { by, groups: Vec::new() }.of_scores(schema.clone(), "chance").unwrap();
     let found =
         Assessment::new(&evaluated(&workload, &Table::parse(text.as_bytes()).unwrap())).unwrap();
     assert!((found.all.auc.unwrap() - auc(&scores, &truth)).abs() < 1e-3);
@@ -177,9 +178,9 @@ fn a_column_of_scores_is_judged_whatever_made_it() {
     assert_eq!(slices, [("2026-01", 1334), ("2026-02", 1333), (OTHER, 1333)]);
     assert!(found.changes.is_empty(), "{:?}", found.changes);
 
-    let none = Apart { by: vec!["chance".to_owned()], groups: Vec::new() };
+    let none = GroupingRule { by: vec!["chance".to_owned()], groups: Vec::new() };
     assert!(none.of_scores(schema.clone(), "chance").is_err());
-    assert!(Apart::default().of_scores(schema, "other").is_err());
+    assert!(GroupingRule::default().of_scores(schema, "other").is_err());
 }
 
 #[test]
@@ -202,7 +203,8 @@ fn a_model_of_numbers_is_judged_by_its_errors() {
     let model = model_file(workload.clone(), state);
     let new = table(2);
     let found =
-        Assessment::new(&evaluated(&Apart::default().of_model(&model).unwrap(), &new)).unwrap();
+        Assessment::new(&evaluated(&GroupingRule::default().of_model(&model).unwrap(), &new))
+            .unwrap();
     let data = rows(&new, &workload);
     let target = workload.real_target().unwrap();
     let error = |(scores, label): (&Vec<f64>, &u32)| {
@@ -265,7 +267,7 @@ fn what_is_missing_clipped_or_rare_is_never_passed_over() {
         target: "fraud".into(),
         classes: vec!["0".into(), "1".into()],
     };
-    let workload = Apart::default().of_scores(schema, "score").unwrap();
+    let workload = GroupingRule::default().of_scores(schema, "score").unwrap();
     let spring = evaluated(&workload, &month(0, 1.0, 0.05));
     let found = |table: &Table| {
         let now = evaluated(&workload, table);
@@ -320,7 +322,7 @@ fn a_shifted_month_is_noticed_and_another_sample_is_not() {
         target: "fraud".into(),
         classes: vec!["0".into(), "1".into()],
     };
-    let workload = Apart::default().of_scores(schema, "score").unwrap();
+    let workload = GroupingRule::default().of_scores(schema, "score").unwrap();
     let spring = evaluated(&workload, &month(0, 1.0, 0.05));
     let what = |table: Table| -> Vec<String> {
         let changes = drift::between(&spring, &evaluated(&workload, &table)).unwrap();
@@ -338,8 +340,8 @@ fn noise_leaves_the_figures_of_many_rows_nearly_as_they_are() {
     let kind = ColumnKind::Numeric { offset: 0.5, scale_log2: -1 };
     let columns = vec![Column { name: "score".into(), kind }];
     let schema = Schema { columns, target: "fraud".into(), classes: vec!["0".into(), "1".into()] };
-    let workload = Apart::default().of_scores(schema, "score").unwrap();
-    let noisy = workload.clone().settled(&Terms { has_noise: true, ..Terms::default() });
+    let workload = GroupingRule::default().of_scores(schema, "score").unwrap();
+    let noisy = workload.clone().settled(&JobTerms { has_noise: true, ..JobTerms::default() });
     let exact = Assessment::new(&evaluated(&workload, &month(1, 1.0, 0.3))).unwrap().all;
     let mut file = evaluated(&noisy, &month(1, 1.0, 0.3));
     // Of a cell the rows and a deviation of 4: sums of 12 draws are nearly normal.
@@ -383,11 +385,11 @@ fn rows_are_counted_apart_by_the_values_of_a_number_with_gaps() {
     }
     let table = Table::parse(text.as_bytes()).unwrap();
     assert!(
-        Apart { by: vec!["age".into()], groups: Vec::new() }
+        GroupingRule { by: vec!["age".into()], groups: Vec::new() }
             .of_scores(schema.clone(), "score")
             .is_err()
     );
-    let apart = Apart { by: vec!["age=20,30".into()], groups: vec!["age".into()] };
+    let apart = GroupingRule { by: vec!["age=20,30".into()], groups: vec!["age".into()] };
     let found =
         Assessment::new(&evaluated(&apart.of_scores(schema, "score").unwrap(), &table)).unwrap();
     let by = found.by.iter().map(|slice| (slice.value.as_str(), slice.evaluation.rows));
@@ -408,7 +410,7 @@ fn a_model_is_the_baseline_of_its_first_evaluation() {
     let workload = Workload::Boost(BoostSpec { trees: 8, ..BoostSpec::default_for(schema) });
     let state = alone(&workload, &DEFAULT_CODE, &rows(&known, &workload)).unwrap();
     let mut model = model_file(workload, state);
-    let result = evaluated(&Apart::default().of_model(&model).unwrap(), &new);
+    let result = evaluated(&GroupingRule::default().of_model(&model).unwrap(), &new);
     let same = Assessment::new(&result).unwrap().all;
     let mut changed = |held_out| {
         model.held_out = vec![held_out];

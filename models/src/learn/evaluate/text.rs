@@ -1,7 +1,7 @@
 //! An evaluation as people read it.
 
 use super::super::words::{figure, printable};
-use super::drift::{Change, LEAST_ROWS, is_time};
+use super::drift::{DriftChange, LEAST_ROWS, is_time};
 use super::{Assessment, Findings, GroupStanding, Slice};
 
 /// A line for each doubt, which readers must know before the figures, for all rows, for each value of a column, each group and
@@ -36,9 +36,9 @@ pub(super) fn decisions(found: &Assessment, alert_at: f64) -> String {
 }
 
 /// Changes from one time to another; of regions and the like, which are never the same, only what differs.
-fn changes(all: &[Change]) -> Vec<String> {
+fn changes(all: &[DriftChange]) -> Vec<String> {
     let of_slices = all.chunk_by(|a, b| (&a.column, &a.value) == (&b.column, &b.value));
-    let of_slice = |slice: &[Change]| match slice {
+    let of_slice = |slice: &[DriftChange]| match slice {
         [first, ..] if !is_time(&first.value) => {
             let (column, value) = (printable(&first.column), printable(&first.value));
             let what: Vec<_> = slice.iter().map(|change| printable(&change.what)).collect();
@@ -84,7 +84,7 @@ fn group(group: &GroupStanding) -> String {
     format!("{column} {value}: {} rows, {}{few}{mark}", group.rows, known.join(", "))
 }
 
-impl core::fmt::Display for Change {
+impl core::fmt::Display for DriftChange {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         let Self { value, what, before, now, .. } = self;
         if !value.is_empty() {

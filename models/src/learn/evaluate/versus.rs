@@ -10,7 +10,8 @@ use std::fmt;
 use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::workload::{
-    COMPARED_GROUPS, CompareSpec, EvaluateSpec, FINE_BINS, Part, Schema, ScoredModel, Workload,
+    COMPARED_GROUPS, ColumnPart, CompareSpec, EvaluateSpec, FINE_BINS, Schema, ScoredModel,
+    Workload,
 };
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
@@ -20,7 +21,7 @@ use serde_json::{Value, json};
 use super::super::LearnError;
 use super::super::data::Dataset;
 use super::super::held_out::{Bins, Evaluation};
-use super::super::learner::{Learner, NewLearner, Turn};
+use super::super::learner::{Learner, NewLearner, RoundInput};
 use super::super::model_file::ModelFile;
 use super::super::train::shuffle;
 use super::super::words::{figure, printable};
@@ -39,7 +40,7 @@ impl NewLearner for CompareSpec {
 }
 
 impl Learner for CompareLearner {
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         Ok((turn.data.count() as u64, compared_counts(&self.0, turn.data, turn.party)?))
     }
 
@@ -333,7 +334,7 @@ fn columns_of(all: &Schema, own: &Schema, data: &Dataset) -> Result<Dataset, Lea
         let place =
             all.columns.iter().position(|known| known == column).ok_or(LearnError::State)?;
         let before = all.columns.iter().take(place).flat_map(|known| known.kind.parts());
-        let is_number = |part: &Part<'_>| matches!(part, Part::Number { .. });
+        let is_number = |part: &ColumnPart<'_>| matches!(part, ColumnPart::Number { .. });
         let (before_numbers, before_levels): (Vec<_>, Vec<_>) = before.partition(is_number);
         let (of_numbers, of_levels): (Vec<_>, Vec<_>) = column.kind.parts().partition(is_number);
         numbers.extend((before_numbers.len()..).take(of_numbers.len()));

@@ -1,7 +1,7 @@
 //! The evaluation that somebody asks for in a few words.
 
 use quorate_protocols::workload::{
-    Column, ColumnKind, EvaluateSpec, Part, Schema, ScoredModel, Workload,
+    Column, ColumnKind, ColumnPart, EvaluateSpec, Schema, ScoredModel, Workload,
 };
 
 use super::super::LearnError;
@@ -14,14 +14,14 @@ use crate::table::{name_key, number, range};
 /// have; `date=2026-04..2026-06` or `date=2026-06` for the months of a date; `age=18,30,60` for ranges of a number of the
 /// model, and `age=18..30,30..60` for those of any other.
 #[derive(Clone, Debug, Default)]
-pub struct Apart {
+pub struct GroupingRule {
     /// Columns by whose values rows are counted apart.
     pub by: Vec<String>,
     /// Columns whose values are groups of people.
     pub groups: Vec<String>,
 }
 
-impl Apart {
+impl GroupingRule {
     /// An evaluation of a finished model.
     ///
     /// # Errors
@@ -30,10 +30,10 @@ impl Apart {
         self.of_known(model, model.evaluation())
     }
 
-    /// As [`Apart::of_model`], also for a model that continued from another.
+    /// As [`GroupingRule::of_model`], also for a model that continued from another.
     ///
     /// # Errors
-    /// As [`Apart::of_model`].
+    /// As [`GroupingRule::of_model`].
     pub fn of_document(&self, model: &ModelDocument) -> Result<Workload, LearnError> {
         self.of_known(model, model.evaluation())
     }
@@ -53,13 +53,13 @@ impl Apart {
     /// An evaluation of the scores that stand in a column of numbers.
     ///
     /// # Errors
-    /// As [`Apart::of_model`].
+    /// As [`GroupingRule::of_model`].
     pub fn of_scores(&self, schema: Schema, score: &str) -> Result<Workload, LearnError> {
         let workload = self.on(EvaluateSpec::of_scores(schema, Some(score.to_owned())))?;
         let mut columns = workload.schema().into_iter().flat_map(|schema| &schema.columns);
         let column = columns.find(|column| column.name == score);
         let reach = column.and_then(|column| match column.kind.parts().next() {
-            Some(Part::Number { offset, scale_log2 }) => {
+            Some(ColumnPart::Number { offset, scale_log2 }) => {
                 Some(offset + 2f64.powi(scale_log2.into()))
             }
             _ => None,
@@ -122,7 +122,7 @@ fn column(schema: &mut Schema, text: &str) -> Result<String, LearnError> {
     let is_number = |name: &str| {
         let key = name_key(name);
         let mut columns = schema.columns.iter().filter(|column| name_key(&column.name) == key);
-        columns.any(|column| matches!(column.kind.parts().next(), Some(Part::Number { .. })))
+        columns.any(|column| matches!(column.kind.parts().next(), Some(ColumnPart::Number { .. })))
     };
     let Some((name, values)) = text.split_once('=') else {
         if schema.category(text).is_some() {
@@ -174,6 +174,10 @@ fn months(first: &str, last: &str) -> Result<Vec<String>, LearnError> {
     Ok((first..=last).map(|month| format!("{:04}-{:02}", month / 12, month % 12 + 1)).collect())
 }
 
+// The names in released versions.
+#[doc(hidden)]
+pub use self::GroupingRule as Apart;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -218,8 +222,9 @@ mod tests {
             let columns = vec![Column { name: "score".into(), kind }];
             Schema { columns, target: "fraud".into(), classes: vec!["0".into(), "1".into()] }
         };
-        assert!(Apart::default().of_scores(schema(0), "score").is_ok());
-        let refused = Apart::default().of_scores(schema(7), "score").unwrap_err().to_string();
+        assert!(GroupingRule::default().of_scores(schema(0), "score").is_ok());
+        let refused =
+            GroupingRule::default().of_scores(schema(7), "score").unwrap_err().to_string();
         assert!(refused.contains("reaches 128") && refused.contains("= 0.01"), "{refused}");
     }
 

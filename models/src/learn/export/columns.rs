@@ -4,8 +4,8 @@ use chrono::NaiveDate;
 use quorate_protocols::workload::{Column, ColumnKind, Quantity, Schema};
 
 use super::super::LearnError;
-use super::{Holds, Input, InputKind, RawColumn, TextLevels};
-use crate::table::{Cell, Levels, canonical, number, one_line, range};
+use super::{Holds, InputKind, ModelInput, RawColumn, TextLevels};
+use crate::table::{Cell, LevelIndex, canonical, number, one_line, range};
 
 /// Returns the columns of a schema, and an input for each of its parts in their order.
 ///
@@ -13,13 +13,13 @@ use crate::table::{Cell, Levels, canonical, number, one_line, range};
 /// [`LearnError::Data`] when a column mixes texts and ranges of numbers.
 pub(in super::super) fn portable_columns(
     schema: &Schema,
-) -> Result<(Vec<RawColumn>, Vec<Input>), LearnError> {
+) -> Result<(Vec<RawColumn>, Vec<ModelInput>), LearnError> {
     let (mut columns, mut inputs) = (Vec::new(), Vec::new());
     for (place, column) in schema.columns.iter().enumerate() {
         let (holds, kind) = read(column)?;
         let parts = column.kind.parts().count();
-        inputs.push(Input { column: place, kind });
-        inputs.extend((1..parts).map(|_| Input { column: place, kind: InputKind::IsPresent }));
+        inputs.push(ModelInput { column: place, kind });
+        inputs.extend((1..parts).map(|_| ModelInput { column: place, kind: InputKind::IsPresent }));
         columns.push(RawColumn { name: column.name.clone(), holds });
     }
     Ok((columns, inputs))
@@ -88,7 +88,7 @@ fn ranges(column: &Column, levels: &[String]) -> Result<InputKind, LearnError> {
 /// Returns the usual spellings of levels. Other systems compare texts letter by letter, and here the table's reader decides
 /// which level a spelling is.
 fn texts(levels: &[String]) -> TextLevels {
-    let found = Levels::new(levels);
+    let found = LevelIndex::new(levels);
     let mut spellings = std::collections::BTreeMap::new();
     for level in levels {
         let (lower, mut letters) = (level.to_lowercase(), level.chars());

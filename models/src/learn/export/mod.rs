@@ -75,11 +75,11 @@ pub struct PortableModel {
     /// The columns that the model reads.
     pub(super) columns: Vec<RawColumn>,
     /// What is computed of the columns first.
-    pub(super) inputs: Vec<Input>,
+    pub(super) inputs: Vec<ModelInput>,
     /// How the inputs become one sum, or for more than two classes one for each class.
-    pub(super) sums: Sums,
+    pub(super) sums: ModelSums,
     /// How the sums become scores.
-    pub(super) link: Link,
+    pub(super) link: LinkFunction,
 }
 
 /// A column as a table has it.
@@ -112,7 +112,7 @@ pub(super) struct TextLevels {
 
 /// A number that is computed of one column.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Input {
+pub(super) struct ModelInput {
     /// Place of the column.
     pub(super) column: usize,
     pub(super) kind: InputKind,
@@ -147,29 +147,29 @@ impl InputKind {
 
 /// How inputs become sums.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Sums {
+pub(super) enum ModelSums {
     /// For each sum its first summand and the trees whose leaves are added.
-    Trees(Vec<(f64, Vec<Tree>)>),
+    Trees(Vec<(f64, Vec<DecisionTree>)>),
     /// Weighted sums of the inputs; with two layers the first one's sums are cut at 0 and weighted again.
     Layers { hidden: Option<Vec<Vec<f64>>>, output: Vec<Vec<f64>> },
 }
 
 /// A tree of decisions.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Tree {
+pub(super) enum DecisionTree {
     Leaf(f64),
-    Split(Box<Split>),
+    Split(Box<TreeDecision>),
 }
 
 /// A decision of a tree.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Split {
+pub(super) struct TreeDecision {
     pub(super) input: usize,
     pub(super) test: Test,
     /// Whether a missing number passes the test.
     pub(super) missing_passes: bool,
-    pub(super) pass: Tree,
-    pub(super) fail: Tree,
+    pub(super) pass: DecisionTree,
+    pub(super) fail: DecisionTree,
 }
 
 /// What an input is tested for.
@@ -181,7 +181,7 @@ pub(super) enum Test {
 
 /// How sums become scores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Link {
+pub(super) enum LinkFunction {
     /// The sums are the scores: a number, or shares of classes.
     None,
     /// The sums are the margins of a support vector machine.
@@ -192,7 +192,7 @@ pub(super) enum Link {
     Softmax,
 }
 
-impl Tree {
+impl DecisionTree {
     /// Returns the tree that gives each value of an input the leaf or subtree at its place. `edges` are where each value but
     /// the first begins; a missing number has the value `missing`.
     pub(super) fn lookup(input: usize, edges: &[f64], missing: usize, values: &[Self]) -> Self {
@@ -204,7 +204,7 @@ impl Tree {
                 let (below, above) = values.split_at(half);
                 let (first, rest) = edges.split_at((half - 1).min(edges.len()));
                 let (edge, rest) = rest.split_first().unwrap_or((&f64::MAX, &[]));
-                Self::Split(Box::new(Split {
+                Self::Split(Box::new(TreeDecision {
                     input,
                     test: Test::Below(*edge),
                     missing_passes: missing < half,
@@ -250,11 +250,11 @@ impl PortableModel {
     /// Returns what the scores are.
     pub(super) fn output(&self) -> String {
         let what = match self.link {
-            Link::None if self.classes.is_empty() => {
+            LinkFunction::None if self.classes.is_empty() => {
                 return format!("the value of {:?}", self.target);
             }
-            Link::Margins => "margin",
-            Link::None | Link::Logistic | Link::Softmax => "probability",
+            LinkFunction::Margins => "margin",
+            LinkFunction::None | LinkFunction::Logistic | LinkFunction::Softmax => "probability",
         };
         match self.classes.as_slice() {
             [_, positive] => format!("the {what} of {positive:?} in {:?}", self.target),

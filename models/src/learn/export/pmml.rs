@@ -3,11 +3,14 @@
 //! Derived fields compute the inputs. Trees are added up by segments, and a regression makes scores of the sums.
 
 use super::super::LearnError;
-use super::{Holds, Input, InputKind, Link, PortableModel, RawColumn, Split, Sums, Test, Tree};
+use super::{
+    DecisionTree, Holds, InputKind, LinkFunction, ModelInput, ModelSums, PortableModel, RawColumn,
+    Test, TreeDecision,
+};
 
 /// Returns the model as a document.
 pub(super) fn write(model: &PortableModel) -> Result<String, LearnError> {
-    let writer = Writer { model, prefix: model.free_prefix() };
+    let writer = PmmlWriter { model, prefix: model.free_prefix() };
     let document = writer.document();
     // XML 1.0 has no way to write them.
     let is_illegal = |c: &char| {
@@ -22,12 +25,12 @@ pub(super) fn write(model: &PortableModel) -> Result<String, LearnError> {
     Ok(document)
 }
 
-struct Writer<'a> {
+struct PmmlWriter<'a> {
     model: &'a PortableModel,
     prefix: String,
 }
 
-impl Writer<'_> {
+impl PmmlWriter<'_> {
     fn document(&self) -> String {
         let model = self.model;
         let mut fields = String::new();
@@ -79,7 +82,7 @@ impl Writer<'_> {
         let outputs: String = match (self.normalization(), model.classes.as_slice()) {
             (None, classes @ [_, _, _, ..]) => {
                 let names = classes.iter().map(|class| match model.link {
-                    Link::Margins => self.free_name(&format!("score({class})")),
+                    LinkFunction::Margins => self.free_name(&format!("score({class})")),
                     _ => name_of(class),
                 });
                 let of_step = |(step, name): (usize, String)| {
@@ -94,7 +97,7 @@ impl Writer<'_> {
                 };
                 classes.iter().map(of_class).collect()
             }
-            (None, [_, positive]) if model.link == Link::None => {
+            (None, [_, positive]) if model.link == LinkFunction::None => {
                 output(&name_of(positive), "feature=\"predictedValue\"")
             }
             _ => output(&self.free_name("score"), "feature=\"predictedValue\""),
@@ -103,7 +106,7 @@ impl Writer<'_> {
         let mut fields = self.inputs();
         let mut steps: Vec<String> = Vec::new();
         match &model.sums {
-            Sums::Layers { hidden, output } => {
+            ModelSums::Layers { hidden, output } => {
                 let (mut features, one_hot) = self.features();
                 fields += &one_hot;
                 if let Some(units) = hidden {
@@ -123,7 +126,7 @@ impl Writer<'_> {
                 };
                 steps.extend(output.iter().map(own));
             }
-            Sums::Trees(sums) => {
+            ModelSums::Trees(sums) => {
                 let names: Vec<String> =
                     (0..sums.len()).map(|at| format!("{}sum_{at}", self.prefix)).collect();
                 let trees = sums.iter().zip(&names);
@@ -154,10 +157,10 @@ impl Writer<'_> {
     /// Returns how a regression makes values of the target from the sums, or `None` if the sums are the scores.
     fn normalization(&self) -> Option<&'static str> {
         match self.model.link {
-            Link::Logistic => Some("logit"),
-            Link::Softmax => Some("softmax"),
-            Link::None if self.model.classes.is_empty() => Some("none"),
-            Link::None | Link::Margins => None,
+            LinkFunction::Logistic => Some("logit"),
+            LinkFunction::Softmax => Some("softmax"),
+            LinkFunction::None if self.model.classes.is_empty() => Some("none"),
+            LinkFunction::None | LinkFunction::Margins => None,
         }
     }
 
@@ -211,8 +214,8 @@ impl Writer<'_> {
     }
 
     /// Returns the sum of a number and trees as a model whose result has this name.
-    fn trees(&self, start: f64, trees: &[Tree], name: &str) -> String {
-        let fields = |tree: &Tree| {
+    fn trees(&self, start: f64, trees: &[DecisionTree], name: &str) -> String {
+        let fields = |tree: &DecisionTree| {
             let mut used = Vec::new();
             inputs_of(tree, &mut used);
             used.sort_unstable();
@@ -220,7 +223,7 @@ impl Writer<'_> {
             used.into_iter().map(|input| mining_field(&self.input(input))).collect::<String>()
         };
         let mut all = String::new();
-        let start = [Tree::Leaf(start)];
+        let start = [DecisionTree::Leaf(start)];
         let segments = start.iter().chain(trees).map(|tree| {
             let (schema, mut nodes, mut count) = (fields(tree), String::new(), 0);
             all += &schema;
@@ -241,15 +244,21 @@ impl Writer<'_> {
     }
 
     /// Writes a node with its children, and returns its number.
-    fn node(&self, tree: &Tree, predicate: &str, count: &mut usize, out: &mut String) -> usize {
+    fn node(
+        &self,
+        tree: &DecisionTree,
+        predicate: &str,
+        count: &mut usize,
+        out: &mut String,
+    ) -> usize {
         *count += 1;
         let id = *count;
-        let Split { input, test, missing_passes, pass, fail } = match tree {
-            Tree::Leaf(value) => {
+        let TreeDecision { input, test, missing_passes, pass, fail } = match tree {
+            DecisionTree::Leaf(value) => {
                 *out += &format!("<Node id=\"{id}\" score=\"{value:e}\">{predicate}</Node>\n");
                 return id;
             }
-            Tree::Split(split) => &**split,
+            DecisionTree::Split(split) => &**split,
         };
         let (operators, value) = match test {
             Test::Below(edge) => (["lessThan", "greaterOrEqual"], format!("{edge:e}")),
@@ -278,10 +287,11 @@ impl Writer<'_> {
 
     /// Returns the inputs as derived fields.
     fn inputs(&self) -> String {
-        let of_input = |(at, input): (usize, &Input)| match self.model.columns.get(input.column) {
-            Some(column) => derived(&self.input(at), &expression(input, column)),
-            None => String::new(),
-        };
+        let of_input =
+            |(at, input): (usize, &ModelInput)| match self.model.columns.get(input.column) {
+                Some(column) => derived(&self.input(at), &expression(input, column)),
+                None => String::new(),
+            };
         self.model.inputs.iter().enumerate().map(of_input).collect()
     }
 
@@ -322,8 +332,8 @@ impl Writer<'_> {
     }
 }
 
-fn inputs_of(tree: &Tree, used: &mut Vec<usize>) {
-    if let Tree::Split(split) = tree {
+fn inputs_of(tree: &DecisionTree, used: &mut Vec<usize>) {
+    if let DecisionTree::Split(split) = tree {
         used.push(split.input);
         inputs_of(&split.pass, used);
         inputs_of(&split.fail, used);
@@ -331,7 +341,7 @@ fn inputs_of(tree: &Tree, used: &mut Vec<usize>) {
 }
 
 /// Returns an input as an expression of its column.
-fn expression(input: &Input, column: &RawColumn) -> String {
+fn expression(input: &ModelInput, column: &RawColumn) -> String {
     let own = match &column.holds {
         Holds::Number => field(&column.name),
         Holds::Date => apply("dateDaysSinceYear", &[field(&column.name), constant(1970.0)]),

@@ -7,7 +7,8 @@ use chrono::NaiveDate;
 
 use super::super::LearnError;
 use super::{
-    Holds, Input, InputKind, Link, PortableModel, RawColumn, Split, Sums, Test, TextLevels, Tree,
+    DecisionTree, Holds, InputKind, LinkFunction, ModelInput, ModelSums, PortableModel, RawColumn,
+    Test, TextLevels, TreeDecision,
 };
 use crate::table::one_line;
 
@@ -52,7 +53,7 @@ fn score(model: &PortableModel, prefix: &str, class: usize) -> String {
     let columns = model.columns.iter().map(raw);
     let mut stages = vec![columns.collect::<Vec<_>>()];
     stages.push(model.inputs.iter().map(|input| of_input(input, prefix)).collect());
-    if let Sums::Layers { hidden: Some(hidden), .. } = &model.sums {
+    if let ModelSums::Layers { hidden: Some(hidden), .. } = &model.sums {
         stages.push(hidden.iter().map(|weights| weighted(model, weights, prefix)).collect());
         // What lies below 0 is cut off in a stage of its own, which names each sum once.
         let cut =
@@ -61,17 +62,17 @@ fn score(model: &PortableModel, prefix: &str, class: usize) -> String {
     }
     let last = stages.len();
     let mut sums = sums(model);
-    if matches!(model.link, Link::None | Link::Margins) && sums.len() > 1 {
+    if matches!(model.link, LinkFunction::None | LinkFunction::Margins) && sums.len() > 1 {
         sums = vec![sums.swap_remove(class)];
     }
     let sums = sums.into_iter().map(|sum| {
         let text = match sum {
-            Sum::Trees(start, trees) => {
+            SqlSum::Trees(start, trees) => {
                 let trees = trees.iter().map(|tree| of_tree(tree, prefix));
                 total(&[number(start)].into_iter().chain(trees).collect::<Vec<_>>())
             }
-            Sum::Weighted(weights) if last == 2 => weighted(model, weights, prefix),
-            Sum::Weighted(weights) => {
+            SqlSum::Weighted(weights) if last == 2 => weighted(model, weights, prefix),
+            SqlSum::Weighted(weights) => {
                 let units = weights.iter().enumerate().map(|(unit, weight)| match unit + 1 {
                     all if all == weights.len() => number(*weight),
                     _ => format!("{prefix}3_{unit} * {}", number(*weight)),
@@ -84,12 +85,12 @@ fn score(model: &PortableModel, prefix: &str, class: usize) -> String {
     stages.push(sums.collect());
     let (sum, limit) = (|at: usize| format!("{prefix}{last}_{at}"), number(LARGEST_EXPONENT));
     let found = match model.link {
-        Link::None | Link::Margins => sum(0),
-        Link::Logistic => format!(
+        LinkFunction::None | LinkFunction::Margins => sum(0),
+        LinkFunction::Logistic => format!(
             "CASE WHEN {0} > {limit} THEN 1e0 WHEN {0} < -{limit} THEN 0e0 ELSE 1e0 / (1e0 + EXP(-{0})) END",
             sum(0)
         ),
-        Link::Softmax => {
+        LinkFunction::Softmax => {
             let parts = (0..model.classes.len()).map(|other| {
                 let difference = format!("({} - {})", sum(other), sum(class));
                 format!(
@@ -114,16 +115,18 @@ fn score(model: &PortableModel, prefix: &str, class: usize) -> String {
 }
 
 /// What a sum is made of.
-enum Sum<'a> {
-    Trees(f64, &'a [Tree]),
+enum SqlSum<'a> {
+    Trees(f64, &'a [DecisionTree]),
     Weighted(&'a [f64]),
 }
 
-fn sums(model: &PortableModel) -> Vec<Sum<'_>> {
+fn sums(model: &PortableModel) -> Vec<SqlSum<'_>> {
     match &model.sums {
-        Sums::Trees(sums) => sums.iter().map(|(start, trees)| Sum::Trees(*start, trees)).collect(),
-        Sums::Layers { output, .. } => {
-            output.iter().map(|weights| Sum::Weighted(weights)).collect()
+        ModelSums::Trees(sums) => {
+            sums.iter().map(|(start, trees)| SqlSum::Trees(*start, trees)).collect()
+        }
+        ModelSums::Layers { output, .. } => {
+            output.iter().map(|weights| SqlSum::Weighted(weights)).collect()
         }
     }
 }
@@ -220,7 +223,7 @@ fn match_by_value(levels: &TextLevels, own: &str, as_text: &str) -> String {
     if cases.is_empty() { other.to_string() } else { format!("CASE{cases} ELSE {other} END") }
 }
 
-fn of_input(input: &Input, prefix: &str) -> String {
+fn of_input(input: &ModelInput, prefix: &str) -> String {
     let own = format!("{prefix}0_{}", input.column);
     match &input.kind {
         InputKind::Value => own,
@@ -276,11 +279,11 @@ fn weighted(model: &PortableModel, weights: &[f64], prefix: &str) -> String {
     total(&parts)
 }
 
-fn of_tree(tree: &Tree, prefix: &str) -> String {
+fn of_tree(tree: &DecisionTree, prefix: &str) -> String {
     let (mut text, mut at) = (String::new(), tree);
     // What follows from a failed test is the next case: databases limit how deep cases nest.
-    while let Tree::Split(split) = at {
-        let Split { input, test, missing_passes, pass, fail } = &**split;
+    while let DecisionTree::Split(split) = at {
+        let TreeDecision { input, test, missing_passes, pass, fail } = &**split;
         let own = format!("{prefix}1_{input}");
         // A comparison with NULL is not true, so the test is the one that a missing number does not pass.
         let (test, then, otherwise) = match (test, missing_passes) {
@@ -291,7 +294,7 @@ fn of_tree(tree: &Tree, prefix: &str) -> String {
         text += &format!(" WHEN {test} THEN {}", of_tree(then, prefix));
         at = otherwise;
     }
-    let Tree::Leaf(last) = at else { return text };
+    let DecisionTree::Leaf(last) = at else { return text };
     if text.is_empty() { number(*last) } else { format!("CASE{text} ELSE {} END", number(*last)) }
 }
 

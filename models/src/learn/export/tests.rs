@@ -14,22 +14,23 @@ fn an_edge_is_exact_to_the_last_bit() {
 #[test]
 fn a_lookup_finds_each_value_at_its_place() {
     for count in 1..9usize {
-        let values: Vec<Tree> = (0..count).map(|value| Tree::Leaf(value as f64)).collect();
+        let values: Vec<DecisionTree> =
+            (0..count).map(|value| DecisionTree::Leaf(value as f64)).collect();
         let edges: Vec<f64> = (1..count).map(|edge| edge as f64).collect();
         for missing in 0..count {
-            let tree = Tree::lookup(0, &edges, missing, &values);
+            let tree = DecisionTree::lookup(0, &edges, missing, &values);
             let find = |x: Option<f64>| {
                 let mut at = &tree;
-                while let Tree::Split(split) = at {
+                while let DecisionTree::Split(split) = at {
                     let Test::Below(edge) = split.test else { unreachable!() };
                     let passes = x.map_or(split.missing_passes, |x| x < edge);
                     at = if passes { &split.pass } else { &split.fail };
                 }
                 at.clone()
             };
-            assert_eq!(find(None), Tree::Leaf(missing as f64));
+            assert_eq!(find(None), DecisionTree::Leaf(missing as f64));
             for value in 0..count {
-                assert_eq!(find(Some(value as f64 + 0.5)), Tree::Leaf(value as f64));
+                assert_eq!(find(Some(value as f64 + 0.5)), DecisionTree::Leaf(value as f64));
             }
         }
     }

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::names::{Meaning, meaning};
-use super::{Identifier, people, text};
+use super::{IdentifierKind, people, text};
 use crate::table::{Cell, Table, one_line};
 
 /// Rows of which texts are read.
@@ -18,9 +18,9 @@ const SAMPLE: usize = 4096;
 const MANY: usize = 50;
 
 /// Returns what the values of a column identify somebody by, if they do.
-pub(crate) fn identified_by(table: &Table, position: usize) -> Option<Identifier> {
+pub(crate) fn identified_by(table: &Table, position: usize) -> Option<IdentifierKind> {
     let meaning = table.header().get(position).map_or(Meaning::Unknown, |name| meaning(name));
-    let texts = Texts::of(table, position);
+    let texts = DistinctTexts::of(table, position);
     let is_number = {
         let shown = table.evidence(position);
         shown.numbers > 0 && shown.others * 20 <= shown.numbers
@@ -61,9 +61,9 @@ const fn least_digits(meaning: Meaning) -> usize {
 }
 
 /// The warning about a column that is left out because of what it [holds](identified_by), with the way to keep it.
-pub(crate) fn reason(found: Identifier, table: &Table, position: usize) -> String {
+pub(crate) fn reason(found: IdentifierKind, table: &Table, position: usize) -> String {
     let name = table.header().get(position).map_or("", String::as_str);
-    let texts = Texts::of(table, position);
+    let texts = DistinctTexts::of(table, position);
     let way = if texts.share(|text| text::sure(text).is_some()) > 0.5 {
         "No schema may name them. To use the column, replace each value by a group that many customers share".to_owned()
     } else {
@@ -82,7 +82,7 @@ pub(crate) fn without_identifiers(
     name: &str,
     levels: &mut Vec<(String, usize)>,
     keeps: bool,
-) -> BTreeMap<Identifier, usize> {
+) -> BTreeMap<IdentifierKind, usize> {
     let is_ordinary = meaning(name) == Meaning::Ordinary;
     let digits = |text: &str| text.bytes().filter(u8::is_ascii_digit).count();
     // A number stands out among words.
@@ -95,8 +95,9 @@ pub(crate) fn without_identifiers(
             return text::sure(&plain);
         }
         let is_article = is_ordinary && text::is_article(&plain);
-        let code = || is_odd(&plain).then_some(Identifier::Number);
-        let is_number = |found: &Identifier| matches!(found, Identifier::Number | Identifier::Card);
+        let code = || is_odd(&plain).then_some(IdentifierKind::Number);
+        let is_number =
+            |found: &IdentifierKind| matches!(found, IdentifierKind::Number | IdentifierKind::Card);
         text::like(&plain).filter(|found| !is_article || !is_number(found)).or_else(code)
     };
     let mut removed = BTreeMap::new();
@@ -109,13 +110,13 @@ pub(crate) fn without_identifiers(
 }
 
 /// The different texts of some rows, in their [plain](text::plain) spelling.
-struct Texts {
+struct DistinctTexts {
     texts: Vec<String>,
     /// Rows with a text, and with a number.
     rows: (usize, usize),
 }
 
-impl Texts {
+impl DistinctTexts {
     fn of(table: &Table, position: usize) -> Self {
         let (mut texts, mut rows) = (BTreeSet::new(), (0, 0));
         for row in (0..table.rows()).step_by(sample_step(table)) {
@@ -146,11 +147,11 @@ impl Texts {
     }
 
     /// What at least half of the texts look like by themselves.
-    fn most(&self, meaning: Meaning, is_number: bool) -> Option<Identifier> {
+    fn most(&self, meaning: Meaning, is_number: bool) -> Option<IdentifierKind> {
         // Long numbers may also be amounts and codes of articles.
         let is_open = is_number || matches!(meaning, Meaning::Ordinary | Meaning::Quantity);
-        let counts = |found: Identifier| found != Identifier::Number || !is_open;
-        let mut kinds: HashMap<Identifier, usize> = HashMap::new();
+        let counts = |found: IdentifierKind| found != IdentifierKind::Number || !is_open;
+        let mut kinds: HashMap<IdentifierKind, usize> = HashMap::new();
         if self.are_exceptions() {
             return None;
         }
@@ -165,7 +166,7 @@ impl Texts {
     }
 
     /// What the texts identify somebody by, though none does so by its form.
-    fn identify(&self, meaning: Meaning) -> Option<Identifier> {
+    fn identify(&self, meaning: Meaning) -> Option<IdentifierKind> {
         let distinct = self.texts.len();
         let has_digits = |least: usize| {
             self.share(|text| text.bytes().filter(u8::is_ascii_digit).count() >= least) >= 0.5
@@ -178,36 +179,36 @@ impl Texts {
             && (people >= 0.1 && of_words >= 0.9 || self.share(people::is_single_name) >= 0.3);
         let has_people =
             |least: f64| distinct > 2 && people >= least || is_list_of_names || self.joins_names();
-        let found = |holds: bool, what: Identifier| holds.then_some(what);
+        let found = |holds: bool, what: IdentifierKind| holds.then_some(what);
         match meaning {
             Meaning::Quantity | Meaning::Ordinary => None,
             Meaning::CustomerNumber => {
-                found(distinct > 20 || distinct > 2 && has_digits(1), Identifier::Number)
+                found(distinct > 20 || distinct > 2 && has_digits(1), IdentifierKind::Number)
             }
             Meaning::Customer | Meaning::Card => {
                 let person = has_people(0.1)
                     || distinct > 10 && several_words
                     || distinct > MANY && !has_digits(1);
-                found(person, Identifier::Person)
-                    .or_else(|| found(distinct > 2 && has_digits(4), Identifier::Number))
+                found(person, IdentifierKind::Person)
+                    .or_else(|| found(distinct > 2 && has_digits(4), IdentifierKind::Number))
             }
-            Meaning::Number => found(distinct >= 20 && has_digits(4), Identifier::Number),
+            Meaning::Number => found(distinct >= 20 && has_digits(4), IdentifierKind::Number),
             Meaning::NationalId => {
-                found(distinct > MANY || distinct > 2 && has_digits(4), Identifier::NationalId)
+                found(distinct > MANY || distinct > 2 && has_digits(4), IdentifierKind::NationalId)
             }
-            Meaning::Phone => found(has_digits(6), Identifier::Phone),
-            Meaning::Email => found(distinct > 20, Identifier::Email),
-            Meaning::PersonName => found(distinct > 2 && !has_digits(1), Identifier::Person),
+            Meaning::Phone => found(has_digits(6), IdentifierKind::Phone),
+            Meaning::Email => found(distinct > 20, IdentifierKind::Email),
+            Meaning::PersonName => found(distinct > 2 && !has_digits(1), IdentifierKind::Person),
             Meaning::Name => found(
                 has_people(0.1) || distinct > 10 && several_words || distinct > MANY,
-                Identifier::Person,
+                IdentifierKind::Person,
             ),
             Meaning::PostalAddress => {
-                found(distinct > 20 || distinct > 2 && has_digits(1), Identifier::PostalAddress)
+                found(distinct > 20 || distinct > 2 && has_digits(1), IdentifierKind::PostalAddress)
             }
-            Meaning::Unknown => found(has_people(0.3), Identifier::Person).or_else(|| {
+            Meaning::Unknown => found(has_people(0.3), IdentifierKind::Person).or_else(|| {
                 let many = distinct >= 20 && is_coded(6) || distinct >= 2 * MANY && is_coded(4);
-                found(many, Identifier::Number)
+                found(many, IdentifierKind::Number)
             }),
         }
     }
@@ -312,9 +313,9 @@ impl WholeNumbers {
         Some(Self { values, distinct, digits })
     }
 
-    fn identify(&self, meaning: Meaning) -> Option<Identifier> {
+    fn identify(&self, meaning: Meaning) -> Option<IdentifierKind> {
         let (count, (digits, alike)) = (self.distinct.len(), self.digits);
-        let found = |holds: bool, what: Identifier| holds.then_some(what);
+        let found = |holds: bool, what: IdentifierKind| holds.then_some(what);
         // Floats have no room for the last digits of longer numbers.
         let exact = self.distinct.partition_point(|value| *value < 1 << 53);
         let exact = self.distinct.get(..exact).unwrap_or_default();
@@ -323,7 +324,7 @@ impl WholeNumbers {
             |value: &&u64| **value >= 100_000_000_000 && text::has_check_digit(&value.to_string());
         let cards = exact.iter().filter(is_card).count();
         if cards > 5 && cards * 10 >= exact.len() * 9 {
-            return Some(Identifier::Card);
+            return Some(IdentifierKind::Card);
         }
         // Most counts are below that.
         let is_numbering = count > 20 || digits > 3;
@@ -333,17 +334,17 @@ impl WholeNumbers {
             | Meaning::Email
             | Meaning::PersonName
             | Meaning::Name => None,
-            Meaning::CustomerNumber => found(count > 2 && is_numbering, Identifier::Number),
-            Meaning::NationalId => found(count > 2 && digits > 4, Identifier::NationalId),
-            Meaning::Phone => found(count > 2 && digits > 6, Identifier::Phone),
-            Meaning::Customer => found(count > MANY && !self.is_round(), Identifier::Number),
-            Meaning::Card => found(count > 2 && digits > 7, Identifier::Card),
+            Meaning::CustomerNumber => found(count > 2 && is_numbering, IdentifierKind::Number),
+            Meaning::NationalId => found(count > 2 && digits > 4, IdentifierKind::NationalId),
+            Meaning::Phone => found(count > 2 && digits > 6, IdentifierKind::Phone),
+            Meaning::Customer => found(count > MANY && !self.is_round(), IdentifierKind::Number),
+            Meaning::Card => found(count > 2 && digits > 7, IdentifierKind::Card),
             Meaning::Number => {
                 let many = count > MANY && digits > 4 && alike > 0.8;
-                found(many && !self.is_round() && !self.is_time(), Identifier::Number)
+                found(many && !self.is_round() && !self.is_time(), IdentifierKind::Number)
             }
             Meaning::PostalAddress | Meaning::Unknown => {
-                found(self.is_spread_as_numbers(), Identifier::Number)
+                found(self.is_spread_as_numbers(), IdentifierKind::Number)
             }
         }
     }

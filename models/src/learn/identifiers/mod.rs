@@ -1,7 +1,7 @@
 //! Recognises values that identify people or accounts, so that no schema carries them to other parties.
 //!
-//! There are two degrees of certainty. [`Identifier::sure`] accepts only a text whose own form proves what it is, by check
-//! digits or by a syntax that nothing else has: no job may name such a text. [`Identifier::like`] also accepts what is
+//! There are two degrees of certainty. [`IdentifierKind::sure`] accepts only a text whose own form proves what it is, by check
+//! digits or by a syntax that nothing else has: no job may name such a text. [`IdentifierKind::like`] also accepts what is
 //! probably an identifier. Inference, which writes a file that is made to be sent, leaves both out, and
 //! [judges whole columns](column) beside single texts.
 
@@ -15,13 +15,13 @@ mod tests;
 
 use std::fmt;
 
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::Workload;
 
 /// What a value identifies somebody by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
-pub enum Identifier {
+pub enum IdentifierKind {
     /// An international bank account number.
     Iban,
     /// The number of a payment card.
@@ -44,7 +44,7 @@ pub enum Identifier {
     Number,
 }
 
-impl Identifier {
+impl IdentifierKind {
     /// Returns what a text surely is: an IBAN or a card number with valid check digits, an e-mail address, or a telephone
     /// number with the prefix of its country.
     #[must_use]
@@ -79,7 +79,7 @@ impl Identifier {
 }
 
 /// Prints what the value is, with its article.
-impl fmt::Display for Identifier {
+impl fmt::Display for IdentifierKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Iban => "an IBAN",
@@ -96,15 +96,15 @@ impl fmt::Display for Identifier {
     }
 }
 
-/// Rejects a workload that names a value which [surely](Identifier::sure) identifies a person or an account. The message
+/// Rejects a workload that names a value which [surely](IdentifierKind::sure) identifies a person or an account. The message
 /// has the column and the position of the value, not the value.
 ///
 /// # Errors
 /// [`Code::BadManifest`].
-pub fn refuse_identifiers(workload: &Workload) -> Result<(), Refusal> {
+pub fn refuse_identifiers(workload: &Workload) -> Result<(), Rejection> {
     for (number, (column, texts)) in (1..).zip(workload.named_values()) {
-        if let Some(what) = Identifier::sure(column) {
-            return Err(Refusal::new(
+        if let Some(what) = IdentifierKind::sure(column) {
+            return Err(Rejection::new(
                 Code::BadManifest,
                 format!(
                     "the name of column {number} in the schema is {what}. A job must not name people or accounts: rename or \
@@ -113,9 +113,9 @@ pub fn refuse_identifiers(workload: &Workload) -> Result<(), Refusal> {
             ));
         }
         let found =
-            (1..).zip(texts).find_map(|(place, text)| Some((place, Identifier::sure(text)?)));
+            (1..).zip(texts).find_map(|(place, text)| Some((place, IdentifierKind::sure(text)?)));
         if let Some((place, what)) = found {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadManifest,
                 format!(
                     "column {column:?}: value {place} of {} in the schema is {what}. A job must not name people or accounts: \
@@ -127,3 +127,7 @@ pub fn refuse_identifiers(workload: &Workload) -> Result<(), Refusal> {
     }
     Ok(())
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::IdentifierKind as Identifier;

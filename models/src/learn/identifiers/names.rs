@@ -41,7 +41,7 @@ pub(super) enum Meaning {
 
 /// What a word of a name stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Word {
+enum NamePart {
     Quantity,
     Ordinary,
     /// A bank, which may also be the kind of an account or a card.
@@ -66,9 +66,9 @@ enum Word {
     Address,
 }
 
-const WORDS: &[(Word, &str)] = &[
+const WORDS: &[(NamePart, &str)] = &[
     (
-        Word::Quantity,
+        NamePart::Quantity,
         "age alder alter amount annee anno ano antal antall anzahl aantal average avg balance bedrag belopp betrag bytes calls \
         cantidad cents chf cost costo count data date datum day days debt depth depuis desde distance dollars duration edad \
         einkommen epoch eta eur euro euros fecha fee frequency gbp gebuhr gebuehr gehalt height hora hour hours importe importo \
@@ -79,7 +79,7 @@ const WORDS: &[(Word, &str)] = &[
         value volume weight wert wiek year years zeit",
     ),
     (
-        Word::Ordinary,
+        NamePart::Ordinary,
         "agence agencia agenzia anrede art azienda bedrijf beruf bic blz branch branche brand bundesland canal canale canton cap \
         category categoria categorie cep channel ciudad citta city class codepostal comercio commune comune company country county cp \
         currency department devise district domain ean education employer empresa entreprise estado etat filiale firm firma flag gender \
@@ -90,9 +90,9 @@ const WORDS: &[(Word, &str)] = &[
         status store sucursal swift tarif tarifa tariff terminal tienda tipo title town typ type valuta verified ville waehrung wahrung \
         wkn wojewodztwo zip zipcode zweck",
     ),
-    (Word::Bank, "banca banco bank bankleitzahl banque credit kredit routing"),
+    (NamePart::Bank, "banca banco bank bankleitzahl banque credit kredit routing"),
     (
-        Word::Person,
+        NamePart::Person,
         "abonnent abonne antragsteller asegurado asiakas assure auftraggeber begunstigter beguenstigter beneficiaire beneficiario \
         beneficiary benutzer borrower buyer client cliente creditor cust customer debtor empfaenger empfanger employee empleado guest \
         holder inhaber insured intestatario kd klant klient klienta kund kunde kunden member miembro membre mitarbeiter mitglied \
@@ -100,57 +100,57 @@ const WORDS: &[(Word, &str)] = &[
         user usuario utente utilisateur utilizador versicherter versicherten versicherungsnehmer zahler",
     ),
     (
-        Word::Account,
+        NamePart::Account,
         "acc account acct bban compte conta conto cuenta iban konto kto rachunek rachunku rekening tili",
     ),
-    (Word::Card, "card carta cartao carte kaart kart karta karte karten kort pan tarjeta"),
+    (NamePart::Card, "card carta cartao carte kaart kart karta karte karten kort pan tarjeta"),
     (
-        Word::Several,
+        NamePart::Several,
         "accounts cards cartes cartoes clientes clienti clients comptes contas conti cuentas customers konten members mitglieder people \
         persone personen persons personnes phones tarjetas users",
     ),
     (
-        Word::Contract,
+        NamePart::Contract,
         "contract contrat contrato contratto darlehen depot loan mandat mandate police policy poliza polizza portfolio umowa umowy \
         versicherungs vertrag vertrags",
     ),
     (
-        Word::Document,
+        NamePart::Document,
         "ausweis document documento fiscal fiscale fuehrerschein fuhrerschein identitaet identitat identita identite identity licence license national nacional \
         personal rodne secu security social sozialversicherungs steuer tax",
     ),
     (
-        Word::Number,
+        NamePart::Number,
         "cislo clave code codice codigo guid hash id ident identificador identificativo identifiant identifier identifikation \
         identifikations ids kennung kennziffer key kod kode nr no nro num numer numero number nummer numara ref referencia reference \
         referenz riferimento schluessel schlussel token uid uuid",
     ),
     (
-        Word::NationalId,
+        NamePart::NationalId,
         "aadhaar aadhar ahv avs bsn cedula cnp codicefiscale cpf cpr curp dni fodselsnummer hetu insee nie nif nino nir nss oib \
         passaporto passeport passport pasaporte paszport personalausweis personnummer pesel reisepass rfc ssn svnr tckn",
     ),
     (
-        Word::Phone,
+        NamePart::Phone,
         "celular cell cellulare fax fon gsm handy mobil mobile movil msisdn phone portable puhelin tel telefon telefono telefonu \
         telefoon telephone telf tlf whatsapp",
     ),
-    (Word::Email, "correo courriel email epost eposta mail sahkoposti"),
+    (NamePart::Email, "correo courriel email epost eposta mail sahkoposti"),
     (
-        Word::OwnName,
+        NamePart::OwnName,
         "achternaam apellido apellidos apelido cognome efternamn efternavn etternavn etunimi forename fornamn fornavn imie lastname \
         nachname nazwisko prenom prenume priezvisko prijmeni sobrenome soyad soyadi sukunimi surname voornaam vorname vezeteknev zuname",
     ),
-    (Word::Whose, "familien family first full given last maiden middle"),
-    (Word::Name, "isim jmeno name naam namn navn nazwa nev nimi nom nombre nome nume"),
+    (NamePart::Whose, "familien family first full given last maiden middle"),
+    (NamePart::Name, "isim jmeno name naam namn navn nazwa nev nimi nom nombre nome nume"),
     (
-        Word::Address,
+        NamePart::Address,
         "address adres adresa adress adresse anschrift calle direccion domicile domicilio endereco hausnummer indirizzo osoite rue \
         strasse street ulica",
     ),
 ];
 
-static MEANINGS: LazyLock<HashMap<&str, Word>> = LazyLock::new(|| {
+static MEANINGS: LazyLock<HashMap<&str, NamePart>> = LazyLock::new(|| {
     let words = WORDS
         .iter()
         .flat_map(|(meaning, words)| words.split_whitespace().map(|word| (word, *meaning)));
@@ -161,7 +161,7 @@ static MEANINGS: LazyLock<HashMap<&str, Word>> = LazyLock::new(|| {
 const LONGEST_COMPOUND: usize = 40;
 
 /// The words that make up a compound; `None` if a part of it is unknown.
-fn compound(word: &str) -> Option<Vec<Word>> {
+fn compound(word: &str) -> Option<Vec<NamePart>> {
     if word.is_empty() {
         return Some(Vec::new());
     }
@@ -175,7 +175,7 @@ fn compound(word: &str) -> Option<Vec<Word>> {
     })
 }
 
-fn words(name: &str) -> Vec<Word> {
+fn words(name: &str) -> Vec<NamePart> {
     let mut spaced = String::with_capacity(name.len() + 8);
     let mut before = ' ';
     for c in name.chars() {
@@ -197,37 +197,39 @@ fn words(name: &str) -> Vec<Word> {
 /// Returns what the name of a column says.
 pub(super) fn meaning(name: &str) -> Meaning {
     let words = words(name);
-    let has = |word: Word| words.contains(&word);
-    let several = words.iter().position(|word| *word == Word::Several);
+    let has = |word: NamePart| words.contains(&word);
+    let several = words.iter().position(|word| *word == NamePart::Several);
     let is_counted =
-        several.is_some_and(|at| !words.iter().skip(at).any(|word| *word == Word::Number));
-    let is_customer = has(Word::Person) || has(Word::Account) || several.is_some();
-    let is_bank = has(Word::Bank) && !has(Word::Account) && !has(Word::Card);
-    if has(Word::Quantity) || is_counted {
+        several.is_some_and(|at| !words.iter().skip(at).any(|word| *word == NamePart::Number));
+    let is_customer = has(NamePart::Person) || has(NamePart::Account) || several.is_some();
+    let is_bank = has(NamePart::Bank) && !has(NamePart::Account) && !has(NamePart::Card);
+    if has(NamePart::Quantity) || is_counted {
         Meaning::Quantity
-    } else if has(Word::Ordinary) || is_bank {
+    } else if has(NamePart::Ordinary) || is_bank {
         Meaning::Ordinary
-    } else if has(Word::Email) {
+    } else if has(NamePart::Email) {
         Meaning::Email
-    } else if has(Word::Phone) {
+    } else if has(NamePart::Phone) {
         Meaning::Phone
-    } else if has(Word::NationalId) || has(Word::Document) && has(Word::Number) {
+    } else if has(NamePart::NationalId) || has(NamePart::Document) && has(NamePart::Number) {
         Meaning::NationalId
-    } else if has(Word::OwnName)
-        || has(Word::Name) && (is_customer || has(Word::Card) || has(Word::Whose))
+    } else if has(NamePart::OwnName)
+        || has(NamePart::Name) && (is_customer || has(NamePart::Card) || has(NamePart::Whose))
     {
         Meaning::PersonName
-    } else if has(Word::Address) {
+    } else if has(NamePart::Address) {
         Meaning::PostalAddress
-    } else if has(Word::Number) && (is_customer || has(Word::Card) || has(Word::Contract)) {
+    } else if has(NamePart::Number)
+        && (is_customer || has(NamePart::Card) || has(NamePart::Contract))
+    {
         Meaning::CustomerNumber
     } else if is_customer {
         Meaning::Customer
-    } else if has(Word::Card) {
+    } else if has(NamePart::Card) {
         Meaning::Card
-    } else if has(Word::Name) {
+    } else if has(NamePart::Name) {
         Meaning::Name
-    } else if has(Word::Number) {
+    } else if has(NamePart::Number) {
         Meaning::Number
     } else {
         Meaning::Unknown

@@ -3,7 +3,7 @@
 use quorate_protocols::workload::{Column, ColumnKind, Schema, StatsSpec, Workload};
 
 use super::*;
-use crate::draw::Draw;
+use crate::draw::RandomDraws;
 use crate::learn::infer::Hints;
 use crate::schema_file::PartySchema;
 use crate::table::Table;
@@ -11,20 +11,20 @@ use crate::table::Table;
 const ROWS: usize = 1500;
 
 /// A column of a drawn table.
-struct Drawn {
+struct DrawnColumn {
     name: &'static str,
     cells: Vec<String>,
 }
 
-fn signs(draw: &mut Draw, from: &str, count: usize) -> String {
+fn signs(draw: &mut RandomDraws, from: &str, count: usize) -> String {
     (0..count).map(|_| char::from(from.as_bytes()[draw.below(from.len())])).collect()
 }
 
-fn digits(draw: &mut Draw, count: usize) -> String {
+fn digits(draw: &mut RandomDraws, count: usize) -> String {
     signs(draw, "0123456789", count)
 }
 
-fn pick(draw: &mut Draw, from: &[&'static str]) -> &'static str {
+fn pick(draw: &mut RandomDraws, from: &[&'static str]) -> &'static str {
     draw.pick(from).unwrap()
 }
 
@@ -35,7 +35,7 @@ fn grouped(text: &str, length: usize, sign: &str) -> String {
     groups.join(sign)
 }
 
-fn iban(draw: &mut Draw) -> String {
+fn iban(draw: &mut RandomDraws) -> String {
     let (country, account) = match draw.below(4) {
         0 => ("DE", digits(draw, 18)),
         1 => ("FR", digits(draw, 23)),
@@ -49,13 +49,13 @@ fn iban(draw: &mut Draw) -> String {
     format!("{country}{:02}{account}", 98 - rest)
 }
 
-fn card(draw: &mut Draw) -> String {
+fn card(draw: &mut RandomDraws) -> String {
     let first = pick(draw, &["4", "51", "55", "2221", "6011"]);
     let start = format!("{first}{}", digits(draw, 15 - first.len()));
     (0..10).map(|last| format!("{start}{last}")).find(|card| text::has_check_digit(card)).unwrap()
 }
 
-fn person(draw: &mut Draw) -> [&'static str; 2] {
+fn person(draw: &mut RandomDraws) -> [&'static str; 2] {
     let first = [
         "Anna", "José", "Jürgen", "Ewa", "Chloé", "Giovanni", "Piotr", "Maria", "Xaver", "Björn",
         "Zoë", "Ayşe", "Tariq", "Sanne", "Juhani", "Lucía",
@@ -84,7 +84,7 @@ fn person(draw: &mut Draw) -> [&'static str; 2] {
 }
 
 /// What identifies a customer, by its kind, in one of several spellings that a whole column has.
-fn identifier(draw: &mut Draw, kind: usize, spelling: usize) -> String {
+fn identifier(draw: &mut RandomDraws, kind: usize, spelling: usize) -> String {
     match kind {
         0 => {
             let iban = iban(draw);
@@ -200,10 +200,10 @@ const NAMES: [[&str; 5]; 10] = [
 ];
 
 /// Draws a cell.
-type Cell = fn(&mut Draw) -> String;
+type CellGenerator = fn(&mut RandomDraws) -> String;
 
 /// Ordinary columns, and how a cell of each is drawn.
-const ORDINARY: [(&str, Cell); 26] = [
+const ORDINARY: [(&str, CellGenerator); 26] = [
     ("amount", |d| format!("{:.2}", libm::exp(d.normal(4.0, 1.0)))),
     ("Betrag_cent", |d| format!("{:.0}", 100.0 * libm::exp(d.normal(5.0, 1.2)))),
     ("feld_20", |d| format!("{:.0}", libm::exp(d.normal(9.0, 1.0)))),
@@ -235,8 +235,8 @@ const ORDINARY: [(&str, Cell); 26] = [
 ];
 
 /// A table of payments, whose customers come back: one column of each kind of identifier, then ordinary ones.
-fn payments(seed: u64) -> Vec<Drawn> {
-    let draw = &mut Draw::new(seed, "identifiers", 0);
+fn payments(seed: u64) -> Vec<DrawnColumn> {
+    let draw = &mut RandomDraws::new(seed, "identifiers", 0);
     let customers = 60 + draw.below(240);
     let who: Vec<usize> = (0..ROWS).map(|_| draw.below(customers)).collect();
     let mut columns = Vec::new();
@@ -246,15 +246,15 @@ fn payments(seed: u64) -> Vec<Drawn> {
         let gaps = if draw.chance(0.5) { 0.1 } else { 0.0 };
         let cell = |who: &usize| if draw.chance(gaps) { String::new() } else { own[*who].clone() };
         let cells = who.iter().map(cell).collect();
-        columns.push(Drawn { name: pick(draw, names), cells });
+        columns.push(DrawnColumn { name: pick(draw, names), cells });
     }
     for (name, cell) in ORDINARY {
-        columns.push(Drawn { name, cells: (0..ROWS).map(|_| cell(draw)).collect() });
+        columns.push(DrawnColumn { name, cells: (0..ROWS).map(|_| cell(draw)).collect() });
     }
     columns
 }
 
-fn table(columns: &[Drawn]) -> Table {
+fn table(columns: &[DrawnColumn]) -> Table {
     let header: Vec<&str> = columns.iter().map(|column| column.name).collect();
     let mut text = header.join(",") + ",fraud\n";
     for row in 0..ROWS {
@@ -274,13 +274,13 @@ fn schemas_leave_out_identifiers_and_nothing_else() {
             PartySchema::infer(&table, Some("fraud"), &[], &Hints::default()).unwrap();
         let has = |name: &str| file.columns.iter().any(|column| column.name == name);
         let (identifiers, ordinary) = columns.split_at(NAMES.len());
-        for Drawn { name, cells } in identifiers {
+        for DrawnColumn { name, cells } in identifiers {
             let why = left_out.iter().find(|out| out.column == *name).map(|out| out.why.as_str());
             if has(name) || !why.is_some_and(|why| why.contains("look like")) {
                 wrong.push(format!("seed {seed}: {name} is told, such as {:?}: {why:?}", cells[0]));
             }
         }
-        for Drawn { name, cells } in ordinary.iter().filter(|column| !has(column.name)) {
+        for DrawnColumn { name, cells } in ordinary.iter().filter(|column| !has(column.name)) {
             let why = left_out.iter().find(|out| out.column == *name);
             wrong.push(format!("seed {seed}: {name} is missing, such as {:?}: {why:?}", cells[0]));
         }
@@ -375,8 +375,8 @@ fn a_job_that_names_somebody_is_refused_without_the_value() {
         ("0033 6 12 34 56 78", "a telephone number"),
     ] {
         for (workload, column) in [(job(text, "yes"), "channel"), (job("app", text), "paid")] {
-            let refusal = refuse_identifiers(&workload).unwrap_err();
-            let Refusal { code, detail, .. } = &refusal;
+            let rejection = refuse_identifiers(&workload).unwrap_err();
+            let Rejection { code, detail, .. } = &rejection;
             assert_eq!(*code, Code::BadManifest, "{text}");
             assert!(detail.contains(&format!("column {column:?}: value 2 of 2")), "{detail}");
             assert!(detail.contains(what) && !detail.contains(text), "{detail}");
@@ -394,8 +394,8 @@ fn a_column_is_not_called_like_a_customer() {
     assert!(file.columns.len() == 1 && left_out[0].why.contains("its name is an IBAN"));
     let Workload::Stats(mut spec) = job("app", "yes") else { unreachable!() };
     spec.schema.columns[0].name = account.to_owned();
-    let refusal = refuse_identifiers(&Workload::Stats(spec)).unwrap_err();
-    assert!(refusal.detail.contains("column 1") && !refusal.detail.contains(account));
+    let rejection = refuse_identifiers(&Workload::Stats(spec)).unwrap_err();
+    assert!(rejection.detail.contains("column 1") && !rejection.detail.contains(account));
 }
 
 #[test]
@@ -425,25 +425,25 @@ fn released_jobs_name_codes_that_only_look_like_identifiers() {
 #[test]
 fn forms_tell_what_a_text_is() {
     for (text, what) in [
-        ("IBAN: AT61 1904 3002 3457 3201", Identifier::Iban),
+        ("IBAN: AT61 1904 3002 3457 3201", IdentifierKind::Iban),
         // Wrong check digits are a slip of the pen.
-        ("DE00 3704 0044 0532 0130 00", Identifier::Iban),
-        ("rent DE89370400440532013000 May", Identifier::Iban),
-        ("4111-11XX-XXXX-1111", Identifier::Card),
-        ("Anna <a.b@example.org>", Identifier::Email),
-        ("555-123-4567", Identifier::Phone),
-        ("06 12 34 56 78", Identifier::Phone),
-        ("123-45-6789", Identifier::NationalId),
-        ("756.1234.5678.97", Identifier::NationalId),
-        ("850505-1234", Identifier::NationalId),
-        ("{3F2504E0-4F89-11D3-9A0C-0305E82C3301}", Identifier::Token),
-        ("10.0.0.1:443", Identifier::NetworkAddress),
-        ("00:1B:44:11:3A:B7", Identifier::NetworkAddress),
-        ("MÜLLER, ANNA", Identifier::Person),
-        ("Frau Yıldız", Identifier::Person),
-        ("customer 4711234567", Identifier::Number),
+        ("DE00 3704 0044 0532 0130 00", IdentifierKind::Iban),
+        ("rent DE89370400440532013000 May", IdentifierKind::Iban),
+        ("4111-11XX-XXXX-1111", IdentifierKind::Card),
+        ("Anna <a.b@example.org>", IdentifierKind::Email),
+        ("555-123-4567", IdentifierKind::Phone),
+        ("06 12 34 56 78", IdentifierKind::Phone),
+        ("123-45-6789", IdentifierKind::NationalId),
+        ("756.1234.5678.97", IdentifierKind::NationalId),
+        ("850505-1234", IdentifierKind::NationalId),
+        ("{3F2504E0-4F89-11D3-9A0C-0305E82C3301}", IdentifierKind::Token),
+        ("10.0.0.1:443", IdentifierKind::NetworkAddress),
+        ("00:1B:44:11:3A:B7", IdentifierKind::NetworkAddress),
+        ("MÜLLER, ANNA", IdentifierKind::Person),
+        ("Frau Yıldız", IdentifierKind::Person),
+        ("customer 4711234567", IdentifierKind::Number),
     ] {
-        assert_eq!(Identifier::like(text), Some(what), "{text}");
+        assert_eq!(IdentifierKind::like(text), Some(what), "{text}");
     }
     for text in [
         "web",
@@ -464,6 +464,6 @@ fn forms_tell_what_a_text_is() {
         "Q1 2024",
         "",
     ] {
-        assert_eq!(Identifier::like(text), None, "{text}");
+        assert_eq!(IdentifierKind::like(text), None, "{text}");
     }
 }

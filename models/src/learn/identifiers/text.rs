@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::{Identifier, people};
+use super::{IdentifierKind, people};
 use crate::table::{DateOrder, stamp};
 
 /// Fewest digits in a row that no ordinary code has: dates and the codes of banks have eight.
@@ -129,22 +129,22 @@ pub(super) fn plain(text: &str) -> String {
 }
 
 /// Returns what a [plain] text surely is, and nothing but that.
-pub(super) fn sure(text: &str) -> Option<Identifier> {
+pub(super) fn sure(text: &str) -> Option<IdentifierKind> {
     let text = unlabelled(text);
     if iban_at(text).is_some_and(|iban| iban.is_valid && iban.rest.is_empty()) {
-        return Some(Identifier::Iban);
+        return Some(IdentifierKind::Iban);
     }
     if is_email(text) {
-        return Some(Identifier::Email);
+        return Some(IdentifierKind::Email);
     }
     if card_digits(text).is_some_and(|digits| is_card(&digits) && !is_article(&digits)) {
-        return Some(Identifier::Card);
+        return Some(IdentifierKind::Card);
     }
-    international(text).filter(|digits| is_called(digits)).map(|_| Identifier::Phone)
+    international(text).filter(|digits| is_called(digits)).map(|_| IdentifierKind::Phone)
 }
 
 /// Returns what a [plain] text is or has in it, as far as forms tell.
-pub(super) fn like(text: &str) -> Option<Identifier> {
+pub(super) fn like(text: &str) -> Option<IdentifierKind> {
     let orders = [DateOrder::DayFirst, DateOrder::MonthFirst];
     if text.is_empty() || orders.iter().any(|order| stamp(text, Some(*order)).is_some()) {
         return None;
@@ -153,37 +153,37 @@ pub(super) fn like(text: &str) -> Option<Identifier> {
         return Some(sure);
     }
     if has_iban(text) {
-        return Some(Identifier::Iban);
+        return Some(IdentifierKind::Iban);
     }
     let words = || {
         text.split([' ', ',', ';', '|', '<', '>', '(', ')', '"', '='])
             .filter(|word| !word.is_empty())
     };
     if words().any(|word| is_email(unlabelled(word).trim_end_matches(['.', ':']))) {
-        return Some(Identifier::Email);
+        return Some(IdentifierKind::Email);
     }
     // A number may stand among words.
     let numbers = || parts(text, |c| matches!(c, ' ' | '-'));
     if numbers().filter_map(card_digits).any(|digits| is_card(&digits)) || is_masked_card(text) {
-        return Some(Identifier::Card);
+        return Some(IdentifierKind::Card);
     }
     if NATIONAL_IDS.iter().any(|form| has_form(text, form)) {
-        return Some(Identifier::NationalId);
+        return Some(IdentifierKind::NationalId);
     }
     let mut phones = parts(text, |c| matches!(c, '+' | ' ' | '-' | '.' | '/' | '(' | ')'));
     if phones.any(|part| international(part).is_some()) || is_national_phone(text) {
-        return Some(Identifier::Phone);
+        return Some(IdentifierKind::Phone);
     }
     if words().any(is_network_address) {
-        return Some(Identifier::NetworkAddress);
+        return Some(IdentifierKind::NetworkAddress);
     }
     if words().flat_map(|word| word.split(':')).any(is_token) {
-        return Some(Identifier::Token);
+        return Some(IdentifierKind::Token);
     }
     if numbers().any(is_long_number) && !is_security(text) {
-        return Some(Identifier::Number);
+        return Some(IdentifierKind::Number);
     }
-    people::is_name(text).then_some(Identifier::Person)
+    people::is_name(text).then_some(IdentifierKind::Person)
 }
 
 /// Returns the parts of a text that consist of digits and some signs.

@@ -3,13 +3,13 @@
 mod text;
 
 use quorate_protocols::payload::{MOMENT_BITS, OpenedSum};
-use quorate_protocols::workload::{MISSING_LEVEL, Part, SIDE_BUCKETS, StatsSpec, Workload};
+use quorate_protocols::workload::{ColumnPart, MISSING_LEVEL, SIDE_BUCKETS, StatsSpec, Workload};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::LearnError;
 use super::data::Dataset;
-use super::learner::{Learner, NewLearner, Turn, Usual};
+use super::learner::{JobPreset, Learner, NewLearner, RoundInput};
 use super::model_file::ModelFile;
 use super::row_limit::RowLimit;
 use super::words::with_other;
@@ -17,11 +17,12 @@ use super::words::with_other;
 /// Rows of all parties whose products fit into a signed word of 64 bits.
 const MAX_TOTAL_ROWS: u64 = (1 << (63 - 2 * MOMENT_BITS)) - 1;
 
-pub(super) const USUAL: Usual = Usual {
+pub(super) const USUAL: JobPreset = JobPreset {
     name: "stats",
     about: "Statistics of a table",
-    workload: |schema, wish| {
-        let (by, max_rows) = (wish.by.clone(), MAX_TOTAL_ROWS / u64::from(wish.parties.max(1)));
+    workload: |schema, request| {
+        let (by, max_rows) =
+            (request.by.clone(), MAX_TOTAL_ROWS / u64::from(request.parties.max(1)));
         Workload::Stats(StatsSpec { schema, by, max_rows })
     },
 };
@@ -36,7 +37,7 @@ impl NewLearner for StatsSpec {
 }
 
 impl Learner for StatsLearner {
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         Ok((turn.data.count() as u64, sums(&self.0, turn.data)?))
     }
 
@@ -170,13 +171,13 @@ pub fn sums(spec: &StatsSpec, data: &Dataset) -> Result<Vec<i64>, LearnError> {
         let (mut numeric, mut categories) = (numeric.iter(), levels.iter());
         for part in schema.parts() {
             match part {
-                Part::Number { .. } => {
+                ColumnPart::Number { .. } => {
                     // A missing value that the schema does not mark is in no bucket.
                     let u = *numeric.next().unwrap_or(&0.0);
                     let place = if u.is_nan() { None } else { Some(StatsSpec::bucket(u)) };
                     count(place, StatsSpec::buckets());
                 }
-                Part::Levels(_) => {
+                ColumnPart::Levels(_) => {
                     count(Some(*categories.next().unwrap_or(&0) as usize), part.features());
                 }
             }
@@ -198,7 +199,7 @@ pub fn sums(spec: &StatsSpec, data: &Dataset) -> Result<Vec<i64>, LearnError> {
 }
 
 /// A number as the sum has it.
-struct Range<'a> {
+struct SummedRange<'a> {
     name: &'a str,
     offset: f64,
     half: f64,
@@ -210,9 +211,9 @@ struct Range<'a> {
 }
 
 /// Counts in the order of the sum.
-struct Cells<'a>(&'a [i64]);
+struct OrderedCounts<'a>(&'a [i64]);
 
-impl<'a> Cells<'a> {
+impl<'a> OrderedCounts<'a> {
     fn take(&mut self, width: u64) -> Result<&'a [i64], LearnError> {
         let width = usize::try_from(width).unwrap_or(usize::MAX);
         let (taken, rest) = self.0.split_at_checked(width).ok_or(LearnError::State)?;
@@ -234,16 +235,16 @@ impl Statistics {
             .filter(|(_, cells)| cells.len() as u64 == spec.cells())
             .ok_or(LearnError::State)?;
         let rows = |count: &i64| u64::try_from(*count).unwrap_or(0);
-        let mut cells = Cells(cells);
+        let mut cells = OrderedCounts(cells);
         let (mut numbers, mut categories) = (Vec::new(), Vec::new());
-        let mut ranges: Vec<Range<'_>> = Vec::new();
+        let mut ranges: Vec<SummedRange<'_>> = Vec::new();
         for column in &schema.columns {
             for part in column.kind.parts() {
                 match part {
-                    Part::Number { offset, scale_log2 } => {
+                    ColumnPart::Number { offset, scale_log2 } => {
                         let half = 2f64.powi(scale_log2.into());
                         let counts = cells.take(StatsSpec::buckets())?;
-                        ranges.push(Range {
+                        ranges.push(SummedRange {
                             name: &column.name,
                             offset,
                             half,
@@ -252,7 +253,7 @@ impl Statistics {
                             missing: 0,
                         });
                     }
-                    Part::Levels(levels) => {
+                    ColumnPart::Levels(levels) => {
                         let counts = cells.take(levels.len() as u64 + 1)?;
                         let marks = levels.iter().map(String::as_str).eq([MISSING_LEVEL]);
                         if let Some(last) =
@@ -300,7 +301,7 @@ impl Statistics {
             spreads.get(i).and_then(|row| row.get(i)).map_or(0.0, |spread| spread.max(0.0))
         };
         for (i, range) in ranges.iter().enumerate() {
-            let Range { name, offset, half, counts, marked, missing } = range;
+            let SummedRange { name, offset, half, counts, marked, missing } = range;
             let zero = SIDE_BUCKETS as usize;
             let histogram = counts.iter().enumerate().filter_map(|(place, count)| {
                 // A marked one counts as the middle.
@@ -335,7 +336,7 @@ impl Statistics {
 fn group_stats(
     spec: &StatsSpec,
     names: &[String],
-    cells: &mut Cells<'_>,
+    cells: &mut OrderedCounts<'_>,
 ) -> Result<GroupStats, LearnError> {
     let values: Vec<Vec<String>> = names.iter().map(|name| values_of(spec, name)).collect();
     let size = values.iter().fold(1u64, |size, values| size.saturating_mul(values.len() as u64));

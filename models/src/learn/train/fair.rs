@@ -131,9 +131,9 @@ mod tests {
         DEFAULT_CODE, Fairness, LocalSpec, ModelSpec, TrainSpec, Workload,
     };
 
-    use super::super::super::cleartext::alone;
     use super::super::super::data::{Hints, infer_schema};
     use super::super::super::learner::{Model, learner};
+    use super::super::super::plaintext_reference::alone;
     use super::super::super::tests::data_file;
     use super::*;
     use crate::table::Table;

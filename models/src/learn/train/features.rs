@@ -2,7 +2,7 @@
 
 use quorate_protocols::model::{ModelState, Moment, MomentTable, TABLE_BITS};
 use quorate_protocols::payload::MOMENT_BITS;
-use quorate_protocols::workload::{Column, Part, Schema, TrainSpec};
+use quorate_protocols::workload::{Column, ColumnPart, Schema, TrainSpec};
 
 use super::super::LearnError;
 use super::super::data::Dataset;
@@ -30,14 +30,14 @@ pub struct Design {
     pub ones: Vec<usize>,
     /// n class numbers.
     pub labels: Vec<usize>,
-    /// Of each row how much it counts, and what pulls its probability, as [`Row`] has them; empty where all count the same. A
+    /// Of each row how much it counts, and what pulls its probability, as [`DesignRow`] has them; empty where all count the same. A
     /// row that does not count has a weight of 0.
     pub treated: Vec<[f64; 2]>,
 }
 
 /// One row of a design.
 #[derive(Clone, Copy)]
-pub struct Row<'a> {
+pub struct DesignRow<'a> {
     /// Feature numbers of `dense`.
     pub dense_features: &'a [usize],
     /// Dense values.
@@ -82,8 +82,8 @@ impl Design {
         let mut features = 0;
         for part in schema.parts() {
             match part {
-                Part::Number { .. } => dense_features.push(features),
-                Part::Levels(_) => first_level.push(features),
+                ColumnPart::Number { .. } => dense_features.push(features),
+                ColumnPart::Levels(_) => first_level.push(features),
             }
             features += usize::try_from(part.features()).unwrap_or(usize::MAX);
         }
@@ -124,10 +124,10 @@ impl Design {
 
     /// Row `index`, which must be below `rows`.
     #[must_use]
-    pub fn row(&self, index: usize) -> Row<'_> {
+    pub fn row(&self, index: usize) -> DesignRow<'_> {
         let (p, q) = (self.dense_features.len(), self.ones_per_row);
         let [weight, pull] = self.treated.get(index).copied().unwrap_or([1.0, 0.0]);
-        Row {
+        DesignRow {
             dense_features: &self.dense_features,
             dense: &self.dense[index * p..(index + 1) * p],
             ones: &self.ones[index * q..(index + 1) * q],
@@ -138,7 +138,7 @@ impl Design {
     }
 }
 
-impl Row<'_> {
+impl DesignRow<'_> {
     /// Returns whether the row counts.
     pub(super) fn is_counted(&self) -> bool {
         self.weight != 0.0
@@ -218,8 +218,8 @@ pub fn names_of(column: &Column) -> Vec<String> {
     let mut names = Vec::new();
     for part in column.kind.parts() {
         match part {
-            Part::Number { .. } => names.push(column.name.clone()),
-            Part::Levels(levels) => {
+            ColumnPart::Number { .. } => names.push(column.name.clone()),
+            ColumnPart::Levels(levels) => {
                 names.extend(levels.iter().map(|level| format!("{}={level}", column.name)));
                 names.push(format!("{}=(other)", column.name));
             }
@@ -227,3 +227,7 @@ pub fn names_of(column: &Column) -> Vec<String> {
     }
     names
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::DesignRow as Row;

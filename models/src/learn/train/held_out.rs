@@ -11,7 +11,7 @@ use super::super::LearnError;
 use super::super::data::Dataset;
 use super::super::held_out::Bins;
 use super::features::Design;
-use super::model::{Loss, Net, ROW_LOSS, clipped, decode, probabilities};
+use super::model::{LossFunction, Net, ROW_LOSS, clipped, decode, probabilities};
 
 /// The rows that a party trains on and those that it holds out.
 ///
@@ -82,8 +82,8 @@ pub fn counts(
 /// The log-odds of each output's class against the rest; margins stay what they are.
 fn log_odds(net: &Net, scores: &[f64]) -> Vec<f64> {
     match (net.loss, scores) {
-        (Loss::Hinge, _) | (_, [_]) => scores.to_vec(),
-        (Loss::Log, _) => {
+        (LossFunction::Hinge, _) | (_, [_]) => scores.to_vec(),
+        (LossFunction::Log, _) => {
             probabilities(scores).into_iter().map(|p| libm::log(p / (1.0 - p))).collect()
         }
     }

@@ -181,7 +181,7 @@ pub fn minimise(
     let rows = design.count();
     // The result, if it is known before the last step.
     let mut found = (rows == 0).then(|| w.clone());
-    let bound = Bound::new(net, design, pull.mu);
+    let bound = HessianBound::new(net, design, pull.mu);
     let (mut scratch, mut idle) = (net.scratch(), vec![0.0; w.len()]);
     let (mut ahead, mut age) = (w.clone(), 0.0);
     for _ in 0..steps {
@@ -226,20 +226,20 @@ fn has_diverged(w: &[f64]) -> bool {
 }
 
 /// An upper bound on the Hessian, ready to be divided by.
-enum Bound {
+enum HessianBound {
     /// Lower Cholesky factor, row by row, of the (F + 1) x (F + 1) block that all outputs share.
     Factor(Vec<f64>),
     /// A diagonal, one entry per input.
     Diagonal(Vec<f64>),
 }
 
-impl Bound {
+impl HessianBound {
     fn new(net: &Net, design: &Design, mu: f64) -> Self {
         let width = net.features + 1;
         let rows = design.count().max(1) as f64;
         let curvature = if net.outputs == 1 { 0.25 } else { 0.5 } / rows;
         let ridge = |index: usize| if index < net.features { net.l2 + mu } else { mu };
-        let entries = |row: &super::features::Row<'_>| {
+        let entries = |row: &super::features::DesignRow<'_>| {
             let mut list: Vec<(usize, f64)> =
                 row.dense_features.iter().copied().zip(row.dense.iter().copied()).collect();
             list.extend(row.ones.iter().map(|feature| (*feature, 1.0)));

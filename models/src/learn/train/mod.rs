@@ -22,7 +22,7 @@ use quorate_protocols::model::{
 };
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::workload::{
-    EvaluatedSpec, FairBy, FairSpec, ModelSpec, Part, Purpose, RobustSpec, Schema, TrainSpec,
+    ColumnPart, EvaluatedSpec, FairBy, FairSpec, ModelSpec, Purpose, RobustSpec, Schema, TrainSpec,
     Workload,
 };
 use serde_json::{Map, Value, json};
@@ -31,8 +31,8 @@ use super::LearnError;
 use super::data::Dataset;
 use super::export::PortableModel;
 use super::learner::{
-    Apart, Continued, Learner, Model, NewLearner, Turn, Usual, Wish, contribute, no_reasons,
-    nothing_to_go_on_from,
+    Continued, HeldOutParts, JobPreset, Learner, Model, NewLearner, RoundInput, TrainingRequest,
+    contribute, no_reasons, nothing_to_go_on_from,
 };
 use super::metrics::Metrics;
 use super::model_file::ModelFile;
@@ -64,7 +64,7 @@ pub fn contribution(
     party: &str,
     round: u32,
 ) -> Result<(u64, Vec<i64>), LearnError> {
-    let turn = Turn { model: Model { code, state }, data, party, round };
+    let turn = RoundInput { model: Model { code, state }, data, party, round };
     contribute(&mut None, workload, &turn)
 }
 
@@ -100,7 +100,7 @@ impl TrainLearner {
     }
 
     /// What a party adds to the moments, or to averaged weights.
-    fn averaged(&self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+    fn averaged(&self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         let (spec, Model { code, state }) = (&self.spec.train, turn.model);
         let rows = turn.data.count() as u64;
         if turn.round == 0 {
@@ -121,8 +121,8 @@ impl TrainLearner {
     }
 
     /// What the party adds to a round.
-    fn given(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
-        let (spec, Turn { model: Model { code, state }, data, party, round }) =
+    fn given(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+        let (spec, RoundInput { model: Model { code, state }, data, party, round }) =
             (&self.spec.train, *turn);
         if let Some(robust) = &self.robust {
             return robust::contribution(robust, turn, &self.diverged);
@@ -151,7 +151,7 @@ impl TrainLearner {
         let found = if round > spec.rounds {
             counts().map(|counts| (held_out.count() as u64, counts))
         } else {
-            self.averaged(&Turn { data: &training, ..*turn }).and_then(|(rows, mut body)| {
+            self.averaged(&RoundInput { data: &training, ..*turn }).and_then(|(rows, mut body)| {
                 if round > 0 {
                     body.extend(counts()?);
                 }
@@ -197,7 +197,7 @@ impl NewLearner for RobustSpec {
 }
 
 impl Learner for TrainLearner {
-    fn contribution(&mut self, turn: &Turn<'_>) -> Result<(u64, Vec<i64>), LearnError> {
+    fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         self.diverged.set(false);
         let given = self.given(turn);
         if self.diverged.get() {
@@ -242,7 +242,7 @@ impl Learner for TrainLearner {
         let mut categories = Vec::new();
         for part in spec.schema.parts() {
             let width = usize::try_from(part.features()).unwrap_or(0);
-            if matches!(part, Part::Levels(_)) {
+            if matches!(part, ColumnPart::Levels(_)) {
                 categories.push(first..first + width);
             }
             first += width;
@@ -300,12 +300,12 @@ impl Learner for TrainLearner {
         _: &ModelState,
         data: &Dataset,
         party: &str,
-    ) -> Result<Option<Apart>, LearnError> {
+    ) -> Result<Option<HeldOutParts>, LearnError> {
         if self.spec.held_out_permille == 0 {
             return Ok(None);
         }
         let (seen, held_out) = held_out::split(&self.spec, party, data);
-        Ok(Some(Apart { seen, held_out, own: Workload::Train(self.spec.train.clone()) }))
+        Ok(Some(HeldOutParts { seen, held_out, own: Workload::Train(self.spec.train.clone()) }))
     }
 
     /// For as many rounds as before, if it is left open.
@@ -357,31 +357,31 @@ pub fn score(net: &Net, design: &Design, w: &[f64]) -> Metrics {
     Metrics::new(&chances, &design.labels, losses)
 }
 
-pub(super) const LOGISTIC: Usual = Usual {
+pub(super) const LOGISTIC: JobPreset = JobPreset {
     name: "logistic",
     about: "Logistic regression; for more than two classes softmax",
-    workload: |schema, wish| usual(schema, ModelSpec::LOGISTIC, wish),
+    workload: |schema, request| usual(schema, ModelSpec::LOGISTIC, request),
 };
 
-pub(super) const SVM: Usual = Usual {
+pub(super) const SVM: JobPreset = JobPreset {
     name: "svm",
     about: "A linear support vector machine",
-    workload: |schema, wish| usual(schema, ModelSpec::Svm { l2: 1e-3 }, wish),
+    workload: |schema, request| usual(schema, ModelSpec::Svm { l2: 1e-3 }, request),
 };
 
-pub(super) const MLP: Usual = Usual {
+pub(super) const MLP: JobPreset = JobPreset {
     name: "mlp",
     about: "A neural network with one hidden layer (--train)",
-    workload: |schema, wish| usual(schema, ModelSpec::Mlp { hidden: 16, l2: 1e-4 }, wish),
+    workload: |schema, request| usual(schema, ModelSpec::Mlp { hidden: 16, l2: 1e-4 }, request),
 };
 
-fn usual(schema: Schema, model: ModelSpec, wish: &Wish) -> Workload {
-    let mut spec = match wish.of_all {
-        true => TrainSpec::of_all(schema, model, wish.parties),
+fn usual(schema: Schema, model: ModelSpec, request: &TrainingRequest) -> Workload {
+    let mut spec = match request.of_all {
+        true => TrainSpec::of_all(schema, model, request.parties),
         false => TrainSpec::default_for(schema, model),
     };
-    spec.rounds = wish.rounds.unwrap_or(spec.rounds);
-    spec.max_rows = most_rows(wish.parties);
+    spec.rounds = request.rounds.unwrap_or(spec.rounds);
+    spec.max_rows = most_rows(request.parties);
     Workload::Train(spec)
 }
 

@@ -6,7 +6,7 @@ use quorate_protocols::payload::{LOSS_BITS, SLOPE_BITS};
 use quorate_protocols::workload::{ModelSpec, TrainSpec};
 
 use super::super::LearnError;
-use super::features::Row;
+use super::features::DesignRow;
 
 /// Unit and bound of one row's loss where it is summed beside slopes.
 #[expect(clippy::cast_possible_truncation, reason = "16 bits")]
@@ -25,12 +25,12 @@ pub struct Net {
     /// Weight of |w|^2 / 2 beside the mean loss; biases are free.
     pub l2: f64,
     /// What a row's scores are judged by.
-    pub loss: Loss,
+    pub loss: LossFunction,
 }
 
 /// What a row's scores are judged by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Loss {
+pub enum LossFunction {
     /// Log-loss of the class probabilities.
     Log,
     /// Hinge loss of the margins, one class against the rest.
@@ -39,7 +39,7 @@ pub enum Loss {
 
 /// Working memory for one row.
 #[derive(Clone, Debug)]
-pub struct Scratch {
+pub struct RowScratch {
     /// Hidden activations.
     hidden: Vec<f64>,
     /// Derivative of the loss by the hidden activations.
@@ -48,7 +48,7 @@ pub struct Scratch {
     outputs: Vec<f64>,
 }
 
-impl Scratch {
+impl RowScratch {
     /// What the hidden units said of the last row that was scored.
     #[must_use]
     pub fn hidden(&self) -> &[f64] {
@@ -65,8 +65,8 @@ impl Net {
             ModelSpec::Mlp { hidden, .. } => hidden as usize,
         };
         let loss = match spec.model {
-            ModelSpec::Svm { .. } => Loss::Hinge,
-            ModelSpec::Logistic { .. } | ModelSpec::Mlp { .. } => Loss::Log,
+            ModelSpec::Svm { .. } => LossFunction::Hinge,
+            ModelSpec::Logistic { .. } | ModelSpec::Mlp { .. } => LossFunction::Log,
         };
         let size = |count: u64| usize::try_from(count).unwrap_or(usize::MAX);
         let (features, outputs) = (size(spec.schema.features()), size(spec.outputs()));
@@ -84,8 +84,8 @@ impl Net {
 
     /// Working memory for [`Net::scores`] and [`Net::add_gradient`].
     #[must_use]
-    pub fn scratch(&self) -> Scratch {
-        Scratch {
+    pub fn scratch(&self) -> RowScratch {
+        RowScratch {
             hidden: vec![0.0; self.hidden],
             back: vec![0.0; self.hidden],
             outputs: vec![0.0; self.outputs],
@@ -99,7 +99,12 @@ impl Net {
     }
 
     /// The C scores of `row` under parameters `w`.
-    pub fn scores<'s>(&self, w: &[f64], row: &Row<'_>, scratch: &'s mut Scratch) -> &'s [f64] {
+    pub fn scores<'s>(
+        &self,
+        w: &[f64],
+        row: &DesignRow<'_>,
+        scratch: &'s mut RowScratch,
+    ) -> &'s [f64] {
         let (first, second) = self.layers(w);
         if self.hidden == 0 {
             for (out, w) in scratch.outputs.iter_mut().zip(first.chunks_exact(self.features + 1)) {
@@ -121,11 +126,11 @@ impl Net {
     }
 
     /// Loss of `row` under `w`, without penalty.
-    pub fn loss(&self, w: &[f64], row: &Row<'_>, scratch: &mut Scratch) -> f64 {
+    pub fn loss(&self, w: &[f64], row: &DesignRow<'_>, scratch: &mut RowScratch) -> f64 {
         self.scores(w, row, scratch);
         match self.loss {
-            Loss::Log => loss_and_delta(&mut scratch.outputs, row.label),
-            Loss::Hinge => hinge_and_delta(&mut scratch.outputs, row.label),
+            LossFunction::Log => loss_and_delta(&mut scratch.outputs, row.label),
+            LossFunction::Hinge => hinge_and_delta(&mut scratch.outputs, row.label),
         }
     }
 
@@ -133,9 +138,9 @@ impl Net {
     #[must_use]
     pub fn leanings(&self, scores: &[f64]) -> Vec<f64> {
         match (self.loss, scores) {
-            (Loss::Log, _) => probabilities(scores),
-            (Loss::Hinge, [score]) => vec![-score, *score],
-            (Loss::Hinge, _) => scores.to_vec(),
+            (LossFunction::Log, _) => probabilities(scores),
+            (LossFunction::Hinge, [score]) => vec![-score, *score],
+            (LossFunction::Hinge, _) => scores.to_vec(),
         }
     }
 
@@ -143,8 +148,8 @@ impl Net {
     pub fn add_gradient(
         &self,
         w: &[f64],
-        row: &Row<'_>,
-        scratch: &mut Scratch,
+        row: &DesignRow<'_>,
+        scratch: &mut RowScratch,
         gradient: &mut [f64],
     ) -> f64 {
         let loss = self.loss(w, row, scratch);
@@ -282,3 +287,7 @@ pub fn encode(code: &FixedPoint, value: f64) -> Option<i64> {
     #[expect(clippy::cast_possible_truncation, reason = "clipped, and a valid code is below 2^62")]
     value.is_finite().then(|| (value * unit(code)).clamp(-limit, limit).round_ties_even() as i64)
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{LossFunction as Loss, RowScratch as Scratch};

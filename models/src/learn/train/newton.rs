@@ -7,7 +7,7 @@ use quorate_protocols::workload::TrainSpec;
 
 use super::super::LearnError;
 use super::super::data::Dataset;
-use super::features::{Design, Row};
+use super::features::{Design, DesignRow};
 use super::model::{Net, ROW_LOSS, decode, probabilities};
 
 /// The loss of the shared weights on these rows, its slopes, and its second derivatives, as the sums of a round have them.
@@ -62,7 +62,7 @@ pub fn sums(
 }
 
 /// The features of a row that are not 0, by rising place and divided by their reach; the bias is the last.
-fn scaled(row: &Row<'_>, reaches: &[f64], entries: &mut Vec<(usize, f64)>) {
+fn scaled(row: &DesignRow<'_>, reaches: &[f64], entries: &mut Vec<(usize, f64)>) {
     entries.clear();
     let numbers = row.dense_features.iter().zip(row.dense);
     entries.extend(numbers.map(|(place, x)| (*place, (x / reaches[*place]).clamp(-1.0, 1.0))));

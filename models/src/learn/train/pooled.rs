@@ -3,7 +3,7 @@
 use quorate_crypto::fixed::FixedPoint;
 use quorate_protocols::model::{ModelState, MomentTable, TABLE_BITS};
 use quorate_protocols::payload::OpenedSum;
-use quorate_protocols::workload::{Part, Schema, TrainSpec};
+use quorate_protocols::workload::{ColumnPart, Schema, TrainSpec};
 use serde_json::{Map, Value, json};
 
 use super::super::LearnError;
@@ -11,7 +11,7 @@ use super::super::data::Dataset;
 use super::super::metrics::{Metrics, score};
 use super::features::{Design, feature_names, local_moments};
 use super::local::{Proximal, minimise};
-use super::model::{Loss, Net, decode};
+use super::model::{LossFunction, Net, decode};
 
 /// Penalty of the reference.
 pub const POOLED_L2: f64 = 1e-3;
@@ -36,7 +36,13 @@ pub fn pooled_logistic(
     let moments = MomentTable::from_sum(&sum)?;
     let design = Design::with_moments(schema, &moments, train)?;
     let outputs = if schema.classes.len() == 2 { 1 } else { schema.classes.len() };
-    let net = Net { features: design.features, outputs, hidden: 0, l2: POOLED_L2, loss: Loss::Log };
+    let net = Net {
+        features: design.features,
+        outputs,
+        hidden: 0,
+        l2: POOLED_L2,
+        loss: LossFunction::Log,
+    };
     let start = vec![0.0; net.params()];
     let pull = Proximal { anchor: &start, mu: 0.0 };
     let steps = (MAX_WORK / (design.rows * net.params()).max(1)).clamp(100, 20_000);
@@ -71,7 +77,7 @@ pub fn export_model_json(
     for column in &spec.schema.columns {
         for part in column.kind.parts() {
             match part {
-                Part::Number { offset, scale_log2 } => {
+                ColumnPart::Number { offset, scale_log2 } => {
                     let moment = entries.next().ok_or(LearnError::State)?;
                     let scale = 2f64.powi(i32::from(scale_log2));
                     let unit = scale / (1u64 << TABLE_BITS) as f64;
@@ -79,7 +85,7 @@ pub fn export_model_json(
                     numeric.insert(column.name.clone(), json!([mean, moment.std as f64 * unit]));
                     range.insert(column.name.clone(), json!([offset - scale, offset + scale]));
                 }
-                Part::Levels(names) => {
+                ColumnPart::Levels(names) => {
                     levels.insert(column.name.clone(), json!(names));
                 }
             }

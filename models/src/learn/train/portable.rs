@@ -2,11 +2,11 @@
 
 use quorate_crypto::fixed::FixedPoint;
 use quorate_protocols::model::{ModelState, TABLE_BITS};
-use quorate_protocols::workload::{ColumnKind, Missing, Part, TrainSpec};
+use quorate_protocols::workload::{ColumnKind, ColumnPart, Missing, TrainSpec};
 
 use super::super::LearnError;
-use super::super::export::{InputKind, Link, PortableModel, Sums, portable_columns};
-use super::model::{Loss, Net, decode};
+use super::super::export::{InputKind, LinkFunction, ModelSums, PortableModel, portable_columns};
+use super::model::{LossFunction, Net, decode};
 
 /// Returns a model with weights as arithmetic on columns.
 ///
@@ -29,7 +29,7 @@ pub(super) fn portable(
     let (kinds, mut number) = (spec.schema.columns.iter().map(|column| &column.kind), 0);
     let parts = kinds.flat_map(|kind| kind.parts().map(move |part| (kind, part)));
     for (input, (kind, part)) in inputs.iter_mut().zip(parts) {
-        let Part::Number { offset, scale_log2 } = part else { continue };
+        let ColumnPart::Number { offset, scale_log2 } = part else { continue };
         let (mean, std) = match moments {
             None => (0.0, 1.0),
             Some(moments) => {
@@ -58,10 +58,13 @@ pub(super) fn portable(
         weights.chunks_exact(inputs + 1).map(<[f64]>::to_vec).collect()
     };
     let sums = match net.hidden {
-        0 => Sums::Layers { hidden: None, output: layer(&weights, net.features) },
+        0 => ModelSums::Layers { hidden: None, output: layer(&weights, net.features) },
         hidden => {
             let (first, second) = weights.split_at(hidden * (net.features + 1));
-            Sums::Layers { hidden: Some(layer(first, net.features)), output: layer(second, hidden) }
+            ModelSums::Layers {
+                hidden: Some(layer(first, net.features)),
+                output: layer(second, hidden),
+            }
         }
     };
     Ok(PortableModel {
@@ -71,9 +74,9 @@ pub(super) fn portable(
         inputs,
         sums,
         link: match (net.loss, net.outputs) {
-            (Loss::Hinge, _) => Link::Margins,
-            (Loss::Log, 1) => Link::Logistic,
-            (Loss::Log, _) => Link::Softmax,
+            (LossFunction::Hinge, _) => LinkFunction::Margins,
+            (LossFunction::Log, 1) => LinkFunction::Logistic,
+            (LossFunction::Log, _) => LinkFunction::Softmax,
         },
     })
 }

@@ -5,7 +5,7 @@ use core::cell::Cell;
 use quorate_protocols::workload::RobustSpec;
 
 use super::super::LearnError;
-use super::super::learner::{Model, Turn};
+use super::super::learner::{Model, RoundInput};
 use super::features::{Design, local_moments};
 use super::local::{mean_loss, trained};
 use super::model::{Net, clipped, decode};
@@ -19,10 +19,10 @@ use super::model::{Net, clipped, decode};
 /// itself in place of the norm, and the sum of the weights shows that anyway.
 pub(super) fn contribution(
     spec: &RobustSpec,
-    turn: &Turn<'_>,
+    turn: &RoundInput<'_>,
     diverged: &Cell<bool>,
 ) -> Result<(u64, Vec<i64>), LearnError> {
-    let Turn { model: Model { code, state }, data, party, round } = *turn;
+    let RoundInput { model: Model { code, state }, data, party, round } = *turn;
     if round < spec.robust.groups {
         return Ok((data.count() as u64, local_moments(&spec.train.schema, data)));
     }
@@ -85,7 +85,7 @@ mod tests {
             let data =
                 Dataset { rows: 3, numeric: vec![-0.5, 0.5, 1.0], levels: Vec::new(), labels };
             let model = Model { code: &CODE, state: &state };
-            let turn = Turn { model, data: &data, party: "p", round: 1 };
+            let turn = RoundInput { model, data: &data, party: "p", round: 1 };
             let (_, body) = contribution(spec, &turn, &Cell::new(false)).unwrap();
             let [_, weight, bias, of_weight, _, of_bias, _] = body[..] else { panic!("{body:?}") };
             for (change, told) in [(weight, of_weight), (bias, of_bias)] {

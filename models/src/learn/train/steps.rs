@@ -3,7 +3,7 @@
 
 use core::cell::Cell;
 
-use quorate_crypto::dp::Rotation;
+use quorate_crypto::dp::HadamardRotation;
 use quorate_crypto::fixed::FixedPoint;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::policy::Unit;
@@ -69,7 +69,7 @@ pub(super) fn step_of(
         }
     }
     let (units, values) = sum.finish();
-    let rotation = Rotation::new(seed, values.len() as u64);
+    let rotation = HadamardRotation::new(seed, values.len() as u64);
     let mut body = rotation.encode(&values, steps.shift());
     if body.len() != rotation.padded() {
         return Err(LearnError::State);

@@ -15,11 +15,11 @@ use rand_core::SeedableRng as _;
 
 use super::super::LearnError;
 use super::super::data::Dataset;
-use super::super::learner::{Model, Turn, contribute};
+use super::super::learner::{Model, RoundInput, contribute};
 use super::features::Design;
 use super::local::{mean_loss, shuffle};
 use super::model::{Net, clipped, decode};
-use crate::draw::Draw;
+use crate::draw::RandomDraws;
 
 /// Rows of a step.
 const BATCH: usize = 32;
@@ -82,7 +82,7 @@ pub fn unlearned(
     let net = Net::new(spec);
     // Step 1: the mean of the others, from the joint weights and the party's own, which training again gives.
     let model = Model { code, state: taught.before };
-    let turn = Turn { model, data, party, round: taught.round };
+    let turn = RoundInput { model, data, party, round: taught.round };
     let (own_rows, body) = contribute(&mut None, workload, &turn)?;
     if own_rows >= taught.rows || body.len() <= net.params() {
         return Err(LearnError::Data("no other party stands behind this model".to_owned()));
@@ -138,7 +138,7 @@ pub fn unlearned(
         }
     }
     if let Some((deviation, seed)) = noise {
-        let mut draw = Draw::from_seed(seed);
+        let mut draw = RandomDraws::from_seed(seed);
         w.iter_mut().for_each(|w| *w += draw.normal(0.0, deviation));
     }
     let params = w.iter().map(|value| clipped(code, *value)).collect();
@@ -180,9 +180,9 @@ mod tests {
     use quorate_crypto::merkle::Hash;
     use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec};
 
-    use super::super::super::cleartext::{FrozenSet, plain_sum};
     use super::super::super::data::{Hints, infer_schema};
     use super::super::super::learner::learner;
+    use super::super::super::plaintext_reference::{FrozenSet, plain_sum};
     use super::super::super::tests::data_file;
     use super::*;
     use crate::table::Table;

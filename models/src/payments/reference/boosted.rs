@@ -1,7 +1,7 @@
 //! Gradient boosting of small trees on the logistic loss: the other pooled reference.
 
-use crate::payments::binned::{BINS, Binned};
-use crate::payments::features::Columns;
+use crate::payments::binned::{BINS, BinnedColumn};
+use crate::payments::features::FeatureMatrix;
 
 /// Trees, their levels, and how much of each is added.
 const ROUNDS: usize = 100;
@@ -41,8 +41,8 @@ impl Slope {
 
 /// Log-odds of all rows by boosted trees grown on `training`.
 #[must_use]
-pub fn scores(columns: &Columns, labels: &[bool], training: &[usize]) -> Vec<f64> {
-    let binned = Binned::all(columns, training);
+pub fn scores(columns: &FeatureMatrix, labels: &[bool], training: &[usize]) -> Vec<f64> {
+    let binned = BinnedColumn::all(columns, training);
     let anomalous = training.iter().filter(|row| labels[**row]).count() as f64;
     let base = libm::log((anomalous + 0.5) / (training.len() as f64 - anomalous + 0.5));
     let mut scores = vec![base; columns.rows()];
@@ -57,10 +57,10 @@ pub fn scores(columns: &Columns, labels: &[bool], training: &[usize]) -> Vec<f64
         let splits = grow(&binned, training, &slopes);
         for (row, score) in scores.iter_mut().enumerate() {
             let mut node = 0;
-            while let Some(Split::At { column, bin }) = splits.get(node) {
+            while let Some(BoostedSplit::At { column, bin }) = splits.get(node) {
                 node = 2 * node + 1 + usize::from(binned[*column].bins[row] > *bin);
             }
-            if let Some(Split::Leaf(value)) = splits.get(node) {
+            if let Some(BoostedSplit::Leaf(value)) = splits.get(node) {
                 *score += value;
             }
         }
@@ -70,15 +70,15 @@ pub fn scores(columns: &Columns, labels: &[bool], training: &[usize]) -> Vec<f64
 
 /// A node of a tree; the children of node i are 2 i + 1 and 2 i + 2.
 #[derive(Clone, Copy)]
-enum Split {
+enum BoostedSplit {
     At { column: usize, bin: u8 },
     Leaf(f64),
 }
 
 /// One tree, level by level.
-fn grow(binned: &[Binned], training: &[usize], slopes: &[Slope]) -> Vec<Split> {
+fn grow(binned: &[BinnedColumn], training: &[usize], slopes: &[Slope]) -> Vec<BoostedSplit> {
     let nodes = (2 << DEPTH) - 1;
-    let mut splits = vec![Split::Leaf(0.0); nodes];
+    let mut splits = vec![BoostedSplit::Leaf(0.0); nodes];
     let mut at = vec![0usize; training.len()];
     for level in 0..=DEPTH {
         let (first, width) = ((1 << level) - 1, 1 << level);
@@ -88,8 +88,10 @@ fn grow(binned: &[Binned], training: &[usize], slopes: &[Slope]) -> Vec<Split> {
                 total.add(*slope);
             }
         }
-        let mut best: Vec<(f64, Split)> =
-            totals.iter().map(|total| (total.gain() + 1e-9, Split::Leaf(total.value()))).collect();
+        let mut best: Vec<(f64, BoostedSplit)> = totals
+            .iter()
+            .map(|total| (total.gain() + 1e-9, BoostedSplit::Leaf(total.value())))
+            .collect();
         for (column, values) in
             binned.iter().enumerate().take(if level < DEPTH { binned.len() } else { 0 })
         {
@@ -106,7 +108,7 @@ fn grow(binned: &[Binned], training: &[usize], slopes: &[Slope]) -> Vec<Split> {
                     let above = total.less(below);
                     let gain = below.gain() + above.gain();
                     if gain > best.0 && below.second >= LEAST && above.second >= LEAST {
-                        *best = (gain, Split::At { column, bin });
+                        *best = (gain, BoostedSplit::At { column, bin });
                     }
                 }
             }
@@ -115,7 +117,9 @@ fn grow(binned: &[Binned], training: &[usize], slopes: &[Slope]) -> Vec<Split> {
             splits[first + place] = split;
         }
         for (row, node) in training.iter().zip(&mut at) {
-            if let Some(Split::At { column, bin }) = splits.get(*node).filter(|_| *node >= first) {
+            if let Some(BoostedSplit::At { column, bin }) =
+                splits.get(*node).filter(|_| *node >= first)
+            {
                 *node = 2 * *node + 1 + usize::from(binned[*column].bins[*row] > *bin);
             }
         }
@@ -125,20 +129,20 @@ fn grow(binned: &[Binned], training: &[usize], slopes: &[Slope]) -> Vec<Split> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_protocols::pv4fad::forest::Range;
+    use quorate_protocols::pv4fad::forest::SplitRange;
 
     use super::*;
 
     #[test]
     fn boosting_finds_what_two_columns_tell_together() {
-        let range = |name: &str| Range { name: name.to_owned(), low: 0, high: 100, weight: 1 };
+        let range = |name: &str| SplitRange { name: name.to_owned(), low: 0, high: 100, weight: 1 };
         let rows = 4000;
         let first: Vec<i32> = (0..rows).map(|row| row * 37 % 101).collect();
         let second: Vec<i32> = (0..rows).map(|row| row * 53 % 89).collect();
         let both = first.iter().zip(&second);
         let labels: Vec<bool> = both.map(|(a, b)| (*a > 60) ^ (*b > 30)).collect();
         let columns =
-            Columns::default().with(range("first"), &first).with(range("second"), &second);
+            FeatureMatrix::default().with(range("first"), &first).with(range("second"), &second);
         let training: Vec<usize> = (0..2000).collect();
         let scores = scores(&columns, &labels, &training);
         let right = scores.iter().zip(&labels).skip(2000);

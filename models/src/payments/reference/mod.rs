@@ -1,5 +1,9 @@
 //! The protocol in the clear, and the models that it is compared with: for demonstrations and tests.
 
 pub mod boosted;
-pub mod cleartext;
+pub mod plaintext;
 pub mod replay;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::plaintext as cleartext;

@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, HashMap};
 
 use quorate_protocols::json::Hex32;
 use quorate_protocols::pv4fad::PaymentsJobSpec;
-use quorate_protocols::pv4fad::forest::{BITS, Cells, Forest, ONE, Prior, Scores, Totals};
-use quorate_protocols::refusal::Refusal;
+use quorate_protocols::pv4fad::forest::{
+    BITS, ForestCells, LeafScores, ONE, PaymentsForest, Prior, Totals,
+};
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 use serde::{Deserialize, Serialize};
 
-use super::cleartext::pooled_score;
+use super::plaintext::pooled_score;
 use crate::payments::bank::AccountBook;
-use crate::payments::features::Columns;
+use crate::payments::features::FeatureMatrix;
 pub use crate::payments::model::result_hash;
 use crate::payments::model::{PRIOR_ROWS, Sample, forest_spec};
 use crate::payments::record::Payment;
@@ -22,7 +24,7 @@ use crate::payments::{PaymentsError, bank_name};
 /// # Security
 /// Whoever has it knows which row id belongs to which payment.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Replay {
+pub struct PaymentsReplay {
     /// What the forest was drawn from.
     pub forest_seed: Hex32,
     /// Seed of the network's own model.
@@ -37,7 +39,7 @@ pub struct Replay {
 }
 
 /// What training and scoring in the clear give.
-pub struct Repeated {
+pub struct PaymentsReplayResult {
     /// The counts; none of a strict job, which opens none.
     pub counts: Vec<i64>,
     /// Scores by payment.
@@ -46,12 +48,12 @@ pub struct Repeated {
 
 /// The scores of rows for the classes that `class` gives, from what was opened.
 pub fn scores_of(
-    (forest, totals, cells): (&Forest, &Totals, &Cells),
-    columns: &Columns,
+    (forest, totals, cells): (&PaymentsForest, &Totals, &ForestCells),
+    columns: &FeatureMatrix,
     rows: &[usize],
     class: impl Fn(usize) -> usize,
 ) -> Vec<(usize, f64)> {
-    let scores = Scores::new(forest, totals, cells, Prior::new(PRIOR_ROWS, None));
+    let scores = LeafScores::new(forest, totals, cells, Prior::new(PRIOR_ROWS, None));
     let score = |row: usize| {
         let table = scores.of(forest, columns.row(row));
         table.get(class(row)).map_or(0.0, |score| *score as f64 / ONE as f64)
@@ -61,7 +63,7 @@ pub fn scores_of(
 
 /// The network's columns for its forest, the score of its own model among them.
 #[must_use]
-pub fn network_columns(sample: &Sample, model_seed: u64) -> Columns {
+pub fn network_columns(sample: &Sample, model_seed: u64) -> FeatureMatrix {
     sample.network_columns(model_seed)
 }
 
@@ -73,10 +75,10 @@ pub fn repeat(
     spec: &PaymentsJobSpec,
     payments: &[Payment],
     books: BTreeMap<Name, AccountBook>,
-    replay: &Replay,
-) -> Result<Repeated, PaymentsError> {
+    replay: &PaymentsReplay,
+) -> Result<PaymentsReplayResult, PaymentsError> {
     let bad = |why: String| PaymentsError::Setting(why);
-    let refused = |refusal: Refusal| PaymentsError::Setting(refusal.detail);
+    let refused = |rejection: Rejection| PaymentsError::Setting(rejection.detail);
     // Books by the names of banks in payments.
     let mut by_text: HashMap<String, AccountBook> = HashMap::new();
     let mut books = books;
@@ -91,7 +93,7 @@ pub fn repeat(
     }
     let columns = sample.network_columns(replay.model_seed);
     let forest = forest_spec(&columns, spec.trees.into(), spec.depth.into(), replay.forest_seed.0);
-    let forest = Forest::draw(&forest).map_err(|error| bad(error.to_string()))?;
+    let forest = PaymentsForest::draw(&forest).map_err(|error| bad(error.to_string()))?;
     // Banks see an account's rows on the ordering side first, on each side by random id.
     let mut order: Vec<usize> = (0..replay.rows.len()).collect();
     order.sort_unstable_by_key(|place| replay.rows.get(*place));
@@ -108,7 +110,7 @@ pub fn repeat(
             }
         }
     }
-    let (mut totals, mut cells) = (Totals::new(&forest), Cells::new(&forest));
+    let (mut totals, mut cells) = (Totals::new(&forest), ForestCells::new(&forest));
     for (place, row) in sample.training.iter().enumerate().filter(|(p, _)| replay.counted[*p]) {
         let (features, label) = (columns.row(*row), sample.labels[*row]);
         totals.add(&forest, features, label);
@@ -120,8 +122,12 @@ pub fn repeat(
         let score = pooled_score(what, None);
         let scored = replay.scored.iter().map(|row| (*row, score(columns.row(*row), class(*row))));
         let scores = scored.collect();
-        return Ok(Repeated { counts: Vec::new(), scores });
+        return Ok(PaymentsReplayResult { counts: Vec::new(), scores });
     }
     let scores = scores_of(what, &columns, &replay.scored, class);
-    Ok(Repeated { counts: cells.counts().to_vec(), scores })
+    Ok(PaymentsReplayResult { counts: cells.counts().to_vec(), scores })
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{PaymentsReplay as Replay, PaymentsReplayResult as Repeated};

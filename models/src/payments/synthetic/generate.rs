@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use super::traffic::{Sketch, Traffic};
-use super::world::{World, account_text, bank_text};
-use crate::draw::Draw;
+use super::world::{PaymentGraph, account_text, bank_text};
+use crate::draw::RandomDraws;
 use crate::payments::PaymentsError;
 use crate::payments::civil::DAY_SECONDS;
 pub use crate::payments::model::TRAINING_DAYS;
@@ -111,13 +111,13 @@ struct Day {
 }
 
 /// The payments and accounts of one setting.
-pub struct Payments {
+pub struct SyntheticPayments {
     spec: PaymentsSpec,
-    world: World,
+    world: PaymentGraph,
     days: Vec<Day>,
 }
 
-impl Payments {
+impl SyntheticPayments {
     /// Draws banks, accounts and the number of payments of each day.
     ///
     /// # Errors
@@ -125,7 +125,7 @@ impl Payments {
     pub fn new(spec: PaymentsSpec) -> Result<Self, PaymentsError> {
         spec.check()?;
         let mut days = vec![Day::default(); DAYS as usize];
-        let mut draw = Draw::new(spec.seed, "days", 0);
+        let mut draw = RandomDraws::new(spec.seed, "days", 0);
         let mut any = |days: &mut Vec<Day>, add: &dyn Fn(&mut Day)| {
             if let Some(day) = days.get_mut(draw.below(DAYS as usize)) {
                 add(day);
@@ -141,7 +141,7 @@ impl Payments {
         }
         let anomalous: u64 = counts.iter().sum();
         (anomalous..spec.rows).for_each(|_| any(&mut days, &|day| day.normal += 1));
-        Ok(Self { spec, world: World::new(&spec), days })
+        Ok(Self { spec, world: PaymentGraph::new(&spec), days })
     }
 
     /// The settings.
@@ -160,7 +160,7 @@ impl Payments {
         let traffic = Traffic::new(&self.world);
         let mut number = 0u64;
         (0u64..).zip(&self.days).map(move |(index, day)| {
-            let mut draw = Draw::new(self.spec.seed, "day", index);
+            let mut draw = RandomDraws::new(self.spec.seed, "day", index);
             let mut sketches: Vec<Sketch> =
                 (0..day.normal).map(|_| traffic.normal(&mut draw)).collect();
             for anomaly in &day.single {
@@ -183,7 +183,7 @@ impl Payments {
 
     fn record(
         &self,
-        draw: &mut Draw,
+        draw: &mut RandomDraws,
         sketch: Sketch,
         day: u64,
         number: u64,
@@ -193,14 +193,14 @@ impl Payments {
         let payee = if sketch.mistyped {
             self.world.mistyped(draw, sketch.payee)
         } else {
-            World::number(sketch.payee)
+            PaymentGraph::number(sketch.payee)
         };
         let payment = Payment {
             message_id: format!("P{number:09}"),
             timestamp: day * DAY_SECONDS + sketch.second,
             sender_bank: bank_text(sender),
             receiver_bank: bank_text(receiver),
-            ordering_account: account_text(sender, World::number(sketch.payer)),
+            ordering_account: account_text(sender, PaymentGraph::number(sketch.payer)),
             beneficiary_account: account_text(receiver, payee),
             beneficiary_name: self.world.name(draw, sketch.payee, sketch.wrong_name),
             settlement_date: day + sketch.delay,
@@ -214,7 +214,7 @@ impl Payments {
 
 /// What was written.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Written {
+pub struct WrittenFiles {
     /// Payments.
     pub rows: u64,
     /// Banks.
@@ -239,8 +239,8 @@ pub struct Written {
 /// # Errors
 /// [`PaymentsError::Setting`], [`PaymentsError::NotEmpty`] when the folder has files already, or
 /// [`PaymentsError::Io`].
-pub fn write(spec: &PaymentsSpec, folder: &Path) -> Result<Written, PaymentsError> {
-    let payments = Payments::new(*spec)?;
+pub fn write(spec: &PaymentsSpec, folder: &Path) -> Result<WrittenFiles, PaymentsError> {
+    let payments = SyntheticPayments::new(*spec)?;
     let io = |path: &Path, source| PaymentsError::Io { path: path.display().to_string(), source };
     std::fs::create_dir_all(folder).map_err(|source| io(folder, source))?;
     if std::fs::read_dir(folder).map_err(|source| io(folder, source))?.next().is_some() {
@@ -277,7 +277,7 @@ pub fn write(spec: &PaymentsSpec, folder: &Path) -> Result<Written, PaymentsErro
         writeln!(out, "{}", ANOMALY_COLUMNS.join(","))?;
         types.iter().try_for_each(|(id, anomaly)| writeln!(out, "{id},{}", anomaly.code()))
     })?;
-    Ok(Written {
+    Ok(WrittenFiles {
         rows: spec.rows,
         banks: spec.banks,
         seed: spec.seed,
@@ -288,3 +288,7 @@ pub fn write(spec: &PaymentsSpec, folder: &Path) -> Result<Written, PaymentsErro
         anomaly_types,
     })
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{SyntheticPayments as Payments, WrittenFiles as Written};

@@ -1,7 +1,7 @@
 //! Single payments: normal ones, and the ways in which some are anomalous.
 
-use super::world::{FLAGS, World};
-use crate::draw::{Draw, Weights};
+use super::world::{FLAGS, PaymentGraph};
+use crate::draw::{DrawWeights, RandomDraws};
 use crate::payments::bank::HARD_FLAG;
 use crate::payments::money::{Amount, Currency};
 use crate::payments::record::Anomaly;
@@ -30,20 +30,20 @@ pub(super) struct Sketch {
 
 /// How payments are drawn.
 pub(super) struct Traffic<'a> {
-    world: &'a World,
-    delays: Weights,
+    world: &'a PaymentGraph,
+    delays: DrawWeights,
     /// Flags of the beneficiary of each type of anomaly, and of type C's payer.
-    beneficiary: [Weights; Anomaly::ALL.len()],
-    ordering: Weights,
+    beneficiary: [DrawWeights; Anomaly::ALL.len()],
+    ordering: DrawWeights,
 }
 
 impl<'a> Traffic<'a> {
-    pub(super) fn new(world: &'a World) -> Self {
-        let percent = |shares: [f64; FLAGS]| Weights::new(shares);
+    pub(super) fn new(world: &'a PaymentGraph) -> Self {
+        let percent = |shares: [f64; FLAGS]| DrawWeights::new(shares);
         let a_and_b = [55.0, 3.0, 7.0, 3.0, 4.0, 10.0, 8.0, 10.0];
         Self {
             world,
-            delays: Weights::new([0.55, 0.30, 0.12, 0.027, 0.003]),
+            delays: DrawWeights::new([0.55, 0.30, 0.12, 0.027, 0.003]),
             beneficiary: [
                 percent(a_and_b),
                 percent(a_and_b),
@@ -56,7 +56,7 @@ impl<'a> Traffic<'a> {
     }
 
     /// A normal payment.
-    pub(super) fn normal(&self, draw: &mut Draw) -> Sketch {
+    pub(super) fn normal(&self, draw: &mut RandomDraws) -> Sketch {
         let world = self.world;
         let mut payer = world.payer(draw);
         let moves = draw.chance(0.998);
@@ -73,7 +73,7 @@ impl<'a> Traffic<'a> {
     /// A payment of type `anomaly`, by `payer` where one is given.
     pub(super) fn anomalous(
         &self,
-        draw: &mut Draw,
+        draw: &mut RandomDraws,
         anomaly: Anomaly,
         payer: Option<u32>,
     ) -> Sketch {
@@ -92,12 +92,12 @@ impl<'a> Traffic<'a> {
     }
 
     /// Whoever starts a group of structured payments.
-    pub(super) fn structurer(&self, draw: &mut Draw) -> u32 {
+    pub(super) fn structurer(&self, draw: &mut RandomDraws) -> u32 {
         self.world.payer(draw)
     }
 
     /// Someone the account pays regularly, or a fresh counterparty.
-    fn usual_payee(&self, draw: &mut Draw, payer: u32) -> u32 {
+    fn usual_payee(&self, draw: &mut RandomDraws, payer: u32) -> u32 {
         if draw.chance(0.82) {
             draw.pick(&self.world.account(payer).regulars).unwrap_or(0)
         } else {
@@ -105,7 +105,13 @@ impl<'a> Traffic<'a> {
         }
     }
 
-    fn sketch(&self, draw: &mut Draw, anomaly: Option<Anomaly>, payer: u32, payee: u32) -> Sketch {
+    fn sketch(
+        &self,
+        draw: &mut RandomDraws,
+        anomaly: Option<Anomaly>,
+        payer: u32,
+        payee: u32,
+    ) -> Sketch {
         let (from, to) = (self.world.account(payer), self.world.account(payee));
         let mut hour = from.hour + draw.normal(0.0, 2.2);
         if draw.chance(0.01) {
@@ -115,7 +121,7 @@ impl<'a> Traffic<'a> {
         if draw.chance(0.003) {
             log_eur += draw.normal(1.5, 1.0);
         }
-        let any = |draw: &mut Draw| draw.pick(&Currency::ALL).unwrap_or(Currency::Eur);
+        let any = |draw: &mut RandomDraws| draw.pick(&Currency::ALL).unwrap_or(Currency::Eur);
         let settled = if draw.chance(0.85) { Currency::home(to.bank) } else { any(draw) };
         let mut instructed = if draw.chance(0.9) { settled } else { Currency::home(from.bank) };
         let mut gap = if instructed == settled { 0.0 } else { draw.normal(0.0, 0.01) };

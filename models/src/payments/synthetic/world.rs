@@ -1,7 +1,7 @@
 //! Banks, accounts and who pays whom, before any payment.
 
 use super::generate::PaymentsSpec;
-use crate::draw::{Draw, Weights};
+use crate::draw::{DrawWeights, RandomDraws};
 use crate::payments::bank::HARD_FLAG;
 use crate::payments::record::AccountRow;
 
@@ -23,7 +23,7 @@ const FACTOR: u64 = 3_141_592_653;
 const OFFSET: u64 = 2_718_281_828;
 
 /// An account.
-pub(super) struct Account {
+pub(super) struct SyntheticAccount {
     pub(super) bank: usize,
     pub(super) flag: u8,
     /// Mean and standard deviation of the log amount, in euros, that it pays.
@@ -31,20 +31,20 @@ pub(super) struct Account {
     /// Its usual hour.
     pub(super) hour: f64,
     pub(super) regulars: [u32; REGULARS],
-    name: Name,
+    name: SyntheticName,
     address: u32,
 }
 
 /// A name by its places in the lists below.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Name {
+pub(super) struct SyntheticName {
     corporate: bool,
     first: u8,
     second: u8,
 }
 
-impl Name {
-    fn draw(draw: &mut Draw, corporate: bool) -> Self {
+impl SyntheticName {
+    fn draw(draw: &mut RandomDraws, corporate: bool) -> Self {
         let (first, second) = if corporate {
             (COMPANY_NAMES.len(), COMPANY_KINDS.len())
         } else {
@@ -55,7 +55,7 @@ impl Name {
     }
 
     /// A name of the same kind that is another one.
-    pub(super) fn other(self, draw: &mut Draw) -> Self {
+    pub(super) fn other(self, draw: &mut RandomDraws) -> Self {
         loop {
             let other = Self::draw(draw, self.corporate);
             if other != self {
@@ -77,39 +77,39 @@ impl Name {
 }
 
 /// One bank's view of the payment graph.
-struct Bank {
+struct SyntheticBank {
     accounts: Vec<u32>,
     /// Accounts of each flag.
     by_flag: [Vec<u32>; FLAGS],
     /// Accounts of a flag below [`HARD_FLAG`].
     open: Vec<u32>,
     /// Receiving banks, by corridor share.
-    corridors: Weights,
+    corridors: DrawWeights,
     rarest: Vec<usize>,
 }
 
 /// All accounts, and who pays whom.
-pub(super) struct World {
-    banks: Vec<Bank>,
-    pub(super) accounts: Vec<Account>,
-    activity: Weights,
+pub(super) struct PaymentGraph {
+    banks: Vec<SyntheticBank>,
+    pub(super) accounts: Vec<SyntheticAccount>,
+    activity: DrawWeights,
 }
 
-impl World {
+impl PaymentGraph {
     pub(super) fn new(spec: &PaymentsSpec) -> Self {
         let count = spec.banks as usize;
         let sizes: Vec<f64> = (1..=spec.banks).map(|rank| libm::pow(rank.into(), -0.8)).collect();
-        let mut banks = corridors(&sizes, &mut Draw::new(spec.seed, "corridors", 0));
+        let mut banks = corridors(&sizes, &mut RandomDraws::new(spec.seed, "corridors", 0));
 
-        let by_size = Weights::new(sizes);
-        let mut draw = Draw::new(spec.seed, "accounts", 0);
+        let by_size = DrawWeights::new(sizes);
+        let mut draw = RandomDraws::new(spec.seed, "accounts", 0);
         let total = usize::try_from(spec.accounts()).unwrap_or(usize::MAX);
         let mut accounts = Vec::with_capacity(total);
         let mut activity = Vec::with_capacity(total);
         for index in 0..total {
             // No bank is without an account.
             let bank = if index < count { index } else { draw.weighted(&by_size) };
-            let account = Account::draw(&mut draw, bank);
+            let account = SyntheticAccount::draw(&mut draw, bank);
             activity.push(libm::exp(draw.normal(0.0, 1.1)));
             if let (Some(bank), Ok(index)) = (banks.get_mut(bank), u32::try_from(index)) {
                 bank.accounts.push(index);
@@ -122,9 +122,9 @@ impl World {
             }
             accounts.push(account);
         }
-        let mut world = Self { banks, accounts, activity: Weights::new(activity) };
+        let mut world = Self { banks, accounts, activity: DrawWeights::new(activity) };
 
-        let mut draw = Draw::new(spec.seed, "regulars", 0);
+        let mut draw = RandomDraws::new(spec.seed, "regulars", 0);
         for index in 0..world.accounts.len() {
             let mut regulars = [0; REGULARS];
             for place in &mut regulars {
@@ -136,17 +136,17 @@ impl World {
     }
 
     /// The account of a number, which must be one of this world.
-    pub(super) fn account(&self, index: u32) -> &Account {
+    pub(super) fn account(&self, index: u32) -> &SyntheticAccount {
         &self.accounts[index as usize]
     }
 
     /// An account by activity.
-    pub(super) fn payer(&self, draw: &mut Draw) -> u32 {
+    pub(super) fn payer(&self, draw: &mut RandomDraws) -> u32 {
         to_u32(draw.weighted(&self.activity))
     }
 
     /// An account of a bank of the payer's corridors, and not the payer.
-    pub(super) fn counterparty(&self, draw: &mut Draw, payer: u32) -> u32 {
+    pub(super) fn counterparty(&self, draw: &mut RandomDraws, payer: u32) -> u32 {
         loop {
             let corridors = &self.banks[self.account(payer).bank].corridors;
             let bank = draw.weighted(corridors);
@@ -159,7 +159,7 @@ impl World {
     }
 
     /// An account at the end of one of the rarest corridors of the payer's bank, and not the payer.
-    pub(super) fn rare_counterparty(&self, draw: &mut Draw, payer: u32) -> u32 {
+    pub(super) fn rare_counterparty(&self, draw: &mut RandomDraws, payer: u32) -> u32 {
         let rarest = &self.banks[self.account(payer).bank].rarest;
         loop {
             let bank = draw.pick(rarest).unwrap_or(0);
@@ -173,7 +173,13 @@ impl World {
 
     /// An account of the same bank, other than `not`, with a flag drawn from `flags`; the same account
     /// for flag 0, and where the bank has no other.
-    pub(super) fn flagged(&self, draw: &mut Draw, account: u32, flags: &Weights, not: u32) -> u32 {
+    pub(super) fn flagged(
+        &self,
+        draw: &mut RandomDraws,
+        account: u32,
+        flags: &DrawWeights,
+        not: u32,
+    ) -> u32 {
         let bank = &self.banks[self.account(account).bank];
         let flag = draw.weighted(flags);
         let same = if flag == 0 { None } else { bank.by_flag.get(flag) };
@@ -183,7 +189,7 @@ impl World {
 
     /// An account of the same bank, other than `not`, with a flag below [`HARD_FLAG`]; the same account where
     /// there is none.
-    pub(super) fn open(&self, draw: &mut Draw, account: u32, not: u32) -> u32 {
+    pub(super) fn open(&self, draw: &mut RandomDraws, account: u32, not: u32) -> u32 {
         let found = draw.pick(&self.banks[self.account(account).bank].open);
         found.filter(|found| *found != not).unwrap_or(account)
     }
@@ -194,7 +200,7 @@ impl World {
     }
 
     /// The digits of `index` with one of them changed, which no account has.
-    pub(super) fn mistyped(&self, draw: &mut Draw, index: u32) -> u64 {
+    pub(super) fn mistyped(&self, draw: &mut RandomDraws, index: u32) -> u64 {
         let right = Self::number(index);
         loop {
             let place = 10u64.pow(to_u32(draw.below(10)));
@@ -230,13 +236,13 @@ impl World {
     }
 
     /// The name on an account, or a wrong one.
-    pub(super) fn name(&self, draw: &mut Draw, index: u32, wrong: bool) -> String {
+    pub(super) fn name(&self, draw: &mut RandomDraws, index: u32, wrong: bool) -> String {
         let name = self.account(index).name;
         if wrong { name.other(draw).text() } else { name.text() }
     }
 }
 
-/// The place of an account number: the inverse of [`World::number`].
+/// The place of an account number: the inverse of [`PaymentGraph::number`].
 fn place_of(number: u64) -> u64 {
     // FACTOR^(phi - 1) is its inverse; phi(10^10) is 4 x 10^9.
     const INVERSE: u64 = power(FACTOR, 3_999_999_999);
@@ -280,7 +286,7 @@ pub(super) fn account_text(bank: usize, number: u64) -> String {
 
 /// Banks without accounts: the share of receiving bank j in what bank i pays is proportional to
 /// w_i w_j exp(N(0, 0.8)).
-fn corridors(sizes: &[f64], draw: &mut Draw) -> Vec<Bank> {
+fn corridors(sizes: &[f64], draw: &mut RandomDraws) -> Vec<SyntheticBank> {
     let bank = |_: &f64| {
         // The own weight w_i scales the whole row and so cancels.
         let row: Vec<f64> =
@@ -288,19 +294,19 @@ fn corridors(sizes: &[f64], draw: &mut Draw) -> Vec<Bank> {
         let mut order: Vec<usize> = (0..row.len()).collect();
         order.sort_by(|a, b| row[*a].total_cmp(&row[*b]));
         order.truncate(RAREST);
-        Bank {
+        SyntheticBank {
             accounts: Vec::new(),
             by_flag: Default::default(),
             open: Vec::new(),
-            corridors: Weights::new(row),
+            corridors: DrawWeights::new(row),
             rarest: order,
         }
     };
     sizes.iter().map(bank).collect()
 }
 
-impl Account {
-    fn draw(draw: &mut Draw, bank: usize) -> Self {
+impl SyntheticAccount {
+    fn draw(draw: &mut RandomDraws, bank: usize) -> Self {
         let corporate = draw.chance(0.25);
         let mean = if corporate { draw.normal(9.2, 1.1) } else { draw.normal(6.6, 0.9) };
         let deviation = draw.uniform(0.35, 0.95);
@@ -320,7 +326,7 @@ impl Account {
             log_eur: (mean, deviation),
             hour,
             regulars: [0; REGULARS],
-            name: Name::draw(draw, corporate),
+            name: SyntheticName::draw(draw, corporate),
             address: to_u32(draw.below(STREETS.len() * TOWNS.len() * MOST_HOUSES)),
         }
     }
@@ -454,7 +460,7 @@ mod tests {
     #[test]
     fn account_numbers_lead_back_to_their_place() {
         for place in [0, 1, 2, 999, 50_000, u32::MAX] {
-            assert_eq!(place_of(World::number(place)), u64::from(place));
+            assert_eq!(place_of(PaymentGraph::number(place)), u64::from(place));
         }
     }
 }

@@ -28,7 +28,7 @@ pub(super) struct Percent {
 }
 
 /// What a cell shows.
-pub(super) enum Shown {
+pub(super) enum DisplayedCell {
     /// A number; of a percentage the one before the sign.
     Number(f64),
     /// A text, and a percentage where other cells of the column have no sign.
@@ -75,19 +75,24 @@ impl Percent {
     }
 
     /// What a cell with the number `value` shows, if that is a percentage. `point` is the mark before a fraction.
-    pub(super) fn shown(&self, place: (u32, u32), value: f64, point: char) -> Option<Shown> {
+    pub(super) fn shown(
+        &self,
+        place: (u32, u32),
+        value: f64,
+        point: char,
+    ) -> Option<DisplayedCell> {
         let factor = self.cells.get(&place)?;
         // Rounded to the digits that a float has, so that 0.0113 is 1.13.
         let value = format!("{:.13e}", value * factor).parse().unwrap_or(value);
         if !self.mixed.contains(&place.1) {
-            return Some(Shown::Number(value));
+            return Some(DisplayedCell::Number(value));
         }
         let mut text = column::printed(value);
         // Three digits after the point could be a thousand.
         if text.split_once('.').is_some_and(|(_, rest)| rest.len() == 3) {
             text.push('0');
         }
-        Some(Shown::Text(text.replace('.', &point.to_string()) + "%"))
+        Some(DisplayedCell::Text(text.replace('.', &point.to_string()) + "%"))
     }
 }
 

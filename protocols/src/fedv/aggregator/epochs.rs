@@ -7,30 +7,30 @@ use quorate_crypto::psi::TAG_BYTES;
 use quorate_crypto::sum::Label;
 
 use super::{
-    AggregatorJob, AggregatorOutput, Aligned, Aligning, Epoch, Joined, Phase, check_sealed,
-    in_roster,
+    Aligning, Epoch, FinishedAlignment, VerticalAggregatorJob, VerticalAggregatorOutput,
+    VerticalMember, VerticalPhase, check_sealed, in_roster,
 };
 use crate::fedv::align::align_label;
 use crate::fedv::messages::{Commit, EpochOpen, Ready, SeedShare};
 use crate::fedv::{batch_rows, passive, spec};
 use crate::job::{Outcome, RosterEntry};
-use crate::machine::{Context, Fact, Output};
-use crate::refusal::{Code, Culprit, Refusal};
-use crate::wire::submission::BulkRef;
+use crate::machine::{AuditEvent, Context, Output};
+use crate::rejection::{Code, Culprit, Rejection};
+use crate::wire::submission::BlobRef;
 use crate::wire::{Name, Signed};
 use crate::workload::VerticalSpec;
 
-impl AggregatorJob {
+impl VerticalAggregatorJob {
     pub(super) fn ready(
         &mut self,
         cx: &Context<'_>,
         ready: &Signed<Ready>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let key = self.sender(&ready.peek()?.party)?;
         let ready = ready.verify(&key)?;
         let spec = spec(&self.charter.manifest)?;
         if ready.manifest != self.charter.hash {
-            return Err(Refusal::new(Code::UnknownJob, "the rows are of another job"));
+            return Err(Rejection::new(Code::UnknownJob, "the rows are of another job"));
         }
         let split = ready.split.map(|(trained, scored)| trained.checked_add(scored));
         let right = match (ready.party == spec.holder, split) {
@@ -39,7 +39,7 @@ impl AggregatorJob {
             _ => false,
         };
         if !right {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::WrongLength,
                 "the label holder, and no other, splits its rows into those with a label and the rest",
             ));
@@ -50,19 +50,19 @@ impl AggregatorJob {
         if let Some(known) = &joined.ready {
             let same = known.signed() == ready.signed();
             let why = "this party's rows are fixed for the job";
-            return if same { Ok(Vec::new()) } else { Err(Refusal::new(Code::Duplicate, why)) };
+            return if same { Ok(Vec::new()) } else { Err(Rejection::new(Code::Duplicate, why)) };
         }
         let note = format!("{} has {} common rows", ready.party, ready.rows);
         joined.ready = Some(ready);
-        let mut outputs = vec![Output::Log(Fact::job("party.aligned", note))];
+        let mut outputs = vec![Output::Log(AuditEvent::job("party.aligned", note))];
         outputs.extend(self.try_epoch(cx));
         Ok(outputs)
     }
 
     /// Opens the alignment, or the next epoch, once all parties of the job are there, or the floor and
     /// the label holder are, nobody's scores would stand alone, and the grace is over.
-    pub(super) fn try_epoch(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let Phase::Gathering(since) = &mut self.phase else {
+    pub(super) fn try_epoch(&mut self, cx: &Context<'_>) -> Vec<VerticalAggregatorOutput> {
+        let VerticalPhase::Gathering(since) = &mut self.phase else {
             return Vec::new();
         };
         // The grace runs from when enough parties were last there.
@@ -79,7 +79,7 @@ impl AggregatorJob {
             (Some(_), None) => return Vec::new(),
         };
         // Only who aligned the same rows, and stored their features if that is asked for, can take part.
-        let agrees = |(name, joined): &(&Name, &Joined)| {
+        let agrees = |(name, joined): &(&Name, &VerticalMember)| {
             joined.active
                 && rows.is_none_or(|rows| {
                     let own = joined.ready.as_ref();
@@ -100,7 +100,7 @@ impl AggregatorJob {
             return Vec::new();
         }
         let ready = before.unwrap_or(cx.now_ms);
-        self.phase = Phase::Gathering(Some(ready));
+        self.phase = VerticalPhase::Gathering(Some(ready));
         let wait_until = ready.saturating_add(self.charter.manifest.deadlines.grace_ms);
         // Nobody waits for who left.
         let expected = spec.blocks.len().saturating_sub(self.departures.gone().count());
@@ -124,7 +124,7 @@ impl AggregatorJob {
                 "{} common rows have a label, and one batch takes {}: lower batch, or add rows",
                 split.0, spec.batch
             );
-            return self.finish(Outcome::Failed(Refusal::new(Code::BelowFloor, why)));
+            return self.finish(Outcome::Failed(Rejection::new(Code::BelowFloor, why)));
         }
         if !open.align && batch_rows(spec, &open, 0).is_none() {
             // Nothing is left to score.
@@ -132,7 +132,7 @@ impl AggregatorJob {
         }
         let what = if open.align { "alignment.opened" } else { "epoch.opened" };
         let note = format!("{} parties, {} rows", open.roster.len(), open.rows);
-        let fact = Fact::of(what, self.epoch, self.mix, note);
+        let audit_event = AuditEvent::of(what, self.epoch, self.mix, note);
         let open = Signed::sign(open, cx.identity);
         let until_ms = cx.now_ms.saturating_add(self.charter.manifest.deadlines.collect_ms);
         let certificates = open
@@ -141,14 +141,14 @@ impl AggregatorJob {
             .filter_map(|entry| self.parties.get(&entry.party))
             .flat_map(|joined| joined.certificates.iter().cloned())
             .collect();
-        self.phase = Phase::Mixing(Epoch {
+        self.phase = VerticalPhase::Mixing(Epoch {
             open,
             certificates,
             commits: BTreeMap::new(),
             shares: BTreeMap::new(),
             until_ms,
         });
-        vec![Output::Log(fact)]
+        vec![Output::Log(audit_event)]
     }
 
     /// The lists of tags are compared: every party learns the common ones.
@@ -156,9 +156,9 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         label: Label,
-        outcome: Result<BulkRef, Refusal>,
-    ) -> Vec<AggregatorOutput> {
-        let Phase::Aligning(aligning) = &self.phase else {
+        outcome: Result<BlobRef, Rejection>,
+    ) -> Vec<VerticalAggregatorOutput> {
+        let VerticalPhase::Aligning(aligning) = &self.phase else {
             return Vec::new();
         };
         if aligning.label != label {
@@ -168,22 +168,22 @@ impl AggregatorJob {
             Ok(common) => {
                 let rows = common.len / TAG_BYTES as u64;
                 let note = format!("{rows} common rows");
-                let mut outputs = vec![Output::Log(Fact::job("rows.aligned", note))];
-                if let Some(refusal) = self.too_few_rows(&aligning.epoch, rows) {
-                    outputs.extend(self.finish(Outcome::Failed(refusal)));
+                let mut outputs = vec![Output::Log(AuditEvent::job("rows.aligned", note))];
+                if let Some(rejection) = self.too_few_rows(&aligning.epoch, rows) {
+                    outputs.extend(self.finish(Outcome::Failed(rejection)));
                     return outputs;
                 }
-                self.aligned = Some(Aligned { epoch: aligning.epoch.clone(), common });
+                self.aligned = Some(FinishedAlignment { epoch: aligning.epoch.clone(), common });
                 self.mix = 0;
                 outputs.extend(self.gather(cx));
                 outputs
             }
-            Err(refusal) => self.finish(Outcome::Failed(refusal)),
+            Err(rejection) => self.finish(Outcome::Failed(rejection)),
         }
     }
 
     /// Why the parties' common rows are not enough to train on, if they are not.
-    pub(super) fn too_few_rows(&self, epoch: &Epoch, rows: u64) -> Option<Refusal> {
+    pub(super) fn too_few_rows(&self, epoch: &Epoch, rows: u64) -> Option<Rejection> {
         let batch = spec(&self.charter.manifest).map_or(0, |spec| spec.batch);
         if rows >= u64::from(batch) {
             return None;
@@ -199,12 +199,12 @@ impl AggregatorJob {
                  see whether {names} write their identifiers alike"
             ),
         };
-        Some(Refusal::new(Code::NothingCommon, why))
+        Some(Rejection::new(Code::NothingCommon, why))
     }
 
     pub(super) fn mixing(&mut self, epoch: &Hash) -> Option<&mut Epoch> {
         match &mut self.phase {
-            Phase::Mixing(mixing) if mixing.open.hash() == *epoch => Some(mixing),
+            VerticalPhase::Mixing(mixing) if mixing.open.hash() == *epoch => Some(mixing),
             _ => None,
         }
     }
@@ -212,7 +212,7 @@ impl AggregatorJob {
     pub(super) fn commit(
         &mut self,
         commit: &Signed<Commit>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let claimed = commit.peek()?;
         let key = self.sender(&claimed.party)?;
         let commit = commit.verify(&key)?;
@@ -223,7 +223,7 @@ impl AggregatorJob {
         in_roster(&epoch.open.roster, &commit.party)?;
         let most = if epoch.open.align { most } else { 0 };
         if u64::from(commit.identifiers) > most || (epoch.open.align && commit.identifiers == 0) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::WrongLength,
                 format!("a party aligns 1 to {most} identifiers, and none in an epoch"),
             ));
@@ -231,7 +231,7 @@ impl AggregatorJob {
         match epoch.commits.get(&commit.party) {
             Some(known) if known.signed() == commit.signed() => {}
             Some(_) => {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::Duplicate,
                     "this party committed to something else",
                 )
@@ -248,7 +248,7 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         share: &Signed<SeedShare>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let claimed = share.peek()?;
         let key = self.sender(&claimed.from)?;
         let share = share.verify(&key)?;
@@ -259,7 +259,7 @@ impl AggregatorJob {
         in_roster(&epoch.open.roster, &share.from)?;
         in_roster(&epoch.open.roster, &share.to)?;
         if share.from == share.to || !epoch.committed() || share.commits != epoch.permutation() {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::OutOfOrder,
                 "contributions are revealed to others once all commitments are there",
             ));
@@ -277,13 +277,14 @@ impl AggregatorJob {
         if epoch.open.align {
             let label = align_label(&epoch.open.hash());
             epoch.until_ms = cx.now_ms.saturating_add(self.charter.manifest.deadlines.collect_ms);
-            self.phase = Phase::Aligning(Aligning { epoch, label, headers: BTreeMap::new() });
+            self.phase =
+                VerticalPhase::Aligning(Aligning { epoch, label, headers: BTreeMap::new() });
             return Ok(Vec::new());
         }
         Ok(self.open_batch(cx, epoch, 0, 0, None))
     }
 
-    pub(super) fn end_epoch(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
+    pub(super) fn end_epoch(&mut self, cx: &Context<'_>) -> Vec<VerticalAggregatorOutput> {
         let epochs = spec(&self.charter.manifest).map_or(0, |spec: &VerticalSpec| spec.epochs);
         if self.epoch >= epochs {
             return self.finish(Outcome::Done);
@@ -294,12 +295,16 @@ impl AggregatorJob {
     }
 
     /// Begins a mixing, or the alignment, again without those who were waited for in vain.
-    pub(super) fn mix_again(&mut self, cx: &Context<'_>, late: &[Name]) -> Vec<AggregatorOutput> {
+    pub(super) fn mix_again(
+        &mut self,
+        cx: &Context<'_>,
+        late: &[Name],
+    ) -> Vec<VerticalAggregatorOutput> {
         let mut outputs = self.leave_out(late);
         self.mix = self.mix.saturating_add(1);
         if self.mix >= self.charter.manifest.deadlines.max_attempts {
             let why = "the parties did not get together in time for an epoch";
-            let failed = Refusal::new(self.charter.manifest.floor_code(), why);
+            let failed = Rejection::new(self.charter.manifest.floor_code(), why);
             outputs.extend(self.finish(Outcome::Failed(failed)));
             return outputs;
         }
@@ -308,12 +313,12 @@ impl AggregatorJob {
     }
 
     /// Parties that were waited for in vain are not in the next epoch, unless they join again.
-    pub(super) fn leave_out(&mut self, late: &[Name]) -> Vec<AggregatorOutput> {
+    pub(super) fn leave_out(&mut self, late: &[Name]) -> Vec<VerticalAggregatorOutput> {
         let mut outputs = Vec::new();
         for name in late {
             if let Some(joined) = self.parties.get_mut(name) {
                 joined.active = false;
-                outputs.push(Output::Log(Fact::job("party.left-out", name.to_string())));
+                outputs.push(Output::Log(AuditEvent::job("party.left-out", name.to_string())));
             }
         }
         outputs

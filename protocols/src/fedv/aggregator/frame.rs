@@ -2,59 +2,59 @@
 
 use quorate_crypto::sum::Label;
 
-use super::{AggregatorJob, AggregatorOutput, Event, Intersect};
+use super::{Intersect, VerticalAggregatorEvent, VerticalAggregatorJob, VerticalAggregatorOutput};
 use crate::aggregator::{self, AggregatorMachine};
 use crate::job::{JobPackage, Manifest, Outcome};
 use crate::machine::{Bug, Context};
-use crate::refusal::Refusal;
+use crate::rejection::Rejection;
 use crate::role::Role;
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, Verified};
 
-impl From<aggregator::Event> for Event {
-    fn from(event: aggregator::Event) -> Self {
+impl From<aggregator::JobEvent> for VerticalAggregatorEvent {
+    fn from(event: aggregator::JobEvent) -> Self {
         match event {
-            aggregator::Event::Message { message, .. } => Self::Message(message),
-            aggregator::Event::Refused { by, refusal, .. } => Self::Refused { by, refusal },
-            aggregator::Event::Wake => Self::Wake,
-            aggregator::Event::Cancel => Self::Cancel,
+            aggregator::JobEvent::Message { message, .. } => Self::Message(message),
+            aggregator::JobEvent::Refused { by, refusal, .. } => Self::Refused { by, refusal },
+            aggregator::JobEvent::Wake => Self::Wake,
+            aggregator::JobEvent::Cancel => Self::Cancel,
         }
     }
 }
 
-impl Role for AggregatorJob {
-    type Event = Event;
+impl Role for VerticalAggregatorJob {
+    type Event = VerticalAggregatorEvent;
     type Work = Intersect;
 
     fn handle(
         self,
         cx: &mut Context<'_>,
-        event: Event,
-    ) -> Result<(Self, Vec<AggregatorOutput>), Bug> {
+        event: VerticalAggregatorEvent,
+    ) -> Result<(Self, Vec<VerticalAggregatorOutput>), Bug> {
         self.handle(cx, event)
     }
 
-    fn pending(&self) -> Vec<AggregatorOutput> {
+    fn pending(&self) -> Vec<VerticalAggregatorOutput> {
         self.requests()
     }
 }
 
-impl AggregatorMachine for AggregatorJob {
-    type Event = Event;
+impl AggregatorMachine for VerticalAggregatorJob {
+    type Event = VerticalAggregatorEvent;
     type Work = Intersect;
 
     fn register(
         cx: &Context<'_>,
         manifest: Manifest,
-    ) -> Result<(Self, Vec<AggregatorOutput>), Refusal> {
+    ) -> Result<(Self, Vec<VerticalAggregatorOutput>), Rejection> {
         Self::create(cx, manifest)
     }
 
     fn transit(
         self,
         cx: &mut Context<'_>,
-        event: Event,
-    ) -> Result<(Self, Vec<AggregatorOutput>), Bug> {
+        event: VerticalAggregatorEvent,
+    ) -> Result<(Self, Vec<VerticalAggregatorOutput>), Bug> {
         self.handle(cx, event)
     }
 
@@ -70,7 +70,7 @@ impl AggregatorMachine for AggregatorJob {
         self.outcome()
     }
 
-    fn requests(&self) -> Vec<AggregatorOutput> {
+    fn requests(&self) -> Vec<VerticalAggregatorOutput> {
         self.requests()
     }
 
@@ -82,7 +82,7 @@ impl AggregatorMachine for AggregatorJob {
         self.live_labels()
     }
 
-    fn most_bytes(&self) -> Result<u64, Refusal> {
+    fn most_bytes(&self) -> Result<u64, Rejection> {
         Ok(self.most_bytes())
     }
 
@@ -90,7 +90,7 @@ impl AggregatorMachine for AggregatorJob {
         &self,
         _now_ms: u64,
         header: &Signed<SubmitHeader>,
-    ) -> Result<Verified<SubmitHeader>, Refusal> {
+    ) -> Result<Verified<SubmitHeader>, Rejection> {
         self.admit(header)
     }
 

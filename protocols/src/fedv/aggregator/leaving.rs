@@ -2,32 +2,37 @@
 
 use std::collections::BTreeSet;
 
-use super::{AggregatorJob, AggregatorOutput, Aligning, Bound, Epoch, Phase};
+use super::{
+    Aligning, Epoch, FrozenBatch, VerticalAggregatorJob, VerticalAggregatorOutput, VerticalPhase,
+};
 use crate::fedv::spec;
 use crate::job::Outcome;
-use crate::machine::{Context, Fact, Output};
-use crate::refusal::{Code, Refusal};
+use crate::machine::{AuditEvent, Context, Output};
+use crate::rejection::{Code, Rejection};
 use crate::round::messages::Leave;
 use crate::wire::{Name, Signed};
 use crate::workload::VerticalSpec;
 
-impl AggregatorJob {
+impl VerticalAggregatorJob {
     /// A party takes no part, or no longer.
     pub(super) fn leave(
         &mut self,
         cx: &Context<'_>,
         leave: &Signed<Leave>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         if self.outcome().is_some() {
-            return Err(Refusal::new(Code::WrongState, "the job is over"));
+            return Err(Rejection::new(Code::WrongState, "the job is over"));
         }
         let Leave { entry, code, at_ms, .. } = Leave::check(leave, &self.charter.manifest)?;
         let name = entry.party;
         if spec(&self.charter.manifest)?.block(&name).is_none() {
-            return Err(Refusal::new(Code::UnknownParty, "the job names no columns of this party"));
+            return Err(Rejection::new(
+                Code::UnknownParty,
+                "the job names no columns of this party",
+            ));
         }
         if self.parties.get(&name).is_some_and(|known| known.entry.epoch > entry.epoch) {
-            return Err(Refusal::new(Code::LabelReuse, "these keys were rotated away"));
+            return Err(Rejection::new(Code::LabelReuse, "these keys were rotated away"));
         }
         if self.departures.last_ms(&name).is_some_and(|last_ms| last_ms >= at_ms) {
             return Ok(Vec::new());
@@ -36,16 +41,18 @@ impl AggregatorJob {
         if let Some(joined) = self.parties.get_mut(&name) {
             joined.active = false;
         }
-        let mut outputs = vec![Output::Log(Fact::left(&name, code))];
-        if let Some(refusal) = self.out_of_reach() {
-            outputs.extend(self.finish(Outcome::Failed(refusal)));
+        let mut outputs = vec![Output::Log(AuditEvent::left(&name, code))];
+        if let Some(rejection) = self.out_of_reach() {
+            outputs.extend(self.finish(Outcome::Failed(rejection)));
             return Ok(outputs);
         }
         outputs.extend(match &self.phase {
-            Phase::Gathering(_) => self.try_epoch(cx),
-            Phase::Mixing(epoch) if self.lacks(epoch) => self.mix_again(cx, &[]),
-            Phase::Aligning(aligning) if self.lacks(&aligning.epoch) => self.mix_again(cx, &[]),
-            Phase::Collecting(batch) if self.lacks(&batch.epoch) => {
+            VerticalPhase::Gathering(_) => self.try_epoch(cx),
+            VerticalPhase::Mixing(epoch) if self.lacks(epoch) => self.mix_again(cx, &[]),
+            VerticalPhase::Aligning(aligning) if self.lacks(&aligning.epoch) => {
+                self.mix_again(cx, &[])
+            }
+            VerticalPhase::Collecting(batch) if self.lacks(&batch.epoch) => {
                 let fields = batch.open.fields;
                 // Nothing of the epoch is open yet: it begins again.
                 match fields.counter {
@@ -66,7 +73,7 @@ impl AggregatorJob {
 
     /// Why the job ends for want of parties, if it does: the leavers' own reason, if they have one in
     /// common.
-    fn out_of_reach(&self) -> Option<Refusal> {
+    fn out_of_reach(&self) -> Option<Rejection> {
         let spec = spec(&self.charter.manifest).ok()?;
         // Only who aligned its rows can take part afterwards.
         let counts = |party: &Name| {
@@ -104,8 +111,8 @@ impl AggregatorJob {
     }
 
     /// Waits for parties from now on.
-    pub(super) fn gather(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        self.phase = Phase::Gathering(None);
+    pub(super) fn gather(&mut self, cx: &Context<'_>) -> Vec<VerticalAggregatorOutput> {
+        self.phase = VerticalPhase::Gathering(None);
         self.waiting_since_ms = cx.now_ms;
         self.try_epoch(cx)
     }
@@ -119,7 +126,7 @@ impl AggregatorJob {
     }
 
     /// Whether a frozen batch waits for the label holder, not for an authority.
-    pub(super) fn waits_for_holder(&self, bound: &Bound) -> bool {
+    pub(super) fn waits_for_holder(&self, bound: &FrozenBatch) -> bool {
         let authorities = self.charter.manifest.authorities.len();
         bound.score_keys.len() == authorities && bound.product_keys.len() == bound.asks.len()
     }
@@ -130,7 +137,8 @@ impl AggregatorJob {
         if cx.slept_past(self.patience_ends_ms()) {
             self.waiting_since_ms = cx.now_ms;
         }
-        if let Phase::Mixing(epoch) | Phase::Aligning(Aligning { epoch, .. }) = &mut self.phase
+        if let VerticalPhase::Mixing(epoch) | VerticalPhase::Aligning(Aligning { epoch, .. }) =
+            &mut self.phase
             && cx.slept_past(epoch.until_ms)
         {
             epoch.until_ms = cx.now_ms.saturating_add(self.charter.manifest.deadlines.collect_ms);
@@ -138,7 +146,7 @@ impl AggregatorJob {
     }
 
     /// Ends a job that has waited long enough: parties do not come, or the label holder does not answer.
-    pub(super) fn lose_patience(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
+    pub(super) fn lose_patience(&mut self, cx: &Context<'_>) -> Vec<VerticalAggregatorOutput> {
         let Ok(spec) = spec(&self.charter.manifest) else { return Vec::new() };
         if cx.now_ms < self.patience_ends_ms() {
             return Vec::new();
@@ -156,6 +164,6 @@ impl AggregatorJob {
             list(status.parties),
             self.needs(spec)
         );
-        self.finish(Outcome::Failed(Refusal::new(self.charter.manifest.floor_code(), why)))
+        self.finish(Outcome::Failed(Rejection::new(self.charter.manifest.floor_code(), why)))
     }
 }

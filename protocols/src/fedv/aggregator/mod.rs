@@ -32,16 +32,16 @@ use super::messages::{
     BatchFreeze, BatchOpen, Commit, EpochOpen, Gradient, ProductAsk, ProductKey, Ready, ScoreKey,
     SeedShare, VerticalMessage, root_of,
 };
-use super::{Shown, spec};
-use crate::aggregator::{Charter, Departures};
+use super::{ScoreExposure, spec};
+use crate::aggregator::{ApprovedManifest, Departures};
 use crate::enrol::Enrolled;
 use crate::job::{Approval, JobPackage, Manifest, Outcome, RosterEntry};
-use crate::machine::{Bug, Context, Fact, Output, settled};
-use crate::refusal::{Code, Refusal};
+use crate::machine::{AuditEvent, Bug, Context, Output, settled};
+use crate::rejection::{Code, Rejection};
 use crate::round::messages::Join;
 use crate::stored::Stored;
 use crate::wire::message::Message;
-use crate::wire::submission::{BulkRef, SubmitHeader};
+use crate::wire::submission::{BlobRef, SubmitHeader};
 use crate::wire::{Name, Signed, Verified};
 
 /// Most bytes of one sealed message.
@@ -53,15 +53,15 @@ pub struct Intersect {
     /// The label the lists were submitted under.
     pub label: Label,
     /// Every party's list, with the number of tags it announced.
-    pub lists: Vec<(Name, BulkRef)>,
+    pub lists: Vec<(Name, BlobRef)>,
 }
 
 /// An output of this machine.
-pub type AggregatorOutput = Output<Message, Intersect>;
+pub type VerticalAggregatorOutput = Output<Message, Intersect>;
 
 /// What the aggregator handles.
 #[derive(Clone, Debug)]
-pub enum Event {
+pub enum VerticalAggregatorEvent {
     /// A message of a party or an authority.
     Message(Box<Message>),
     /// An authority refused a request for good.
@@ -69,14 +69,14 @@ pub enum Event {
         /// Who.
         by: Name,
         /// Its answer.
-        refusal: Refusal,
+        refusal: Rejection,
     },
     /// [`Intersect`] is done: the common tags, or who submitted a list that is none.
     Intersected {
         /// The label.
         label: Label,
         /// The common tags.
-        outcome: Result<BulkRef, Refusal>,
+        outcome: Result<BlobRef, Rejection>,
     },
     /// Time passed.
     Wake,
@@ -85,7 +85,7 @@ pub enum Event {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Joined {
+struct VerticalMember {
     entry: RosterEntry,
     /// All authorities' of these keys.
     certificates: Vec<Signed<Enrolled>>,
@@ -140,7 +140,7 @@ impl Epoch {
 
 /// A batch that takes submissions, or did.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Batch {
+struct OpenBatch {
     epoch: Epoch,
     open: Verified<BatchOpen>,
     label: Label,
@@ -149,8 +149,8 @@ struct Batch {
 
 /// A batch whose set is frozen.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Bound {
-    batch: Batch,
+struct FrozenBatch {
+    batch: OpenBatch,
     freeze: Verified<BatchFreeze>,
     score_keys: BTreeMap<Name, Verified<ScoreKey>>,
     asks: BTreeMap<Name, Verified<ProductAsk>>,
@@ -158,7 +158,7 @@ struct Bound {
     gradients: BTreeMap<Name, Verified<Gradient>>,
 }
 
-impl Bound {
+impl FrozenBatch {
     /// Bytes of the sealed messages of this batch: keys, requests and gradients.
     fn sealed(&self) -> usize {
         let scores = self.score_keys.values().map(|key| key.sealed.len());
@@ -179,27 +179,27 @@ struct Aligning {
 
 /// An alignment that is done.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Aligned {
+struct FinishedAlignment {
     epoch: Epoch,
-    common: BulkRef,
+    common: BlobRef,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[expect(clippy::large_enum_variant, reason = "one per job, and mostly the largest one")]
-enum Phase {
+enum VerticalPhase {
     Registering,
     /// Waiting for parties; when enough were there.
     Gathering(Option<u64>),
     Mixing(Epoch),
     Aligning(Aligning),
-    Collecting(Batch),
-    Bound(Bound),
+    Collecting(OpenBatch),
+    Bound(FrozenBatch),
     Finished(Outcome),
 }
 
 /// Where a vertical job stands.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Status {
+pub struct VerticalStatus {
     /// Name of the phase.
     pub phase: String,
     /// Epoch, from 0.
@@ -222,15 +222,15 @@ pub struct Status {
 
 /// One vertical job at the aggregator.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AggregatorJob {
-    charter: Charter,
-    parties: BTreeMap<Name, Joined>,
-    aligned: Option<Aligned>,
-    shown: Shown,
+pub struct VerticalAggregatorJob {
+    charter: ApprovedManifest,
+    parties: BTreeMap<Name, VerticalMember>,
+    aligned: Option<FinishedAlignment>,
+    shown: ScoreExposure,
     epoch: u32,
     mix: u16,
     opened: u64,
-    phase: Phase,
+    phase: VerticalPhase,
     // Since format 1 of stored machines.
     /// Parties that left, by name.
     departures: Departures,
@@ -238,11 +238,11 @@ pub struct AggregatorJob {
     waiting_since_ms: u64,
 }
 
-impl Stored for AggregatorJob {
+impl Stored for VerticalAggregatorJob {
     const SINCE_1: usize = 2;
 }
 
-impl AggregatorJob {
+impl VerticalAggregatorJob {
     /// A new job; asks every authority to approve it.
     ///
     /// # Errors
@@ -250,19 +250,19 @@ impl AggregatorJob {
     pub fn create(
         cx: &Context<'_>,
         manifest: Manifest,
-    ) -> Result<(Self, Vec<AggregatorOutput>), Refusal> {
-        let charter = Charter::new(cx, manifest)?;
+    ) -> Result<(Self, Vec<VerticalAggregatorOutput>), Rejection> {
+        let charter = ApprovedManifest::new(cx, manifest)?;
         spec(&charter.manifest)?;
         let mut outputs = vec![Output::Log(charter.created())];
         let job = Self {
             charter,
             parties: BTreeMap::new(),
             aligned: None,
-            shown: Shown::default(),
+            shown: ScoreExposure::default(),
             epoch: 0,
             mix: 0,
             opened: 0,
-            phase: Phase::Registering,
+            phase: VerticalPhase::Registering,
             departures: Departures::default(),
             waiting_since_ms: cx.now_ms,
         };
@@ -298,28 +298,32 @@ impl AggregatorJob {
     #[must_use]
     pub const fn outcome(&self) -> Option<&Outcome> {
         match &self.phase {
-            Phase::Finished(outcome) => Some(outcome),
+            VerticalPhase::Finished(outcome) => Some(outcome),
             _ => None,
         }
     }
 
-    /// When [`Event::Wake`] is due.
+    /// When [`VerticalAggregatorEvent::Wake`] is due.
     #[must_use]
     pub fn deadline_ms(&self) -> Option<u64> {
         match &self.phase {
-            Phase::Gathering(Some(ready)) => {
+            VerticalPhase::Gathering(Some(ready)) => {
                 Some(ready.saturating_add(self.charter.manifest.deadlines.grace_ms))
             }
-            Phase::Gathering(None) => Some(self.patience_ends_ms()),
-            Phase::Bound(bound) if self.waits_for_holder(bound) => Some(self.patience_ends_ms()),
-            Phase::Mixing(epoch) => Some(epoch.until_ms),
+            VerticalPhase::Gathering(None) => Some(self.patience_ends_ms()),
+            VerticalPhase::Bound(bound) if self.waits_for_holder(bound) => {
+                Some(self.patience_ends_ms())
+            }
+            VerticalPhase::Mixing(epoch) => Some(epoch.until_ms),
             // Once all tags are there, nobody is waited for.
-            Phase::Aligning(aligning) => {
+            VerticalPhase::Aligning(aligning) => {
                 let waits = aligning.headers.len() < aligning.epoch.open.roster.len();
                 waits.then_some(aligning.epoch.until_ms)
             }
-            Phase::Collecting(batch) => Some(batch.open.deadline_ms),
-            Phase::Registering | Phase::Bound(_) | Phase::Finished(_) => None,
+            VerticalPhase::Collecting(batch) => Some(batch.open.deadline_ms),
+            VerticalPhase::Registering | VerticalPhase::Bound(_) | VerticalPhase::Finished(_) => {
+                None
+            }
         }
     }
 
@@ -330,16 +334,20 @@ impl AggregatorJob {
     pub fn handle(
         self,
         cx: &mut Context<'_>,
-        event: Event,
-    ) -> Result<(Self, Vec<AggregatorOutput>), Bug> {
+        event: VerticalAggregatorEvent,
+    ) -> Result<(Self, Vec<VerticalAggregatorOutput>), Bug> {
         let mut next = self.clone();
         next.renew_waits(cx);
         let outcome = match event {
-            Event::Message(message) => next.message(cx, *message),
-            Event::Refused { by, refusal } => Ok(next.refused(&by, refusal)),
-            Event::Intersected { label, outcome } => Ok(next.intersected(cx, label, outcome)),
-            Event::Wake => next.wake(cx),
-            Event::Cancel => Ok(next.finish(Outcome::Cancelled)),
+            VerticalAggregatorEvent::Message(message) => next.message(cx, *message),
+            VerticalAggregatorEvent::Refused { by, refusal: rejection } => {
+                Ok(next.refused(&by, rejection))
+            }
+            VerticalAggregatorEvent::Intersected { label, outcome } => {
+                Ok(next.intersected(cx, label, outcome))
+            }
+            VerticalAggregatorEvent::Wake => next.wake(cx),
+            VerticalAggregatorEvent::Cancel => Ok(next.finish(Outcome::Cancelled)),
         };
         Ok(settled(self, next, outcome))
     }
@@ -348,7 +356,7 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         message: Message,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         match message {
             Message::Approval(approval) => self.approval(cx, &approval),
             Message::Join(join) => self.join(cx, &join),
@@ -366,36 +374,36 @@ impl AggregatorJob {
                 VerticalMessage::ScoreAsk(_)
                 | VerticalMessage::Evaluate(_)
                 | VerticalMessage::Evaluated { .. } => {
-                    Err(Refusal::new(Code::WrongState, "no message for an aggregator"))
+                    Err(Rejection::new(Code::WrongState, "no message for an aggregator"))
                 }
             },
-            _ => Err(Refusal::new(Code::WrongState, "no message for this job's aggregator")),
+            _ => Err(Rejection::new(Code::WrongState, "no message for this job's aggregator")),
         }
     }
 
-    fn finish(&mut self, outcome: Outcome) -> Vec<AggregatorOutput> {
+    fn finish(&mut self, outcome: Outcome) -> Vec<VerticalAggregatorOutput> {
         if self.outcome().is_some() {
             return Vec::new();
         }
         let note = match &outcome {
             Outcome::Done => "done".to_owned(),
             Outcome::Cancelled => "cancelled".to_owned(),
-            Outcome::Failed(refusal) => refusal.to_string(),
+            Outcome::Failed(rejection) => rejection.to_string(),
         };
-        self.phase = Phase::Finished(outcome);
-        vec![Output::Log(Fact::job("job.finished", note))]
+        self.phase = VerticalPhase::Finished(outcome);
+        vec![Output::Log(AuditEvent::job("job.finished", note))]
     }
 
     fn approval(
         &mut self,
         cx: &Context<'_>,
         approval: &Signed<Approval>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let complete = self.charter.approve(approval)?;
-        if !matches!(self.phase, Phase::Registering) || !complete {
+        if !matches!(self.phase, VerticalPhase::Registering) || !complete {
             return Ok(Vec::new());
         }
-        let mut outputs = vec![Output::Log(Fact::job("job.approved", "by every authority"))];
+        let mut outputs = vec![Output::Log(AuditEvent::job("job.approved", "by every authority"))];
         outputs.extend(self.gather(cx));
         Ok(outputs)
     }
@@ -404,20 +412,23 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         join: &Signed<Join>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let claimed = join.peek()?;
         let join = join.verify(&claimed.entry.verify)?;
         if self.outcome().is_some() {
-            return Err(Refusal::new(Code::WrongState, "the job is over"));
+            return Err(Rejection::new(Code::WrongState, "the job is over"));
         }
         join.check(&self.charter.manifest)?;
         let entry = &join.entry;
         if spec(&self.charter.manifest)?.block(&entry.party).is_none() {
-            return Err(Refusal::new(Code::UnknownParty, "the job names no columns of this party"));
+            return Err(Rejection::new(
+                Code::UnknownParty,
+                "the job names no columns of this party",
+            ));
         }
         match self.parties.get_mut(&entry.party) {
             Some(known) if known.entry.epoch > entry.epoch => {
-                return Err(Refusal::new(Code::LabelReuse, "these keys were rotated away"));
+                return Err(Rejection::new(Code::LabelReuse, "these keys were rotated away"));
             }
             Some(known) if known.entry == *entry => {
                 if core::mem::replace(&mut known.active, true) {
@@ -426,13 +437,13 @@ impl AggregatorJob {
             }
             // Authorities take one upload of a party's features for the whole job.
             Some(known) if known.features.is_some() => {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::LabelUsed,
                     "this party stored its features under other keys: it can take part in a new job",
                 ));
             }
             _ => {
-                let joined = Joined {
+                let joined = VerticalMember {
                     entry: entry.clone(),
                     certificates: join.certificates.clone(),
                     active: true,
@@ -445,39 +456,41 @@ impl AggregatorJob {
         }
         self.departures.rejoin(&entry.party);
         let note = format!("{} epoch {}", entry.party, entry.epoch);
-        let mut outputs = vec![Output::Log(Fact::job("party.joined", note))];
+        let mut outputs = vec![Output::Log(AuditEvent::job("party.joined", note))];
         outputs.extend(self.try_epoch(cx));
         Ok(outputs)
     }
 
-    fn sender(&self, name: &Name) -> Result<VerifyKey, Refusal> {
+    fn sender(&self, name: &Name) -> Result<VerifyKey, Rejection> {
         let known = self.parties.get(name);
         known
             .map(|joined| joined.entry.verify)
-            .ok_or_else(|| Refusal::new(Code::UnknownParty, "the sender has not joined"))
+            .ok_or_else(|| Rejection::new(Code::UnknownParty, "the sender has not joined"))
     }
 
-    fn refused(&mut self, by: &Name, refusal: Refusal) -> Vec<AggregatorOutput> {
+    fn refused(&mut self, by: &Name, rejection: Rejection) -> Vec<VerticalAggregatorOutput> {
         // A key that an authority refuses for good will never open this batch, and what another
         // authority released cannot be taken back: the job ends.
         let mut outputs =
-            vec![Output::Log(Fact::job("authority.refused", format!("{by}: {refusal}")))];
-        outputs.extend(self.finish(Outcome::Failed(refusal)));
+            vec![Output::Log(AuditEvent::job("authority.refused", format!("{by}: {rejection}")))];
+        outputs.extend(self.finish(Outcome::Failed(rejection)));
         outputs
     }
 
-    fn wake(&mut self, cx: &Context<'_>) -> Result<Vec<AggregatorOutput>, Refusal> {
+    fn wake(&mut self, cx: &Context<'_>) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         match &self.phase {
-            Phase::Gathering(_) => {
+            VerticalPhase::Gathering(_) => {
                 let outputs = self.try_epoch(cx);
                 // Enough parties are here, or a next phase began.
                 match self.phase {
-                    Phase::Gathering(None) => Ok(self.lose_patience(cx)),
+                    VerticalPhase::Gathering(None) => Ok(self.lose_patience(cx)),
                     _ => Ok(outputs),
                 }
             }
-            Phase::Bound(bound) if self.waits_for_holder(bound) => Ok(self.lose_patience(cx)),
-            Phase::Mixing(epoch) if cx.now_ms >= epoch.until_ms => {
+            VerticalPhase::Bound(bound) if self.waits_for_holder(bound) => {
+                Ok(self.lose_patience(cx))
+            }
+            VerticalPhase::Mixing(epoch) if cx.now_ms >= epoch.until_ms => {
                 let late: Vec<Name> = epoch
                     .open
                     .roster
@@ -487,7 +500,7 @@ impl AggregatorJob {
                     .collect();
                 Ok(self.mix_again(cx, &late))
             }
-            Phase::Aligning(aligning)
+            VerticalPhase::Aligning(aligning)
                 if cx.now_ms >= aligning.epoch.until_ms
                     && aligning.headers.len() < aligning.epoch.open.roster.len() =>
             {
@@ -501,13 +514,17 @@ impl AggregatorJob {
                     .collect();
                 Ok(self.mix_again(cx, &late))
             }
-            Phase::Collecting(batch) if cx.now_ms >= batch.open.deadline_ms => {
+            VerticalPhase::Collecting(batch) if cx.now_ms >= batch.open.deadline_ms => {
                 let batch = batch.clone();
                 let fields = batch.open.fields;
                 let late: Vec<Name> = self.waited(&batch).cloned().collect();
                 let note = format!("batch {}, {} missing", fields.counter, late.len());
-                let mut outputs =
-                    vec![Output::Log(Fact::of("batch.burned", fields.epoch, fields.attempt, note))];
+                let mut outputs = vec![Output::Log(AuditEvent::of(
+                    "batch.burned",
+                    fields.epoch,
+                    fields.attempt,
+                    note,
+                ))];
                 let next = fields.attempt.saturating_add(1);
                 if next < self.charter.manifest.deadlines.max_attempts {
                     let before = Some(fields.previous);
@@ -522,17 +539,24 @@ impl AggregatorJob {
     }
 }
 
-fn in_roster(roster: &[RosterEntry], party: &Name) -> Result<(), Refusal> {
+fn in_roster(roster: &[RosterEntry], party: &Name) -> Result<(), Rejection> {
     if roster.iter().any(|entry| entry.party == *party) {
         Ok(())
     } else {
-        Err(Refusal::new(Code::UnknownParty, "not a party of this epoch"))
+        Err(Rejection::new(Code::UnknownParty, "not a party of this epoch"))
     }
 }
 
-fn check_sealed(sealed: &[u8]) -> Result<(), Refusal> {
+fn check_sealed(sealed: &[u8]) -> Result<(), Rejection> {
     if sealed.len() > MAX_SEALED {
-        return Err(Refusal::new(Code::TooLarge, "a sealed message over 3 MiB"));
+        return Err(Rejection::new(Code::TooLarge, "a sealed message over 3 MiB"));
     }
     Ok(())
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    VerticalAggregatorEvent as Event, VerticalAggregatorJob as AggregatorJob,
+    VerticalAggregatorOutput as AggregatorOutput, VerticalStatus as Status,
+};

@@ -5,20 +5,23 @@ use std::collections::BTreeMap;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 
-use super::{AggregatorJob, AggregatorOutput, Batch, Bound, Epoch, Phase, check_sealed};
+use super::{
+    Epoch, FrozenBatch, OpenBatch, VerticalAggregatorJob, VerticalAggregatorOutput, VerticalPhase,
+    check_sealed,
+};
 use crate::fedv::messages::{
-    BatchFields, BatchOpen, BatchPurpose, Gradient, ProductAsk, ProductKey, ScoreKey, Scored,
+    BatchFields, BatchOpen, BatchPurpose, BatchScored, Gradient, ProductAsk, ProductKey, ScoreKey,
 };
 use crate::fedv::{batch_rows, spec};
 use crate::job::{Outcome, roster_root};
-use crate::machine::{Context, Fact, Output};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::machine::{AuditEvent, Context, Output};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::{Name, Signed, Verified};
 
-impl AggregatorJob {
-    pub(super) fn bound(&mut self, label: &Label) -> Option<&mut Bound> {
+impl VerticalAggregatorJob {
+    pub(super) fn bound(&mut self, label: &Label) -> Option<&mut FrozenBatch> {
         match &mut self.phase {
-            Phase::Bound(bound) if bound.batch.label == *label => Some(bound),
+            VerticalPhase::Bound(bound) if bound.batch.label == *label => Some(bound),
             _ => None,
         }
     }
@@ -27,7 +30,7 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         key: &Signed<ScoreKey>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let verify = self.charter.authority_key(&key.peek()?.authority)?;
         let key = key.verify(&verify)?;
         check_sealed(&key.sealed)?;
@@ -35,7 +38,7 @@ impl AggregatorJob {
             return Ok(Vec::new());
         };
         if key.freeze != bound.freeze.hash() {
-            return Err(Refusal::new(Code::NotFrozen, "a key for another frozen batch")
+            return Err(Rejection::new(Code::NotFrozen, "a key for another frozen batch")
                 .blaming(Culprit::Authority(key.authority.clone())));
         }
         bound.score_keys.entry(key.authority.clone()).or_insert(key);
@@ -47,7 +50,7 @@ impl AggregatorJob {
     pub(super) fn of_holder<T: crate::wire::Body>(
         &self,
         message: &Signed<T>,
-    ) -> Result<Verified<T>, Refusal> {
+    ) -> Result<Verified<T>, Rejection> {
         let holder = &spec(&self.charter.manifest)?.holder;
         message.verify(&self.sender(holder)?)
     }
@@ -55,7 +58,7 @@ impl AggregatorJob {
     pub(super) fn product_ask(
         &mut self,
         ask: &Signed<ProductAsk>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let ask = self.of_holder(ask)?;
         self.charter.authority_key(&ask.authority)?;
         check_sealed(&ask.sealed)?;
@@ -65,7 +68,7 @@ impl AggregatorJob {
         match bound.asks.get(&ask.authority) {
             Some(known) if known.signed() == ask.signed() => Ok(Vec::new()),
             Some(_) => {
-                Err(Refusal::new(Code::LabelUsed, "other products of this batch were asked for")
+                Err(Rejection::new(Code::LabelUsed, "other products of this batch were asked for")
                     .blaming(Culprit::Party(spec(&self.charter.manifest)?.holder.clone())))
             }
             None => {
@@ -79,7 +82,7 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         key: &Signed<ProductKey>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let verify = self.charter.authority_key(&key.peek()?.authority)?;
         let key = key.verify(&verify)?;
         check_sealed(&key.sealed)?;
@@ -87,7 +90,7 @@ impl AggregatorJob {
             return Ok(Vec::new());
         };
         if bound.asks.get(&key.authority).is_none_or(|ask| ask.hash() != key.ask) {
-            return Err(Refusal::new(Code::NotFrozen, "a key for another request")
+            return Err(Rejection::new(Code::NotFrozen, "a key for another request")
                 .blaming(Culprit::Authority(key.authority.clone())));
         }
         bound.product_keys.entry(key.authority.clone()).or_insert(key);
@@ -99,7 +102,7 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         gradient: &Signed<Gradient>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let gradient = self.of_holder(gradient)?;
         check_sealed(&gradient.sealed)?;
         let authorities = self.charter.manifest.authorities.len();
@@ -107,10 +110,10 @@ impl AggregatorJob {
             return Ok(Vec::new());
         };
         if !bound.batch.headers.contains_key(&gradient.to) {
-            return Err(Refusal::new(Code::UnknownParty, "a gradient for nobody of this batch"));
+            return Err(Rejection::new(Code::UnknownParty, "a gradient for nobody of this batch"));
         }
         if bound.product_keys.len() < authorities {
-            return Err(Refusal::new(Code::OutOfOrder, "not all product keys are there"));
+            return Err(Rejection::new(Code::OutOfOrder, "not all product keys are there"));
         }
         bound.gradients.entry(gradient.to.clone()).or_insert(gradient);
         if bound.gradients.len() < bound.batch.headers.len() {
@@ -129,8 +132,8 @@ impl AggregatorJob {
     pub(super) fn scored(
         &mut self,
         cx: &Context<'_>,
-        scored: &Signed<Scored>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+        scored: &Signed<BatchScored>,
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let scored = self.of_holder(scored)?;
         let authorities = self.charter.manifest.authorities.len();
         let Some(bound) = self.bound(&scored.label) else {
@@ -139,7 +142,7 @@ impl AggregatorJob {
         if bound.batch.open.fields.purpose != BatchPurpose::Score
             || bound.score_keys.len() < authorities
         {
-            return Err(Refusal::new(Code::OutOfOrder, "the batch is not open"));
+            return Err(Rejection::new(Code::OutOfOrder, "the batch is not open"));
         }
         let (batch, sealed) = (bound.batch.clone(), bound.sealed());
         Ok(self.next_batch(cx, batch, sealed))
@@ -153,7 +156,7 @@ impl AggregatorJob {
         counter: u32,
         attempt: u16,
         before: Option<Hash>,
-    ) -> Vec<AggregatorOutput> {
+    ) -> Vec<VerticalAggregatorOutput> {
         let Ok(spec) = spec(&self.charter.manifest) else {
             return Vec::new();
         };
@@ -177,21 +180,23 @@ impl AggregatorJob {
         let label = fields.label(&self.charter.manifest);
         let deadline_ms = cx.now_ms.saturating_add(self.charter.manifest.deadlines.collect_ms);
         let open = Signed::sign(BatchOpen { fields, deadline_ms }, cx.identity);
-        let fact = Fact::of("batch.opened", fields.epoch, attempt, format!("batch {counter}"));
-        self.phase = Phase::Collecting(Batch { epoch, open, label, headers: BTreeMap::new() });
-        vec![Output::Log(fact)]
+        let audit_event =
+            AuditEvent::of("batch.opened", fields.epoch, attempt, format!("batch {counter}"));
+        self.phase =
+            VerticalPhase::Collecting(OpenBatch { epoch, open, label, headers: BTreeMap::new() });
+        vec![Output::Log(audit_event)]
     }
 
     /// Goes on after a batch for which `sealed` bytes were passed on.
     pub(super) fn next_batch(
         &mut self,
         cx: &Context<'_>,
-        batch: Batch,
+        batch: OpenBatch,
         sealed: usize,
-    ) -> Vec<AggregatorOutput> {
+    ) -> Vec<VerticalAggregatorOutput> {
         let fields = batch.open.fields;
         self.opened = self.opened.saturating_add(1);
-        let mut outputs = vec![Output::Log(Fact::of(
+        let mut outputs = vec![Output::Log(AuditEvent::of(
             "batch.done",
             fields.epoch,
             fields.attempt,
@@ -218,13 +223,13 @@ impl AggregatorJob {
         cx: &Context<'_>,
         fields: &BatchFields,
         late: &[Name],
-    ) -> Vec<AggregatorOutput> {
+    ) -> Vec<VerticalAggregatorOutput> {
         let mut outputs = self.leave_out(late);
         if fields.purpose == BatchPurpose::Train {
             outputs.extend(self.end_epoch(cx));
         } else if fields.counter > 0 {
             let why = "rows are left unscored: a party is missing";
-            let failed = Refusal::new(self.charter.manifest.floor_code(), why);
+            let failed = Rejection::new(self.charter.manifest.floor_code(), why);
             outputs.extend(self.finish(Outcome::Failed(failed)));
         } else {
             self.mix = self.mix.saturating_add(1);

@@ -6,15 +6,18 @@ use quorate_crypto::fe::product::ProductShape;
 use quorate_crypto::psi::TAG_BYTES;
 use quorate_crypto::sum::Label;
 
-use super::{AggregatorJob, AggregatorOutput, Batch, Intersect, Joined, Phase, Status};
-use crate::fedv::messages::{PartyView, VerticalMessage};
+use super::{
+    Intersect, OpenBatch, VerticalAggregatorJob, VerticalAggregatorOutput, VerticalMember,
+    VerticalPhase, VerticalStatus,
+};
+use crate::fedv::messages::{VerticalMessage, VerticalPartyView};
 use crate::fedv::{features_label, passive, spec};
 use crate::job::RosterEntry;
 use crate::machine::{Output, Peer};
 use crate::wire::Name;
 use crate::wire::message::Message;
 
-impl AggregatorJob {
+impl VerticalAggregatorJob {
     /// The labels whose ciphertexts are needed: the open batch's, and that of stored features.
     #[must_use]
     pub fn live_labels(&self) -> Vec<Label> {
@@ -32,9 +35,9 @@ impl AggregatorJob {
 
     pub(super) fn batch_label(&self) -> Option<Label> {
         match &self.phase {
-            Phase::Aligning(aligning) => Some(aligning.label),
-            Phase::Collecting(batch) => Some(batch.label),
-            Phase::Bound(bound) => Some(bound.batch.label),
+            VerticalPhase::Aligning(aligning) => Some(aligning.label),
+            VerticalPhase::Collecting(batch) => Some(batch.label),
+            VerticalPhase::Bound(bound) => Some(bound.batch.label),
             _ => None,
         }
     }
@@ -47,7 +50,7 @@ impl AggregatorJob {
             return true;
         }
         match &self.phase {
-            Phase::Bound(bound) => {
+            VerticalPhase::Bound(bound) => {
                 bound.batch.label == *label && bound.batch.headers.contains_key(party)
             }
             _ => false,
@@ -76,7 +79,7 @@ impl AggregatorJob {
 
     /// Where the job stands.
     #[must_use]
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> VerticalStatus {
         let names = |entries: &[RosterEntry]| -> Vec<Name> {
             entries.iter().map(|entry| entry.party.clone()).collect()
         };
@@ -87,8 +90,8 @@ impl AggregatorJob {
             self.parties.iter().filter(|(_, j)| j.active).map(|(name, _)| name.clone()).collect()
         };
         let (phase, parties, missing): (_, Vec<Name>, Vec<Name>) = match &self.phase {
-            Phase::Registering => ("registering", Vec::new(), Vec::new()),
-            Phase::Gathering(_) => {
+            VerticalPhase::Registering => ("registering", Vec::new(), Vec::new()),
+            VerticalPhase::Gathering(_) => {
                 let aligned = self.aligned.is_some();
                 let here = |name: &Name| {
                     self.parties.get(name).is_some_and(|j| {
@@ -97,35 +100,35 @@ impl AggregatorJob {
                 };
                 ("gathering", active(), all.into_iter().filter(|name| !here(name)).collect())
             }
-            Phase::Mixing(epoch) => {
+            VerticalPhase::Mixing(epoch) => {
                 let roster = names(&epoch.open.roster);
                 let missing = roster.iter().filter(|name| !epoch.has(name)).cloned().collect();
                 ("mixing", roster, missing)
             }
-            Phase::Aligning(aligning) => {
+            VerticalPhase::Aligning(aligning) => {
                 let roster = names(&aligning.epoch.open.roster);
                 let missing = |name: &&Name| !aligning.headers.contains_key(*name);
                 let missing = roster.iter().filter(missing).cloned().collect();
                 ("aligning", roster, missing)
             }
-            Phase::Collecting(batch) => (
+            VerticalPhase::Collecting(batch) => (
                 "collecting",
                 names(&batch.epoch.open.roster),
                 self.waited(batch).cloned().collect(),
             ),
-            Phase::Bound(bound) => (
+            VerticalPhase::Bound(bound) => (
                 "opening",
                 names(&bound.batch.epoch.open.roster),
                 spec(&self.charter.manifest).map_or(Vec::new(), |spec| vec![spec.holder.clone()]),
             ),
-            Phase::Finished(_) => ("finished", active(), Vec::new()),
+            VerticalPhase::Finished(_) => ("finished", active(), Vec::new()),
         };
         let fields = match &self.phase {
-            Phase::Collecting(batch) => Some(batch.open.fields),
-            Phase::Bound(bound) => Some(bound.batch.open.fields),
+            VerticalPhase::Collecting(batch) => Some(batch.open.fields),
+            VerticalPhase::Bound(bound) => Some(bound.batch.open.fields),
             _ => None,
         };
-        Status {
+        VerticalStatus {
             phase: phase.to_owned(),
             epoch: self.epoch,
             batch: fields.map_or(0, |fields| fields.counter),
@@ -148,13 +151,13 @@ impl AggregatorJob {
     }
 
     /// Whether a party stored its features, or need not.
-    pub(super) fn has_features(&self, name: &Name, joined: &Joined) -> bool {
+    pub(super) fn has_features(&self, name: &Name, joined: &VerticalMember) -> bool {
         spec(&self.charter.manifest).is_ok_and(|spec| {
             !spec.static_features || spec.holder == *name || joined.features.is_some()
         })
     }
 
-    pub(super) fn waited<'a>(&'a self, batch: &'a Batch) -> impl Iterator<Item = &'a Name> {
+    pub(super) fn waited<'a>(&'a self, batch: &'a OpenBatch) -> impl Iterator<Item = &'a Name> {
         let missing = |entry: &&RosterEntry| !batch.headers.contains_key(&entry.party);
         spec(&self.charter.manifest)
             .into_iter()
@@ -164,15 +167,15 @@ impl AggregatorJob {
 
     /// What the stored machine still waits for.
     #[must_use]
-    pub fn requests(&self) -> Vec<AggregatorOutput> {
+    pub fn requests(&self) -> Vec<VerticalAggregatorOutput> {
         let ask = |name: &Name, message: Message| Output::Send {
             to: Peer::Authority(name.clone()),
             message,
         };
         let names = self.charter.manifest.authorities.iter().map(|authority| &authority.name);
         match &self.phase {
-            Phase::Registering => self.charter.registrations(),
-            Phase::Bound(bound) => {
+            VerticalPhase::Registering => self.charter.registrations(),
+            VerticalPhase::Bound(bound) => {
                 let scores = names
                     .clone()
                     .filter(|name| !bound.score_keys.contains_key(*name))
@@ -188,7 +191,7 @@ impl AggregatorJob {
                     });
                 scores.chain(products).collect()
             }
-            Phase::Aligning(aligning)
+            VerticalPhase::Aligning(aligning)
                 if aligning.headers.len() == aligning.epoch.open.roster.len() =>
             {
                 let lists = aligning.headers.values();
@@ -201,8 +204,8 @@ impl AggregatorJob {
 
     /// What a party needs to go on.
     #[must_use]
-    pub fn view(&self, party: &Name) -> PartyView {
-        let mut view = PartyView::default();
+    pub fn view(&self, party: &Name) -> VerticalPartyView {
+        let mut view = VerticalPartyView::default();
         let holder = spec(&self.charter.manifest).is_ok_and(|spec| spec.holder == *party);
         view.gradient = self.parties.get(party).and_then(|joined| joined.gradient.clone());
         let ready = self.parties.get(party).is_some_and(|joined| joined.ready.is_some());
@@ -212,10 +215,10 @@ impl AggregatorJob {
                 &aligned.epoch
             }
             (phase, _) => match phase {
-                Phase::Mixing(epoch) => epoch,
-                Phase::Aligning(aligning) => &aligning.epoch,
-                Phase::Collecting(batch) => &batch.epoch,
-                Phase::Bound(bound) => &bound.batch.epoch,
+                VerticalPhase::Mixing(epoch) => epoch,
+                VerticalPhase::Aligning(aligning) => &aligning.epoch,
+                VerticalPhase::Collecting(batch) => &batch.epoch,
+                VerticalPhase::Bound(bound) => &bound.batch.epoch,
                 _ => return view,
             },
         };
@@ -227,8 +230,8 @@ impl AggregatorJob {
         // rows needs all of the alignment.
         let begins = match &self.phase {
             _ if view.common.is_some() => true,
-            Phase::Collecting(batch) => batch.open.fields.counter == 0,
-            Phase::Bound(bound) => bound.batch.open.fields.counter == 0,
+            VerticalPhase::Collecting(batch) => batch.open.fields.counter == 0,
+            VerticalPhase::Bound(bound) => bound.batch.open.fields.counter == 0,
             _ => true,
         };
         if begins {
@@ -245,8 +248,8 @@ impl AggregatorJob {
             return view;
         }
         match &self.phase {
-            Phase::Collecting(batch) => view.batch = Some(batch.open.signed().clone()),
-            Phase::Bound(bound) => {
+            VerticalPhase::Collecting(batch) => view.batch = Some(batch.open.signed().clone()),
+            VerticalPhase::Bound(bound) => {
                 view.batch = Some(bound.batch.open.signed().clone());
                 let authorities = self.charter.manifest.authorities.len();
                 if holder {

@@ -4,46 +4,52 @@ use std::collections::BTreeMap;
 
 use quorate_crypto::psi::TAG_BYTES;
 
-use super::{AggregatorJob, AggregatorOutput, Aligning, Bound, Phase, in_roster};
+use super::{
+    Aligning, FrozenBatch, VerticalAggregatorJob, VerticalAggregatorOutput, VerticalPhase,
+    in_roster,
+};
 use crate::checks::{Check, holds};
 use crate::fedv::messages::{BatchFields, BatchFreeze};
 use crate::fedv::{check_features, check_header, passive, spec};
-use crate::machine::{Context, Fact, Output, Peer};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::machine::{AuditEvent, Context, Output, Peer};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::message::Message;
 use crate::wire::submission::{Receipt, SubmitHeader};
 use crate::wire::{Signed, Verified};
 
-impl AggregatorJob {
+impl VerticalAggregatorJob {
     /// Whether a submission with this header would be taken now.
     ///
     /// # Errors
     /// [`Code::Late`], [`Code::UnknownParty`], [`Code::WrongLabel`], [`Code::WrongLength`],
     /// [`Code::Duplicate`], [`Code::BadSignature`].
-    pub fn admit(&self, header: &Signed<SubmitHeader>) -> Result<Verified<SubmitHeader>, Refusal> {
+    pub fn admit(
+        &self,
+        header: &Signed<SubmitHeader>,
+    ) -> Result<Verified<SubmitHeader>, Rejection> {
         if let Some(label) = self.features_label()
             && header.peek()?.label == label
         {
             return self.admit_features(header);
         }
-        if let Phase::Aligning(aligning) = &self.phase {
+        if let VerticalPhase::Aligning(aligning) = &self.phase {
             return self.admit_tags(aligning, header);
         }
         let (batch, open) = match &self.phase {
-            Phase::Collecting(batch) => (batch, true),
-            Phase::Bound(bound) => (&bound.batch, false),
-            _ => return Err(Refusal::new(Code::Late, "no batch is open")),
+            VerticalPhase::Collecting(batch) => (batch, true),
+            VerticalPhase::Bound(bound) => (&bound.batch, false),
+            _ => return Err(Rejection::new(Code::Late, "no batch is open")),
         };
         let expected = (&batch.open.fields, &batch.label);
         let header = check_header(&self.charter.manifest, &batch.epoch.open, expected, header)?;
         match batch.headers.get(&header.party) {
             Some(stored) if stored.signed() == header.signed() => Ok(header),
             Some(_) => {
-                Err(Refusal::new(Code::Duplicate, "this party submitted other bytes before")
+                Err(Rejection::new(Code::Duplicate, "this party submitted other bytes before")
                     .blaming(Culprit::Party(header.party.clone())))
             }
             None if !holds(Check::Late, open) => {
-                Err(Refusal::new(Code::Late, "the batch is frozen"))
+                Err(Rejection::new(Code::Late, "the batch is frozen"))
             }
             None => Ok(header),
         }
@@ -52,18 +58,18 @@ impl AggregatorJob {
     pub(super) fn admit_features(
         &self,
         header: &Signed<SubmitHeader>,
-    ) -> Result<Verified<SubmitHeader>, Refusal> {
+    ) -> Result<Verified<SubmitHeader>, Rejection> {
         let claimed = header.peek()?;
         let known = self.parties.get(&claimed.party);
         let rows = known.and_then(|joined| Some((joined, joined.ready.as_ref()?)));
         let (joined, ready) = rows.filter(|_| self.outcome().is_none()).ok_or_else(|| {
-            Refusal::new(Code::UnknownParty, "features come from who joined and aligned its rows")
+            Rejection::new(Code::UnknownParty, "features come from who joined and aligned its rows")
         })?;
         let rows = (ready.rows, &ready.order);
         let header = check_features(&self.charter.manifest, rows, &joined.entry, header)?;
         match &joined.features {
             Some(stored) if stored.signed() != header.signed() => {
-                Err(Refusal::new(Code::Duplicate, "this party stored other features before")
+                Err(Rejection::new(Code::Duplicate, "this party stored other features before")
                     .blaming(Culprit::Party(header.party.clone())))
             }
             _ => Ok(header),
@@ -74,24 +80,23 @@ impl AggregatorJob {
         &self,
         aligning: &Aligning,
         header: &Signed<SubmitHeader>,
-    ) -> Result<Verified<SubmitHeader>, Refusal> {
+    ) -> Result<Verified<SubmitHeader>, Rejection> {
         let claimed = header.peek()?;
         in_roster(&aligning.epoch.open.roster, &claimed.party)?;
         let header = header.verify(&self.sender(&claimed.party)?)?;
         if header.label != aligning.label || header.manifest != self.charter.hash {
-            return Err(Refusal::new(Code::WrongLabel, "the submission is for another label"));
+            return Err(Rejection::new(Code::WrongLabel, "the submission is for another label"));
         }
         let announced = aligning.epoch.commits.get(&header.party).map_or(0, |c| c.identifiers);
         let expected = u64::from(announced).saturating_mul(TAG_BYTES as u64);
         if header.ciphertext.len != expected {
             let why = format!("{} bytes of tags, {expected} announced", header.ciphertext.len);
-            return Err(
-                Refusal::new(Code::WrongLength, why).blaming(Culprit::Party(header.party.clone()))
-            );
+            return Err(Rejection::new(Code::WrongLength, why)
+                .blaming(Culprit::Party(header.party.clone())));
         }
         match aligning.headers.get(&header.party) {
             Some(stored) if stored.signed() != header.signed() => {
-                Err(Refusal::new(Code::Duplicate, "this party submitted other tags before"))
+                Err(Rejection::new(Code::Duplicate, "this party submitted other tags before"))
             }
             _ => Ok(header),
         }
@@ -101,7 +106,7 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         header: &Signed<SubmitHeader>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
         let header = self.admit(header)?;
         let receipt =
             Receipt { label: header.label, party: header.party.clone(), header: header.hash() };
@@ -112,32 +117,32 @@ impl AggregatorJob {
         }];
         if self.features_label() == Some(header.label) {
             let note = format!("{}, {} bytes", header.party, header.ciphertext.len);
-            outputs.push(Output::Log(Fact::job("features.stored", note)));
+            outputs.push(Output::Log(AuditEvent::job("features.stored", note)));
             if let Some(joined) = self.parties.get_mut(&header.party) {
                 joined.features = Some(header);
             }
             outputs.extend(self.try_epoch(cx));
             return Ok(outputs);
         }
-        if let Phase::Aligning(aligning) = &mut self.phase {
+        if let VerticalPhase::Aligning(aligning) = &mut self.phase {
             aligning.headers.insert(header.party.clone(), header);
             outputs.extend(self.requests());
             return Ok(outputs);
         }
         let known = match &self.phase {
-            Phase::Collecting(batch) => {
+            VerticalPhase::Collecting(batch) => {
                 Some((batch.open.fields, batch.headers.contains_key(&header.party)))
             }
-            Phase::Bound(bound) => Some((bound.batch.open.fields, true)),
+            VerticalPhase::Bound(bound) => Some((bound.batch.open.fields, true)),
             _ => None,
         };
         if let Some((BatchFields { epoch, counter, attempt, .. }, known)) = known {
             let what = if known { "party.repeated" } else { "party.submitted" };
             let note =
                 format!("batch {counter}, {}, {} bytes", header.party, header.ciphertext.len);
-            outputs.push(Output::Log(Fact::of(what, epoch, attempt, note)));
+            outputs.push(Output::Log(AuditEvent::of(what, epoch, attempt, note)));
         }
-        let Phase::Collecting(batch) = &mut self.phase else {
+        let VerticalPhase::Collecting(batch) = &mut self.phase else {
             return Ok(outputs);
         };
         batch.headers.insert(header.party.clone(), header);
@@ -161,13 +166,13 @@ impl AggregatorJob {
         let fields = batch.open.fields;
         self.waiting_since_ms = cx.now_ms;
         let freeze = Signed::sign(freeze, cx.identity);
-        outputs.push(Output::Log(Fact::of(
+        outputs.push(Output::Log(AuditEvent::of(
             "batch.frozen",
             fields.epoch,
             fields.attempt,
             format!("batch {}, freeze {}", fields.counter, freeze.hash()),
         )));
-        self.phase = Phase::Bound(Bound {
+        self.phase = VerticalPhase::Bound(FrozenBatch {
             batch,
             freeze,
             score_keys: BTreeMap::new(),

@@ -2,24 +2,24 @@
 
 use quorate_crypto::sum::{Label, Nonce};
 
-use super::{PartyJob, PartyOutput, Step, Stored, Working};
+use super::{BatchStep, FeatureUpload, VerticalPartyJob, VerticalPartyOutput, Working};
 use crate::checks::{Check, holds};
 use crate::fedv::messages::{
-    BatchOpen, BatchPurpose, Gradient, PartyView, ProductAsk, Scored, root_of,
+    BatchOpen, BatchPurpose, BatchScored, Gradient, ProductAsk, VerticalPartyView, root_of,
 };
 use crate::fedv::{check_batch, check_members, check_stored, epoch_charge, spec};
-use crate::machine::{Context, Fact, Output};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::machine::{AuditEvent, Context, Output};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::Signed;
-use crate::wire::submission::{BulkRef, SubmitHeader};
+use crate::wire::submission::{BlobRef, SubmitHeader};
 
-impl PartyJob {
+impl VerticalPartyJob {
     /// V11: the next batch of the epoch, or another attempt of it.
     pub(super) fn batch(
         &mut self,
         cx: &mut Context<'_>,
         batch: &Signed<BatchOpen>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let holder = self.is_holder();
         let manifest = self.package.manifest.clone();
         let Some(current) = &mut self.epoch else {
@@ -31,7 +31,7 @@ impl PartyJob {
             return Ok(());
         }
         let (open, label) = check_batch(&manifest, &current.open, batch)?;
-        let blame = |code, why: &str| Refusal::new(code, why).blaming(Culprit::Aggregator);
+        let blame = |code, why: &str| Rejection::new(code, why).blaming(Culprit::Aggregator);
         let fields = open.fields;
         if fields.permutation != root_of(&current.mixed.commits) {
             return Err(blame(
@@ -58,10 +58,10 @@ impl PartyJob {
             } else {
                 let over = match working.step {
                     // This party's own work comes first.
-                    Step::Applying { .. } | Step::Combining { .. } => return Ok(()),
+                    BatchStep::Applying { .. } | BatchStep::Combining { .. } => return Ok(()),
                     // Nothing comes back for rows that are only scored.
-                    Step::Submitted { .. } => before.purpose == BatchPurpose::Score,
-                    Step::Answered { .. } | Step::Scored { .. } => true,
+                    BatchStep::Submitted { .. } => before.purpose == BatchPurpose::Score,
+                    BatchStep::Answered { .. } | BatchStep::Scored { .. } => true,
                     _ => false,
                 };
                 if !over {
@@ -80,11 +80,11 @@ impl PartyJob {
         }
         // V12: the nonce is drawn once and stored before anything is encrypted under it.
         let step = if holder {
-            Step::Waiting
+            BatchStep::Waiting
         } else {
             let mut nonce = Nonce([0; 16]);
             cx.rng.fill_bytes(&mut nonce.0);
-            Step::Sealing { nonce }
+            BatchStep::Sealing { nonce }
         };
         self.working = Some(Working { open, label, step });
         Ok(())
@@ -94,13 +94,13 @@ impl PartyJob {
         &mut self,
         cx: &Context<'_>,
         label: Label,
-        ciphertext: BulkRef,
-    ) -> Vec<PartyOutput> {
+        ciphertext: BlobRef,
+    ) -> Vec<VerticalPartyOutput> {
         let manifest = self.manifest().hash();
         let (party, epoch) = (self.me.clone(), self.entry.epoch);
         let scheme = self.manifest().scheme;
         if label == self.features_label() {
-            if let Some(Stored { nonce, header: header @ None, .. }) = &mut self.stored {
+            if let Some(FeatureUpload { nonce, header: header @ None, .. }) = &mut self.stored {
                 let nonce = *nonce;
                 let made =
                     SubmitHeader { scheme, manifest, label, party, epoch, nonce, ciphertext };
@@ -111,20 +111,20 @@ impl PartyJob {
         let Some(working) = self.working.as_mut().filter(|working| working.label == label) else {
             return Vec::new();
         };
-        let Step::Sealing { nonce } = working.step else {
+        let BatchStep::Sealing { nonce } = working.step else {
             return Vec::new();
         };
         let header = SubmitHeader { scheme, manifest, label, party, epoch, nonce, ciphertext };
         let header = Signed::sign(header, cx.identity).signed().clone();
-        working.step = Step::Submitted { header, nonce, received: false };
+        working.step = BatchStep::Submitted { header, nonce, received: false };
         self.requests()
     }
 
-    pub(super) fn take_gradient(&mut self, gradient: &Signed<Gradient>) -> Result<(), Refusal> {
+    pub(super) fn take_gradient(&mut self, gradient: &Signed<Gradient>) -> Result<(), Rejection> {
         let Some(working) = &mut self.working else {
             return Ok(());
         };
-        let Step::Submitted { nonce, .. } = working.step else {
+        let BatchStep::Submitted { nonce, .. } = working.step else {
             return Ok(());
         };
         let claimed = gradient.peek()?;
@@ -135,18 +135,18 @@ impl PartyJob {
         let holder = &spec(&self.package.manifest)?.holder;
         let roster = self.epoch.as_ref().map_or(&[][..], |current| &current.open.roster);
         let entry = roster.iter().find(|entry| entry.party == *holder);
-        let entry = entry.ok_or_else(|| Refusal::new(Code::UnknownParty, "no label holder"))?;
+        let entry = entry.ok_or_else(|| Rejection::new(Code::UnknownParty, "no label holder"))?;
         gradient.verify(&entry.verify)?;
         self.shown = self.shown.with(&self.package.manifest, roster)?;
-        working.step = Step::Applying { nonce, gradient: gradient.clone() };
+        working.step = BatchStep::Applying { nonce, gradient: gradient.clone() };
         Ok(())
     }
 
-    pub(super) fn applied(&mut self, label: Label) -> Vec<PartyOutput> {
+    pub(super) fn applied(&mut self, label: Label) -> Vec<VerticalPartyOutput> {
         let Some(working) = self.working.as_ref().filter(|working| working.label == label) else {
             return Vec::new();
         };
-        if !matches!(working.step, Step::Applying { .. }) {
+        if !matches!(working.step, BatchStep::Applying { .. }) {
             return Vec::new();
         }
         if let Some(current) = &mut self.epoch {
@@ -157,12 +157,15 @@ impl PartyJob {
         self.working = None;
         self.done = self.done.saturating_add(1);
         let note = format!("batch {}", fields.counter);
-        vec![Output::Log(Fact::of("batch.applied", fields.epoch, fields.attempt, note))]
+        vec![Output::Log(AuditEvent::of("batch.applied", fields.epoch, fields.attempt, note))]
     }
 
     /// The label holder takes the keys of the frozen batch, and charges the noise on its labels before
     /// anything is computed from them.
-    pub(super) fn keys(&mut self, view: &PartyView) -> Result<Option<PartyOutput>, Refusal> {
+    pub(super) fn keys(
+        &mut self,
+        view: &VerticalPartyView,
+    ) -> Result<Option<VerticalPartyOutput>, Rejection> {
         if !self.is_holder() {
             return Ok(None);
         }
@@ -175,12 +178,12 @@ impl PartyJob {
             return Ok(None);
         }
         match (&working.step, &view.freeze) {
-            (Step::Waiting, Some(freeze)) if view.score_keys.len() == authorities => {
+            (BatchStep::Waiting, Some(freeze)) if view.score_keys.len() == authorities => {
                 let checked = freeze.verify(&manifest.aggregator)?;
                 let same = checked.epoch == *current.open.signed()
                     && checked.open == *working.open.signed();
                 if !same {
-                    return Err(Refusal::new(Code::WrongLabel, "another batch was frozen")
+                    return Err(Rejection::new(Code::WrongLabel, "another batch was frozen")
                         .blaming(Culprit::Aggregator));
                 }
                 let expected = (&working.open.fields, &working.label);
@@ -192,14 +195,16 @@ impl PartyJob {
                         && key.label == working.label
                         && key.freeze == checked.hash();
                     if !right {
-                        return Err(Refusal::new(Code::NotFrozen, "a key for another batch"));
+                        return Err(Rejection::new(Code::NotFrozen, "a key for another batch"));
                     }
                 }
                 let (freeze, keys) = (freeze.clone(), view.score_keys.clone());
-                working.step = Step::Opening { freeze, keys };
+                working.step = BatchStep::Opening { freeze, keys };
                 return Ok(epoch_charge(manifest, &working.open.fields).map(Output::Charge));
             }
-            (Step::Asked { freeze, keys, asks }, _) if view.product_keys.len() == authorities => {
+            (BatchStep::Asked { freeze, keys, asks }, _)
+                if view.product_keys.len() == authorities =>
+            {
                 let answers = manifest.authorities.iter().zip(&view.product_keys).zip(asks);
                 for ((authority, key), ask) in answers {
                     let key = key.verify(&authority.verify)?;
@@ -207,10 +212,10 @@ impl PartyJob {
                         && key.label == working.label
                         && key.ask == ask.hash();
                     if !right {
-                        return Err(Refusal::new(Code::NotFrozen, "a key for another request"));
+                        return Err(Rejection::new(Code::NotFrozen, "a key for another request"));
                     }
                 }
-                working.step = Step::Combining {
+                working.step = BatchStep::Combining {
                     freeze: freeze.clone(),
                     keys: keys.clone(),
                     products: view.product_keys.clone(),
@@ -226,22 +231,22 @@ impl PartyJob {
         cx: &Context<'_>,
         label: Label,
         asks: Vec<ProductAsk>,
-    ) -> Vec<PartyOutput> {
+    ) -> Vec<VerticalPartyOutput> {
         let Some(working) = self.working.as_mut().filter(|working| working.label == label) else {
             return Vec::new();
         };
-        let Step::Opening { freeze, keys } = &working.step else {
+        let BatchStep::Opening { freeze, keys } = &working.step else {
             return Vec::new();
         };
         let (freeze, keys) = (freeze.clone(), keys.clone());
         working.step = match working.open.fields.purpose {
             BatchPurpose::Train => {
                 let sign = |ask: ProductAsk| Signed::sign(ask, cx.identity).signed().clone();
-                Step::Asked { freeze, keys, asks: asks.into_iter().map(sign).collect() }
+                BatchStep::Asked { freeze, keys, asks: asks.into_iter().map(sign).collect() }
             }
             BatchPurpose::Score => {
-                let scored = Signed::sign(Scored { label }, cx.identity).signed().clone();
-                Step::Scored { scored }
+                let scored = Signed::sign(BatchScored { label }, cx.identity).signed().clone();
+                BatchStep::Scored { scored }
             }
         };
         self.requests()
@@ -252,19 +257,19 @@ impl PartyJob {
         cx: &Context<'_>,
         label: Label,
         gradients: Vec<Gradient>,
-    ) -> Vec<PartyOutput> {
+    ) -> Vec<VerticalPartyOutput> {
         let Some(working) = self.working.as_mut().filter(|working| working.label == label) else {
             return Vec::new();
         };
-        if !matches!(working.step, Step::Combining { .. }) {
+        if !matches!(working.step, BatchStep::Combining { .. }) {
             return Vec::new();
         }
         let sign = |gradient: Gradient| Signed::sign(gradient, cx.identity).signed().clone();
-        working.step = Step::Answered { gradients: gradients.into_iter().map(sign).collect() };
+        working.step = BatchStep::Answered { gradients: gradients.into_iter().map(sign).collect() };
         let fields = working.open.fields;
         let note = format!("batch {}", fields.counter);
         let mut outputs =
-            vec![Output::Log(Fact::of("batch.answered", fields.epoch, fields.attempt, note))];
+            vec![Output::Log(AuditEvent::of("batch.answered", fields.epoch, fields.attempt, note))];
         outputs.extend(self.requests());
         outputs
     }

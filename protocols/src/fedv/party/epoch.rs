@@ -1,21 +1,23 @@
 //! Epochs: the order of their rows is mixed by all parties.
 
-use super::{Current, Mixed, PartyJob, PartyOutput, Step, check_commits, send};
+use super::{
+    BatchStep, CurrentEpoch, Mixed, VerticalPartyJob, VerticalPartyOutput, check_commits, send,
+};
 use crate::enrol::Enrolled;
-use crate::fedv::messages::{EpochOpen, PartyView, SeedShare, VerticalMessage};
+use crate::fedv::messages::{EpochOpen, SeedShare, VerticalMessage, VerticalPartyView};
 use crate::fedv::work::Participant;
 use crate::fedv::{check_certificates, check_epoch, spec};
 use crate::machine::Context;
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::Signed;
 
-impl PartyJob {
+impl VerticalPartyJob {
     /// V9: an epoch of this job, over this party's rows, with its own keys in the roster.
     pub(super) fn enter(
         &mut self,
         epoch: &Signed<EpochOpen>,
         certificates: &[Signed<Enrolled>],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let open = check_epoch(self.manifest(), epoch)?;
         // The alignment is shown until this party is known to be ready; an epoch whose first batch is over
         // began without it.
@@ -23,7 +25,7 @@ impl PartyJob {
             return Ok(());
         }
         check_certificates(self.manifest(), &open, certificates)?;
-        let blame = |code, why: &str| Refusal::new(code, why).blaming(Culprit::Aggregator);
+        let blame = |code, why: &str| Rejection::new(code, why).blaming(Culprit::Aggregator);
         let turn = |open: &EpochOpen| (open.epoch, open.mix);
         if let Some(current) = &self.epoch {
             if turn(&open) < turn(&current.open) {
@@ -49,7 +51,7 @@ impl PartyJob {
             return Err(blame(Code::BadRoster, "this party's keys are not in the epoch's roster"));
         }
         if self.spec()?.static_features && !open.roster.contains(&self.holder) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadRoster,
                 "the label holder has other keys than those the stored features are covered for: start \
                  a new job",
@@ -66,7 +68,7 @@ impl PartyJob {
         self.shown.with(self.manifest(), &open.roster)?;
         // An unanswered batch that is still this party's to finish holds the epoch up.
         if self.working.as_ref().is_some_and(|working| {
-            matches!(working.step, Step::Applying { .. } | Step::Combining { .. })
+            matches!(working.step, BatchStep::Applying { .. } | BatchStep::Combining { .. })
         }) {
             return Ok(());
         }
@@ -74,15 +76,15 @@ impl PartyJob {
         self.bound = Some(open.trained);
         let previous = open.hash();
         let mixed = Mixed { open: open.signed().clone(), commits: Vec::new(), shares: Vec::new() };
-        self.epoch = Some(Current { open, mixed, counter: 0, previous });
+        self.epoch = Some(CurrentEpoch { open, mixed, counter: 0, previous });
         Ok(())
     }
 
     pub(super) fn mix(
         &mut self,
         cx: &Context<'_>,
-        view: &PartyView,
-    ) -> Result<Vec<PartyOutput>, Refusal> {
+        view: &VerticalPartyView,
+    ) -> Result<Vec<VerticalPartyOutput>, Rejection> {
         let (me, manifest) = (self.me.clone(), self.package.manifest.clone());
         let own = Participant { me: &me, identity: cx.identity, manifest: &manifest };
         let Some(current) = &mut self.epoch else {
@@ -100,13 +102,19 @@ impl PartyJob {
         if current.mixed.commits.is_empty() {
             check_commits(&current.open, &view.commits)?;
             if !view.commits.contains(commitment.signed()) {
-                return Err(Refusal::new(Code::WrongLabel, "this party's commitment was left out")
-                    .blaming(Culprit::Aggregator));
+                return Err(Rejection::new(
+                    Code::WrongLabel,
+                    "this party's commitment was left out",
+                )
+                .blaming(Culprit::Aggregator));
             }
             current.mixed.commits.clone_from(&view.commits);
         } else if current.mixed.commits != view.commits {
-            return Err(Refusal::new(Code::WrongLabel, "other commitments than were shown before")
-                .blaming(Culprit::Aggregator));
+            return Err(Rejection::new(
+                Code::WrongLabel,
+                "other commitments than were shown before",
+            )
+            .blaming(Culprit::Aggregator));
         }
         if view.shares.is_empty() {
             let seen = (&epoch, &*current.open);

@@ -5,7 +5,7 @@
 //! holder:  Waiting -> Opening -> Asked -> Combining -> Answered -> Waiting ...
 //! ```
 //!
-//! A party learns of everything by looking at the aggregator's [`PartyView`]; every look is handled the
+//! A party learns of everything by looking at the aggregator's [`VerticalPartyView`]; every look is handled the
 //! same way, however often it comes.
 
 mod batch;
@@ -18,17 +18,17 @@ use serde::{Deserialize, Serialize};
 
 use super::align::{AlignedRows, check_commits};
 use super::messages::{
-    BatchFields, BatchFreeze, BatchOpen, Commit, EpochOpen, Gradient, PartyView, ProductAsk,
-    ProductKey, Ready, ScoreKey, Scored, SeedShare, VerticalMessage, trained_hash,
+    BatchFields, BatchFreeze, BatchOpen, BatchScored, Commit, EpochOpen, Gradient, ProductAsk,
+    ProductKey, Ready, ScoreKey, SeedShare, VerticalMessage, VerticalPartyView, trained_hash,
 };
 use super::work::Participant;
-use super::{Shown, spec};
-use crate::job::{JobPackage, Manifest, Minima, RosterEntry};
-use crate::machine::{Bug, Context, Fact, Output, Peer, settled};
-use crate::refusal::{Code, Refusal};
+use super::{ScoreExposure, spec};
+use crate::job::{AcceptanceMinimums, JobPackage, Manifest, RosterEntry};
+use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
+use crate::rejection::{Code, Rejection};
 use crate::role::Role;
 use crate::wire::message::Message;
-use crate::wire::submission::{BulkRef, SubmitHeader};
+use crate::wire::submission::{BlobRef, SubmitHeader};
 use crate::wire::{Name, Signed, Verified};
 use crate::workload::VerticalSpec;
 
@@ -45,7 +45,7 @@ pub struct Mixed {
 
 /// Work outside the machine. Every piece gives the same bytes when it is repeated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum PartyWork {
+pub enum VerticalPartyWork {
     /// Encrypt all features once, for jobs that store them: [`Participant::encrypt_features`].
     EncryptFeatures {
         /// Their label.
@@ -104,34 +104,34 @@ pub enum PartyWork {
 
 /// What a party handles.
 #[derive(Clone, Debug)]
-pub enum Event {
+pub enum VerticalPartyEvent {
     /// A look at the aggregator's state.
-    View(Box<PartyView>),
-    /// [`PartyWork::Encrypt`] or [`PartyWork::EncryptFeatures`] is done and the ciphertext is durable.
+    View(Box<VerticalPartyView>),
+    /// [`VerticalPartyWork::Encrypt`] or [`VerticalPartyWork::EncryptFeatures`] is done and the ciphertext is durable.
     Encrypted {
         /// Its label.
         label: Label,
         /// The ciphertext.
-        ciphertext: BulkRef,
+        ciphertext: BlobRef,
     },
     /// The aggregator holds this submission.
     Received {
         /// Its label.
         label: Label,
     },
-    /// [`PartyWork::Apply`] is done; the new weights are stored with this event.
+    /// [`VerticalPartyWork::Apply`] is done; the new weights are stored with this event.
     Applied {
         /// Its label.
         label: Label,
     },
-    /// [`PartyWork::Open`] is done: the requests for products, none for rows that are only scored.
+    /// [`VerticalPartyWork::Open`] is done: the requests for products, none for rows that are only scored.
     Opened {
         /// Its label.
         label: Label,
         /// One per authority.
         asks: Vec<ProductAsk>,
     },
-    /// [`PartyWork::Combine`] is done; the new weights are stored with this event.
+    /// [`VerticalPartyWork::Combine`] is done; the new weights are stored with this event.
     Combined {
         /// Its label.
         label: Label,
@@ -141,11 +141,11 @@ pub enum Event {
 }
 
 /// An output of this machine.
-pub type PartyOutput = Output<Message, PartyWork>;
+pub type VerticalPartyOutput = Output<Message, VerticalPartyWork>;
 
 /// What a party is doing about the open batch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum Step {
+enum BatchStep {
     Waiting,
     Sealing {
         nonce: Nonce,
@@ -177,11 +177,11 @@ enum Step {
         gradients: Vec<Signed<Gradient>>,
     },
     Scored {
-        scored: Signed<Scored>,
+        scored: Signed<BatchScored>,
     },
 }
 
-impl Step {
+impl BatchStep {
     /// Whether keys of the batch were released, as far as this party knows.
     const fn is_released(&self) -> bool {
         !matches!(self, Self::Waiting | Self::Sealing { .. } | Self::Submitted { .. })
@@ -190,7 +190,7 @@ impl Step {
 
 /// The upload of features that serves all batches.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Stored {
+struct FeatureUpload {
     nonce: Nonce,
     header: Option<Signed<SubmitHeader>>,
     received: bool,
@@ -201,12 +201,12 @@ struct Stored {
 struct Working {
     open: Verified<BatchOpen>,
     label: Label,
-    step: Step,
+    step: BatchStep,
 }
 
 /// The epoch a party is in.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Current {
+struct CurrentEpoch {
     open: Verified<EpochOpen>,
     mixed: Mixed,
     /// The next batch, and what it must follow.
@@ -216,7 +216,7 @@ struct Current {
 
 /// One vertical job at one party.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct PartyJob {
+pub struct VerticalPartyJob {
     me: Name,
     package: JobPackage,
     entry: RosterEntry,
@@ -228,35 +228,39 @@ pub struct PartyJob {
     /// The label holder, with the keys that stored features are covered for.
     holder: RosterEntry,
     /// The features sent once, at a passive party of a job that has it so.
-    stored: Option<Stored>,
-    epoch: Option<Current>,
+    stored: Option<FeatureUpload>,
+    epoch: Option<CurrentEpoch>,
     /// Over the epochs whose scores were opened, as far as this party knows.
-    shown: Shown,
+    shown: ScoreExposure,
     working: Option<Working>,
     /// Batches finished here.
     done: u64,
 }
 
-impl crate::stored::Stored for PartyJob {}
+impl crate::stored::Stored for VerticalPartyJob {}
 
-impl Role for PartyJob {
-    type Event = Event;
-    type Work = PartyWork;
+impl Role for VerticalPartyJob {
+    type Event = VerticalPartyEvent;
+    type Work = VerticalPartyWork;
 
-    fn handle(self, cx: &mut Context<'_>, event: Event) -> Result<(Self, Vec<PartyOutput>), Bug> {
+    fn handle(
+        self,
+        cx: &mut Context<'_>,
+        event: VerticalPartyEvent,
+    ) -> Result<(Self, Vec<VerticalPartyOutput>), Bug> {
         self.handle(cx, event)
     }
 
-    fn pending(&self) -> Vec<PartyOutput> {
+    fn pending(&self) -> Vec<VerticalPartyOutput> {
         self.requests()
     }
 
-    fn is_heavy(_event: &Event) -> bool {
+    fn is_heavy(_event: &VerticalPartyEvent) -> bool {
         true
     }
 }
 
-impl PartyJob {
+impl VerticalPartyJob {
     /// Joins a job with aligned rows. The label holder names the rows it trains on, one bit each; others
     /// pass nothing.
     ///
@@ -266,19 +270,19 @@ impl PartyJob {
     pub fn join(
         cx: &Context<'_>,
         entry: RosterEntry,
-        minima: &Minima,
+        minimums: &AcceptanceMinimums,
         package: JobPackage,
         aligned: AlignedRows,
         trained: Vec<u8>,
-    ) -> Result<(Self, Vec<PartyOutput>), Refusal> {
+    ) -> Result<(Self, Vec<VerticalPartyOutput>), Rejection> {
         package.verify()?;
         let manifest = &package.manifest;
         // The party has checked epsilon, for which it may have a limit of its own.
-        minima.check_running(manifest)?;
+        minimums.check_running(manifest)?;
         let spec = spec(manifest)?;
         let me = entry.party.clone();
         if spec.block(&me).is_none() {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::UnknownParty,
                 format!("the job names no columns of {me}: check --name, or the job's blocks"),
             ));
@@ -304,12 +308,12 @@ impl PartyJob {
             holder,
             stored: None,
             epoch: None,
-            shown: Shown::default(),
+            shown: ScoreExposure::default(),
             working: None,
             done: 0,
         };
         let outputs = vec![
-            Output::Log(Fact::job("job.joined", job.manifest().title.clone())),
+            Output::Log(AuditEvent::job("job.joined", job.manifest().title.clone())),
             send(VerticalMessage::Ready(job.ready.signed().clone())),
         ];
         Ok((job, outputs))
@@ -350,19 +354,19 @@ impl PartyJob {
     #[must_use]
     pub fn state_name(&self) -> &'static str {
         match self.working.as_ref().map(|working| &working.step) {
-            None | Some(Step::Waiting) => "Waiting",
-            Some(Step::Sealing { .. }) => "Sealing",
-            Some(Step::Submitted { .. }) => "Submitted",
-            Some(Step::Applying { .. }) => "Applying",
-            Some(Step::Opening { .. }) => "Opening",
-            Some(Step::Asked { .. }) => "Asked",
-            Some(Step::Combining { .. }) => "Combining",
-            Some(Step::Answered { .. }) => "Answered",
-            Some(Step::Scored { .. }) => "Scored",
+            None | Some(BatchStep::Waiting) => "Waiting",
+            Some(BatchStep::Sealing { .. }) => "Sealing",
+            Some(BatchStep::Submitted { .. }) => "Submitted",
+            Some(BatchStep::Applying { .. }) => "Applying",
+            Some(BatchStep::Opening { .. }) => "Opening",
+            Some(BatchStep::Asked { .. }) => "Asked",
+            Some(BatchStep::Combining { .. }) => "Combining",
+            Some(BatchStep::Answered { .. }) => "Answered",
+            Some(BatchStep::Scored { .. }) => "Scored",
         }
     }
 
-    fn spec(&self) -> Result<&VerticalSpec, Refusal> {
+    fn spec(&self) -> Result<&VerticalSpec, Rejection> {
         spec(self.manifest())
     }
 
@@ -377,29 +381,34 @@ impl PartyJob {
     pub fn handle(
         self,
         cx: &mut Context<'_>,
-        event: Event,
-    ) -> Result<(Self, Vec<PartyOutput>), Bug> {
+        event: VerticalPartyEvent,
+    ) -> Result<(Self, Vec<VerticalPartyOutput>), Bug> {
         let mut next = self.clone();
         let outcome = match event {
-            Event::View(view) => next.view(cx, &view),
-            Event::Encrypted { label, ciphertext } => Ok(next.encrypted(cx, label, ciphertext)),
-            Event::Received { label } => {
+            VerticalPartyEvent::View(view) => next.view(cx, &view),
+            VerticalPartyEvent::Encrypted { label, ciphertext } => {
+                Ok(next.encrypted(cx, label, ciphertext))
+            }
+            VerticalPartyEvent::Received { label } => {
                 if label == next.features_label()
                     && let Some(stored) = &mut next.stored
                 {
                     stored.received = true;
                 }
-                if let Some(Working { label: own, step: Step::Submitted { received, .. }, .. }) =
-                    &mut next.working
+                if let Some(Working {
+                    label: own, step: BatchStep::Submitted { received, .. }, ..
+                }) = &mut next.working
                     && *own == label
                 {
                     *received = true;
                 }
                 Ok(Vec::new())
             }
-            Event::Applied { label } => Ok(next.applied(label)),
-            Event::Opened { label, asks } => Ok(next.opened(cx, label, asks)),
-            Event::Combined { label, gradients } => Ok(next.combined(cx, label, gradients)),
+            VerticalPartyEvent::Applied { label } => Ok(next.applied(label)),
+            VerticalPartyEvent::Opened { label, asks } => Ok(next.opened(cx, label, asks)),
+            VerticalPartyEvent::Combined { label, gradients } => {
+                Ok(next.combined(cx, label, gradients))
+            }
         };
         Ok(settled(self, next, outcome))
     }
@@ -407,13 +416,13 @@ impl PartyJob {
     fn view(
         &mut self,
         cx: &mut Context<'_>,
-        view: &PartyView,
-    ) -> Result<Vec<PartyOutput>, Refusal> {
+        view: &VerticalPartyView,
+    ) -> Result<Vec<VerticalPartyOutput>, Rejection> {
         let mut outputs = Vec::new();
         if self.stored.is_none() && !self.is_holder() && self.spec()?.static_features {
             let mut nonce = Nonce([0; 16]);
             cx.rng.fill_bytes(&mut nonce.0);
-            self.stored = Some(Stored { nonce, header: None, received: false });
+            self.stored = Some(FeatureUpload { nonce, header: None, received: false });
         }
         if let Some(gradient) = &view.gradient {
             self.take_gradient(gradient)?;
@@ -443,6 +452,13 @@ impl PartyJob {
     }
 }
 
-const fn send(message: VerticalMessage) -> PartyOutput {
+const fn send(message: VerticalMessage) -> VerticalPartyOutput {
     Output::Send { to: Peer::Aggregator, message: Message::Vertical(message) }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    VerticalPartyEvent as Event, VerticalPartyJob as PartyJob, VerticalPartyOutput as PartyOutput,
+    VerticalPartyWork as PartyWork,
+};

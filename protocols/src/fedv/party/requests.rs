@@ -2,16 +2,18 @@
 
 use quorate_crypto::sum::Label;
 
-use super::{PartyJob, PartyOutput, PartyWork, Step, Stored, send};
+use super::{
+    BatchStep, FeatureUpload, VerticalPartyJob, VerticalPartyOutput, VerticalPartyWork, send,
+};
 use crate::fedv::features_label;
 use crate::fedv::messages::VerticalMessage;
 use crate::machine::{Output, Peer};
 use crate::wire::message::Message;
 
-impl PartyJob {
+impl VerticalPartyJob {
     /// What the stored machine still has to send or to compute.
     #[must_use]
-    pub fn requests(&self) -> Vec<PartyOutput> {
+    pub fn requests(&self) -> Vec<VerticalPartyOutput> {
         let mut outputs = self.stored_requests();
         outputs.extend(self.batch_requests());
         outputs
@@ -23,13 +25,13 @@ impl PartyJob {
         features_label(&self.manifest().hash(), &self.ready.order)
     }
 
-    pub(super) fn stored_requests(&self) -> Vec<PartyOutput> {
+    pub(super) fn stored_requests(&self) -> Vec<VerticalPartyOutput> {
         match &self.stored {
-            Some(Stored { nonce, header: None, .. }) => {
+            Some(FeatureUpload { nonce, header: None, .. }) => {
                 let (label, nonce, holder) = (self.features_label(), *nonce, self.holder.clone());
-                vec![Output::Work(PartyWork::EncryptFeatures { label, nonce, holder })]
+                vec![Output::Work(VerticalPartyWork::EncryptFeatures { label, nonce, holder })]
             }
-            Some(Stored { header: Some(header), received: false, .. }) => {
+            Some(FeatureUpload { header: Some(header), received: false, .. }) => {
                 let message = Message::Submit(header.clone());
                 vec![Output::Send { to: Peer::Aggregator, message }]
             }
@@ -37,34 +39,34 @@ impl PartyJob {
         }
     }
 
-    pub(super) fn batch_requests(&self) -> Vec<PartyOutput> {
+    pub(super) fn batch_requests(&self) -> Vec<VerticalPartyOutput> {
         let (Some(epoch), Some(working)) = (&self.epoch, &self.working) else {
             return Vec::new();
         };
         let (epoch, fields) = (epoch.mixed.clone(), working.open.fields);
         match &working.step {
-            Step::Waiting => Vec::new(),
-            Step::Sealing { nonce } => {
-                vec![Output::Work(PartyWork::Encrypt { epoch, fields, nonce: *nonce })]
+            BatchStep::Waiting => Vec::new(),
+            BatchStep::Sealing { nonce } => {
+                vec![Output::Work(VerticalPartyWork::Encrypt { epoch, fields, nonce: *nonce })]
             }
-            Step::Submitted { header, received, .. } => {
+            BatchStep::Submitted { header, received, .. } => {
                 let to = Peer::Aggregator;
                 let message = Message::Submit(header.clone());
                 if *received { Vec::new() } else { vec![Output::Send { to, message }] }
             }
-            Step::Applying { nonce, gradient } => {
+            BatchStep::Applying { nonce, gradient } => {
                 let (nonce, gradient) = (*nonce, gradient.clone());
-                vec![Output::Work(PartyWork::Apply { epoch, fields, nonce, gradient })]
+                vec![Output::Work(VerticalPartyWork::Apply { epoch, fields, nonce, gradient })]
             }
-            Step::Opening { freeze, keys } => {
+            BatchStep::Opening { freeze, keys } => {
                 let (freeze, keys) = (freeze.clone(), keys.clone());
-                vec![Output::Work(PartyWork::Open { epoch, freeze, fields, keys })]
+                vec![Output::Work(VerticalPartyWork::Open { epoch, freeze, fields, keys })]
             }
-            Step::Asked { asks, .. } => {
+            BatchStep::Asked { asks, .. } => {
                 asks.iter().map(|ask| send(VerticalMessage::ProductAsk(ask.clone()))).collect()
             }
-            Step::Combining { freeze, keys, products } => {
-                vec![Output::Work(PartyWork::Combine {
+            BatchStep::Combining { freeze, keys, products } => {
+                vec![Output::Work(VerticalPartyWork::Combine {
                     epoch,
                     freeze: freeze.clone(),
                     fields,
@@ -72,11 +74,11 @@ impl PartyJob {
                     product_keys: products.clone(),
                 })]
             }
-            Step::Answered { gradients } => gradients
+            BatchStep::Answered { gradients } => gradients
                 .iter()
                 .map(|gradient| send(VerticalMessage::Gradient(gradient.clone())))
                 .collect(),
-            Step::Scored { scored } => vec![send(VerticalMessage::Scored(scored.clone()))],
+            BatchStep::Scored { scored } => vec![send(VerticalMessage::Scored(scored.clone()))],
         }
     }
 }

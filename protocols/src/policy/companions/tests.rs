@@ -173,12 +173,13 @@ fn manifest(title: &str) -> Manifest {
 #[test]
 fn a_promised_sum_counts_until_it_is_aborted() {
     let (first, second) = (manifest("first"), manifest("second"));
-    let check = |ledger: &CompanionLedger, job: &Manifest, tables: &Tables| {
+    let check = |ledger: &CompanionHistory, job: &Manifest, tables: &Tables| {
         let asked = ledger.check((job, 0), (tables, &BTreeSet::new()), Name::clone);
-        asked.map_err(|refusal| refusal.concerns.iter().map(Name::to_string).collect::<Vec<_>>())
+        asked
+            .map_err(|rejection| rejection.concerns.iter().map(Name::to_string).collect::<Vec<_>>())
     };
     let (four, three) = (tables("ABCD", ""), tables("ABC", ""));
-    let mut ledger = CompanionLedger::default();
+    let mut ledger = CompanionHistory::default();
     assert_eq!(check(&ledger, &first, &four), Ok(()));
     ledger.promise(first.hash(), 0, four.clone());
     // Another job at the same time is judged as if the first one were opened. A retry of the first one is not.

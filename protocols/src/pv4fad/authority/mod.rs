@@ -8,27 +8,29 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::SchemeError;
 use quorate_crypto::threshold::KeySecret;
-use quorate_crypto::threshold::elgamal::choice::{CIPHERTEXT_BYTES, ChoiceError, Chosen, Ciphers};
+use quorate_crypto::threshold::elgamal::choice::{
+    CIPHERTEXT_BYTES, ChoiceError, ChosenCiphertexts, Ciphers,
+};
 use serde::{Deserialize, Serialize};
 
-use super::letters::Close;
 use super::messages::{
-    Evidence, FlagPart, FreezeAsk, Message, NO_CELL, NoiseShare, Opens, Partial, Picked,
-    QueryTable, Release, ReleaseAsk, SumAsk, Summed, assignment_hash,
+    CellSumEvidence, CellSums, FlagPart, FreezeAsk, NO_CELL, NoiseShare, OpeningRelease, Opens,
+    PickedRows, QueryTable, RelayedMessage, ReleaseAsk, SealedPartial, SumAsk, assignment_hash,
 };
+use super::relay::Close;
 use super::strict::{CellRows, Closed, Reached};
 use super::{
-    Job, JobTools, Keep, MAX_QUERY_ROWS, RowId, Side, bad_ciphertext, blob_hash, ciphers_hash,
-    reply_ciphers, rows_hash, seed,
+    JobTools, Keep, MAX_QUERY_ROWS, PaymentsJob, RowId, Side, bad_ciphertext, blob_hash,
+    ciphers_hash, reply_ciphers, rows_hash, seed,
 };
 use crate::checks::{Check, holds};
-use crate::machine::{Bug, Context, Fact, Output, Peer};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::machine::{AuditEvent, Bug, Context, Output, Peer};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::stored::Stored;
 use crate::wire::{Name, Signed, Verified, decode, decode_own, encode};
 
 /// An output of this machine.
-pub type AuthorityOutput = Output<Message, Keep>;
+pub type PaymentsAuthorityOutput = Output<RelayedMessage, Keep>;
 
 /// What the authority uses besides its state.
 #[derive(Clone, Copy)]
@@ -41,11 +43,11 @@ pub struct AuthorityTools<'a> {
 
 /// One model version.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Version {
-    summed: Verified<Summed>,
+struct AuthorityVersion {
+    summed: Verified<CellSums>,
     /// Where the sums' ciphertexts are kept.
     sums: Hash,
-    release: Option<Released>,
+    release: Option<ReleasedOpening>,
     /// In a strict job: where the rows of every cell are kept.
     rows: Option<Hash>,
     /// In a strict job, instead of a release: for which request it was frozen, and how.
@@ -54,9 +56,9 @@ struct Version {
 
 /// What was released, and for which request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Released {
+struct ReleasedOpening {
     asked: Hash,
-    release: Verified<Release>,
+    release: Verified<OpeningRelease>,
     /// Where the opened ciphertexts are kept.
     ciphers: Hash,
 }
@@ -71,10 +73,10 @@ struct QueryLog {
 
 /// One payments job at the authority.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AuthorityJob {
-    job: Job,
-    versions: BTreeMap<u32, Version>,
-    queries: BTreeMap<u64, Released>,
+pub struct PaymentsAuthorityJob {
+    job: PaymentsJob,
+    versions: BTreeMap<u32, AuthorityVersion>,
+    queries: BTreeMap<u64, ReleasedOpening>,
     log: QueryLog,
     /// Evidence and noise shares that are kept.
     kept: BTreeSet<Hash>,
@@ -93,21 +95,21 @@ struct Recomputed {
 }
 
 /// It begins with a hash, which may be 0 as well: its states have no header.
-impl Stored for AuthorityJob {
+impl Stored for PaymentsAuthorityJob {
     fn to_state(&self) -> Vec<u8> {
         encode(self)
     }
 
-    fn from_state(state: &[u8]) -> Result<Self, Refusal> {
+    fn from_state(state: &[u8]) -> Result<Self, Rejection> {
         decode_own(state)
-            .map_err(|_| Refusal::new(Code::StateUnreadable, "the stored state is damaged"))
+            .map_err(|_| Rejection::new(Code::StateUnreadable, "the stored state is damaged"))
     }
 }
 
-impl AuthorityJob {
+impl PaymentsAuthorityJob {
     /// A job that nothing was asked of.
     #[must_use]
-    pub fn new(job: Job) -> Self {
+    pub fn new(job: PaymentsJob) -> Self {
         let (versions, queries, log, kept, kept_bytes, over) = Default::default();
         Self { job, versions, queries, log, kept, kept_bytes, over }
     }
@@ -117,7 +119,7 @@ impl AuthorityJob {
     ///
     /// # Errors
     /// [`Code::BadSignature`], [`Code::UnknownJob`], [`Code::TooLarge`].
-    pub fn end(self, close: &Signed<Close>) -> Result<Self, Refusal> {
+    pub fn end(self, close: &Signed<Close>) -> Result<Self, Rejection> {
         self.job.closed(close)?;
         Ok(Self { over: true, ..Self::new(self.job) })
     }
@@ -136,31 +138,31 @@ impl AuthorityJob {
         self,
         cx: &mut Context<'_>,
         world: &AuthorityTools<'_>,
-        message: &Message,
-    ) -> Result<(Self, Vec<AuthorityOutput>), Bug> {
+        message: &RelayedMessage,
+    ) -> Result<(Self, Vec<PaymentsAuthorityOutput>), Bug> {
         let mut next = self.clone();
         let outcome = match message {
-            _ if self.over => Err(Refusal::new(Code::WrongState, "the job is over")),
+            _ if self.over => Err(Rejection::new(Code::WrongState, "the job is over")),
             // Kept unread: what it says is checked when it is named.
-            Message::Evidence(evidence) => {
+            RelayedMessage::Evidence(evidence) => {
                 next.keep(encode(evidence.as_ref()), self.job.evidence_bytes())
             }
-            Message::NoiseShare(share) => next.keep(encode(share), self.job.share_bytes()),
-            Message::SumAsk(ask) => next.sum(cx, world, ask),
-            Message::FreezeAsk(ask) => next.freeze(cx, world, ask),
-            Message::ReleaseAsk(ask) => next.query(cx, world, ask, None),
-            Message::PooledAsk(ask) => next.query(cx, world, &ask.ask, Some(&ask.reached)),
+            RelayedMessage::NoiseShare(share) => next.keep(encode(share), self.job.share_bytes()),
+            RelayedMessage::SumAsk(ask) => next.sum(cx, world, ask),
+            RelayedMessage::FreezeAsk(ask) => next.freeze(cx, world, ask),
+            RelayedMessage::ReleaseAsk(ask) => next.query(cx, world, ask, None),
+            RelayedMessage::PooledAsk(ask) => next.query(cx, world, &ask.ask, Some(&ask.reached)),
             other => {
-                Err(Refusal::new(Code::WrongState, format!("an authority takes no {other:?}")))
+                Err(Rejection::new(Code::WrongState, format!("an authority takes no {other:?}")))
             }
         };
         Ok(match outcome {
             Ok(outputs) => (next, outputs),
-            Err(refusal) => {
-                let fact = Fact::job("refused", refusal.to_string());
-                let refused = self.job.refused(cx, &self.job.authority.name, message, &refusal);
+            Err(rejection) => {
+                let audit_event = AuditEvent::job("refused", rejection.to_string());
+                let refused = self.job.refused(cx, &self.job.authority.name, message, &rejection);
                 let answer = self.to_network(refused);
-                (self, vec![Output::Log(fact), Output::Reject(refusal), answer])
+                (self, vec![Output::Log(audit_event), Output::Reject(rejection), answer])
             }
         })
     }
@@ -170,18 +172,22 @@ impl AuthorityJob {
     pub fn refuse(
         &self,
         cx: &Context<'_>,
-        message: &Message,
-        refusal: &Refusal,
-    ) -> AuthorityOutput {
-        self.to_network(self.job.refused(cx, &self.job.authority.name, message, refusal))
+        message: &RelayedMessage,
+        rejection: &Rejection,
+    ) -> PaymentsAuthorityOutput {
+        self.to_network(self.job.refused(cx, &self.job.authority.name, message, rejection))
     }
 
-    fn to_network(&self, message: Message) -> AuthorityOutput {
+    fn to_network(&self, message: RelayedMessage) -> PaymentsAuthorityOutput {
         Output::Send { to: Peer::Party(self.job.network.party.clone()), message }
     }
 
     /// Keeps what will be named, as much as the job's rows can need: a piece of at most `most` bytes.
-    fn keep(&mut self, bytes: Vec<u8>, most: u64) -> Result<Vec<AuthorityOutput>, Refusal> {
+    fn keep(
+        &mut self,
+        bytes: Vec<u8>,
+        most: u64,
+    ) -> Result<Vec<PaymentsAuthorityOutput>, Rejection> {
         let length = bytes.len() as u64;
         let keep = Keep::of(bytes);
         if !self.kept.contains(&keep.hash) {
@@ -197,8 +203,8 @@ impl AuthorityJob {
         Ok(vec![Output::Work(keep)])
     }
 
-    fn blame(&self, code: Code, why: impl Into<String>) -> Refusal {
-        Refusal::new(code, why).blaming(self.job.network_culprit())
+    fn blame(&self, code: Code, why: impl Into<String>) -> Rejection {
+        Rejection::new(code, why).blaming(self.job.network_culprit())
     }
 
     fn sum(
@@ -206,7 +212,7 @@ impl AuthorityJob {
         cx: &Context<'_>,
         world: &AuthorityTools<'_>,
         signed: &Signed<SumAsk>,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+    ) -> Result<Vec<PaymentsAuthorityOutput>, Rejection> {
         let ask = self.job.by_network(signed)?;
         // W5: what is added up was logged before, and is the only assignment of its version.
         let logged = self.job.by_aggregator(&ask.logged)?;
@@ -218,26 +224,31 @@ impl AuthorityJob {
             if known.summed.assigned != hash {
                 return Err(self.blame(Code::LabelUsed, "this version has other sums already"));
             }
-            return Ok(vec![self.to_network(Message::Summed(known.summed.signed().clone()))]);
+            return Ok(vec![
+                self.to_network(RelayedMessage::Summed(known.summed.signed().clone())),
+            ]);
         }
         let Recomputed { sums, members, rows, cells } = self.recompute(&world.world, &ask)?;
         let count = u32::try_from(members.len()).unwrap_or(u32::MAX);
         if !holds(Check::Floor, count >= self.job.floor()) {
-            return Err(Refusal::new(Code::SetTooSmall, "fewer banks behind the sums than r_min"));
+            return Err(Rejection::new(
+                Code::SetTooSmall,
+                "fewer banks behind the sums than r_min",
+            ));
         }
         let keep = Keep::of(sums.to_bytes());
-        let summed = Summed {
+        let summed = CellSums {
             job: self.job.id(),
             version: ask.version,
             assigned: hash,
             sums: ciphers_hash(&keep.bytes),
         };
         let summed = Signed::sign(summed, cx.identity);
-        let answer = self.to_network(Message::Summed(summed.signed().clone()));
+        let answer = self.to_network(RelayedMessage::Summed(summed.signed().clone()));
         let note = format!("{rows} rows of {count} banks");
-        let fact = Output::Log(Fact::of("cells.summed", ask.version, 0, note));
+        let audit_event = Output::Log(AuditEvent::of("cells.summed", ask.version, 0, note));
         let sizes = self.job.strict.then(|| cells.keep());
-        let version = Version {
+        let version = AuthorityVersion {
             summed,
             sums: keep.hash,
             release: None,
@@ -245,7 +256,7 @@ impl AuthorityJob {
             closed: None,
         };
         self.versions.insert(ask.version, version);
-        let mut outputs = vec![fact, Output::Work(keep)];
+        let mut outputs = vec![audit_event, Output::Work(keep)];
         outputs.extend(sizes.map(Output::Work));
         outputs.push(answer);
         Ok(outputs)
@@ -255,7 +266,7 @@ impl AuthorityJob {
     /// bank's ciphertext of the same row; every row is once in each tree; then the sums. Behind them
     /// stand the banks, of either side, of rows that are in a cell: a bank none of whose bits is added
     /// hides nobody.
-    fn recompute(&self, world: &JobTools<'_>, ask: &SumAsk) -> Result<Recomputed, Refusal> {
+    fn recompute(&self, world: &JobTools<'_>, ask: &SumAsk) -> Result<Recomputed, Rejection> {
         let bits = usize::from(self.job.class_bits);
         let mut recomputed = Recomputed {
             sums: Ciphers::empty(self.job.coordinates()),
@@ -268,21 +279,23 @@ impl AuthorityJob {
         let mut parts: BTreeSet<(Name, Side, u16)> = BTreeSet::new();
         for hash in &ask.evidence {
             let bytes = world.blob(hash)?;
-            let evidence = decode::<Evidence>(&bytes)
-                .map_err(|refusal| refusal.blaming(self.job.network_culprit()))?;
+            let evidence = decode::<CellSumEvidence>(&bytes)
+                .map_err(|rejection| rejection.blaming(self.job.network_culprit()))?;
             let (side, signed, rows) = match &evidence {
-                Evidence::Ordering { rows, part } => (Side::Ordering, part, rows),
-                Evidence::Beneficiary { rows, part, .. } => (Side::Beneficiary, part, rows),
+                CellSumEvidence::Ordering { rows, part } => (Side::Ordering, part, rows),
+                CellSumEvidence::Beneficiary { rows, part, .. } => (Side::Beneficiary, part, rows),
             };
             let part = self.flag_part(ask.version, side, signed, rows)?;
             if !parts.insert((part.bank.clone(), part.side, part.part)) {
                 return Err(self.blame(Code::Duplicate, "a part is twice in the assignment"));
             }
             match &evidence {
-                Evidence::Ordering { rows, .. } => {
+                CellSumEvidence::Ordering { rows, .. } => {
                     let bindings = self.job.bit_bindings(ask.version, side, &part.bank, rows);
-                    let chosen =
-                        Chosen { ciphers: part.ciphers.clone(), proofs: part.proofs.clone() };
+                    let chosen = ChosenCiphertexts {
+                        ciphers: part.ciphers.clone(),
+                        proofs: part.proofs.clone(),
+                    };
                     world.key.check_bits(&bindings, &chosen).map_err(|error| {
                         bad_ciphertext(&error, Culprit::Party(part.bank.clone()))
                     })?;
@@ -297,7 +310,7 @@ impl AuthorityJob {
                         }
                     }
                 }
-                Evidence::Beneficiary { rows, inputs, cells, .. } => {
+                CellSumEvidence::Beneficiary { rows, inputs, cells, .. } => {
                     let used = Used { rows, inputs, cells };
                     self.add_part(
                         world,
@@ -331,12 +344,12 @@ impl AuthorityJob {
         side: Side,
         signed: &Signed<FlagPart>,
         rows: &[RowId],
-    ) -> Result<Verified<FlagPart>, Refusal> {
+    ) -> Result<Verified<FlagPart>, Rejection> {
         // The network signed the request that names it: a part that no bank signed is its own.
         let part = self
             .job
             .by_bank(signed)
-            .map_err(|refusal| refusal.blaming(self.job.network_culprit()))?;
+            .map_err(|rejection| rejection.blaming(self.job.network_culprit()))?;
         let right = part.version == version && part.side == side && part.rows == rows_hash(rows);
         if !right || rows.len() != self.job.part_len() {
             return Err(self.blame(Code::WrongLabel, "a part of another version, side or rows"));
@@ -355,7 +368,7 @@ impl AuthorityJob {
         ordering: &BTreeMap<RowId, (Hash, u32)>,
         counted: &mut BTreeSet<RowId>,
         recomputed: &mut Recomputed,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let bits = usize::from(self.job.class_bits);
         let row_bytes = bits.saturating_mul(CIPHERTEXT_BYTES);
         let bank = Culprit::Party(part.bank.clone());
@@ -369,7 +382,7 @@ impl AuthorityJob {
         }
         if part.ciphers.len() != used.inputs.len() || !part.proofs.len().is_multiple_of(length) {
             let why = "a part of another length";
-            return Err(Refusal::new(Code::WrongLength, why).blaming(bank));
+            return Err(Rejection::new(Code::WrongLength, why).blaming(bank));
         }
         let trees = used.cells.chunks_exact(length);
         let counts =
@@ -413,7 +426,7 @@ impl AuthorityJob {
         let rows: Vec<RowId> =
             places.iter().filter_map(|place| used.rows.get(*place)).copied().collect();
         let bindings = self.job.bit_bindings(version, Side::Beneficiary, &part.bank, &rows);
-        let chosen = Chosen {
+        let chosen = ChosenCiphertexts {
             ciphers: pick(&part.ciphers, row_bytes),
             proofs: pick(&part.proofs, proof_bytes),
         };
@@ -441,7 +454,7 @@ impl AuthorityJob {
         cx: &Context<'_>,
         world: &AuthorityTools<'_>,
         signed: &Signed<FreezeAsk>,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+    ) -> Result<Vec<PaymentsAuthorityOutput>, Rejection> {
         let ask = self.job.by_network(signed)?;
         let content = crate::wire::encode(&(&ask.summed, &ask.shares));
         let asked = blob_hash(&content);
@@ -449,7 +462,7 @@ impl AuthorityJob {
             .versions
             .get(&ask.version)
             .filter(|version| version.summed.hash() == ask.summed)
-            .ok_or_else(|| Refusal::new(Code::NotFrozen, "no such sums were signed here"))?;
+            .ok_or_else(|| Rejection::new(Code::NotFrozen, "no such sums were signed here"))?;
         if let Some(released) = &version.release {
             // W10
             if !holds(Check::OneOpening, released.asked == asked) {
@@ -463,11 +476,11 @@ impl AuthorityJob {
                 return Err(self.blame(Code::Difference, "this model version was frozen already"));
             }
             let record = closed.record.signed().clone();
-            return Ok(vec![self.to_network(Message::Frozen(record))]);
+            return Ok(vec![self.to_network(RelayedMessage::Frozen(record))]);
         }
         let count = u32::try_from(ask.shares.len()).unwrap_or(u32::MAX);
         if !holds(Check::Floor, count >= self.job.floor()) {
-            return Err(Refusal::new(Code::SetTooSmall, "fewer noise shares than r_min"));
+            return Err(Rejection::new(Code::SetTooSmall, "fewer noise shares than r_min"));
         }
         let sums = world.world.blob(&version.sums)?;
         let mut total = Ciphers::decode_sums(&sums).map_err(|error| self.own(&error))?;
@@ -479,7 +492,7 @@ impl AuthorityJob {
             let share = self
                 .job
                 .by_bank(&share)
-                .map_err(|refusal| refusal.blaming(self.job.network_culprit()))?;
+                .map_err(|rejection| rejection.blaming(self.job.network_culprit()))?;
             if share.summed != ask.summed || share.version != ask.version {
                 return Err(self.blame(Code::WrongLabel, "a noise share for other sums"));
             }
@@ -492,7 +505,7 @@ impl AuthorityJob {
                 .world
                 .values
                 .verify_reply(&self.job.noise_shape(), &binding, &share.reply)
-                .map_err(|e| Refusal::new(Code::BadCiphertext, e.to_string()).blaming(bank()))?;
+                .map_err(|e| Rejection::new(Code::BadCiphertext, e.to_string()).blaming(bank()))?;
             let noise = reply_ciphers(&share.reply, self.job.coordinates());
             let noise = Ciphers::decode(noise).map_err(|error| bad_ciphertext(&error, bank()))?;
             total.add(&noise).map_err(|error| bad_ciphertext(&error, bank()))?;
@@ -507,7 +520,7 @@ impl AuthorityJob {
         let mut outputs: Vec<_> =
             self.job.charge(ask.version).map(Output::Charge).into_iter().collect();
         let note = format!("{count} noise shares");
-        outputs.push(Output::Log(Fact::of("cells.released", ask.version, 0, note)));
+        outputs.push(Output::Log(AuditEvent::of("cells.released", ask.version, 0, note)));
         outputs.push(Output::Work(keep));
         let number = ask.version;
         let outputs = self.answer_with(cx, world, &released, &total, outputs)?;
@@ -517,8 +530,8 @@ impl AuthorityJob {
         Ok(outputs)
     }
 
-    fn own(&self, error: &ChoiceError) -> Refusal {
-        Refusal::new(Code::Unavailable, error.to_string())
+    fn own(&self, error: &ChoiceError) -> Rejection {
+        Rejection::new(Code::Unavailable, error.to_string())
     }
 
     fn release(
@@ -528,10 +541,10 @@ impl AuthorityJob {
         opens: Opens,
         keep: &Keep,
         asked: Hash,
-    ) -> Released {
+    ) -> ReleasedOpening {
         let ciphers = ciphers_hash(&keep.bytes);
-        let release = Release { job: self.job.id(), version, opens, ciphers };
-        Released { asked, release: Signed::sign(release, cx.identity), ciphers: keep.hash }
+        let release = OpeningRelease { job: self.job.id(), version, opens, ciphers };
+        ReleasedOpening { asked, release: Signed::sign(release, cx.identity), ciphers: keep.hash }
     }
 
     /// The answer of before, to the byte.
@@ -539,9 +552,9 @@ impl AuthorityJob {
         &self,
         cx: &Context<'_>,
         world: &AuthorityTools<'_>,
-        released: &Released,
-        outputs: Vec<AuthorityOutput>,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+        released: &ReleasedOpening,
+        outputs: Vec<PaymentsAuthorityOutput>,
+    ) -> Result<Vec<PaymentsAuthorityOutput>, Rejection> {
         let bytes = world.world.blob(&released.ciphers)?;
         let ciphers = Ciphers::decode_sums(&bytes).map_err(|error| self.own(&error))?;
         self.answer_with(cx, world, released, &ciphers, outputs)
@@ -552,18 +565,18 @@ impl AuthorityJob {
         &self,
         cx: &Context<'_>,
         world: &AuthorityTools<'_>,
-        released: &Released,
+        released: &ReleasedOpening,
         ciphers: &Ciphers,
-        mut outputs: Vec<AuthorityOutput>,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+        mut outputs: Vec<PaymentsAuthorityOutput>,
+    ) -> Result<Vec<PaymentsAuthorityOutput>, Rejection> {
         let hash = released.release.hash();
         let seed = seed(cx.identity, "quorate/pv-partial-seed/1", &[&hash.0]);
         let bytes = world
             .world
             .key
             .partial(&hash.0, ciphers, world.share, &seed)
-            .map_err(|error: SchemeError| Refusal::new(Code::BadKey, error.to_string()))?;
-        let partial = Partial {
+            .map_err(|error: SchemeError| Rejection::new(Code::BadKey, error.to_string()))?;
+        let partial = SealedPartial {
             job: self.job.id(),
             version: released.release.version,
             bank: self.job.authority.name.clone(),
@@ -571,8 +584,9 @@ impl AuthorityJob {
             bytes,
         };
         let partial = Signed::sign(partial, cx.identity).signed().clone();
-        outputs
-            .push(self.to_network(Message::Released(released.release.signed().clone(), partial)));
+        outputs.push(
+            self.to_network(RelayedMessage::Released(released.release.signed().clone(), partial)),
+        );
         Ok(outputs)
     }
 
@@ -585,14 +599,14 @@ impl AuthorityJob {
         world: &AuthorityTools<'_>,
         ask: &ReleaseAsk,
         reached: Option<&Signed<Reached>>,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
+    ) -> Result<Vec<PaymentsAuthorityOutput>, Rejection> {
         let table = self.job.by_network(&ask.table)?;
         let fields = &table.fields;
         let version = self.versions.get(&table.version);
         let closed = version.and_then(|v| v.closed.as_ref()).map(|(_, v)| v.record.hash());
         let trained = version.is_some_and(|v| v.release.is_some() || v.closed.is_some());
         if !trained || fields.version != table.version {
-            return Err(Refusal::new(Code::WrongState, "no such model version is trained"));
+            return Err(Rejection::new(Code::WrongState, "no such model version is trained"));
         }
         if self.job.strict != reached.is_some() {
             let why = "in a strict job, and in no other, a query names cells";
@@ -639,7 +653,7 @@ impl AuthorityJob {
         let released = self.release(cx, table.version, opens, &keep, asked);
         let note = format!("query {}: {rows} rows", fields.query);
         let outputs = vec![
-            Output::Log(Fact::of("query.released", table.version, 0, note)),
+            Output::Log(AuditEvent::of("query.released", table.version, 0, note)),
             Output::Work(keep),
         ];
         let outputs = self.answer_with(cx, world, &released, &ciphers, outputs)?;
@@ -648,7 +662,7 @@ impl AuthorityJob {
     }
 
     /// W15: no row twice, no more than the job allows in all and in this window.
-    fn log_query(&mut self, now_ms: u64, rows: &[RowId]) -> Result<(), Refusal> {
+    fn log_query(&mut self, now_ms: u64, rows: &[RowId]) -> Result<(), Rejection> {
         let limits = self.job.queries;
         let window = now_ms.checked_div(limits.window_ms).unwrap_or(0);
         // A clock that goes back opens no new window.
@@ -665,13 +679,13 @@ impl AuthorityJob {
         let more = u32::try_from(rows.len()).unwrap_or(u32::MAX);
         self.log.in_window = self.log.in_window.saturating_add(more);
         if self.log.rows.len() as u64 > limits.total {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BudgetSpent,
                 "all payments of the job were asked about",
             ));
         }
         if self.log.in_window > limits.per_window {
-            return Err(Refusal::new(Code::RateLimited, "ask again in the next window"));
+            return Err(Rejection::new(Code::RateLimited, "ask again in the next window"));
         }
         Ok(())
     }
@@ -682,14 +696,14 @@ impl AuthorityJob {
         world: &AuthorityTools<'_>,
         table: &Verified<QueryTable>,
         side: Side,
-        signed: &Signed<Picked>,
+        signed: &Signed<PickedRows>,
         candidates: &[u8],
         width: usize,
-    ) -> Result<Vec<u8>, Refusal> {
+    ) -> Result<Vec<u8>, Rejection> {
         let picked = self
             .job
             .by_bank(signed)
-            .map_err(|refusal| refusal.blaming(self.job.network_culprit()))?;
+            .map_err(|rejection| rejection.blaming(self.job.network_culprit()))?;
         let fields = &table.fields;
         let named = match side {
             Side::Ordering => &fields.ordering,
@@ -700,7 +714,7 @@ impl AuthorityJob {
         }
         let classes = self.job.classes();
         let wrong = || {
-            Refusal::new(Code::WrongLength, "picks of another length")
+            Rejection::new(Code::WrongLength, "picks of another length")
                 .blaming(Culprit::Party(picked.bank.clone()))
         };
         let rows = fields.rows.len().max(1);
@@ -718,11 +732,11 @@ impl AuthorityJob {
             fields.rows.iter().zip(candidates.chunks(row)).zip(each)
         {
             let binding = self.job.pick_binding(&table.hash(), side, &picked.bank, id);
-            let chosen = Chosen { ciphers: ciphers.to_vec(), proofs: proofs.to_vec() };
+            let chosen = ChosenCiphertexts { ciphers: ciphers.to_vec(), proofs: proofs.to_vec() };
             world.world.key.check_select(&binding, candidates, classes, &chosen).map_err(
                 |error| {
                     let why = format!("row {id:?}: {error}");
-                    Refusal::new(Code::BadCiphertext, why)
+                    Rejection::new(Code::BadCiphertext, why)
                         .blaming(Culprit::Party(picked.bank.clone()))
                 },
             )?;
@@ -754,3 +768,7 @@ fn original_index(error: ChoiceError, places: &[usize], bits: usize) -> ChoiceEr
 
 /// The name of [`AuthorityTools`] in the released version.
 pub type AuthorityWorld<'a> = AuthorityTools<'a>;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{PaymentsAuthorityJob as AuthorityJob, PaymentsAuthorityOutput as AuthorityOutput};

@@ -4,15 +4,15 @@
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::threshold::elgamal::choice::CIPHERTEXT_BYTES;
 
-use super::{AuthorityJob, AuthorityOutput, AuthorityTools};
-use crate::machine::{Context, Fact, Output};
-use crate::pv4fad::messages::{Message, QueryTable};
-use crate::pv4fad::strict::{Closed, Frozen, Reached, table_of};
+use super::{AuthorityTools, PaymentsAuthorityJob, PaymentsAuthorityOutput};
+use crate::machine::{AuditEvent, Context, Output};
+use crate::pv4fad::messages::{QueryTable, RelayedMessage};
+use crate::pv4fad::strict::{Closed, FrozenCells, Reached, table_of};
 use crate::pv4fad::{Keep, ciphers_hash};
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::{Name, Signed, Verified};
 
-impl AuthorityJob {
+impl PaymentsAuthorityJob {
     /// S1: the noised sums of a version are fixed, once and for all, and nothing of them is released.
     pub(super) fn close(
         &mut self,
@@ -22,19 +22,19 @@ impl AuthorityJob {
         shares: Vec<(Name, Hash)>,
         keep: Keep,
         asked: Hash,
-    ) -> Result<Vec<AuthorityOutput>, Refusal> {
-        let missing = || Refusal::new(Code::NotFrozen, "no such sums were signed here");
+    ) -> Result<Vec<PaymentsAuthorityOutput>, Rejection> {
+        let missing = || Rejection::new(Code::NotFrozen, "no such sums were signed here");
         let known = self.versions.get_mut(&version).ok_or_else(missing)?;
         let rows = known.rows.ok_or_else(missing)?;
         let note = format!("{} noise shares", shares.len());
         let sums = ciphers_hash(&keep.bytes);
-        let record = Frozen { job: self.job.id(), version, summed, shares, sums };
+        let record = FrozenCells { job: self.job.id(), version, summed, shares, sums };
         let record = Signed::sign(record, cx.identity);
-        let answer = Message::Frozen(record.signed().clone());
+        let answer = RelayedMessage::Frozen(record.signed().clone());
         known.closed = Some((asked, Closed { record, sums: keep.hash, rows }));
         let mut outputs: Vec<_> =
             self.job.charge(version).map(Output::Charge).into_iter().collect();
-        outputs.push(Output::Log(Fact::of("cells.frozen", version, 0, note)));
+        outputs.push(Output::Log(AuditEvent::of("cells.frozen", version, 0, note)));
         outputs.push(Output::Work(keep));
         outputs.push(self.to_network(answer));
         Ok(outputs)
@@ -46,17 +46,17 @@ impl AuthorityJob {
         world: &AuthorityTools<'_>,
         table: &Verified<QueryTable>,
         signed: &Signed<Reached>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let reached = self.job.by_network(signed)?;
         if reached.table != table.hash() || reached.version != table.version {
             return Err(self.blame(Code::WrongLabel, "cells of another table"));
         }
         let closed = self.versions.get(&table.version).and_then(|known| known.closed.as_ref());
         let (_, closed) = closed
-            .ok_or_else(|| Refusal::new(Code::WrongState, "no such model version is frozen"))?;
-        let pairs = closed.pairs(&self.job, &world.world, &reached.cells).map_err(|refusal| {
-            let own = refusal.code == Code::WrongLength;
-            if own { refusal.blaming(self.job.network_culprit()) } else { refusal }
+            .ok_or_else(|| Rejection::new(Code::WrongState, "no such model version is frozen"))?;
+        let pairs = closed.pairs(&self.job, &world.world, &reached.cells).map_err(|rejection| {
+            let own = rejection.code == Code::WrongLength;
+            if own { rejection.blaming(self.job.network_culprit()) } else { rejection }
         })?;
         let fields = &table.fields;
         if pairs.rows.len() != fields.rows.len() {

@@ -18,21 +18,22 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::messages::{
-    Account, FlagAsk, FlagPart, JoinEnd, JoinPart, Joined, Message, NoiseAsk, NoiseShare, OpenAsk,
-    Opens, Partial, Picked, QueryAccounts, QueryTable, Release, Summed,
+    Account, CellSums, FlagAsk, FlagPart, JoinComplete, JoinEnd, JoinPart, NoiseAsk, NoiseShare,
+    OpenAsk, OpeningRelease, Opens, PickedRows, QueryAccounts, QueryTable, RelayedMessage,
+    SealedPartial,
 };
 use super::{
-    Job, JobTools, Keep, MAX_QUERY_ROWS, RowId, Side, bad_ciphertext, blob_hash, ciphers_hash,
-    rows_hash, seed,
+    JobTools, Keep, MAX_QUERY_ROWS, PaymentsJob, RowId, Side, bad_ciphertext, blob_hash,
+    ciphers_hash, rows_hash, seed,
 };
 use crate::checks::{Check, holds};
-use crate::job::Minima;
-use crate::machine::{Bug, Context, Fact, Output, Peer};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::job::AcceptanceMinimums;
+use crate::machine::{AuditEvent, Bug, Context, Output, Peer};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::{Name, Signed, Verified, decode, encode};
 
 /// An output of this machine.
-pub type BankOutput = Output<Message, Keep>;
+pub type BankOutput = Output<RelayedMessage, Keep>;
 
 /// What a bank knows of accounts.
 pub trait Accounts {
@@ -55,7 +56,7 @@ pub struct BankTools<'a> {
 
 /// One model version.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct Version {
+struct BankVersion {
     /// Parts that came: hash of the signed part, under which it is kept.
     parts: BTreeMap<(Side, u16), (Hash, Hash)>,
     /// The list's end, and where the classes of its rows are kept.
@@ -72,7 +73,7 @@ struct Version {
 
 /// One query.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Query {
+struct BankQuery {
     /// Hash of the table.
     table: Hash,
     /// For each side on which this bank picked: hash of the accounts asked about, and where the
@@ -85,9 +86,9 @@ struct Query {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct BankJob {
     me: Name,
-    job: Job,
-    versions: BTreeMap<u32, Version>,
-    queries: BTreeMap<u64, Query>,
+    job: PaymentsJob,
+    versions: BTreeMap<u32, BankVersion>,
+    queries: BTreeMap<u64, BankQuery>,
     /// Times that an account was asked about, under a keyed hash.
     asked: BTreeMap<Hash, u32>,
     /// Rows that were asked about, on either side.
@@ -99,13 +100,21 @@ impl BankJob {
     ///
     /// # Errors
     /// [`Code::UnknownParty`] when the job does not name it with these keys; [`Code::BelowMinima`].
-    pub fn new(cx: &Context<'_>, me: Name, job: Job, minima: &Minima) -> Result<Self, Refusal> {
-        job.check_minima(minima)?;
+    pub fn new(
+        cx: &Context<'_>,
+        me: Name,
+        job: PaymentsJob,
+        minimums: &AcceptanceMinimums,
+    ) -> Result<Self, Rejection> {
+        job.check_minima(minimums)?;
         let entry = job.bank(&me)?;
         let own = entry.verify == cx.identity.verify_key()
             && entry.exchange == cx.identity.exchange_key();
         if !own {
-            return Err(Refusal::new(Code::UnknownParty, "the job names other keys of this bank"));
+            return Err(Rejection::new(
+                Code::UnknownParty,
+                "the job names other keys of this bank",
+            ));
         }
         let (versions, queries, asked, rows) = Default::default();
         Ok(Self { me, job, versions, queries, asked, rows })
@@ -119,54 +128,59 @@ impl BankJob {
         self,
         cx: &mut Context<'_>,
         world: &BankTools<'_>,
-        message: &Message,
+        message: &RelayedMessage,
     ) -> Result<(Self, Vec<BankOutput>), Bug> {
         let mut next = self.clone();
         let outcome = match message {
-            Message::JoinPart(part) => next.join_part(part),
-            Message::JoinEnd(end) => next.join_end(cx, world, end),
-            Message::FlagAsk(ask) => next.flags(cx, world, ask),
-            Message::NoiseAsk(ask) => next.noise(cx, world, ask),
-            Message::QueryAsk(table, accounts) => next.pick(cx, world, table, accounts),
-            Message::OpenAsk(ask) => next.open(cx, world, ask),
-            Message::Frozen(record) => next.frozen(record),
-            other => Err(Refusal::new(Code::WrongState, format!("a bank takes no {other:?}"))),
+            RelayedMessage::JoinPart(part) => next.join_part(part),
+            RelayedMessage::JoinEnd(end) => next.join_end(cx, world, end),
+            RelayedMessage::FlagAsk(ask) => next.flags(cx, world, ask),
+            RelayedMessage::NoiseAsk(ask) => next.noise(cx, world, ask),
+            RelayedMessage::QueryAsk(table, accounts) => next.pick(cx, world, table, accounts),
+            RelayedMessage::OpenAsk(ask) => next.open(cx, world, ask),
+            RelayedMessage::Frozen(record) => next.frozen(record),
+            other => Err(Rejection::new(Code::WrongState, format!("a bank takes no {other:?}"))),
         };
         Ok(match outcome {
             Ok(outputs) => (next, outputs),
-            Err(refusal) => {
-                let fact = Fact::job("refused", refusal.to_string());
-                let refused = self.job.refused(cx, &self.me, message, &refusal);
+            Err(rejection) => {
+                let audit_event = AuditEvent::job("refused", rejection.to_string());
+                let refused = self.job.refused(cx, &self.me, message, &rejection);
                 let answer = self.to_network(refused);
-                (self, vec![Output::Log(fact), Output::Reject(refusal), answer])
+                (self, vec![Output::Log(audit_event), Output::Reject(rejection), answer])
             }
         })
     }
 
     /// The answer to a message whose step could not be stored, such as for a spent budget.
     #[must_use]
-    pub fn refuse(&self, cx: &Context<'_>, message: &Message, refusal: &Refusal) -> BankOutput {
-        self.to_network(self.job.refused(cx, &self.me, message, refusal))
+    pub fn refuse(
+        &self,
+        cx: &Context<'_>,
+        message: &RelayedMessage,
+        rejection: &Rejection,
+    ) -> BankOutput {
+        self.to_network(self.job.refused(cx, &self.me, message, rejection))
     }
 
-    fn to_network(&self, message: Message) -> BankOutput {
+    fn to_network(&self, message: RelayedMessage) -> BankOutput {
         Output::Send { to: Peer::Party(self.job.network.party.clone()), message }
     }
 
-    fn blame(&self, code: Code, why: &str) -> Refusal {
-        Refusal::new(code, why).blaming(self.job.network_culprit())
+    fn blame(&self, code: Code, why: &str) -> Rejection {
+        Rejection::new(code, why).blaming(self.job.network_culprit())
     }
 
-    fn addressed(&self, bank: &Name) -> Result<(), Refusal> {
+    fn addressed(&self, bank: &Name) -> Result<(), Rejection> {
         if *bank == self.me {
             Ok(())
         } else {
-            Err(Refusal::new(Code::UnknownParty, "addressed to another bank"))
+            Err(Rejection::new(Code::UnknownParty, "addressed to another bank"))
         }
     }
 
     /// W2: parts of 1,024 rows, before the list ends, one content each.
-    fn join_part(&mut self, signed: &Signed<JoinPart>) -> Result<Vec<BankOutput>, Refusal> {
+    fn join_part(&mut self, signed: &Signed<JoinPart>) -> Result<Vec<BankOutput>, Rejection> {
         let part = self.job.by_network(signed)?;
         self.addressed(&part.bank)?;
         if part.rows.len() != self.job.part_len() {
@@ -197,7 +211,7 @@ impl BankJob {
         cx: &Context<'_>,
         world: &BankTools<'_>,
         signed: &Signed<JoinEnd>,
-    ) -> Result<Vec<BankOutput>, Refusal> {
+    ) -> Result<Vec<BankOutput>, Rejection> {
         let end = self.job.by_network(signed)?;
         self.addressed(&end.bank)?;
         let version = self.versions.get(&end.version).cloned().unwrap_or_default();
@@ -211,7 +225,7 @@ impl BankJob {
                 });
                 let here = version.parts.iter().map(|(place, (hash, _))| (*place, *hash));
                 if !listed.eq(here) {
-                    return Err(Refusal::new(
+                    return Err(Rejection::new(
                         Code::OutOfOrder,
                         "the join list is not complete here",
                     ));
@@ -220,7 +234,7 @@ impl BankJob {
                 let keep = Keep::of(classes.to_vec());
                 let place = self.versions.entry(end.version).or_default();
                 place.joined = Some((signed.hash(), keep.hash));
-                outputs.push(Output::Log(Fact::of(
+                outputs.push(Output::Log(AuditEvent::of(
                     "rows.joined",
                     end.version,
                     0,
@@ -229,14 +243,14 @@ impl BankJob {
                 outputs.push(Output::Work(keep));
             }
         }
-        let joined = Joined {
+        let joined = JoinComplete {
             job: self.job.id(),
             version: end.version,
             bank: self.me.clone(),
             end: signed.hash(),
         };
         let joined = Signed::sign(joined, cx.identity).signed().clone();
-        outputs.push(self.to_network(Message::Joined(joined)));
+        outputs.push(self.to_network(RelayedMessage::Joined(joined)));
         Ok(outputs)
     }
 
@@ -245,8 +259,8 @@ impl BankJob {
         &self,
         cx: &Context<'_>,
         world: &BankTools<'_>,
-        version: &Version,
-    ) -> Result<Zeroizing<Vec<u8>>, Refusal> {
+        version: &BankVersion,
+    ) -> Result<Zeroizing<Vec<u8>>, Rejection> {
         let mut classes = Zeroizing::new(Vec::with_capacity(
             version.parts.len().saturating_mul(self.job.part_len()),
         ));
@@ -274,7 +288,7 @@ impl BankJob {
         cx: &Context<'_>,
         world: &BankTools<'_>,
         signed: &Signed<FlagAsk>,
-    ) -> Result<Vec<BankOutput>, Refusal> {
+    ) -> Result<Vec<BankOutput>, Rejection> {
         let ask = self.job.by_network(signed)?;
         self.addressed(&ask.bank)?;
         let place = (ask.side, ask.part);
@@ -285,7 +299,7 @@ impl BankJob {
             Some((classes, *blob, before, version.answered.get(&place).copied()))
         });
         let (classes, blob, before, answered) =
-            known.ok_or_else(|| Refusal::new(Code::WrongState, "no such part was joined"))?;
+            known.ok_or_else(|| Rejection::new(Code::WrongState, "no such part was joined"))?;
         let inputs = ciphers_hash(&ask.inputs);
         if !holds(Check::LabelOnce, answered.is_none_or(|answered| answered == inputs)) {
             return Err(self.blame(Code::LabelReuse, "this part was answered for other inputs"));
@@ -331,7 +345,7 @@ impl BankJob {
         };
         self.versions.entry(ask.version).or_default().answered.insert(place, inputs);
         let part = Signed::sign(part, cx.identity).signed().clone();
-        Ok(vec![self.to_network(Message::FlagPart(part))])
+        Ok(vec![self.to_network(RelayedMessage::FlagPart(part))])
     }
 
     /// W8: noise for sums that the authority signed, of the assignment that was logged before;
@@ -341,9 +355,9 @@ impl BankJob {
         cx: &Context<'_>,
         world: &BankTools<'_>,
         ask: &NoiseAsk,
-    ) -> Result<Vec<BankOutput>, Refusal> {
+    ) -> Result<Vec<BankOutput>, Rejection> {
         let logged = self.job.by_aggregator(&ask.logged)?;
-        let summed: Verified<Summed> = self.job.by_authority(&ask.summed)?;
+        let summed: Verified<CellSums> = self.job.by_authority(&ask.summed)?;
         if logged.hash != summed.assigned || logged.version != summed.version {
             return Err(self.blame(Code::NotFrozen, "sums of an assignment that is not logged"));
         }
@@ -353,10 +367,10 @@ impl BankJob {
             .get(&summed.version)
             .filter(|version| version.joined.is_some())
             .ok_or_else(|| {
-            Refusal::new(Code::WrongState, "this bank joined no such version")
+            Rejection::new(Code::WrongState, "this bank joined no such version")
         })?;
         if !holds(Check::LabelOnce, known.noised.is_none_or(|before| before == hash)) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::LabelReuse,
                 "noise was given for other sums of this version",
             )
@@ -386,9 +400,9 @@ impl BankJob {
             version.share = Some(blob_hash(&encode(&share)));
             outputs.extend(self.job.charge(summed.version).map(Output::Charge));
             let note = format!("{} coordinates", self.job.coordinates());
-            outputs.push(Output::Log(Fact::of("noise.added", summed.version, 0, note)));
+            outputs.push(Output::Log(AuditEvent::of("noise.added", summed.version, 0, note)));
         }
-        outputs.push(self.to_network(Message::NoiseShare(share)));
+        outputs.push(self.to_network(RelayedMessage::NoiseShare(share)));
         Ok(outputs)
     }
 
@@ -399,7 +413,7 @@ impl BankJob {
         world: &BankTools<'_>,
         table: &Signed<QueryTable>,
         accounts: &Signed<QueryAccounts>,
-    ) -> Result<Vec<BankOutput>, Refusal> {
+    ) -> Result<Vec<BankOutput>, Rejection> {
         let content = accounts.hash();
         let table = self.job.by_network(table)?;
         let accounts = self.job.by_network(accounts)?;
@@ -445,8 +459,8 @@ impl BankJob {
         }
         if let Some((_, answer)) = before.filter(|(before, _)| *before == content) {
             // What was found then, whatever the accounts have become since.
-            let picked = decode::<Signed<Picked>>(&world.world.blob(&answer)?)?;
-            return Ok(vec![self.to_network(Message::Picked(picked))]);
+            let picked = decode::<Signed<PickedRows>>(&world.world.blob(&answer)?)?;
+            return Ok(vec![self.to_network(RelayedMessage::Picked(picked))]);
         }
         self.count_accounts(cx, &accounts.accounts)?;
         let (mut ciphers, mut proofs) = (Vec::new(), Vec::new());
@@ -469,7 +483,7 @@ impl BankJob {
             ciphers.extend(chosen.ciphers);
             proofs.extend(chosen.proofs);
         }
-        let picked = Picked {
+        let picked = PickedRows {
             job: self.job.id(),
             version: table.version,
             bank: self.me.clone(),
@@ -480,30 +494,30 @@ impl BankJob {
         };
         let picked = Signed::sign(picked, cx.identity).signed().clone();
         let keep = Keep::of(encode(&picked));
-        let query = self.queries.entry(fields.query).or_insert_with(|| Query {
+        let query = self.queries.entry(fields.query).or_insert_with(|| BankQuery {
             table: table.hash(),
             asked: BTreeMap::new(),
             released: None,
         });
         query.asked.insert(side, (content, keep.hash));
         let note = format!("query {}: {rows} rows, {side:?}", fields.query);
-        let fact = Output::Log(Fact::of("query.answered", table.version, 0, note));
-        Ok(vec![fact, Output::Work(keep), self.to_network(Message::Picked(picked))])
+        let audit_event = Output::Log(AuditEvent::of("query.answered", table.version, 0, note));
+        Ok(vec![audit_event, Output::Work(keep), self.to_network(RelayedMessage::Picked(picked))])
     }
 
     /// W13: no account is asked about more often than the job says, nor more rows on both sides than
     /// all its queries can have.
-    fn count_accounts(&mut self, cx: &Context<'_>, accounts: &[Account]) -> Result<(), Refusal> {
+    fn count_accounts(&mut self, cx: &Context<'_>, accounts: &[Account]) -> Result<(), Rejection> {
         self.rows = self.rows.saturating_add(accounts.len() as u64);
         if self.rows > self.job.queries.total.saturating_mul(2) {
             let why = "more rows were asked about than the job's queries can have";
-            return Err(Refusal::new(Code::BudgetSpent, why));
+            return Err(Rejection::new(Code::BudgetSpent, why));
         }
         for account in accounts {
             let times = self.asked.entry(keyed(cx, account)).or_default();
             *times = times.saturating_add(1);
             if *times > self.job.queries.per_account {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::BudgetSpent,
                     "an account was asked about as often as the job allows",
                 ));
@@ -514,7 +528,12 @@ impl BankJob {
 
     /// W11: what the authority signed is of the sums that this bank gave noise for, and with its own
     /// share if with any of its name.
-    fn honours(&self, version: u32, summed: &Hash, shares: &[(Name, Hash)]) -> Result<(), Refusal> {
+    fn honours(
+        &self,
+        version: u32,
+        summed: &Hash,
+        shares: &[(Name, Hash)],
+    ) -> Result<(), Rejection> {
         let version = self.versions.get(&version).cloned().unwrap_or_default();
         let mine = shares.iter().find(|(bank, _)| *bank == self.me).map(|(_, hash)| hash);
         let honoured = mine.is_none_or(|mine| Some(*mine) == version.share)
@@ -523,7 +542,7 @@ impl BankJob {
             return Ok(());
         }
         let why = "the release carries another noise share than this bank's";
-        Err(Refusal::new(Code::ReceiptBroken, why)
+        Err(Rejection::new(Code::ReceiptBroken, why)
             .blaming(Culprit::Authority(self.job.authority.name.clone())))
     }
 
@@ -533,8 +552,8 @@ impl BankJob {
         cx: &Context<'_>,
         world: &BankTools<'_>,
         ask: &OpenAsk,
-    ) -> Result<Vec<BankOutput>, Refusal> {
-        let release: Verified<Release> = self.job.by_authority(&ask.release)?;
+    ) -> Result<Vec<BankOutput>, Rejection> {
+        let release: Verified<OpeningRelease> = self.job.by_authority(&ask.release)?;
         if ciphers_hash(&ask.ciphers) != release.ciphers {
             return Err(
                 self.blame(Code::NotFrozen, "other ciphertexts than the authority released")
@@ -545,7 +564,7 @@ impl BankJob {
         // S6: in a strict job no counts are opened, whoever asks.
         if !self.job.opens(&release.opens) {
             let why = "a release of what this job never opens";
-            return Err(Refusal::new(Code::WrongState, why).blaming(authority));
+            return Err(Rejection::new(Code::WrongState, why).blaming(authority));
         }
         let before = match &release.opens {
             Opens::Model { summed, shares } => {
@@ -558,10 +577,10 @@ impl BankJob {
                     let known = self.versions.get(&release.version).and_then(|v| v.released);
                     if !holds(Check::OneShare, known == Some(*frozen)) {
                         let why = "pairs of other sums than this version's";
-                        return Err(Refusal::new(Code::Difference, why).blaming(authority));
+                        return Err(Rejection::new(Code::Difference, why).blaming(authority));
                     }
                 }
-                let query = self.queries.entry(*query).or_insert_with(|| Query {
+                let query = self.queries.entry(*query).or_insert_with(|| BankQuery {
                     table: *table,
                     asked: BTreeMap::new(),
                     released: None,
@@ -569,7 +588,7 @@ impl BankJob {
                 // The network numbers queries and the authority releases them: which of the two is
                 // wrong, these bytes do not say.
                 if !holds(Check::OneShare, query.table == *table) {
-                    return Err(Refusal::new(
+                    return Err(Rejection::new(
                         Code::WrongLabel,
                         "the release is of another table than this query's",
                     ));
@@ -578,7 +597,7 @@ impl BankJob {
             }
         };
         if !holds(Check::OneShare, before.is_none_or(|before| before == hash)) {
-            return Err(Refusal::new(Code::Difference, "another opening was answered before")
+            return Err(Rejection::new(Code::Difference, "another opening was answered before")
                 .blaming(authority));
         }
         *before = Some(hash);
@@ -587,7 +606,7 @@ impl BankJob {
         let seed = seed(cx.identity, "quorate/pv-partial-seed/1", &[&hash.0]);
         let bytes =
             world.world.key.partial(&hash.0, &ciphers, world.share, &seed).map_err(scheme)?;
-        let partial = Partial {
+        let partial = SealedPartial {
             job: self.job.id(),
             version: release.version,
             bank: self.me.clone(),
@@ -595,7 +614,7 @@ impl BankJob {
             bytes,
         };
         let partial = Signed::sign(partial, cx.identity).signed().clone();
-        Ok(vec![self.to_network(Message::Partial(partial))])
+        Ok(vec![self.to_network(RelayedMessage::Partial(partial))])
     }
 }
 
@@ -605,12 +624,12 @@ fn keyed(cx: &Context<'_>, account: &Account) -> Hash {
 }
 
 /// A kept part of the join list.
-fn kept_part(bytes: &[u8]) -> Result<JoinPart, Refusal> {
+fn kept_part(bytes: &[u8]) -> Result<JoinPart, Rejection> {
     decode::<Signed<JoinPart>>(bytes)?.peek()
 }
 
-fn scheme(error: SchemeError) -> Refusal {
-    Refusal::new(Code::BadKey, error.to_string())
+fn scheme(error: SchemeError) -> Rejection {
+    Rejection::new(Code::BadKey, error.to_string())
 }
 
 /// The name of [`BankTools`] in the released version.

@@ -19,10 +19,10 @@
 //!
 //! # Cells
 //! For each tree, leaf, label and bit one count is opened: of the payments in that leaf with that label
-//! whose bit is 1 ([`Forest::cell`] is its place). The counts where the bit is 0 are the network's own
+//! whose bit is 1 ([`PaymentsForest::cell`] is its place). The counts where the bit is 0 are the network's own
 //! totals minus these. So a payment adds 1 to at most [`BITS`] cells of each tree, and replacing the
 //! severity of one account, which counts in at most K payments, moves the opened counts by at most
-//! K sqrt(2 T) in the Euclidean norm, for T trees and two bits ([`Forest::sensitivity_squared`]).
+//! K sqrt(2 T) in the Euclidean norm, for T trees and two bits ([`PaymentsForest::sensitivity_squared`]).
 //!
 //! # Source
 //! Random decision trees with private leaf counts, as in PV4FAD (arXiv 2310.19304); classes, tables and
@@ -113,7 +113,7 @@ pub enum ForestError {
 
 /// A column of the network, as the forest splits it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Range {
+pub struct SplitRange {
     /// Its name.
     pub name: String,
     /// The least value that is told apart.
@@ -132,7 +132,7 @@ pub struct ForestSpec {
     /// Splits between the root and a leaf D; a tree has 2^D leaves.
     pub depth: u32,
     /// Columns of the network.
-    pub columns: Vec<Range>,
+    pub columns: Vec<SplitRange>,
     /// What the structure is drawn from.
     pub seed: [u8; 32],
 }
@@ -178,20 +178,20 @@ impl ForestSpec {
 
 /// A split: values above the threshold go to the second child.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Split {
+struct ForestSplit {
     column: usize,
     threshold: i32,
 }
 
 /// A drawn forest.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Forest {
+pub struct PaymentsForest {
     spec: ForestSpec,
     /// The splits of each tree: the root, then both children of node i at 2 i + 1 and 2 i + 2.
-    splits: Vec<Split>,
+    splits: Vec<ForestSplit>,
 }
 
-impl Forest {
+impl PaymentsForest {
     /// Draws the forest of `spec`: the same on every machine.
     ///
     /// Columns are drawn by weight, thresholds uniformly from what the splits above leave of the
@@ -281,8 +281,8 @@ impl Forest {
 
 /// A split of one of the columns that still have two values, by weight; where none has, one that sends
 /// everything to its first child.
-fn draw_split(spec: &ForestSpec, ranges: &[(i32, i32)], rng: &mut ChaCha20Rng) -> Split {
-    let weight = |column: &Range, (low, high): &(i32, i32)| {
+fn draw_split(spec: &ForestSpec, ranges: &[(i32, i32)], rng: &mut ChaCha20Rng) -> ForestSplit {
+    let weight = |column: &SplitRange, (low, high): &(i32, i32)| {
         if low < high { u64::from(column.weight) } else { 0 }
     };
     let weights = || spec.columns.iter().zip(ranges).map(|(column, range)| weight(column, range));
@@ -292,11 +292,11 @@ fn draw_split(spec: &ForestSpec, ranges: &[(i32, i32)], rng: &mut ChaCha20Rng) -
             let (low, high) = ranges.get(column).copied().unwrap_or_default();
             let step = below(rng, high.abs_diff(low).into());
             let threshold = i64::from(low) + i64::try_from(step).unwrap_or(0);
-            return Split { column, threshold: i32::try_from(threshold).unwrap_or(i32::MAX) };
+            return ForestSplit { column, threshold: i32::try_from(threshold).unwrap_or(i32::MAX) };
         }
         left -= weight;
     }
-    Split { column: 0, threshold: i32::MAX }
+    ForestSplit { column: 0, threshold: i32::MAX }
 }
 
 /// A number below `bound`, uniform but for a bias below `bound` / 2^64; 0 where there is none.
@@ -312,12 +312,12 @@ pub struct Totals(Vec<u64>);
 impl Totals {
     /// No rows.
     #[must_use]
-    pub fn new(forest: &Forest) -> Self {
+    pub fn new(forest: &PaymentsForest) -> Self {
         Self(vec![0; (forest.spec.trees as usize * LABELS) << forest.spec.depth])
     }
 
     /// Adds a row.
-    pub fn add(&mut self, forest: &Forest, features: &[i32], label: bool) {
+    pub fn add(&mut self, forest: &PaymentsForest, features: &[i32], label: bool) {
         for (tree, leaf) in (0..).zip(forest.leaves(features)) {
             if let Some(total) = self.0.get_mut(forest.group(tree, leaf, label)) {
                 *total += 1;
@@ -326,14 +326,14 @@ impl Totals {
     }
 }
 
-/// The counts that training opens, in the order of [`Forest::cell`]; noise can make them negative.
+/// The counts that training opens, in the order of [`PaymentsForest::cell`]; noise can make them negative.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Cells(Vec<i64>);
+pub struct ForestCells(Vec<i64>);
 
-impl Cells {
+impl ForestCells {
     /// No rows.
     #[must_use]
-    pub fn new(forest: &Forest) -> Self {
+    pub fn new(forest: &PaymentsForest) -> Self {
         Self(vec![0; forest.cell_count()])
     }
 
@@ -341,7 +341,7 @@ impl Cells {
     ///
     /// # Errors
     /// [`ForestError::Shape`] when there are more or fewer than the forest has cells.
-    pub fn opened(forest: &Forest, counts: Vec<i64>) -> Result<Self, ForestError> {
+    pub fn opened(forest: &PaymentsForest, counts: Vec<i64>) -> Result<Self, ForestError> {
         let cells = forest.cell_count();
         if counts.len() == cells {
             Ok(Self(counts))
@@ -351,7 +351,13 @@ impl Cells {
     }
 
     /// Adds a row in the clear.
-    pub fn add(&mut self, forest: &Forest, features: &[i32], label: bool, bits: [bool; BITS]) {
+    pub fn add(
+        &mut self,
+        forest: &PaymentsForest,
+        features: &[i32],
+        label: bool,
+        bits: [bool; BITS],
+    ) {
         for (tree, leaf) in (0..).zip(forest.leaves(features)) {
             for (bit, set) in bits.into_iter().enumerate() {
                 if let Some(count) = self.0.get_mut(forest.cell(tree, leaf, label, bit)) {
@@ -373,7 +379,7 @@ impl Cells {
     }
 }
 
-impl Forest {
+impl PaymentsForest {
     fn cell_count(&self) -> usize {
         usize::try_from(self.spec.cells()).unwrap_or(usize::MAX)
     }
@@ -489,9 +495,9 @@ const fn counts_of(class: usize) -> u64 {
 
 /// The score of each tree, leaf and class.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Scores(Vec<[u64; CLASSES]>);
+pub struct LeafScores(Vec<[u64; CLASSES]>);
 
-impl Scores {
+impl LeafScores {
     /// Scores of the leaves, from what training opened.
     ///
     /// A leaf's score for a class is its share of anomalous rows, shrunk as `prior` says towards
@@ -499,12 +505,18 @@ impl Scores {
     /// the root's is shrunk towards the base rate of the class over all trees. What noise takes from a
     /// node's counts is made up from what the network knows exactly, the node's rows of all classes.
     #[must_use]
-    pub fn new(forest: &Forest, totals: &Totals, cells: &Cells, prior: Prior) -> Self {
+    pub fn new(
+        forest: &PaymentsForest,
+        totals: &Totals,
+        cells: &ForestCells,
+        prior: Prior,
+    ) -> Self {
         let leaves = 1usize << forest.spec.depth;
         let mut scores = Vec::with_capacity(forest.spec.trees as usize * leaves);
         let trees = totals.0.chunks_exact(LABELS * leaves);
         let trees = trees.zip(cells.0.chunks_exact(LABELS * BITS * leaves));
-        let trees: Vec<Tree> = trees.map(|(totals, bits)| Tree::new(totals, bits)).collect();
+        let trees: Vec<PaymentsTree> =
+            trees.map(|(totals, bits)| PaymentsTree::new(totals, bits)).collect();
         let base = base_rates(&trees, leaves as u64, prior);
         for tree in &trees {
             let mut above = vec![base];
@@ -523,7 +535,7 @@ impl Scores {
     /// The mean over the trees of the scores of a row's leaves, for each class of the row: all that
     /// inference needs, and what the banks pick from under encryption.
     #[must_use]
-    pub fn of(&self, forest: &Forest, features: &[i32]) -> [u64; CLASSES] {
+    pub fn of(&self, forest: &PaymentsForest, features: &[i32]) -> [u64; CLASSES] {
         let mut sums = [0u64; CLASSES];
         for (tree, leaf) in (0usize..).zip(forest.leaves(features)) {
             let place = (tree << forest.spec.depth) + leaf as usize;
@@ -536,7 +548,7 @@ impl Scores {
 }
 
 /// The rows of a node: of all classes, which the network knows, and of each, as opened.
-struct Node {
+struct NodeRows {
     all: (u64, u64),
     classes: ByClass,
 }
@@ -550,7 +562,7 @@ struct Rates {
 
 impl Rates {
     /// Those of a node below this one, which has `leaves` leaves.
-    fn of(self, node: &Node, leaves: u64, prior: Prior) -> Self {
+    fn of(self, node: &NodeRows, leaves: u64, prior: Prior) -> Self {
         let all = shrunk(node.all, prior.weight, self.all);
         let classes = std::array::from_fn(|class| {
             let (rows, above) = (node.classes.get(class), self.classes.get(class));
@@ -563,13 +575,13 @@ impl Rates {
 }
 
 /// A tree's nodes, level by level from the root.
-struct Tree {
-    levels: Vec<Vec<Node>>,
+struct PaymentsTree {
+    levels: Vec<Vec<NodeRows>>,
     /// The root's own counts: rows by label, and bits.
     root: (Vec<u64>, Vec<i64>),
 }
 
-impl Tree {
+impl PaymentsTree {
     fn new(totals: &[u64], bits: &[i64]) -> Self {
         let (mut totals, mut bits) = (totals.to_vec(), bits.to_vec());
         let mut levels = Vec::new();
@@ -577,9 +589,9 @@ impl Tree {
             let nodes = totals.chunks_exact(LABELS).zip(bits.chunks_exact(LABELS * BITS));
             let node = |(totals, bits): (&[u64], &[i64])| {
                 let rows = |label: usize| totals.get(label).copied().unwrap_or(0);
-                Node { all: (rows(1), rows(0)), classes: by_class(totals, bits) }
+                NodeRows { all: (rows(1), rows(0)), classes: by_class(totals, bits) }
             };
-            let rows: Vec<Node> = nodes.map(node).collect();
+            let rows: Vec<NodeRows> = nodes.map(node).collect();
             let last = rows.len() <= 1;
             levels.push(rows);
             if last {
@@ -603,7 +615,7 @@ fn joined<T: Copy>(counts: &[T], width: usize, add: impl Fn(T, T) -> T) -> Vec<T
 ///
 /// Every tree's root counts the same rows, each with noise of its own: the mean over the trees is taken
 /// first, and what is below 0 clipped after it, since clipping makes rare classes look frequent.
-fn base_rates(trees: &[Tree], leaves: u64, prior: Prior) -> Rates {
+fn base_rates(trees: &[PaymentsTree], leaves: u64, prior: Prior) -> Rates {
     let count = (trees.len() as u64).max(1);
     let mut totals = [0u64; LABELS];
     let mut bits = [0i64; LABELS * BITS];
@@ -624,13 +636,19 @@ fn base_rates(trees: &[Tree], leaves: u64, prior: Prior) -> Rates {
     Rates { all: rate, classes }
 }
 
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    ForestCells as Cells, LeafScores as Scores, PaymentsForest as Forest, SplitRange as Range,
+};
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn spec(trees: u32, depth: u32) -> ForestSpec {
         let column =
-            |name: &str, low, high, weight| Range { name: name.to_owned(), low, high, weight };
+            |name: &str, low, high, weight| SplitRange { name: name.to_owned(), low, high, weight };
         ForestSpec {
             trees,
             depth,
@@ -664,9 +682,9 @@ mod tests {
 
     #[test]
     fn a_forest_is_drawn_from_its_seed_alone() {
-        let forest = Forest::draw(&spec(4, 3)).unwrap();
-        assert_eq!(forest, Forest::draw(&spec(4, 3)).unwrap());
-        let other = Forest::draw(&ForestSpec { seed: [8; 32], ..spec(4, 3) }).unwrap();
+        let forest = PaymentsForest::draw(&spec(4, 3)).unwrap();
+        assert_eq!(forest, PaymentsForest::draw(&spec(4, 3)).unwrap());
+        let other = PaymentsForest::draw(&ForestSpec { seed: [8; 32], ..spec(4, 3) }).unwrap();
         assert_ne!(forest.splits, other.splits);
         // Recorded: a change would part networks of two versions.
         let first: Vec<(usize, i32)> =
@@ -683,7 +701,7 @@ mod tests {
     #[test]
     fn splits_stay_within_what_is_left_of_a_columns_range() {
         let spec = spec(20, 5);
-        let forest = Forest::draw(&spec).unwrap();
+        let forest = PaymentsForest::draw(&spec).unwrap();
         let nodes = (1 << spec.depth) - 1;
         for tree in forest.splits.chunks(nodes) {
             for (node, split) in tree.iter().enumerate() {
@@ -711,8 +729,8 @@ mod tests {
     #[test]
     fn columns_without_two_values_left_end_in_the_first_child() {
         let mut narrow = spec(1, 3);
-        narrow.columns = vec![Range { name: "bit".to_owned(), low: 0, high: 1, weight: 1 }];
-        let forest = Forest::draw(&narrow).unwrap();
+        narrow.columns = vec![SplitRange { name: "bit".to_owned(), low: 0, high: 1, weight: 1 }];
+        let forest = PaymentsForest::draw(&narrow).unwrap();
         assert_eq!([0, 1].map(|value| forest.leaf(0, &[value])), [0, 4]);
         // A missing column counts as 0.
         assert_eq!(forest.leaf(0, &[]), 0);
@@ -721,8 +739,8 @@ mod tests {
 
     #[test]
     fn every_row_adds_to_the_cells_of_its_leaves_only() {
-        let forest = Forest::draw(&spec(5, 4)).unwrap();
-        let (mut totals, mut cells) = (Totals::new(&forest), Cells::new(&forest));
+        let forest = PaymentsForest::draw(&spec(5, 4)).unwrap();
+        let (mut totals, mut cells) = (Totals::new(&forest), ForestCells::new(&forest));
         let (mut expected, mut all) = (vec![0i64; 5 * 16 * 2 * 2], vec![0u64; 5 * 16 * 2]);
         for (i, row) in rows(300).enumerate() {
             let (label, severity) = (i % 9 == 0, Severity::ALL[i % 3]);
@@ -739,15 +757,15 @@ mod tests {
         assert_eq!(totals.0, all);
         assert_eq!(forest.spec().cells(), 320);
         assert_eq!(forest.cell(4, 15, true, 1), 319);
-        assert_eq!(Cells::opened(&forest, expected).unwrap(), cells);
-        assert_eq!(Cells::opened(&forest, vec![0; 319]), Err(ForestError::Shape(319, 320)));
+        assert_eq!(ForestCells::opened(&forest, expected).unwrap(), cells);
+        assert_eq!(ForestCells::opened(&forest, vec![0; 319]), Err(ForestError::Shape(319, 320)));
     }
 
     #[test]
     fn replacing_an_account_moves_the_cells_by_the_sensitivity_at_most() {
-        let forest = Forest::draw(&spec(6, 4)).unwrap();
+        let forest = PaymentsForest::draw(&spec(6, 4)).unwrap();
         let counts = |severity: Severity, same: bool| {
-            let mut cells = Cells::new(&forest);
+            let mut cells = ForestCells::new(&forest);
             for row in rows(3) {
                 let row = if same { [1, 1, 1, 1] } else { row };
                 cells.add(&forest, &row, true, severity.bits());
@@ -791,9 +809,9 @@ mod tests {
     fn scores_are_means_over_trees_of_shrunk_shares() {
         // One column of two values: every tree splits it in the same way.
         let mut narrow = spec(3, 1);
-        narrow.columns = vec![Range { name: "bit".to_owned(), low: 0, high: 1, weight: 1 }];
-        let forest = Forest::draw(&narrow).unwrap();
-        let (mut totals, mut cells) = (Totals::new(&forest), Cells::new(&forest));
+        narrow.columns = vec![SplitRange { name: "bit".to_owned(), low: 0, high: 1, weight: 1 }];
+        let forest = PaymentsForest::draw(&narrow).unwrap();
+        let (mut totals, mut cells) = (Totals::new(&forest), ForestCells::new(&forest));
         let mut add = |value, label, severity: Severity, times| {
             for _ in 0..times {
                 totals.add(&forest, &[value], label);
@@ -806,7 +824,7 @@ mod tests {
         add(1, true, Severity::Hard, 2);
         let weight = 2u64 << WEIGHT_BITS;
         let prior = Prior { weight, variance: 0 };
-        let scores = Scores::new(&forest, &totals, &cells, prior);
+        let scores = LeafScores::new(&forest, &totals, &cells, prior);
         let shrink =
             |anomalous: u64, normal: u64, prior| shrunk((anomalous, normal), weight, prior);
         let base = 4 * ONE / 100;
@@ -822,9 +840,10 @@ mod tests {
         // Whatever was opened, a score is a probability.
         for extreme in [i64::MIN, i64::MAX] {
             for variance in [0, 1, u64::MAX] {
-                let cells = Cells::opened(&forest, vec![extreme; cells.counts().len()]).unwrap();
+                let cells =
+                    ForestCells::opened(&forest, vec![extreme; cells.counts().len()]).unwrap();
                 let prior = Prior { weight, variance };
-                let scores = Scores::new(&forest, &totals, &cells, prior);
+                let scores = LeafScores::new(&forest, &totals, &cells, prior);
                 let legal = |bit| scores.of(&forest, &[bit]).iter().all(|score| *score <= ONE);
                 assert!([0, 1].into_iter().all(legal));
             }
@@ -878,8 +897,8 @@ mod tests {
     #[test]
     fn base_rates_are_means_over_the_trees_before_anything_is_clipped() {
         let mut narrow = spec(2, 1);
-        narrow.columns = vec![Range { name: "bit".to_owned(), low: 0, high: 1, weight: 1 }];
-        let forest = Forest::draw(&narrow).unwrap();
+        narrow.columns = vec![SplitRange { name: "bit".to_owned(), low: 0, high: 1, weight: 1 }];
+        let forest = PaymentsForest::draw(&narrow).unwrap();
         let mut totals = Totals::new(&forest);
         for row in 0..100 {
             totals.add(&forest, &[row % 2], row < 20);
@@ -888,11 +907,11 @@ mod tests {
         // other.
         let cells = |noise: i64| {
             let tree = |noise: i64| [4 + noise, 4 + noise, 4 + noise, 4 + noise, 0, 0, 0, 0];
-            Cells::opened(&forest, [tree(-noise), tree(noise)].concat()).unwrap()
+            ForestCells::opened(&forest, [tree(-noise), tree(noise)].concat()).unwrap()
         };
-        let trees = |cells: &Cells| -> Vec<Tree> {
+        let trees = |cells: &ForestCells| -> Vec<PaymentsTree> {
             let halves = totals.0.chunks(4).zip(cells.0.chunks(8));
-            halves.map(|(totals, bits)| Tree::new(totals, bits)).collect()
+            halves.map(|(totals, bits)| PaymentsTree::new(totals, bits)).collect()
         };
         let prior = Prior { weight: 1 << WEIGHT_BITS, variance: 0 };
         let plain = base_rates(&trees(&cells(0)), 2, prior);

@@ -10,7 +10,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{BITS, CLASSES, Cells, Forest, LABELS, ONE, SCORE_BITS, Totals, WEIGHT_BITS};
+use super::{
+    BITS, CLASSES, ForestCells, LABELS, ONE, PaymentsForest, SCORE_BITS, Totals, WEIGHT_BITS,
+};
 
 /// Fractional bits of a class's shares.
 const SHARE_BITS: u32 = 40;
@@ -81,10 +83,10 @@ pub struct Pool {
     pub rows: [u64; LABELS],
 }
 
-impl Forest {
+impl PaymentsForest {
     /// The leaves of a payment, added up over the trees.
     #[must_use]
-    pub fn pool(&self, totals: &Totals, cells: &Cells, features: &[i32]) -> Pool {
+    pub fn pool(&self, totals: &Totals, cells: &ForestCells, features: &[i32]) -> Pool {
         let mut pool = Pool { classes: [[0; LABELS]; CLASSES], rows: [0; LABELS] };
         for (lane, label) in [true, false].into_iter().enumerate() {
             let mut at_least = [0i64; CLASSES + 1];
@@ -111,16 +113,17 @@ impl Forest {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{ForestSpec, Range, Severity};
+    use super::super::{ForestSpec, Severity, SplitRange};
     use super::*;
 
     #[test]
     fn pools_add_up_over_trees_and_scores_are_shrunk_once() {
         // One column of two values: every tree splits it in the same way.
-        let columns = vec![Range { name: "bit".to_owned(), low: 0, high: 1, weight: 1 }];
+        let columns = vec![SplitRange { name: "bit".to_owned(), low: 0, high: 1, weight: 1 }];
         let forest =
-            Forest::draw(&ForestSpec { trees: 3, depth: 1, columns, seed: [7; 32] }).unwrap();
-        let (mut totals, mut cells) = (Totals::new(&forest), Cells::new(&forest));
+            PaymentsForest::draw(&ForestSpec { trees: 3, depth: 1, columns, seed: [7; 32] })
+                .unwrap();
+        let (mut totals, mut cells) = (Totals::new(&forest), ForestCells::new(&forest));
         let mut add = |value, label, severity: Severity, times| {
             for _ in 0..times {
                 totals.add(&forest, &[value], label);

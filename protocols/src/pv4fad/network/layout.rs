@@ -6,24 +6,24 @@ use quorate_crypto::keys::Identity;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng};
 
-use super::Payment;
+use super::PaymentSides;
 use crate::pv4fad::messages::Account;
-use crate::pv4fad::{Job, RowId, Side, seed};
-use crate::refusal::{Code, Refusal};
+use crate::pv4fad::{PaymentsJob, RowId, Side, seed};
+use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
 
 /// A row of a join list, and its payment if it is no padding.
-type Slot = (RowId, Option<usize>);
+type JoinSlot = (RowId, Option<usize>);
 
 /// Payments of a model version in the order that banks see them: a function of the network's keys,
 /// so that it is made again after a restart.
-pub struct Layout {
+pub struct PaymentLayout {
     /// Rows of a part.
     pub(super) length: usize,
     /// Row ids by payment.
     rows: Vec<RowId>,
     /// Slots of every bank and side, in whole parts; padding has no payment.
-    slots: BTreeMap<(Name, Side), Vec<Slot>>,
+    slots: BTreeMap<(Name, Side), Vec<JoinSlot>>,
     /// Real tree by random number.
     pub(super) trees: Vec<u16>,
     /// Random cell by real tree and cell.
@@ -40,20 +40,20 @@ fn shuffled(count: u16, rng: &mut ChaCha20Rng) -> Vec<u16> {
     order
 }
 
-impl Layout {
+impl PaymentLayout {
     /// Shuffles and pads: every list is sorted by its random ids, padding included.
     ///
     /// # Errors
     /// [`Code::UnknownParty`] for a payment of a bank outside the job; [`Code::WrongLength`] for
     /// too many payments; [`Code::TooLarge`] for an account whose number or name is too long.
     pub fn new(
-        job: &Job,
+        job: &PaymentsJob,
         identity: &Identity,
         version: u32,
-        payments: &[Payment],
-    ) -> Result<Self, Refusal> {
+        payments: &[PaymentSides],
+    ) -> Result<Self, Rejection> {
         if payments.len() as u64 > job.max_rows {
-            return Err(Refusal::new(Code::WrongLength, "more payments than the job allows"));
+            return Err(Rejection::new(Code::WrongLength, "more payments than the job allows"));
         }
         payments.iter().flat_map(|payment| &payment.accounts).try_for_each(Account::check)?;
         let length = job.part_len();
@@ -66,7 +66,7 @@ impl Layout {
             row
         };
         let rows: Vec<RowId> = payments.iter().map(|_| id()).collect();
-        let mut slots: BTreeMap<(Name, Side), Vec<Slot>> = BTreeMap::new();
+        let mut slots: BTreeMap<(Name, Side), Vec<JoinSlot>> = BTreeMap::new();
         for bank in &job.banks {
             for side in Side::BOTH {
                 slots.insert((bank.party.clone(), side), Vec::new());
@@ -76,7 +76,7 @@ impl Layout {
             for (side, bank) in Side::BOTH.into_iter().zip(&sides.banks) {
                 slots
                     .get_mut(&(bank.clone(), side))
-                    .ok_or_else(|| Refusal::new(Code::UnknownParty, "a payment of another bank"))?
+                    .ok_or_else(|| Rejection::new(Code::UnknownParty, "a payment of another bank"))?
                     .push((*row, Some(payment)));
             }
         }
@@ -92,11 +92,11 @@ impl Layout {
         Ok(Self { length, rows, slots, trees, cells })
     }
 
-    pub(super) fn parts(&self, bank: &Name, side: Side) -> &[Slot] {
+    pub(super) fn parts(&self, bank: &Name, side: Side) -> &[JoinSlot] {
         self.slots.get(&(bank.clone(), side)).map_or(&[], Vec::as_slice)
     }
 
-    pub(super) fn part(&self, bank: &Name, side: Side, part: u16) -> &[Slot] {
+    pub(super) fn part(&self, bank: &Name, side: Side, part: u16) -> &[JoinSlot] {
         self.parts(bank, side).chunks(self.length).nth(usize::from(part)).unwrap_or_default()
     }
 
@@ -117,7 +117,7 @@ impl Layout {
 
 /// The account of a slot; padding names one that nobody has.
 pub(super) fn account_of(
-    payments: &[Payment],
+    payments: &[PaymentSides],
     side: Side,
     payment: Option<usize>,
     row: &RowId,

@@ -12,29 +12,29 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 
-use super::messages::{Account, Logged, Message, Refused, Summed};
+use super::messages::{Account, AssignmentLogged, CellSums, MessageRejected, RelayedMessage};
 use super::strict::Closed;
-use super::{Job, JobTools, Keep, Side};
+use super::{JobTools, Keep, PaymentsJob, Side};
 use crate::checks::{Check, holds};
-use crate::machine::{Bug, Context, Fact, Output, Peer};
-use crate::refusal::{Code, Refusal};
+use crate::machine::{AuditEvent, Bug, Context, Output, Peer};
+use crate::rejection::{Code, Rejection};
 use crate::wire::{Name, Signed, Verified, decode_own, encode};
 
-pub use layout::Layout;
-use opening::Opening;
-pub use queries::Asked;
-use queries::Query;
+pub use layout::PaymentLayout;
+use opening::OpeningProgress;
+use queries::NetworkQuery;
+pub use queries::PaymentQuery;
 pub use strict::Reaching;
 
 /// Times that an authority which is not able to answer is asked again in one model version.
 const MAX_RETRIES: u32 = 16;
 
 /// An output of this machine.
-pub type NetworkOutput = Output<Message, Keep>;
+pub type NetworkOutput = Output<RelayedMessage, Keep>;
 
 /// A payment's two sides.
 #[derive(Clone, Debug)]
-pub struct Payment {
+pub struct PaymentSides {
     /// The ordering side's bank and the beneficiary side's.
     pub banks: [Name; 2],
     /// The accounts, in the same order.
@@ -53,16 +53,16 @@ pub struct NetworkTools<'a> {
     /// Key and kept bytes.
     pub world: JobTools<'a>,
     /// The payments of the model version.
-    pub payments: &'a [Payment],
+    pub payments: &'a [PaymentSides],
     /// Their order.
-    pub layout: &'a Layout,
+    pub layout: &'a PaymentLayout,
     /// Their cells.
     pub cells: &'a dyn CellAssignment,
 }
 
 /// Where a model version stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Phase {
+pub enum VersionPhase {
     /// Join lists are on their way.
     Setup,
     /// All banks have their rows; bits are collected.
@@ -84,9 +84,9 @@ pub enum Phase {
 /// One model version of a payments job at the network.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct NetworkJob {
-    job: Job,
+    job: PaymentsJob,
     version: u32,
-    phase: Phase,
+    phase: VersionPhase,
     lost: BTreeSet<Name>,
     joined: BTreeSet<Name>,
     /// Hash of the end of every bank's join list.
@@ -104,19 +104,19 @@ pub struct NetworkJob {
     sent: usize,
     asked_sums: bool,
     sums: Option<Hash>,
-    logged: Option<Verified<Logged>>,
-    summed: Option<Verified<Summed>>,
+    logged: Option<Verified<AssignmentLogged>>,
+    summed: Option<Verified<CellSums>>,
     shares: BTreeMap<Name, Hash>,
     frozen: bool,
     /// The opening of the sums, while it is under way.
-    opening: Option<Opening>,
+    opening: Option<OpeningProgress>,
     /// Hash of the release whose counts are open.
     opened: Option<Hash>,
     counts: Option<Vec<i64>>,
     /// In a strict job, instead of counts.
     closed: Option<Closed>,
-    queries: BTreeMap<u64, Query>,
-    failure: Option<Refusal>,
+    queries: BTreeMap<u64, NetworkQuery>,
+    failure: Option<Rejection>,
     /// Times that the authority asked to be asked again.
     retries: u32,
 }
@@ -140,7 +140,7 @@ impl NetworkJob {
     pub fn from_pieces(
         training: &[u8],
         queries: impl IntoIterator<Item = (u64, Vec<u8>)>,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, Rejection> {
         let mut whole: Self = decode_own(training)?;
         for (number, query) in queries {
             whole.queries.insert(number, decode_own(&query)?);
@@ -149,20 +149,20 @@ impl NetworkJob {
     }
 
     /// Openings under way.
-    fn openings(&self) -> impl Iterator<Item = &Opening> {
+    fn openings(&self) -> impl Iterator<Item = &OpeningProgress> {
         let queries = self.queries.keys().filter_map(|query| self.open_query(*query));
         self.opening.iter().chain(queries.filter_map(|query| query.opening.as_ref()))
     }
 
     /// Where it stands.
     #[must_use]
-    pub const fn phase(&self) -> Phase {
+    pub const fn phase(&self) -> VersionPhase {
         self.phase
     }
 
     /// Why nothing more is opened.
     #[must_use]
-    pub const fn failure(&self) -> Option<&Refusal> {
+    pub const fn failure(&self) -> Option<&Rejection> {
         self.failure.as_ref()
     }
 
@@ -174,7 +174,7 @@ impl NetworkJob {
 
     /// The job.
     #[must_use]
-    pub const fn job(&self) -> &Job {
+    pub const fn job(&self) -> &PaymentsJob {
         &self.job
     }
 
@@ -196,13 +196,13 @@ impl NetworkJob {
         let present = self.present();
         let flags = if self.chained { Side::Beneficiary } else { Side::Ordering };
         let waits = |bank: &Name| match self.phase {
-            Phase::Setup => !self.joined.contains(bank),
-            Phase::Joined => !self.is_complete(world, flags, bank),
-            Phase::Summed => !self.frozen && !self.shares.contains_key(bank),
-            Phase::Frozen | Phase::Trained | Phase::Serving => {
+            VersionPhase::Setup => !self.joined.contains(bank),
+            VersionPhase::Joined => !self.is_complete(world, flags, bank),
+            VersionPhase::Summed => !self.frozen && !self.shares.contains_key(bank),
+            VersionPhase::Frozen | VersionPhase::Trained | VersionPhase::Serving => {
                 self.openings().any(|opening| opening.waits_for(bank))
             }
-            Phase::Flagged | Phase::Failed => false,
+            VersionPhase::Flagged | VersionPhase::Failed => false,
         };
         present.into_iter().filter(|bank| waits(bank)).collect()
     }
@@ -215,21 +215,21 @@ impl NetworkJob {
         self,
         cx: &mut Context<'_>,
         world: &NetworkTools<'_>,
-        message: &Message,
+        message: &RelayedMessage,
     ) -> Result<(Self, Vec<NetworkOutput>), Bug> {
         let mut next = self.clone();
         let outcome = match message {
-            Message::Joined(joined) => next.join(joined),
-            Message::FlagPart(part) => next.flag_part(world, part),
-            Message::Logged(logged) => next.log(cx, logged),
-            Message::Summed(summed) => next.summed(world, summed),
-            Message::NoiseShare(share) => next.noise(world, share),
-            Message::Released(release, partial) => next.released(world, release, partial),
-            Message::Frozen(record) => next.frozen(world, record),
-            Message::Partial(partial) => next.partial(world, partial),
-            Message::Picked(picked) => next.picked(cx, picked),
-            Message::Refused(refused) => next.refused(world, refused),
-            other => Err(Refusal::new(Code::WrongState, format!("a network takes no {other:?}"))),
+            RelayedMessage::Joined(joined) => next.join(joined),
+            RelayedMessage::FlagPart(part) => next.flag_part(world, part),
+            RelayedMessage::Logged(logged) => next.log(cx, logged),
+            RelayedMessage::Summed(summed) => next.summed(world, summed),
+            RelayedMessage::NoiseShare(share) => next.noise(world, share),
+            RelayedMessage::Released(release, partial) => next.released(world, release, partial),
+            RelayedMessage::Frozen(record) => next.frozen(world, record),
+            RelayedMessage::Partial(partial) => next.partial(world, partial),
+            RelayedMessage::Picked(picked) => next.picked(cx, picked),
+            RelayedMessage::Refused(refused) => next.refused(world, refused),
+            other => Err(Rejection::new(Code::WrongState, format!("a network takes no {other:?}"))),
         };
         Ok(self.settle(next, outcome))
     }
@@ -239,10 +239,10 @@ impl NetworkJob {
     /// # Errors
     /// [`Bug`] for a bank outside the job.
     pub fn lose(mut self, bank: &Name) -> Result<(Self, Vec<NetworkOutput>), Bug> {
-        self.job.bank(bank).map_err(|refusal| Bug(refusal.detail))?;
+        self.job.bank(bank).map_err(|rejection| Bug(rejection.detail))?;
         self.lost.insert(bank.clone());
-        let fact = Fact::of("bank.lost", self.version, 0, bank.as_str());
-        Ok((self, vec![Output::Log(fact)]))
+        let audit_event = AuditEvent::of("bank.lost", self.version, 0, bank.as_str());
+        Ok((self, vec![Output::Log(audit_event)]))
     }
 
     /// Goes on where everything that was waited for is there. Drivers call it after every other
@@ -261,22 +261,22 @@ impl NetworkJob {
     fn settle(
         self,
         next: Self,
-        outcome: Result<Vec<NetworkOutput>, Refusal>,
+        outcome: Result<Vec<NetworkOutput>, Rejection>,
     ) -> (Self, Vec<NetworkOutput>) {
         match outcome {
             Ok(outputs) => (next, outputs),
-            Err(refusal) => {
-                let fact = Fact::of("refused", self.version, 0, refusal.to_string());
-                (self, vec![Output::Log(fact), Output::Reject(refusal)])
+            Err(rejection) => {
+                let audit_event = AuditEvent::of("refused", self.version, 0, rejection.to_string());
+                (self, vec![Output::Log(audit_event), Output::Reject(rejection)])
             }
         }
     }
 
-    fn fail(&mut self, refusal: Refusal) -> Vec<NetworkOutput> {
-        let fact = Fact::of("version.failed", self.version, 0, refusal.to_string());
-        (self.phase, self.opening) = (Phase::Failed, None);
-        self.failure = Some(refusal);
-        vec![Output::Log(fact)]
+    fn fail(&mut self, rejection: Rejection) -> Vec<NetworkOutput> {
+        let audit_event = AuditEvent::of("version.failed", self.version, 0, rejection.to_string());
+        (self.phase, self.opening) = (VersionPhase::Failed, None);
+        self.failure = Some(rejection);
+        vec![Output::Log(audit_event)]
     }
 
     /// A bank that refuses is left out; a model version that the authority refuses is over. Who is not
@@ -284,18 +284,18 @@ impl NetworkJob {
     fn refused(
         &mut self,
         world: &NetworkTools<'_>,
-        signed: &Signed<Refused>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+        signed: &Signed<MessageRejected>,
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let claimed = signed.peek()?;
         let by_authority = claimed.bank == self.job.authority.name;
         let refused =
             if by_authority { self.job.by_authority(signed)? } else { self.job.by_bank(signed)? };
         self.is_of_version(refused.version)?;
         if self.job.is_too_long(&refused.refusal) {
-            return Err(Refusal::new(Code::TooLarge, "a reason that is too long"));
+            return Err(Rejection::new(Code::TooLarge, "a reason that is too long"));
         }
         let note = format!("{}: {}", refused.bank, refused.refusal);
-        let mut outputs = vec![Output::Log(Fact::of("was.refused", self.version, 0, note))];
+        let mut outputs = vec![Output::Log(AuditEvent::of("was.refused", self.version, 0, note))];
         if let Some(query) = refused.query {
             // Of banks only the one that is to pick ends a query; where an opener refuses, another steps in.
             if by_authority || self.query_waits_for(query).as_ref() == Some(&refused.bank) {
@@ -308,7 +308,7 @@ impl NetworkJob {
             }
             return Ok(outputs);
         }
-        if self.phase >= Phase::Trained {
+        if self.phase >= VersionPhase::Trained {
             return Ok(outputs);
         }
         let later = refused.refusal.code == Code::Unavailable;
@@ -328,11 +328,11 @@ impl NetworkJob {
         banks.filter(|bank| !self.lost.contains(bank)).cloned().collect()
     }
 
-    fn is_of_version(&self, version: u32) -> Result<(), Refusal> {
+    fn is_of_version(&self, version: u32) -> Result<(), Rejection> {
         if version == self.version {
             Ok(())
         } else {
-            Err(Refusal::new(Code::WrongLabel, "of another model version"))
+            Err(Rejection::new(Code::WrongLabel, "of another model version"))
         }
     }
 
@@ -340,19 +340,20 @@ impl NetworkJob {
         &mut self,
         cx: &Context<'_>,
         world: &NetworkTools<'_>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let present = self.present();
         let few = u32::try_from(present.len()).unwrap_or(u32::MAX) < self.job.floor();
         // What was frozen stands: whether it opens is a question of the holders that are left.
-        if few && self.phase < Phase::Frozen && !self.frozen && !holds(Check::Floor, false) {
-            let mut refusal = Refusal::new(Code::SetTooSmall, "fewer banks are left than r_min");
-            refusal.concerns = self.lost.iter().cloned().collect();
-            return Ok(self.fail(refusal));
+        if few && self.phase < VersionPhase::Frozen && !self.frozen && !holds(Check::Floor, false) {
+            let mut rejection =
+                Rejection::new(Code::SetTooSmall, "fewer banks are left than r_min");
+            rejection.concerns = self.lost.iter().cloned().collect();
+            return Ok(self.fail(rejection));
         }
         match self.phase {
-            Phase::Setup if present.iter().all(|bank| self.joined.contains(bank)) => {
-                self.phase = Phase::Joined;
-                let mut outputs = vec![Output::Log(Fact::of(
+            VersionPhase::Setup if present.iter().all(|bank| self.joined.contains(bank)) => {
+                self.phase = VersionPhase::Joined;
+                let mut outputs = vec![Output::Log(AuditEvent::of(
                     "banks.joined",
                     self.version,
                     0,
@@ -365,30 +366,40 @@ impl NetworkJob {
                 }
                 Ok(outputs)
             }
-            Phase::Joined if !self.chained && self.flags_complete(world, Side::Ordering) => {
+            VersionPhase::Joined if !self.chained && self.flags_complete(world, Side::Ordering) => {
                 self.chain(cx, world)
             }
-            Phase::Joined if self.chained && self.flags_complete(world, Side::Beneficiary) => {
+            VersionPhase::Joined
+                if self.chained && self.flags_complete(world, Side::Beneficiary) =>
+            {
                 self.assign(cx, world)
             }
-            Phase::Flagged if self.logged.is_none() && self.sums.is_some() => {
+            VersionPhase::Flagged if self.logged.is_none() && self.sums.is_some() => {
                 self.assign(cx, world)
             }
-            Phase::Flagged if self.logged.is_some() => self.send_evidence(cx, world),
-            Phase::Summed
+            VersionPhase::Flagged if self.logged.is_some() => self.send_evidence(cx, world),
+            VersionPhase::Summed
                 if !self.frozen && present.iter().all(|bank| self.shares.contains_key(bank)) =>
             {
                 self.freeze(cx)
             }
-            Phase::Frozen | Phase::Trained | Phase::Serving => self.ask_openers(world),
+            VersionPhase::Frozen | VersionPhase::Trained | VersionPhase::Serving => {
+                self.ask_openers(world)
+            }
             _ => Ok(Vec::new()),
         }
     }
 }
 
-fn to_bank(bank: &Name, message: Message) -> NetworkOutput {
+fn to_bank(bank: &Name, message: RelayedMessage) -> NetworkOutput {
     Output::Send { to: Peer::Party(bank.clone()), message }
 }
 
 /// The name of [`NetworkTools`] in the released version.
 pub type NetworkWorld<'a> = NetworkTools<'a>;
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{
+    PaymentLayout as Layout, PaymentQuery as Asked, PaymentSides as Payment, VersionPhase as Phase,
+};

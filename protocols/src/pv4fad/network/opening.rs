@@ -7,18 +7,18 @@ use quorate_crypto::threshold::AUTHORITY;
 use quorate_crypto::threshold::elgamal::choice::Ciphers;
 use serde::{Deserialize, Serialize};
 
-use super::queries::Query;
-use super::{NetworkJob, NetworkOutput, NetworkTools, Phase, to_bank};
-use crate::machine::{Fact, Output};
-use crate::pv4fad::messages::{Message, OpenAsk, Opens, Partial, Release};
+use super::queries::NetworkQuery;
+use super::{NetworkJob, NetworkOutput, NetworkTools, VersionPhase, to_bank};
+use crate::machine::{AuditEvent, Output};
+use crate::pv4fad::messages::{OpenAsk, OpeningRelease, Opens, RelayedMessage, SealedPartial};
 use crate::pv4fad::{Keep, bad_ciphertext, ciphers_hash};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::{Name, Signed, Verified};
 
 /// An opening under way.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Opening {
-    pub(super) release: Verified<Release>,
+pub(super) struct OpeningProgress {
+    pub(super) release: Verified<OpeningRelease>,
     /// Where the ciphertexts are kept.
     ciphers: Hash,
     /// Checked partial decryptions: the authority's under no name.
@@ -28,7 +28,7 @@ pub(super) struct Opening {
     failed: BTreeSet<Name>,
 }
 
-impl Opening {
+impl OpeningProgress {
     /// Whether a bank's share is waited for.
     pub(super) fn waits_for(&self, bank: &Name) -> bool {
         self.asked.contains(bank)
@@ -52,7 +52,7 @@ impl Opening {
         present: &[Name],
         needed: usize,
         outputs: &mut Vec<NetworkOutput>,
-    ) -> Result<bool, Refusal> {
+    ) -> Result<bool, Rejection> {
         let waited = present.iter().filter(|bank| self.waits_for(bank)).count();
         let mut missing = needed.saturating_sub(self.partials.len().saturating_add(waited));
         for bank in present {
@@ -64,7 +64,7 @@ impl Opening {
             }
             let ciphers = world.world.blob(&self.ciphers)?;
             let ask = OpenAsk { release: self.release.signed().clone(), ciphers };
-            outputs.push(to_bank(bank, Message::OpenAsk(ask)));
+            outputs.push(to_bank(bank, RelayedMessage::OpenAsk(ask)));
             missing = missing.saturating_sub(1);
         }
         Ok(missing == 0)
@@ -76,9 +76,9 @@ impl NetworkJob {
     pub(super) fn released(
         &mut self,
         world: &NetworkTools<'_>,
-        signed: &Signed<Release>,
-        partial: &Signed<Partial>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+        signed: &Signed<OpeningRelease>,
+        partial: &Signed<SealedPartial>,
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let release = self.job.by_authority(signed)?;
         self.is_of_version(release.version)?;
         let hash = release.hash();
@@ -88,14 +88,14 @@ impl NetworkJob {
         let authority = Culprit::Authority(self.job.authority.name.clone());
         if !self.job.opens(&release.opens) {
             let why = "a release of what this job never opens";
-            return Err(Refusal::new(Code::WrongState, why).blaming(authority));
+            return Err(Rejection::new(Code::WrongState, why).blaming(authority));
         }
         let (bytes, known) = match &release.opens {
             Opens::Model { summed, .. } => {
                 let own = self.summed.as_ref().map(Verified::hash);
                 let waits = self.frozen && self.opening.is_none() && self.opened.is_none();
                 if !waits || own != Some(*summed) {
-                    return Err(Refusal::new(Code::WrongState, "no release is waited for"));
+                    return Err(Rejection::new(Code::WrongState, "no release is waited for"));
                 }
                 (self.total(world)?, None)
             }
@@ -104,14 +104,17 @@ impl NetworkJob {
                 let known = self.open_query(*query).filter(|known| known.table.hash() == *table);
                 let last = known.filter(|known| known.opening.is_none()).and_then(|k| k.last);
                 let last = last.ok_or_else(|| {
-                    Refusal::new(Code::WrongState, "no release of this query is waited for")
+                    Rejection::new(Code::WrongState, "no release of this query is waited for")
                 })?;
                 (world.world.blob(&last)?, Some(last))
             }
         };
         if ciphers_hash(&bytes) != release.ciphers {
-            return Err(Refusal::new(Code::WrongLabel, "the authority released other ciphertexts")
-                .blaming(authority));
+            return Err(Rejection::new(
+                Code::WrongLabel,
+                "the authority released other ciphertexts",
+            )
+            .blaming(authority));
         }
         let partial = self.job.by_authority(partial)?;
         let ciphers = Ciphers::decode_sums(&bytes)
@@ -119,11 +122,11 @@ impl NetworkJob {
         let right = partial.release == hash
             && world.world.key.check_partial(&hash.0, &ciphers, &partial.bytes) == Ok(AUTHORITY);
         if !right {
-            return Err(Refusal::new(Code::BadShare, "the authority's share does not verify")
+            return Err(Rejection::new(Code::BadShare, "the authority's share does not verify")
                 .blaming(authority));
         }
         let keep = Keep::of(bytes);
-        let opening = Opening {
+        let opening = OpeningProgress {
             release,
             ciphers: known.unwrap_or(keep.hash),
             authority: partial.bytes.clone(),
@@ -133,7 +136,7 @@ impl NetworkJob {
         };
         match opening.release.opens {
             Opens::Model { .. } => {
-                self.phase = Phase::Frozen;
+                self.phase = VersionPhase::Frozen;
                 self.opening = Some(opening);
             }
             Opens::Query { query, .. } | Opens::Pooled { query, .. } => {
@@ -150,7 +153,7 @@ impl NetworkJob {
     pub(super) fn ask_openers(
         &mut self,
         world: &NetworkTools<'_>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let needed = self.job.threshold as usize;
         let present = self.present();
         let (mut outputs, mut lost) = (Vec::new(), Vec::new());
@@ -164,19 +167,19 @@ impl NetworkJob {
             }
         }
         for query in lost {
-            let mut refusal =
-                Refusal::new(Code::QuorumLost, "too few key holders are left to open");
-            refusal.concerns = self.lost.iter().cloned().collect();
+            let mut rejection =
+                Rejection::new(Code::QuorumLost, "too few key holders are left to open");
+            rejection.concerns = self.lost.iter().cloned().collect();
             outputs.extend(match query {
-                Some(query) => self.give_up(query, "query.failed", refusal),
-                None => self.fail(refusal),
+                Some(query) => self.give_up(query, "query.failed", rejection),
+                None => self.fail(rejection),
             });
         }
         Ok(outputs)
     }
 
     /// The opening of a release.
-    fn opening_of(&mut self, release: &Hash) -> Option<&mut Opening> {
+    fn opening_of(&mut self, release: &Hash) -> Option<&mut OpeningProgress> {
         let queries = self.queries.values_mut();
         let queries = queries.filter_map(|query| query.open_mut()?.opening.as_mut());
         let mut all = self.opening.as_mut().into_iter().chain(queries);
@@ -185,8 +188,8 @@ impl NetworkJob {
 
     /// Whether what was released is open already, or is not opened any more.
     fn is_used_up(&self, release: &Hash) -> bool {
-        let queries = self.queries.values().map(Query::used_up);
-        self.phase == Phase::Failed
+        let queries = self.queries.values().map(NetworkQuery::used_up);
+        self.phase == VersionPhase::Failed
             || core::iter::once(self.opened).chain(queries).any(|used| used == Some(*release))
     }
 
@@ -194,8 +197,8 @@ impl NetworkJob {
     pub(super) fn partial(
         &mut self,
         world: &NetworkTools<'_>,
-        signed: &Signed<Partial>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+        signed: &Signed<SealedPartial>,
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let partial = self.job.by_bank(signed)?;
         let number = self.job.holder(&partial.bank);
         let needed = self.job.threshold as usize;
@@ -205,7 +208,9 @@ impl NetworkJob {
         let opening = self
             .opening_of(&partial.release)
             .filter(|opening| opening.asked.contains(&partial.bank))
-            .ok_or_else(|| Refusal::new(Code::WrongState, "no share of this bank is waited for"))?;
+            .ok_or_else(|| {
+                Rejection::new(Code::WrongState, "no share of this bank is waited for")
+            })?;
         if opening.failed.contains(&partial.bank) {
             return Ok(Vec::new());
         }
@@ -214,12 +219,12 @@ impl NetworkJob {
             .map_err(|error| bad_ciphertext(&error, Culprit::Aggregator))?;
         let checked = world.world.key.check_partial(&partial.release.0, &ciphers, &partial.bytes);
         if checked.ok() != number {
-            // Remembered, so that another holder is asked in its place: the refusal is an output.
+            // Remembered, so that another holder is asked in its place: the rejection is an output.
             opening.failed.insert(partial.bank.clone());
-            let refusal = Refusal::new(Code::BadShare, "a share does not verify")
+            let rejection = Rejection::new(Code::BadShare, "a share does not verify")
                 .blaming(Culprit::Party(partial.bank.clone()));
-            let fact = Fact::of("refused", self.version, 0, refusal.to_string());
-            let mut outputs = vec![Output::Log(fact), Output::Reject(refusal)];
+            let audit_event = AuditEvent::of("refused", self.version, 0, rejection.to_string());
+            let mut outputs = vec![Output::Log(audit_event), Output::Reject(rejection)];
             outputs.extend(self.ask_openers(world)?);
             return Ok(outputs);
         }
@@ -235,9 +240,9 @@ impl NetworkJob {
     fn open(
         &mut self,
         world: &NetworkTools<'_>,
-        opening: &Opening,
+        opening: &OpeningProgress,
         ciphers: &Ciphers,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let partials: Vec<&[u8]> = [opening.authority.as_slice()]
             .into_iter()
             .chain(opening.partials.values().map(Vec::as_slice))
@@ -250,10 +255,10 @@ impl NetworkJob {
         let opened = match world.world.key.open(ciphers, &partials, range) {
             Ok(opened) => opened,
             Err(error) => {
-                let refusal = Refusal::new(Code::Overflow, error.to_string());
+                let rejection = Rejection::new(Code::Overflow, error.to_string());
                 return Ok(match &opening.release.opens {
-                    Opens::Pooled { query, .. } => self.unreadable(*query, refusal),
-                    Opens::Model { .. } | Opens::Query { .. } => self.fail(refusal),
+                    Opens::Pooled { query, .. } => self.unreadable(*query, rejection),
+                    Opens::Model { .. } | Opens::Query { .. } => self.fail(rejection),
                 });
             }
         };
@@ -261,8 +266,8 @@ impl NetworkJob {
             Opens::Model { .. } => {
                 self.counts = Some(self.unshuffled(world, &opened));
                 (self.opening, self.opened) = (None, Some(opening.release.hash()));
-                self.phase = Phase::Trained;
-                Ok(vec![Output::Log(Fact::of("version.trained", self.version, 0, ""))])
+                self.phase = VersionPhase::Trained;
+                Ok(vec![Output::Log(AuditEvent::of("version.trained", self.version, 0, ""))])
             }
             Opens::Query { query, .. } | Opens::Pooled { query, .. } => {
                 self.score(*query, opening.release.hash(), &opened)

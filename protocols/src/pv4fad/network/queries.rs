@@ -8,20 +8,20 @@ use rand_core::{Rng, SeedableRng};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::opening::Opening;
+use super::opening::OpeningProgress;
 use super::strict::Pooled;
-use super::{NetworkJob, NetworkOutput, NetworkTools, Phase, to_bank};
-use crate::machine::{Context, Fact, Output, Peer};
+use super::{NetworkJob, NetworkOutput, NetworkTools, VersionPhase, to_bank};
+use crate::machine::{AuditEvent, Context, Output, Peer};
 use crate::pv4fad::messages::{
-    Account, Message, Picked, QueryAccounts, QueryFields, QueryTable, ReleaseAsk,
+    Account, PickedRows, QueryAccounts, QueryFields, QueryTable, RelayedMessage, ReleaseAsk,
 };
 use crate::pv4fad::{Keep, MAX_QUERY_ROWS, RowId, Side, seed};
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::{Name, Signed, Verified, encode};
 
 /// A payment to score.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Asked {
+pub struct PaymentQuery {
     /// Its accounts, ordering side first.
     pub accounts: [Account; 2],
     /// Scores by class of the ordering side and of the beneficiary side: (L + 1) x (L + 1). Nothing
@@ -31,30 +31,30 @@ pub struct Asked {
 
 /// A query: all of it while it is under way, then what came of it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) enum Query {
+pub(super) enum NetworkQuery {
     Open(Box<OpenQuery>),
-    Scored(Scored),
-    Ended(Ended),
+    Scored(AnsweredQuery),
+    Ended(AbandonedQuery),
 }
 
 /// A query under way.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct OpenQuery {
     pub(super) table: Verified<QueryTable>,
-    asked: Vec<Asked>,
-    picked: Vec<Signed<Picked>>,
+    asked: Vec<PaymentQuery>,
+    picked: Vec<Signed<PickedRows>>,
     /// Where the last picks are kept.
     pub(super) last: Option<Hash>,
-    pub(super) opening: Option<Opening>,
+    pub(super) opening: Option<OpeningProgress>,
     /// Why it is not answered yet.
-    pub(super) refused: Option<Refusal>,
+    pub(super) refused: Option<Rejection>,
     /// In a strict job.
     pub(super) pooled: Option<Pooled>,
 }
 
 /// An answered query. Its hashes tell a repeated message from a wrong one.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Scored {
+pub(super) struct AnsweredQuery {
     table: Hash,
     pub(super) release: Hash,
     scores: Vec<f64>,
@@ -64,14 +64,14 @@ pub(super) struct Scored {
 
 /// A query that is not answered, ever.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Ended {
+pub(super) struct AbandonedQuery {
     table: Hash,
     /// What was released of it.
     release: Option<Hash>,
-    why: Refusal,
+    why: Rejection,
 }
 
-impl Query {
+impl NetworkQuery {
     fn open(&self) -> Option<&OpenQuery> {
         match self {
             Self::Open(query) => Some(query),
@@ -105,18 +105,22 @@ impl Query {
 }
 
 impl OpenQuery {
-    pub(super) fn new(table: Verified<QueryTable>, asked: Vec<Asked>) -> Self {
+    pub(super) fn new(table: Verified<QueryTable>, asked: Vec<PaymentQuery>) -> Self {
         let (picked, last, opening, refused, pooled) = Default::default();
         Self { table, asked, picked, last, opening, refused, pooled }
     }
 
     /// What the authority is asked when both banks picked.
-    fn release_ask(&self, ordering: &Signed<Picked>, beneficiary: &Signed<Picked>) -> Message {
+    fn release_ask(
+        &self,
+        ordering: &Signed<PickedRows>,
+        beneficiary: &Signed<PickedRows>,
+    ) -> RelayedMessage {
         let table = self.table.signed().clone();
         let (ordering, beneficiary) = (ordering.clone(), beneficiary.clone());
         let ask = ReleaseAsk { table, ordering, beneficiary };
         match &self.pooled {
-            None => Message::ReleaseAsk(Box::new(ask)),
+            None => RelayedMessage::ReleaseAsk(Box::new(ask)),
             Some(pooled) => pooled.ask(ask),
         }
     }
@@ -141,10 +145,10 @@ impl NetworkJob {
         self.queries.get_mut(&query)?.open_mut()
     }
 
-    fn scored(&self, query: u64) -> Option<&Scored> {
+    fn scored(&self, query: u64) -> Option<&AnsweredQuery> {
         match self.queries.get(&query)? {
-            Query::Scored(scored) => Some(scored),
-            Query::Open(_) | Query::Ended(_) => None,
+            NetworkQuery::Scored(scored) => Some(scored),
+            NetworkQuery::Open(_) | NetworkQuery::Ended(_) => None,
         }
     }
 
@@ -166,10 +170,10 @@ impl NetworkJob {
         query: u64,
         release: Hash,
         opened: &[i64],
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let known = self
             .open_query(query)
-            .ok_or_else(|| Refusal::new(Code::WrongState, "no such query is under way"))?;
+            .ok_or_else(|| Rejection::new(Code::WrongState, "no such query is under way"))?;
         let (scores, counts) = match &known.pooled {
             Some(pooled) => {
                 let counts = opened.as_chunks::<2>().0.to_vec();
@@ -183,12 +187,12 @@ impl NetworkJob {
             }
         };
         let scores =
-            scores.ok_or_else(|| Refusal::new(Code::Overflow, "an entry that no table holds"))?;
-        let scored = Scored { table: known.table.hash(), release, scores, counts };
-        self.queries.insert(query, Query::Scored(scored));
-        self.phase = Phase::Serving;
+            scores.ok_or_else(|| Rejection::new(Code::Overflow, "an entry that no table holds"))?;
+        let scored = AnsweredQuery { table: known.table.hash(), release, scores, counts };
+        self.queries.insert(query, NetworkQuery::Scored(scored));
+        self.phase = VersionPhase::Serving;
         let note = format!("query {query}");
-        Ok(vec![Output::Log(Fact::of("query.scored", self.version, 0, note))])
+        Ok(vec![Output::Log(AuditEvent::of("query.scored", self.version, 0, note))])
     }
 
     /// A query is not answered, now or later; others are.
@@ -196,38 +200,39 @@ impl NetworkJob {
         &mut self,
         query: u64,
         what: &str,
-        refusal: Refusal,
+        rejection: Rejection,
     ) -> Vec<NetworkOutput> {
-        let fact = Fact::of(what, self.version, 0, format!("query {query}: {refusal}"));
-        self.end_query(query, refusal);
-        vec![Output::Log(fact)]
+        let audit_event =
+            AuditEvent::of(what, self.version, 0, format!("query {query}: {rejection}"));
+        self.end_query(query, rejection);
+        vec![Output::Log(audit_event)]
     }
 
     /// Of a query that is not answered nothing but the reason is needed any more.
-    fn end_query(&mut self, query: u64, why: Refusal) {
+    fn end_query(&mut self, query: u64, why: Rejection) {
         if let Some(known) = self.open_query(query) {
             let release = known.opening.as_ref().map(|opening| opening.release.hash());
-            let ended = Ended { table: known.table.hash(), release, why };
-            self.queries.insert(query, Query::Ended(ended));
+            let ended = AbandonedQuery { table: known.table.hash(), release, why };
+            self.queries.insert(query, NetworkQuery::Ended(ended));
         }
     }
 
     /// The bank that is to pick refuses a query, or the authority does: for now, or for good.
-    pub(super) fn query_refused(&mut self, query: u64, refusal: &Refusal) {
-        if !matches!(refusal.code, Code::Unavailable | Code::RateLimited) {
-            self.end_query(query, refusal.clone());
+    pub(super) fn query_refused(&mut self, query: u64, rejection: &Rejection) {
+        if !matches!(rejection.code, Code::Unavailable | Code::RateLimited) {
+            self.end_query(query, rejection.clone());
         } else if let Some(known) = self.open_query_mut(query) {
-            known.refused = Some(refusal.clone());
+            known.refused = Some(rejection.clone());
         }
     }
 
     /// Why a query is not answered, or not yet.
     #[must_use]
-    pub fn query_refusal(&self, query: u64) -> Option<&Refusal> {
+    pub fn query_refusal(&self, query: u64) -> Option<&Rejection> {
         match self.queries.get(&query)? {
-            Query::Open(known) => known.refused.as_ref(),
-            Query::Ended(ended) => Some(&ended.why),
-            Query::Scored(_) => None,
+            NetworkQuery::Open(known) => known.refused.as_ref(),
+            NetworkQuery::Ended(ended) => Some(&ended.why),
+            NetworkQuery::Scored(_) => None,
         }
     }
 
@@ -249,8 +254,8 @@ impl NetworkJob {
         world: &NetworkTools<'_>,
         query: u64,
         banks: [&Name; 2],
-        asked: Vec<Asked>,
-    ) -> Result<(Self, Vec<NetworkOutput>), Refusal> {
+        asked: Vec<PaymentQuery>,
+    ) -> Result<(Self, Vec<NetworkOutput>), Rejection> {
         let mut next = self;
         let entries = next.job.classes().saturating_mul(next.job.classes());
         let sized = asked.iter().all(|row| row.scores.len() == entries);
@@ -258,7 +263,7 @@ impl NetworkJob {
         next.may_ask(query, banks, asked.len(), sized)?;
         if next.job.strict {
             let why = "a strict job's tables are made of cells";
-            return Err(Refusal::new(Code::WrongState, why));
+            return Err(Rejection::new(Code::WrongState, why));
         }
         let label = next.job.label("query", next.version);
         let fields = next.query_fields(cx, query, banks, asked.len());
@@ -287,12 +292,12 @@ impl NetworkJob {
             .world
             .values
             .encrypt(&shape, &binding, &values, &seed, &mut reply)
-            .map_err(|e| Refusal::new(Code::BadManifest, e.to_string()))?;
+            .map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))?;
         let table = QueryTable { job: next.job.id(), version: next.version, fields, reply };
         let table = Signed::sign(table, cx.identity);
         let state = OpenQuery::new(table, asked);
         let output = next.ask_pick(cx, &state, Side::Ordering, Vec::new());
-        next.queries.insert(query, Query::Open(Box::new(state)));
+        next.queries.insert(query, NetworkQuery::Open(Box::new(state)));
         Ok((next, vec![output]))
     }
 
@@ -303,16 +308,16 @@ impl NetworkJob {
         banks: [&Name; 2],
         rows: usize,
         sized: bool,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         banks.iter().try_for_each(|bank| self.job.bank(bank).map(|_| ()))?;
         if !(1..=MAX_QUERY_ROWS).contains(&rows) || !sized {
-            return Err(Refusal::new(Code::WrongLength, "1 to 256 payments with whole tables"));
+            return Err(Rejection::new(Code::WrongLength, "1 to 256 payments with whole tables"));
         }
-        if self.phase < Phase::Trained || self.phase == Phase::Failed {
-            return Err(Refusal::new(Code::WrongState, "the model version is not trained"));
+        if self.phase < VersionPhase::Trained || self.phase == VersionPhase::Failed {
+            return Err(Rejection::new(Code::WrongState, "the model version is not trained"));
         }
         if self.queries.contains_key(&query) {
-            return Err(Refusal::new(Code::LabelReuse, "a query of this number was asked"));
+            return Err(Rejection::new(Code::LabelReuse, "a query of this number was asked"));
         }
         Ok(())
     }
@@ -347,7 +352,7 @@ impl NetworkJob {
         candidates: Vec<u8>,
     ) -> NetworkOutput {
         let fields = &query.table.fields;
-        let of = |asked: &Asked| {
+        let of = |asked: &PaymentQuery| {
             let [ordering, beneficiary] = &asked.accounts;
             if side == Side::Ordering { ordering.clone() } else { beneficiary.clone() }
         };
@@ -361,18 +366,19 @@ impl NetworkJob {
         };
         let accounts = Signed::sign(accounts, cx.identity).signed().clone();
         let bank = if side == Side::Ordering { &fields.ordering } else { &fields.beneficiary };
-        to_bank(bank, Message::QueryAsk(query.table.signed().clone(), accounts))
+        to_bank(bank, RelayedMessage::QueryAsk(query.table.signed().clone(), accounts))
     }
 
     /// A bank picked: the other one is next, then the authority checks all of it and releases.
     pub(super) fn picked(
         &mut self,
         cx: &Context<'_>,
-        signed: &Signed<Picked>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+        signed: &Signed<PickedRows>,
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let picked = self.job.by_bank(signed)?;
         let found = self.queries.values_mut().find(|known| known.table() == picked.table);
-        let found = found.ok_or_else(|| Refusal::new(Code::WrongState, "no such query is open"))?;
+        let found =
+            found.ok_or_else(|| Rejection::new(Code::WrongState, "no such query is open"))?;
         let Some(known) = found.open_mut() else { return Ok(Vec::new()) };
         let fields = &known.table.fields;
         let (named, done) = match picked.side {
@@ -380,7 +386,7 @@ impl NetworkJob {
             Side::Beneficiary => (&fields.beneficiary, 1),
         };
         if *named != picked.bank {
-            return Err(Refusal::new(Code::UnknownParty, "a pick of another bank"));
+            return Err(Rejection::new(Code::UnknownParty, "a pick of another bank"));
         }
         if known.picked.len() != done {
             return Ok(Vec::new());
@@ -393,7 +399,7 @@ impl NetworkJob {
         let keep = Keep::of(picked.ciphers.clone());
         known.last = Some(keep.hash);
         let [ordering, beneficiary] = known.picked.as_slice() else {
-            return Err(Refusal::new(Code::WrongState, "picks out of order"));
+            return Err(Rejection::new(Code::WrongState, "picks out of order"));
         };
         let message = known.release_ask(ordering, beneficiary);
         let to = Peer::Authority(self.job.authority.name.clone());
@@ -411,7 +417,7 @@ impl NetworkJob {
         }
     }
 
-    /// Asks again what a query waits for, after a refusal that may pass.
+    /// Asks again what a query waits for, after a rejection that may pass.
     #[must_use]
     pub fn query_again(mut self, cx: &Context<'_>, query: u64) -> (Self, Vec<NetworkOutput>) {
         let Some(known) = self.open_query_mut(query) else { return (self, Vec::new()) };

@@ -2,14 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::queries::{Asked, OpenQuery, Query};
-use super::{NetworkJob, NetworkOutput, NetworkTools, Phase, to_bank};
-use crate::machine::{Context, Fact, Output};
+use super::queries::{NetworkQuery, OpenQuery, PaymentQuery};
+use super::{NetworkJob, NetworkOutput, NetworkTools, VersionPhase, to_bank};
+use crate::machine::{AuditEvent, Context, Output};
 use crate::pv4fad::forest::{ONE, PooledRule};
-use crate::pv4fad::messages::{Account, Message, Opens, QueryTable, ReleaseAsk};
-use crate::pv4fad::strict::{CellRows, Closed, Frozen, Pairs, PooledAsk, Reached, table_of};
+use crate::pv4fad::messages::{Account, Opens, QueryTable, RelayedMessage, ReleaseAsk};
+use crate::pv4fad::strict::{
+    CellRows, Closed, FrozenCells, PooledAsk, QueryPairs, Reached, table_of,
+};
 use crate::pv4fad::{Keep, Side, ciphers_hash, seed};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::{Name, Signed, Verified, encode};
 
 /// A payment to score in a strict job.
@@ -59,29 +61,30 @@ impl NetworkJob {
     pub(super) fn frozen(
         &mut self,
         world: &NetworkTools<'_>,
-        signed: &Signed<Frozen>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+        signed: &Signed<FrozenCells>,
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let record = self.job.by_authority(signed)?;
         self.is_of_version(record.version)?;
         if self.closed.as_ref().is_some_and(|known| known.record.hash() == record.hash()) {
             return Ok(Vec::new());
         }
         let own = self.summed.as_ref().map(Verified::hash);
-        let waits = self.job.strict && self.phase == Phase::Summed && self.frozen;
+        let waits = self.job.strict && self.phase == VersionPhase::Summed && self.frozen;
         if !waits || own != Some(record.summed) {
-            return Err(Refusal::new(Code::WrongState, "no frozen sums are waited for"));
+            return Err(Rejection::new(Code::WrongState, "no frozen sums are waited for"));
         }
         let sums = self.total(world)?;
         if ciphers_hash(&sums) != record.sums {
-            return Err(Refusal::new(Code::WrongLabel, "the authority froze other sums")
+            return Err(Rejection::new(Code::WrongLabel, "the authority froze other sums")
                 .blaming(Culprit::Authority(self.job.authority.name.clone())));
         }
         let (sums, rows) = (Keep::of(sums), self.cell_rows(world).keep());
         self.closed = Some(Closed { record, sums: sums.hash, rows: rows.hash });
-        self.phase = Phase::Trained;
-        let mut outputs = vec![Output::Log(Fact::of("version.trained", self.version, 0, "closed"))];
+        self.phase = VersionPhase::Trained;
+        let mut outputs =
+            vec![Output::Log(AuditEvent::of("version.trained", self.version, 0, "closed"))];
         outputs.extend([sums, rows].map(Output::Work));
-        let tell = |bank: &Name| to_bank(bank, Message::Frozen(signed.clone()));
+        let tell = |bank: &Name| to_bank(bank, RelayedMessage::Frozen(signed.clone()));
         outputs.extend(self.present().iter().map(tell));
         Ok(outputs)
     }
@@ -100,17 +103,18 @@ impl NetworkJob {
         banks: [&Name; 2],
         asked: Vec<Reaching>,
         rule: PooledRule,
-    ) -> Result<(Self, Vec<NetworkOutput>), Refusal> {
+    ) -> Result<(Self, Vec<NetworkOutput>), Rejection> {
         let mut next = self;
         let trees = usize::from(next.job.trees);
         let sized = asked.iter().all(|row| row.leaves.len() == trees);
         asked.iter().flat_map(|row| &row.accounts).try_for_each(Account::check)?;
         next.may_ask(query, banks, asked.len(), sized)?;
-        let not_closed = || Refusal::new(Code::WrongState, "no tables of this version are closed");
+        let not_closed =
+            || Rejection::new(Code::WrongState, "no tables of this version are closed");
         let closed = next.closed.as_ref().ok_or_else(not_closed)?;
         let fields = next.query_fields(cx, query, banks, asked.len());
         let cells = random_cells(world, &asked)?;
-        let Pairs { ciphers, rows } = closed.pairs(&next.job, &world.world, &cells)?;
+        let QueryPairs { ciphers, rows } = closed.pairs(&next.job, &world.world, &cells)?;
         // The cells are part of what randomness is for: of two tables under one number, neither tells
         // of the other.
         let (label, said) = (next.job.label("query", next.version), encode(&fields));
@@ -122,22 +126,22 @@ impl NetworkJob {
         let reached = Reached { job, version, table: table.hash(), cells, seed };
         let reached = Signed::sign(reached, cx.identity);
         let own = asked.iter().map(|row| row.own).collect();
-        let only = |row: Reaching| Asked { accounts: row.accounts, scores: Vec::new() };
+        let only = |row: Reaching| PaymentQuery { accounts: row.accounts, scores: Vec::new() };
         let mut state = OpenQuery::new(table, asked.into_iter().map(only).collect());
         state.pooled = Some(Pooled { reached, rows, own, rule });
         let output = next.ask_pick(cx, &state, Side::Ordering, Vec::new());
-        next.queries.insert(query, Query::Open(Box::new(state)));
+        next.queries.insert(query, NetworkQuery::Open(Box::new(state)));
         Ok((next, vec![output]))
     }
 
     /// S5 at the network: what is released of a strict query is of the sums that were frozen.
-    pub(super) fn is_of_frozen(&self, opens: &Opens) -> Result<(), Refusal> {
+    pub(super) fn is_of_frozen(&self, opens: &Opens) -> Result<(), Rejection> {
         let Opens::Pooled { frozen, .. } = opens else { return Ok(()) };
         let own = self.closed.as_ref().map(|closed| closed.record.hash());
         if own == Some(*frozen) {
             return Ok(());
         }
-        Err(Refusal::new(Code::WrongLabel, "pairs of other sums than were frozen")
+        Err(Rejection::new(Code::WrongLabel, "pairs of other sums than were frozen")
             .blaming(Culprit::Authority(self.job.authority.name.clone())))
     }
 
@@ -151,16 +155,16 @@ impl NetworkJob {
     }
 
     /// A query whose pairs lie outside their range is not answered: a bank's noise or bits were none.
-    pub(super) fn unreadable(&mut self, query: u64, refusal: Refusal) -> Vec<NetworkOutput> {
-        self.give_up(query, "query.unreadable", refusal)
+    pub(super) fn unreadable(&mut self, query: u64, rejection: Rejection) -> Vec<NetworkOutput> {
+        self.give_up(query, "query.unreadable", rejection)
     }
 }
 
 impl Pooled {
     /// What the authority is asked when both banks picked.
-    pub(super) fn ask(&self, ask: ReleaseAsk) -> Message {
+    pub(super) fn ask(&self, ask: ReleaseAsk) -> RelayedMessage {
         let reached = self.reached.signed().clone();
-        Message::PooledAsk(Box::new(PooledAsk { ask, reached }))
+        RelayedMessage::PooledAsk(Box::new(PooledAsk { ask, reached }))
     }
 
     /// The scores of payments whose pairs are open.
@@ -174,7 +178,7 @@ impl Pooled {
 }
 
 /// Cells under the random numbers of the version, row by row in the order of its random trees.
-fn random_cells(world: &NetworkTools<'_>, asked: &[Reaching]) -> Result<Vec<u16>, Refusal> {
+fn random_cells(world: &NetworkTools<'_>, asked: &[Reaching]) -> Result<Vec<u16>, Rejection> {
     let mut cells = Vec::new();
     for row in asked {
         for tree in world.layout.trees.iter().map(|tree| usize::from(*tree)) {
@@ -184,7 +188,7 @@ fn random_cells(world: &NetworkTools<'_>, asked: &[Reaching]) -> Result<Vec<u16>
                 let random = random.get(usize::from(*cell)).copied();
                 cells.push(
                     random.ok_or_else(|| {
-                        Refusal::new(Code::WrongLength, "a tree has no such cell")
+                        Rejection::new(Code::WrongLength, "a tree has no such cell")
                     })?,
                 );
             }

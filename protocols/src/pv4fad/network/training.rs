@@ -3,21 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::merkle::Hash;
-use quorate_crypto::threshold::elgamal::choice::{CIPHERTEXT_BYTES, Chosen, Ciphers};
+use quorate_crypto::threshold::elgamal::choice::{CIPHERTEXT_BYTES, ChosenCiphertexts, Ciphers};
 use zeroize::Zeroizing;
 
 use super::layout::account_of;
-use super::{NetworkJob, NetworkOutput, NetworkTools, Payment, Phase, to_bank};
+use super::{NetworkJob, NetworkOutput, NetworkTools, PaymentSides, VersionPhase, to_bank};
 use crate::checks::{Check, holds};
 use crate::machine::{Context, Output, Peer};
 use crate::pv4fad::messages::{
-    Assigned, Evidence, FlagAsk, FlagPart, FreezeAsk, JoinEnd, JoinPart, JoinRow, Joined, Logged,
-    Message, NO_CELL, NoiseAsk, NoiseShare, SumAsk, Summed, assignment_hash,
+    Assigned, AssignmentLogged, CellSumEvidence, CellSums, FlagAsk, FlagPart, FreezeAsk,
+    JoinComplete, JoinEnd, JoinPart, JoinRow, NO_CELL, NoiseAsk, NoiseShare, RelayedMessage,
+    SumAsk, assignment_hash,
 };
 use crate::pv4fad::{
-    Job, Keep, RowId, Side, bad_ciphertext, blob_hash, ciphers_hash, reply_ciphers, rows_hash, seed,
+    Keep, PaymentsJob, RowId, Side, bad_ciphertext, blob_hash, ciphers_hash, reply_ciphers,
+    rows_hash, seed,
 };
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::{Name, Signed, Verified, decode, encode};
 
 /// Parts worked on in one step: what a step keeps and sends stays in memory until it is stored.
@@ -28,7 +30,7 @@ impl NetworkJob {
     /// parts of its beneficiary bank.
     #[must_use]
     pub fn counts_payment(&self, world: &NetworkTools<'_>, payment: usize) -> bool {
-        let Some(Payment { banks: [_, beneficiary], .. }) = world.payments.get(payment) else {
+        let Some(PaymentSides { banks: [_, beneficiary], .. }) = world.payments.get(payment) else {
             return false;
         };
         let row = world.layout.row(payment);
@@ -43,17 +45,17 @@ impl NetworkJob {
     pub fn start(
         cx: &Context<'_>,
         world: &NetworkTools<'_>,
-        job: Job,
+        job: PaymentsJob,
         version: u32,
-    ) -> Result<(Self, Vec<NetworkOutput>), Refusal> {
+    ) -> Result<(Self, Vec<NetworkOutput>), Rejection> {
         if job.network.verify != cx.identity.verify_key() {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::UnknownParty,
                 "the job names other keys of the network",
             ));
         }
         if version >= job.versions {
-            return Err(Refusal::new(Code::UnknownRound, "the job has no such model version"));
+            return Err(Rejection::new(Code::UnknownRound, "the job has no such model version"));
         }
         let mut outputs = Vec::new();
         let mut announced = BTreeMap::new();
@@ -76,17 +78,17 @@ impl NetworkJob {
                     };
                     let part = Signed::sign(part, cx.identity).signed().clone();
                     end.push(part.hash());
-                    outputs.push(to_bank(&bank.party, Message::JoinPart(part)));
+                    outputs.push(to_bank(&bank.party, RelayedMessage::JoinPart(part)));
                 }
             }
             let end = join_end(cx, &job, version, &bank.party, ends);
             announced.insert(bank.party.clone(), end.hash());
-            outputs.push(to_bank(&bank.party, Message::JoinEnd(end)));
+            outputs.push(to_bank(&bank.party, RelayedMessage::JoinEnd(end)));
         }
         let next = Self {
             job,
             version,
-            phase: Phase::Setup,
+            phase: VersionPhase::Setup,
             lost: BTreeSet::new(),
             joined: BTreeSet::new(),
             ends: announced,
@@ -117,16 +119,16 @@ impl NetworkJob {
     pub(super) fn repeat(
         &mut self,
         world: &NetworkTools<'_>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
-        if self.phase == Phase::Flagged {
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
+        if self.phase == VersionPhase::Flagged {
             (self.sent, self.asked_sums) = (0, false);
         }
         let mut outputs = Vec::new();
-        if self.phase == Phase::Summed && self.frozen {
+        if self.phase == VersionPhase::Summed && self.frozen {
             let to = Peer::Authority(self.job.authority.name.clone());
             for hash in self.shares.values() {
                 let share = decode::<Signed<NoiseShare>>(&world.world.blob(hash)?)?;
-                let message = Message::NoiseShare(share);
+                let message = RelayedMessage::NoiseShare(share);
                 outputs.push(Output::Send { to: to.clone(), message });
             }
             self.frozen = false;
@@ -134,14 +136,17 @@ impl NetworkJob {
         Ok(outputs)
     }
 
-    pub(super) fn join(&mut self, signed: &Signed<Joined>) -> Result<Vec<NetworkOutput>, Refusal> {
+    pub(super) fn join(
+        &mut self,
+        signed: &Signed<JoinComplete>,
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let joined = self.job.by_bank(signed)?;
         self.is_of_version(joined.version)?;
         // W2 at the network: it is this list that the bank fixed.
         if self.ends.get(&joined.bank) != Some(&joined.end) {
             let why = "the bank joined another list than it was given";
             return Err(
-                Refusal::new(Code::WrongLabel, why).blaming(Culprit::Party(joined.bank.clone()))
+                Rejection::new(Code::WrongLabel, why).blaming(Culprit::Party(joined.bank.clone()))
             );
         }
         self.joined.insert(joined.bank.clone());
@@ -153,7 +158,7 @@ impl NetworkJob {
         &mut self,
         world: &NetworkTools<'_>,
         signed: &Signed<FlagPart>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let part = self.job.by_bank(signed)?;
         self.is_of_version(part.version)?;
         let bank = Culprit::Party(part.bank.clone());
@@ -165,14 +170,16 @@ impl NetworkJob {
             if *known == hash {
                 return Ok(Vec::new());
             }
-            return Err(Refusal::new(Code::Duplicate, "a second answer for one part").blaming(bank));
+            return Err(
+                Rejection::new(Code::Duplicate, "a second answer for one part").blaming(bank)
+            );
         }
         let open = match part.side {
             Side::Ordering => self.inputs.is_empty(),
             Side::Beneficiary => self.inputs.contains_key(&(part.bank.clone(), part.part)),
         };
-        if self.phase != Phase::Joined || !open {
-            return Err(Refusal::new(Code::Late, "parts of this side are not collected now"));
+        if self.phase != VersionPhase::Joined || !open {
+            return Err(Rejection::new(Code::Late, "parts of this side are not collected now"));
         }
         let inputs = match part.side {
             Side::Ordering => Vec::new(),
@@ -183,10 +190,11 @@ impl NetworkJob {
             || part.inputs != ciphers_hash(&inputs)
         {
             let why = "an answer for other rows or inputs";
-            return Err(Refusal::new(Code::WrongLabel, why).blaming(bank));
+            return Err(Rejection::new(Code::WrongLabel, why).blaming(bank));
         }
         let bindings = self.job.bit_bindings(self.version, part.side, &part.bank, &rows);
-        let chosen = Chosen { ciphers: part.ciphers.clone(), proofs: part.proofs.clone() };
+        let chosen =
+            ChosenCiphertexts { ciphers: part.ciphers.clone(), proofs: part.proofs.clone() };
         let key = world.world.key;
         match part.side {
             Side::Ordering => key.check_bits(&bindings, &chosen),
@@ -211,7 +219,7 @@ impl NetworkJob {
         &self,
         world: &NetworkTools<'_>,
         hash: &Hash,
-    ) -> Result<Signed<FlagPart>, Refusal> {
+    ) -> Result<Signed<FlagPart>, Rejection> {
         decode(&world.world.blob(hash)?)
     }
 
@@ -225,7 +233,7 @@ impl NetworkJob {
     ) -> NetworkOutput {
         let (job, version) = (self.job.id(), self.version);
         let ask = FlagAsk { job, version, bank: bank.clone(), side, part, inputs };
-        to_bank(bank, Message::FlagAsk(Signed::sign(ask, cx.identity).signed().clone()))
+        to_bank(bank, RelayedMessage::FlagAsk(Signed::sign(ask, cx.identity).signed().clone()))
     }
 
     /// Asks the next beneficiary banks, all of them in steps.
@@ -233,7 +241,7 @@ impl NetworkJob {
         &mut self,
         cx: &Context<'_>,
         world: &NetworkTools<'_>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let mut open = Vec::new();
         for bank in self.present() {
             let parts = 0..world.layout.count(&bank, Side::Beneficiary);
@@ -263,9 +271,9 @@ impl NetworkJob {
         world: &NetworkTools<'_>,
         bank: &Name,
         part: u16,
-    ) -> Result<Vec<u8>, Refusal> {
+    ) -> Result<Vec<u8>, Rejection> {
         let hash = self.inputs.get(&(bank.clone(), part));
-        let hash = hash.ok_or_else(|| Refusal::new(Code::WrongState, "a part not asked for"))?;
+        let hash = hash.ok_or_else(|| Rejection::new(Code::WrongState, "a part not asked for"))?;
         world.world.blob(hash)
     }
 
@@ -277,7 +285,7 @@ impl NetworkJob {
         world: &NetworkTools<'_>,
         ordering: &BTreeMap<Hash, Vec<u8>>,
         (bank, part): (&Name, u16),
-    ) -> Result<Vec<u8>, Refusal> {
+    ) -> Result<Vec<u8>, Rejection> {
         let row_bytes = usize::from(self.job.class_bits).saturating_mul(CIPHERTEXT_BYTES);
         let slots = world.layout.part(bank, Side::Beneficiary, part);
         let mut inputs = vec![0; slots.len().saturating_mul(row_bytes)];
@@ -352,7 +360,7 @@ impl NetworkJob {
         &mut self,
         cx: &Context<'_>,
         world: &NetworkTools<'_>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         if self.assigned == self.flags.len() {
             return Ok(Vec::new());
         }
@@ -360,9 +368,9 @@ impl NetworkJob {
         let enough = self.assigned > 0 || self.behind(world) >= self.job.floor();
         if !holds(Check::Floor, enough) {
             let why = "fewer banks than r_min have payments that count";
-            return Ok(self.fail(Refusal::new(Code::SetTooSmall, why)));
+            return Ok(self.fail(Rejection::new(Code::SetTooSmall, why)));
         }
-        self.phase = Phase::Flagged;
+        self.phase = VersionPhase::Flagged;
         let mut outputs = Vec::new();
         let mut sums = match &self.sums {
             None => Ciphers::empty(self.job.coordinates()),
@@ -376,7 +384,7 @@ impl NetworkJob {
             let rows = world.layout.part_rows(&bank, side, number);
             let part = self.kept_part(world, &hash)?;
             let evidence = match side {
-                Side::Ordering => Evidence::Ordering { rows, part },
+                Side::Ordering => CellSumEvidence::Ordering { rows, part },
                 // A bank that was lost when it had answered for some of its parts: none of them
                 // counts.
                 Side::Beneficiary if !self.is_complete(world, side, &bank) => continue,
@@ -384,7 +392,7 @@ impl NetworkJob {
                     let inputs = self.kept_inputs(world, &bank, number)?;
                     let cells = self.cells(world, &bank, number);
                     self.add(&mut sums, &part.peek()?, &cells)?;
-                    Evidence::Beneficiary { rows, inputs, part, cells }
+                    CellSumEvidence::Beneficiary { rows, inputs, part, cells }
                 }
             };
             let keep = Keep::of(encode(&evidence));
@@ -399,7 +407,7 @@ impl NetworkJob {
             let hash = assignment_hash(&self.job.id(), self.version, &salt, &self.evidence);
             let assigned = Assigned { job: self.job.id(), version: self.version, hash };
             let assigned = Signed::sign(assigned, cx.identity).signed().clone();
-            let message = Message::Assigned(assigned);
+            let message = RelayedMessage::Assigned(assigned);
             outputs.push(Output::Send { to: Peer::Aggregator, message });
         }
         Ok(outputs)
@@ -426,7 +434,7 @@ impl NetworkJob {
         cells
     }
 
-    fn add(&self, sums: &mut Ciphers, part: &FlagPart, cells: &[u16]) -> Result<(), Refusal> {
+    fn add(&self, sums: &mut Ciphers, part: &FlagPart, cells: &[u16]) -> Result<(), Rejection> {
         let bad = |error| bad_ciphertext(&error, Culprit::Party(part.bank.clone()));
         let ciphers = Ciphers::decode(&part.ciphers).map_err(bad)?;
         for (tree, cells) in cells.chunks(self.job.part_len()).enumerate() {
@@ -442,14 +450,17 @@ impl NetworkJob {
     pub(super) fn log(
         &mut self,
         cx: &Context<'_>,
-        signed: &Signed<Logged>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+        signed: &Signed<AssignmentLogged>,
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let logged = self.job.by_aggregator(signed)?;
         self.is_of_version(logged.version)?;
         let salt = self.salt(cx);
         let own = assignment_hash(&self.job.id(), self.version, &salt, &self.evidence);
-        if self.phase != Phase::Flagged || logged.hash != own {
-            return Err(Refusal::new(Code::WrongState, "not the assignment that was to be logged"));
+        if self.phase != VersionPhase::Flagged || logged.hash != own {
+            return Err(Rejection::new(
+                Code::WrongState,
+                "not the assignment that was to be logged",
+            ));
         }
         self.logged = Some(logged);
         Ok(Vec::new())
@@ -460,15 +471,16 @@ impl NetworkJob {
         &mut self,
         cx: &Context<'_>,
         world: &NetworkTools<'_>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let Some(logged) = self.logged.as_ref().filter(|_| !self.asked_sums) else {
             return Ok(Vec::new());
         };
         let to = Peer::Authority(self.job.authority.name.clone());
         let mut outputs = Vec::new();
         for hash in self.evidence.iter().skip(self.sent).take(STEP_PARTS) {
-            let evidence = Box::new(decode::<Evidence>(&world.world.blob(hash)?)?);
-            outputs.push(Output::Send { to: to.clone(), message: Message::Evidence(evidence) });
+            let evidence = Box::new(decode::<CellSumEvidence>(&world.world.blob(hash)?)?);
+            outputs
+                .push(Output::Send { to: to.clone(), message: RelayedMessage::Evidence(evidence) });
         }
         self.sent = self.sent.saturating_add(outputs.len());
         if self.sent == self.evidence.len() {
@@ -481,7 +493,7 @@ impl NetworkJob {
                 evidence: self.evidence.clone(),
             };
             let ask = Signed::sign(ask, cx.identity).signed().clone();
-            outputs.push(Output::Send { to, message: Message::SumAsk(ask) });
+            outputs.push(Output::Send { to, message: RelayedMessage::SumAsk(ask) });
         }
         Ok(outputs)
     }
@@ -490,24 +502,24 @@ impl NetworkJob {
     pub(super) fn summed(
         &mut self,
         world: &NetworkTools<'_>,
-        signed: &Signed<Summed>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+        signed: &Signed<CellSums>,
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let summed = self.job.by_authority(signed)?;
         self.is_of_version(summed.version)?;
         let logged = self
             .logged
             .as_ref()
-            .filter(|logged| self.phase == Phase::Flagged && logged.hash == summed.assigned)
-            .ok_or_else(|| Refusal::new(Code::WrongState, "no sums are waited for"))?;
+            .filter(|logged| self.phase == VersionPhase::Flagged && logged.hash == summed.assigned)
+            .ok_or_else(|| Rejection::new(Code::WrongState, "no sums are waited for"))?;
         let own = self.sums.map(|sums| world.world.blob(&sums)).transpose()?.unwrap_or_default();
         if ciphers_hash(&own) != summed.sums {
-            return Err(Refusal::new(Code::WrongLabel, "the authority signed other sums")
+            return Err(Rejection::new(Code::WrongLabel, "the authority signed other sums")
                 .blaming(Culprit::Authority(self.job.authority.name.clone())));
         }
         let ask = NoiseAsk { summed: signed.clone(), logged: logged.signed().clone() };
-        let ask = |bank: &Name| to_bank(bank, Message::NoiseAsk(ask.clone()));
+        let ask = |bank: &Name| to_bank(bank, RelayedMessage::NoiseAsk(ask.clone()));
         let outputs = self.present().iter().map(ask).collect();
-        self.phase = Phase::Summed;
+        self.phase = VersionPhase::Summed;
         self.summed = Some(summed);
         Ok(outputs)
     }
@@ -517,15 +529,16 @@ impl NetworkJob {
         &mut self,
         world: &NetworkTools<'_>,
         signed: &Signed<NoiseShare>,
-    ) -> Result<Vec<NetworkOutput>, Refusal> {
+    ) -> Result<Vec<NetworkOutput>, Rejection> {
         let share = self.job.by_bank(signed)?;
         self.is_of_version(share.version)?;
-        let summed = self.summed.as_ref().filter(|_| self.phase == Phase::Summed && !self.frozen);
         let summed =
-            summed.ok_or_else(|| Refusal::new(Code::Late, "noise is not collected now"))?;
+            self.summed.as_ref().filter(|_| self.phase == VersionPhase::Summed && !self.frozen);
+        let summed =
+            summed.ok_or_else(|| Rejection::new(Code::Late, "noise is not collected now"))?;
         let bank = || Culprit::Party(share.bank.clone());
         if share.summed != summed.hash() {
-            return Err(Refusal::new(Code::WrongLabel, "noise for other sums").blaming(bank()));
+            return Err(Rejection::new(Code::WrongLabel, "noise for other sums").blaming(bank()));
         }
         let bytes = encode(signed);
         let hash = blob_hash(&bytes);
@@ -533,7 +546,7 @@ impl NetworkJob {
             Some(known) if *known == hash => return Ok(Vec::new()),
             Some(_) => {
                 let why = "a second noise share for one version";
-                return Err(Refusal::new(Code::Duplicate, why).blaming(bank()));
+                return Err(Rejection::new(Code::Duplicate, why).blaming(bank()));
             }
             None => {}
         }
@@ -542,32 +555,32 @@ impl NetworkJob {
             .world
             .values
             .verify_reply(&self.job.noise_shape(), &binding, &share.reply)
-            .map_err(|e| Refusal::new(Code::BadCiphertext, e.to_string()).blaming(bank()))?;
+            .map_err(|e| Rejection::new(Code::BadCiphertext, e.to_string()).blaming(bank()))?;
         self.shares.insert(share.bank.clone(), hash);
         let to = Peer::Authority(self.job.authority.name.clone());
         Ok(vec![
             Output::Work(Keep { hash, bytes }),
-            Output::Send { to, message: Message::NoiseShare(signed.clone()) },
+            Output::Send { to, message: RelayedMessage::NoiseShare(signed.clone()) },
         ])
     }
 
-    pub(super) fn freeze(&mut self, cx: &Context<'_>) -> Result<Vec<NetworkOutput>, Refusal> {
+    pub(super) fn freeze(&mut self, cx: &Context<'_>) -> Result<Vec<NetworkOutput>, Rejection> {
         let summed = self.summed.as_ref().map(Verified::hash);
         let ask = FreezeAsk {
             job: self.job.id(),
             version: self.version,
-            summed: summed.ok_or_else(|| Refusal::new(Code::WrongState, "no sums"))?,
+            summed: summed.ok_or_else(|| Rejection::new(Code::WrongState, "no sums"))?,
             shares: self.shares.values().copied().collect(),
         };
         self.frozen = true;
         let to = Peer::Authority(self.job.authority.name.clone());
         let ask = Signed::sign(ask, cx.identity).signed().clone();
-        Ok(vec![Output::Send { to, message: Message::FreezeAsk(ask) }])
+        Ok(vec![Output::Send { to, message: RelayedMessage::FreezeAsk(ask) }])
     }
 
     /// The sums with all frozen noise.
-    pub(super) fn total(&self, world: &NetworkTools<'_>) -> Result<Vec<u8>, Refusal> {
-        let missing = || Refusal::new(Code::Unavailable, "no sums are kept");
+    pub(super) fn total(&self, world: &NetworkTools<'_>) -> Result<Vec<u8>, Rejection> {
+        let missing = || Rejection::new(Code::Unavailable, "no sums are kept");
         let sums = world.world.blob(&self.sums.ok_or_else(missing)?)?;
         let mut total = Ciphers::decode_sums(&sums)
             .map_err(|error| bad_ciphertext(&error, self.job.network_culprit()))?;
@@ -602,7 +615,7 @@ impl NetworkJob {
 
 fn join_end(
     cx: &Context<'_>,
-    job: &Job,
+    job: &PaymentsJob,
     version: u32,
     bank: &Name,
     parts: [Vec<Hash>; 2],

@@ -1,4 +1,4 @@
-//! The end of a job. Its outcome stands at once; after it every authority is asked for its tombstone of
+//! The end of a job. Its outcome stands at once; after it every authority is asked for its abort certificate of
 //! the attempt under way. So no account stays charged for a sum that is never opened, and parties get
 //! proof that their values stand behind none and may be given to another job.
 
@@ -6,16 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{AggregatorJob, AggregatorOutput, GivingUp, Outcome, Phase};
-use crate::machine::{Context, Fact, Output};
-use crate::round::messages::{RoundFields, Tombstone, TombstoneRequest};
+use super::{AggregatorJob, AggregatorOutput, AggregatorPhase, GivingUp, Outcome};
+use crate::machine::{AuditEvent, Context, Output};
+use crate::round::messages::{AbortCertificate, AbortRequest, RoundFields};
 use crate::wire::{Name, Signed, Verified};
 
 /// The last attempt of a job that ended in the middle of it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Closing {
-    pub(super) request: Verified<TombstoneRequest>,
-    pub(super) tombstones: BTreeMap<Name, Verified<Tombstone>>,
+    pub(super) request: Verified<AbortRequest>,
+    pub(super) tombstones: BTreeMap<Name, Verified<AbortCertificate>>,
     /// Authorities that have released their key, or do not know the attempt.
     pub(super) without: BTreeSet<Name>,
 }
@@ -32,15 +32,15 @@ impl AggregatorJob {
         if self.outcome().is_some() {
             return Vec::new();
         }
-        let fact = match &outcome {
-            Outcome::Done => Fact::job("job.done", ""),
-            Outcome::Cancelled => Fact::job("job.cancelled", ""),
-            Outcome::Failed(why) => Fact::job("job.failed", why.to_string()),
+        let audit_event = match &outcome {
+            Outcome::Done => AuditEvent::job("job.done", ""),
+            Outcome::Cancelled => AuditEvent::job("job.cancelled", ""),
+            Outcome::Failed(why) => AuditEvent::job("job.failed", why.to_string()),
         };
         self.closing = self.under_way(cx);
         self.summed.clear();
-        self.phase = Phase::Finished(outcome);
-        let mut outputs = vec![Output::Log(fact)];
+        self.phase = AggregatorPhase::Finished(outcome);
+        let mut outputs = vec![Output::Log(audit_event)];
         outputs.extend(self.requests());
         outputs
     }
@@ -48,73 +48,83 @@ impl AggregatorJob {
     /// The attempt that the end of the job leaves undecided.
     fn under_way(&self, cx: &Context<'_>) -> Option<Closing> {
         let (fields, without) = match &self.phase {
-            Phase::Collecting(attempt) => (attempt.open.fields, BTreeSet::new()),
-            Phase::Promising(frozen) => (frozen.attempt.open.fields, BTreeSet::new()),
-            Phase::Releasing(bound) => {
+            AggregatorPhase::Collecting(attempt) => (attempt.open.fields, BTreeSet::new()),
+            AggregatorPhase::Promising(frozen) => (frozen.attempt.open.fields, BTreeSet::new()),
+            AggregatorPhase::Releasing(bound) => {
                 (bound.frozen.attempt.open.fields, bound.keys.keys().cloned().collect())
             }
-            Phase::Tombstoning(GivingUp { request, tombstones, .. }) => {
-                let (request, tombstones) = (request.clone(), tombstones.clone());
-                return Some(Closing { request, tombstones, without: BTreeSet::new() });
+            AggregatorPhase::Tombstoning(GivingUp {
+                request,
+                tombstones: abort_certificates,
+                ..
+            }) => {
+                let (request, abort_certificates) = (request.clone(), abort_certificates.clone());
+                return Some(Closing {
+                    request,
+                    tombstones: abort_certificates,
+                    without: BTreeSet::new(),
+                });
             }
-            Phase::Gathering(gathering) => {
+            AggregatorPhase::Gathering(gathering) => {
                 let (round, attempt) = (gathering.round, gathering.attempt);
                 return self.given_up(cx, (round, attempt), &gathering.tombstones);
             }
             // Keys for masks are made anew for each attempt.
-            Phase::Keying(_) => {
+            AggregatorPhase::Keying(_) => {
                 let next = (self.result_count(), self.masking.attempt);
                 return self.given_up(cx, next, &self.masking.tombstones);
             }
             _ => return None,
         };
         let RoundFields { round, attempt, .. } = fields;
-        let request = TombstoneRequest { manifest: self.charter.hash, round, attempt };
+        let request = AbortRequest { manifest: self.charter.hash, round, attempt };
         let request = Signed::sign(request, cx.identity);
         Some(Closing { request, tombstones: BTreeMap::new(), without })
     }
 
-    /// The attempt before the one that is waited for: its tombstones are all here.
+    /// The attempt before the one that is waited for: its abort certificates are all here.
     fn given_up(
         &self,
         cx: &Context<'_>,
         (round, next): (u32, u16),
-        tombstones: &[Signed<Tombstone>],
+        abort_certificates: &[Signed<AbortCertificate>],
     ) -> Option<Closing> {
         let attempt = next.checked_sub(1)?;
-        let request = TombstoneRequest { manifest: self.charter.hash, round, attempt };
-        let tombstones = tombstones.iter().filter_map(|tombstone| {
-            let key = self.charter.authority_key(&tombstone.peek().ok()?.authority).ok()?;
-            let tombstone = tombstone.verify(&key).ok()?;
-            Some((tombstone.authority.clone(), tombstone))
+        let request = AbortRequest { manifest: self.charter.hash, round, attempt };
+        let abort_certificates = abort_certificates.iter().filter_map(|abort_certificate| {
+            let key = self.charter.authority_key(&abort_certificate.peek().ok()?.authority).ok()?;
+            let abort_certificate = abort_certificate.verify(&key).ok()?;
+            Some((abort_certificate.authority.clone(), abort_certificate))
         });
-        let (tombstones, request) = (tombstones.collect(), Signed::sign(request, cx.identity));
-        Some(Closing { request, tombstones, without: BTreeSet::new() })
+        let (abort_certificates, request) =
+            (abort_certificates.collect(), Signed::sign(request, cx.identity));
+        Some(Closing { request, tombstones: abort_certificates, without: BTreeSet::new() })
     }
 
-    /// An authority's tombstone of the last attempt of an ended job.
-    pub(super) fn closed(&mut self, tombstone: Verified<Tombstone>) {
+    /// An authority's abort certificate of the last attempt of an ended job.
+    pub(super) fn closed(&mut self, abort_certificate: Verified<AbortCertificate>) {
         if let Some(closing) = &mut self.closing
-            && tombstone.manifest == self.charter.hash
-            && tombstone.round == closing.request.round
-            && tombstone.attempt == closing.request.attempt
+            && abort_certificate.manifest == self.charter.hash
+            && abort_certificate.round == closing.request.round
+            && abort_certificate.attempt == closing.request.attempt
         {
-            closing.tombstones.insert(tombstone.authority.clone(), tombstone);
+            closing.tombstones.insert(abort_certificate.authority.clone(), abort_certificate);
         }
     }
 
-    /// An authority gives no tombstone of the last attempt of an ended job.
+    /// An authority gives no abort certificate of the last attempt of an ended job.
     pub(super) fn not_closed(&mut self, by: &Name) {
         if let Some(closing) = &mut self.closing {
             closing.without.insert(by.clone());
         }
     }
 
-    /// Tombstones of the attempt in which the job ended, if it ended in one: with those of all
+    /// Abort certificates of the attempt in which the job ended, if it ended in one: with those of all
     /// authorities nothing that was submitted to it is ever opened.
     #[must_use]
-    pub fn last_tombstones(&self) -> Vec<Signed<Tombstone>> {
-        let tombstones = self.closing.iter().flat_map(|closing| closing.tombstones.values());
-        tombstones.map(|tombstone| tombstone.signed().clone()).collect()
+    pub fn last_tombstones(&self) -> Vec<Signed<AbortCertificate>> {
+        let abort_certificates =
+            self.closing.iter().flat_map(|closing| closing.tombstones.values());
+        abort_certificates.map(|abort_certificate| abort_certificate.signed().clone()).collect()
     }
 }

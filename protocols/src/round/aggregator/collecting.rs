@@ -4,13 +4,16 @@ use std::collections::BTreeMap;
 
 use quorate_crypto::merkle::Hash;
 
-use super::{AggregatorJob, AggregatorOutput, Attempt, Frozen, Gathering, Joined, Outcome, Phase};
+use super::{
+    AggregatorJob, AggregatorOutput, AggregatorPhase, Attempt, FrozenAttempt, Gathering, Outcome,
+    RoundMember,
+};
 use crate::checks::{Check, holds};
 use crate::job::{RosterEntry, roster_root};
-use crate::machine::{Context, Fact, Output, Peer};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::machine::{AuditEvent, Context, Output, Peer};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::keying::JobKey;
-use crate::round::messages::{Freeze, Join, RoundFields, RoundOpen, Tombstone};
+use crate::round::messages::{AbortCertificate, Freeze, Join, RoundFields, RoundOpen};
 use crate::round::{check_header, model_field};
 use crate::wire::message::Message;
 use crate::wire::submission::{Receipt, SubmitHeader};
@@ -21,30 +24,30 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         join: &Signed<Join>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let claimed = join.peek()?;
         let join = join.verify(&claimed.entry.verify)?;
         let entry = &join.entry;
         if self.outcome().is_some() {
-            return Err(Refusal::new(Code::WrongState, "the job is over"));
+            return Err(Rejection::new(Code::WrongState, "the job is over"));
         }
         join.check(&self.charter.manifest)?;
         self.check_named(&entry.party)?;
         match self.parties.get(&entry.party) {
             Some(known) if known.entry.epoch > entry.epoch => {
-                return Err(Refusal::new(Code::LabelReuse, "these keys were rotated away"));
+                return Err(Rejection::new(Code::LabelReuse, "these keys were rotated away"));
             }
             None if self.parties.len() >= self.charter.manifest.max_parties as usize => {
-                return Err(Refusal::new(Code::BadRoster, "the job is full"));
+                return Err(Rejection::new(Code::BadRoster, "the job is full"));
             }
             Some(known) if known.broke_key => {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::BadKey,
                     "this party broke the job's threshold key and is out of the job",
                 ));
             }
             Some(known) if known.barred && known.entry == *entry => {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::UnknownParty,
                     "an authority knows newer keys of this party; finish the rotation everywhere",
                 ));
@@ -53,7 +56,7 @@ impl AggregatorJob {
             _ => {}
         }
         let failed_calls = self.parties.get(&entry.party).map_or(0, |known| known.failed_calls);
-        let joined = Joined {
+        let joined = RoundMember {
             entry: entry.clone(),
             active: true,
             barred: false,
@@ -62,7 +65,7 @@ impl AggregatorJob {
         };
         self.parties.insert(entry.party.clone(), joined);
         self.departures.rejoin(&entry.party);
-        let mut outputs = vec![Output::Log(Fact::job(
+        let mut outputs = vec![Output::Log(AuditEvent::job(
             "party.joined",
             format!("{} epoch {}", entry.party, entry.epoch),
         ))];
@@ -75,12 +78,12 @@ impl AggregatorJob {
         cx: &Context<'_>,
         round: u32,
         attempt: u16,
-        tombstones: Vec<Signed<Tombstone>>,
+        abort_certificates: Vec<Signed<AbortCertificate>>,
     ) -> Vec<AggregatorOutput> {
         if self.charter.manifest.is_masked() {
             self.key = None;
         }
-        self.wait_for_parties(cx, round, attempt, tombstones)
+        self.wait_for_parties(cx, round, attempt, abort_certificates)
     }
 
     pub(super) fn wait_for_parties(
@@ -88,9 +91,14 @@ impl AggregatorJob {
         cx: &Context<'_>,
         round: u32,
         attempt: u16,
-        tombstones: Vec<Signed<Tombstone>>,
+        abort_certificates: Vec<Signed<AbortCertificate>>,
     ) -> Vec<AggregatorOutput> {
-        self.phase = Phase::Gathering(Gathering { round, attempt, tombstones, ready_ms: None });
+        self.phase = AggregatorPhase::Gathering(Gathering {
+            round,
+            attempt,
+            tombstones: abort_certificates,
+            ready_ms: None,
+        });
         self.waiting_since_ms = cx.now_ms;
         self.summed.clear();
         self.try_open(cx)
@@ -99,7 +107,7 @@ impl AggregatorJob {
     /// Opens the next attempt if enough parties are there: at once if it is not the first round or
     /// all are, else when the grace after reaching the floor is over.
     pub(super) fn try_open(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let Phase::Gathering(Gathering { round, attempt, .. }) = &self.phase else {
+        let AggregatorPhase::Gathering(Gathering { round, attempt, .. }) = &self.phase else {
             return Vec::new();
         };
         let (round, attempt) = (*round, *attempt);
@@ -114,7 +122,7 @@ impl AggregatorJob {
         // Masks are in common with those who made them.
         let masked: Option<Vec<RosterEntry>> =
             self.key.as_ref().filter(|_| is_masked).map(|key| key.keying().holders().to_vec());
-        let Phase::Gathering(gathering) = &mut self.phase else {
+        let AggregatorPhase::Gathering(gathering) = &mut self.phase else {
             return Vec::new();
         };
         let stands = |party: &Name| {
@@ -164,7 +172,7 @@ impl AggregatorJob {
             return self.call_key(cx, roster);
         }
         let (round, attempt) = (gathering.round, gathering.attempt);
-        let tombstones = core::mem::take(&mut gathering.tombstones);
+        let abort_certificates = core::mem::take(&mut gathering.tombstones);
         let payload = self.charter.manifest.payload(round).ok();
         let Some((payload, purpose)) = payload.zip(self.charter.manifest.workload.purpose(round))
         else {
@@ -175,7 +183,7 @@ impl AggregatorJob {
         if self.opened_models.contains(&(purpose.opens_as(), model)) {
             // The model did not change: training converged, and authorities would refuse.
             let mut outputs =
-                vec![Output::Log(Fact::job("job.converged", "the model did not change"))];
+                vec![Output::Log(AuditEvent::job("job.converged", "the model did not change"))];
             outputs.extend(self.finish(cx, Outcome::Done));
             return outputs;
         }
@@ -193,14 +201,17 @@ impl AggregatorJob {
         };
         let label = fields.label(&self.charter.manifest);
         let deadline_ms = cx.now_ms.saturating_add(self.charter.manifest.deadlines.collect_ms);
-        let open = Signed::sign(RoundOpen { fields, roster, deadline_ms, tombstones }, cx.identity);
-        self.phase = Phase::Collecting(Attempt {
+        let open = Signed::sign(
+            RoundOpen { fields, roster, deadline_ms, tombstones: abort_certificates },
+            cx.identity,
+        );
+        self.phase = AggregatorPhase::Collecting(Attempt {
             open,
             label,
             headers: BTreeMap::new(),
             freeze_ms: deadline_ms,
         });
-        vec![Output::Log(Fact::of("round.opened", round, attempt, format!("{size} invited")))]
+        vec![Output::Log(AuditEvent::of("round.opened", round, attempt, format!("{size} invited")))]
     }
 
     /// Whether a submission with this header would be taken now (G1 to G3); asked before its bytes
@@ -213,15 +224,15 @@ impl AggregatorJob {
         &self,
         now_ms: u64,
         header: &Signed<SubmitHeader>,
-    ) -> Result<Verified<SubmitHeader>, Refusal> {
+    ) -> Result<Verified<SubmitHeader>, Rejection> {
         let Some(attempt) = self.attempt() else {
-            return Err(Refusal::new(Code::Late, "no round is open"));
+            return Err(Rejection::new(Code::Late, "no round is open"));
         };
         let header = check_header(&self.charter.manifest, &attempt.open, &attempt.label, header)?;
         match attempt.headers.get(&header.party) {
             Some(stored) if stored.signed() == header.signed() => return Ok(header),
             Some(_) => {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::Duplicate,
                     "this party submitted other bytes before",
                 )
@@ -229,9 +240,10 @@ impl AggregatorJob {
             }
             None => {}
         }
-        let open = matches!(self.phase, Phase::Collecting(_)) && now_ms <= attempt.freeze_ms;
+        let open =
+            matches!(self.phase, AggregatorPhase::Collecting(_)) && now_ms <= attempt.freeze_ms;
         if !holds(Check::Late, open) {
-            return Err(Refusal::new(Code::Late, "the set is frozen or the deadline passed"));
+            return Err(Rejection::new(Code::Late, "the set is frozen or the deadline passed"));
         }
         Ok(header)
     }
@@ -240,7 +252,7 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         header: &Signed<SubmitHeader>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let header = self.admit(cx.now_ms, header)?;
         let receipt =
             Receipt { label: header.label, party: header.party.clone(), header: header.hash() };
@@ -253,7 +265,7 @@ impl AggregatorJob {
         let trains = self.attempt().is_some_and(|open| self.trains(open.open.fields.round));
         let is_enough = self.attempt().is_some_and(|open| open.headers.len() + 1 == floor as usize);
         let grace = if is_enough { self.grace_ms(cx.now_ms) } else { 0 };
-        let Phase::Collecting(attempt) = &mut self.phase else {
+        let AggregatorPhase::Collecting(attempt) = &mut self.phase else {
             return Ok(outputs);
         };
         let RoundFields { round, attempt: number, .. } = attempt.open.fields;
@@ -264,7 +276,12 @@ impl AggregatorJob {
         if trains {
             self.paces.took(&party, open_for);
         }
-        outputs.push(Output::Log(Fact::of("party.submitted", round, number, party.to_string())));
+        outputs.push(Output::Log(AuditEvent::of(
+            "party.submitted",
+            round,
+            number,
+            party.to_string(),
+        )));
         let count = u32::try_from(attempt.headers.len()).unwrap_or(u32::MAX);
         // Exact counts are over one set of parties in all later jobs, too: who is a little late is waited for.
         if count == floor && !self.one_set {
@@ -278,7 +295,7 @@ impl AggregatorJob {
     /// The time to submit is over, or nobody is left who could: the set is frozen if it is large
     /// enough.
     pub(super) fn freeze_or_give_up(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let Phase::Collecting(attempt) = &self.phase else {
+        let AggregatorPhase::Collecting(attempt) = &self.phase else {
             return Vec::new();
         };
         let count = u32::try_from(attempt.headers.len()).unwrap_or(u32::MAX);
@@ -321,7 +338,7 @@ impl AggregatorJob {
 
     /// Freezes the set of those that submitted: no way back to collecting.
     pub(super) fn freeze(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let Phase::Collecting(attempt) = &self.phase else {
+        let AggregatorPhase::Collecting(attempt) = &self.phase else {
             return Vec::new();
         };
         let (attempt, open_for) = (attempt.clone(), self.open_for_ms(cx.now_ms));
@@ -349,14 +366,19 @@ impl AggregatorJob {
             log_proof: Vec::new(),
         };
         let freeze = Signed::sign(freeze, cx.identity);
-        let mut outputs = vec![Output::Log(Fact::of(
+        let mut outputs = vec![Output::Log(AuditEvent::of(
             "round.frozen",
             round,
             number,
             format!("{} members, freeze {}", attempt.headers.len(), freeze.hash()),
         ))];
         self.masking.agreed.clear();
-        self.phase = Phase::Promising(Frozen { attempt, freeze, y, promises: BTreeMap::new() });
+        self.phase = AggregatorPhase::Promising(FrozenAttempt {
+            attempt,
+            freeze,
+            y,
+            promises: BTreeMap::new(),
+        });
         outputs.extend(self.requests());
         outputs
     }

@@ -6,17 +6,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{AggregatorJob, AggregatorOutput, Outcome, Phase};
-use crate::machine::{Context, Fact, Output};
+use super::{AggregatorJob, AggregatorOutput, AggregatorPhase, Outcome};
+use crate::machine::{AuditEvent, Context, Output};
 use crate::policy::companions::LEAST_COMPANIONS;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
 
 /// What the authorities' answers mean for the next attempts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Companionship {
     /// The answer that named parties without whom nothing is opened.
-    needed: Option<Refusal>,
+    needed: Option<Rejection>,
     /// The parties of a training, sorted by name: each three rest and return together.
     trios: Vec<Name>,
     /// Parties whose tables have changed while too few others have. They give the tables of before.
@@ -28,14 +28,14 @@ impl AggregatorJob {
     pub(super) fn lacks_companions(
         &mut self,
         cx: &Context<'_>,
-        refusal: Refusal,
+        rejection: Rejection,
     ) -> Vec<AggregatorOutput> {
-        let Phase::Promising(frozen) = &self.phase else { return Vec::new() };
+        let AggregatorPhase::Promising(frozen) = &self.phase else { return Vec::new() };
         let (headers, fields) = (&frozen.attempt.headers, frozen.attempt.open.fields);
         let is_last =
             fields.attempt.saturating_add(1) >= self.charter.manifest.deadlines.max_attempts;
         let (mut changed, mut joining, mut missing) = (Vec::new(), Vec::new(), Vec::new());
-        for name in &refusal.concerns {
+        for name in &rejection.concerns {
             let version = headers.get(name).map(|header| {
                 header.signed().extension().ok().flatten().map_or(0, |extension| extension.version)
             });
@@ -53,13 +53,13 @@ impl AggregatorJob {
             !self.departures.is_gone(name) && (self.parties.contains_key(name) || !is_full)
         };
         if is_last || !missing.iter().all(can_come) {
-            return self.finish(cx, Outcome::Failed(refusal));
+            return self.finish(cx, Outcome::Failed(rejection));
         }
         let members: Vec<Name> = headers.keys().cloned().collect();
         let mut outputs = Vec::new();
         for name in &changed {
             let note = format!("{name}: its table has changed, and too few others have");
-            outputs.push(Output::Log(Fact::job("change.waits", note)));
+            outputs.push(Output::Log(AuditEvent::job("change.waits", note)));
         }
         self.companionship.changed.append(&mut changed);
         for name in &joining {
@@ -69,7 +69,7 @@ impl AggregatorJob {
                 (joined.active, joined.barred) = (false, !is_extended);
             }
             self.departures.leave(name, Code::NoCompanions, 0);
-            outputs.push(Output::Log(Fact::left(name, Code::NoCompanions)));
+            outputs.push(Output::Log(AuditEvent::left(name, Code::NoCompanions)));
         }
         if !missing.is_empty() {
             if self.trains(fields.round) && self.companionship.trios.is_empty() {
@@ -77,17 +77,17 @@ impl AggregatorJob {
                 all.sort_unstable();
                 self.companionship.trios = all;
             } else {
-                self.companionship.needed = Some(refusal.clone());
+                self.companionship.needed = Some(rejection.clone());
             }
         }
-        outputs.extend(self.give_up(cx, &refusal.to_string()));
+        outputs.extend(self.give_up(cx, &rejection.to_string()));
         outputs
     }
 
     /// Returns those of `here` that may stand behind the next sum, or `None` if it has to wait for others.
     pub(super) fn with_companions(&self, here: &[Name]) -> Option<Vec<Name>> {
         let Companionship { needed, trios, .. } = &self.companionship;
-        let needed = needed.iter().flat_map(|refusal| &refusal.concerns);
+        let needed = needed.iter().flat_map(|rejection| &rejection.concerns);
         if needed.into_iter().any(|name| !here.contains(name)) {
             return None;
         }
@@ -109,7 +109,7 @@ impl AggregatorJob {
     }
 
     /// Why the job ends if the parties that it waits for do not come.
-    pub(super) fn missed_companions(&self) -> Option<Refusal> {
+    pub(super) fn missed_companions(&self) -> Option<Rejection> {
         self.companionship.needed.clone()
     }
 

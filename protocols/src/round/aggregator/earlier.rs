@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 
 use quorate_crypto::sum::Label;
 
-use super::{AggregatorJob, AggregatorOutput, Attempt, Opened, Outcome, Phase};
-use crate::machine::{Context, Fact, Output, Peer};
-use crate::refusal::{Code, Refusal};
-use crate::round::messages::{ResultRecord, RoundFields, Summed};
+use super::{AggregatorJob, AggregatorOutput, AggregatorPhase, Attempt, OpenedSumRef, Outcome};
+use crate::machine::{AuditEvent, Context, Output, Peer};
+use crate::rejection::{Code, Rejection};
+use crate::round::messages::{AlreadySummed, ResultRecord, RoundFields};
 use crate::wire::message::Message;
 use crate::wire::{Name, Signed, Verified};
 use crate::workload::Purpose;
 
-fn repeated() -> Refusal {
-    Refusal::new(
+fn repeated() -> Rejection {
+    Rejection::new(
         Code::LabelReuse,
         "these values stand behind the sum of an earlier job, and not all parties of this round say so \
          of the same sum: the difference of the two sums would show what changed at the others",
@@ -26,22 +26,26 @@ impl AggregatorJob {
     pub(super) fn summed(
         &mut self,
         cx: &Context<'_>,
-        summed: &Signed<Summed>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+        summed: &Signed<AlreadySummed>,
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let claimed = summed.peek()?;
         let attempt = match &self.phase {
-            Phase::Adopting(attempt, _) if attempt.label == claimed.label => return Ok(Vec::new()),
-            Phase::Collecting(attempt) if attempt.label == claimed.label => attempt,
+            AggregatorPhase::Adopting(attempt, _) if attempt.label == claimed.label => {
+                return Ok(Vec::new());
+            }
+            AggregatorPhase::Collecting(attempt) if attempt.label == claimed.label => attempt,
             _ if self.departures.is_gone(&claimed.party) => return Err(repeated()),
-            _ => return Err(Refusal::new(Code::Late, "the set is frozen or the deadline passed")),
+            _ => {
+                return Err(Rejection::new(Code::Late, "the set is frozen or the deadline passed"));
+            }
         };
         let entry = attempt.open.roster.iter().find(|entry| entry.party == claimed.party);
         let entry = entry.ok_or_else(|| {
-            Refusal::new(Code::UnknownParty, "the sender is not invited to this attempt")
+            Rejection::new(Code::UnknownParty, "the sender is not invited to this attempt")
         })?;
         let said = summed.verify(&entry.verify)?;
         if attempt.headers.contains_key(&said.party) {
-            return Err(Refusal::new(Code::Duplicate, "this party submitted values before"));
+            return Err(Rejection::new(Code::Duplicate, "this party submitted values before"));
         }
         let RoundFields { round, purpose, .. } = attempt.open.fields;
         // Our own signature stands under what is taken over. Plain sums are never repeated.
@@ -53,8 +57,12 @@ impl AggregatorJob {
             return Ok(Vec::new());
         }
         let number = attempt.open.fields.attempt;
-        let mut outputs =
-            vec![Output::Log(Fact::of("party.unchanged", round, number, said.party.to_string()))];
+        let mut outputs = vec![Output::Log(AuditEvent::of(
+            "party.unchanged",
+            round,
+            number,
+            said.party.to_string(),
+        ))];
         outputs.extend(self.settle(cx));
         if self.departures.is_gone(&said.party) {
             let to = Peer::Party(said.party.clone());
@@ -86,7 +94,7 @@ impl AggregatorJob {
     /// Looks at an open attempt after an answer or a departure: it is frozen, taken from an earlier
     /// job or given up as soon as that is decided.
     pub(super) fn settle(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let Phase::Collecting(attempt) = &self.phase else {
+        let AggregatorPhase::Collecting(attempt) = &self.phase else {
             return Vec::new();
         };
         match self.common_result(attempt) {
@@ -94,7 +102,7 @@ impl AggregatorJob {
             Ok(Some(earlier)) => {
                 if let Ok(earlier) = earlier.verify(&cx.identity.verify_key()) {
                     let attempt = attempt.clone();
-                    self.phase = Phase::Adopting(attempt, earlier);
+                    self.phase = AggregatorPhase::Adopting(attempt, earlier);
                     return self.requests();
                 }
             }
@@ -128,9 +136,9 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         label: Label,
-        outcome: Result<Opened, Refusal>,
+        outcome: Result<OpenedSumRef, Rejection>,
     ) -> Vec<AggregatorOutput> {
-        let Phase::Adopting(attempt, earlier) = &self.phase else {
+        let AggregatorPhase::Adopting(attempt, earlier) = &self.phase else {
             return Vec::new();
         };
         if attempt.label != label {
@@ -146,7 +154,7 @@ impl AggregatorJob {
             }
             _ => {
                 let names: Vec<Name> = core::mem::take(&mut self.summed).into_keys().collect();
-                self.phase = Phase::Collecting(attempt);
+                self.phase = AggregatorPhase::Collecting(attempt);
                 self.depart(cx, &names, Code::LabelReuse, 0)
             }
         }

@@ -2,12 +2,12 @@
 
 use quorate_crypto::sum::Label;
 
-use super::{AggregatorJob, AggregatorOutput, Event, OpenSum};
+use super::{AggregatorEvent, AggregatorJob, AggregatorOutput, OpenSum};
 use crate::aggregator::{self, AggregatorMachine};
 use crate::job::{JobPackage, Manifest, Outcome};
 use crate::machine::{Bug, Context, Peer};
 use crate::model::ModelState;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::role::{Durability, Role};
 use crate::stored::Record;
 use crate::wire::message::Message;
@@ -15,27 +15,27 @@ use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, Verified, encode};
 use crate::workload::Purpose;
 
-impl From<aggregator::Event> for Event {
-    fn from(event: aggregator::Event) -> Self {
+impl From<aggregator::JobEvent> for AggregatorEvent {
+    fn from(event: aggregator::JobEvent) -> Self {
         match event {
-            aggregator::Event::Message { from, message } => Self::Message { from, message },
-            aggregator::Event::Refused { by, request, refusal } => {
+            aggregator::JobEvent::Message { from, message } => Self::Message { from, message },
+            aggregator::JobEvent::Refused { by, request, refusal } => {
                 Self::Refused { by, request, refusal }
             }
-            aggregator::Event::Wake => Self::Wake,
-            aggregator::Event::Cancel => Self::Cancel,
+            aggregator::JobEvent::Wake => Self::Wake,
+            aggregator::JobEvent::Cancel => Self::Cancel,
         }
     }
 }
 
 impl Role for AggregatorJob {
-    type Event = Event;
+    type Event = AggregatorEvent;
     type Work = OpenSum;
 
     fn handle(
         self,
         cx: &mut Context<'_>,
-        event: Event,
+        event: AggregatorEvent,
     ) -> Result<(Self, Vec<AggregatorOutput>), Bug> {
         self.handle(cx, event)
     }
@@ -45,9 +45,9 @@ impl Role for AggregatorJob {
     }
 
     /// In a masked job, parties repeat their posts and prepare votes until the step is complete.
-    fn durability(event: &Event) -> Durability {
+    fn durability(event: &AggregatorEvent) -> Durability {
         match event {
-            Event::Message { from: Peer::Party(_), message }
+            AggregatorEvent::Message { from: Peer::Party(_), message }
                 if matches!(**message, Message::KeyPost(_) | Message::Promise(_)) =>
             {
                 Durability::WithNextStep
@@ -61,20 +61,20 @@ impl Role for AggregatorJob {
     }
 
     /// A training ends if a sum leads to a model that was opened before.
-    fn records(event: &Event) -> Vec<Record> {
-        let Event::Opened { outcome: Ok(opened), .. } = event else { return Vec::new() };
+    fn records(event: &AggregatorEvent) -> Vec<Record> {
+        let AggregatorEvent::Opened { outcome: Ok(opened), .. } = event else { return Vec::new() };
         Purpose::ALL.iter().map(|purpose| Record::opened_model(*purpose, &opened.state)).collect()
     }
 }
 
 impl AggregatorMachine for AggregatorJob {
-    type Event = Event;
+    type Event = AggregatorEvent;
     type Work = OpenSum;
 
     fn register(
         cx: &Context<'_>,
         manifest: Manifest,
-    ) -> Result<(Self, Vec<AggregatorOutput>), Refusal> {
+    ) -> Result<(Self, Vec<AggregatorOutput>), Rejection> {
         let state = ModelState::of_job(&manifest).hash();
         Self::create(cx, manifest, state)
     }
@@ -82,7 +82,7 @@ impl AggregatorMachine for AggregatorJob {
     fn transit(
         self,
         cx: &mut Context<'_>,
-        event: Event,
+        event: AggregatorEvent,
     ) -> Result<(Self, Vec<AggregatorOutput>), Bug> {
         self.handle(cx, event)
     }
@@ -111,10 +111,10 @@ impl AggregatorMachine for AggregatorJob {
         self.live_attempt().map(|(_, label)| label).into_iter().collect()
     }
 
-    fn most_bytes(&self) -> Result<u64, Refusal> {
+    fn most_bytes(&self) -> Result<u64, Rejection> {
         match self.live_attempt() {
             Some((open, _)) => self.manifest().submission_bytes(open.fields.round, true),
-            None => Err(Refusal::new(Code::Late, "no round is open")),
+            None => Err(Rejection::new(Code::Late, "no round is open")),
         }
     }
 
@@ -122,7 +122,7 @@ impl AggregatorMachine for AggregatorJob {
         &self,
         now_ms: u64,
         header: &Signed<SubmitHeader>,
-    ) -> Result<Verified<SubmitHeader>, Refusal> {
+    ) -> Result<Verified<SubmitHeader>, Rejection> {
         self.admit(now_ms, header)
     }
 

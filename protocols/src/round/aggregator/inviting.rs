@@ -15,7 +15,7 @@ const LONGEST: u64 = 20;
 
 /// How long a party took for its last values.
 #[derive(Clone, Copy, Debug)]
-struct Pace {
+struct PartyDelay {
     ms: u64,
     /// Rounds in a row that were frozen without it.
     misses: u32,
@@ -28,7 +28,7 @@ struct Pace {
 /// show the values.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Paces {
-    known: BTreeMap<Name, Pace>,
+    known: BTreeMap<Name, PartyDelay>,
     /// Who pauses now, and the round in which they return.
     pause: Option<(Vec<Name>, u32)>,
 }
@@ -36,7 +36,7 @@ pub(super) struct Paces {
 impl Paces {
     /// Notes that a party's values came after so long.
     pub(super) fn took(&mut self, party: &Name, ms: u64) {
-        self.known.insert(party.clone(), Pace { ms, misses: 0 });
+        self.known.insert(party.clone(), PartyDelay { ms, misses: 0 });
     }
 
     /// Notes that they had not come after so long: the next round waits longer, once.
@@ -44,7 +44,7 @@ impl Paces {
         let known = self.known.get(party);
         let misses = known.map_or(0, |known| known.misses).saturating_add(1);
         let ms = known.map_or(ms, |known| known.ms.max(ms)).saturating_mul(2);
-        self.known.insert(party.clone(), Pace { ms, misses });
+        self.known.insert(party.clone(), PartyDelay { ms, misses });
     }
 
     /// The time that parties in the middle take.

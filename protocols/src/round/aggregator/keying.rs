@@ -1,12 +1,12 @@
 //! Keys that parties make together, a threshold key once before round 0, those for masks before every attempt: a call, posts
 //! step by step, and another call without whoever broke it.
 
-use super::{AggregatorJob, AggregatorOutput, KeyingPhase, Outcome, Phase};
+use super::{AggregatorJob, AggregatorOutput, AggregatorPhase, KeyingPhase, Outcome};
 use crate::job::RosterEntry;
-use crate::machine::{Context, Fact, Output, Peer};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::machine::{AuditEvent, Context, Output, Peer};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::keying::{JobKey, Keying};
-use crate::round::messages::{KeyCall, KeyPosted, KeyTranscript, RoundFields, Tombstone};
+use crate::round::messages::{AbortCertificate, KeyCall, KeyPosted, KeyTranscript, RoundFields};
 use crate::wire::message::Message;
 use crate::wire::{Name, Signed};
 use crate::workload::Workload;
@@ -25,7 +25,7 @@ impl AggregatorJob {
     fn keying(&self) -> Option<&Keying> {
         match (&self.key, &self.phase) {
             (Some(key), _) => Some(key.keying()),
-            (None, Phase::Keying(phase)) => Some(&phase.keying),
+            (None, AggregatorPhase::Keying(phase)) => Some(&phase.keying),
             (None, _) => None,
         }
     }
@@ -73,7 +73,7 @@ impl AggregatorJob {
         let most = u32::from(self.charter.manifest.deadlines.max_attempts).saturating_mul(rounds);
         if u32::from(number) >= most {
             let why = format!("no threshold key was made in {number} calls");
-            return self.finish(cx, Outcome::Failed(Refusal::new(Code::QuorumLost, why)));
+            return self.finish(cx, Outcome::Failed(Rejection::new(Code::QuorumLost, why)));
         }
         let count = self.charter.manifest.threshold.map_or(0, |spec| spec.holders as usize);
         let mut holders = roster;
@@ -92,7 +92,8 @@ impl AggregatorJob {
         holders.truncate(count);
         holders.sort_unstable_by(|a, b| a.party.cmp(&b.party));
         let names: Vec<&str> = holders.iter().map(|holder| holder.party.as_str()).collect();
-        let fact = Fact::job("key.called", format!("call {number}: {}", names.join(", ")));
+        let audit_event =
+            AuditEvent::job("key.called", format!("call {number}: {}", names.join(", ")));
         let call = Signed::sign(
             KeyCall { manifest: self.charter.hash, number, holders, network },
             cx.identity,
@@ -101,12 +102,12 @@ impl AggregatorJob {
             Ok(keying) => {
                 self.key_calls = number.saturating_add(1);
                 let until_ms = cx.now_ms.saturating_add(self.charter.manifest.deadlines.collect_ms);
-                self.phase = Phase::Keying(KeyingPhase { keying, until_ms });
-                let mut outputs = vec![Output::Log(fact)];
+                self.phase = AggregatorPhase::Keying(KeyingPhase { keying, until_ms });
+                let mut outputs = vec![Output::Log(audit_event)];
                 outputs.extend(self.requests());
                 outputs
             }
-            Err(refusal) => self.finish(cx, Outcome::Failed(refusal)),
+            Err(rejection) => self.finish(cx, Outcome::Failed(rejection)),
         }
     }
 
@@ -116,8 +117,8 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         post: &Signed<KeyPosted>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
-        let Phase::Keying(phase) = &mut self.phase else {
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
+        let AggregatorPhase::Keying(phase) = &mut self.phase else {
             // Late, or repeated after the key was complete.
             return Ok(Vec::new());
         };
@@ -129,7 +130,7 @@ impl AggregatorJob {
         }
         let after = open(&phase.keying).map(|(step, _)| step);
         let said = post.peek()?;
-        let mut outputs = vec![Output::Log(Fact::job(
+        let mut outputs = vec![Output::Log(AuditEvent::job(
             "key.posted",
             format!("{} step {}", said.from, said.post.step),
         ))];
@@ -146,20 +147,20 @@ impl AggregatorJob {
             Ok(None) => outputs.extend(self.requests()),
             Ok(Some(key)) => {
                 let note = format!("threshold key {}", key.id());
-                outputs.push(Output::Log(Fact::job("key.made", note)));
+                outputs.push(Output::Log(AuditEvent::job("key.made", note)));
                 self.key = Some(key);
-                let (round, attempt, tombstones) = self.called_for();
-                outputs.extend(self.wait_for_parties(cx, round, attempt, tombstones));
+                let (round, attempt, abort_certificates) = self.called_for();
+                outputs.extend(self.wait_for_parties(cx, round, attempt, abort_certificates));
             }
-            Err(refusal) => outputs.extend(self.key_fault(cx, &refusal)),
+            Err(rejection) => outputs.extend(self.key_fault(cx, &rejection)),
         }
         Ok(outputs)
     }
 
     /// A participant broke the key: it is named, and left out of the next call.
-    fn key_fault(&mut self, cx: &Context<'_>, refusal: &Refusal) -> Vec<AggregatorOutput> {
-        let mut outputs = vec![Output::Log(Fact::job("key.broken", refusal.to_string()))];
-        let named: Vec<Name> = refusal
+    fn key_fault(&mut self, cx: &Context<'_>, rejection: &Rejection) -> Vec<AggregatorOutput> {
+        let mut outputs = vec![Output::Log(AuditEvent::job("key.broken", rejection.to_string()))];
+        let named: Vec<Name> = rejection
             .culprits
             .iter()
             .filter_map(|culprit| match culprit {
@@ -169,10 +170,10 @@ impl AggregatorJob {
             .collect();
         if named.is_empty() {
             // The authority's own post, which no other can replace.
-            outputs.extend(self.finish(cx, Outcome::Failed(refusal.clone())));
+            outputs.extend(self.finish(cx, Outcome::Failed(rejection.clone())));
             return outputs;
         }
-        if let Phase::Keying(phase) = &self.phase {
+        if let AggregatorPhase::Keying(phase) = &self.phase {
             let holders = phase.keying.holders().to_vec();
             self.failed_call(&named);
             self.bar(&holders, &named);
@@ -186,16 +187,16 @@ impl AggregatorJob {
         outputs
     }
 
-    /// What the key that is being made is for: round, attempt, and the tombstones of the attempt before.
-    fn called_for(&mut self) -> (u32, u16, Vec<Signed<Tombstone>>) {
-        let tombstones = core::mem::take(&mut self.masking.tombstones);
-        (self.result_count(), self.masking.attempt, tombstones)
+    /// What the key that is being made is for: round, attempt, and the abort certificates of the attempt before.
+    fn called_for(&mut self) -> (u32, u16, Vec<Signed<AbortCertificate>>) {
+        let abort_certificates = core::mem::take(&mut self.masking.tombstones);
+        (self.result_count(), self.masking.attempt, abort_certificates)
     }
 
     /// Goes back to where a key is called for.
     pub(super) fn call_again(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let (round, attempt, tombstones) = self.called_for();
-        self.gather(cx, round, attempt, tombstones)
+        let (round, attempt, abort_certificates) = self.called_for();
+        self.gather(cx, round, attempt, abort_certificates)
     }
 
     /// Leaves out those by whom several calls for masks failed, as long as the others are enough.
@@ -212,7 +213,7 @@ impl AggregatorJob {
 
     /// Members of a masked job that have not promised their set in time are left out until they join again.
     pub(super) fn leave_out_silent(&mut self) -> Option<AggregatorOutput> {
-        let Phase::Promising(frozen) = &self.phase else { return None };
+        let AggregatorPhase::Promising(frozen) = &self.phase else { return None };
         let agreed = &self.masking.agreed;
         if !self.charter.manifest.is_masked() || agreed.len() >= self.openers() {
             return None;
@@ -228,7 +229,7 @@ impl AggregatorJob {
         }
         self.failed_call(&silent);
         let names: Vec<&str> = silent.iter().map(Name::as_str).collect();
-        Some(Output::Log(Fact::of("set.silent", round, attempt, names.join(", "))))
+        Some(Output::Log(AuditEvent::of("set.silent", round, attempt, names.join(", "))))
     }
 
     /// T.
@@ -248,7 +249,7 @@ impl AggregatorJob {
     /// Holders that did not post in time are left out until they join again, and are then the last to
     /// be called.
     pub(super) fn key_late(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let Phase::Keying(phase) = &self.phase else {
+        let AggregatorPhase::Keying(phase) = &self.phase else {
             return Vec::new();
         };
         if self.key_deadline(phase).is_none_or(|at| cx.now_ms < at) {
@@ -271,7 +272,7 @@ impl AggregatorJob {
         self.failed_call(&late);
         let names: Vec<&str> = late.iter().map(Name::as_str).collect();
         let note = format!("no post of {}", names.join(", "));
-        let mut outputs = vec![Output::Log(Fact::job("key.late", note))];
+        let mut outputs = vec![Output::Log(AuditEvent::job("key.late", note))];
         outputs.extend(self.call_again(cx));
         outputs
     }

@@ -1,8 +1,8 @@
 //! Parties that take no part, waits that are over, and jobs that cannot go on for want of parties.
 
-use super::{AggregatorJob, AggregatorOutput, Outcome, Phase};
-use crate::machine::{Context, Fact, Output};
-use crate::refusal::{Code, Refusal};
+use super::{AggregatorJob, AggregatorOutput, AggregatorPhase, Outcome};
+use crate::machine::{AuditEvent, Context, Output};
+use crate::rejection::{Code, Rejection};
 use crate::round::messages::Leave;
 use crate::wire::{Name, Signed};
 use crate::workload::Workload;
@@ -13,15 +13,15 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         leave: &Signed<Leave>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         if self.outcome().is_some() {
-            return Err(Refusal::new(Code::WrongState, "the job is over"));
+            return Err(Rejection::new(Code::WrongState, "the job is over"));
         }
         let leave = Leave::check(leave, &self.charter.manifest)?;
         let name = &leave.entry.party;
         self.check_named(name)?;
         if self.parties.get(name).is_some_and(|known| known.entry.epoch > leave.entry.epoch) {
-            return Err(Refusal::new(Code::LabelReuse, "these keys were rotated away"));
+            return Err(Rejection::new(Code::LabelReuse, "these keys were rotated away"));
         }
         let last_ms = self.departures.last_ms(name);
         if last_ms.is_some_and(|last_ms| last_ms >= leave.at_ms) {
@@ -29,7 +29,7 @@ impl AggregatorJob {
         }
         if last_ms.is_none() && self.departures.len() >= self.charter.manifest.max_parties as usize
         {
-            return Err(Refusal::new(Code::BadRoster, "as many parties as the job has left it"));
+            return Err(Rejection::new(Code::BadRoster, "as many parties as the job has left it"));
         }
         Ok(self.depart(cx, core::slice::from_ref(name), leave.code, leave.at_ms))
     }
@@ -48,19 +48,21 @@ impl AggregatorJob {
             if let Some(joined) = self.parties.get_mut(name) {
                 joined.active = false;
             }
-            outputs.push(Output::Log(Fact::left(name, code)));
+            outputs.push(Output::Log(AuditEvent::left(name, code)));
         }
         match &self.phase {
-            Phase::Registering | Phase::Gathering(_) => outputs.extend(self.try_open(cx)),
-            Phase::Keying(phase) => {
+            AggregatorPhase::Registering | AggregatorPhase::Gathering(_) => {
+                outputs.extend(self.try_open(cx))
+            }
+            AggregatorPhase::Keying(phase) => {
                 let holders = phase.keying.holders();
                 if holders.iter().any(|holder| names.contains(&holder.party)) {
                     self.failed_call(names);
                     outputs.extend(self.call_again(cx));
                 }
             }
-            Phase::Collecting(_) => outputs.extend(self.settle(cx)),
-            Phase::Carrying(_) if self.reachable() < self.wanted() => {
+            AggregatorPhase::Collecting(_) => outputs.extend(self.settle(cx)),
+            AggregatorPhase::Carrying(_) if self.reachable() < self.wanted() => {
                 outputs.extend(self.finish(cx, Outcome::Failed(self.out_of_reach())));
             }
             // What is frozen is opened without asking a party again; the next round will see.
@@ -70,10 +72,10 @@ impl AggregatorJob {
     }
 
     /// Refuses parties that a job with named parties does not name.
-    pub(super) fn check_named(&self, party: &Name) -> Result<(), Refusal> {
+    pub(super) fn check_named(&self, party: &Name) -> Result<(), Rejection> {
         match &self.charter.manifest.workload {
             Workload::Payments(spec) if !spec.names(party) => {
-                Err(Refusal::new(Code::UnknownParty, "the job names no such party"))
+                Err(Rejection::new(Code::UnknownParty, "the job names no such party"))
             }
             _ => Ok(()),
         }
@@ -116,7 +118,7 @@ impl AggregatorJob {
     }
 
     /// Why the job ends for want of parties: the leavers' own reason, if they have one in common.
-    pub(super) fn out_of_reach(&self) -> Refusal {
+    pub(super) fn out_of_reach(&self) -> Rejection {
         let (wanted, able) = (self.wanted(), self.reachable());
         self.departures.end(|left| {
             format!("{wanted} parties are needed, and {able} can still take part; {left}")
@@ -136,16 +138,16 @@ impl AggregatorJob {
     pub(super) fn renew_waits(&mut self, cx: &Context<'_>) {
         let limits = &self.charter.manifest.deadlines;
         match &mut self.phase {
-            Phase::Gathering(gathering) => {
+            AggregatorPhase::Gathering(gathering) => {
                 let attempt = gathering.attempt;
                 if cx.slept_past(self.patience_ends_ms(attempt)) {
                     self.waiting_since_ms = cx.now_ms;
                 }
             }
-            Phase::Keying(keying) if cx.slept_past(keying.until_ms) => {
+            AggregatorPhase::Keying(keying) if cx.slept_past(keying.until_ms) => {
                 keying.until_ms = cx.now_ms.saturating_add(limits.collect_ms);
             }
-            Phase::Releasing(bound) if cx.slept_past(bound.shares.end_ms) => {
+            AggregatorPhase::Releasing(bound) if cx.slept_past(bound.shares.end_ms) => {
                 bound.shares.wait(cx, limits);
             }
             _ => {}
@@ -164,7 +166,7 @@ impl AggregatorJob {
             return self.finish(cx, Outcome::Failed(missed.clone()));
         }
         let attempt = match &self.phase {
-            Phase::Gathering(gathering) => gathering.attempt,
+            AggregatorPhase::Gathering(gathering) => gathering.attempt,
             _ => return Vec::new(),
         };
         if cx.now_ms < self.patience_ends_ms(attempt) {
@@ -181,6 +183,6 @@ impl AggregatorJob {
             "{here} of the {} parties needed are here after {waited} s: {names}",
             self.wanted()
         );
-        self.finish(cx, Outcome::Failed(Refusal::new(self.charter.manifest.floor_code(), why)))
+        self.finish(cx, Outcome::Failed(Rejection::new(self.charter.manifest.floor_code(), why)))
     }
 }

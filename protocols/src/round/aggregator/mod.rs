@@ -9,7 +9,7 @@
 //!
 //! A threshold job makes its key once, before round 0, and a masked job its keys before every attempt. In the words of the paper's job, Registering
 //! is CREATED, Keying leads to KEYED, Collecting is OPEN, Promising is FROZEN, Releasing and Opening
-//! are DECRYPTING; FROZEN never goes back to OPEN for one query but against the authority's tombstone.
+//! are DECRYPTING; FROZEN never goes back to OPEN for one query but against the authority's abort certificate.
 
 mod closing;
 mod collecting;
@@ -28,7 +28,7 @@ mod status;
 use inviting::Paces;
 
 pub use crate::job::Outcome;
-pub use status::{Holding, Status};
+pub use status::{Holding, RoundStatus};
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,18 +39,18 @@ use serde::{Deserialize, Serialize};
 use super::check_rounds;
 use super::keying::{JobKey, Keying};
 use super::messages::{
-    Freeze, FuncKey, Partial, Promise, ResultRecord, RoundFields, RoundOpen, Tombstone,
-    TombstoneRequest,
+    AbortCertificate, AbortRequest, Freeze, FuncKey, Partial, PrepareVote, ResultRecord,
+    RoundFields, RoundOpen,
 };
-use crate::aggregator::{Charter, Departures};
+use crate::aggregator::{ApprovedManifest, Departures};
 use crate::job::{Approval, Manifest, RosterEntry};
-use crate::machine::{Bug, Context, Fact, Output, Peer, settled};
+use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
 use crate::masking::Masking;
 use crate::pv4fad;
-use crate::refusal::{Code, Refusal};
+use crate::rejection::{Code, Rejection};
 use crate::stored::{Record, Stored};
 use crate::wire::message::Message;
-use crate::wire::submission::{BulkRef, SubmitHeader};
+use crate::wire::submission::{BlobRef, SubmitHeader};
 use crate::wire::{Name, Signed, Verified};
 use crate::workload::Purpose;
 use closing::Closing;
@@ -65,11 +65,11 @@ pub struct OpenSum {
     /// The label.
     pub label: Label,
     /// Ciphertexts by party, in roster order.
-    pub ciphertexts: Vec<(Name, BulkRef)>,
+    pub ciphertexts: Vec<(Name, BlobRef)>,
     /// Functional keys by authority, in manifest order.
-    pub keys: Vec<(Name, BulkRef)>,
+    pub keys: Vec<(Name, BlobRef)>,
     /// Partial decryptions by holder; in threshold jobs only.
-    pub partials: Vec<(Name, BulkRef)>,
+    pub partials: Vec<(Name, BlobRef)>,
     /// The result of an earlier job over the same values and parties, whose sum is taken instead of
     /// opening a second one; all lists are then empty.
     pub earlier: Option<Signed<ResultRecord>>,
@@ -77,16 +77,16 @@ pub struct OpenSum {
 
 /// A sum as the driver opened it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Opened {
+pub struct OpenedSumRef {
     /// The sum's ring words.
-    pub sum: BulkRef,
+    pub sum: BlobRef,
     /// Hash of the model state after this round.
     pub state: Hash,
 }
 
 /// What the aggregator handles.
 #[derive(Clone, Debug)]
-pub enum Event {
+pub enum AggregatorEvent {
     /// A message of a party or an authority.
     Message {
         /// Who sent it, as the transport knows.
@@ -101,7 +101,7 @@ pub enum Event {
         /// What it was asked.
         request: Box<Message>,
         /// Its answer.
-        refusal: Refusal,
+        refusal: Rejection,
     },
     /// Time passed.
     Wake,
@@ -109,8 +109,8 @@ pub enum Event {
     Opened {
         /// Its label.
         label: Label,
-        /// The sum, or the refusal of its check slots or range.
-        outcome: Result<Opened, Refusal>,
+        /// The sum, or the rejection of its check slots or range.
+        outcome: Result<OpenedSumRef, Rejection>,
     },
     /// The operator ends the job.
     Cancel,
@@ -120,7 +120,7 @@ pub enum Event {
 pub type AggregatorOutput = Output<Message, OpenSum>;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Joined {
+struct RoundMember {
     entry: RosterEntry,
     /// Invited to the next attempt: a party that missed a round is not, until it joins again.
     active: bool,
@@ -138,7 +138,7 @@ struct Joined {
 struct Gathering {
     round: u32,
     attempt: u16,
-    tombstones: Vec<Signed<Tombstone>>,
+    tombstones: Vec<Signed<AbortCertificate>>,
     /// When the floor was first reached.
     ready_ms: Option<u64>,
 }
@@ -163,24 +163,24 @@ struct Attempt {
 
 /// An attempt whose set is frozen.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Frozen {
+struct FrozenAttempt {
     attempt: Attempt,
     freeze: Verified<Freeze>,
     y: Vec<u8>,
-    promises: BTreeMap<Name, Verified<Promise>>,
+    promises: BTreeMap<Name, Verified<PrepareVote>>,
 }
 
 /// A frozen attempt that every authority promised: it will be opened or nothing ever will be.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Bound {
-    frozen: Frozen,
+struct PreparedAttempt {
+    frozen: FrozenAttempt,
     keys: BTreeMap<Name, Verified<FuncKey>>,
-    shares: Shares,
+    shares: PartialDecryptions,
 }
 
 /// Partial decryptions of a threshold job's round.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct Shares {
+struct PartialDecryptions {
     /// Answers not found wrong.
     partials: BTreeMap<Name, Verified<Partial>>,
     /// Holders asked so far.
@@ -197,25 +197,25 @@ struct Shares {
 struct GivingUp {
     round: u32,
     attempt: u16,
-    request: Verified<TombstoneRequest>,
-    tombstones: BTreeMap<Name, Verified<Tombstone>>,
+    request: Verified<AbortRequest>,
+    tombstones: BTreeMap<Name, Verified<AbortCertificate>>,
     /// Why no further attempt can do better, if none can: the job then ends.
-    hopeless: Option<Refusal>,
+    hopeless: Option<Rejection>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-enum Phase {
+enum AggregatorPhase {
     Registering,
     Gathering(Gathering),
     Keying(KeyingPhase),
     Collecting(Attempt),
-    Promising(Frozen),
-    Releasing(Bound),
-    Opening(Bound),
+    Promising(FrozenAttempt),
+    Releasing(PreparedAttempt),
+    Opening(PreparedAttempt),
     Tombstoning(GivingUp),
     Finished(Outcome),
     /// A payments job whose key is made: letters are carried.
-    Carrying(pv4fad::aggregator::AggregatorJob),
+    Carrying(pv4fad::aggregator::PaymentsAggregatorJob),
     /// Every party's values stand behind an earlier job's sum, which is taken over.
     Adopting(Attempt, Verified<ResultRecord>),
 }
@@ -223,15 +223,15 @@ enum Phase {
 /// One job at the aggregator.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AggregatorJob {
-    charter: Charter,
-    parties: BTreeMap<Name, Joined>,
+    charter: ApprovedManifest,
+    parties: BTreeMap<Name, RoundMember>,
     results: Vec<Verified<ResultRecord>>,
     opened_models: BTreeSet<(Purpose, Hash)>,
     state: Hash,
     key: Option<JobKey>,
     /// Calls for a threshold key so far.
     key_calls: u16,
-    phase: Phase,
+    phase: AggregatorPhase,
     // Since format 2; see `SINCE_1`.
     /// Parties that left, some of which are back.
     departures: Departures,
@@ -292,8 +292,8 @@ impl AggregatorJob {
         cx: &Context<'_>,
         manifest: Manifest,
         state: Hash,
-    ) -> Result<(Self, Vec<AggregatorOutput>), Refusal> {
-        let charter = Charter::new(cx, manifest)?;
+    ) -> Result<(Self, Vec<AggregatorOutput>), Rejection> {
+        let charter = ApprovedManifest::new(cx, manifest)?;
         check_rounds(&charter.manifest)?;
         let mut outputs = vec![Output::Log(charter.created())];
         let job = Self {
@@ -305,7 +305,7 @@ impl AggregatorJob {
             state,
             key: None,
             key_calls: 0,
-            phase: Phase::Registering,
+            phase: AggregatorPhase::Registering,
             departures: Departures::default(),
             waiting_since_ms: cx.now_ms,
             summed: BTreeMap::new(),
@@ -343,9 +343,13 @@ impl AggregatorJob {
 
     const fn attempt(&self) -> Option<&Attempt> {
         match &self.phase {
-            Phase::Collecting(attempt) | Phase::Adopting(attempt, _) => Some(attempt),
-            Phase::Promising(frozen) => Some(&frozen.attempt),
-            Phase::Releasing(bound) | Phase::Opening(bound) => Some(&bound.frozen.attempt),
+            AggregatorPhase::Collecting(attempt) | AggregatorPhase::Adopting(attempt, _) => {
+                Some(attempt)
+            }
+            AggregatorPhase::Promising(frozen) => Some(&frozen.attempt),
+            AggregatorPhase::Releasing(bound) | AggregatorPhase::Opening(bound) => {
+                Some(&bound.frozen.attempt)
+            }
             _ => None,
         }
     }
@@ -357,20 +361,20 @@ impl AggregatorJob {
     pub fn handle(
         self,
         cx: &mut Context<'_>,
-        event: Event,
+        event: AggregatorEvent,
     ) -> Result<(Self, Vec<AggregatorOutput>), Bug> {
         let mut next = self.clone();
         next.renew_waits(cx);
         let outcome = match event {
-            Event::Message { message, .. } => next.message(cx, *message),
-            Event::Refused { by, request, refusal } => {
-                Ok(next.refused(cx, &by, &request, &refusal))
+            AggregatorEvent::Message { message, .. } => next.message(cx, *message),
+            AggregatorEvent::Refused { by, request, refusal: rejection } => {
+                Ok(next.refused(cx, &by, &request, &rejection))
             }
-            Event::Wake => next.wake(cx),
-            Event::Opened { label, outcome } => {
+            AggregatorEvent::Wake => next.wake(cx),
+            AggregatorEvent::Opened { label, outcome } => {
                 return next.opened(cx, label, outcome).map(|o| (next, o));
             }
-            Event::Cancel => Ok(next.finish(cx, Outcome::Cancelled)),
+            AggregatorEvent::Cancel => Ok(next.finish(cx, Outcome::Cancelled)),
         };
         Ok(settled(self, next, outcome))
     }
@@ -379,21 +383,21 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         message: Message,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         match message {
             Message::Join(join) => self.join(cx, &join),
             Message::Submit(header) => self.submit(cx, &header),
             Message::Approval(approval) => self.approval(cx, &approval),
             Message::Promise(promise) => self.promise(cx, &promise),
             Message::FuncKey(key) => self.func_key(cx, &key),
-            Message::Tombstone(tombstone) => self.tombstone(cx, &tombstone),
+            Message::Tombstone(abort_certificate) => self.tombstone(cx, &abort_certificate),
             Message::KeyPost(post) => self.key_post(cx, &post),
             Message::Partial(partial, _) => self.partial(&partial),
             Message::ShareRefused(refused) => self.share_refused(cx, &refused),
             Message::Payments(message) => self.payments(cx, &message),
             Message::Leave(leave) => self.leave(cx, &leave),
             Message::Summed(summed) => self.summed(cx, &summed),
-            _ => Err(Refusal::new(Code::WrongState, "no message for an aggregator")),
+            _ => Err(Rejection::new(Code::WrongState, "no message for an aggregator")),
         }
     }
 
@@ -401,25 +405,25 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         approval: &Signed<Approval>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let complete = self.charter.approve(approval)?;
-        if !matches!(self.phase, Phase::Registering) || !complete {
+        if !matches!(self.phase, AggregatorPhase::Registering) || !complete {
             return Ok(Vec::new());
         }
-        let mut outputs = vec![Output::Log(Fact::job("job.approved", "by every authority"))];
+        let mut outputs = vec![Output::Log(AuditEvent::job("job.approved", "by every authority"))];
         outputs.extend(self.gather(cx, 0, 0, Vec::new()));
         Ok(outputs)
     }
 
-    fn wake(&mut self, cx: &Context<'_>) -> Result<Vec<AggregatorOutput>, Refusal> {
+    fn wake(&mut self, cx: &Context<'_>) -> Result<Vec<AggregatorOutput>, Rejection> {
         match &self.phase {
-            Phase::Gathering(_) => Ok(self.try_open(cx)),
-            Phase::Collecting(attempt) if cx.now_ms >= attempt.freeze_ms => {
+            AggregatorPhase::Gathering(_) => Ok(self.try_open(cx)),
+            AggregatorPhase::Collecting(attempt) if cx.now_ms >= attempt.freeze_ms => {
                 Ok(self.freeze_or_give_up(cx))
             }
             // The key may have left with a promise that was lost: only the authority's answer ends the attempt.
-            Phase::Promising(_) if self.charter.manifest.has_one_key() => Ok(Vec::new()),
-            Phase::Promising(frozen) => {
+            AggregatorPhase::Promising(_) if self.charter.manifest.has_one_key() => Ok(Vec::new()),
+            AggregatorPhase::Promising(frozen) => {
                 let end = frozen.attempt.open.deadline_ms;
                 if cx.now_ms >= end.saturating_add(self.charter.manifest.deadlines.key_ms) {
                     let mut outputs: Vec<_> = self.leave_out_silent().into_iter().collect();
@@ -428,8 +432,8 @@ impl AggregatorJob {
                 }
                 Ok(Vec::new())
             }
-            Phase::Keying(_) => Ok(self.key_late(cx)),
-            Phase::Releasing(_) => Ok(self.shares_late(cx)),
+            AggregatorPhase::Keying(_) => Ok(self.key_late(cx)),
+            AggregatorPhase::Releasing(_) => Ok(self.shares_late(cx)),
             _ => Ok(Vec::new()),
         }
     }
@@ -442,13 +446,13 @@ impl AggregatorJob {
         let attempts = number.saturating_add(1);
         if attempts >= self.charter.manifest.deadlines.max_attempts {
             let why = format!("round {round} was given up after {attempts} attempts: {why}");
-            let why = Refusal::new(self.charter.manifest.floor_code(), why);
+            let why = Rejection::new(self.charter.manifest.floor_code(), why);
             return self.finish(cx, Outcome::Failed(why));
         }
-        let request = TombstoneRequest { manifest: self.charter.hash, round, attempt: number };
+        let request = AbortRequest { manifest: self.charter.hash, round, attempt: number };
         let request = Signed::sign(request, cx.identity);
-        let mut outputs = vec![Output::Log(Fact::of("attempt.given-up", round, number, why))];
-        self.phase = Phase::Tombstoning(GivingUp {
+        let mut outputs = vec![Output::Log(AuditEvent::of("attempt.given-up", round, number, why))];
+        self.phase = AggregatorPhase::Tombstoning(GivingUp {
             round,
             attempt: number,
             request,
@@ -462,50 +466,51 @@ impl AggregatorJob {
     fn tombstone(
         &mut self,
         cx: &Context<'_>,
-        tombstone: &Signed<Tombstone>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
-        let claimed = tombstone.peek()?;
+        abort_certificate: &Signed<AbortCertificate>,
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
+        let claimed = abort_certificate.peek()?;
         let key = self.charter.authority_key(&claimed.authority)?;
-        let tombstone = tombstone.verify(&key)?;
-        let Phase::Tombstoning(giving_up) = &mut self.phase else {
-            self.closed(tombstone);
+        let abort_certificate = abort_certificate.verify(&key)?;
+        let AggregatorPhase::Tombstoning(giving_up) = &mut self.phase else {
+            self.closed(abort_certificate);
             return Ok(Vec::new());
         };
-        if tombstone.manifest != self.charter.hash
-            || tombstone.round != giving_up.round
-            || tombstone.attempt != giving_up.attempt
+        if abort_certificate.manifest != self.charter.hash
+            || abort_certificate.round != giving_up.round
+            || abort_certificate.attempt != giving_up.attempt
         {
             return Ok(Vec::new());
         }
-        giving_up.tombstones.insert(tombstone.authority.clone(), tombstone);
+        giving_up.tombstones.insert(abort_certificate.authority.clone(), abort_certificate);
         if giving_up.tombstones.len() < self.charter.manifest.authorities.len() {
             return Ok(Vec::new());
         }
         // Only a state of the first format has a reason here: a job that cannot go on ends at once.
-        if let Some(refusal) = giving_up.hopeless.take() {
-            return Ok(self.finish(cx, Outcome::Failed(refusal)));
+        if let Some(rejection) = giving_up.hopeless.take() {
+            return Ok(self.finish(cx, Outcome::Failed(rejection)));
         }
         let (round, attempt) = (giving_up.round, giving_up.attempt);
-        let tombstones = giving_up.tombstones.values().map(|t| t.signed().clone()).collect();
+        let abort_certificates =
+            giving_up.tombstones.values().map(|t| t.signed().clone()).collect();
         let next = attempt.saturating_add(1);
         if next >= self.charter.manifest.deadlines.max_attempts {
-            let why = Refusal::new(
+            let why = Rejection::new(
                 self.charter.manifest.floor_code(),
                 format!("round {round} was given up after {next} attempts"),
             );
             return Ok(self.finish(cx, Outcome::Failed(why)));
         }
-        Ok(self.gather(cx, round, next, tombstones))
+        Ok(self.gather(cx, round, next, abort_certificates))
     }
 
     /// An authority refuses for good. What another attempt may cure gives the attempt up, all else ends the
-    /// job with the authority's reason; refusals that may pass are the driver's to repeat and never come here.
+    /// job with the authority's reason; rejections that may pass are the driver's to repeat and never come here.
     fn refused(
         &mut self,
         cx: &Context<'_>,
         by: &Name,
         request: &Message,
-        refusal: &Refusal,
+        rejection: &Rejection,
     ) -> Vec<AggregatorOutput> {
         let current = self.requests().iter().any(|output| match output {
             Output::Send { to: Peer::Authority(name), message } => {
@@ -521,36 +526,36 @@ impl AggregatorJob {
             self.not_closed(by);
             return Vec::new();
         }
-        let why = format!("{by} refuses: {refusal}");
-        let cause = || Refusal { detail: why.clone(), ..refusal.clone() };
-        if let Phase::Keying(keying) = &self.phase
-            && !refusal.concerns.is_empty()
+        let why = format!("{by} refuses: {rejection}");
+        let cause = || Rejection { detail: why.clone(), ..rejection.clone() };
+        if let AggregatorPhase::Keying(keying) = &self.phase
+            && !rejection.concerns.is_empty()
         {
             let holders = keying.keying.holders().to_vec();
-            self.failed_call(&refusal.concerns);
-            self.bar(&holders, &refusal.concerns);
+            self.failed_call(&rejection.concerns);
+            self.bar(&holders, &rejection.concerns);
             return self.call_again(cx);
         }
-        if let Phase::Promising(frozen) = &self.phase {
+        if let AggregatorPhase::Promising(frozen) = &self.phase {
             let end = frozen.attempt.open.deadline_ms;
             let over = cx.now_ms >= end.saturating_add(self.charter.manifest.deadlines.key_ms);
-            match refusal.code {
+            match rejection.code {
                 // Someone's keys changed at an authority: whoever it names is out until it joins with a
                 // later epoch, or every further attempt would be refused as well.
-                Code::UnknownParty if !refusal.concerns.is_empty() => {
+                Code::UnknownParty if !rejection.concerns.is_empty() => {
                     let roster = frozen.attempt.open.roster.clone();
-                    self.bar(&roster, &refusal.concerns);
+                    self.bar(&roster, &rejection.concerns);
                 }
                 // An authority counts organisations, and this role names: with others there may be enough.
                 Code::BelowFloor | Code::SetTooSmall => {}
-                Code::NoCompanions => return self.lacks_companions(cx, refusal.clone()),
-                // Overtaken by time, or by its own tombstone: the next attempt may do better.
+                Code::NoCompanions => return self.lacks_companions(cx, rejection.clone()),
+                // Overtaken by time, or by its own abort certificate: the next attempt may do better.
                 Code::Expired if over => {}
                 Code::Tombstoned | Code::RateLimited | Code::Unavailable => {}
                 // By our clock the label's time is not over, so it will be over in every attempt.
                 Code::Expired => {
                     let why = format!("{why}. Set the clocks of {by} and of this aggregator right");
-                    return self.finish(cx, Outcome::Failed(Refusal::new(Code::Expired, why)));
+                    return self.finish(cx, Outcome::Failed(Rejection::new(Code::Expired, why)));
                 }
                 _ => return self.finish(cx, Outcome::Failed(cause())),
             }
@@ -576,18 +581,22 @@ impl AggregatorJob {
     pub fn deadline_ms(&self) -> Option<u64> {
         let limits = &self.charter.manifest.deadlines;
         match &self.phase {
-            Phase::Gathering(gathering) => Some(match gathering.ready_ms {
+            AggregatorPhase::Gathering(gathering) => Some(match gathering.ready_ms {
                 Some(ready) => ready.saturating_add(limits.grace_ms),
                 None => self.patience_ends_ms(gathering.attempt),
             }),
-            Phase::Collecting(attempt) => Some(attempt.freeze_ms),
-            Phase::Promising(_) if self.charter.manifest.has_one_key() => None,
-            Phase::Promising(frozen) => {
+            AggregatorPhase::Collecting(attempt) => Some(attempt.freeze_ms),
+            AggregatorPhase::Promising(_) if self.charter.manifest.has_one_key() => None,
+            AggregatorPhase::Promising(frozen) => {
                 Some(frozen.attempt.open.deadline_ms.saturating_add(limits.key_ms))
             }
-            Phase::Keying(keying) => self.key_deadline(keying),
-            Phase::Releasing(bound) => self.share_deadline(bound),
+            AggregatorPhase::Keying(keying) => self.key_deadline(keying),
+            AggregatorPhase::Releasing(bound) => self.share_deadline(bound),
             _ => None,
         }
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{AggregatorEvent as Event, OpenedSumRef as Opened, RoundStatus as Status};

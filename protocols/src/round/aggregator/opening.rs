@@ -5,19 +5,24 @@ use std::collections::BTreeMap;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 
-use super::{AggregatorJob, AggregatorOutput, Attempt, Bound, Opened, Outcome, Phase};
-use crate::machine::{Bug, Context, Fact, Output};
-use crate::refusal::{Code, Culprit, Refusal};
+use super::{
+    AggregatorJob, AggregatorOutput, AggregatorPhase, Attempt, OpenedSumRef, Outcome,
+    PreparedAttempt,
+};
+use crate::machine::{AuditEvent, Bug, Context, Output};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::STEP_KEY;
-use crate::round::messages::{FuncKey, Promise, ResultRecord, RoundFields, request_hash, y_hash};
+use crate::round::messages::{
+    FuncKey, PrepareVote, ResultRecord, RoundFields, request_hash, y_hash,
+};
 use crate::wire::{Name, Signed};
 
 impl AggregatorJob {
     pub(super) fn promise(
         &mut self,
         cx: &Context<'_>,
-        promise: &Signed<Promise>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+        promise: &Signed<PrepareVote>,
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let claimed = promise.peek()?;
         let is_party = self.charter.manifest.authority(&claimed.authority).is_none();
         if self.charter.manifest.is_masked() && is_party {
@@ -25,14 +30,14 @@ impl AggregatorJob {
         }
         let key = self.charter.authority_key(&claimed.authority)?;
         let promise = promise.verify(&key)?;
-        let Phase::Promising(frozen) = &mut self.phase else {
+        let AggregatorPhase::Promising(frozen) = &mut self.phase else {
             return Ok(Vec::new());
         };
         if promise.label != frozen.attempt.label {
             return Ok(Vec::new());
         }
         if promise.freeze != frozen.freeze.hash() || promise.y != y_hash(&frozen.y) {
-            return Err(Refusal::new(Code::BadPromises, "a promise for another set")
+            return Err(Rejection::new(Code::BadPromises, "a promise for another set")
                 .blaming(Culprit::Authority(promise.authority.clone())));
         }
         frozen.promises.insert(promise.authority.clone(), promise);
@@ -41,7 +46,7 @@ impl AggregatorJob {
 
     /// Goes on once every authority has promised the frozen set and, where masks hide it, T members.
     pub(super) fn promised(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let Phase::Promising(frozen) = &self.phase else {
+        let AggregatorPhase::Promising(frozen) = &self.phase else {
             return Vec::new();
         };
         let manifest = &self.charter.manifest;
@@ -52,10 +57,15 @@ impl AggregatorJob {
         }
         let frozen = frozen.clone();
         let RoundFields { round, attempt, .. } = frozen.attempt.open.fields;
-        let mut outputs =
-            vec![Output::Log(Fact::of("round.promised", round, attempt, "by every authority"))];
+        let mut outputs = vec![Output::Log(AuditEvent::of(
+            "round.promised",
+            round,
+            attempt,
+            "by every authority",
+        ))];
         let shares = self.first_shares(cx, &frozen);
-        self.phase = Phase::Releasing(Bound { frozen, keys: BTreeMap::new(), shares });
+        self.phase =
+            AggregatorPhase::Releasing(PreparedAttempt { frozen, keys: BTreeMap::new(), shares });
         outputs.extend(self.requests());
         outputs
     }
@@ -64,11 +74,11 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         key: &Signed<FuncKey>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let claimed = key.peek()?;
         let verify = self.charter.authority_key(&claimed.authority)?;
         let key = key.verify(&verify)?;
-        let Phase::Releasing(bound) = &mut self.phase else {
+        let AggregatorPhase::Releasing(bound) = &mut self.phase else {
             return Ok(Vec::new());
         };
         let attempt = &bound.frozen.attempt;
@@ -81,7 +91,7 @@ impl AggregatorJob {
         if key.request != expected
             || key.key.len != self.charter.manifest.step_bytes(fields.round, STEP_KEY)?
         {
-            return Err(Refusal::new(Code::BadPromises, "a functional key for another request")
+            return Err(Rejection::new(Code::BadPromises, "a functional key for another request")
                 .blaming(Culprit::Authority(key.authority.clone())));
         }
         bound.keys.insert(key.authority.clone(), key);
@@ -95,15 +105,15 @@ impl AggregatorJob {
     /// Opens the sum once every authority's key is there and, in threshold jobs, T holders' partial
     /// decryptions.
     pub(super) fn try_opening(&mut self) -> Vec<AggregatorOutput> {
-        let Phase::Releasing(bound) = &self.phase else {
+        let AggregatorPhase::Releasing(bound) = &self.phase else {
             return Vec::new();
         };
         if bound.keys.len() < self.charter.manifest.authorities.len() || !self.has_enough(bound) {
             return Vec::new();
         }
         let fields = bound.frozen.attempt.open.fields;
-        self.phase = Phase::Opening(bound.clone());
-        let mut outputs = vec![Output::Log(Fact::of(
+        self.phase = AggregatorPhase::Opening(bound.clone());
+        let mut outputs = vec![Output::Log(AuditEvent::of(
             "round.keys",
             fields.round,
             fields.attempt,
@@ -117,9 +127,9 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         label: Label,
-        outcome: Result<Opened, Refusal>,
+        outcome: Result<OpenedSumRef, Rejection>,
     ) -> Result<Vec<AggregatorOutput>, Bug> {
-        let Phase::Opening(bound) = &self.phase else {
+        let AggregatorPhase::Opening(bound) = &self.phase else {
             // An earlier job's sum, work that was repeated after a restart, or whose job was cancelled.
             return Ok(self.adopted(cx, label, outcome));
         };
@@ -129,27 +139,27 @@ impl AggregatorJob {
         }
         let fields = attempt.open.fields;
         // A wrong partial decryption opens nothing: another holder steps in.
-        if let Err(refusal) = &outcome
-            && refusal.code == Code::BadShare
-            && let [Culprit::Party(holder)] = refusal.culprits.as_slice()
+        if let Err(rejection) = &outcome
+            && rejection.code == Code::BadShare
+            && let [Culprit::Party(holder)] = rejection.culprits.as_slice()
         {
             let bound = bound.clone();
-            return Ok(self.bad_share(cx, bound, holder, refusal));
+            return Ok(self.bad_share(cx, bound, holder, rejection));
         }
         self.opened_models.insert((fields.purpose.opens_as(), fields.model));
         let opened = match outcome {
             Ok(opened) => opened,
-            Err(refusal) => {
+            Err(rejection) => {
                 // The round, once opened, is never opened again. Bytes that are no element of the
                 // scheme name their signer; of a garbage pad, value or key nothing signed tells who
                 // sent it, so all members and authorities are suspects.
-                let mut why = refusal;
+                let mut why = rejection;
                 if why.culprits.is_empty() {
                     let suspects: Vec<&str> =
                         attempt.headers.keys().chain(bound.keys.keys()).map(Name::as_str).collect();
                     why.detail = format!("{}; suspects: {}", why.detail, suspects.join(", "));
                 }
-                let mut outputs = vec![Output::Log(Fact::of(
+                let mut outputs = vec![Output::Log(AuditEvent::of(
                     "round.discarded",
                     fields.round,
                     fields.attempt,
@@ -172,7 +182,7 @@ impl AggregatorJob {
         attempt: &Attempt,
         freeze: Hash,
         members: Vec<Name>,
-        opened: &Opened,
+        opened: &OpenedSumRef,
     ) -> Vec<AggregatorOutput> {
         let fields = attempt.open.fields;
         self.opened_models.insert((fields.purpose.opens_as(), fields.model));
@@ -190,7 +200,7 @@ impl AggregatorJob {
         self.results.push(Signed::sign(record, cx.identity));
         self.state = opened.state;
         // Not the sum's hash: of a few small numbers it tells them.
-        let mut outputs = vec![Output::Log(Fact::of(
+        let mut outputs = vec![Output::Log(AuditEvent::of(
             "round.result",
             fields.round,
             fields.attempt,

@@ -1,32 +1,35 @@
 //! A payments job once its key is made: letters are carried, assignments are logged, and the network
 //! says when it is over. See [`pv4fad`](crate::pv4fad).
 
-use super::{AggregatorJob, AggregatorOutput, Outcome, Phase};
-use crate::machine::{Context, Fact, Output, Peer};
-use crate::pv4fad::aggregator::AggregatorJob as Carrier;
-use crate::pv4fad::letters::PaymentsMessage;
-use crate::refusal::{Code, Refusal};
+use super::{AggregatorJob, AggregatorOutput, AggregatorPhase, Outcome};
+use crate::machine::{AuditEvent, Context, Output, Peer};
+use crate::pv4fad::aggregator::PaymentsAggregatorJob;
+use crate::pv4fad::relay::PaymentsMessage;
+use crate::rejection::{Code, Rejection};
 use crate::wire::message::Message;
 
 impl AggregatorJob {
     /// Who carries letters and logs assignments, while the job does.
     #[must_use]
-    pub const fn carrier(&self) -> Option<&Carrier> {
+    pub const fn carrier(&self) -> Option<&PaymentsAggregatorJob> {
         match &self.phase {
-            Phase::Carrying(carrier) => Some(carrier),
+            AggregatorPhase::Carrying(carrier) => Some(carrier),
             _ => None,
         }
     }
 
     /// From now on letters are carried.
     pub(super) fn carry(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let job = self.key.as_ref().map(|key| crate::pv4fad::Job::of(&self.charter.manifest, key));
+        let job = self
+            .key
+            .as_ref()
+            .map(|key| crate::pv4fad::PaymentsJob::of(&self.charter.manifest, key));
         match job {
             Some(Ok(job)) => {
-                self.phase = Phase::Carrying(Carrier::new(job));
-                vec![Output::Log(Fact::job("letters.carried", "the key is made"))]
+                self.phase = AggregatorPhase::Carrying(PaymentsAggregatorJob::new(job));
+                vec![Output::Log(AuditEvent::job("letters.carried", "the key is made"))]
             }
-            Some(Err(refusal)) => self.finish(cx, Outcome::Failed(refusal)),
+            Some(Err(rejection)) => self.finish(cx, Outcome::Failed(rejection)),
             None => Vec::new(),
         }
     }
@@ -36,24 +39,24 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         message: &PaymentsMessage,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let over = self.outcome().is_some();
-        let Phase::Carrying(carrier) = &mut self.phase else {
+        let AggregatorPhase::Carrying(carrier) = &mut self.phase else {
             let why = if over { "the job is over" } else { "the job's key is not made yet" };
-            return Err(Refusal::new(Code::WrongState, why));
+            return Err(Rejection::new(Code::WrongState, why));
         };
         match message {
             PaymentsMessage::Assigned(assigned) => {
-                let (fact, logged) = carrier.log(cx, assigned)?;
+                let (audit_event, logged) = carrier.log(cx, assigned)?;
                 let to = Peer::Party(carrier.job().network.party.clone());
                 let message = Message::Payments(PaymentsMessage::Logged(logged));
-                Ok(vec![Output::Log(fact), Output::Send { to, message }])
+                Ok(vec![Output::Log(audit_event), Output::Send { to, message }])
             }
             PaymentsMessage::Close(close) => {
                 let outcome = carrier.close(close)?.map_or(Outcome::Done, Outcome::Failed);
                 Ok(self.finish(cx, outcome))
             }
-            _ => Err(Refusal::new(Code::WrongState, "no message for an aggregator's machine")),
+            _ => Err(Rejection::new(Code::WrongState, "no message for an aggregator's machine")),
         }
     }
 }

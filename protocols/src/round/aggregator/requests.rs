@@ -1,8 +1,8 @@
 //! What a job waits for.
 
-use super::{AggregatorJob, AggregatorOutput, OpenSum, Phase};
+use super::{AggregatorJob, AggregatorOutput, AggregatorPhase, OpenSum};
 use crate::machine::{Output, Peer};
-use crate::round::messages::{KeyRequest, PromiseRequest};
+use crate::round::messages::{KeyRequest, PrepareRequest};
 use crate::wire::Name;
 use crate::wire::message::Message;
 
@@ -25,15 +25,15 @@ impl AggregatorJob {
                 .collect()
         };
         match &self.phase {
-            Phase::Registering => self.charter.registrations(),
-            Phase::Promising(frozen) => unanswered(
+            AggregatorPhase::Registering => self.charter.registrations(),
+            AggregatorPhase::Promising(frozen) => unanswered(
                 &|name| frozen.promises.contains_key(name),
-                Message::PromiseRequest(PromiseRequest {
+                Message::PromiseRequest(PrepareRequest {
                     freeze: frozen.freeze.signed().clone(),
                     y: frozen.y.clone(),
                 }),
             ),
-            Phase::Releasing(bound) => unanswered(
+            AggregatorPhase::Releasing(bound) => unanswered(
                 &|name| bound.keys.contains_key(name),
                 Message::KeyRequest(KeyRequest {
                     manifest: self.charter.hash,
@@ -41,11 +41,11 @@ impl AggregatorJob {
                     promises: bound.frozen.promises.values().map(|p| p.signed().clone()).collect(),
                 }),
             ),
-            Phase::Tombstoning(giving_up) => unanswered(
+            AggregatorPhase::Tombstoning(giving_up) => unanswered(
                 &|name| giving_up.tombstones.contains_key(name),
                 Message::TombstoneRequest(giving_up.request.signed().clone()),
             ),
-            Phase::Opening(bound) => {
+            AggregatorPhase::Opening(bound) => {
                 let attempt = &bound.frozen.attempt;
                 let ciphertexts =
                     attempt.headers.iter().map(|(name, h)| (name.clone(), h.ciphertext)).collect();
@@ -58,7 +58,7 @@ impl AggregatorJob {
                     earlier: None,
                 })]
             }
-            Phase::Adopting(attempt, earlier) => vec![Output::Work(OpenSum {
+            AggregatorPhase::Adopting(attempt, earlier) => vec![Output::Work(OpenSum {
                 round: attempt.open.fields.round,
                 label: attempt.label,
                 ciphertexts: Vec::new(),
@@ -66,14 +66,18 @@ impl AggregatorJob {
                 partials: Vec::new(),
                 earlier: Some(earlier.signed().clone()),
             })],
-            Phase::Keying(keying) => self.key_requests(keying),
-            Phase::Finished(_) => self.closing.as_ref().map_or_else(Vec::new, |closing| {
-                unanswered(
-                    &|name| closing.is_answered(name),
-                    Message::TombstoneRequest(closing.request.signed().clone()),
-                )
-            }),
-            Phase::Gathering(_) | Phase::Collecting(_) | Phase::Carrying(_) => Vec::new(),
+            AggregatorPhase::Keying(keying) => self.key_requests(keying),
+            AggregatorPhase::Finished(_) => {
+                self.closing.as_ref().map_or_else(Vec::new, |closing| {
+                    unanswered(
+                        &|name| closing.is_answered(name),
+                        Message::TombstoneRequest(closing.request.signed().clone()),
+                    )
+                })
+            }
+            AggregatorPhase::Gathering(_)
+            | AggregatorPhase::Collecting(_)
+            | AggregatorPhase::Carrying(_) => Vec::new(),
         }
     }
 }

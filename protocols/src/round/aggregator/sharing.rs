@@ -3,20 +3,23 @@
 
 use quorate_crypto::merkle::Hash;
 
-use super::{AggregatorJob, AggregatorOutput, Bound, Frozen, Outcome, Phase, Shares};
+use super::{
+    AggregatorJob, AggregatorOutput, AggregatorPhase, FrozenAttempt, Outcome, PartialDecryptions,
+    PreparedAttempt,
+};
 use crate::job::Deadlines;
-use crate::machine::{Context, Fact, Output};
+use crate::machine::{AuditEvent, Context, Output};
 use crate::masking::proofs;
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::STEP_PARTIAL;
 use crate::round::keying::JobKey;
 use crate::round::messages::{
-    Partial, Promise, RoundFields, ShareAsk, ShareRefused, request_hash, y_hash,
+    Partial, PrepareVote, RoundFields, ShareAsk, ShareRefused, request_hash, y_hash,
 };
-use crate::wire::submission::BulkRef;
+use crate::wire::submission::BlobRef;
 use crate::wire::{Name, Signed};
 
-impl Shares {
+impl PartialDecryptions {
     /// Holders have their time from now on.
     pub(super) fn wait(&mut self, cx: &Context<'_>, limits: &Deadlines) {
         self.more_ms = cx.now_ms.saturating_add(limits.grace_ms.max(1));
@@ -30,8 +33,8 @@ impl AggregatorJob {
     pub fn share_ask(&self) -> Option<ShareAsk> {
         let key = self.key.as_ref()?;
         let bound = match &self.phase {
-            Phase::Releasing(bound) if self.asks_holders(bound) => bound,
-            Phase::Promising(frozen) if self.charter.manifest.is_masked() => {
+            AggregatorPhase::Releasing(bound) if self.asks_holders(bound) => bound,
+            AggregatorPhase::Promising(frozen) if self.charter.manifest.is_masked() => {
                 return Some(ShareAsk {
                     freeze: frozen.freeze.signed().clone(),
                     promises: Vec::new(),
@@ -53,7 +56,7 @@ impl AggregatorJob {
     }
 
     /// Members of a masked job answer only once every authority has released the sum.
-    fn asks_holders(&self, bound: &Bound) -> bool {
+    fn asks_holders(&self, bound: &PreparedAttempt) -> bool {
         let manifest = &self.charter.manifest;
         !manifest.is_masked() || bound.keys.len() == manifest.authorities.len()
     }
@@ -62,8 +65,8 @@ impl AggregatorJob {
     #[must_use]
     pub fn wants_share(&self, holder: &Name) -> bool {
         let bound = match &self.phase {
-            Phase::Releasing(bound) if self.asks_holders(bound) => bound,
-            Phase::Promising(_) if self.charter.manifest.is_masked() => {
+            AggregatorPhase::Releasing(bound) if self.asks_holders(bound) => bound,
+            AggregatorPhase::Promising(_) if self.charter.manifest.is_masked() => {
                 return !self.masking.agreed.contains_key(holder)
                     && self.holder_key(holder).is_ok();
             }
@@ -78,18 +81,18 @@ impl AggregatorJob {
     pub(super) fn agreement(
         &mut self,
         cx: &Context<'_>,
-        promise: &Signed<Promise>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+        promise: &Signed<PrepareVote>,
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let name = promise.peek()?.authority;
         let promise = promise.verify(&self.holder_key(&name)?)?;
-        let Phase::Promising(frozen) = &self.phase else {
+        let AggregatorPhase::Promising(frozen) = &self.phase else {
             return Ok(Vec::new());
         };
         if promise.label != frozen.attempt.label {
             return Ok(Vec::new());
         }
         if promise.freeze != frozen.freeze.hash() || promise.y != y_hash(&frozen.y) {
-            return Err(Refusal::new(Code::BadPromises, "a promise for another set")
+            return Err(Rejection::new(Code::BadPromises, "a promise for another set")
                 .blaming(Culprit::Party(name)));
         }
         let RoundFields { round, attempt, .. } = frozen.attempt.open.fields;
@@ -97,13 +100,13 @@ impl AggregatorJob {
             return Ok(Vec::new());
         }
         let mut outputs =
-            vec![Output::Log(Fact::of("set.agreed", round, attempt, name.to_string()))];
+            vec![Output::Log(AuditEvent::of("set.agreed", round, attempt, name.to_string()))];
         outputs.extend(self.promised(cx));
         Ok(outputs)
     }
 
     /// Those who may be asked about a set: all holders, or its members alone.
-    fn holders_for<'a>(&'a self, frozen: &'a Frozen) -> impl Iterator<Item = &'a Name> {
+    fn holders_for<'a>(&'a self, frozen: &'a FrozenAttempt) -> impl Iterator<Item = &'a Name> {
         let members_only = self.key.as_ref().is_some_and(JobKey::only_members_answer);
         let holders = self.key.iter().flat_map(|key| key.keying().holders());
         holders
@@ -113,7 +116,7 @@ impl AggregatorJob {
 
     /// The holders in the order in which they are asked: members of the set first, since they are
     /// known to be there, and before them those that promised it.
-    fn holders_in_order(&self, frozen: &Frozen) -> Vec<Name> {
+    fn holders_in_order(&self, frozen: &FrozenAttempt) -> Vec<Name> {
         let mut names: Vec<Name> = self.holders_for(frozen).cloned().collect();
         let is_there = |name: &Name| {
             (self.masking.agreed.contains_key(name), frozen.attempt.headers.contains_key(name))
@@ -122,38 +125,43 @@ impl AggregatorJob {
         names
     }
 
-    pub(super) fn first_shares(&self, cx: &Context<'_>, frozen: &Frozen) -> Shares {
+    pub(super) fn first_shares(
+        &self,
+        cx: &Context<'_>,
+        frozen: &FrozenAttempt,
+    ) -> PartialDecryptions {
         let Some(spec) = self.charter.manifest.threshold else {
-            return Shares::default();
+            return PartialDecryptions::default();
         };
         let asked = self.holders_in_order(frozen).into_iter().take(spec.threshold as usize);
-        let mut shares = Shares { asked: asked.collect(), ..Shares::default() };
+        let mut shares =
+            PartialDecryptions { asked: asked.collect(), ..PartialDecryptions::default() };
         shares.wait(cx, &self.charter.manifest.deadlines);
         shares
     }
 
     /// Whether the answers that are here open the sum. Those of T holders do, unless too few of them have shares of one party's
     /// masks.
-    pub(super) fn has_enough(&self, bound: &Bound) -> bool {
+    pub(super) fn has_enough(&self, bound: &PreparedAttempt) -> bool {
         let partials = &bound.shares.partials;
         let is_enough = |key: &JobKey| key.is_enough(partials.keys());
         partials.len() >= self.openers() && self.key.as_ref().is_none_or(is_enough)
     }
 
     /// The partial decryptions that open the sum: T, and where that may be too few all.
-    pub(super) fn chosen_partials(&self, bound: &Bound) -> Vec<(Name, BulkRef)> {
+    pub(super) fn chosen_partials(&self, bound: &PreparedAttempt) -> Vec<(Name, BlobRef)> {
         let takes_all = self.key.as_ref().is_some_and(JobKey::only_members_answer);
         let needed = if takes_all { usize::MAX } else { self.openers() };
         let partials = bound.shares.partials.iter().take(needed);
         partials.map(|(name, partial)| (name.clone(), partial.partial)).collect()
     }
 
-    fn holder_key(&self, name: &Name) -> Result<quorate_crypto::keys::VerifyKey, Refusal> {
+    fn holder_key(&self, name: &Name) -> Result<quorate_crypto::keys::VerifyKey, Rejection> {
         let holders = self.key.as_ref().map(|key| key.keying().holders()).unwrap_or_default();
         let holder = holders.iter().find(|holder| holder.party == *name);
         holder
             .map(|holder| holder.verify)
-            .ok_or_else(|| Refusal::new(Code::UnknownParty, "no holder of this job's key"))
+            .ok_or_else(|| Rejection::new(Code::UnknownParty, "no holder of this job's key"))
     }
 
     /// Whether a partial decryption would be taken now; asked before its bytes are stored.
@@ -161,18 +169,19 @@ impl AggregatorJob {
     /// # Errors
     /// [`Code::UnknownParty`], [`Code::BadSignature`], [`Code::WrongState`], [`Code::WrongLabel`],
     /// [`Code::WrongLength`], [`Code::Duplicate`].
-    pub fn admit_partial(&self, partial: &Signed<Partial>) -> Result<Partial, Refusal> {
+    pub fn admit_partial(&self, partial: &Signed<Partial>) -> Result<Partial, Rejection> {
         let claimed = partial.peek()?;
         let verified = partial.verify(&self.holder_key(&claimed.holder)?)?;
-        let (Phase::Releasing(bound) | Phase::Opening(bound)) = &self.phase else {
-            return Err(Refusal::new(Code::WrongState, "no round waits for shares"));
+        let (AggregatorPhase::Releasing(bound) | AggregatorPhase::Opening(bound)) = &self.phase
+        else {
+            return Err(Rejection::new(Code::WrongState, "no round waits for shares"));
         };
         let attempt = &bound.frozen.attempt;
         if verified.label != attempt.label {
-            return Err(Refusal::new(Code::WrongLabel, "the share is for another label"));
+            return Err(Rejection::new(Code::WrongLabel, "the share is for another label"));
         }
         let blame = |code, why: &str| {
-            Refusal::new(code, why).blaming(Culprit::Party(claimed.holder.clone()))
+            Rejection::new(code, why).blaming(Culprit::Party(claimed.holder.clone()))
         };
         let request =
             request_hash(&attempt.label, &bound.frozen.freeze.hash(), &y_hash(&bound.frozen.y));
@@ -189,7 +198,7 @@ impl AggregatorJob {
             return Err(blame(Code::Duplicate, "a second share of one sum"));
         }
         if bound.shares.bad.contains(&claimed.holder) {
-            return Err(Refusal::new(Code::WrongState, "this holder was passed over"));
+            return Err(Rejection::new(Code::WrongState, "this holder was passed over"));
         }
         Ok(claimed)
     }
@@ -197,10 +206,10 @@ impl AggregatorJob {
     pub(super) fn partial(
         &mut self,
         partial: &Signed<Partial>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let said = self.admit_partial(partial)?;
         let verified = partial.verify(&self.holder_key(&said.holder)?)?;
-        let Phase::Releasing(bound) = &mut self.phase else {
+        let AggregatorPhase::Releasing(bound) = &mut self.phase else {
             // Enough shares are being opened already.
             return Ok(Vec::new());
         };
@@ -208,8 +217,12 @@ impl AggregatorJob {
         if bound.shares.partials.insert(said.holder.clone(), verified).is_some() {
             return Ok(Vec::new());
         }
-        let mut outputs =
-            vec![Output::Log(Fact::of("share.held", round, attempt, said.holder.to_string()))];
+        let mut outputs = vec![Output::Log(AuditEvent::of(
+            "share.held",
+            round,
+            attempt,
+            said.holder.to_string(),
+        ))];
         outputs.extend(self.try_opening());
         Ok(outputs)
     }
@@ -219,10 +232,10 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         refused: &Signed<ShareRefused>,
-    ) -> Result<Vec<AggregatorOutput>, Refusal> {
+    ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let claimed = refused.peek()?;
         let refused = refused.verify(&self.holder_key(&claimed.holder)?)?;
-        let Phase::Releasing(bound) = &mut self.phase else {
+        let AggregatorPhase::Releasing(bound) = &mut self.phase else {
             return Ok(Vec::new());
         };
         if refused.label != bound.frozen.attempt.label
@@ -233,7 +246,7 @@ impl AggregatorJob {
         let RoundFields { round, attempt, .. } = bound.frozen.attempt.open.fields;
         bound.shares.partials.remove(&refused.holder);
         let note = format!("{}: {}", refused.holder, refused.refusal);
-        let mut outputs = vec![Output::Log(Fact::of("share.refused", round, attempt, note))];
+        let mut outputs = vec![Output::Log(AuditEvent::of("share.refused", round, attempt, note))];
         outputs.extend(self.ask_more(cx));
         Ok(outputs)
     }
@@ -242,19 +255,19 @@ impl AggregatorJob {
     pub(super) fn bad_share(
         &mut self,
         cx: &Context<'_>,
-        mut bound: Bound,
+        mut bound: PreparedAttempt,
         holder: &Name,
-        refusal: &Refusal,
+        rejection: &Rejection,
     ) -> Vec<AggregatorOutput> {
         let RoundFields { round, attempt, .. } = bound.frozen.attempt.open.fields;
         bound.shares.partials.remove(holder);
         bound.shares.bad.insert(holder.clone());
-        self.phase = Phase::Releasing(bound);
-        let mut outputs = vec![Output::Log(Fact::of(
+        self.phase = AggregatorPhase::Releasing(bound);
+        let mut outputs = vec![Output::Log(AuditEvent::of(
             "share.bad",
             round,
             attempt,
-            format!("{holder}: {refusal}"),
+            format!("{holder}: {rejection}"),
         ))];
         outputs.extend(self.ask_more(cx));
         // Others may have answered already.
@@ -264,7 +277,7 @@ impl AggregatorJob {
 
     /// Asks as many further holders as answers are missing; without any left the round is lost.
     fn ask_more(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let Phase::Releasing(bound) = &self.phase else {
+        let AggregatorPhase::Releasing(bound) = &self.phase else {
             return Vec::new();
         };
         let order = self.holders_in_order(&bound.frozen);
@@ -276,12 +289,12 @@ impl AggregatorJob {
         if usable < needed {
             let culprits = bound.shares.bad.iter().cloned().collect::<Vec<_>>();
             let mut why =
-                Refusal::new(Code::QuorumLost, "too few holders are left to open the sum");
+                Rejection::new(Code::QuorumLost, "too few holders are left to open the sum");
             why.concerns = culprits;
             return self.finish(cx, Outcome::Failed(why));
         }
         let grace_ms = self.charter.manifest.deadlines.grace_ms.max(1);
-        let Phase::Releasing(bound) = &mut self.phase else {
+        let AggregatorPhase::Releasing(bound) = &mut self.phase else {
             return Vec::new();
         };
         let shares = &mut bound.shares;
@@ -294,19 +307,19 @@ impl AggregatorJob {
         if names.is_empty() {
             return Vec::new();
         }
-        vec![Output::Log(Fact::of("share.stepping-in", round, attempt, names.join(", ")))]
+        vec![Output::Log(AuditEvent::of("share.stepping-in", round, attempt, names.join(", ")))]
     }
 
     /// Time passed while shares are missing.
     pub(super) fn shares_late(&mut self, cx: &Context<'_>) -> Vec<AggregatorOutput> {
-        let Phase::Releasing(bound) = &self.phase else {
+        let AggregatorPhase::Releasing(bound) = &self.phase else {
             return Vec::new();
         };
         if self.has_enough(bound) || !self.asks_holders(bound) {
             return Vec::new();
         }
         if cx.now_ms >= bound.shares.end_ms {
-            let mut why = Refusal::new(Code::QuorumLost, "too few holders answered in time");
+            let mut why = Rejection::new(Code::QuorumLost, "too few holders answered in time");
             let silent = |name: &&Name| !bound.shares.partials.contains_key(*name);
             why.concerns = bound.shares.asked.iter().filter(silent).cloned().collect();
             return self.finish(cx, Outcome::Failed(why));
@@ -315,7 +328,7 @@ impl AggregatorJob {
     }
 
     /// When further holders are asked, or the round is lost.
-    pub(super) fn share_deadline(&self, bound: &Bound) -> Option<u64> {
+    pub(super) fn share_deadline(&self, bound: &PreparedAttempt) -> Option<u64> {
         let shares = &bound.shares;
         if self.has_enough(bound) || !self.asks_holders(bound) {
             return None;

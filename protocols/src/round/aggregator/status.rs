@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{AggregatorJob, Outcome, Phase};
+use super::{AggregatorJob, AggregatorPhase, Outcome};
 use crate::job::JobPackage;
-use crate::refusal::{Code, Culprit};
+use crate::rejection::{Code, Culprit};
 use crate::round::keying::JobKey;
 use crate::round::messages::{ResultRecord, RoundOpen};
 use crate::wire::{Name, Verified};
@@ -15,7 +15,7 @@ use quorate_crypto::sum::Label;
 
 /// What the aggregator shows about a job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Status {
+pub struct RoundStatus {
     /// Name of the phase.
     pub phase: String,
     /// Round that is open or next.
@@ -66,7 +66,7 @@ impl AggregatorJob {
     #[must_use]
     pub const fn open_round(&self) -> Option<&Verified<RoundOpen>> {
         match &self.phase {
-            Phase::Collecting(attempt) => Some(&attempt.open),
+            AggregatorPhase::Collecting(attempt) => Some(&attempt.open),
             _ => None,
         }
     }
@@ -94,10 +94,12 @@ impl AggregatorJob {
     /// While nothing is open: the parties behind the exact counts of before that are away. The next counts wait for them.
     #[must_use]
     pub fn awaited(&self) -> Vec<Name> {
-        let set = self.set().filter(|_| matches!(self.phase, Phase::Gathering(_)));
+        let set = self.set().filter(|_| matches!(self.phase, AggregatorPhase::Gathering(_)));
         let is_here = |name: &Name| self.parties.get(name).is_some_and(|party| party.active);
-        let needed = self.missed_companions().filter(|_| matches!(self.phase, Phase::Gathering(_)));
-        let needed = needed.into_iter().flat_map(|refusal| refusal.concerns);
+        let needed = self
+            .missed_companions()
+            .filter(|_| matches!(self.phase, AggregatorPhase::Gathering(_)));
+        let needed = needed.into_iter().flat_map(|rejection| rejection.concerns);
         let all: BTreeSet<Name> = set.into_iter().flatten().chain(needed).collect();
         all.into_iter().filter(|name| !is_here(name)).collect()
     }
@@ -112,7 +114,7 @@ impl AggregatorJob {
     #[must_use]
     pub const fn outcome(&self) -> Option<&Outcome> {
         match &self.phase {
-            Phase::Finished(outcome) => Some(outcome),
+            AggregatorPhase::Finished(outcome) => Some(outcome),
             _ => None,
         }
     }
@@ -121,32 +123,32 @@ impl AggregatorJob {
     #[must_use]
     pub const fn state_name(&self) -> &'static str {
         match &self.phase {
-            Phase::Registering => "Registering",
-            Phase::Gathering(_) => "Gathering",
-            Phase::Keying(_) => "Keying",
-            Phase::Collecting(_) => "Collecting",
-            Phase::Promising(_) => "Promising",
-            Phase::Releasing(_) => "Releasing",
-            Phase::Opening(_) => "Opening",
-            Phase::Tombstoning(_) => "Tombstoning",
-            Phase::Finished(_) => "Finished",
-            Phase::Carrying(_) => "Carrying",
-            Phase::Adopting(..) => "Adopting",
+            AggregatorPhase::Registering => "Registering",
+            AggregatorPhase::Gathering(_) => "Gathering",
+            AggregatorPhase::Keying(_) => "Keying",
+            AggregatorPhase::Collecting(_) => "Collecting",
+            AggregatorPhase::Promising(_) => "Promising",
+            AggregatorPhase::Releasing(_) => "Releasing",
+            AggregatorPhase::Opening(_) => "Opening",
+            AggregatorPhase::Tombstoning(_) => "Tombstoning",
+            AggregatorPhase::Finished(_) => "Finished",
+            AggregatorPhase::Carrying(_) => "Carrying",
+            AggregatorPhase::Adopting(..) => "Adopting",
         }
     }
 
     /// What to show about the job.
     #[must_use]
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> RoundStatus {
         let opened = self.result_count();
         let (round, attempt) = match &self.phase {
-            Phase::Gathering(g) => (g.round, g.attempt),
-            Phase::Tombstoning(t) => (t.round, t.attempt),
+            AggregatorPhase::Gathering(g) => (g.round, g.attempt),
+            AggregatorPhase::Tombstoning(t) => (t.round, t.attempt),
             _ => {
                 self.attempt().map_or((opened, 0), |a| (a.open.fields.round, a.open.fields.attempt))
             }
         };
-        Status {
+        RoundStatus {
             phase: self.state_name().to_owned(),
             round,
             attempt,
@@ -170,7 +172,7 @@ impl AggregatorJob {
             ..Holding::default()
         };
         match &self.phase {
-            Phase::Keying(phase) => {
+            AggregatorPhase::Keying(phase) => {
                 let missing = self
                     .charter
                     .manifest
@@ -182,7 +184,7 @@ impl AggregatorJob {
                 });
                 holding.key_waits_for = names.collect();
             }
-            Phase::Releasing(bound) | Phase::Opening(bound) => {
+            AggregatorPhase::Releasing(bound) | AggregatorPhase::Opening(bound) => {
                 holding.asked = bound.shares.asked.iter().cloned().collect();
                 holding.held = bound.shares.partials.keys().cloned().collect();
                 holding.passed_over = bound.shares.bad.iter().cloned().collect();

@@ -5,11 +5,11 @@ use quorate_crypto::sum::Label;
 use quorate_crypto::threshold::KeyPost;
 use serde::{Deserialize, Serialize};
 
-use super::{PartyJob, PartyOutput, PartyWork, Phase};
+use super::{PartyJob, PartyOutput, PartyPhase, PartyWork};
 use crate::checks::{Check, holds};
-use crate::machine::{Bug, Context, Fact, Output, Peer};
+use crate::machine::{AuditEvent, Bug, Context, Output, Peer};
 use crate::masking::is_released;
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::authority::KeyMember;
 use crate::round::keying::{JobKey, Keying, PostWork};
 use crate::round::messages::{
@@ -19,12 +19,12 @@ use crate::round::{
     STEP_PARTIAL, check_members, check_open, indicator, model_field, promises_agree,
 };
 use crate::wire::message::Message;
-use crate::wire::submission::BulkRef;
+use crate::wire::submission::BlobRef;
 use crate::wire::{Signed, Verified};
 
 /// The latest call for a threshold key that this party holds a share of.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Calling {
+pub(super) struct HolderKeyCall {
     keying: Keying,
     number: u32,
     /// Own posts, by step.
@@ -35,19 +35,19 @@ pub(super) struct Calling {
 
 /// The one frozen set of a round that this holder answers for.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Sharing {
+pub(super) struct SharedSet {
     round: u32,
     label: Label,
     freeze: Hash,
     request: Hash,
     members: Vec<KeyMember>,
-    answer: Option<Answer>,
+    answer: Option<HolderAnswer>,
     /// The aggregator has the answer.
     taken: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-enum Answer {
+enum HolderAnswer {
     Partial(Verified<Partial>),
     Refused(Verified<ShareRefused>),
 }
@@ -81,7 +81,7 @@ impl PartyJob {
     /// What a participant of the key still has to do.
     pub(super) fn holder_requests(&self) -> Vec<PartyOutput> {
         let mut outputs = self.agreement_requests();
-        let is_called = |calling: &&Calling| {
+        let is_called = |calling: &&HolderKeyCall| {
             self.key
                 .as_ref()
                 .is_none_or(|key| key.keying().call().number < calling.number_of_call())
@@ -111,10 +111,10 @@ impl PartyJob {
                     label: sharing.label,
                     members: sharing.members.clone(),
                 })),
-                Some(Answer::Partial(partial)) => {
+                Some(HolderAnswer::Partial(partial)) => {
                     outputs.push(send(Message::Partial(partial.signed().clone(), Vec::new())));
                 }
-                Some(Answer::Refused(refused)) => {
+                Some(HolderAnswer::Refused(refused)) => {
                     outputs.push(send(Message::ShareRefused(refused.signed().clone())));
                 }
             }
@@ -124,7 +124,10 @@ impl PartyJob {
 
     /// What was posted to the key so far. A holder posts when its step is open; a complete
     /// transcript is the job's key, for every party, once and for all.
-    pub(super) fn key(&mut self, transcript: &KeyTranscript) -> Result<Vec<PartyOutput>, Refusal> {
+    pub(super) fn key(
+        &mut self,
+        transcript: &KeyTranscript,
+    ) -> Result<Vec<PartyOutput>, Rejection> {
         // Keys for masks are made anew for every attempt.
         if let Some(key) = &self.key
             && (!self.manifest.is_masked()
@@ -136,10 +139,11 @@ impl PartyJob {
         let scheme = self.manifest.key_making()?;
         let Some((step, waits)) = keying.open_step(&self.manifest, scheme) else {
             let key = keying.complete(&self.manifest)?;
-            let fact = Fact::job("key.accepted", format!("threshold key {}", key.id()));
+            let audit_event =
+                AuditEvent::job("key.accepted", format!("threshold key {}", key.id()));
             self.key = Some(key);
             self.calling = None;
-            return Ok(vec![Output::Log(fact)]);
+            return Ok(vec![Output::Log(audit_event)]);
         };
         let me = keying.holders().contains(&self.me);
         let Some(number) = keying.number(&self.manifest, &self.me.party).filter(|_| me) else {
@@ -169,20 +173,23 @@ impl PartyJob {
                 posted.clone_from(&known.posted);
                 making = known.making;
             } else if keying.call().number <= known.keying.call().number {
-                return Err(Refusal::new(Code::OutOfOrder, "a later key call was answered before"));
+                return Err(Rejection::new(
+                    Code::OutOfOrder,
+                    "a later key call was answered before",
+                ));
             }
         }
         let mine = |step: u16| posted.iter().any(|p: &Verified<KeyPosted>| p.post.step == step);
         // What was seen when a post was begun stays what it is made from.
         if let (Some(making), Some(known)) = (making, &self.calling) {
             if known.keying.seen(making) != keying.seen(making) {
-                return Err(Refusal::new(Code::BadKey, "other posts are shown than before")
+                return Err(Rejection::new(Code::BadKey, "other posts are shown than before")
                     .blaming(Culprit::Aggregator));
             }
         } else if waits.contains(&number) && !mine(step) {
             making = Some(step);
         }
-        self.calling = Some(Calling { keying, number, posted, making });
+        self.calling = Some(HolderKeyCall { keying, number, posted, making });
         Ok(self.holder_requests())
     }
 
@@ -214,11 +221,11 @@ impl PartyJob {
         &mut self,
         cx: &Context<'_>,
         ask: &ShareAsk,
-    ) -> Result<Vec<PartyOutput>, Refusal> {
-        let blame = |code, why: &str| Refusal::new(code, why).blaming(Culprit::Aggregator);
+    ) -> Result<Vec<PartyOutput>, Rejection> {
+        let blame = |code, why: &str| Rejection::new(code, why).blaming(Culprit::Aggregator);
         // H1: the aggregator's word for a frozen set of this job.
-        let freeze = ask.freeze.verify(&self.manifest.aggregator).map_err(|refusal| {
-            Refusal::new(Code::NotFrozen, format!("not a frozen set: {}", refusal.detail))
+        let freeze = ask.freeze.verify(&self.manifest.aggregator).map_err(|rejection| {
+            Rejection::new(Code::NotFrozen, format!("not a frozen set: {}", rejection.detail))
         })?;
         let hash = freeze.hash();
         if let Some(known) = &mut self.sharing
@@ -233,14 +240,14 @@ impl PartyJob {
         // H2: under the key this party holds a share of.
         let holder = |key: &JobKey| key.keying().holders().contains(&self.me);
         if !self.key.as_ref().is_some_and(holder) || fields.key != self.key_id() {
-            return Err(Refusal::new(Code::BadKey, "no share of this round's key is held here"));
+            return Err(Rejection::new(Code::BadKey, "no share of this round's key is held here"));
         }
         if self.manifest.is_masked() {
             self.check_masks(&open, &label)?;
         }
         // H3: the next round of the chain, from the same model.
         if fields.round != self.next_round {
-            return Err(Refusal::new(Code::OutOfOrder, "the round is not the next one here"));
+            return Err(Rejection::new(Code::OutOfOrder, "the round is not the next one here"));
         }
         let model = model_field(fields.purpose, self.state, self.head);
         let same = fields.model == model && fields.previous_result == self.head;
@@ -264,7 +271,7 @@ impl PartyJob {
             false => promises_agree(&self.manifest, authorities, set),
         };
         if !holds(Check::AllPromises, agree) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadPromises,
                 "a share needs the authority's promise for the frozen set",
             ));
@@ -279,7 +286,7 @@ impl PartyJob {
             ));
         }
         // H6: a receipt binds the aggregator.
-        if let Phase::Sent(sent) = &self.phase
+        if let PartyPhase::Sent(sent) = &self.phase
             && sent.receipt.is_some()
             && sent.task.label == label
             && !members.iter().any(|member| member.party == self.me.party)
@@ -297,7 +304,7 @@ impl PartyJob {
             return Err(blame(Code::NotFrozen, "a set without us: its members alone unmask it"));
         }
         self.masked = self.manifest.is_masked().then_some((fields.key, label));
-        self.sharing = Some(Sharing {
+        self.sharing = Some(SharedSet {
             round: fields.round,
             label,
             freeze: hash,
@@ -308,7 +315,7 @@ impl PartyJob {
         });
         let mut outputs: Vec<PartyOutput> =
             self.manifest.charge(fields.round).map(Output::Charge).into_iter().collect();
-        outputs.push(Output::Log(Fact::of(
+        outputs.push(Output::Log(AuditEvent::of(
             "share.bound",
             fields.round,
             fields.attempt,
@@ -322,7 +329,7 @@ impl PartyJob {
         &mut self,
         cx: &Context<'_>,
         label: Label,
-        outcome: Result<BulkRef, Refusal>,
+        outcome: Result<BlobRef, Rejection>,
     ) -> Result<Vec<PartyOutput>, Bug> {
         let holder = self.me.party.clone();
         let Some(sharing) =
@@ -331,22 +338,22 @@ impl PartyJob {
             return Ok(Vec::new());
         };
         let request = sharing.request;
-        let (answer, fact) = match outcome {
+        let (answer, audit_event) = match outcome {
             Ok(partial) => {
                 if self.manifest.step_bytes(sharing.round, STEP_PARTIAL) != Ok(partial.len) {
                     return Err(Bug("the partial decryption has another length".into()));
                 }
                 let body = Partial { holder, label, request, partial };
-                (Answer::Partial(Signed::sign(body, cx.identity)), "share.given".to_owned())
+                (HolderAnswer::Partial(Signed::sign(body, cx.identity)), "share.given".to_owned())
             }
-            Err(refusal) => {
-                let fact = format!("share refused: {refusal}");
-                let body = ShareRefused { holder, label, refusal };
-                (Answer::Refused(Signed::sign(body, cx.identity)), fact)
+            Err(rejection) => {
+                let audit_event = format!("share refused: {rejection}");
+                let body = ShareRefused { holder, label, refusal: rejection };
+                (HolderAnswer::Refused(Signed::sign(body, cx.identity)), audit_event)
             }
         };
         sharing.answer = Some(answer);
-        let mut outputs = vec![Output::Log(Fact::job("share.answered", fact))];
+        let mut outputs = vec![Output::Log(AuditEvent::job("share.answered", audit_event))];
         outputs.extend(self.holder_requests());
         Ok(outputs)
     }
@@ -360,14 +367,14 @@ impl PartyJob {
     }
 }
 
-impl Sharing {
+impl SharedSet {
     /// Nothing more is sent for it.
     pub(super) const fn give_up(&mut self) {
         self.taken = true;
     }
 }
 
-impl Calling {
+impl HolderKeyCall {
     fn number_of_call(&self) -> u16 {
         self.keying.call().number
     }

@@ -8,24 +8,24 @@ use serde::{Deserialize, Serialize};
 
 use super::{PartyJob, PartyOutput};
 use crate::checks::{Check, holds};
-use crate::machine::{Context, Fact, Output, Peer};
-use crate::refusal::{Code, Culprit, Refusal};
-use crate::round::messages::{Promise, RoundFields, RoundOpen};
+use crate::machine::{AuditEvent, Context, Output, Peer};
+use crate::rejection::{Code, Culprit, Rejection};
+use crate::round::messages::{PrepareVote, RoundFields, RoundOpen};
 use crate::wire::message::Message;
 use crate::wire::{Name, Signed, Verified};
 
 /// A frozen set that this party promised. It gives no share of an earlier attempt's masks any more.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Agreed {
-    promise: Verified<Promise>,
+pub(super) struct PreparedSet {
+    promise: Verified<PrepareVote>,
     /// The aggregator has it.
     taken: bool,
 }
 
 impl PartyJob {
     /// P13: the keys for masks are those of the invited, and serve one label.
-    pub(super) fn check_masks(&self, open: &RoundOpen, label: &Label) -> Result<(), Refusal> {
-        let blame = |code, why: &str| Err(Refusal::new(code, why).blaming(Culprit::Aggregator));
+    pub(super) fn check_masks(&self, open: &RoundOpen, label: &Label) -> Result<(), Rejection> {
+        let blame = |code, why: &str| Err(Rejection::new(code, why).blaming(Culprit::Aggregator));
         if self.key.as_ref().is_none_or(|key| key.keying().holders() != open.roster) {
             return blame(Code::BadRoster, "others are invited than have masks in common");
         }
@@ -56,7 +56,7 @@ impl PartyJob {
             known.taken = false;
             return self.holder_requests();
         }
-        let promise = Promise {
+        let promise = PrepareVote {
             authority: self.me.party.clone(),
             manifest: self.hash,
             round: fields.round,
@@ -65,16 +65,18 @@ impl PartyJob {
             freeze: *freeze,
             y: *y,
         };
-        self.agreed = Some(Agreed { promise: Signed::sign(promise, cx.identity), taken: false });
-        let fact = Fact::of("set.agreed", fields.round, fields.attempt, format!("freeze {freeze}"));
-        let mut outputs = vec![Output::Log(fact)];
+        self.agreed =
+            Some(PreparedSet { promise: Signed::sign(promise, cx.identity), taken: false });
+        let audit_event =
+            AuditEvent::of("set.agreed", fields.round, fields.attempt, format!("freeze {freeze}"));
+        let mut outputs = vec![Output::Log(audit_event)];
         outputs.extend(self.holder_requests());
         outputs
     }
 
     pub(super) fn agreement_requests(&self) -> Vec<PartyOutput> {
         let open = self.agreed.iter().filter(|known| !known.taken);
-        let send = |known: &Agreed| Output::Send {
+        let send = |known: &PreparedSet| Output::Send {
             to: Peer::Aggregator,
             message: Message::Promise(known.promise.signed().clone()),
         };
@@ -90,15 +92,15 @@ impl PartyJob {
     /// H7: T parties promised the same set. Other jobs have nobody to ask.
     pub(super) fn check_agreement(
         &self,
-        promises: &[Signed<Promise>],
+        promises: &[Signed<PrepareVote>],
         (label, freeze, y): (&Label, &Hash, &Hash),
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         if !self.manifest.is_masked() {
             return Ok(());
         }
         let needed = self.manifest.threshold.map_or(usize::MAX, |spec| spec.threshold as usize);
         let holders = self.key.as_ref().map(|key| key.keying().holders()).unwrap_or_default();
-        let by = |signed: &Signed<Promise>| {
+        let by = |signed: &Signed<PrepareVote>| {
             let name = signed.peek().ok()?.authority;
             let holder = holders.iter().find(|holder| holder.party == name)?;
             let promise = signed.verify(&holder.verify).ok()?;
@@ -108,7 +110,7 @@ impl PartyJob {
         // By name, so that nobody counts twice.
         let agreed: BTreeSet<Name> = promises.iter().filter_map(by).collect();
         if !holds(Check::Agreement, agreed.len() >= needed) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadPromises,
                 "a share of masks needs the promise of enough members for the same set",
             ));

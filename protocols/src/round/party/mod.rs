@@ -21,18 +21,18 @@ use serde::{Deserialize, Serialize};
 use super::authority::KeyMember;
 use super::keying::{JobKey, PostWork};
 use super::messages::{
-    Join, KeyTranscript, ResultRecord, RoundFields, RoundOpen, ShareAsk, Summed,
+    AlreadySummed, Join, KeyTranscript, ResultRecord, RoundFields, RoundOpen, ShareAsk,
 };
 use super::{check_open, check_rounds, model_field};
 use crate::checks::{Check, holds};
 use crate::enrol::Enrolled;
-use crate::job::{JobPackage, Manifest, Minima, RosterEntry};
-use crate::machine::{Bug, Context, Fact, Output, Peer, settled};
-use crate::refusal::{Code, Culprit, Refusal};
+use crate::job::{AcceptanceMinimums, JobPackage, Manifest, RosterEntry};
+use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
+use crate::rejection::{Code, Culprit, Rejection};
 use crate::role::{Durability, Role};
 use crate::stored::{Record, Stored};
 use crate::wire::message::Message;
-use crate::wire::submission::{BulkRef, Receipt, SubmitExtension, SubmitHeader};
+use crate::wire::submission::{BlobRef, Receipt, SubmitExtension, SubmitHeader};
 use crate::wire::{Name, Signed, Verified};
 use crate::workload::Purpose;
 
@@ -55,7 +55,7 @@ pub enum PartyWork {
         /// The nonce.
         nonce: Nonce,
         /// The plaintext.
-        plaintext: BulkRef,
+        plaintext: BlobRef,
     },
     /// Make a post of the threshold key, and store the secret it leaves.
     Post(PostWork),
@@ -73,7 +73,7 @@ pub enum PartyWork {
 
 /// What a party handles.
 #[derive(Clone, Debug)]
-pub enum Event {
+pub enum RoundPartyEvent {
     /// The aggregator opened an attempt.
     Open(Signed<RoundOpen>),
     /// [`PartyWork::Train`] is done.
@@ -81,7 +81,7 @@ pub enum Event {
         /// Round.
         round: u32,
         /// The plaintext: ring words, check slots included.
-        plaintext: BulkRef,
+        plaintext: BlobRef,
     },
     /// [`PartyWork::Train`] is done, and an earlier job has summed the same values of the same round:
     /// `record` is its result, which this party accepted then.
@@ -102,15 +102,15 @@ pub enum Event {
         /// The label.
         label: Label,
         /// The ciphertext.
-        ciphertext: BulkRef,
+        ciphertext: BlobRef,
     },
-    /// As [`Event::Sealed`], for an aggregator that accepts headers with an extension: `ciphertext` includes
+    /// As [`RoundPartyEvent::Sealed`], for an aggregator that accepts headers with an extension: `ciphertext` includes
     /// [`BLIND_BYTES`](crate::wire::submission::BLIND_BYTES) where the job [has them](Manifest::has_blinds).
     SealedWith {
         /// The label.
         label: Label,
         /// The ciphertext and what is behind it.
-        ciphertext: BulkRef,
+        ciphertext: BlobRef,
         /// What the header says beside it.
         extension: SubmitExtension,
     },
@@ -140,10 +140,10 @@ pub enum Event {
     Shared {
         /// The label.
         label: Label,
-        /// The scheme's bytes, or the refusal of a reply.
-        outcome: Result<BulkRef, Refusal>,
+        /// The scheme's bytes, or the rejection of a reply.
+        outcome: Result<BlobRef, Rejection>,
     },
-    /// The aggregator has this party's answer to its last [`Event::Share`].
+    /// The aggregator has this party's answer to its last [`RoundPartyEvent::Share`].
     ShareTaken {
         /// The label.
         label: Label,
@@ -157,39 +157,39 @@ pub type PartyOutput = Output<Message, PartyWork>;
 
 /// An attempt this party takes part in, all of whose fields were checked.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Task {
+struct PartyAttempt {
     open: Verified<RoundOpen>,
     label: Label,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Sealing {
-    task: Task,
+    task: PartyAttempt,
     nonce: Nonce,
-    plaintext: BulkRef,
+    plaintext: BlobRef,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Sent {
-    task: Task,
+struct SentSubmission {
+    task: PartyAttempt,
     header: Verified<SubmitHeader>,
     receipt: Option<Verified<Receipt>>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-enum Phase {
+enum PartyPhase {
     Idle,
-    Training(Task),
+    Training(PartyAttempt),
     Sealing(Sealing),
-    Sent(Box<Sent>),
+    Sent(Box<SentSubmission>),
     /// The values stand behind an earlier job's sum: they are not sent again.
     Summed(Box<Repeating>),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Repeating {
-    task: Task,
-    said: Verified<Summed>,
+    task: PartyAttempt,
+    said: Verified<AlreadySummed>,
     earlier: ResultRecord,
 }
 
@@ -204,23 +204,23 @@ pub struct PartyJob {
     next_round: u32,
     state: Hash,
     /// Plaintext of the current round, kept for its retries.
-    plaintext: Option<(u32, BulkRef)>,
+    plaintext: Option<(u32, BlobRef)>,
     /// Roots of all plaintexts ever submitted in this job, if it sums vectors.
     plaintexts: BTreeSet<Hash>,
     /// The one label this party accepted per attempt of the current round.
     labels: BTreeMap<u16, Label>,
-    phase: Phase,
+    phase: PartyPhase,
     /// The job's threshold key; never replaced.
     key: Option<JobKey>,
-    calling: Option<holder::Calling>,
-    sharing: Option<holder::Sharing>,
+    calling: Option<holder::HolderKeyCall>,
+    sharing: Option<holder::SharedSet>,
     // Since format 3; see `SINCE_3`.
     /// Who stands behind exact counts.
     behind: Behind,
     /// Whether a sum that holds this party's values was opened for this job.
     opened: bool,
     /// The latest frozen set that this party promised to unmask.
-    agreed: Option<masking::Agreed>,
+    agreed: Option<masking::PreparedSet>,
     /// The latest key for masks that was used, and its label.
     masked: Option<(Hash, Label)>,
 }
@@ -237,10 +237,14 @@ enum Behind {
 }
 
 impl Role for PartyJob {
-    type Event = Event;
+    type Event = RoundPartyEvent;
     type Work = PartyWork;
 
-    fn handle(self, cx: &mut Context<'_>, event: Event) -> Result<(Self, Vec<PartyOutput>), Bug> {
+    fn handle(
+        self,
+        cx: &mut Context<'_>,
+        event: RoundPartyEvent,
+    ) -> Result<(Self, Vec<PartyOutput>), Bug> {
         self.handle(cx, event)
     }
 
@@ -249,18 +253,21 @@ impl Role for PartyJob {
     }
 
     /// After a crash, the party fetches openings and results again, and a repeated submission returns the same receipt.
-    fn durability(event: &Event) -> Durability {
+    fn durability(event: &RoundPartyEvent) -> Durability {
         match event {
-            Event::Open(_) => Durability::WithNextStep,
-            Event::Receipt(_) | Event::Result { .. } => Durability::Soon,
+            RoundPartyEvent::Open(_) => Durability::WithNextStep,
+            RoundPartyEvent::Receipt(_) | RoundPartyEvent::Result { .. } => Durability::Soon,
             _ => Durability::Now,
         }
     }
 
-    fn is_heavy(event: &Event) -> bool {
+    fn is_heavy(event: &RoundPartyEvent) -> bool {
         matches!(
             event,
-            Event::Key(_) | Event::Posted { .. } | Event::Share(_) | Event::Shared { .. }
+            RoundPartyEvent::Key(_)
+                | RoundPartyEvent::Posted { .. }
+                | RoundPartyEvent::Share(_)
+                | RoundPartyEvent::Shared { .. }
         )
     }
 }
@@ -270,7 +277,7 @@ impl Stored for PartyJob {
     const SINCE_3: usize = 4;
 
     fn has_extensions(&self) -> bool {
-        matches!(&self.phase, Phase::Sent(sent) if sent.header.signed().is_extended())
+        matches!(&self.phase, PartyPhase::Sent(sent) if sent.header.signed().is_extended())
     }
 
     fn archive(&mut self) -> Vec<Record> {
@@ -283,19 +290,19 @@ impl Stored for PartyJob {
 }
 
 impl PartyJob {
-    /// Joins a job whose manifest meets this party's minima and is signed off by every authority.
+    /// Joins a job whose manifest meets this party's minimums and is signed off by every authority.
     /// `state` is the hash of the initial model.
     ///
     /// # Errors
     /// [`Code::BelowMinima`], [`Code::BadManifest`], [`Code::BadSignature`].
     pub fn join(
         me: RosterEntry,
-        minima: &Minima,
+        minimums: &AcceptanceMinimums,
         package: &JobPackage,
         state: Hash,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, Rejection> {
         // The party has checked epsilon, for which it may have a limit of its own.
-        minima.check_running(&package.manifest)?;
+        minimums.check_running(&package.manifest)?;
         package.verify()?;
         check_rounds(&package.manifest)?;
         let one_set = package.manifest.counts_exactly() || package.manifest.workload.is_grouped();
@@ -309,7 +316,7 @@ impl PartyJob {
             plaintext: None,
             plaintexts: BTreeSet::new(),
             labels: BTreeMap::new(),
-            phase: Phase::Idle,
+            phase: PartyPhase::Idle,
             key: None,
             calling: None,
             sharing: None,
@@ -355,11 +362,11 @@ impl PartyJob {
     #[must_use]
     pub fn entered(&self) -> Option<Label> {
         match &self.phase {
-            Phase::Idle => None,
-            Phase::Training(task) => Some(task.label),
-            Phase::Sealing(sealing) => Some(sealing.task.label),
-            Phase::Sent(sent) => Some(sent.task.label),
-            Phase::Summed(repeating) => Some(repeating.task.label),
+            PartyPhase::Idle => None,
+            PartyPhase::Training(task) => Some(task.label),
+            PartyPhase::Sealing(sealing) => Some(sealing.task.label),
+            PartyPhase::Sent(sent) => Some(sent.task.label),
+            PartyPhase::Summed(repeating) => Some(repeating.task.label),
         }
     }
 
@@ -368,11 +375,11 @@ impl PartyJob {
     pub fn counts_with(&self) -> Option<(RoundFields, &[RosterEntry])> {
         let task = match &self.phase {
             _ if self.behind == Behind::Any || self.manifest.workload.is_grouped() => return None,
-            Phase::Idle => return None,
-            Phase::Training(task) => task,
-            Phase::Sealing(sealing) => &sealing.task,
-            Phase::Sent(sent) => &sent.task,
-            Phase::Summed(repeating) => &repeating.task,
+            PartyPhase::Idle => return None,
+            PartyPhase::Training(task) => task,
+            PartyPhase::Sealing(sealing) => &sealing.task,
+            PartyPhase::Sent(sent) => &sent.task,
+            PartyPhase::Summed(repeating) => &repeating.task,
         };
         Some((task.open.fields, &task.open.roster))
     }
@@ -393,7 +400,7 @@ impl PartyJob {
     #[must_use]
     pub const fn earlier(&self) -> Option<&ResultRecord> {
         match &self.phase {
-            Phase::Summed(repeating) => Some(&repeating.earlier),
+            PartyPhase::Summed(repeating) => Some(&repeating.earlier),
             _ => None,
         }
     }
@@ -402,12 +409,12 @@ impl PartyJob {
     #[must_use]
     pub fn state_name(&self) -> &'static str {
         match &self.phase {
-            Phase::Idle => "Idle",
-            Phase::Training(_) => "Training",
-            Phase::Sealing(_) => "Sealing",
-            Phase::Sent(sent) if sent.receipt.is_none() => "Sent",
-            Phase::Sent(_) => "Acked",
-            Phase::Summed(_) => "Summed",
+            PartyPhase::Idle => "Idle",
+            PartyPhase::Training(_) => "Training",
+            PartyPhase::Sealing(_) => "Sealing",
+            PartyPhase::Sent(sent) if sent.receipt.is_none() => "Sent",
+            PartyPhase::Sent(_) => "Acked",
+            PartyPhase::Summed(_) => "Summed",
         }
     }
 
@@ -422,26 +429,28 @@ impl PartyJob {
 
     fn round_requests(&self) -> Vec<PartyOutput> {
         match &self.phase {
-            Phase::Idle => Vec::new(),
-            Phase::Training(task) => vec![Output::Work(PartyWork::Train {
+            PartyPhase::Idle => Vec::new(),
+            PartyPhase::Training(task) => vec![Output::Work(PartyWork::Train {
                 round: task.open.fields.round,
                 state: self.state,
             })],
             // Keys for another attempt were made meanwhile: this one is over.
-            Phase::Sealing(sealing) if sealing.task.open.fields.key != self.key_id() => Vec::new(),
-            Phase::Sealing(sealing) => vec![Output::Work(PartyWork::Seal {
+            PartyPhase::Sealing(sealing) if sealing.task.open.fields.key != self.key_id() => {
+                Vec::new()
+            }
+            PartyPhase::Sealing(sealing) => vec![Output::Work(PartyWork::Seal {
                 round: sealing.task.open.fields.round,
                 label: sealing.task.label,
                 nonce: sealing.nonce,
                 plaintext: sealing.plaintext,
             })],
-            Phase::Sent(sent) if sent.receipt.is_none() => vec![Output::Send {
+            PartyPhase::Sent(sent) if sent.receipt.is_none() => vec![Output::Send {
                 to: Peer::Aggregator,
                 message: Message::Submit(sent.header.signed().clone()),
             }],
-            Phase::Sent(_) => Vec::new(),
+            PartyPhase::Sent(_) => Vec::new(),
             // Sent again while it waits: the answer tells when the others' values differ.
-            Phase::Summed(repeating) => vec![Output::Send {
+            PartyPhase::Summed(repeating) => vec![Output::Send {
                 to: Peer::Aggregator,
                 message: Message::Summed(repeating.said.signed().clone()),
             }],
@@ -455,34 +464,34 @@ impl PartyJob {
     pub fn handle(
         self,
         cx: &mut Context<'_>,
-        event: Event,
+        event: RoundPartyEvent,
     ) -> Result<(Self, Vec<PartyOutput>), Bug> {
         let mut next = self.clone();
         let outcome = match event {
-            Event::Open(open) => next.open(cx, &open),
-            Event::Trained { round, plaintext } => next.trained(cx, round, plaintext),
-            Event::Summed { round, record } => next.summed(cx, round, record),
-            Event::Retrain { round } => Ok(next.retrain(round)),
-            Event::Sealed { label, ciphertext } => {
+            RoundPartyEvent::Open(open) => next.open(cx, &open),
+            RoundPartyEvent::Trained { round, plaintext } => next.trained(cx, round, plaintext),
+            RoundPartyEvent::Summed { round, record } => next.summed(cx, round, record),
+            RoundPartyEvent::Retrain { round } => Ok(next.retrain(round)),
+            RoundPartyEvent::Sealed { label, ciphertext } => {
                 return next.sealed(cx, label, ciphertext, None).map(|outputs| (next, outputs));
             }
-            Event::SealedWith { label, ciphertext, extension } => {
+            RoundPartyEvent::SealedWith { label, ciphertext, extension } => {
                 let sealed = next.sealed(cx, label, ciphertext, Some(extension));
                 return sealed.map(|outputs| (next, outputs));
             }
-            Event::Receipt(receipt) => next.receipt(&receipt),
-            Event::Result { record, state } => next.result(&record, state),
-            Event::Key(transcript) => next.key(&transcript),
-            Event::Posted { call, step, bytes } => Ok(next.posted(cx, call, step, bytes)),
-            Event::Share(ask) => next.share(cx, &ask),
-            Event::Shared { label, outcome } => {
+            RoundPartyEvent::Receipt(receipt) => next.receipt(&receipt),
+            RoundPartyEvent::Result { record, state } => next.result(&record, state),
+            RoundPartyEvent::Key(transcript) => next.key(&transcript),
+            RoundPartyEvent::Posted { call, step, bytes } => Ok(next.posted(cx, call, step, bytes)),
+            RoundPartyEvent::Share(ask) => next.share(cx, &ask),
+            RoundPartyEvent::Shared { label, outcome } => {
                 return next.shared(cx, label, outcome).map(|outputs| (next, outputs));
             }
-            Event::ShareTaken { label } => {
+            RoundPartyEvent::ShareTaken { label } => {
                 next.share_taken(label);
                 Ok(Vec::new())
             }
-            Event::Rotated(entry) => {
+            RoundPartyEvent::Rotated(entry) => {
                 return next.rotated(entry).map(|outputs| (next, outputs));
             }
         };
@@ -493,17 +502,17 @@ impl PartyJob {
         &mut self,
         cx: &mut Context<'_>,
         open: &Signed<RoundOpen>,
-    ) -> Result<Vec<PartyOutput>, Refusal> {
+    ) -> Result<Vec<PartyOutput>, Rejection> {
         let checked = check_open(&self.manifest, open)?;
         let (open, label) = (checked.open, checked.label);
         let fields = open.fields;
-        let blame = |code, why: &str| Refusal::new(code, why).blaming(Culprit::Aggregator);
+        let blame = |code, why: &str| Rejection::new(code, why).blaming(Culprit::Aggregator);
         // P4
         if !open.roster.contains(&self.me) {
-            return Err(Refusal::new(Code::BadRoster, "this party is not invited with its keys"));
+            return Err(Rejection::new(Code::BadRoster, "this party is not invited with its keys"));
         }
         if fields.round != self.next_round {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::OutOfOrder,
                 format!("round {} is open, round {} is next here", fields.round, self.next_round),
             ));
@@ -515,7 +524,7 @@ impl PartyJob {
         if let Behind::These(set) = &self.behind
             && !holds(check, open.roster.iter().map(|entry| &entry.party).eq(set))
         {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadRoster,
                 "the job goes on with the parties of this one's first sum, and others are invited",
             ));
@@ -531,7 +540,7 @@ impl PartyJob {
         }
         // P9: under the threshold key this party checked itself.
         if !holds(Check::Label, fields.key == self.key_id()) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::BadKey,
                 "the round is under a key not checked here yet",
             ));
@@ -548,20 +557,20 @@ impl PartyJob {
             _ => {}
         }
         if self.labels.keys().next_back().is_some_and(|last| fields.attempt < *last) {
-            return Err(Refusal::new(Code::OutOfOrder, "a later attempt was opened before"));
+            return Err(Rejection::new(Code::OutOfOrder, "a later attempt was opened before"));
         }
         self.labels.insert(fields.attempt, label);
         self.masked = self.manifest.is_masked().then_some((fields.key, label));
-        let task = Task { open, label };
+        let task = PartyAttempt { open, label };
         // P14: noise that is drawn anew averages out.
-        let is_new = |known: &(u32, BulkRef)| known.0 != fields.round;
+        let is_new = |known: &(u32, BlobRef)| known.0 != fields.round;
         self.phase = match self.plaintext {
             Some(known) if !holds(Check::SameValues, is_new(&known)) => {
-                Phase::Sealing(Sealing { task, nonce: fresh_nonce(cx), plaintext: known.1 })
+                PartyPhase::Sealing(Sealing { task, nonce: fresh_nonce(cx), plaintext: known.1 })
             }
-            _ => Phase::Training(task),
+            _ => PartyPhase::Training(task),
         };
-        let mut outputs = vec![Output::Log(Fact::of(
+        let mut outputs = vec![Output::Log(AuditEvent::of(
             "round.entered",
             fields.round,
             fields.attempt,
@@ -575,9 +584,9 @@ impl PartyJob {
         &mut self,
         cx: &mut Context<'_>,
         round: u32,
-        plaintext: BulkRef,
-    ) -> Result<Vec<PartyOutput>, Refusal> {
-        let Phase::Training(task) = &self.phase else {
+        plaintext: BlobRef,
+    ) -> Result<Vec<PartyOutput>, Rejection> {
+        let PartyPhase::Training(task) = &self.phase else {
             return Ok(Vec::new());
         };
         if task.open.fields.round != round {
@@ -588,7 +597,7 @@ impl PartyJob {
         // sums of its rounds tell hardly more by it (SECURITY.md).
         if self.manifest.workload.purpose(round) == Some(Purpose::Sum) {
             if !holds(Check::LabelOnce, !self.plaintexts.contains(&plaintext.root)) {
-                return Err(Refusal::new(
+                return Err(Rejection::new(
                     Code::LabelReuse,
                     "this plaintext was submitted in an earlier round of the job",
                 ));
@@ -597,7 +606,7 @@ impl PartyJob {
         }
         self.plaintext = Some((round, plaintext));
         self.phase =
-            Phase::Sealing(Sealing { task: task.clone(), nonce: fresh_nonce(cx), plaintext });
+            PartyPhase::Sealing(Sealing { task: task.clone(), nonce: fresh_nonce(cx), plaintext });
         // The noise of this round is drawn and stored with the plaintext: from here on it counts.
         let mut outputs: Vec<PartyOutput> =
             self.manifest.charge(round).map(Output::Charge).into_iter().collect();
@@ -607,10 +616,10 @@ impl PartyJob {
 
     /// Forgets the plaintext of an attempt that every authority gave up.
     fn retrain(&mut self, round: u32) -> Vec<PartyOutput> {
-        let Phase::Sealing(sealing) = &self.phase else { return Vec::new() };
+        let PartyPhase::Sealing(sealing) = &self.phase else { return Vec::new() };
         if sealing.task.open.fields.round == round && self.manifest.privacy.noise().is_none() {
             self.plaintext = None;
-            self.phase = Phase::Training(sealing.task.clone());
+            self.phase = PartyPhase::Training(sealing.task.clone());
         }
         self.requests()
     }
@@ -621,24 +630,24 @@ impl PartyJob {
         cx: &Context<'_>,
         round: u32,
         record: Signed<ResultRecord>,
-    ) -> Result<Vec<PartyOutput>, Refusal> {
-        let Phase::Training(task) = &self.phase else {
+    ) -> Result<Vec<PartyOutput>, Rejection> {
+        let PartyPhase::Training(task) = &self.phase else {
             return Ok(Vec::new());
         };
         if task.open.fields.round != round {
             return Ok(Vec::new());
         }
         if !holds(Check::NoGap, self.takes_over()) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::LabelReuse,
                 "an earlier job's sum is taken over only before the first one of this job is opened",
             ));
         }
         let earlier = record.verify(&self.manifest.aggregator)?;
         let (label, party) = (task.label, self.me.party.clone());
-        let said = Signed::sign(Summed { label, party, record }, cx.identity);
+        let said = Signed::sign(AlreadySummed { label, party, record }, cx.identity);
         let repeating = Repeating { task: task.clone(), said, earlier: (*earlier).clone() };
-        self.phase = Phase::Summed(Box::new(repeating));
+        self.phase = PartyPhase::Summed(Box::new(repeating));
         Ok(self.requests())
     }
 
@@ -646,10 +655,10 @@ impl PartyJob {
         &mut self,
         cx: &Context<'_>,
         label: Label,
-        ciphertext: BulkRef,
+        ciphertext: BlobRef,
         extension: Option<SubmitExtension>,
     ) -> Result<Vec<PartyOutput>, Bug> {
-        let Phase::Sealing(sealing) = &self.phase else {
+        let PartyPhase::Sealing(sealing) = &self.phase else {
             return Ok(Vec::new());
         };
         if sealing.task.label != label || sealing.task.open.fields.key != self.key_id() {
@@ -672,41 +681,44 @@ impl PartyJob {
             Some(extension) => Signed::sign_extended(header, extension, cx.identity),
             None => Signed::sign(header, cx.identity),
         };
-        self.phase =
-            Phase::Sent(Box::new(Sent { task: sealing.task.clone(), header, receipt: None }));
+        self.phase = PartyPhase::Sent(Box::new(SentSubmission {
+            task: sealing.task.clone(),
+            header,
+            receipt: None,
+        }));
         Ok(self.requests())
     }
 
-    fn receipt(&mut self, receipt: &Signed<Receipt>) -> Result<Vec<PartyOutput>, Refusal> {
+    fn receipt(&mut self, receipt: &Signed<Receipt>) -> Result<Vec<PartyOutput>, Rejection> {
         let receipt = receipt.verify(&self.manifest.aggregator)?;
-        let Phase::Sent(sent) = &mut self.phase else {
+        let PartyPhase::Sent(sent) = &mut self.phase else {
             return Ok(Vec::new());
         };
         if receipt.label != sent.task.label || receipt.party != self.me.party {
             return Ok(Vec::new());
         }
         if receipt.header != sent.header.hash() {
-            return Err(Refusal::new(Code::WrongLabel, "a receipt for another submission")
+            return Err(Rejection::new(Code::WrongLabel, "a receipt for another submission")
                 .blaming(Culprit::Aggregator));
         }
         sent.receipt = Some(receipt);
         let fields = sent.task.open.fields;
-        Ok(vec![Output::Log(Fact::of("receipt.held", fields.round, fields.attempt, ""))])
+        Ok(vec![Output::Log(AuditEvent::of("receipt.held", fields.round, fields.attempt, ""))])
     }
 
     fn result(
         &mut self,
         record: &Signed<ResultRecord>,
         state: Hash,
-    ) -> Result<Vec<PartyOutput>, Refusal> {
+    ) -> Result<Vec<PartyOutput>, Rejection> {
         let record = record.verify(&self.manifest.aggregator)?;
         if record.hash() == self.head {
             return Ok(Vec::new());
         }
-        let blame = |code, why: &str| Refusal::new(code, why).blaming(Culprit::Aggregator);
+        let blame = |code, why: &str| Rejection::new(code, why).blaming(Culprit::Aggregator);
         // Old links come again on a bad network; only a second link in one place is a lie.
         if record.manifest != self.hash || record.round != self.next_round {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::OutOfOrder,
                 "the result is not the next link of the chain",
             ));
@@ -730,14 +742,14 @@ impl PartyJob {
         if !holds(Check::Floor, size >= self.manifest.floor()) {
             return Err(blame(self.manifest.floor_code(), "a sum of fewer members than the floor"));
         }
-        if let Phase::Sent(sent) = &self.phase
+        if let PartyPhase::Sent(sent) = &self.phase
             && sent.receipt.is_some()
             && sent.task.label == record.label
             && !record.members.contains(&self.me.party)
         {
             return Err(blame(Code::ReceiptBroken, "a receipt was given, yet the sum omits us"));
         }
-        if let Phase::Summed(repeating) = &self.phase
+        if let PartyPhase::Summed(repeating) = &self.phase
             && repeating.task.label == record.label
             && record.members.contains(&self.me.party)
             && (record.sum != repeating.earlier.sum || record.members != repeating.earlier.members)
@@ -758,7 +770,7 @@ impl PartyJob {
             && is_own(set)
             && !holds(Check::NoGap, entered.is_some() && record.members == *set)
         {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::OutOfOrder,
                 "exact counts are said to be opened in a round that not all parties of the first ones entered",
             ));
@@ -766,17 +778,17 @@ impl PartyJob {
         if self.behind == Behind::First && entered.is_some() && included {
             self.behind = Behind::These(record.members.clone());
         }
-        self.opened |=
-            included && matches!(&self.phase, Phase::Sent(sent) if sent.task.label == record.label);
+        self.opened |= included
+            && matches!(&self.phase, PartyPhase::Sent(sent) if sent.task.label == record.label);
         self.head = record.hash();
         self.next_round = record.round.saturating_add(1);
         self.state = state;
         self.labels = BTreeMap::new();
         self.plaintext = None;
-        self.phase = Phase::Idle;
+        self.phase = PartyPhase::Idle;
         self.sharing = None;
         self.agreed = None;
-        Ok(vec![Output::Log(Fact::of(
+        Ok(vec![Output::Log(AuditEvent::of(
             "result.accepted",
             record.round,
             record.attempt,
@@ -802,8 +814,8 @@ impl PartyJob {
         self.agreed = None;
         self.calling = None;
         // The labels stay burned: only a later attempt, with the new keys in its roster, is entered.
-        self.phase = Phase::Idle;
-        Ok(vec![Output::Log(Fact::job("key.rotated", note))])
+        self.phase = PartyPhase::Idle;
+        Ok(vec![Output::Log(AuditEvent::job("key.rotated", note))])
     }
 }
 
@@ -817,7 +829,7 @@ fn fresh_nonce(cx: &mut Context<'_>) -> Nonce {
 impl PartyJob {
     /// The plaintext of the round under way, once it is stored.
     #[must_use]
-    pub fn plaintext(&self) -> Option<BulkRef> {
+    pub fn plaintext(&self) -> Option<BlobRef> {
         self.plaintext.map(|(_, plaintext)| plaintext)
     }
 
@@ -827,3 +839,7 @@ impl PartyJob {
         &self.me.party
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::RoundPartyEvent as Event;

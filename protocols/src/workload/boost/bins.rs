@@ -13,14 +13,14 @@ const ROWS_OF_PART: i64 = 5;
 const OF_CLASS: i128 = 1 << 60;
 
 /// Counts of one number: rows by class and place.
-struct Counts<'a> {
+struct BinCounts<'a> {
     /// For each class the rows of each place.
     classes: Vec<&'a [i64]>,
     /// What a row of each class counts.
     weights: Vec<i128>,
 }
 
-impl<'a> Counts<'a> {
+impl<'a> BinCounts<'a> {
     /// Of `places` counts for each class, the last `missing` of which are of no place.
     fn new(counts: &'a [i64], classes: usize, missing: usize) -> Self {
         let places = counts.len() / classes.max(1);
@@ -53,23 +53,23 @@ impl<'a> Counts<'a> {
     }
 }
 
-/// Counts of each number, without those of the target behind them; `missing` as [`Counts::new`] has it.
+/// Counts of each number, without those of the target behind them; `missing` as [`BinCounts::new`] has it.
 fn of_numbers<'a>(
     spec: &BoostSpec,
     body: &'a [i64],
     places: u64,
     missing: usize,
-) -> Result<impl Iterator<Item = Counts<'a>>, ModelError> {
+) -> Result<impl Iterator<Item = BinCounts<'a>>, ModelError> {
     let classes = spec.sketched_classes();
     let width = usize::try_from(places).map_err(|_| ModelError::NotASum)? * classes;
     let numbers = spec.features().filter(Option::is_none).count();
-    let of_number = move |counts| Counts::new(counts, classes, missing);
+    let of_number = move |counts| BinCounts::new(counts, classes, missing);
     Ok(body.chunks_exact(width).take(numbers).map(of_number))
 }
 
 /// The cells of each number that the second sketch counts, from the first one: where each but the first begins.
 pub(super) fn cells(spec: &BoostSpec, body: &[i64]) -> Result<Vec<Vec<u32>>, ModelError> {
-    let of_number = |counts: Counts<'_>| {
+    let of_number = |counts: BinCounts<'_>| {
         // Half of the cells for buckets that are cut, half for others that are joined and for what is left between them.
         let share = (2 * counts.all() / i128::from(spec.cells_of_number())).max(1);
         let (mut cells, mut below, mut is_whole) = (Vec::new(), 0, true);
@@ -107,7 +107,7 @@ pub(super) fn chosen(
 }
 
 /// A cell that many rows share has a bin of its own; the others are joined to bins that count alike.
-fn of_cells(spec: &BoostSpec, cells: &[u32], counts: &Counts<'_>) -> Vec<u32> {
+fn of_cells(spec: &BoostSpec, cells: &[u32], counts: &BinCounts<'_>) -> Vec<u32> {
     let masses: Vec<i128> = (0..counts.places()).map(|cell| counts.mass(cell)).collect();
     let all_rows: i64 = (0..counts.places()).map(|cell| counts.rows(cell)).sum();
     let all: i128 = masses.iter().sum();

@@ -8,7 +8,7 @@ use super::{BoostSpec, RealTarget, Schema, Splits};
 
 /// The fields that jobs of the first edition have, in their order.
 #[derive(Serialize, Deserialize)]
-struct Released<S> {
+struct FirstEditionFields<S> {
     schema: S,
     real: Option<RealTarget>,
     trees: u32,
@@ -45,7 +45,7 @@ impl Serialize for BoostSpec {
             return Self::serialize(self, serializer);
         }
         let is_later = self.edition > 1;
-        let released = Released {
+        let released = FirstEditionFields {
             schema: &self.schema,
             real: self.real,
             trees: self.trees,
@@ -99,7 +99,7 @@ impl<'de> Visitor<'de> for Editions {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut parts: A) -> Result<BoostSpec, A::Error> {
         let missing = || A::Error::custom("a setting is missing");
-        let first: Released<Schema> = parts.next_element()?.ok_or_else(missing)?;
+        let first: FirstEditionFields<Schema> = parts.next_element()?.ok_or_else(missing)?;
         let later = match first.sketch {
             0 | 1 => Later { edition: 1, max_step: 0.0, class_weights: Vec::new(), pair_bits: 0 },
             2 | 3 => parts.next_element()?.ok_or_else(missing)?,

@@ -13,11 +13,11 @@ use utoipa::ToSchema;
 pub use forest::Forest;
 pub use trees::{BestTrees, Boost, BoostNode, BoostSplit, BoostTree, SCORE_BITS, tree_columns};
 
-use super::summed::{Detail, Facts, Summed, Terms};
+use super::summed::{Detail, Facts, JobTerms, Summed};
 use super::{
-    Buckets, MAX_DIM, MAX_ROUNDS, MAX_ROWS, ModelError, ModelState, Part, Progress, RealTarget,
-    SCORE_BINS, SIDE_BUCKETS, Schema, Workload, WorkloadDefinition, WorkloadError, default_rows,
-    real, within,
+    Buckets, ColumnPart, MAX_DIM, MAX_ROUNDS, MAX_ROWS, ModelError, ModelState, Progress,
+    RealTarget, SCORE_BINS, SIDE_BUCKETS, Schema, Workload, WorkloadDefinition, WorkloadError,
+    default_rows, real, within,
 };
 use crate::payload::{OpenedSum, PayloadKind, SLOPE_BITS};
 use crate::policy::{Mechanism, NoiseSpec, Unit};
@@ -322,8 +322,8 @@ impl BoostSpec {
     /// The columns that trees split: of each category its values, of a number nothing.
     pub fn features(&self) -> impl Iterator<Item = Option<u64>> + Clone + '_ {
         self.schema.columns.iter().filter_map(|column| match column.kind.parts().next()? {
-            Part::Number { .. } => Some(None),
-            part @ Part::Levels(_) => Some(Some(part.features())),
+            ColumnPart::Number { .. } => Some(None),
+            part @ ColumnPart::Levels(_) => Some(Some(part.features())),
         })
     }
 
@@ -464,7 +464,7 @@ impl BoostSpec {
     }
 
     /// The same with sums that have room for the gradients of all parties.
-    pub(super) fn with_room(self, terms: &Terms) -> Self {
+    pub(super) fn with_room(self, terms: &JobTerms) -> Self {
         let rows = u64::from(terms.parties).saturating_mul(self.max_rows);
         let pair_bits = if terms.has_noise { 0 } else { pair_bits(rows) };
         Self { pair_bits, ..self }
@@ -639,7 +639,7 @@ impl Summed for BoostSpec {
         None
     }
 
-    fn settled(&self, terms: &Terms) -> Option<Workload> {
+    fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         let held_out_permille = terms.held_out_permille.unwrap_or(self.held_out_permille);
         // A sketch with noise would tell nothing.
         let sketch = self.sketch && !terms.has_noise;

@@ -119,9 +119,9 @@ impl BoostTree {
 
 /// Sums of gradients and second derivatives.
 #[derive(Clone, Copy, Default)]
-struct Pair(i64, i64);
+struct GradientSums(i64, i64);
 
-impl Pair {
+impl GradientSums {
     const fn less(self, other: Self) -> Self {
         Self(self.0.wrapping_sub(other.0), self.1.wrapping_sub(other.1))
     }
@@ -132,25 +132,25 @@ impl Pair {
 }
 
 /// The words of sums, in the units of [`SLOPE_BITS`] whatever those of the words are.
-fn pairs(spec: &BoostSpec, words: &[i64]) -> Vec<Pair> {
+fn pairs(spec: &BoostSpec, words: &[i64]) -> Vec<GradientSums> {
     if spec.pair_bits == 0 {
-        return words.as_chunks::<2>().0.iter().map(|[g, h]| Pair(*g, *h)).collect();
+        return words.as_chunks::<2>().0.iter().map(|[g, h]| GradientSums(*g, *h)).collect();
     }
     let shift = SLOPE_BITS - u32::from(spec.pair_bits);
     let of_word = |word: &i64| {
         let [g, h] = unpair(*word);
-        Pair(g << shift, h << shift)
+        GradientSums(g << shift, h << shift)
     };
     words.iter().map(of_word).collect()
 }
 
 /// The opposite.
-fn words(spec: &BoostSpec, pairs: &[Pair]) -> Vec<i64> {
+fn words(spec: &BoostSpec, pairs: &[GradientSums]) -> Vec<i64> {
     if spec.pair_bits == 0 {
-        return pairs.iter().flat_map(|Pair(g, h)| [*g, *h]).collect();
+        return pairs.iter().flat_map(|GradientSums(g, h)| [*g, *h]).collect();
     }
     let shift = SLOPE_BITS - u32::from(spec.pair_bits);
-    pairs.iter().map(|Pair(g, h)| pair([g >> shift, h >> shift])).collect()
+    pairs.iter().map(|GradientSums(g, h)| pair([g >> shift, h >> shift])).collect()
 }
 
 /// What goes left by the splits of a column, and what each gains. Gradients and second derivatives lie apart, and all are worked
@@ -163,18 +163,18 @@ struct Sides {
 }
 
 impl Sides {
-    fn set(&mut self, left: impl Iterator<Item = Pair>) {
+    fn set(&mut self, left: impl Iterator<Item = GradientSums>) {
         self.first.clear();
         self.second.clear();
-        for Pair(g, h) in left {
+        for GradientSums(g, h) in left {
             self.first.push(g);
             self.second.push(h);
         }
     }
 
     /// Of each bin the sums of those below it.
-    fn set_below(&mut self, bins: &[Pair]) {
-        let sum = |sums: &mut Vec<i64>, of: fn(&Pair) -> i64| {
+    fn set_below(&mut self, bins: &[GradientSums]) {
+        let sum = |sums: &mut Vec<i64>, of: fn(&GradientSums) -> i64| {
             sums.clear();
             sums.extend(bins.iter().scan(0i64, |below, bin| {
                 let own = *below;
@@ -186,19 +186,19 @@ impl Sides {
         sum(&mut self.second, |pair| pair.1);
     }
 
-    fn at(&self, split: usize) -> Option<(Pair, f64)> {
+    fn at(&self, split: usize) -> Option<(GradientSums, f64)> {
         let (g, h) = (self.first.get(split)?, self.second.get(split)?);
-        Some((Pair(*g, *h), *self.gains.get(split)?))
+        Some((GradientSums(*g, *h), *self.gains.get(split)?))
     }
 
-    fn iter(&self) -> impl Iterator<Item = (Pair, f64)> {
+    fn iter(&self) -> impl Iterator<Item = (GradientSums, f64)> {
         let sums = self.first.iter().zip(&self.second);
-        sums.zip(&self.gains).map(|((g, h), gain)| (Pair(*g, *h), *gain))
+        sums.zip(&self.gains).map(|((g, h), gain)| (GradientSums(*g, *h), *gain))
     }
 }
 
 /// How nodes are judged.
-struct Rule<'a> {
+struct SplitRule<'a> {
     spec: &'a BoostSpec,
     /// Least sum of second derivatives that so many rows stand behind for sure.
     least: i64,
@@ -206,7 +206,7 @@ struct Rule<'a> {
     columns: Vec<bool>,
 }
 
-impl<'a> Rule<'a> {
+impl<'a> SplitRule<'a> {
     fn new(spec: &'a BoostSpec, tree: u32) -> Self {
         let least = match spec.edition {
             1 => f64::from(spec.min_rows) * spec.most_curvature(),
@@ -231,7 +231,7 @@ impl<'a> Rule<'a> {
     }
 
     /// By how much twice the loss falls with the step of a leaf: G^2 / (H + l2), if it is not bounded.
-    fn worth(&self, Pair(g, h): Pair) -> f64 {
+    fn worth(&self, GradientSums(g, h): GradientSums) -> f64 {
         let (g, h) = (g as f64 / UNIT, h as f64 / UNIT);
         let all = (h + self.spec.l2).max(1e-9);
         if self.spec.edition == 1 || self.spec.max_step == 0.0 {
@@ -241,7 +241,7 @@ impl<'a> Rule<'a> {
         -(2.0 * g * step + all * step * step)
     }
 
-    fn node(&self, Pair(g, h): Pair) -> BoostNode {
+    fn node(&self, GradientSums(g, h): GradientSums) -> BoostNode {
         let (first, second) = (g as f64 / UNIT, h as f64 / UNIT);
         // As XGBoost: few rows have no weight. Noise can leave less than none.
         let weight = if h < self.least || h <= 0 {
@@ -259,8 +259,8 @@ impl<'a> Rule<'a> {
     }
 
     /// The sums of a node. Every column has all its rows once; noise is less in their mean.
-    fn all(&self, cells: &[Pair]) -> Pair {
-        let (mut rest, mut sums, mut columns) = (cells, Pair::default(), 0);
+    fn all(&self, cells: &[GradientSums]) -> GradientSums {
+        let (mut rest, mut sums, mut columns) = (cells, GradientSums::default(), 0);
         for (width, used) in self.spec.widths().zip(&self.columns) {
             let width = usize::try_from(width).unwrap_or(usize::MAX).min(rest.len());
             let (own, after) = rest.split_at(width);
@@ -271,15 +271,15 @@ impl<'a> Rule<'a> {
             }
         }
         let mean = |sum: i64| sum / columns.max(1);
-        Pair(mean(sums.0), mean(sums.1))
+        GradientSums(mean(sums.0), mean(sums.1))
     }
 
     /// By how much the loss falls with each of some splits of a node.
-    fn judge(&self, left: &mut Sides, all: Pair, before: f64) {
+    fn judge(&self, left: &mut Sides, all: GradientSums, before: f64) {
         let Sides { first, second, gains } = left;
         gains.clear();
         gains.extend(first.iter().zip(second).map(|(g, h)| {
-            let left = Pair(*g, *h);
+            let left = GradientSums(*g, *h);
             self.worth(left) + self.worth(all.less(left)) - before
         }));
     }
@@ -288,13 +288,13 @@ impl<'a> Rule<'a> {
     fn best(
         &self,
         cuts: &[Vec<u32>],
-        cells: &[Pair],
-        all: Pair,
-    ) -> Option<(BoostSplit, [Pair; 2])> {
+        cells: &[GradientSums],
+        all: GradientSums,
+    ) -> Option<(BoostSplit, [GradientSums; 2])> {
         let before = self.worth(all);
         let (mut best, mut most) = (None, self.spec.gamma / self.spec.score_unit().powi(2));
         let mut consider =
-            |column: usize, value: usize, missing_left: bool, left: Pair, gain: f64| {
+            |column: usize, value: usize, missing_left: bool, left: GradientSums, gain: f64| {
                 let right = all.less(left);
                 if gain > most && left.1 >= self.least && right.1 >= self.least {
                     let number = |place: usize| u32::try_from(place).unwrap_or(u32::MAX);
@@ -440,7 +440,7 @@ impl Boost {
         parents: &[i64],
     ) -> Result<(), ModelError> {
         let cells = usize::try_from(spec.cells()).map_err(|_| ModelError::NotASum)?;
-        let rule = Rule::new(spec, grown);
+        let rule = SplitRule::new(spec, grown);
         let first_tree = self.trees.len().saturating_sub(spec.outputs());
         let width = spec.pair_words() * cells;
         let opened = core::mem::take(&mut self.open);
@@ -487,7 +487,7 @@ impl Boost {
 
     /// Gives the nodes of drawn trees their values, from the sums of their leaves.
     fn fill(&mut self, spec: &BoostSpec, body: &[i64]) -> Result<(), ModelError> {
-        let rule = Rule::new(spec, 0);
+        let rule = SplitRule::new(spec, 0);
         let first_tree = self.trees.len().saturating_sub(spec.outputs());
         let growing = self.trees.get_mut(first_tree..).ok_or(ModelError::NotASum)?;
         let leaves = body.chunks_exact(spec.pair_words() << spec.depth);

@@ -26,7 +26,7 @@ pub use steps::{MAX_CLIP, MAX_STEP_ROWS, MIN_CLIP, StepSpec, Steps, rotation_see
 use steps::biases;
 
 use super::state::{Moment, divide, is_empty, narrow, nearest_sqrt};
-use super::summed::{Detail, Facts, Summed, Terms};
+use super::summed::{Detail, Facts, JobTerms, Summed};
 use super::{
     MAX_DIM, MAX_HIDDEN, MAX_ROUNDS, MAX_ROWS, ModelError, ModelState, MomentTable, Progress,
     Purpose, Schema, Workload, WorkloadDefinition, WorkloadError, default_rows, real, within,
@@ -484,7 +484,7 @@ impl Summed for TrainSpec {
         self.steps.map(|_| "remove it or `steps`")
     }
 
-    fn settled(&self, terms: &Terms) -> Option<Workload> {
+    fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         let is_plain = terms.fair.is_none() && terms.robust.is_none();
         let train = self.clone().completed(terms.allows_newton && is_plain);
         Some(match (terms.held_out_permille, &terms.fair, terms.robust) {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{ModelError, MomentTable, TrainSpec};
 use crate::payload::{LOSS_BITS, OpenedSum, SLOPE_BITS};
-use crate::workload::{DEFAULT_CODE, Part, TABLE_BITS};
+use crate::workload::{ColumnPart, DEFAULT_CODE, TABLE_BITS};
 
 /// 2^[`SLOPE_BITS`]: the unit of the sums.
 const UNIT: f64 = (1u64 << SLOPE_BITS) as f64;
@@ -33,7 +33,7 @@ pub fn reaches(spec: &TrainSpec, moments: &MomentTable) -> Vec<f64> {
     let (mut numbers, mut found) = (moments.columns.iter(), Vec::new());
     for part in spec.schema.parts() {
         match part {
-            Part::Number { .. } => {
+            ColumnPart::Number { .. } => {
                 let most = numbers.next().filter(|moment| moment.std > 0).map_or(1.0, |moment| {
                     (1.0 + (moment.mean as f64 * unit).abs()) / (moment.std as f64 * unit)
                 });
@@ -41,7 +41,7 @@ pub fn reaches(spec: &TrainSpec, moments: &MomentTable) -> Vec<f64> {
                     (0..64).map(|power| 2f64.powi(power)).find(|x| *x >= most).unwrap_or(1.0),
                 );
             }
-            Part::Levels(_) => found.extend((0..part.features()).map(|_| 1.0)),
+            ColumnPart::Levels(_) => found.extend((0..part.features()).map(|_| 1.0)),
         }
     }
     found.push(1.0);

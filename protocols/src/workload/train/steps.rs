@@ -1,6 +1,6 @@
 //! Steps along opened sums of clipped vectors, in integers.
 
-use quorate_crypto::dp::Rotation;
+use quorate_crypto::dp::HadamardRotation;
 use quorate_crypto::dp::encode::scaled_sensitivity;
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::{Hash, hash_parts};
@@ -118,7 +118,7 @@ impl Steps {
         seed: [u8; 32],
         body: &[i64],
     ) -> Result<(Self, Vec<i64>), ModelError> {
-        let rotation = Rotation::new(seed, params.len() as u64 + 1);
+        let rotation = HadamardRotation::new(seed, params.len() as u64 + 1);
         if body.len() != rotation.padded() || self.velocity.len() != params.len() {
             return Err(ModelError::NotASum);
         }

@@ -8,14 +8,14 @@ use sqlx::{ConnectOptions, Connection};
 use super::*;
 
 /// Where a store lies, and how it opens: embedded, or shared by several processes.
-struct Place {
+struct StoreFixture {
     dir: tempfile::TempDir,
     how: StoreOptions,
     #[cfg(feature = "shared")]
     _bucket: Option<quorate_tests::Bucket>,
 }
 
-impl Place {
+impl StoreFixture {
     fn embedded() -> Self {
         Self {
             dir: tempfile::tempdir().unwrap(),
@@ -40,7 +40,7 @@ impl Place {
 
 /// The facts after `after`, once there are `count`. In a shared store they wait for older transactions, those of
 /// other databases of the server among them.
-async fn facts(store: &Store, after: u64, count: usize) -> Vec<LoggedFact> {
+async fn facts(store: &Store, after: u64, count: usize) -> Vec<AuditEntry> {
     let begun = Instant::now();
     loop {
         let found = store.facts_since(after, 2000).await.unwrap();
@@ -51,8 +51,8 @@ async fn facts(store: &Store, after: u64, count: usize) -> Vec<LoggedFact> {
     }
 }
 
-fn fact(predicate: &str) -> Fact {
-    Fact {
+fn fact(predicate: &str) -> AuditRecord {
+    AuditRecord {
         at_ms: 1_700_000_000_123,
         job: "job".into(),
         actor: "bank-1".into(),
@@ -63,7 +63,7 @@ fn fact(predicate: &str) -> Fact {
 
 #[tokio::test]
 async fn everything_is_there_after_a_restart() {
-    for place in Place::each() {
+    for place in StoreFixture::each() {
         let store = place.open().await;
         store
             .commit(
@@ -83,7 +83,7 @@ async fn everything_is_there_after_a_restart() {
         assert_eq!(store.list_machines("party").await.unwrap(), ["job"]);
         let facts = facts(&store, 0, 2).await;
         let later = store.facts_since(facts[0].seq, 10).await.unwrap();
-        assert_eq!(later, [LoggedFact { seq: facts[0].seq + 1, fact: fact("submitted") }]);
+        assert_eq!(later, [AuditEntry { seq: facts[0].seq + 1, fact: fact("submitted") }]);
         assert_eq!(store.last_fact().await.unwrap(), later[0].seq);
         assert_eq!(store.facts_since(0, 1).await.unwrap().len(), 1);
         assert_eq!(store.job_facts_since("job", 0, 9).await.unwrap().len(), 2);
@@ -94,7 +94,7 @@ async fn everything_is_there_after_a_restart() {
 
 #[tokio::test]
 async fn a_conflict_stores_nothing() {
-    for place in Place::each() {
+    for place in StoreFixture::each() {
         let store = place.open().await;
         let put = |version| Batch::new().fact(fact("f")).put_machine("m", "x", version, vec![1]);
         store.commit(put(0)).await.unwrap();
@@ -111,7 +111,7 @@ async fn a_conflict_stores_nothing() {
 
 #[tokio::test]
 async fn only_one_of_two_concurrent_writers_wins() {
-    for place in Place::each() {
+    for place in StoreFixture::each() {
         let store = place.open().await;
         let tasks: Vec<_> = (0..8u8)
             .map(|i| {
@@ -131,7 +131,7 @@ async fn only_one_of_two_concurrent_writers_wins() {
 
 #[tokio::test]
 async fn a_new_record_is_not_replaced() {
-    for place in Place::each() {
+    for place in StoreFixture::each() {
         let store = place.open().await;
         store.commit(Batch::new().insert_new_record("r", "a_1", vec![1])).await.unwrap();
         let again =
@@ -204,7 +204,7 @@ async fn a_restored_copy_is_closed_to_others_again() {
     assert_eq!((mode("notes.txt"), mode(""), mode(DATABASE)), (0o644, 0o755, 0o600));
 }
 
-fn sqlite<'a>(held: &'a mut db::Held<'_>) -> &'a mut sqlx::SqliteConnection {
+fn sqlite<'a>(held: &'a mut db::HeldConnection<'_>) -> &'a mut sqlx::SqliteConnection {
     match held.conn() {
         db::Conn::Sqlite(db) => db,
         #[cfg(feature = "shared")]
@@ -257,7 +257,7 @@ async fn a_probe_reaches_the_disk_each_time() {
 
 #[tokio::test]
 async fn a_commit_outlives_its_caller() {
-    for place in Place::each() {
+    for place in StoreFixture::each() {
         let store = place.open().await;
         {
             let mut commit = Box::pin(store.commit(Batch::new().put_record("r", "k", vec![1])));
@@ -304,18 +304,18 @@ async fn scrubbed_rows_leave_both_files() {
 
 #[tokio::test]
 async fn batches_that_wait_together_are_refused_alone() {
-    for place in Place::each() {
+    for place in StoreFixture::each() {
         let store = place.open().await;
         store.commit(Batch::new().put_machine("m", "taken", 0, vec![0])).await.unwrap();
         let batch = |index: u32| {
-            let fact = Fact {
+            let audit_event = AuditRecord {
                 at_ms: 1,
                 job: String::new(),
                 actor: index.to_string(),
                 predicate: "p".to_owned(),
                 body: serde_json::Value::Null,
             };
-            let batch = Batch::new().fact(fact).put_record("r", &index.to_string(), vec![1]);
+            let batch = Batch::new().fact(audit_event).put_record("r", &index.to_string(), vec![1]);
             // Every third one cannot be stored, and what it wrote before that must go with it.
             if index.is_multiple_of(3) {
                 batch.put_machine("m", "taken", 7, vec![1])
@@ -336,7 +336,10 @@ async fn batches_that_wait_together_are_refused_alone() {
         assert_eq!(store.list_keys("r", "").await.unwrap().len(), 40);
         let facts = facts(&store, 0, 40).await;
         assert_eq!(facts.len(), 40);
-        assert!(store.is_shared() || facts.iter().zip(1..).all(|(fact, seq)| fact.seq == seq));
+        assert!(
+            store.is_shared()
+                || facts.iter().zip(1..).all(|(audit_event, seq)| audit_event.seq == seq)
+        );
     }
 }
 
@@ -365,7 +368,7 @@ async fn what_can_wait_is_written_before_the_next_batch() {
 
 #[tokio::test]
 async fn chunks_come_back_or_are_refused() {
-    for place in Place::each() {
+    for place in StoreFixture::each() {
         let store = place.open().await;
         let blobs = store.blobs();
         let bytes = Bytes::from(vec![7u8; 1000]);

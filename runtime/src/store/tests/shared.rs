@@ -6,13 +6,13 @@ use quorate_tests::{Bucket, Postgres};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::*;
-use crate::bulk::{BulkReader, BulkWriter, Spool};
+use crate::blob::{BlobReader, BlobWriter, PartialUpload};
 
 /// An empty shared store.
-pub(super) fn place() -> Place {
+pub(super) fn place() -> StoreFixture {
     let bucket = Bucket::start();
     let how = StoreOptions { shared: Some(places(&bucket)), ..StoreOptions::default() };
-    Place { dir: tempfile::tempdir().unwrap(), how, _bucket: Some(bucket) }
+    StoreFixture { dir: tempfile::tempdir().unwrap(), how, _bucket: Some(bucket) }
 }
 
 fn places(bucket: &Bucket) -> Places {
@@ -25,7 +25,7 @@ fn places(bucket: &Bucket) -> Places {
 }
 
 /// Three processes on one store.
-async fn replicas(place: &Place) -> Vec<Store> {
+async fn replicas(place: &StoreFixture) -> Vec<Store> {
     let mut all = Vec::new();
     for name in ["1", "2", "3"] {
         all.push(Store::open_with(&place.dir.path().join(name), &place.how).await.unwrap());
@@ -137,22 +137,22 @@ async fn chunks_that_came_to_several_processes_make_one_object() {
     let place = place();
     let [a, b, _] = replicas(&place).await.try_into().ok().unwrap();
     let bytes: Vec<u8> = (0..3_500_000u32).map(|at| (at / 7).to_le_bytes()[0]).collect();
-    let mut writer = BulkWriter::new(a.blobs(), "job/from");
+    let mut writer = BlobWriter::new(a.blobs(), "job/from");
     writer.write(&bytes).await.unwrap();
-    let bulk = writer.finish().await.unwrap();
-    let from = BulkReader::new(b.blobs(), "job/from", bulk.clone());
+    let blob = writer.finish().await.unwrap();
+    let from = BlobReader::new(b.blobs(), "job/from", blob.clone());
     assert!(from.read_range(0..3_500_000).await.unwrap() == bytes);
     // As long as names get: not every server takes long keys.
     let to = format!("{}/up/{}/{}", "ab".repeat(32), "cd".repeat(16), "ef".repeat(12));
     for (index, store) in (0..4).zip([&a, &b, &b, &a]) {
-        let whole = Spool::open(a.blobs(), &to, bulk.clone()).await.unwrap();
+        let whole = PartialUpload::open(a.blobs(), &to, blob.clone()).await.unwrap();
         assert!(whole.complete().is_none());
         assert_eq!(whole.missing(9), [(index, 4)]);
-        let spool = Spool::unseen(store.blobs(), &to, bulk.clone());
+        let spool = PartialUpload::unseen(store.blobs(), &to, blob.clone());
         assert!(spool.put(index, bytes[..9].to_vec().into()).await.is_err());
         spool.put(index, from.chunk(index).await.unwrap()).await.unwrap();
     }
-    let whole = Spool::open(b.blobs(), &to, bulk).await.unwrap().complete().unwrap();
+    let whole = PartialUpload::open(b.blobs(), &to, blob).await.unwrap().complete().unwrap();
     assert!(whole.read_range(0..3_500_000).await.unwrap() == bytes);
 }
 
@@ -166,7 +166,7 @@ async fn a_folder_with_jobs_of_its_own_is_not_hidden() {
 
 #[tokio::test]
 async fn a_record_is_replaced_only_as_it_was_read() {
-    for place in Place::each() {
+    for place in StoreFixture::each() {
         let store = place.open().await;
         let swap = |before: Option<u8>, value: u8| {
             let before = before.map(|before| vec![before]);
@@ -209,11 +209,11 @@ async fn a_copied_store_has_all_that_an_upload_under_way_had() {
     let from = place.dir.path().join("embedded");
     let store = Store::open(&from).await.unwrap();
     let bytes: Vec<u8> = (0..3_500_000u32).map(|at| (at / 9).to_le_bytes()[0]).collect();
-    let mut writer = BulkWriter::new(store.blobs(), "job/whole");
+    let mut writer = BlobWriter::new(store.blobs(), "job/whole");
     writer.write(&bytes).await.unwrap();
-    let bulk = writer.finish().await.unwrap();
-    let whole = BulkReader::new(store.blobs(), "job/whole", bulk.clone());
-    let spool = Spool::open(store.blobs(), "job/part", bulk.clone()).await.unwrap();
+    let blob = writer.finish().await.unwrap();
+    let whole = BlobReader::new(store.blobs(), "job/whole", blob.clone());
+    let spool = PartialUpload::open(store.blobs(), "job/part", blob.clone()).await.unwrap();
     for index in [0, 1, 3] {
         spool.put(index, whole.chunk(index).await.unwrap()).await.unwrap();
     }
@@ -232,9 +232,9 @@ async fn a_copied_store_has_all_that_an_upload_under_way_had() {
     store.commit(Batch::new().fact(fact("third"))).await.unwrap();
     let facts = facts(&store, 0, 3).await;
     assert_eq!((facts.len(), facts[1].seq, &*facts[2].fact.predicate), (3, 2, "third"));
-    let read = BulkReader::new(store.blobs(), "job/whole", bulk.clone());
+    let read = BlobReader::new(store.blobs(), "job/whole", blob.clone());
     assert!(read.read_range(0..3_500_000).await.unwrap() == bytes);
-    let part = Spool::open(store.blobs(), "job/part", bulk).await.unwrap();
+    let part = PartialUpload::open(store.blobs(), "job/part", blob).await.unwrap();
     assert_eq!(part.missing(9), [(2, 3)]);
     // Another store does not go on top of this one.
     let other = Store::open(&place.dir.path().join("other")).await.unwrap();
@@ -286,7 +286,7 @@ async fn what_cannot_be_used_is_named_with_what_to_look_at() {
 }
 
 /// The settings of `place`, but for a bucket whose server has this answer for everything.
-async fn elsewhere(place: &Place, answer: &'static str) -> StoreOptions {
+async fn elsewhere(place: &StoreFixture, answer: &'static str) -> StoreOptions {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(async move {

@@ -21,22 +21,22 @@ use axum::response::{Html, IntoResponse, Response};
 use axum::routing::MethodFilter as M;
 use axum::{Extension, Form, Json, Router};
 use quorate_client::api::{Hex32, JobFile, JobStatus};
-use quorate_client::lines::Line;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_client::invitations::InvitationLine;
+use quorate_protocols::rejection::{Code, Rejection};
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::PageQuery;
 use super::jobs::JobSelection;
-use super::{Aggregator, Shared, jobs, outcomes};
+use super::{Aggregator, SharedAggregator, jobs, outcomes};
 use crate::access::rights::{Right, Routes};
 use crate::access::session;
-use crate::access::{Provider, Returned, Who};
+use crate::access::{LoginProvider, Principal, Returned};
+use crate::audit_log::{self, redaction};
 use crate::driver::Failure;
-use crate::facts::{self, redaction};
 use crate::http::limits::Serving;
 use crate::http::problem::{Answer, HTML};
-use crate::http::{Problem, door};
+use crate::http::{Problem, peer_filter};
 use crate::routes;
 
 /// Jobs of one page.
@@ -49,7 +49,7 @@ const PROBLEM_BYTES: usize = 64 << 10;
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; form-action 'self'; \
                       base-uri 'none'; frame-ancestors 'none'";
 
-pub(super) fn pages(aggregator: &Shared) -> Router {
+pub(super) fn pages(aggregator: &SharedAggregator) -> Router {
     let people = &[Right::Operator, Right::Creator, Right::Observer];
     let watching = &[Right::Operator, Right::Observer];
     let owner = &[Right::Operator, Right::Owner];
@@ -78,7 +78,7 @@ pub(super) fn pages(aggregator: &Shared) -> Router {
     let url = aggregator.guard.service().url.as_str();
     let public: Arc<str> = url.split_once("://").map_or(url, |(_, host)| host).into();
     let public = (public, aggregator.guard.provider().is_some());
-    let pages = routes.done().with_state(Shared::clone(aggregator));
+    let pages = routes.done().with_state(SharedAggregator::clone(aggregator));
     pages.layer(from_fn_with_state(public, for_people))
 }
 
@@ -114,7 +114,7 @@ async fn for_people(
     let mut answer = if is_browser && is_error && !is_page {
         let body = to_bytes(answer.into_body(), PROBLEM_BYTES).await.unwrap_or_default();
         let problem: Value = serde_json::from_slice(&body).unwrap_or_default();
-        // Axum's own refusals are sentences.
+        // Axum's own rejections are sentences.
         let text = String::from_utf8_lossy(&body);
         let detail = problem["detail"].as_str().unwrap_or(&text);
         let page = match status {
@@ -145,12 +145,12 @@ struct Login {
 }
 
 async fn login(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     request: Extensions,
     headers: HeaderMap,
     Form(given): Form<Login>,
 ) -> Answer {
-    let Ok(Line::Token(service, token)) = given.token.trim().parse() else {
+    let Ok(InvitationLine::Token(service, token)) = given.token.trim().parse() else {
         let why = "this is not a token; paste the complete output of `quorate token create`";
         return Err(Problem::new(StatusCode::UNAUTHORIZED, "TOKEN_REFUSED", why));
     };
@@ -160,7 +160,7 @@ async fn login(
 
 /// Whether a browser reaches the console by TLS: then its cookies go no other way.
 fn by_tls(aggregator: &Aggregator, request: &Extensions, headers: &HeaderMap) -> bool {
-    aggregator.guard.is_behind_tls() || door::is_secure(request, headers)
+    aggregator.guard.is_behind_tls() || peer_filter::is_secure(request, headers)
 }
 
 /// An answer with something for the browser to keep.
@@ -170,7 +170,7 @@ fn keeping(mut answer: Response, cookie: &str) -> Answer {
     Ok(answer)
 }
 
-fn provider(aggregator: &Aggregator) -> Result<&Provider, Problem> {
+fn provider(aggregator: &Aggregator) -> Result<&LoginProvider, Problem> {
     aggregator.guard.provider().ok_or_else(|| {
         let why = "this service has no single sign-on; log in with a token";
         Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", why)
@@ -190,7 +190,7 @@ fn back(aggregator: &Aggregator, request: &Extensions, headers: &HeaderMap) -> (
 }
 
 async fn go_to_provider(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     request: Extensions,
     headers: HeaderMap,
 ) -> Answer {
@@ -200,29 +200,32 @@ async fn go_to_provider(
 }
 
 async fn come_from_provider(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     request: Extensions,
     headers: HeaderMap,
     Query(returned): Query<Returned>,
 ) -> Answer {
     let (back, secure) = back(&aggregator, &request, &headers);
     let login = session::login(&headers);
-    let (who, session) = provider(&aggregator)?.end(login, returned, &back).await?;
+    let (principal, session) = provider(&aggregator)?.end(login, returned, &back).await?;
     // The new cookie goes along with what this page asks for, and not where another site leads to.
-    let page = ([(REFRESH, "0; url=/console")], Html(pages::entered(&who)));
+    let page = ([(REFRESH, "0; url=/console")], Html(pages::entered(&principal)));
     keeping(page.into_response(), &session::session(&session, secure))
 }
 
-async fn budgets(State(aggregator): State<Shared>, who: Extension<Who>) -> Html<String> {
-    Html(pages::budgets(&who, &aggregator.authorities.budgets().await))
+async fn budgets(
+    State(aggregator): State<SharedAggregator>,
+    principal: Extension<Principal>,
+) -> Html<String> {
+    Html(pages::budgets(&principal, &aggregator.authorities.budgets().await))
 }
 
 async fn changes(
-    State(aggregator): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     Extension(serving): Extension<Serving>,
 ) -> Answer {
-    facts::changes(Arc::clone(&aggregator.guard), who, serving).await
+    audit_log::changes(Arc::clone(&aggregator.guard), principal, serving).await
 }
 
 async fn logout() -> Response {
@@ -242,8 +245,8 @@ struct ListQuery {
 }
 
 async fn list(
-    State(aggregator): State<Shared>,
-    who: Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    principal: Extension<Principal>,
     Query(ListQuery { text, state, after }): Query<ListQuery>,
 ) -> Answer<Html<String>> {
     let selection = JobSelection {
@@ -253,10 +256,10 @@ async fn list(
         // One more job shows whether there is another page.
         page: PageQuery { after, limit: Some(JOBS + 1) },
     };
-    let mut found = jobs::select(&aggregator, &who, selection).await?;
+    let mut found = jobs::select(&aggregator, &principal, selection).await?;
     let has_older = found.len() > JOBS;
     found.truncate(JOBS);
-    Ok(Html(pages::jobs(&who, &found, selection, has_older)))
+    Ok(Html(pages::jobs(&principal, &found, selection, has_older)))
 }
 
 #[derive(Deserialize)]
@@ -265,8 +268,11 @@ struct Beginning {
     from: String,
 }
 
-async fn new(who: Extension<Who>, Query(Beginning { from }): Query<Beginning>) -> Html<String> {
-    Html(pages::new(&who, pages::example(&from), None))
+async fn new(
+    principal: Extension<Principal>,
+    Query(Beginning { from }): Query<Beginning>,
+) -> Html<String> {
+    Html(pages::new(&principal, pages::example(&from), None))
 }
 
 #[derive(Deserialize)]
@@ -275,74 +281,78 @@ struct NewJob {
 }
 
 async fn create(
-    state: State<Shared>,
-    who: Extension<Who>,
+    state: State<SharedAggregator>,
+    principal: Extension<Principal>,
     Form(NewJob { file }): Form<NewJob>,
 ) -> Answer {
     let created = match JobFile::read(&file) {
-        Ok(job) => jobs::made(&state, (&who, &who.asker()), job, None).await,
-        Err(error) => Err(Refusal::new(Code::Malformed, error.to_string()).into()),
+        Ok(job) => jobs::made(&state, (&principal, &principal.asker()), job, None).await,
+        Err(error) => Err(Rejection::new(Code::Malformed, error.to_string()).into()),
     };
     Ok(match created {
         Ok(job) => on(&format!("/console/jobs/{job}")),
         // What was written stays in the form.
         Err(problem) => {
-            let text = pages::new(&who, &file, Some(problem.detail()));
+            let text = pages::new(&principal, &file, Some(problem.detail()));
             (problem.status(), Html(text)).into_response()
         }
     })
 }
 
 async fn show(
-    state: State<Shared>,
-    who: Extension<Who>,
+    state: State<SharedAggregator>,
+    principal: Extension<Principal>,
     path: Path<String>,
 ) -> Answer<Html<String>> {
     let job = routes::job_id(&path)?;
     let (status, _) = jobs::standing(&state, &job).await?;
-    let aggregator = Shared::clone(&state);
+    let aggregator = SharedAggregator::clone(&state);
     // Jobs of other kinds have no rounds to report of.
     let rounds =
         outcomes::report(state, path).await.map_or_else(|_| Vec::new(), |Json(rounds)| rounds);
     let tells = found::has_lines(&aggregator, &job).await;
-    Ok(Html(pages::job(&who, &status, (&rounds, tells))))
+    Ok(Html(pages::job(&principal, &status, (&rounds, tells))))
 }
 
 async fn found(
-    State(aggregator): State<Shared>,
-    who: Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    principal: Extension<Principal>,
     path: Path<String>,
 ) -> Answer<Html<String>> {
     let job = routes::job_id(&path)?;
     let (status, _) = jobs::standing(&aggregator, &job).await?;
-    Ok(Html(pages::found(&who, &status, &found::lines(&aggregator, &job).await?)))
+    Ok(Html(pages::found(&principal, &status, &found::lines(&aggregator, &job).await?)))
 }
 
 async fn ask_to_cancel(
-    state: State<Shared>,
-    who: Extension<Who>,
+    state: State<SharedAggregator>,
+    principal: Extension<Principal>,
     path: Path<String>,
 ) -> Answer<Html<String>> {
     let (status, _) = jobs::standing(&state, &routes::job_id(&path)?).await?;
-    Ok(Html(pages::cancel(&who, &status)))
+    Ok(Html(pages::cancel(&principal, &status)))
 }
 
-async fn cancel(state: State<Shared>, who: Extension<Who>, path: Path<String>) -> Answer {
-    let Json(JobStatus { job, .. }) = jobs::cancel(state, who, path).await?;
+async fn cancel(
+    state: State<SharedAggregator>,
+    principal: Extension<Principal>,
+    path: Path<String>,
+) -> Answer {
+    let Json(JobStatus { job, .. }) = jobs::cancel(state, principal, path).await?;
     Ok(on(&format!("/console/jobs/{job}")))
 }
 
 #[derive(Deserialize)]
-struct Before {
+struct BeforeQuery {
     before: Option<u64>,
 }
 
 async fn events(
-    State(aggregator): State<Shared>,
-    who: Extension<Who>,
-    Query(Before { before }): Query<Before>,
+    State(aggregator): State<SharedAggregator>,
+    principal: Extension<Principal>,
+    Query(BeforeQuery { before }): Query<BeforeQuery>,
 ) -> Answer<Html<String>> {
     let end = before.unwrap_or(u64::MAX);
     let found = aggregator.store().facts_before(end, FACTS).await.map_err(Failure::from)?;
-    Ok(Html(pages::events(&who, &redaction::logged(found), before.is_none())))
+    Ok(Html(pages::events(&principal, &redaction::logged(found), before.is_none())))
 }

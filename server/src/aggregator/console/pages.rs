@@ -5,12 +5,12 @@ use core::fmt::Write as _;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_client::api::{JobOutcome, JobStatus, RoundReport, TokenRole, job_examples};
 use quorate_client::payments::civil::format_time;
-use quorate_client::store::LoggedFact;
+use quorate_client::store::AuditEntry;
 use quorate_protocols::policy::Spent;
 use quorate_protocols::text::Escaped;
 use quorate_protocols::wire::Name;
 
-use crate::access::Who;
+use crate::access::Principal;
 use crate::aggregator::authorities::DELTA;
 use crate::aggregator::jobs::{JobSelection, STATES};
 
@@ -18,14 +18,14 @@ use crate::aggregator::jobs::{JobSelection, STATES};
 const ROUNDS: usize = 20;
 
 /// A whole page; `live` ones show what is new by themselves.
-fn page(title: &str, who: Option<&Who>, live: bool, main: &str) -> String {
-    let may = |roles: &[TokenRole]| match who {
-        Some(Who::Holder { role, .. }) => roles.contains(role),
-        Some(Who::Anyone) => true,
+fn page(title: &str, principal: Option<&Principal>, live: bool, main: &str) -> String {
+    let may = |roles: &[TokenRole]| match principal {
+        Some(Principal::Holder { role, .. }) => roles.contains(role),
+        Some(Principal::Anyone) => true,
         _ => false,
     };
     let mut links = String::new();
-    if who.is_some() {
+    if principal.is_some() {
         links.push_str("<a href=\"/console\">Jobs</a>");
     }
     if may(&[TokenRole::Creator]) {
@@ -36,7 +36,7 @@ fn page(title: &str, who: Option<&Who>, live: bool, main: &str) -> String {
             "<a href=\"/console/events\">Events</a><a href=\"/console/budgets\">Budgets</a>",
         );
     }
-    if let Some(Who::Holder { name, .. }) = who {
+    if let Some(Principal::Holder { name, .. }) = principal {
         let name = Escaped(name);
         let _ = write!(
             links,
@@ -77,13 +77,16 @@ pub(super) fn login(refused: bool, why: &str, sso: bool) -> String {
 }
 
 /// Stands until the browser of somebody who has just logged in has gone on to the jobs.
-pub(super) fn entered(who: &Who) -> String {
+pub(super) fn entered(principal: &Principal) -> String {
     let main = "<p><a href=\"/console\">Continue to the jobs</a></p>";
-    page("Logged in", Some(who), false, main)
+    page("Logged in", Some(principal), false, main)
 }
 
 /// What was spent on each data set, by authority.
-pub(super) fn budgets(who: &Who, all: &[(String, anyhow::Result<Vec<Spent>>)]) -> String {
+pub(super) fn budgets(
+    principal: &Principal,
+    all: &[(String, anyhow::Result<Vec<Spent>>)],
+) -> String {
     let mut main = format!(
         "<h1>Budgets</h1><p class=\"note\">The privacy budget that each data set has spent, as recorded by each \
          authority: epsilon at delta {DELTA:e}.</p>"
@@ -120,7 +123,7 @@ pub(super) fn budgets(who: &Who, all: &[(String, anyhow::Result<Vec<Spent>>)]) -
             }
         }
     }
-    page("Budgets", Some(who), false, &main)
+    page("Budgets", Some(principal), false, &main)
 }
 
 pub(super) fn problem(detail: &str) -> String {
@@ -158,7 +161,7 @@ fn progress(job: &JobStatus) -> String {
 
 /// Renders one page of jobs below the form that filters them. Updates replace only the list, so typing is not interrupted.
 pub(super) fn jobs(
-    who: &Who,
+    principal: &Principal,
     all: &[JobStatus],
     selection: JobSelection<'_>,
     has_older: bool,
@@ -192,7 +195,7 @@ pub(super) fn jobs(
         let _ = write!(main, "<a rel=\"next\" href=\"{first}&amp;after={}\">Older</a>", last.job);
     }
     main.push_str("</p></div>");
-    page("Jobs", Some(who), true, &main)
+    page("Jobs", Some(principal), true, &main)
 }
 
 fn job_table(main: &mut String, all: &[JobStatus]) {
@@ -218,7 +221,11 @@ fn job_table(main: &mut String, all: &[JobStatus]) {
 }
 
 /// A job, with what its rounds cost, and whether there is a page of what it found.
-pub(super) fn job(who: &Who, job: &JobStatus, (rounds, tells): (&[RoundReport], bool)) -> String {
+pub(super) fn job(
+    principal: &Principal,
+    job: &JobStatus,
+    (rounds, tells): (&[RoundReport], bool),
+) -> String {
     let mut main =
         format!("<h1><bdi>{}</bdi></h1><p><code>{}</code></p>", Escaped(&job.title), job.job);
     let _ = write!(main, "<p>{}, {}</p>", state(job), progress(job));
@@ -249,18 +256,20 @@ pub(super) fn job(who: &Who, job: &JobStatus, (rounds, tells): (&[RoundReport], 
         );
     }
     report(&mut main, rounds);
-    if job.outcome.is_none() && !matches!(who, Who::Holder { role: TokenRole::Observer, .. }) {
+    if job.outcome.is_none()
+        && !matches!(principal, Principal::Holder { role: TokenRole::Observer, .. })
+    {
         let _ = write!(
             main,
             "<p><a href=\"/console/jobs/{}/cancel\">Cancel this job…</a></p>",
             job.job
         );
     }
-    page(&job.title, Some(who), true, &main)
+    page(&job.title, Some(principal), true, &main)
 }
 
 /// What the sum of a job tells in words.
-pub(super) fn found(who: &Who, job: &JobStatus, lines: &[String]) -> String {
+pub(super) fn found(principal: &Principal, job: &JobStatus, lines: &[String]) -> String {
     let mut main = format!("<h1>Result of <bdi>{}</bdi></h1>", Escaped(&job.title));
     if lines.is_empty() {
         main.push_str("<p class=\"note\">The console cannot show this result. Run <code>quorate job result</code>.</p>");
@@ -271,11 +280,11 @@ pub(super) fn found(who: &Who, job: &JobStatus, lines: &[String]) -> String {
         verbatim(&lines.join("\n")),
         job.job
     );
-    page(&job.title, Some(who), false, &main)
+    page(&job.title, Some(principal), false, &main)
 }
 
 /// Asks whether a job is really to end.
-pub(super) fn cancel(who: &Who, job: &JobStatus) -> String {
+pub(super) fn cancel(principal: &Principal, job: &JobStatus) -> String {
     let main = format!(
         "<h1>Cancel <bdi>{}</bdi>?</h1><p>The parties stop, and the job releases no further results. You cannot \
          undo this.</p><form method=\"post\"><button>Cancel the job</button></form><p><a \
@@ -283,7 +292,7 @@ pub(super) fn cancel(who: &Who, job: &JobStatus) -> String {
         Escaped(&job.title),
         job.job
     );
-    page("End a job", Some(who), false, &main)
+    page("End a job", Some(principal), false, &main)
 }
 
 /// Who is there, and who is missing.
@@ -379,7 +388,7 @@ fn verbatim(text: &str) -> String {
 }
 
 /// The form of a new job, with what was written before and what is wrong with it.
-pub(super) fn new(who: &Who, file: &str, wrong: Option<&str>) -> String {
+pub(super) fn new(principal: &Principal, file: &str, wrong: Option<&str>) -> String {
     let wrong = wrong.map_or_else(String::new, |why| {
         format!("<pre class=\"bad\" role=\"alert\">{}</pre>", verbatim(why.trim_end()))
     });
@@ -397,32 +406,32 @@ pub(super) fn new(who: &Who, file: &str, wrong: Option<&str>) -> String {
          <button>Create</button></form>",
         verbatim(file)
     );
-    page("New job", Some(who), false, &main)
+    page("New job", Some(principal), false, &main)
 }
 
 /// Facts, the newest first; only the newest page is `live`.
-pub(super) fn events(who: &Who, facts: &[LoggedFact], live: bool) -> String {
+pub(super) fn events(principal: &Principal, facts: &[AuditEntry], live: bool) -> String {
     let mut main =
         "<h1>Events</h1><div class=\"scroll\"><table><thead><tr><th scope=\"col\">time (UTC)</th>\
                     <th scope=\"col\">action</th><th scope=\"col\">actor</th><th scope=\"col\">job</th>\
                     <th scope=\"col\">details</th></tr></thead><tbody>"
             .to_owned();
-    for LoggedFact { fact, .. } in facts {
-        let short: String = fact.job.chars().take(12).collect();
+    for AuditEntry { fact: audit_event, .. } in facts {
+        let short: String = audit_event.job.chars().take(12).collect();
         let _ = write!(
             main,
             "<tr><td>{}</td><td>{}</td><td>{}</td><td><a href=\"/console/jobs/{}\">{}</a></td><td><code>{}</code></td></tr>",
-            time(Some(fact.at_ms)),
-            Escaped(&fact.predicate),
-            Escaped(&fact.actor),
-            Escaped(&fact.job),
+            time(Some(audit_event.at_ms)),
+            Escaped(&audit_event.predicate),
+            Escaped(&audit_event.actor),
+            Escaped(&audit_event.job),
             Escaped(&short),
-            Escaped(&fact.body.to_string()),
+            Escaped(&audit_event.body.to_string()),
         );
     }
     main.push_str("</tbody></table></div>");
-    if let Some(oldest) = facts.last().map(|fact| fact.seq).filter(|seq| *seq > 1) {
+    if let Some(oldest) = facts.last().map(|audit_event| audit_event.seq).filter(|seq| *seq > 1) {
         let _ = write!(main, "<p><a href=\"/console/events?before={oldest}\">Older</a></p>");
     }
-    page("Events", Some(who), live, &main)
+    page("Events", Some(principal), live, &main)
 }

@@ -4,19 +4,19 @@
 use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::pv4fad::Envelope;
-use quorate_protocols::pv4fad::letters::{Close, PaymentsMessage};
-use quorate_protocols::refusal::Refusal;
+use quorate_protocols::pv4fad::relay::{Close, PaymentsMessage};
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Name, Signed, Verified, decode, encode};
 
 use crate::aggregator::Aggregator;
-use crate::aggregator::authorities::{Answered, FIRST_DELAY, MAX_DELAY};
+use crate::aggregator::authorities::{AuthorityAnswer, FIRST_DELAY, MAX_DELAY};
 use crate::aggregator::records::CLOSE_ACCOUNTS;
 use crate::driver::Failure;
 
 /// Where a job stands, for this task.
-enum Standing {
+enum RelayStanding {
     /// It is none of payments.
     NoLetters,
     /// It carries letters no more; with its authority.
@@ -38,19 +38,19 @@ pub(in crate::aggregator) async fn forward(
     loop {
         changed.borrow_and_update();
         let authority = match aggregator.driver.read(job, standing).await? {
-            Standing::NoLetters => return Ok(()),
-            Standing::Over(authority) => {
+            RelayStanding::NoLetters => return Ok(()),
+            RelayStanding::Over(authority) => {
                 aggregator.mail.forget(store, job).await?;
                 return match authority {
                     Some(authority) => tell(aggregator, job, &authority).await,
                     None => Ok(()),
                 };
             }
-            Standing::Early => {
+            RelayStanding::Early => {
                 let _ = changed.changed().await;
                 continue;
             }
-            Standing::Carrying(authority) => authority,
+            RelayStanding::Carrying(authority) => authority,
         };
         let (first, mut news) = aggregator.mail.first(store, job, &authority).await?;
         let Some((number, letter)) = first else {
@@ -63,7 +63,7 @@ pub(in crate::aggregator) async fn forward(
         };
         let request = Message::Payments(PaymentsMessage::Letter(letter));
         let why = match aggregator.authorities.ask(&authority, job, &request).await {
-            Answered::Message(Message::Payments(PaymentsMessage::Answers(answers))) => {
+            AuthorityAnswer::Message(Message::Payments(PaymentsMessage::Answers(answers))) => {
                 match routed(aggregator, job, &authority, &answers).await? {
                     Ok(answers) => {
                         let place = (&authority, number);
@@ -72,21 +72,21 @@ pub(in crate::aggregator) async fn forward(
                                 delay = FIRST_DELAY;
                                 continue;
                             }
-                            Err(Failure::Refused(refusal)) => refusal.to_string(),
+                            Err(Failure::Refused(rejection)) => rejection.to_string(),
                             Err(error) => return Err(error),
                         }
                     }
-                    Err(refusal) => refusal.to_string(),
+                    Err(rejection) => rejection.to_string(),
                 }
             }
-            Answered::Message(_) => "no answer to a letter".to_owned(),
-            Answered::Refused(refusal) => {
+            AuthorityAnswer::Message(_) => "no answer to a letter".to_owned(),
+            AuthorityAnswer::Refused(rejection) => {
                 // For good: nothing that is sent again would be taken.
-                aggregator.driver.log_refusal(job, &refusal).await?;
+                aggregator.driver.log_refusal(job, &rejection).await?;
                 aggregator.mail.answered(store, job, (&authority, number), &[]).await?;
                 continue;
             }
-            Answered::Later(why) => why,
+            AuthorityAnswer::Later(why) => why,
         };
         tracing::warn!(%job, %authority, why, "a letter is handed over again");
         tokio::time::sleep(delay).await;
@@ -94,17 +94,17 @@ pub(in crate::aggregator) async fn forward(
     }
 }
 
-fn standing(machine: &AggregatorJob) -> Standing {
+fn standing(machine: &AggregatorJob) -> RelayStanding {
     let manifest = machine.manifest();
     if !manifest.is_payments() {
-        return Standing::NoLetters;
+        return RelayStanding::NoLetters;
     }
     if machine.outcome().is_some() {
-        return Standing::Over(manifest.authorities.first().map(|known| known.name.clone()));
+        return RelayStanding::Over(manifest.authorities.first().map(|known| known.name.clone()));
     }
     match machine.carrier() {
-        Some(carrier) => Standing::Carrying(carrier.job().authority.name.clone()),
-        None => Standing::Early,
+        Some(carrier) => RelayStanding::Carrying(carrier.job().authority.name.clone()),
+        None => RelayStanding::Early,
     }
 }
 
@@ -121,17 +121,17 @@ async fn tell(aggregator: &Aggregator, job: &Hash, authority: &Name) -> Result<(
     let mut delay = FIRST_DELAY;
     loop {
         match aggregator.authorities.ask(authority, job, &request).await {
-            Answered::Later(why) => {
+            AuthorityAnswer::Later(why) => {
                 tracing::warn!(%job, %authority, why, "the authority is told again that the job is over");
                 tokio::time::sleep(delay).await;
                 delay = (delay * 2).min(MAX_DELAY);
             }
-            Answered::Refused(refusal) => {
+            AuthorityAnswer::Refused(rejection) => {
                 // It may still hold what the job left there: its operator has to look.
-                tracing::error!(%job, %authority, %refusal, "the authority does not take the end of the job");
+                tracing::error!(%job, %authority, refusal = %rejection, "the authority does not take the end of the job");
                 break;
             }
-            Answered::Message(_) => break,
+            AuthorityAnswer::Message(_) => break,
         }
     }
     Ok(store.commit(Batch::new().del_record(CLOSE_ACCOUNTS, &key)).await?)
@@ -143,15 +143,15 @@ async fn routed(
     job: &Hash,
     authority: &Name,
     answers: &[Signed<Envelope>],
-) -> Result<Result<Vec<Verified<Envelope>>, Refusal>, Failure> {
+) -> Result<Result<Vec<Verified<Envelope>>, Rejection>, Failure> {
     let look = |machine: &AggregatorJob| {
         let Some(carrier) = machine.carrier() else { return Ok(Vec::new()) };
         let own = answers.iter().map(|answer| {
             let (_, letter) = carrier.route(answer)?;
             match letter.from == *authority {
                 true => Ok(letter),
-                false => Err(Refusal::new(
-                    quorate_protocols::refusal::Code::UnknownParty,
+                false => Err(Rejection::new(
+                    quorate_protocols::rejection::Code::UnknownParty,
                     "a letter of somebody else",
                 )),
             }

@@ -2,7 +2,7 @@
 //! that hands the authority its own.
 
 mod forward;
-mod mailbox;
+mod relay_queue;
 
 use std::time::Duration;
 
@@ -16,31 +16,35 @@ use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::machine::Peer;
 use quorate_protocols::pv4fad::Envelope;
-use quorate_protocols::pv4fad::letters::{Collect, Mail, PaymentsMessage};
-use quorate_protocols::refusal::{Code, Refusal};
-use quorate_protocols::round::aggregator::{AggregatorJob, Event, Outcome};
+use quorate_protocols::pv4fad::relay::{Collect, PaymentsMessage, RelayDelivery};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, Outcome};
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Signed, Verified};
 
-use super::{Aggregator, Shared};
+use super::{Aggregator, SharedAggregator};
 use crate::access::rights::{Right, Routes};
+use crate::audit_log::redaction;
 use crate::driver::Failure;
-use crate::facts::redaction;
 use crate::http::Problem;
 use crate::http::problem::Answer;
 use crate::routes;
 
 pub(super) use forward::forward;
-pub(super) use mailbox::Mailboxes;
+pub(super) use relay_queue::RelayQueues;
 
 /// The route that only payments jobs have.
-pub(super) fn routes(all: Routes<Shared>) -> Routes<Shared> {
+pub(super) fn routes(all: Routes<SharedAggregator>) -> Routes<SharedAggregator> {
     all.long(MethodFilter::POST, "/v1/jobs/{job}/payments", &[Right::Party], message)
 }
 
 /// `POST /v1/jobs/{job}/payments`: a letter to be carried, a look into one's box, an assignment to be
 /// logged, the end of the job.
-async fn message(State(aggregator): State<Shared>, Path(job): Path<String>, body: Bytes) -> Answer {
+async fn message(
+    State(aggregator): State<SharedAggregator>,
+    Path(job): Path<String>,
+    body: Bytes,
+) -> Answer {
     let job = routes::job_id(&job)?;
     let Message::Payments(message) = routes::message(&body)? else {
         return Err(routes::wrong_message("payments").into());
@@ -60,7 +64,7 @@ async fn message(State(aggregator): State<Shared>, Path(job): Path<String>, body
                 _ => Batch::new(),
             };
             let message = Box::new(Message::Payments(message));
-            let event = Event::Message { from: Peer::Aggregator, message };
+            let event = AggregatorEvent::Message { from: Peer::Aggregator, message };
             let done = aggregator.driver.handle(job, vec![event], rows).await?;
             match done.sends.first() {
                 Some((_, answer)) => routes::reply(answer),
@@ -71,10 +75,10 @@ async fn message(State(aggregator): State<Shared>, Path(job): Path<String>, body
     }
 }
 
-/// A refusal that is logged and answered.
-async fn refused(aggregator: &Aggregator, job: &Hash, refusal: Refusal) -> Problem {
-    match aggregator.driver.log_refusal(job, &refusal).await {
-        Ok(()) => refusal.into(),
+/// A rejection that is logged and answered.
+async fn refused(aggregator: &Aggregator, job: &Hash, rejection: Rejection) -> Problem {
+    match aggregator.driver.log_refusal(job, &rejection).await {
+        Ok(()) => rejection.into(),
         Err(error) => Failure::from(error).into(),
     }
 }
@@ -89,23 +93,23 @@ async fn take(
         Some(carrier) => carrier.route(letter).map(|(_, letter)| letter),
         None => Err(not_carrying(machine)),
     };
-    let routed: Result<Verified<Envelope>, Refusal> = aggregator.driver.read(&job, look).await?;
+    let routed: Result<Verified<Envelope>, Rejection> = aggregator.driver.read(&job, look).await?;
     let letter = match routed {
         Ok(letter) => letter,
-        Err(refusal) => return Err(refused(aggregator, &job, refusal).await),
+        Err(rejection) => return Err(refused(aggregator, &job, rejection).await),
     };
     match aggregator.mail.put(aggregator.driver.store(), &job, &letter).await {
-        Err(Failure::Refused(refusal)) => Err(refused(aggregator, &job, refusal).await),
+        Err(Failure::Refused(rejection)) => Err(refused(aggregator, &job, rejection).await),
         done => Ok(done?),
     }
 }
 
-fn not_carrying(machine: &AggregatorJob) -> Refusal {
+fn not_carrying(machine: &AggregatorJob) -> Rejection {
     let why = match machine.outcome() {
         Some(_) => "the job is over",
         None => "no letters are carried: the job's key is not made, or it has none",
     };
-    Refusal::new(Code::WrongState, why)
+    Rejection::new(Code::WrongState, why)
 }
 
 /// What a party finds in its box, by long poll.
@@ -113,15 +117,15 @@ async fn collected(
     aggregator: &Aggregator,
     job: Hash,
     signed: &Signed<Collect>,
-) -> Result<Mail, Problem> {
-    enum Seen {
+) -> Result<RelayDelivery, Problem> {
+    enum QueueAccess {
         Over(Outcome),
-        Whose(Result<Verified<Collect>, Refusal>),
+        Whose(Result<Verified<Collect>, Rejection>),
     }
     let look = |machine: &AggregatorJob| match (machine.outcome(), machine.carrier()) {
-        (Some(outcome), _) => Seen::Over(redaction::outcome(outcome)),
-        (None, Some(carrier)) => Seen::Whose(carrier.collects(signed)),
-        (None, None) => Seen::Whose(Err(not_carrying(machine))),
+        (Some(outcome), _) => QueueAccess::Over(redaction::outcome(outcome)),
+        (None, Some(carrier)) => QueueAccess::Whose(carrier.collects(signed)),
+        (None, None) => QueueAccess::Whose(Err(not_carrying(machine))),
     };
     let mut changed = aggregator.driver.watch(&job).await?;
     let mut stopping = aggregator.stopping.subscribe();
@@ -129,11 +133,13 @@ async fn collected(
     loop {
         changed.borrow_and_update();
         let collect = match aggregator.driver.read(&job, look).await? {
-            Seen::Over(outcome) => {
-                return Ok(Mail { letters: Vec::new(), outcome: Some(outcome) });
+            QueueAccess::Over(outcome) => {
+                return Ok(RelayDelivery { letters: Vec::new(), outcome: Some(outcome) });
             }
-            Seen::Whose(Ok(collect)) => collect,
-            Seen::Whose(Err(refusal)) => return Err(refused(aggregator, &job, refusal).await),
+            QueueAccess::Whose(Ok(collect)) => collect,
+            QueueAccess::Whose(Err(rejection)) => {
+                return Err(refused(aggregator, &job, rejection).await);
+            }
         };
         let wait = Duration::from_millis(collect.wait_ms.min(MAX_WAIT_MS));
         let until = *until.get_or_insert_with(|| tokio::time::Instant::now() + wait);
@@ -142,7 +148,7 @@ async fn collected(
             aggregator.mail.collect(store, &job, &collect.party, collect.after).await?;
         let now = tokio::time::Instant::now();
         if !letters.is_empty() || now >= until || *stopping.borrow() {
-            return Ok(Mail { letters, outcome: None });
+            return Ok(RelayDelivery { letters, outcome: None });
         }
         tokio::select! {
             _ = news.changed() => {}

@@ -12,29 +12,31 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::routing::MethodFilter;
 use quorate_client::api::{JobStatus, VerticalQuery, VerticalView};
-use quorate_client::bulk::{Bulk, BulkReader};
+use quorate_client::blob::{Blob, BlobReader};
 use quorate_client::clock::now_ms;
 use quorate_client::store::Batch;
 use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_protocols::fedv::aggregator::{AggregatorJob, Event, Intersect};
-use quorate_protocols::fedv::messages::PartyView;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::fedv::aggregator::{
+    Intersect, VerticalAggregatorEvent, VerticalAggregatorJob,
+};
+use quorate_protocols::fedv::messages::VerticalPartyView;
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::encode;
 use quorate_protocols::wire::message::Message;
 
-use super::frame::{Served, poll};
-use super::{Aggregator, Shared};
-use crate::access::Who;
+use super::frame::{ServedMachine, poll};
+use super::{Aggregator, SharedAggregator};
+use crate::access::Principal;
 use crate::access::rights::{Right, Routes};
 use crate::aggregator::records::{COMMON_TAGS, common_space};
+use crate::audit_log::redaction;
 use crate::driver::Driver;
-use crate::facts::redaction;
 use crate::http::Problem;
-use crate::http::bulk::{chunk_response, leaves_response};
+use crate::http::blob::{chunk_response, leaves_response};
 use crate::http::problem::Answer;
 use crate::routes;
 
-impl Served for AggregatorJob {
+impl ServedMachine for VerticalAggregatorJob {
     /// That of its tags.
     const TELLS_ROWS: bool = true;
 
@@ -52,7 +54,7 @@ impl Served for AggregatorJob {
 }
 
 /// The routes that only vertical jobs have.
-pub(super) fn routes(all: Routes<Shared>) -> Routes<Shared> {
+pub(super) fn routes(all: Routes<SharedAggregator>) -> Routes<SharedAggregator> {
     use MethodFilter as M;
     let under = |rest: &str| format!("/v1/jobs/{{job}}/vertical/{rest}");
     all.on(M::GET, &under("view"), &[Right::Party], view)
@@ -63,7 +65,7 @@ pub(super) fn routes(all: Routes<Shared>) -> Routes<Shared> {
 
 /// `POST /v1/jobs/{job}/vertical/messages`: a message of a party.
 async fn message(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path(job): Path<String>,
     body: Bytes,
 ) -> Answer<StatusCode> {
@@ -72,25 +74,25 @@ async fn message(
     if !matches!(message, Message::Vertical(_)) {
         return Err(routes::wrong_message("vertical").into());
     }
-    let event = Event::Message(Box::new(message));
+    let event = VerticalAggregatorEvent::Message(Box::new(message));
     aggregator.vertical.handle(job, vec![event], Batch::new()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// `GET /v1/jobs/{job}/vertical/view`: what a party waits for, by long poll.
 async fn view(
-    State(aggregator): State<Shared>,
-    Extension(who): Extension<Who>,
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     Path(job): Path<String>,
     Query(query): Query<VerticalQuery>,
 ) -> Answer {
-    who.speaks_for(&query.party)?;
+    principal.speaks_for(&query.party)?;
     let job = routes::job_id(&job)?;
-    let look = |machine: &AggregatorJob| {
+    let look = |machine: &VerticalAggregatorJob| {
         // How many rows are common is for the parties of the job.
         let view = match machine.has_joined(&query.party) {
             true => machine.view(&query.party),
-            false => PartyView::default(),
+            false => VerticalPartyView::default(),
         };
         let outcome = machine.outcome().map(redaction::outcome);
         let mark = hash_parts("view", &[&encode(&view)]).into();
@@ -101,24 +103,28 @@ async fn view(
     routes::packed(&poll(&aggregator, &job, wait, look).await?.0)
 }
 
-async fn common(aggregator: &Aggregator, job: &str) -> Result<BulkReader, Problem> {
+async fn common(aggregator: &Aggregator, job: &str) -> Result<BlobReader, Problem> {
     let job = routes::job_id(job)?;
     let store = aggregator.vertical.store();
     let record = store.get_record(COMMON_TAGS, &job.to_string()).await?;
-    let record = record
-        .ok_or_else(|| Refusal::new(Code::UnknownRound, "the rows of this job are not aligned"))?;
-    let bulk = Bulk::from_record(&record).map_err(|error| Problem::internal(&error))?;
-    Ok(BulkReader::new(store.blobs(), &common_space(&job), bulk))
+    let record = record.ok_or_else(|| {
+        Rejection::new(Code::UnknownRound, "the rows of this job are not aligned")
+    })?;
+    let blob = Blob::from_record(&record).map_err(|error| Problem::internal(&error))?;
+    Ok(BlobReader::new(store.blobs(), &common_space(&job), blob))
 }
 
 /// `GET /v1/jobs/{job}/vertical/common/leaves`.
-async fn common_leaves(State(aggregator): State<Shared>, Path(job): Path<String>) -> Answer {
+async fn common_leaves(
+    State(aggregator): State<SharedAggregator>,
+    Path(job): Path<String>,
+) -> Answer {
     Ok(leaves_response(common(&aggregator, &job).await?.bulk()))
 }
 
 /// `GET /v1/jobs/{job}/vertical/common/chunks/{index}`.
 async fn common_chunk(
-    State(aggregator): State<Shared>,
+    State(aggregator): State<SharedAggregator>,
     Path((job, index)): Path<(String, u64)>,
 ) -> Answer {
     chunk_response(&common(&aggregator, &job).await?, index).await

@@ -2,16 +2,16 @@
 
 use anyhow::Context as _;
 use quorate_client::backoff::Backoff;
-use quorate_client::bulk::{BulkReader, BulkWriter};
+use quorate_client::blob::{BlobReader, BlobWriter};
 use quorate_client::store::Batch;
 use quorate_client::vectors::{bulk_info, bulk_ref};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::psi::{TAG_BYTES, TagList, common, encode_tags};
 use quorate_crypto::sum::Label;
-use quorate_protocols::fedv::aggregator::{Event, Intersect};
-use quorate_protocols::refusal::{Code, Culprit, Refusal};
+use quorate_protocols::fedv::aggregator::{Intersect, VerticalAggregatorEvent};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::wire::Name;
-use quorate_protocols::wire::submission::BulkRef;
+use quorate_protocols::wire::submission::BlobRef;
 
 use crate::aggregator::authorities::MAX_DELAY;
 use crate::aggregator::records::{COMMON_TAGS, UPLOAD, common_space};
@@ -37,23 +37,26 @@ async fn try_intersect(aggregator: &Aggregator, job: Hash, work: &Intersect) -> 
         match TagList::decode(&bytes, declared) {
             Ok(list) => lists.push(list),
             Err(error) => {
-                let refusal = Refusal::new(Code::Malformed, format!("tags of {party}: {error}"));
-                wrong = Some(refusal.blaming(Culprit::Party(party.clone())));
+                let rejection =
+                    Rejection::new(Code::Malformed, format!("tags of {party}: {error}"));
+                wrong = Some(rejection.blaming(Culprit::Party(party.clone())));
             }
         }
     }
-    if let Some(refusal) = wrong {
-        aggregator.vertical.log_refusal(&job, &refusal).await?;
-        let event = Event::Intersected { label: work.label, outcome: Err(refusal) };
+    if let Some(rejection) = wrong {
+        aggregator.vertical.log_refusal(&job, &rejection).await?;
+        let event =
+            VerticalAggregatorEvent::Intersected { label: work.label, outcome: Err(rejection) };
         aggregator.vertical.handle(job, vec![event], Batch::new()).await?;
         return Ok(());
     }
     let bytes = quorate_client::ports::compute(move || encode_tags(&common(&lists))).await?;
-    let mut writer = BulkWriter::for_record(store.blobs(), &common_space(&job));
+    let mut writer = BlobWriter::for_record(store.blobs(), &common_space(&job));
     writer.write(&bytes).await?;
-    let bulk = writer.finish().await?;
-    let rows = Batch::new().put_record(COMMON_TAGS, &job.to_string(), bulk.to_record());
-    let event = Event::Intersected { label: work.label, outcome: Ok(bulk_ref(&bulk)) };
+    let blob = writer.finish().await?;
+    let rows = Batch::new().put_record(COMMON_TAGS, &job.to_string(), blob.to_record());
+    let event =
+        VerticalAggregatorEvent::Intersected { label: work.label, outcome: Ok(bulk_ref(&blob)) };
     aggregator.vertical.handle(job, vec![event], rows).await?;
     Ok(())
 }
@@ -63,14 +66,14 @@ async fn read_tags(
     job: &Hash,
     label: &Label,
     party: &Name,
-    reference: &BulkRef,
+    reference: &BlobRef,
 ) -> anyhow::Result<Vec<u8>> {
     let store = aggregator.vertical.store();
     let record = store.get_record(UPLOAD, &upload_key(job, label, party)).await?;
     let record = record.with_context(|| format!("no tags of {party} are stored"))?;
-    let (_, bulk) =
+    let (_, blob) =
         split_record(&record).map_err(|problem| anyhow::anyhow!("{}", problem.code()))?;
-    anyhow::ensure!(bulk.info() == bulk_info(reference), "another object is stored");
-    let reader = BulkReader::new(store.blobs(), &upload_space(job, label, party), bulk);
+    anyhow::ensure!(blob.info() == bulk_info(reference), "another object is stored");
+    let reader = BlobReader::new(store.blobs(), &upload_space(job, label, party), blob);
     Ok(reader.read_range(0..reference.len).await?)
 }

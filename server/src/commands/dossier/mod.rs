@@ -10,8 +10,8 @@ use anyhow::Context as _;
 use clap::Args;
 
 use super::client::address;
-use super::operator_args::{AGGREGATOR, Word, asked};
-use claims::{Dossier, Said};
+use super::operator_args::{AGGREGATOR, SecretArgument, asked};
+use claims::{Dossier, StatedClaims};
 use sources::Sources;
 
 /// Arguments of `quorate dossier`.
@@ -25,7 +25,7 @@ pub(super) struct DossierArgs {
     #[arg(long, value_name = "FILE.html", required_unless_present = "json")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    said: Said,
+    said: StatedClaims,
     /// The report as JSON on standard output, for a model registry.
     #[arg(long)]
     json: bool,
@@ -34,7 +34,7 @@ pub(super) struct DossierArgs {
     aggregator: Option<String>,
     /// File with a token for the aggregator, or - for standard input.
     #[arg(long, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
-    token: Option<Word>,
+    token: Option<SecretArgument>,
 }
 
 /// Runs the command.

@@ -4,7 +4,7 @@ use core::fmt::Write as _;
 
 use quorate_protocols::text::Escaped;
 
-use super::claims::{Claim, Dossier, Standing, Table};
+use super::claims::{Claim, ClaimSupport, Dossier, FigureTable};
 
 const STYLE: &str = "\
 body{margin:2rem auto;max-width:60rem;padding:0 1rem;font:15px/1.5 system-ui,sans-serif;color:#1c1f23;background:#fff}\
@@ -14,11 +14,11 @@ border-bottom:1px solid #eceeef;overflow-wrap:anywhere}thead th{color:#5a6169;fo
 .proved{color:#176b45}.stated{color:#7a5a00}.not-known{color:#a32626}small{color:#5a6169}\
 @media print{body{margin:0;max-width:none;font-size:10pt}tr{break-inside:avoid}h2,h3{break-after:avoid}}";
 
-const fn mark(standing: Standing) -> (&'static str, &'static str) {
+const fn mark(standing: ClaimSupport) -> (&'static str, &'static str) {
     match standing {
-        Standing::Proved => ("proved", "proved"),
-        Standing::Stated => ("stated", "stated"),
-        Standing::NotKnown => ("not-known", "not known"),
+        ClaimSupport::Proved => ("proved", "proved"),
+        ClaimSupport::Stated => ("stated", "stated"),
+        ClaimSupport::NotKnown => ("not-known", "not known"),
     }
 }
 
@@ -55,7 +55,7 @@ fn claim(out: &mut String, Claim { name, value, standing, by }: &Claim) {
     );
 }
 
-fn table(out: &mut String, Table { title, standing, header, rows }: &Table) {
+fn table(out: &mut String, FigureTable { title, standing, header, rows }: &FigureTable) {
     let (class, word) = mark(*standing);
     let title = Escaped(title);
     let _ =

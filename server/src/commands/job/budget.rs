@@ -25,9 +25,9 @@ pub(super) struct Budget<'a> {
     /// What all jobs on the data set may spend.
     epsilon: f64,
     rounds: u32,
-    round: Cost,
-    job: Cost,
-    spent: Cost,
+    round: ReleaseCost,
+    job: ReleaseCost,
+    spent: ReleaseCost,
     spent_rounds: u64,
     /// epsilon less what is spent; rounds together cost less than the sum of their epsilons.
     epsilon_left: f64,
@@ -44,7 +44,7 @@ impl Budget<'_> {
 
 /// What releases cost together.
 #[derive(Clone, Copy, Debug, Serialize)]
-struct Cost {
+struct ReleaseCost {
     rho: f64,
     /// epsilon by zCDP: the official figure.
     zcdp: f64,
@@ -102,11 +102,11 @@ pub(super) fn account<'a>(
         let total = rho * f64::from(rounds);
         let exact = matches!(noise.mechanism, Mechanism::Gaussian)
             .then(|| epsilon_gaussian(2.0 * total, noise.delta));
-        Cost { rho: total, zcdp: noise.epsilon_of(rounds), exact }
+        ReleaseCost { rho: total, zcdp: noise.epsilon_of(rounds), exact }
     };
-    let none = Cost { rho: 0.0, zcdp: 0.0, exact: Some(0.0) };
+    let none = ReleaseCost { rho: 0.0, zcdp: 0.0, exact: Some(0.0) };
     let spent_rounds = spent.as_ref().map_or(0, |spent| spent.rounds);
-    let spent = spent.map_or(none, |s| Cost { rho: s.rho, zcdp: s.zcdp, exact: s.exact });
+    let spent = spent.map_or(none, |s| ReleaseCost { rho: s.rho, zcdp: s.zcdp, exact: s.exact });
     let fits =
         |more: u64| epsilon_zcdp(spent.rho + rho * more as f64, noise.delta) <= noise.epsilon;
     Budget {
@@ -147,7 +147,7 @@ fn print(budget: &Budget<'_>) {
         Mechanism::Gaussian => "discrete Gaussian",
         Mechanism::Laplace => "discrete Laplace",
     };
-    let line = |cost: &Cost| {
+    let line = |cost: &ReleaseCost| {
         let exact = cost.exact.map_or("-".to_owned(), |exact| format!("{exact:.4}"));
         format!("epsilon {:.4} (exact {exact}), rho {:.6}", cost.zcdp, cost.rho)
     };

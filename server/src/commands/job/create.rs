@@ -11,7 +11,7 @@ use quorate_client::api::{
     ListedAuthority,
 };
 use quorate_client::clock::now_ms;
-use quorate_client::learn::evaluate::wanted::Apart;
+use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::read_text;
@@ -20,7 +20,7 @@ use quorate_protocols::policy::Spent;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::WORKLOAD_TABLES;
 
-use super::from_schema::{self, Settings};
+use super::from_schema::{self, JobFlags};
 use super::{asked, budget, outcome_text};
 use crate::commands::client::service;
 use crate::commands::serve::parse_name;
@@ -110,7 +110,7 @@ pub(super) struct CreateArgs {
     #[arg(long, value_name = "COLUMN,COLUMN")]
     by: Vec<String>,
     #[command(flatten)]
-    settings: Settings,
+    settings: JobFlags,
     #[command(flatten)]
     keys: JobKeyArgs,
 }
@@ -186,7 +186,7 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
         (None, None, None) => match (&args.stats, args.evaluate.as_slice()) {
             (Some(schema), _) => from_schema::statistics(schema, &args.by, &args.settings)?,
             (None, [file]) => {
-                let apart = Apart { by: args.by.clone(), groups: args.group.clone() };
+                let apart = GroupingRule { by: args.by.clone(), groups: args.group.clone() };
                 from_schema::evaluation(
                     file,
                     args.score.as_deref(),

@@ -9,8 +9,8 @@ use quorate_client::api::JobSpec;
 use quorate_client::learn::audit::wanted;
 use quorate_client::learn::continued::continued;
 use quorate_client::learn::evaluate::versus::compared;
-use quorate_client::learn::evaluate::wanted::{Apart, deciding_at};
-use quorate_client::learn::learner::{STATISTICS, USUAL, Usual, Wish};
+use quorate_client::learn::evaluate::wanted::{GroupingRule, deciding_at};
+use quorate_client::learn::learner::{JobPreset, STATISTICS, TrainingRequest, USUAL};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::row_limit::with_max_rows;
@@ -32,13 +32,13 @@ const TREES_ARE_BETTER: &str = "boosted trees are trained, which mostly find mor
 
 /// The models that need no settings, each with what it is.
 fn models() -> PossibleValuesParser {
-    let value = |usual: &Usual| PossibleValue::new(usual.name).help(usual.about);
+    let value = |usual: &JobPreset| PossibleValue::new(usual.name).help(usual.about);
     PossibleValuesParser::new(USUAL.iter().map(value))
 }
 
 /// Settings of a job without a file.
 #[derive(Debug, Args)]
-pub(in crate::commands) struct Settings {
+pub(in crate::commands) struct JobFlags {
     /// Model to train. The default is boosted trees with --train, and logistic regression with --vertical.
     #[arg(long, value_parser = models(), conflicts_with = "file")]
     model: Option<String>,
@@ -79,7 +79,7 @@ pub(in crate::commands) struct Settings {
     title: Option<String>,
 }
 
-impl Settings {
+impl JobFlags {
     /// Returns the settings of a job that looks at finished models.
     pub(in crate::commands) fn of_parties(parties: u32, title: Option<String>) -> Self {
         Self {
@@ -118,12 +118,12 @@ impl Settings {
     }
 
     /// The parties of the job, and whether every round waits for all of them.
-    fn wish(&self) -> anyhow::Result<Wish> {
+    fn wish(&self) -> anyhow::Result<TrainingRequest> {
         let parties = self.parties.context("the number of parties is missing; add --parties N")?;
         // A fair or robust model is averaged, whoever is behind it.
         let is_plain = self.fair.is_none() && self.groups.is_none();
         let of_all = is_plain && self.quorum.is_none_or(|quorum| quorum == parties);
-        Ok(Wish { parties, of_all, rounds: self.rounds, by: Vec::new() })
+        Ok(TrainingRequest { parties, of_all, rounds: self.rounds, by: Vec::new() })
     }
 
     /// Applies `--max-rows`. Without the flag, prints the limit that the job has.
@@ -165,13 +165,13 @@ impl Settings {
 ///
 /// # Errors
 /// When the file is no schema or has no target.
-pub(super) fn training(file: &Path, settings: &Settings) -> anyhow::Result<JobSpec> {
+pub(super) fn training(file: &Path, settings: &JobFlags) -> anyhow::Result<JobSpec> {
     let schema = with_target(file)?;
-    let (wish, title) = (settings.wish()?, settings.title(&schema.target));
+    let (request, title) = (settings.wish()?, settings.title(&schema.target));
     let model = settings.trained();
     let usual = USUAL.iter().find(|usual| usual.name == model).context("unknown model")?;
-    let workload = settings.limit_rows((usual.workload)(schema, &wish), wish.parties)?;
-    Ok(settings.job(&title, wish.parties, workload))
+    let workload = settings.limit_rows((usual.workload)(schema, &request), request.parties)?;
+    Ok(settings.job(&title, request.parties, workload))
 }
 
 /// The schema in a file, with a note about the class that the job looks for.
@@ -186,7 +186,7 @@ fn with_target(file: &Path) -> anyhow::Result<Schema> {
 ///
 /// # Errors
 /// When the model has nothing to go on from.
-pub(super) fn next(model: &ModelFile, settings: &Settings) -> anyhow::Result<JobSpec> {
+pub(super) fn next(model: &ModelFile, settings: &JobFlags) -> anyhow::Result<JobSpec> {
     let before = model.history.last().map_or(0, |round| round.members.len());
     let parties = settings.parties.map_or_else(|| u32::try_from(before), Ok)?;
     let title = settings.title.clone().unwrap_or_else(|| model.title.clone());
@@ -202,7 +202,7 @@ pub(super) fn next(model: &ModelFile, settings: &Settings) -> anyhow::Result<Job
 pub(super) fn statistics(
     file: &Path,
     by: &[String],
-    settings: &Settings,
+    settings: &JobFlags,
 ) -> anyhow::Result<JobSpec> {
     let PartySchema { target, classes, mut columns, .. } = PartySchema::read(file)?.adapted();
     let (target, classes) = match target {
@@ -221,12 +221,12 @@ pub(super) fn statistics(
         }
     };
     let by = by.iter().map(|names| names.split(',').map(|name| name.trim().to_owned()).collect());
-    let wish = Wish { by: by.collect(), ..settings.wish()? };
+    let request = TrainingRequest { by: by.collect(), ..settings.wish()? };
     let title = settings.title.clone().unwrap_or_else(|| "statistics".to_owned());
-    let workload = (STATISTICS.workload)(Schema { columns, target, classes }, &wish);
-    let workload = settings.limit_rows(workload, wish.parties)?;
-    let quorum = settings.quorum.unwrap_or(wish.parties);
-    Ok(JobSpec { quorum, ..JobSpec::of_workload(&title, wish.parties, workload) })
+    let workload = (STATISTICS.workload)(Schema { columns, target, classes }, &request);
+    let workload = settings.limit_rows(workload, request.parties)?;
+    let quorum = settings.quorum.unwrap_or(request.parties);
+    Ok(JobSpec { quorum, ..JobSpec::of_workload(&title, request.parties, workload) })
 }
 
 /// An evaluation of a model, or of the scores in a column.
@@ -236,8 +236,8 @@ pub(super) fn statistics(
 pub(super) fn evaluation(
     file: &Path,
     score: Option<&str>,
-    (apart, alert_at): (&Apart, Option<AlertChoice>),
-    settings: &Settings,
+    (apart, alert_at): (&GroupingRule, Option<AlertChoice>),
+    settings: &JobFlags,
 ) -> anyhow::Result<JobSpec> {
     let (workload, what, known) = match score {
         None => {
@@ -271,7 +271,7 @@ pub(super) fn evaluation(
 /// When a file is no model, or the two predict different columns or classes.
 pub(in crate::commands) fn comparison(
     [old, new]: [&Path; 2],
-    settings: &Settings,
+    settings: &JobFlags,
 ) -> anyhow::Result<JobSpec> {
     let (old, new) = (ModelFile::read(old)?, ModelFile::read(new)?);
     let workload = compared(&old, &new).context("cannot compare the models")?;
@@ -285,7 +285,7 @@ pub(in crate::commands) fn comparison(
 pub(super) fn audit(
     files: &[PathBuf],
     member: Option<&str>,
-    settings: &Settings,
+    settings: &JobFlags,
 ) -> anyhow::Result<JobSpec> {
     let models = files.iter().map(|file| ModelFile::read(file)).collect::<Result<Vec<_>, _>>()?;
     let title = models.last().map_or("", |model| model.title.as_str());
@@ -299,7 +299,7 @@ pub(super) fn audit(
 pub(super) fn vertical(
     files: &[PathBuf],
     label_holder: Option<&Name>,
-    settings: &Settings,
+    settings: &JobFlags,
 ) -> anyhow::Result<JobSpec> {
     let (mut blocks, mut identifiers) = (Vec::new(), Vec::new());
     let mut holder: Option<(Name, String, Vec<String>)> = None;

@@ -19,7 +19,7 @@ use quorate_client::service::Service;
 use quorate_protocols::wire::Name;
 
 use super::client::{address, id_in, one_job, short};
-use super::operator_args::{AGGREGATOR, AUTHORITY, Word, asked};
+use super::operator_args::{AGGREGATOR, AUTHORITY, SecretArgument, asked};
 
 /// Arguments of `quorate job`.
 #[derive(Debug, Args)]
@@ -35,16 +35,16 @@ pub(super) struct JobArgs {
     aggregator: Option<String>,
     /// File with the access token for the aggregator, or - for standard input.
     #[arg(long, global = true, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
-    token: Option<Word>,
+    token: Option<SecretArgument>,
     /// Output in JSON.
     #[arg(long, global = true)]
     json: bool,
     #[command(subcommand)]
-    action: Action,
+    action: JobAction,
 }
 
 #[derive(Debug, Subcommand)]
-enum Action {
+enum JobAction {
     /// Create a job from a TOML file or from a schema, and print its id.
     ///
     /// Standard output contains only the id. Warnings go to standard error.
@@ -88,7 +88,7 @@ enum Action {
         authority: Option<String>,
         /// File with the access token for that authority, or - for standard input.
         #[arg(long, value_name = "FILE")]
-        authority_token: Option<Word>,
+        authority_token: Option<SecretArgument>,
     },
     /// Remove the influence of one party from a model, so that the other parties can continue without it.
     #[command(alias = "erase")]
@@ -121,34 +121,34 @@ enum Action {
 pub(super) async fn run(args: JobArgs) -> anyhow::Result<()> {
     let client = asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?;
     match args.action {
-        Action::Create(create) => create::create(&client, args.json, &create).await,
-        Action::List => list(&client, args.json).await,
-        Action::Show { job } => show(&client, &find(&client, &job).await?, args.json).await,
-        Action::Watch { job } => {
+        JobAction::Create(create) => create::create(&client, args.json, &create).await,
+        JobAction::List => list(&client, args.json).await,
+        JobAction::Show { job } => show(&client, &find(&client, &job).await?, args.json).await,
+        JobAction::Watch { job } => {
             let found = find(&client, &job).await?;
             watch::watch(&client, found, args.json).await
         }
-        Action::Result { job, round, out, next } => {
+        JobAction::Result { job, round, out, next } => {
             let found = find(&client, &job).await?;
             result::result(&client, &found, round, (out.as_deref(), next.as_deref()), args.json)
                 .await
         }
-        Action::Budget { job, authority, authority_token } => {
+        JobAction::Budget { job, authority, authority_token } => {
             let found = find(&client, &job).await?;
             let authority = asked(authority.as_deref(), authority_token.as_deref(), AUTHORITY)?;
             budget::budget(&client, &found, &authority, args.json).await
         }
-        Action::Unlearn { job, args: options } => {
+        JobAction::Unlearn { job, args: options } => {
             let found = find(&client, &job).await?;
             unlearn::unlearn(&client, &found, &options, args.json).await
         }
-        Action::Cancel { job } => {
+        JobAction::Cancel { job } => {
             let found = find(&client, &job).await?;
             let path = format!("/v1/jobs/{}", found.job);
             let status: JobStatus = client.delete(&path).await?;
             show(&client, &status, args.json).await
         }
-        Action::Delete { job, yes } => {
+        JobAction::Delete { job, yes } => {
             let found = find(&client, &job).await?;
             delete(&client, &found, yes, args.json).await
         }

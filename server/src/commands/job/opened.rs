@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
 use quorate_client::api::{Evaluation, JobCompanions, JobStatus, PartyView};
-use quorate_client::bulk::{BulkReader, Transfer, download};
+use quorate_client::blob::{BlobReader, Transfer, download};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::{ModelFile, OpenedRound};
 use quorate_client::service::Service;
@@ -23,9 +23,9 @@ use quorate_protocols::wire::Verified;
 pub(in crate::commands) const MOST_EARLIER: usize = 100;
 
 /// A folder for downloads that is removed with this value.
-struct Scratch(PathBuf);
+struct DownloadFolder(PathBuf);
 
-impl Drop for Scratch {
+impl Drop for DownloadFolder {
     fn drop(&mut self) {
         if let Err(error) = std::fs::remove_dir_all(&self.0) {
             tracing::warn!(%error, "the download folder stays behind");
@@ -42,7 +42,7 @@ pub(in crate::commands) struct OpenedJob<'a> {
     /// The record of each opened sum, signed by the aggregator and linked to the one before.
     pub(in crate::commands) chain: Vec<Verified<ResultRecord>>,
     blobs: Blobs,
-    _scratch: Scratch,
+    _scratch: DownloadFolder,
 }
 
 impl<'a> OpenedJob<'a> {
@@ -75,7 +75,7 @@ impl<'a> OpenedJob<'a> {
             "the aggregator sent another job's manifest"
         );
         let chain = chain(client, &manifest).await?;
-        let scratch = Scratch(std::env::temp_dir().join(format!("quorate-{}", uuid()?)));
+        let scratch = DownloadFolder(std::env::temp_dir().join(format!("quorate-{}", uuid()?)));
         let blobs = Blobs::open(scratch.0.clone()).await?;
         if let Some(outcome) = status.outcome.as_ref().filter(|_| chain.is_empty()) {
             bail!("no round was opened: the job {}", super::outcome_text(outcome));
@@ -97,7 +97,7 @@ impl<'a> OpenedJob<'a> {
     }
 
     /// Downloads the opened sum of a round.
-    pub(super) async fn sum(&self, round: u32) -> anyhow::Result<BulkReader> {
+    pub(super) async fn sum(&self, round: u32) -> anyhow::Result<BlobReader> {
         let record = self.record(round)?;
         let base = self.client.url(&format!("/v1/jobs/{}/results/{round}", self.manifest.hash()));
         let (info, space) = (bulk_info(&record.sum), format!("round{round}"));

@@ -8,7 +8,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use quorate_client::api::{JobOutcome, JobStatus, WorkloadKind};
 use quorate_client::clock::now_ms;
 use quorate_client::pace::Pace;
-use quorate_client::party::Told;
+use quorate_client::party::ThrottledMessage;
 
 use super::{calibration_lines, opened_text, outcome_text};
 use quorate_client::service::Service;
@@ -21,13 +21,13 @@ const BRIEF: u32 = 4;
 
 /// Says what a job waits for, once that has lasted, and then ever more rarely.
 #[derive(Default)]
-struct Waits {
+struct WaitReporter {
     why: Option<String>,
     looks: u32,
-    told: Told,
+    told: ThrottledMessage,
 }
 
-impl Waits {
+impl WaitReporter {
     /// The wait to tell of after another look.
     fn look(&mut self, why: Option<String>) -> Option<&str> {
         self.looks = if why == self.why { self.looks.saturating_add(1) } else { 0 };
@@ -49,7 +49,7 @@ pub(super) async fn watch(client: &Service, mut job: JobStatus, json: bool) -> a
     bar.set_style(ProgressStyle::with_template("{bar:30} {pos}/{len} rounds  {elapsed}  {msg}")?);
     let path = format!("/v1/jobs/{}", job.job);
     let (mut shown, mut rest) = (None, String::new());
-    let (mut waits, mut away) = (Waits::default(), None);
+    let (mut waits, mut away) = (WaitReporter::default(), None);
     loop {
         if json && shown.as_ref() != Some(&job) {
             say!("{}", serde_json::to_string(&job)?);
@@ -118,11 +118,11 @@ pub(super) async fn watch(client: &Service, mut job: JobStatus, json: bool) -> a
 
 #[cfg(test)]
 mod tests {
-    use super::Waits;
+    use super::WaitReporter;
 
     #[test]
     fn a_short_wait_is_not_worth_a_word_and_a_long_one_is_told_once() {
-        let mut waits = Waits::default();
+        let mut waits = WaitReporter::default();
         let mut told = |why: Option<&str>, looks: usize| {
             (0..looks).filter(|_| waits.look(why.map(str::to_owned)).is_some()).count()
         };

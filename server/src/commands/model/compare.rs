@@ -6,8 +6,8 @@ use clap::Args;
 
 use crate::commands::client::{address, short};
 use crate::commands::job::create::submit;
-use crate::commands::job::from_schema::{Settings, comparison};
-use crate::commands::operator_args::{AGGREGATOR, Word, asked};
+use crate::commands::job::from_schema::{JobFlags, comparison};
+use crate::commands::operator_args::{AGGREGATOR, SecretArgument, asked};
 
 /// Create a job that compares two models on new rows from all parties, and print its id.
 #[derive(Debug, Args)]
@@ -21,7 +21,7 @@ pub(in crate::commands) struct CompareArgs {
     aggregator: Option<String>,
     /// File with a token for the aggregator, or - for standard input.
     #[arg(long, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
-    token: Option<Word>,
+    token: Option<SecretArgument>,
     /// Number of parties that score their rows.
     #[arg(long)]
     parties: u32,
@@ -35,7 +35,7 @@ pub(in crate::commands) struct CompareArgs {
 
 pub(super) async fn run(args: &CompareArgs) -> anyhow::Result<()> {
     let client = asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?;
-    let settings = Settings::of_parties(args.parties, args.title.clone());
+    let settings = JobFlags::of_parties(args.parties, args.title.clone());
     let spec = comparison([&args.old, &args.new], &settings)?;
     let job = submit(&client, args.json, spec, None).await?;
     eprintln!(

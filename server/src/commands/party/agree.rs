@@ -7,7 +7,7 @@ use clap::Args;
 use quorate_client::party::Party;
 use quorate_protocols::wire::Name;
 
-use super::{Services, services};
+use super::{ServiceFlags, services};
 use crate::commands::store_args::StoreArgs;
 
 /// Arguments of `quorate party agree`.
@@ -38,7 +38,7 @@ pub(super) struct AgreeArgs {
 /// Sends the decision to every authority.
 pub(super) async fn run(args: &AgreeArgs) -> anyhow::Result<()> {
     let how = args.store_args.options()?;
-    let place = Services {
+    let place = ServiceFlags {
         name: args.name.as_deref(),
         aggregator: args.aggregator.clone(),
         authorities: &args.authorities,

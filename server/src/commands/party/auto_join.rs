@@ -7,13 +7,13 @@ use std::time::{Duration, SystemTime};
 use anyhow::bail;
 use futures_util::future::select_all;
 use quorate_client::api::{Hex32, JobOutcome, JobStatus, MAX_OFFERS};
-use quorate_client::party::{Data, DataSource, Party, PartyError, PartyEvent, reads_first};
+use quorate_client::party::{DataSource, Party, PartyData, PartyError, PartyEvent, reads_first};
 use quorate_protocols::job::Manifest;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::workload::Purpose;
 
-use super::consent::{Consent, Word};
-use super::{Part, lines, work};
+use super::consent::{OwnerConsent, OwnerDecision};
+use super::{Participation, lines, work};
 use crate::commands::client::short;
 use crate::commands::job::outcome_text;
 
@@ -28,9 +28,9 @@ const BRIEF: u32 = 2;
 const PAGE: usize = MAX_OFFERS + 64;
 
 /// Takes part in one job, or with `--keep-running` in one after another, `--jobs` of them at a time.
-pub(super) async fn run(party: &Party, args: &Part) -> anyhow::Result<()> {
+pub(super) async fn run(party: &Party, args: &Participation) -> anyhow::Result<()> {
     let consent =
-        Consent::new(&args.store, &args.allowed, (party.name(), args.data_set.as_deref()))?;
+        OwnerConsent::new(&args.store, &args.allowed, (party.name(), args.data_set.as_deref()))?;
     let news = News::default();
     let search = tokio::sync::Mutex::new(Search {
         party,
@@ -59,7 +59,7 @@ impl News {
 }
 
 async fn one_after_another(
-    (party, args): (&Party, &Part),
+    (party, args): (&Party, &Participation),
     search: &tokio::sync::Mutex<Search<'_>>,
     news: &News,
 ) -> anyhow::Result<()> {
@@ -99,8 +99,8 @@ fn is_full(error: &anyhow::Error) -> bool {
 
 struct Search<'a> {
     party: &'a Party,
-    args: &'a Part,
-    consent: Consent,
+    args: &'a Participation,
+    consent: OwnerConsent,
     news: &'a News,
     /// When the party's file was written.
     changed: Option<SystemTime>,
@@ -119,7 +119,7 @@ impl Search<'_> {
     }
 
     /// Waits for the oldest job that this party can help to run.
-    async fn next(&mut self) -> anyhow::Result<(JobStatus, Data)> {
+    async fn next(&mut self) -> anyhow::Result<(JobStatus, PartyData)> {
         let joined = self.party.joined().await?;
         let mut looks = 0;
         loop {
@@ -249,7 +249,7 @@ impl Search<'_> {
         // What others see of this choice depends on the names of the columns, and on nothing else in the file.
         let fit = match accepted {
             Ok(()) => self.args.source()?.has_columns(self.party.name(), &manifest).await,
-            Err(refusal) => Err(refusal.into()),
+            Err(rejection) => Err(rejection.into()),
         };
         if let Err(error) = fit {
             self.pass_by(status, format!("{error:#}"));
@@ -264,23 +264,23 @@ impl Search<'_> {
         let Some(manifest) = self.suitable.get(&status.job) else { return Ok(false) };
         let (word, first) = self.consent.word(status, manifest)?;
         match word {
-            Word::Yes => {
+            OwnerDecision::Yes => {
                 self.fits.insert(status.job, true);
             }
-            Word::No => self.pass_by(status, "you rejected or left it".to_owned()),
-            Word::Waits => {
+            OwnerDecision::No => self.pass_by(status, "you rejected or left it".to_owned()),
+            OwnerDecision::Waits => {
                 if let Some(why) = first {
                     let (job, title) = (status.job, status.title.clone());
                     self.party.report(&PartyEvent::PassedBy { job, title, why });
                 }
             }
         }
-        Ok(word == Word::Yes)
+        Ok(word == OwnerDecision::Yes)
     }
 
     /// The party's file as a job wants it. The job is joined, unless another job has summed the file's vectors before: then
     /// nobody else hears of it.
-    async fn bring(&self, job: Hex32, manifest: &Manifest) -> anyhow::Result<Data> {
+    async fn bring(&self, job: Hex32, manifest: &Manifest) -> anyhow::Result<PartyData> {
         let source = self.args.source()?;
         let sums = manifest.workload.purpose(0) == Some(Purpose::Sum);
         if reads_first(manifest) || sums && !manifest.hides_records() {
@@ -297,7 +297,7 @@ impl Search<'_> {
         sums: bool,
     ) -> anyhow::Result<()> {
         let (data, _) = source.read(self.party.name(), manifest).await?;
-        let (Data::Rounds(mut trainer), true) = (data, sums) else { return Ok(()) };
+        let (PartyData::Rounds(mut trainer), true) = (data, sums) else { return Ok(()) };
         match self.party.find_earlier_sum(manifest, 0, trainer.as_mut()).await? {
             Some(before) => bail!(
                 "job {} has summed the same values, and two sums could reveal them; change the file, or accept \

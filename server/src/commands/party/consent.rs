@@ -19,7 +19,7 @@ use quorate_protocols::wire::Name;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::screen::{self, Request};
+use super::screen::{self, ApprovalRequest};
 
 /// The folder in the store.
 const FOLDER: &str = "consent";
@@ -93,17 +93,17 @@ impl Allowed {
 
 /// A job that waits for its owner's word.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-struct Asked {
+struct PendingJob {
     job: Hex32,
     /// The request in words.
     screen: String,
     /// All of it; nothing where an earlier version has written it down.
     #[serde(default)]
-    request: Option<Request>,
+    request: Option<ApprovalRequest>,
 }
 
-impl Asked {
-    fn new(request: Request, job: Hex32) -> Self {
+impl PendingJob {
+    fn new(request: ApprovalRequest, job: Hex32) -> Self {
         Self { job, screen: request.text(false), request: Some(request) }
     }
 
@@ -120,14 +120,14 @@ impl Asked {
 
 /// A job that was begun.
 #[derive(Serialize, Deserialize)]
-struct Begun {
+struct StartedJob {
     at_ms: u64,
     data_set: String,
 }
 
 /// What the owner says of a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Word {
+pub(super) enum OwnerDecision {
     /// Begin it.
     Yes,
     /// Take no part.
@@ -137,14 +137,14 @@ pub(super) enum Word {
 }
 
 /// The owner's settings and answers.
-pub(super) struct Consent {
+pub(super) struct OwnerConsent {
     folder: PathBuf,
     allowed: Allowed,
     me: Name,
     data_set: String,
 }
 
-impl Consent {
+impl OwnerConsent {
     /// Of a party that begins to look for jobs.
     pub(super) fn new(
         store: &Path,
@@ -162,29 +162,30 @@ impl Consent {
         &self,
         status: &JobStatus,
         manifest: &Manifest,
-    ) -> anyhow::Result<(Word, Option<String>)> {
+    ) -> anyhow::Result<(OwnerDecision, Option<String>)> {
         let job = status.job;
         if self.folder.join(format!("{job}.no")).exists() {
-            return Ok((Word::No, None));
+            return Ok((OwnerDecision::No, None));
         }
         if self.allowed == Allowed::default() {
-            return Ok((Word::Yes, None));
+            return Ok((OwnerDecision::Yes, None));
         }
         let begun = self.begun()?;
         let said = self.folder.join(format!("{job}.yes")).exists();
         if said || begun.contains_key(&job.to_string()) {
-            return Ok((Word::Yes, None));
+            return Ok((OwnerDecision::Yes, None));
         }
         let since = now_ms().saturating_sub(MONTH_MS);
-        let counts = |begun: &&Begun| begun.at_ms >= since && begun.data_set == self.data_set;
+        let counts = |begun: &&StartedJob| begun.at_ms >= since && begun.data_set == self.data_set;
         let begun = begun.values().filter(counts).count();
         let outside = self.allowed.outside(manifest, &self.me, begun);
         if outside.is_empty() {
-            return Ok((Word::Yes, None));
+            return Ok((OwnerDecision::Yes, None));
         }
-        let asked = Asked::new(Request::new(status, manifest, &self.me, &outside), job);
+        let asked =
+            PendingJob::new(ApprovalRequest::new(status, manifest, &self.me, &outside), job);
         let file = self.folder.join(format!("{job}.asked"));
-        let known = read::<Asked>(&file)?;
+        let known = read::<PendingJob>(&file)?;
         if known.as_ref() != Some(&asked) {
             write(&file, &serde_json::to_vec(&asked)?)?;
         }
@@ -196,10 +197,10 @@ impl Consent {
                 outside.join("; ")
             )
         });
-        Ok((Word::Waits, first))
+        Ok((OwnerDecision::Waits, first))
     }
 
-    fn begun(&self) -> anyhow::Result<BTreeMap<String, Begun>> {
+    fn begun(&self) -> anyhow::Result<BTreeMap<String, StartedJob>> {
         Ok(read(&self.folder.join(BEGUN))?.unwrap_or_default())
     }
 
@@ -209,7 +210,7 @@ impl Consent {
         let since = now_ms().saturating_sub(MONTH_MS);
         begun.retain(|_, begun| begun.at_ms >= since);
         let (at_ms, data_set) = (now_ms(), self.data_set.clone());
-        begun.entry(job.to_string()).or_insert(Begun { at_ms, data_set });
+        begun.entry(job.to_string()).or_insert(StartedJob { at_ms, data_set });
         write(&self.folder.join(BEGUN), &serde_json::to_vec(&begun)?)
     }
 }
@@ -398,11 +399,11 @@ fn files(folder: &Path, kind: &str) -> anyhow::Result<Vec<PathBuf>> {
 }
 
 /// The jobs that wait, without those on which there is a word.
-fn waiting(folder: &Path) -> anyhow::Result<Vec<Asked>> {
+fn waiting(folder: &Path) -> anyhow::Result<Vec<PendingJob>> {
     let mut waiting = Vec::new();
     for file in files(folder, "asked")? {
         if !file.with_extension("yes").exists() && !file.with_extension("no").exists() {
-            waiting.extend(read::<Asked>(&file)?);
+            waiting.extend(read::<PendingJob>(&file)?);
         }
     }
     Ok(waiting)

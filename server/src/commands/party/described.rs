@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use quorate_client::api::RENAMED_KEYS;
-use quorate_client::learn::identifiers::Identifier;
+use quorate_client::learn::identifiers::IdentifierKind;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity, TargetKind, Workload};
 use serde_json::Value;
@@ -115,7 +115,7 @@ fn describe(name: &str, kind: &ColumnKind, whole: bool) -> Described {
     Described {
         name: visible(name),
         what,
-        is_unusual: is_unusual || Identifier::like(name).is_some(),
+        is_unusual: is_unusual || IdentifierKind::like(name).is_some(),
     }
 }
 
@@ -163,7 +163,7 @@ fn list(texts: &[String], whole: bool) -> (String, bool) {
         texts.len() > FEW_TEXTS && alike * 20 <= texts.len()
     };
     let (unusual, usual): (Vec<&String>, Vec<&String>) =
-        texts.iter().partition(|text| Identifier::like(text).is_some() || is_rare(text));
+        texts.iter().partition(|text| IdentifierKind::like(text).is_some() || is_rare(text));
     // A category of one value counts the rows that have it.
     let is_unusual = !unusual.is_empty() || texts.len() == 1;
     let join =

@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::sync::{Mutex, PoisonError};
 
 use quorate_client::api::{Hex32, JobOutcome};
-use quorate_client::learn::compare::{Comparison, Standing};
+use quorate_client::learn::compare::{JointAndOwn, ModelQuality};
 use quorate_client::party::PartyEvent;
 use quorate_protocols::wire::Name;
 
@@ -174,9 +174,9 @@ fn line(event: &PartyEvent) -> String {
 }
 
 /// What the party's owner gains, in words.
-fn comparison_text(compared: &Comparison) -> String {
-    let Comparison { rows, positives, joint, own } = compared;
-    let of = |standing: &Standing| {
+fn comparison_text(compared: &JointAndOwn) -> String {
+    let JointAndOwn { rows, positives, joint, own } = compared;
+    let of = |standing: &ModelQuality| {
         let precision = standing.average_precision.map(|x| format!("average precision {x:.3}"));
         let recall = standing.recall.map(|x| format!("recall {x:.3}"));
         let others =

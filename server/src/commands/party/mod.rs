@@ -15,21 +15,21 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
+use quorate_client::accountant::Accountant;
 use quorate_client::api::{Hex32, JobOutcome};
-use quorate_client::ledger::Ledgers;
 use quorate_client::party::{
-    Data, DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyEvent,
+    DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyEvent,
     PaymentsPart, VerticalFinished,
 };
 use quorate_client::result_file::{replace_file, write_result};
 use quorate_client::schema_file::PartySchema;
 use quorate_client::store::StoreOptions;
 use quorate_client::table::args::TableArgs;
-use quorate_client::table::{Origin, OwnColumns, Table, spreadsheet_text, to_numpy};
+use quorate_client::table::{OwnColumns, Table, TableOrigin, spreadsheet_text, to_numpy};
 use quorate_client::vertical::part;
-use quorate_protocols::job::{Minima, Outcome};
+use quorate_protocols::job::{AcceptanceMinimums, Outcome};
 use quorate_protocols::policy::Spent;
-use quorate_protocols::refusal::Code;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::VerticalSpec;
 use serde_json::{Value, json};
@@ -49,9 +49,9 @@ use crate::http::serve::signals;
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 pub(super) struct PartyArgs {
     #[command(subcommand)]
-    action: Option<Action>,
+    action: Option<PartyAction>,
     #[command(flatten)]
-    part: Option<Part>,
+    part: Option<Participation>,
     // Not within the part, of which clap could then not tell whether it is there.
     #[command(flatten)]
     table: TableArgs,
@@ -67,7 +67,7 @@ pub(super) struct PartyArgs {
 }
 
 #[derive(Debug, Subcommand)]
-enum Action {
+enum PartyAction {
     /// Print how much of this party's privacy budget jobs have spent.
     Budget {
         /// Store folder of the party.
@@ -118,7 +118,7 @@ enum Action {
 
 /// The flags of a party that takes part in jobs.
 #[derive(Debug, Args)]
-struct Part {
+struct Participation {
     /// Name of the party. The default is the name in its invitations.
     #[arg(long)]
     name: Option<String>,
@@ -248,14 +248,14 @@ struct Part {
     json: bool,
 }
 
-impl Part {
+impl Participation {
     /// The party's file, and how it is to be read.
     fn source(&self) -> anyhow::Result<DataSource> {
         let own = match &self.schema {
             Some(file) => PartySchema::read(file)?.own(),
             None => OwnColumns::default(),
         };
-        let mut source = DataSource::from(Origin::File(self.data.clone()));
+        let mut source = DataSource::from(TableOrigin::File(self.data.clone()));
         (source.options, source.own, source.weight) = (self.table.options(), own, self.weight);
         source.options.vector.clone_from(&self.columns);
         source.most_lost = self.max_unusable_share.unwrap_or(source.most_lost);
@@ -271,22 +271,26 @@ impl Part {
 /// What kept the party from finishing.
 pub(super) async fn run(args: PartyArgs) -> anyhow::Result<()> {
     match args.action {
-        Some(Action::Budget { store, delta, json, store_args }) => {
+        Some(PartyAction::Budget { store, delta, json, store_args }) => {
             return budget(store, delta, json, &store_args).await;
         }
-        Some(Action::Approve(args)) => return consent::approve(&args),
-        Some(Action::Leave(args)) => return consent::leave(&args),
-        Some(Action::Agree(args)) => return agree::run(&args).await,
-        Some(Action::CheckRows(args)) => return rows::run(&args),
-        Some(Action::List { operator, json }) => return members::list(&operator, json).await,
-        Some(Action::Remove { party, operator }) => {
+        Some(PartyAction::Approve(args)) => return consent::approve(&args),
+        Some(PartyAction::Leave(args)) => return consent::leave(&args),
+        Some(PartyAction::Agree(args)) => return agree::run(&args).await,
+        Some(PartyAction::CheckRows(args)) => return rows::run(&args),
+        Some(PartyAction::List { operator, json }) => return members::list(&operator, json).await,
+        Some(PartyAction::Remove { party, operator }) => {
             return members::remove(&operator, &party).await;
         }
         None => {}
     }
     let part = args.part.context("specify the party with --store and --data")?;
-    let part =
-        Part { table: args.table, store_args: args.store_args, allowed: args.allowed, ..part };
+    let part = Participation {
+        table: args.table,
+        store_args: args.store_args,
+        allowed: args.allowed,
+        ..part
+    };
     tokio::select! {
         done = take_part(part) => done,
         // Training may hold a thread for long; what counts is stored already, or told again by the aggregator.
@@ -308,7 +312,7 @@ async fn budget(
         bail!("delta is {delta}; it must be positive and at most 0.5");
     }
     let (store, name) = open(dir, store_args).await?;
-    let spent = Ledgers::spent(&store, delta).await?;
+    let spent = Accountant::spent(&store, delta).await?;
     if json {
         say!("{}", serde_json::json!({ "party": name, "spent": spent }));
         return Ok(());
@@ -325,7 +329,7 @@ async fn budget(
     Ok(())
 }
 
-async fn take_part(args: Part) -> anyhow::Result<()> {
+async fn take_part(args: Participation) -> anyhow::Result<()> {
     if args.data.as_os_str() != "-" && !args.data.is_file() {
         bail!("there is no file {}", args.data.display());
     }
@@ -341,7 +345,7 @@ async fn take_part(args: Part) -> anyhow::Result<()> {
         }
     }
     let how = args.store_args.options()?;
-    let place = Services {
+    let place = ServiceFlags {
         name: args.name.as_deref(),
         aggregator: args.aggregator.clone(),
         authorities: &args.authorities,
@@ -356,11 +360,11 @@ async fn take_part(args: Part) -> anyhow::Result<()> {
     config.noise_seed = args.insecure_noise_seed.map(|seed| seed.0);
     config.replayable = args.insecure_replay.is_some();
     config.patience = Duration::from_secs(args.retry_timeout);
-    config.minima = Minima {
+    config.minima = AcceptanceMinimums {
         k_min: args.min_k,
         colluders: args.min_colluders,
         require_noise: args.require_privacy,
-        ..Minima::default()
+        ..AcceptanceMinimums::default()
     };
     let party = Party::connect_with(config, &how).await.context("cannot connect")?;
     party.set_seen_alone(args.seen_alone);
@@ -394,7 +398,12 @@ async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<
 }
 
 /// Takes part in a job until it ends or the owner leaves it.
-async fn work(party: &Party, job: Hex32, data: Data, args: &Part) -> anyhow::Result<JobOutcome> {
+async fn work(
+    party: &Party,
+    job: Hex32,
+    data: PartyData,
+    args: &Participation,
+) -> anyhow::Result<JobOutcome> {
     let under_way = UnderWay::new(&args.store, job)?;
     tokio::select! {
         done = until_end(party, job, data, args) => done,
@@ -409,11 +418,11 @@ async fn work(party: &Party, job: Hex32, data: Data, args: &Part) -> anyhow::Res
 async fn until_end(
     party: &Party,
     job: Hex32,
-    data: Data,
-    args: &Part,
+    data: PartyData,
+    args: &Participation,
 ) -> anyhow::Result<JobOutcome> {
     let outcome = match data {
-        Data::Rounds(trainer) => {
+        PartyData::Rounds(trainer) => {
             let lost = trainer.lost().map(str::to_owned);
             let finished = party.run(job.into(), *trainer).await?;
             // A job that ended before its first sum has no model.
@@ -426,7 +435,7 @@ async fn until_end(
             }
             finished.outcome
         }
-        Data::Payments(part) => {
+        PartyData::Payments(part) => {
             let ids = match &part {
                 PaymentsPart::Network(task) => {
                     task.payments.iter().map(|payment| payment.message_id.clone()).collect()
@@ -444,7 +453,7 @@ async fn until_end(
             }
             finished.outcome
         }
-        Data::Columns(spec, table) => {
+        PartyData::Columns(spec, table) => {
             let kept = table.clone();
             let finished = party.run_vertical(job.into(), table).await?;
             if let Some(file) = &args.scores {
@@ -466,7 +475,7 @@ async fn until_end(
 }
 
 /// Where a party's services are, as far as flags say so.
-struct Services<'a> {
+struct ServiceFlags<'a> {
     name: Option<&'a str>,
     aggregator: Option<String>,
     authorities: &'a [String],
@@ -474,8 +483,8 @@ struct Services<'a> {
 }
 
 /// Who the party is and whom it deals with: as the arguments say, and else as it joined.
-async fn services(place: Services<'_>, how: &StoreOptions) -> anyhow::Result<PartyConfig> {
-    let Services { name, aggregator, authorities, store } = place;
+async fn services(place: ServiceFlags<'_>, how: &StoreOptions) -> anyhow::Result<PartyConfig> {
+    let ServiceFlags { name, aggregator, authorities, store } = place;
     let set = std::env::var("QUORATE_AGGREGATOR").ok().filter(|url| !url.is_empty());
     let aggregator = aggregator.or(set);
     let known = name.filter(|_| !authorities.is_empty());
@@ -563,7 +572,7 @@ fn scores(
     let places = places.collect::<Result<Vec<_>, _>>()?;
     let names = part::outputs(spec);
     let header = ["row"].into_iter().chain(names.iter().map(String::as_str));
-    let mut lines = Lines::new(header.chain(spec.identifiers.iter().map(String::as_str)))?;
+    let mut lines = CsvLines::new(header.chain(spec.identifiers.iter().map(String::as_str)))?;
     for (row, values) in finished.scored(spec) {
         let values = values.into_iter().map(|value| value.to_string());
         let ids = places.iter().map(|place| table.text(row, *place).to_owned());
@@ -575,7 +584,7 @@ fn scores(
 /// The scores of payments as CSV: the row of the network's file, from 1, the probability that it is
 /// anomalous, and the payment's id.
 fn payment_scores(finished: &NetworkFinished, ids: &[String]) -> anyhow::Result<String> {
-    let mut lines = Lines::new(["row", "score", "message_id"].into_iter())?;
+    let mut lines = CsvLines::new(["row", "score", "message_id"].into_iter())?;
     for (row, score) in &finished.scores {
         let id = ids.get(*row).cloned().unwrap_or_default();
         lines.add([(row + 1).to_string(), score.to_string(), id].into_iter())?;
@@ -584,9 +593,9 @@ fn payment_scores(finished: &NetworkFinished, ids: &[String]) -> anyhow::Result<
 }
 
 /// Lines of CSV in which texts stay texts.
-struct Lines(csv::Writer<Vec<u8>>);
+struct CsvLines(csv::Writer<Vec<u8>>);
 
-impl Lines {
+impl CsvLines {
     fn new<'a>(header: impl Iterator<Item = &'a str>) -> anyhow::Result<Self> {
         let mut lines = Self(csv::Writer::from_writer(Vec::new()));
         lines.add(header.map(str::to_owned))?;
@@ -609,14 +618,15 @@ mod tests {
     use super::*;
 
     #[derive(Debug, Parser)]
-    struct Line {
+    struct PartyCommandLine {
         #[command(flatten)]
         args: PartyArgs,
     }
 
     #[test]
     fn a_party_takes_part_or_shows_its_budget() {
-        let parse = |line: &str| Line::try_parse_from(line.split(' ')).map(|line| line.args);
+        let parse =
+            |line: &str| PartyCommandLine::try_parse_from(line.split(' ')).map(|line| line.args);
         let whole = "party --name p --authority http://a --store s --data d.csv --auto-join";
         let seed = "ab".repeat(32);
         let args = parse(&format!(
@@ -631,7 +641,7 @@ mod tests {
         let args = parse(&format!("{whole} --require-privacy")).unwrap();
         assert!(args.part.is_some_and(|part| part.require_privacy));
         let args = parse("party budget --store s --delta 1e-5 --json").unwrap();
-        assert!(matches!(args.action, Some(Action::Budget { delta: 1e-5, json: true, .. })));
+        assert!(matches!(args.action, Some(PartyAction::Budget { delta: 1e-5, json: true, .. })));
         for line in [
             "party",
             "party --name p",

@@ -41,7 +41,7 @@ pub(super) fn columns<'a>(workload: &'a Workload, me: &Name) -> Vec<&'a str> {
 
 /// All that the owner of a party needs to decide on a job.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Request {
+pub(super) struct ApprovalRequest {
     job: Hex32,
     title: String,
     kind: WorkloadKind,
@@ -61,7 +61,7 @@ pub(super) struct Request {
     workload: Workload,
 }
 
-impl Request {
+impl ApprovalRequest {
     pub(super) fn new(
         status: &JobStatus,
         manifest: &Manifest,
@@ -151,7 +151,7 @@ mod tests {
         Name::new(text).unwrap()
     }
 
-    fn request(job: &str, me: &str) -> Request {
+    fn request(job: &str, me: &str) -> ApprovalRequest {
         let spec: JobSpec = toml::from_str(job).unwrap();
         let authority = AuthorityKey {
             name: name("a"),
@@ -167,10 +167,15 @@ mod tests {
             "submitted": [], "outcome": null
         });
         let status: JobStatus = serde_json::from_value(status).unwrap();
-        Request::new(&status, &manifest, &name(me), &["jobs of the kind [stats]".to_owned()])
+        ApprovalRequest::new(
+            &status,
+            &manifest,
+            &name(me),
+            &["jobs of the kind [stats]".to_owned()],
+        )
     }
 
-    fn stats(classes: &str, columns: &str) -> Request {
+    fn stats(classes: &str, columns: &str) -> ApprovalRequest {
         let job = format!(
             "title = \"monthly\"\nmax_parties = 3\nquorum = 3\n[stats]\nmax_rows = 7700\n[stats.schema]\ntarget = \"name\"\n\
              classes = {classes}\ncolumns = [{columns}]\n"
@@ -197,7 +202,7 @@ mod tests {
         }
         let json = serde_json::to_string(&request).unwrap();
         assert!(json.contains("\"Jane Doe\"") && json.contains("\"max_rows\":7700"), "{json}");
-        assert_eq!(serde_json::from_str::<Request>(&json).unwrap(), request);
+        assert_eq!(serde_json::from_str::<ApprovalRequest>(&json).unwrap(), request);
     }
 
     #[test]

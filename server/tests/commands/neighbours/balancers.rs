@@ -6,8 +6,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use axum::Router;
-use quorate_client::bulk::{BulkWriter, Transfer, download};
-use quorate_client::lines::Line;
+use quorate_client::blob::{BlobWriter, Transfer, download};
+use quorate_client::invitations::InvitationLine;
 use quorate_client::store::Store;
 use quorate_client::transport::{Ask, CallError, Transport};
 use quorate_server::http::tls::Tls;
@@ -15,10 +15,10 @@ use quorate_server::http::{Access, Limits, PeerFilter, Readiness, Server, app};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
-use super::{LoggedService, Running, find_free_port, run, start_listener};
+use super::{ChildProcess, LoggedService, find_free_port, run, start_listener};
 
 /// Starts nginx on port `front` with its default settings, apart from `more` in the only location.
-fn start_nginx(dir: &Path, front: u16, back: u16, more: &str) -> Running {
+fn start_nginx(dir: &Path, front: u16, back: u16, more: &str) -> ChildProcess {
     let folders = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
     let folders = folders.map(|name| format!("{name}_temp_path {name};")).concat();
     let settings = format!(
@@ -32,7 +32,7 @@ fn start_nginx(dir: &Path, front: u16, back: u16, more: &str) -> Running {
 }
 
 /// Starts HAProxy in TCP mode. Its PROXY header names a remote caller, because services reject loopback addresses there.
-fn start_haproxy(dir: &Path, front: u16, back: u16, version: &str) -> Running {
+fn start_haproxy(dir: &Path, front: u16, back: u16, version: &str) -> ChildProcess {
     let settings = format!(
         "global\n maxconn 50\nlisten quorate\n mode tcp\n timeout connect 1m\n timeout client 1m\n timeout server 1m\n \
          bind 127.0.0.1:{front}\n tcp-request connection set-src ipv4(203.0.113.7)\n server one 127.0.0.1:{back} {version}\n"
@@ -116,7 +116,7 @@ async fn a_404_of_nginx_is_an_outage_once_the_service_has_answered() {
     assert!(is_final(get("/wrong/v1/authority").await.unwrap_err()));
 
     let store = Store::open(&dir.path().join("party")).await.unwrap();
-    let mut writer = BulkWriter::new(store.blobs(), "job");
+    let mut writer = BlobWriter::new(store.blobs(), "job");
     writer.write(b"sum").await.unwrap();
     let (info, url) = (writer.finish().await.unwrap().info(), format!("{base}/v1/sum"));
     let how = Transfer { attempts: 2, ..Transfer::default() };
@@ -136,7 +136,8 @@ fn tokens_work_through_a_balancer_that_passes_tls_through() {
             let token = run(dir, &format!("token create {name} --role operator --store store"));
             token.unwrap().trim().to_owned()
         };
-        let has_root = |line: &str| line.trim().parse::<Line>().unwrap().service().root.is_some();
+        let has_root =
+            |line: &str| line.trim().parse::<InvitationLine>().unwrap().service().root.is_some();
         // Without evidence, the service assumes that the balancer has a certificate of its own.
         assert_eq!(has_root(&create("early")), is_declared);
         let _haproxy = start_haproxy(dir, front, service.port, "send-proxy-v2");
@@ -181,7 +182,7 @@ async fn a_balancer_names_callers_on_a_connection_that_outlives_idle_ones() {
     let tls = Tls::open(&store, "a", vec!["localhost".to_owned()], None).await.unwrap();
     let limits = Limits { header_timeout: Duration::from_secs(2), ..Limits::default() };
     let filter = PeerFilter::new(Access::Loopback, &["127.0.0.2/32".parse().unwrap()]);
-    let caller = async |caller: quorate_server::http::Caller| format!("{}!", caller.addr.ip());
+    let caller = async |caller: quorate_server::http::HttpCaller| format!("{}!", caller.addr.ip());
     let routes = Router::new().route("/caller", axum::routing::get(caller));
     let app = app(routes, &limits, filter.clone(), Readiness::always());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use super::{PATIENCE, Running, quorate, text};
+use super::{ChildProcess, PATIENCE, quorate, text};
 
 mod balancers;
 mod certificates;
@@ -29,9 +29,9 @@ fn find_free_port() -> u16 {
 }
 
 /// Starts a program, and waits until it accepts connections on `port`.
-fn start_listener(command: &mut Command, port: u16) -> Running {
+fn start_listener(command: &mut Command, port: u16) -> ChildProcess {
     let child = command.stdin(Stdio::null()).spawn();
-    let mut running = Running(child.expect("`scripts/setup.sh tests` installs this program"));
+    let mut running = ChildProcess(child.expect("`scripts/setup.sh tests` installs this program"));
     wait_until("a listener", || {
         assert!(running.0.try_wait().unwrap().is_none(), "{command:?} has exited");
         TcpStream::connect(("127.0.0.1", port)).is_ok()
@@ -59,7 +59,7 @@ fn run_sql(database: &str, statements: &str) -> String {
 
 /// A service whose store is the folder `store`, and whose output goes to a file.
 pub(super) struct LoggedService {
-    _running: Running,
+    _running: ChildProcess,
     log: PathBuf,
     pub(super) port: u16,
 }
@@ -79,7 +79,7 @@ impl LoggedService {
             command.args(["--listen", "127.0.0.1:0"]);
         }
         let child = command.stdout(file.try_clone().unwrap()).stderr(file).spawn().unwrap();
-        let (mut running, mut port) = (Running(child), None);
+        let (mut running, mut port) = (ChildProcess(child), None);
         wait_until("the service", || {
             let printed = fs::read_to_string(&log).unwrap();
             let rest = printed.split_once("listening on 127.0.0.1:").map(|(_, rest)| rest);

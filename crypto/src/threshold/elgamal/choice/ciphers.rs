@@ -6,12 +6,12 @@ use curve25519_dalek::ristretto::RistrettoPoint;
 use curve25519_dalek::traits::Identity;
 
 use super::ChoiceError;
-use crate::threshold::elgamal::key::{CIPHER_BYTES, Cipher, POINT_BYTES};
+use crate::threshold::elgamal::key::{CIPHER_BYTES, ElGamalCiphertext, POINT_BYTES};
 use crate::threshold::elgamal::proof::{point, proper_point};
 
 /// A list of ciphertexts, or of sums of them.
 #[derive(Clone)]
-pub struct Ciphers(pub(super) Vec<Cipher>);
+pub struct Ciphers(pub(super) Vec<ElGamalCiphertext>);
 
 impl fmt::Debug for Ciphers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -9,10 +9,10 @@ use curve25519_dalek::traits::Identity;
 use subtle::{ConditionallySelectable, ConstantTimeEq};
 use zeroize::Zeroizing;
 
-use super::{BRANCH_BYTES, Binding, ChoiceError, Chosen, Ciphers, MAX_TABLE, same_len};
-use crate::threshold::elgamal::key::{CIPHER_BYTES, Cipher, ElGamalKey, POINT_BYTES};
+use super::{BRANCH_BYTES, Binding, ChoiceError, ChosenCiphertexts, Ciphers, MAX_TABLE, same_len};
+use crate::threshold::elgamal::key::{CIPHER_BYTES, ElGamalCiphertext, ElGamalKey, POINT_BYTES};
 use crate::threshold::elgamal::proof::{
-    Draw, Transcript, half_generator, scalar, weighted_sum_vartime, weights,
+    ScalarStream, Transcript, half_generator, scalar, weighted_sum_vartime, weights,
 };
 
 /// What is chosen from and how it is said in the transcript.
@@ -22,41 +22,42 @@ pub(super) struct Menu<'a> {
     rows: usize,
     pub(super) width: usize,
     /// Row by row.
-    candidates: &'a [Cipher],
+    candidates: &'a [ElGamalCiphertext],
     /// The candidates' bytes; none for constants.
     said: &'a [u8],
 }
 
 /// The trivial encryptions of 0 and 1.
-static CONSTANTS: LazyLock<[Cipher; 2]> = LazyLock::new(|| trivial(G));
+static CONSTANTS: LazyLock<[ElGamalCiphertext; 2]> = LazyLock::new(|| trivial(G));
 /// Half of each.
-static HALF_CONSTANTS: LazyLock<[Cipher; 2]> = LazyLock::new(|| trivial(half_generator()));
+static HALF_CONSTANTS: LazyLock<[ElGamalCiphertext; 2]> =
+    LazyLock::new(|| trivial(half_generator()));
 
-fn trivial(one: RistrettoPoint) -> [Cipher; 2] {
+fn trivial(one: RistrettoPoint) -> [ElGamalCiphertext; 2] {
     let nothing = RistrettoPoint::identity();
     [[nothing; 2], [nothing, one]]
 }
 
 /// A row that was chosen and re-randomised, not encoded yet.
-pub(super) struct Picked {
+pub(super) struct PickedRow {
     choice: u8,
     /// The randomness of each of its ciphertexts.
     blinds: Zeroizing<Vec<Scalar>>,
     /// The outcome; of constants half of it, since encoding them together doubles.
-    out: Vec<Cipher>,
+    out: Vec<ElGamalCiphertext>,
     /// What the proof's branches draw.
-    drawn: Drawn,
+    drawn: BranchProofs,
 }
 
 /// Challenge and response of every branch.
-type Drawn = Zeroizing<Vec<(u128, Scalar)>>;
+type BranchProofs = Zeroizing<Vec<(u128, Scalar)>>;
 
 /// What one choice leaves until its challenge is known.
-struct Pending {
+struct PendingChoice {
     statement: Transcript,
     choice: u8,
     blind: Zeroizing<Scalar>,
-    drawn: Drawn,
+    drawn: BranchProofs,
 }
 
 impl Menu<'_> {
@@ -71,16 +72,21 @@ impl Menu<'_> {
     }
 
     /// D_k of every branch, weighted over the row. Variable time: all of it is public.
-    fn differences(&self, statement: &Transcript, out: &[Cipher]) -> Vec<Cipher> {
+    fn differences(
+        &self,
+        statement: &Transcript,
+        out: &[ElGamalCiphertext],
+    ) -> Vec<ElGamalCiphertext> {
         let rows = self.candidates.chunks_exact(self.width.max(1));
         if let [out] = out {
-            let difference =
-                |row: &[Cipher]| row.first().map_or(*out, |[c1, c2]| [out[0] - c1, out[1] - c2]);
+            let difference = |row: &[ElGamalCiphertext]| {
+                row.first().map_or(*out, |[c1, c2]| [out[0] - c1, out[1] - c2])
+            };
             return rows.map(difference).collect();
         }
         let seed = statement.clone().with(b"weights").digest();
         rows.map(|row| {
-            let side = |of: fn(&Cipher) -> &RistrettoPoint| {
+            let side = |of: fn(&ElGamalCiphertext) -> &RistrettoPoint| {
                 let points: Vec<_> = out.iter().zip(row).map(|(o, c)| of(o) - of(c)).collect();
                 weighted_sum_vartime(&seed, points.iter())
             };
@@ -95,7 +101,7 @@ impl Menu<'_> {
     }
 
     /// Row `choice`, re-randomised.
-    pub(super) fn pick(&self, key: &ElGamalKey, choice: u8, draw: &mut Draw) -> Picked {
+    pub(super) fn pick(&self, key: &ElGamalKey, choice: u8, draw: &mut ScalarStream) -> PickedRow {
         let halved = self.is_constant();
         let candidates = if halved { HALF_CONSTANTS.as_slice() } else { self.candidates };
         let mut blinds = Zeroizing::new(Vec::with_capacity(self.width));
@@ -117,11 +123,11 @@ impl Menu<'_> {
                 chosen[1] + &*factor * key.table(),
             ]);
         }
-        Picked { choice, blinds, out, drawn: Zeroizing::new(Vec::new()) }
+        PickedRow { choice, blinds, out, drawn: Zeroizing::new(Vec::new()) }
     }
 
     /// The bytes of what was picked from menus of this kind.
-    pub(super) fn encode(&self, picked: &[Picked]) -> Vec<[u8; POINT_BYTES]> {
+    pub(super) fn encode(&self, picked: &[PickedRow]) -> Vec<[u8; POINT_BYTES]> {
         let points = || picked.iter().flat_map(|item| item.out.as_flattened());
         if self.is_constant() {
             return encode_doubled(&points().copied().collect::<Vec<_>>()).collect();
@@ -135,10 +141,10 @@ impl Menu<'_> {
         &self,
         key: &ElGamalKey,
         statement: Transcript,
-        picked: Picked,
+        picked: PickedRow,
         commitments: &mut Vec<RistrettoPoint>,
-    ) -> Pending {
-        let Picked { choice, blinds, out, drawn } = picked;
+    ) -> PendingChoice {
+        let PickedRow { choice, blinds, out, drawn } = picked;
         let mut blind = Zeroizing::new(Scalar::ZERO);
         match blinds.as_slice() {
             [one] => *blind = *one,
@@ -162,7 +168,7 @@ impl Menu<'_> {
                 }
             }
         }
-        Pending { statement, choice, blind, drawn }
+        PendingChoice { statement, choice, blind, drawn }
     }
 
     /// The commitments of both branches where there are two candidates of one ciphertext, as the
@@ -173,7 +179,7 @@ impl Menu<'_> {
     /// -c_0 delta more.
     fn commit_pair(
         &self,
-        [first, second]: [&Cipher; 2],
+        [first, second]: [&ElGamalCiphertext; 2],
         choice: u8,
         blind: &Scalar,
         drawn: [&(u128, Scalar); 2],
@@ -206,7 +212,7 @@ impl Menu<'_> {
         &self,
         key: &ElGamalKey,
         binding: &Binding,
-        (bytes, out): (&[u8], &[Cipher]),
+        (bytes, out): (&[u8], &[ElGamalCiphertext]),
         proof: &[u8],
         commitments: &mut Vec<RistrettoPoint>,
     ) -> Option<(Transcript, u128)> {
@@ -251,7 +257,7 @@ pub(super) fn encode_doubled(
 }
 
 /// The proof whose challenge is now known, appended.
-fn finish(item: &Pending, challenge: u128, proofs: &mut Vec<u8>) {
+fn finish(item: &PendingChoice, challenge: u128, proofs: &mut Vec<u8>) {
     let mut own = challenge;
     for (drawn, _) in item.drawn.iter() {
         own = own.wrapping_sub(*drawn);
@@ -274,8 +280,8 @@ pub(super) fn make(
     key: &ElGamalKey,
     items: &[(Menu<'_>, &Binding)],
     choices: &[u8],
-    draw: &mut Draw,
-    chosen: &mut Chosen,
+    draw: &mut ScalarStream,
+    chosen: &mut ChosenCiphertexts,
 ) {
     let Some((first, _)) = items.first() else { return };
     let mut picked = Vec::with_capacity(items.len());
@@ -323,14 +329,14 @@ pub(super) fn bit_menu() -> Menu<'static> {
 }
 
 /// For every input itself and the trivial encryption of 1.
-pub(super) fn or_candidates(decoded: &Ciphers) -> Vec<[Cipher; 2]> {
+pub(super) fn or_candidates(decoded: &Ciphers) -> Vec<[ElGamalCiphertext; 2]> {
     let [_, one] = *CONSTANTS;
     decoded.0.iter().map(|input| [*input, one]).collect()
 }
 
 pub(super) fn or_menus<'a>(
     inputs: &'a [u8],
-    candidates: &'a [[Cipher; 2]],
+    candidates: &'a [[ElGamalCiphertext; 2]],
 ) -> impl Iterator<Item = Menu<'a>> {
     let bytes = inputs.as_chunks::<CIPHER_BYTES>().0;
     candidates.iter().zip(bytes).map(|(candidates, said)| Menu {

@@ -66,7 +66,7 @@ use self::menu::{
     Menu, bit_menu, encode_doubled, make, or_candidates, or_menus, settle, table_menu,
 };
 use super::key::{CIPHER_BYTES, ElGamalKey, partial_len, solve};
-use super::proof::{Draw, Transcript};
+use super::proof::{ScalarStream, Transcript};
 use crate::secret::Secret;
 use crate::sum::SchemeError;
 use crate::threshold::KeySecret;
@@ -110,14 +110,14 @@ pub enum ChoiceError {
 
 /// Ciphertexts with their proofs, as they travel.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Chosen {
+pub struct ChosenCiphertexts {
     /// The ciphertexts, [`CIPHERTEXT_BYTES`] each.
     pub ciphers: Vec<u8>,
     /// The proofs, as many bytes each.
     pub proofs: Vec<u8>,
 }
 
-impl fmt::Debug for Chosen {
+impl fmt::Debug for ChosenCiphertexts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Chosen({} + {} bytes)", self.ciphers.len(), self.proofs.len())
     }
@@ -161,7 +161,7 @@ impl ChoiceKey {
         bindings: &[Binding],
         bits: &Zeroizing<Vec<u8>>,
         seed: &Secret<[u8; 32]>,
-    ) -> Result<Chosen, ChoiceError> {
+    ) -> Result<ChosenCiphertexts, ChoiceError> {
         let menus = repeat_n(bit_menu(), bindings.len());
         self.bits(menus, bindings, bits, seed, b"bit")
     }
@@ -173,7 +173,7 @@ impl ChoiceKey {
     pub fn check_bits(
         &self,
         bindings: &[Binding],
-        chosen: &Chosen,
+        chosen: &ChosenCiphertexts,
     ) -> Result<Ciphers, ChoiceError> {
         self.check(repeat_n(bit_menu(), bindings.len()), bindings, chosen)
     }
@@ -192,7 +192,7 @@ impl ChoiceKey {
         inputs: &[u8],
         bits: &Zeroizing<Vec<u8>>,
         seed: &Secret<[u8; 32]>,
-    ) -> Result<Chosen, ChoiceError> {
+    ) -> Result<ChosenCiphertexts, ChoiceError> {
         let decoded = Ciphers::decode(inputs)?;
         same_len(bindings.len(), decoded.len())?;
         let candidates = or_candidates(&decoded);
@@ -207,7 +207,7 @@ impl ChoiceKey {
         &self,
         bindings: &[Binding],
         inputs: &[u8],
-        chosen: &Chosen,
+        chosen: &ChosenCiphertexts,
     ) -> Result<Ciphers, ChoiceError> {
         let decoded = Ciphers::decode(inputs)?;
         same_len(bindings.len(), decoded.len())?;
@@ -231,13 +231,13 @@ impl ChoiceKey {
         rows: usize,
         choice: u32,
         seed: &Secret<[u8; 32]>,
-    ) -> Result<Chosen, ChoiceError> {
+    ) -> Result<ChosenCiphertexts, ChoiceError> {
         let decoded = Ciphers::decode(table)?;
         let menu = table_menu(table, &decoded, rows)?;
         let row = u8::try_from(choice).ok().filter(|row| usize::from(*row) < rows);
         let row = row.ok_or(ChoiceError::Choice(0))?;
         let mut draw = self.draw(seed, b"select", &[*binding], table, &choice.to_le_bytes());
-        let mut chosen = Chosen { ciphers: Vec::new(), proofs: Vec::new() };
+        let mut chosen = ChosenCiphertexts { ciphers: Vec::new(), proofs: Vec::new() };
         make(&self.0, &[(menu, binding)], &[row], &mut draw, &mut chosen);
         Ok(chosen)
     }
@@ -251,7 +251,7 @@ impl ChoiceKey {
         binding: &Binding,
         table: &[u8],
         rows: usize,
-        chosen: &Chosen,
+        chosen: &ChosenCiphertexts,
     ) -> Result<Ciphers, ChoiceError> {
         let decoded = Ciphers::decode(table)?;
         let menu = table_menu(table, &decoded, rows)?;
@@ -273,9 +273,9 @@ impl ChoiceKey {
         bindings: &[Binding],
         inputs: &[u8],
         secret: &[u8],
-    ) -> Draw {
+    ) -> ScalarStream {
         let parts = [domain, self.0.id(), bindings.as_flattened(), inputs, secret];
-        Draw::new(seed, "choice", &parts)
+        ScalarStream::new(seed, "choice", &parts)
     }
 
     /// Chooses one of two for every binding.
@@ -286,13 +286,13 @@ impl ChoiceKey {
         bits: &Zeroizing<Vec<u8>>,
         seed: &Secret<[u8; 32]>,
         inputs: &[u8],
-    ) -> Result<Chosen, ChoiceError> {
+    ) -> Result<ChosenCiphertexts, ChoiceError> {
         same_len(bindings.len(), bits.len())?;
         if let Some(index) = bits.iter().position(|bit| *bit > 1) {
             return Err(ChoiceError::Choice(index));
         }
         let mut draw = self.draw(seed, b"bits", bindings, inputs, bits);
-        let mut chosen = Chosen {
+        let mut chosen = ChosenCiphertexts {
             ciphers: Vec::with_capacity(bindings.len().saturating_mul(CIPHER_BYTES)),
             proofs: Vec::with_capacity(bindings.len().saturating_mul(BIT_PROOF_BYTES)),
         };
@@ -307,7 +307,7 @@ impl ChoiceKey {
         &self,
         menus: impl Iterator<Item = Menu<'a>>,
         bindings: &[Binding],
-        chosen: &Chosen,
+        chosen: &ChosenCiphertexts,
     ) -> Result<Ciphers, ChoiceError> {
         same_len(bindings.len().saturating_mul(CIPHER_BYTES), chosen.ciphers.len())?;
         same_len(bindings.len().saturating_mul(BIT_PROOF_BYTES), chosen.proofs.len())?;
@@ -429,3 +429,7 @@ impl ChoiceKey {
         Ok(ciphers)
     }
 }
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::ChosenCiphertexts as Chosen;

@@ -7,7 +7,7 @@ use curve25519_dalek::traits::Identity;
 
 use super::{Binding, ChoiceKey, Ciphers};
 use crate::secret::Secret;
-use crate::threshold::elgamal::proof::Draw;
+use crate::threshold::elgamal::proof::ScalarStream;
 
 impl Ciphers {
     /// Where this list holds x_1 .. x_L, sums of thermometer bits over rows of which there are `rows`:
@@ -40,7 +40,7 @@ impl ChoiceKey {
         seed: &Secret<[u8; 32]>,
     ) -> Ciphers {
         let parts: [&[u8]; 3] = [self.0.id(), binding, &ciphers.to_bytes()];
-        let mut draw = Draw::new(seed, "refresh", &parts);
+        let mut draw = ScalarStream::new(seed, "refresh", &parts);
         let fresh = |[c1, c2]: &[RistrettoPoint; 2]| {
             let blind = zeroize::Zeroizing::new(draw.scalar());
             [c1 + RistrettoPoint::mul_base(&blind), c2 + &*blind * self.0.table()]

@@ -11,7 +11,10 @@ use messages::{
 };
 use prost::Message as _;
 
-use super::{Holds, Input, InputKind, Link, PortableModel, RawColumn, Split, Sums, Test, Tree};
+use super::{
+    DecisionTree, Holds, InputKind, LinkFunction, ModelInput, ModelSums, PortableModel, RawColumn,
+    Test, TreeDecision,
+};
 
 /// Codes of types in tensors.
 const INT64: i32 = 7;
@@ -31,9 +34,9 @@ pub(super) fn write(model: &PortableModel) -> Vec<u8> {
     let inputs = model.inputs.iter().map(|input| graph.input(input, &columns));
     let inputs: Vec<String> = inputs.collect();
     let sums = match &model.sums {
-        Sums::Trees(sums) => graph.trees(&inputs, sums),
-        Sums::Layers { hidden, output } => {
-            let own = |(at, input): (usize, &Input)| {
+        ModelSums::Trees(sums) => graph.trees(&inputs, sums),
+        ModelSums::Layers { hidden, output } => {
+            let own = |(at, input): (usize, &ModelInput)| {
                 let column = model.columns.get(input.column)?;
                 Some((inputs.get(at)?.clone(), input.kind.levels(column)))
             };
@@ -57,9 +60,9 @@ pub(super) fn write(model: &PortableModel) -> Vec<u8> {
         }
     };
     match model.link {
-        Link::None | Link::Margins => graph.node("Identity", &[&sums]),
-        Link::Logistic => graph.node("Sigmoid", &[&sums]),
-        Link::Softmax => graph.node_with("Softmax", &[&sums], "", vec![int("axis", 1)]),
+        LinkFunction::None | LinkFunction::Margins => graph.node("Identity", &[&sums]),
+        LinkFunction::Logistic => graph.node("Sigmoid", &[&sums]),
+        LinkFunction::Softmax => graph.node_with("Softmax", &[&sums], "", vec![int("axis", 1)]),
     };
     let is_taken = model.columns.iter().any(|column| column.name == "score");
     let score = if is_taken { format!("{}score", graph.prefix) } else { "score".to_owned() };
@@ -67,8 +70,8 @@ pub(super) fn write(model: &PortableModel) -> Vec<u8> {
         last.output = vec![score.clone()];
     }
     let count = match &model.sums {
-        Sums::Trees(sums) => sums.len(),
-        Sums::Layers { output, .. } => output.len(),
+        ModelSums::Trees(sums) => sums.len(),
+        ModelSums::Layers { output, .. } => output.len(),
     };
     let about = format!("This is {}.", model.output());
     let output = value(&score, DOUBLE, i64::try_from(count).unwrap_or(1), about.clone());
@@ -260,7 +263,7 @@ impl Graph {
         (0..count).map(part).collect()
     }
 
-    fn input(&mut self, input: &Input, columns: &[String]) -> String {
+    fn input(&mut self, input: &ModelInput, columns: &[String]) -> String {
         let Some(own) = columns.get(input.column) else { return String::new() };
         if input.kind == InputKind::Value {
             return own.clone();
@@ -310,11 +313,11 @@ impl Graph {
         self.node("Add", &[&sums, &bias])
     }
 
-    fn trees(&mut self, inputs: &[String], sums: &[(f64, Vec<Tree>)]) -> String {
-        let mut forest = Forest::default();
+    fn trees(&mut self, inputs: &[String], sums: &[(f64, Vec<DecisionTree>)]) -> String {
+        let mut forest = OnnxForest::default();
         for (sum, (_, trees)) in sums.iter().enumerate() {
             // A sum without trees has one that adds nothing.
-            let none = [Tree::Leaf(0.0)];
+            let none = [DecisionTree::Leaf(0.0)];
             for tree in if trees.is_empty() { &none } else { trees.as_slice() } {
                 forest.add(tree);
                 forest.sums.push(sum);
@@ -359,7 +362,7 @@ impl Graph {
 
 /// The nodes of all trees, as the operator takes them.
 #[derive(Default)]
-struct Forest {
+struct OnnxForest {
     trees: Vec<i64>,
     nodes: Vec<i64>,
     inputs: Vec<i64>,
@@ -374,14 +377,14 @@ struct Forest {
     sums: Vec<usize>,
 }
 
-impl Forest {
-    fn add(&mut self, tree: &Tree) {
+impl OnnxForest {
+    fn add(&mut self, tree: &DecisionTree) {
         let (number, first) = (length(self.sums.len()), self.nodes.len());
         self.add_node(tree, number, first);
     }
 
     /// Adds a node of a tree whose first node has the place `first`, and returns its number in the tree.
-    fn add_node(&mut self, tree: &Tree, number: i64, first: usize) -> i64 {
+    fn add_node(&mut self, tree: &DecisionTree, number: i64, first: usize) -> i64 {
         let place = self.nodes.len();
         let node = length(place - first);
         self.trees.push(number);
@@ -389,12 +392,12 @@ impl Forest {
         self.passes.push(0);
         self.fails.push(0);
         let (input, mode, missing, value) = match tree {
-            Tree::Leaf(value) => {
+            DecisionTree::Leaf(value) => {
                 self.leaves.push((number, node, *value));
                 (0, "LEAF", false, 0.0)
             }
-            Tree::Split(split) => {
-                let Split { input, test, missing_passes, .. } = &**split;
+            DecisionTree::Split(split) => {
+                let TreeDecision { input, test, missing_passes, .. } = &**split;
                 let (mode, value) = match test {
                     Test::Below(edge) => ("BRANCH_LT", *edge),
                     Test::Equals(level) => ("BRANCH_EQ", f64::from(*level)),
@@ -406,7 +409,7 @@ impl Forest {
         self.modes.push(mode);
         self.missing.push(missing.into());
         self.values.push(value);
-        if let Tree::Split(split) = tree {
+        if let DecisionTree::Split(split) = tree {
             self.passes[place] = self.add_node(&split.pass, number, first);
             self.fails[place] = self.add_node(&split.fail, number, first);
         }

@@ -1,6 +1,6 @@
 //! Points in a few groups of near ones.
 
-use crate::draw::Draw;
+use crate::draw::RandomDraws;
 
 /// Beginnings that are tried.
 const RESTARTS: u64 = 4;
@@ -19,7 +19,7 @@ fn distance(a: &[f64], b: &[f64]) -> f64 {
 }
 
 fn tried(points: &[Vec<f64>], count: usize, seed: u64) -> (f64, Vec<usize>) {
-    let mut draw = Draw::new(seed, "groups of rows", count as u64);
+    let mut draw = RandomDraws::new(seed, "groups of rows", count as u64);
     let mut centres: Vec<Vec<f64>> =
         points.get(draw.below(points.len())).cloned().into_iter().collect();
     let nearest = |centres: &[Vec<f64>], point: &[f64]| {

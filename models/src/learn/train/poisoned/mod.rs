@@ -14,14 +14,14 @@ use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, Schema, TrainSpec, Wo
 use serde::Serialize;
 
 use super::super::LearnError;
-use super::super::cleartext::alone;
 use super::super::data::Dataset;
 use super::super::learner::Model;
 use super::super::metrics::auc;
 use super::super::model_file::ModelFile;
+use super::super::plaintext_reference::alone;
 use super::features::Design;
 use super::model::{Net, decode};
-use crate::draw::Draw;
+use crate::draw::RandomDraws;
 
 /// Rows of a class that are enough to find groups among.
 const LEAST_CLASS: usize = 40;
@@ -71,7 +71,7 @@ impl core::fmt::Display for Suspicion {
 }
 
 /// A party's rows as a network sees them.
-struct Seen {
+struct NetworkRows {
     /// Of each row what its hidden units say.
     hidden: Vec<Vec<f64>>,
     /// Of each row the probability of each class.
@@ -103,7 +103,7 @@ pub fn suspicious(model: &ModelFile, data: &Dataset) -> Result<Vec<Suspicion>, L
     }
 }
 
-impl Seen {
+impl NetworkRows {
     fn new(spec: &TrainSpec, model: Model<'_>, data: &Dataset) -> Result<Self, LearnError> {
         let net = Net::new(spec);
         let w = decode(&net, model.code, model.state)?;
@@ -120,7 +120,7 @@ impl Seen {
 
 /// Some rows, always the same of the same ones.
 fn some(rows: &[usize]) -> Vec<usize> {
-    let mut draw = Draw::new(rows.len() as u64, "rows to compare", 0);
+    let mut draw = RandomDraws::new(rows.len() as u64, "rows to compare", 0);
     let mut all = rows.to_vec();
     let count = all.len().min(COMPARED);
     for place in 0..count {
@@ -136,8 +136,8 @@ fn seen_by(
     model: Model<'_>,
     data: &Dataset,
 ) -> Result<Vec<Suspicion>, LearnError> {
-    let seen = Seen::new(spec, model, data)?;
-    let features = Features::new(&spec.schema, data)?;
+    let seen = NetworkRows::new(spec, model, data)?;
+    let features = NumericRows::new(&spec.schema, data)?;
     let mut classes: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
     for (row, label) in data.labels.iter().enumerate() {
         classes.entry(*label as usize).or_default().push(row);
@@ -208,9 +208,9 @@ fn seen_by(
 /// The classes that rows cannot be told from but for some columns, with those of them in which the rows stand apart; `None`
 /// for all other classes together.
 fn looks_like(
-    features: &Features,
+    features: &NumericRows,
     (own, rest): (&[usize], &[usize]),
-    seen: &Seen,
+    seen: &NetworkRows,
     classes: &BTreeMap<usize, Vec<usize>>,
     class: usize,
 ) -> Vec<(Option<usize>, Vec<usize>)> {
@@ -242,7 +242,7 @@ fn looks_like(
 }
 
 /// Rows as numbers, by column.
-struct Features {
+struct NumericRows {
     /// The names of the columns.
     names: Vec<String>,
     /// The column of each feature.
@@ -265,7 +265,7 @@ fn gap((a, va): (f64, f64), (b, vb): (f64, f64)) -> f64 {
     (a - b) / (f64::midpoint(va, vb).sqrt() + 1e-3)
 }
 
-impl Features {
+impl NumericRows {
     fn new(schema: &Schema, data: &Dataset) -> Result<Self, LearnError> {
         let (mut names, mut columns) = (Vec::new(), Vec::new());
         let mut parts = Vec::new();
@@ -274,7 +274,7 @@ impl Features {
             for part in column.kind.parts() {
                 let width = usize::try_from(part.features()).map_err(|_| LearnError::State)?;
                 parts.push((
-                    matches!(part, quorate_protocols::workload::Part::Number { .. }),
+                    matches!(part, quorate_protocols::workload::ColumnPart::Number { .. }),
                     columns.len(),
                 ));
                 columns.extend(vec![place; width]);

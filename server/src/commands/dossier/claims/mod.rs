@@ -5,7 +5,7 @@ mod quality;
 use std::collections::BTreeSet;
 
 use clap::Args;
-use quorate_client::learn::audit::Audit;
+use quorate_client::learn::audit::PrivacyAudit;
 use quorate_client::learn::row_limit::RowLimit;
 use quorate_client::payments::civil::format_time;
 use quorate_crypto::schemes;
@@ -17,7 +17,7 @@ use crate::commands::card::{holds, parties, spent, trees_from};
 
 /// What only people know.
 #[derive(Clone, Debug, Default, Args)]
-pub(super) struct Said {
+pub(super) struct StatedClaims {
     /// What the model is for, and what it is not for.
     #[arg(long, value_name = "TEXT")]
     purpose: Option<String>,
@@ -33,15 +33,15 @@ pub(super) struct Said {
 #[derive(Debug, Serialize)]
 pub(super) struct Dossier {
     pub(super) title: String,
-    pub(super) parts: Vec<Part>,
+    pub(super) parts: Vec<ClaimSection>,
 }
 
 /// Claims about one subject.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Part {
+pub(super) struct ClaimSection {
     pub(super) title: String,
     pub(super) claims: Vec<Claim>,
-    pub(super) tables: Vec<Table>,
+    pub(super) tables: Vec<FigureTable>,
 }
 
 /// One claim.
@@ -49,7 +49,7 @@ pub(super) struct Part {
 pub(super) struct Claim {
     pub(super) name: String,
     pub(super) value: String,
-    pub(super) standing: Standing,
+    pub(super) standing: ClaimSupport,
     /// The signature, sum or person behind it.
     pub(super) by: String,
 }
@@ -57,7 +57,7 @@ pub(super) struct Claim {
 /// How much stands behind a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Standing {
+pub(super) enum ClaimSupport {
     /// This program checked the signatures of those who are bound by it, or computed it anew.
     Proved,
     /// Somebody says so.
@@ -68,9 +68,9 @@ pub(super) enum Standing {
 
 /// Figures side by side.
 #[derive(Debug, Serialize)]
-pub(super) struct Table {
+pub(super) struct FigureTable {
     pub(super) title: String,
-    pub(super) standing: Standing,
+    pub(super) standing: ClaimSupport,
     pub(super) header: Vec<String>,
     pub(super) rows: Vec<Vec<String>>,
 }
@@ -81,27 +81,27 @@ const SUMS: &str = "computed anew from the opened sums";
 const AGGREGATOR: &str = "the aggregator";
 const ITSELF: &str = "this program";
 
-impl Part {
+impl ClaimSection {
     fn new(title: &str) -> Self {
         Self { title: title.to_owned(), ..Self::default() }
     }
 
-    fn claim(&mut self, name: &str, value: impl ToString, standing: Standing, by: &str) {
+    fn claim(&mut self, name: &str, value: impl ToString, standing: ClaimSupport, by: &str) {
         let (name, value, by) = (name.to_owned(), value.to_string(), by.to_owned());
         self.claims.push(Claim { name, value, standing, by });
     }
 
     fn proved(&mut self, name: &str, value: impl ToString, by: &str) {
-        self.claim(name, value, Standing::Proved, by);
+        self.claim(name, value, ClaimSupport::Proved, by);
     }
 
     fn stated(&mut self, name: &str, value: impl ToString, by: &str) {
-        self.claim(name, value, Standing::Stated, by);
+        self.claim(name, value, ClaimSupport::Stated, by);
     }
 
     /// A claim that nobody can make, and why or how to make it.
     fn unknown(&mut self, name: &str, why: &str) {
-        self.claim(name, "not known", Standing::NotKnown, why);
+        self.claim(name, "not known", ClaimSupport::NotKnown, why);
     }
 
     /// What somebody says, or nobody; then `option` of this command adds it.
@@ -112,9 +112,15 @@ impl Part {
         }
     }
 
-    fn table(&mut self, title: &str, standing: Standing, header: &[&str], rows: Vec<Vec<String>>) {
+    fn table(
+        &mut self,
+        title: &str,
+        standing: ClaimSupport,
+        header: &[&str],
+        rows: Vec<Vec<String>>,
+    ) {
         let header = header.iter().map(|name| (*name).to_owned()).collect();
-        self.tables.push(Table { title: title.to_owned(), standing, header, rows });
+        self.tables.push(FigureTable { title: title.to_owned(), standing, header, rows });
     }
 }
 
@@ -123,7 +129,7 @@ impl Dossier {
     ///
     /// # Errors
     /// When a result is not one of its job.
-    pub(super) fn new(from: &Sources, said: &Said) -> anyhow::Result<Self> {
+    pub(super) fn new(from: &Sources, said: &StatedClaims) -> anyhow::Result<Self> {
         let title = match from.training.model.title.as_str() {
             "" => "model".to_owned(),
             title => title.to_owned(),
@@ -146,9 +152,9 @@ fn time(ms: Option<u64>) -> String {
 
 fn identity(
     CheckedJob { status, manifest, model, .. }: &CheckedJob,
-    said: &Said,
-) -> anyhow::Result<Part> {
-    let mut part = Part::new("What it is");
+    said: &StatedClaims,
+) -> anyhow::Result<ClaimSection> {
+    let mut part = ClaimSection::new("What it is");
     let schema = model.schema()?;
     let classes = match schema.classes.as_slice() {
         [] => "a number".to_owned(),
@@ -173,9 +179,9 @@ fn identity(
 }
 
 /// The trainings that this one continued from; `None` if it began anew.
-fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<Part> {
+fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<ClaimSection> {
     let origin = training.model.provenance.origin?;
-    let mut part = Part::new("What it continues from");
+    let mut part = ClaimSection::new("What it continues from");
     let trees = trees_from(&training.model, &origin);
     match (earlier.first(), origin.model) {
         (Some(first), _) => {
@@ -203,7 +209,7 @@ fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<Part> {
         let rows = earlier.iter().map(row).collect();
         part.table(
             "Trainings before this one",
-            Standing::Proved,
+            ClaimSupport::Proved,
             &["title", "begun", "job", "model"],
             rows,
         );
@@ -215,7 +221,7 @@ fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<Part> {
         };
         part.table(
             "Parties in those trainings",
-            Standing::Stated,
+            ClaimSupport::Stated,
             &["title", "parties", "rows"],
             earlier.iter().map(members).collect(),
         );
@@ -228,9 +234,9 @@ fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<Part> {
 
 fn data(
     CheckedJob { manifest, model, rows, held_out, .. }: &CheckedJob,
-    said: &Said,
-) -> anyhow::Result<Part> {
-    let mut part = Part::new("What it learned from");
+    said: &StatedClaims,
+) -> anyhow::Result<ClaimSection> {
+    let mut part = ClaimSection::new("What it learned from");
     part.said("Origin and time of the rows", said.data.as_deref(), "--data");
     match rows {
         Some(rows) => part.proved(
@@ -241,7 +247,7 @@ fn data(
         None => part.unknown("Rows that the parties gave", "the sums do not tell it"),
     }
     if let Some((known, is_computed)) = held_out {
-        let standing = if *is_computed { Standing::Proved } else { Standing::Stated };
+        let standing = if *is_computed { ClaimSupport::Proved } else { ClaimSupport::Stated };
         let by = "a later opened sum";
         part.claim(
             "Rows held out of the training, which it did not learn from",
@@ -269,12 +275,12 @@ fn data(
         .iter()
         .map(|column| vec![column.name.clone(), holds(&column.kind, model)])
         .collect();
-    part.table("Columns", Standing::Proved, &["column", "holds"], rows);
+    part.table("Columns", ClaimSupport::Proved, &["column", "holds"], rows);
     Ok(part)
 }
 
-fn people(CheckedJob { status, manifest, model, .. }: &CheckedJob) -> Part {
-    let mut part = Part::new("Who took part");
+fn people(CheckedJob { status, manifest, model, .. }: &CheckedJob) -> ClaimSection {
+    let mut part = ClaimSection::new("Who took part");
     let sums = model.history.len();
     let least = model.history.iter().map(|opened| opened.members.len()).min().unwrap_or(0);
     part.proved("Opened sums", sums, "the model was computed anew from them");
@@ -292,24 +298,24 @@ fn people(CheckedJob { status, manifest, model, .. }: &CheckedJob) -> Part {
     let rows = parties(model)
         .into_iter()
         .map(|(party, own)| vec![party.to_owned(), format!("{own} of {sums}")]);
-    part.table("Parties", Standing::Stated, &["party", "sums it is in"], rows.collect());
+    part.table("Parties", ClaimSupport::Stated, &["party", "sums it is in"], rows.collect());
     if status.left.is_empty() {
         part.stated("Left on the way", "nobody", AGGREGATOR);
     } else {
         let rows = status.left.iter().map(|left| vec![left.party.to_string(), left.why.clone()]);
-        part.table("Left on the way", Standing::Stated, &["party", "reason"], rows.collect());
+        part.table("Left on the way", ClaimSupport::Stated, &["party", "reason"], rows.collect());
     }
     part
 }
 
-fn settings(CheckedJob { manifest, model, .. }: &CheckedJob) -> anyhow::Result<Part> {
-    let mut part = Part::new("How it was trained");
+fn settings(CheckedJob { manifest, model, .. }: &CheckedJob) -> anyhow::Result<ClaimSection> {
+    let mut part = ClaimSection::new("How it was trained");
     let scheme = schemes::by_id(manifest.scheme).map_or("", |scheme| scheme.info().name);
     part.proved("Encryption", scheme, MANIFEST);
     let workload = serde_json::to_value(&model.workload)?;
     let mut rows = Vec::new();
     flat("", &workload, &mut rows);
-    part.table("Settings", Standing::Proved, &["setting", "value"], rows);
+    part.table("Settings", ClaimSupport::Proved, &["setting", "value"], rows);
     Ok(part)
 }
 
@@ -328,9 +334,9 @@ fn flat(path: &str, value: &Value, rows: &mut Vec<Vec<String>>) {
     }
 }
 
-fn leaks(Sources { training, checks, .. }: &Sources) -> anyhow::Result<Part> {
+fn leaks(Sources { training, checks, .. }: &Sources) -> anyhow::Result<ClaimSection> {
     let CheckedJob { manifest, model, .. } = training;
-    let mut part = Part::new("What it gives away");
+    let mut part = ClaimSection::new("What it gives away");
     part.proved("The opened sums tell", manifest.workload.tells(), MANIFEST);
     match manifest.privacy.noise() {
         None => part.proved("Noise", "none: the sums are exact", MANIFEST),
@@ -342,7 +348,7 @@ fn leaks(Sources { training, checks, .. }: &Sources) -> anyhow::Result<Part> {
     }
     let mut audited = false;
     for file in checks.iter().map(|check| &check.model) {
-        let Some(found) = Audit::of(file) else { continue };
+        let Some(found) = PrivacyAudit::of(file) else { continue };
         audited = true;
         let bound = format!(
             "epsilon is at least {:.2}, by {} rows of the training and as many others",
@@ -364,7 +370,7 @@ fn leaks(Sources { training, checks, .. }: &Sources) -> anyhow::Result<Part> {
             .iter()
             .map(|model| vec![model.round.to_string(), format!("{:.2}", model.epsilon)]);
         let header = ["round", "epsilon at least"];
-        part.table("Attacks by round", Standing::Proved, &header, rows.collect());
+        part.table("Attacks by round", ClaimSupport::Proved, &header, rows.collect());
     }
     if !audited {
         let how = "quorate job create --audit tells what attacks find";
@@ -373,8 +379,8 @@ fn leaks(Sources { training, checks, .. }: &Sources) -> anyhow::Result<Part> {
     Ok(part)
 }
 
-fn software(CheckedJob { manifest, .. }: &CheckedJob) -> Part {
-    let mut part = Part::new("Keys and software");
+fn software(CheckedJob { manifest, .. }: &CheckedJob) -> ClaimSection {
+    let mut part = ClaimSection::new("Keys and software");
     part.stated("This page was made by", concat!("quorate ", env!("CARGO_PKG_VERSION")), ITSELF);
     part.unknown("Versions of the services", "their operators");
     let key = |name: String, epoch: String, key: &[u8]| vec![name, epoch, hex::encode(key)];
@@ -383,7 +389,7 @@ fn software(CheckedJob { manifest, .. }: &CheckedJob) -> Part {
     rows.extend(
         authorities.map(|own| key(own.name.to_string(), own.epoch.to_string(), &own.verify.0)),
     );
-    part.table("Keys", Standing::Proved, &["service", "epoch", "signature key"], rows);
+    part.table("Keys", ClaimSupport::Proved, &["service", "epoch", "signature key"], rows);
     part
 }
 

@@ -1,10 +1,10 @@
 //! How good a model is, for whom, and how that has changed.
 
 use quorate_client::api::{Evaluation, Hex32};
-use quorate_client::learn::evaluate::drift::{Change, Drift, compare};
+use quorate_client::learn::evaluate::drift::{Drift, DriftChange, compare};
 use quorate_client::learn::evaluate::{Findings, GroupStanding, alert_score};
 
-use super::{AGGREGATOR, MANIFEST, Part, SUMS, Sources, Standing};
+use super::{AGGREGATOR, ClaimSection, ClaimSupport, MANIFEST, SUMS, Sources};
 use crate::commands::dossier::sources::CheckedJob;
 
 const FIGURES: [&str; 7] =
@@ -38,17 +38,18 @@ fn header(first: &'static str) -> Vec<&'static str> {
 /// How good the model is, how it has changed, and for whom it is good.
 pub(super) fn parts(
     Sources { training, checks, earlier_checks, .. }: &Sources,
-) -> anyhow::Result<[Part; 3]> {
-    let mut quality = Part::new("How good it is");
+) -> anyhow::Result<[ClaimSection; 3]> {
+    let mut quality = ClaimSection::new("How good it is");
     if let Some((known, is_computed)) = &training.held_out {
         let rows = vec![[vec!["held out of the training".to_owned()], figures(known)].concat()];
-        let standing = if *is_computed { Standing::Proved } else { Standing::Stated };
+        let standing = if *is_computed { ClaimSupport::Proved } else { ClaimSupport::Stated };
         quality.table("On rows of the training", standing, &header("rows that were"), rows);
         if let Some(doubt) = known.doubt() {
             quality.claim("Note on the rows of the training", doubt, standing, SUMS);
         }
     }
-    let (mut changes, mut groups) = (Part::new("What has changed"), Part::new("For whom"));
+    let (mut changes, mut groups) =
+        (ClaimSection::new("What has changed"), ClaimSection::new("For whom"));
     let mut first: Option<&CheckedJob> = None;
     for check in checks {
         let Ok(found) = Findings::new(&check.model) else { continue };
@@ -111,7 +112,12 @@ fn name(check: &CheckedJob) -> String {
 }
 
 /// Adds the figures of an evaluation, and what they cannot tell. It can be one of the model that the `earlier` job trained.
-fn add_assessment(part: &mut Part, check: &CheckedJob, found: &Findings, earlier: Option<Hex32>) {
+fn add_assessment(
+    part: &mut ClaimSection,
+    check: &CheckedJob,
+    found: &Findings,
+    earlier: Option<Hex32>,
+) {
     let row = |name: String, known: &Evaluation| [vec![name], figures(known)].concat();
     let mut rows = vec![row("all".to_owned(), &found.all)];
     let slices = found.by.iter().filter(|slice| slice.evaluation.rows > 0);
@@ -119,23 +125,23 @@ fn add_assessment(part: &mut Part, check: &CheckedJob, found: &Findings, earlier
     let of =
         earlier.map(|job| format!("The earlier model of job {job}: on")).unwrap_or("On".into());
     let title = format!("{of} the rows that parties gave to {}", name(check));
-    part.table(&title, Standing::Proved, &header("of"), rows);
+    part.table(&title, ClaimSupport::Proved, &header("of"), rows);
     let title = format!("Note on {}", name(check));
     if let Some(note) = check.model.describe_earlier_tables() {
-        part.claim(&title, note, Standing::Stated, AGGREGATOR);
+        part.claim(&title, note, ClaimSupport::Stated, AGGREGATOR);
     }
     for doubt in &found.doubts {
-        part.claim(&title, doubt, Standing::Proved, SUMS);
+        part.claim(&title, doubt, ClaimSupport::Proved, SUMS);
     }
 }
 
 /// What has changed, and what cannot be told.
-fn add_drift(part: &mut Part, title: &str, Drift { changes, doubts }: &Drift) {
+fn add_drift(part: &mut ClaimSection, title: &str, Drift { changes, doubts }: &Drift) {
     if changes.is_empty() && doubts.is_empty() {
         part.proved(title, "nothing that matters", SUMS);
     }
     if !changes.is_empty() {
-        let row = |change: &Change| {
+        let row = |change: &DriftChange| {
             let when = format!("{} {}", change.column, change.value);
             vec![
                 when.trim().to_owned(),
@@ -145,15 +151,15 @@ fn add_drift(part: &mut Part, title: &str, Drift { changes, doubts }: &Drift) {
             ]
         };
         let header = ["rows", "what", "first", "these"];
-        part.table(title, Standing::Proved, &header, changes.iter().map(row).collect());
+        part.table(title, ClaimSupport::Proved, &header, changes.iter().map(row).collect());
     }
     for doubt in doubts {
-        part.claim(title, format!("not certain: {doubt}"), Standing::NotKnown, SUMS);
+        part.claim(title, format!("not certain: {doubt}"), ClaimSupport::NotKnown, SUMS);
     }
 }
 
 /// What is decided for groups of people.
-fn add_groups(part: &mut Part, check: &CheckedJob, groups: &[GroupStanding]) {
+fn add_groups(part: &mut ClaimSection, check: &CheckedJob, groups: &[GroupStanding]) {
     let told = groups.iter().filter(|group| group.rows > 0).map(|group| {
         let shares = [group.decided, group.found, group.false_alarms, group.parity];
         let shares = shares.into_iter().chain([group.opportunity, group.odds, group.impact]);
@@ -169,5 +175,5 @@ fn add_groups(part: &mut Part, check: &CheckedJob, groups: &[GroupStanding]) {
     }
     let header = [["group", "rows"].as_slice(), &SHARES].concat();
     let title = "Decisions by group, beside the largest one";
-    part.table(title, Standing::Proved, &header, told);
+    part.table(title, ClaimSupport::Proved, &header, told);
 }

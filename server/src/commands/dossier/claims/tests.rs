@@ -2,11 +2,11 @@ use std::sync::Arc;
 
 use quorate_client::api::{Hex32, JobSpec, JobStatus};
 use quorate_client::learn::audit::{self, wanted};
-use quorate_client::learn::cleartext::alone;
 use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
 use quorate_client::learn::evaluate::Assessment;
-use quorate_client::learn::evaluate::{self, wanted::Apart};
+use quorate_client::learn::evaluate::{self, wanted::GroupingRule};
 use quorate_client::learn::model_file::{ModelFile, OpenedRound};
+use quorate_client::learn::plaintext_reference::alone;
 use quorate_crypto::keys::{ExchangeKey, VerifyKey};
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::model::ModelState;
@@ -86,7 +86,7 @@ fn a_reader_with_nothing_else_finds_the_answers() {
         let params = count(&read(&workload));
         file(&manifest(workload), ModelState { params, ..ModelState::default() })
     };
-    let apart = Apart { by: vec!["region".into()], groups: vec!["region".into()] };
+    let apart = GroupingRule { by: vec!["region".into()], groups: vec!["region".into()] };
     let asked = apart.of_model(&model).unwrap();
     assert!(asked.looks_at(workload, &model.state));
     let Workload::Evaluate(spec) = asked.clone() else { panic!() };
@@ -104,7 +104,7 @@ fn a_reader_with_nothing_else_finds_the_answers() {
         "submitted": [], "outcome": null, "created_ms": 1_790_000_000_000u64, "ended_ms": 1_790_000_100_000u64,
     });
     let status: JobStatus = serde_json::from_value(status).unwrap();
-    let said = Said {
+    let said = StatedClaims {
         purpose: Some("refunds & claims".into()),
         owner: Some("the model office".into()),
         data: None,
@@ -131,7 +131,7 @@ fn a_reader_with_nothing_else_finds_the_answers() {
     // What nobody looked at is not known, and says how to. Figures of an earlier model are no figures of this one.
     from.earlier_checks.push((status.job, from.checks.swap_remove(0)));
     from.checks.clear();
-    let page = html(&Dossier::new(&from, &Said::default()).unwrap());
+    let page = html(&Dossier::new(&from, &StatedClaims::default()).unwrap());
     assert!(page.contains("The earlier model of job") && !page.contains("disparate impact"));
     for how in ["--purpose adds it", "--evaluate --group", "--audit tells", "evaluate it again"] {
         assert!(page.contains(how), "{how}");

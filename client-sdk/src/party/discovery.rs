@@ -1,0 +1,221 @@
+//! A party that looks for work: what jobs ask of it, and which of them can begin with it.
+
+use std::collections::BTreeMap;
+
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::job::Manifest;
+use quorate_protocols::model::ModelState;
+use quorate_protocols::payload::Contribution;
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, decode};
+use quorate_protocols::workload::{Purpose, Workload};
+
+use super::contribute::plaintext;
+use super::reuse_guard::PLAINTEXT;
+use super::{Party, PartyCore, PartyError, PartyEvent, check_package, load_package, run, vertical};
+use crate::api::{
+    Hex32, JobStatus, MAX_JSON_BYTES, MAX_OFFERS, Offer, Offered, PackagesRequest, from_json,
+};
+use crate::clock::os_rng;
+use crate::learn::identifiers::refuse_identifiers;
+use crate::store::StoreError;
+use crate::trainer::{LocalTraining, VectorTrainer};
+use crate::transport::{Ask, CallError};
+
+impl PartyCore {
+    /// Rejects a job that names people or accounts, or that shows this party's rows to the only other one, unless this party has
+    /// joined it already.
+    pub(super) async fn check_values(&self, manifest: &Manifest) -> Result<(), PartyError> {
+        if self.store.has_machine(&manifest.hash().to_string()).await? {
+            return Ok(());
+        }
+        refuse_identifiers(&manifest.workload)?;
+        self.check_seen_alone(manifest)
+    }
+}
+
+impl Party {
+    /// This party's name.
+    #[must_use]
+    pub fn name(&self) -> &Name {
+        &self.inner.name
+    }
+
+    /// What a job fixes, once every authority has approved it.
+    ///
+    /// # Errors
+    /// [`PartyError::Call`]; [`PartyError::Refused`] when the manifest is not one for this party.
+    pub async fn manifest(&self, job: Hash) -> Result<Manifest, PartyError> {
+        Ok(load_package(&self.inner, &job.into()).await?.manifest)
+    }
+
+    /// Returns the manifests of several jobs, with one request for up to [`MAX_OFFERS`] jobs.
+    ///
+    /// A job is missing if it is unknown, not approved or not for this party; [`Party::manifest`] returns the reason. All jobs
+    /// are missing at an aggregator of an earlier version.
+    ///
+    /// # Errors
+    /// [`PartyError::Call`].
+    pub async fn manifests(
+        &self,
+        mut jobs: &[Hex32],
+    ) -> Result<BTreeMap<Hex32, Manifest>, PartyError> {
+        let (peer, mut manifests) = (run::AGGREGATOR, BTreeMap::new());
+        while !jobs.is_empty() {
+            let mut request = PackagesRequest::default();
+            request.jobs.extend(jobs.iter().take(MAX_OFFERS));
+            let body = serde_json::to_vec(&request)
+                .map_err(|error| PartyError::Config(format!("cannot encode a request: {error}")))?;
+            let ask = Ask::post(format!("{}/v1/packages", self.inner.aggregator_url), body);
+            let answer = match self.inner.http.insist(peer, &ask, MAX_MESSAGE_BYTES).await {
+                Err(CallError::Refused { .. }) => break,
+                answer => answer?,
+            };
+            let packages: Vec<(Hash, Vec<u8>)> =
+                decode(&answer).map_err(|e| CallError::bad_answer(peer, &e))?;
+            let mut answered = 0;
+            for (job, bytes) in packages {
+                let job = Hex32::from(job);
+                let Some(place) = request.jobs.iter().position(|asked| *asked == job) else {
+                    continue;
+                };
+                answered = answered.max(place + 1);
+                if let Ok(package) = check_package(&self.inner, &job, &bytes).await {
+                    manifests.insert(job, package.manifest);
+                }
+            }
+            // An answer ends when it is full, so the next request begins after its last job.
+            let done = if answered == 0 { request.jobs.len() } else { answered };
+            jobs = jobs.get(done..).unwrap_or_default();
+        }
+        Ok(manifests)
+    }
+
+    /// Whether this party may take part in a job: it is above its minimums and, where it names its
+    /// parties, names this one.
+    ///
+    /// # Errors
+    /// [`Code::BelowMinima`], [`Code::UnknownParty`].
+    pub fn accepts(&self, manifest: &Manifest) -> Result<(), Rejection> {
+        let name = &self.inner.name;
+        let named = match &manifest.workload {
+            Workload::Payments(spec) => spec.names(name),
+            Workload::Vertical(spec) => spec.block(name).is_some(),
+            _ => true,
+        };
+        if !named {
+            let why =
+                format!("the job names its parties, and {name} is none of them: check --name");
+            return Err(Rejection::new(Code::UnknownParty, why));
+        }
+        self.inner.trusted().minima.check(manifest)
+    }
+
+    /// Whether this party may join a job: it [accepts](Party::accepts) the job, and the job's schema names neither people nor
+    /// accounts. A job that the party has joined before continues whatever its schema names.
+    ///
+    /// # Errors
+    /// Those of [`Party::accepts`] and [`refuse_identifiers`]; failures of the store.
+    pub async fn may_join(&self, manifest: &Manifest) -> Result<(), PartyError> {
+        self.accepts(manifest)?;
+        self.inner.check_values(manifest).await
+    }
+
+    /// Where a job stands.
+    ///
+    /// # Errors
+    /// [`PartyError::Call`].
+    pub async fn status(&self, job: Hash) -> Result<JobStatus, PartyError> {
+        self.inner.status(&job.into()).await
+    }
+
+    /// Jobs that this party's store has joined, ended ones among them.
+    ///
+    /// # Errors
+    /// Failures of the store.
+    pub async fn joined(&self) -> Result<Vec<Hex32>, PartyError> {
+        let mut jobs = self.inner.store.list_machines(run::MACHINE).await?;
+        jobs.extend(self.inner.store.list_machines(vertical::MACHINE).await?);
+        Ok(jobs.iter().filter_map(|job| job.parse().ok()).collect())
+    }
+
+    /// The job whose sums already hold these values, which a job of plain sums would sum again in `round`:
+    /// this party would have to leave it.
+    ///
+    /// # Errors
+    /// Failures of the store.
+    pub async fn summed_before(
+        &self,
+        manifest: &Manifest,
+        round: u32,
+        mut values: Contribution,
+    ) -> Result<Option<Hex32>, PartyError> {
+        let mut trainer = VectorTrainer(move |_| Ok(core::mem::take(&mut values.body)));
+        self.find_earlier_sum(manifest, round, &mut trainer).await
+    }
+
+    /// As [`Party::summed_before`], of the vector that `trainer` would contribute, whether it fits the job or not.
+    ///
+    /// # Errors
+    /// [`PartyError::Training`] if there is no vector; failures of the store.
+    pub async fn find_earlier_sum(
+        &self,
+        manifest: &Manifest,
+        round: u32,
+        trainer: &mut dyn LocalTraining,
+    ) -> Result<Option<Hex32>, PartyError> {
+        let sums = manifest.workload.purpose(round) == Some(Purpose::Sum);
+        // Weaker noise hides no vector that is given twice.
+        if !sums || manifest.hides_records() || self.inner.allow_repeated_plaintexts {
+            return Ok(None);
+        }
+        let model = ModelState::of_job(manifest);
+        let made = plaintext(trainer, (manifest, round), &model, &mut os_rng());
+        let (root, numbers) = made.map_err(PartyError::Training)?.identify();
+        let store = &self.inner.store;
+        let mut before = None;
+        // An earlier version knew a vector by its bytes.
+        for name in numbers.iter().map(ToString::to_string).chain([root.to_string()]) {
+            if before.is_none() {
+                before = store.get_record(PLAINTEXT, &name).await?;
+            }
+        }
+        let Some(before) = before else { return Ok(None) };
+        let before = String::from_utf8(before).map_err(|_| StoreError::BadNumber)?;
+        // The record may name the round after the job.
+        let before = before.split('/').next().unwrap_or_default();
+        // What was never opened may be given again, as the run finds out.
+        let opened = !store.list_keys(run::RESULT, &format!("{before}/")).await?.is_empty();
+        let other = before != manifest.hash().to_string();
+        Ok(before.parse().ok().filter(|_| opened && other))
+    }
+
+    /// Offers to take part in any one of `jobs`, oldest first, and returns the one to join now: it has
+    /// enough parties with this one. To be asked again every second or so while there is none.
+    ///
+    /// # Errors
+    /// [`PartyError::Call`].
+    pub async fn offer(&self, jobs: &[Hex32]) -> Result<Option<Hex32>, PartyError> {
+        let peer = run::AGGREGATOR;
+        let jobs: Vec<Hex32> = jobs.iter().take(MAX_OFFERS).copied().collect();
+        let first = jobs.first().copied();
+        let offer = Offer { party: self.inner.name.clone(), jobs };
+        let body = serde_json::to_vec(&offer)
+            .map_err(|error| PartyError::Config(format!("no offer can be made: {error}")))?;
+        let ask = Ask::post(format!("{}/v1/offers", self.inner.aggregator_url), body);
+        match self.inner.http.insist(peer, &ask, MAX_JSON_BYTES).await {
+            // An aggregator of an earlier version brings nobody together.
+            Err(CallError::Refused { status: 404 | 405, .. }) => Ok(first),
+            answer => {
+                let offered: Offered =
+                    from_json(&answer?).map_err(|e| CallError::bad_answer(peer, &e))?;
+                Ok(offered.job)
+            }
+        }
+    }
+
+    /// Reports an event beside those of this party's runs, to the same receiver.
+    pub fn report(&self, event: &PartyEvent) {
+        self.inner.report(event);
+    }
+}

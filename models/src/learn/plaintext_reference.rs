@@ -1,0 +1,121 @@
+//! The plaintext twin: the same training with plain sums, to check a federated run bit for bit.
+//!
+//! It gets what an auditor gets, the manifest's workload, the data and the recorded frozen sets,
+//! trains again, and never reads an update or an opened sum.
+
+use std::collections::BTreeMap;
+
+use quorate_crypto::fixed::FixedPoint;
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::model::{ModelError, ModelState};
+use quorate_protocols::payload::OpenedSum;
+use quorate_protocols::workload::Workload;
+
+use super::LearnError;
+use super::data::Dataset;
+use super::learner::{Learner, Model, RoundInput, contribute};
+
+/// The frozen set of one opened attempt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FrozenSet {
+    /// Round.
+    pub round: u32,
+    /// The attempt that was opened; recorded for the reader, the model does not depend on it.
+    pub attempt: u32,
+    /// Names of the members.
+    pub members: Vec<String>,
+}
+
+/// Retrains over the recorded sets and returns the final state.
+///
+/// # Errors
+/// [`LearnError`] when a set is of an unknown party or out of order, or training fails.
+pub fn replay(
+    workload: &Workload,
+    code: &FixedPoint,
+    job: &Hash,
+    frozen_sets: &[FrozenSet],
+    datasets: &BTreeMap<String, Dataset>,
+) -> Result<ModelState, LearnError> {
+    let mut state = ModelState::initial(workload, code, job);
+    let mut kept = Learners::new();
+    for (expected, set) in (0..).zip(frozen_sets) {
+        if set.round != expected {
+            return Err(LearnError::Round(set.round));
+        }
+        let sum = summed(workload, code, &state, set, datasets, &mut kept)?;
+        state = state.advance(workload, set.round, &sum)?;
+    }
+    Ok(state)
+}
+
+/// Trains as a job of one party would, and returns the final state.
+///
+/// # Errors
+/// [`LearnError::Diverged`] when a number is no longer finite, otherwise [`LearnError`] when state or rows do not fit.
+pub fn alone(
+    workload: &Workload,
+    code: &FixedPoint,
+    data: &Dataset,
+) -> Result<ModelState, LearnError> {
+    let mut state = ModelState::initial(workload, code, &Hash([0; 32]));
+    let mut learner = None;
+    for round in 0..workload.rounds() {
+        let turn = RoundInput { model: Model { code, state: &state }, data, party: "", round };
+        let (rows, body) = contribute(&mut learner, workload, &turn)?;
+        if learner.as_ref().is_some_and(|learner| learner.has_failed()) {
+            return Err(LearnError::Diverged(0));
+        }
+        let next = state.advance(workload, round, &OpenedSum { rows, body })?;
+        // A model that comes back ends a job.
+        if next == state {
+            break;
+        }
+        state = next;
+    }
+    Ok(state)
+}
+
+/// What parties keep between rounds, by name.
+pub(super) type Learners = BTreeMap<String, Option<Box<dyn Learner>>>;
+
+/// The sum of the members' contributions, in plain 128-bit integers.
+///
+/// # Errors
+/// [`LearnError`] when a member is unknown or training fails.
+pub fn plain_sum(
+    workload: &Workload,
+    code: &FixedPoint,
+    state: &ModelState,
+    set: &FrozenSet,
+    datasets: &BTreeMap<String, Dataset>,
+) -> Result<OpenedSum, LearnError> {
+    summed(workload, code, state, set, datasets, &mut Learners::new())
+}
+
+fn summed(
+    workload: &Workload,
+    code: &FixedPoint,
+    state: &ModelState,
+    set: &FrozenSet,
+    datasets: &BTreeMap<String, Dataset>,
+    kept: &mut Learners,
+) -> Result<OpenedSum, LearnError> {
+    let mut rows = 0u64;
+    let mut body: Vec<i128> = Vec::new();
+    for member in &set.members {
+        let data = datasets.get(member).ok_or_else(|| LearnError::UnknownParty(member.clone()))?;
+        let kept = kept.entry(member.clone()).or_default();
+        let turn =
+            RoundInput { model: Model { code, state }, data, party: member, round: set.round };
+        let (count, values) = contribute(kept, workload, &turn)?;
+        rows += count;
+        body.resize(values.len(), 0);
+        body.iter_mut().zip(&values).for_each(|(sum, value)| *sum += i128::from(*value));
+    }
+    let body = body
+        .into_iter()
+        .map(|sum| i64::try_from(sum).map_err(|_| ModelError::NotASum))
+        .collect::<Result<_, _>>()?;
+    Ok(OpenedSum { rows, body })
+}

@@ -1,0 +1,430 @@
+//! The ledgers of a store, changed in the commit that a charge belongs to.
+//!
+//! A data set has a small record of its totals, which decide about every charge, and one record for each
+//! job with the rounds it was charged: what a charge costs does not grow with the jobs before it. A record
+//! of the older form, with all jobs in one, is read as well, and its data set's next charge divides it.
+
+mod books;
+
+use std::collections::BTreeMap;
+
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::machine::Output;
+use quorate_protocols::policy::{BudgetAccount, Charge, JobCharges, PrivacyBudget, Spent};
+use quorate_protocols::rejection::Rejection;
+use quorate_protocols::wire::{Name, decode_own, encode};
+use tokio::sync::{Mutex, MutexGuard};
+
+use crate::store::{Batch, Store, StoreError};
+pub use books::Books;
+
+/// Kind of the records with the totals of data sets, by name.
+const LEDGER: &str = "ledger";
+/// Kind of the records with what each job was charged, by data set and job.
+const JOB: &str = "ledger-job";
+/// Before the totals. Read as the one record of all jobs, it announces more jobs than can follow: a
+/// version that knows no totals fails on them instead of beginning a fresh account.
+const TOTALS: [u8; 10] = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01];
+
+/// All ledgers of one store.
+#[derive(Debug, Default)]
+pub struct Accountant {
+    /// Two jobs may charge one data set at the same time.
+    turn: Mutex<()>,
+    /// The most epsilon that any data set may spend here, whatever its jobs say.
+    limit: Option<f64>,
+    /// Keeps all accounts under this name, whatever data set a job names.
+    data_set: Option<Name>,
+}
+
+/// Why a step was not charged.
+#[derive(Debug, thiserror::Error)]
+pub enum BudgetError {
+    /// The budget is spent.
+    #[error(transparent)]
+    Refused(#[from] Rejection),
+    /// The store failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// The turn of one step: held until its batch is committed.
+#[derive(Debug)]
+pub struct BudgetLock<'a>(#[expect(dead_code, reason = "held, not read")] MutexGuard<'a, ()>);
+
+impl Accountant {
+    /// Ledgers with an owner's own limit, and the owner's own name for its data.
+    #[must_use]
+    pub fn new(limit: Option<f64>, data_set: Option<Name>) -> Self {
+        Self { turn: Mutex::default(), limit, data_set }
+    }
+
+    /// The owner's own limit.
+    #[must_use]
+    pub const fn limit(&self) -> Option<f64> {
+        self.limit
+    }
+
+    fn key(&self, charge: &Charge) -> Name {
+        self.data_set.clone().unwrap_or_else(|| charge.noise.data_set.clone())
+    }
+
+    /// Applies the charges and refunds among `outputs`: the changed ledgers join `batch`, which must
+    /// be committed while the turn is held. `None` when there was nothing to do.
+    ///
+    /// # Errors
+    /// [`BudgetError::Refused`] when a budget would be passed: then nothing may be committed.
+    pub async fn settle<M: Sync, W: Sync>(
+        &self,
+        store: &Store,
+        outputs: &[Output<M, W>],
+        mut batch: Batch,
+    ) -> Result<(Batch, Option<BudgetLock<'_>>), BudgetError> {
+        let concerned =
+            |output: &&Output<M, W>| matches!(output, Output::Charge(_) | Output::Refund(_));
+        if !outputs.iter().any(|output| concerned(&output)) {
+            return Ok((batch, None));
+        }
+        let turn = self.turn.lock().await;
+        let mut books = BTreeMap::new();
+        for output in outputs {
+            let (Output::Charge(charge) | Output::Refund(charge)) = output else {
+                continue;
+            };
+            let name = self.key(charge);
+            let mut book = match books.remove(&name) {
+                Some(book) => book,
+                None => BudgetEntry::load(store, &name).await?,
+            };
+            match output {
+                Output::Charge(_) => book.charge(store, charge, self.limit).await?,
+                _ => book.refund(store, charge).await?,
+            }
+            books.insert(name, book);
+        }
+        for book in books.values() {
+            batch = book.write(batch);
+        }
+        Ok((batch, Some(BudgetLock(turn))))
+    }
+
+    /// Whether a charge could be taken now, so that work for a refused one is not begun.
+    ///
+    /// # Errors
+    /// As [`Accountant::settle`].
+    pub async fn check(&self, store: &Store, charge: &Charge) -> Result<(), BudgetError> {
+        BudgetEntry::load(store, &self.key(charge)).await?.charge(store, charge, self.limit).await
+    }
+
+    /// What was spent on each data set, at `delta`.
+    ///
+    /// # Errors
+    /// Failures of the store.
+    pub async fn spent(store: &Store, delta: f64) -> Result<Vec<Spent>, StoreError> {
+        let records = store.list_records(LEDGER, "").await?;
+        let read = |(name, bytes): (String, Vec<u8>)| {
+            let name = Name::new(&name).map_err(|_| StoreError::BadNumber)?;
+            let account = match BudgetRecord::parse(&bytes)? {
+                BudgetRecord::Totals(account) => account,
+                BudgetRecord::Whole(ledger) => BudgetAccount::of(ledger.into_jobs().values()),
+            };
+            Ok(account.spent(name, delta))
+        };
+        records.into_iter().map(read).collect()
+    }
+}
+
+/// What a data set's record holds.
+enum BudgetRecord {
+    Totals(BudgetAccount),
+    /// All jobs: the older form.
+    Whole(PrivacyBudget),
+}
+
+impl BudgetRecord {
+    fn parse(bytes: &[u8]) -> Result<Self, StoreError> {
+        let read = match bytes.strip_prefix(&TOTALS) {
+            Some(totals) => decode_own(totals).map(Self::Totals),
+            None => decode_own(bytes).map(Self::Whole),
+        };
+        read.map_err(|_| StoreError::BadNumber)
+    }
+}
+
+/// One data set during a step.
+struct BudgetEntry {
+    name: Name,
+    account: BudgetAccount,
+    /// Jobs that are read or changed so far.
+    jobs: BTreeMap<Hash, JobCharges>,
+    /// Whether there is anything to write.
+    changed: bool,
+}
+
+impl BudgetEntry {
+    async fn load(store: &Store, name: &Name) -> Result<Self, StoreError> {
+        let (account, jobs) = match store.get_record(LEDGER, name.as_str()).await? {
+            None => Default::default(),
+            Some(bytes) => match BudgetRecord::parse(&bytes)? {
+                BudgetRecord::Totals(account) => (account, BTreeMap::new()),
+                BudgetRecord::Whole(ledger) => {
+                    let jobs = ledger.into_jobs();
+                    (BudgetAccount::of(jobs.values()), jobs)
+                }
+            },
+        };
+        Ok(Self { name: name.clone(), account, jobs, changed: false })
+    }
+
+    fn job_key(&self, job: &Hash) -> String {
+        format!("{}/{job}", self.name)
+    }
+
+    /// What a job was charged so far.
+    async fn job(&self, store: &Store, job: &Hash) -> Result<Option<JobCharges>, StoreError> {
+        if let Some(known) = self.jobs.get(job) {
+            return Ok(Some(known.clone()));
+        }
+        let record = store.get_record(JOB, &self.job_key(job)).await?;
+        record.map(|bytes| charges(&bytes)).transpose()
+    }
+
+    async fn charge(
+        &mut self,
+        store: &Store,
+        charge: &Charge,
+        limit: Option<f64>,
+    ) -> Result<(), BudgetError> {
+        if self.account.is_short() {
+            self.recount(store).await?;
+        }
+        let known = self.job(store, &charge.job).await?;
+        if let Some(job) = self.account.charge(known.as_ref(), charge, limit)? {
+            self.jobs.insert(charge.job, job);
+            self.changed = true;
+        }
+        Ok(())
+    }
+
+    async fn refund(&mut self, store: &Store, charge: &Charge) -> Result<(), StoreError> {
+        if let Some(mut job) = self.job(store, &charge.job).await? {
+            self.account.refund(&mut job, charge.round);
+            self.jobs.insert(charge.job, job);
+            self.changed = true;
+        }
+        Ok(())
+    }
+
+    /// Makes the totals again from all jobs: after many refunds only.
+    async fn recount(&mut self, store: &Store) -> Result<(), StoreError> {
+        let mut all = BTreeMap::new();
+        for (key, bytes) in store.list_records(JOB, &format!("{}/", self.name)).await? {
+            all.insert(key, charges(&bytes)?);
+        }
+        let changed = self.jobs.iter().map(|(job, charges)| (self.job_key(job), charges.clone()));
+        all.extend(changed);
+        self.account = BudgetAccount::of(all.values());
+        Ok(())
+    }
+
+    fn write(&self, mut batch: Batch) -> Batch {
+        if !self.changed {
+            return batch;
+        }
+        for (job, charges) in &self.jobs {
+            let key = self.job_key(job);
+            batch = match charges.is_empty() {
+                true => batch.del_record(JOB, &key),
+                false => batch.put_record(JOB, &key, encode(charges)),
+            };
+        }
+        batch.put_record(LEDGER, self.name.as_str(), totals(&self.account))
+    }
+}
+
+fn totals(account: &BudgetAccount) -> Vec<u8> {
+    [&TOTALS[..], &encode(account)].concat()
+}
+
+fn charges(bytes: &[u8]) -> Result<JobCharges, StoreError> {
+    decode_own(bytes).map_err(|_| StoreError::BadNumber)
+}
+
+// The names in released versions.
+#[doc(hidden)]
+pub use self::{Accountant as Ledgers, BudgetError as LedgerError, BudgetLock as Turn};
+
+#[cfg(test)]
+mod tests {
+    use quorate_crypto::merkle::Hash;
+    use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
+    use quorate_protocols::rejection::Code;
+
+    use super::*;
+
+    type Out = Output<(), ()>;
+
+    /// Epsilon of `rounds` rounds of `charge`, by the job's own arithmetic.
+    fn epsilon(rounds: u32) -> f64 {
+        charge(0, 0, 1.0).noise.epsilon_of(rounds)
+    }
+
+    fn charge(job: u8, round: u32, epsilon: f64) -> Charge {
+        let noise = NoiseSpec {
+            unit: Unit::Record,
+            mechanism: Mechanism::Gaussian,
+            multiplier: 20.0,
+            clip: 1.0,
+            epsilon,
+            delta: 1e-6,
+            data_set: Name::new(if job.is_multiple_of(2) { "even" } else { "odd" }).unwrap(),
+        };
+        Charge { job: Hash([job; 32]), round, noise }
+    }
+
+    async fn store() -> (tempfile::TempDir, Store) {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).await.unwrap();
+        (dir, store)
+    }
+
+    /// Settles and commits, as a driver does.
+    async fn settle(
+        accountant: &Accountant,
+        store: &Store,
+        outputs: &[Out],
+    ) -> Result<(), Rejection> {
+        match accountant.settle(store, outputs, Batch::new()).await {
+            Ok((batch, turn)) => {
+                store.commit(batch).await.unwrap();
+                drop(turn);
+                Ok(())
+            }
+            Err(BudgetError::Refused(rejection)) => Err(rejection),
+            Err(error) => panic!("{error}"),
+        }
+    }
+
+    async fn rounds(store: &Store) -> Vec<(String, u64)> {
+        let spent = Accountant::spent(store, 1e-6).await.unwrap();
+        spent.iter().map(|s| (s.data_set.to_string(), s.rounds)).collect()
+    }
+
+    #[tokio::test]
+    async fn a_budget_is_spent_once_and_stays_spent() {
+        let (dir, store) = store().await;
+        // Room for two rounds and not for three.
+        let limit = (epsilon(2) + epsilon(3)) / 2.0;
+        let accountant = Accountant::new(Some(limit), Some(Name::new("mine").unwrap()));
+        for round in [0, 1, 1, 0] {
+            let step = [Out::Charge(charge(1, round, 1e6))];
+            settle(&accountant, &store, &step).await.unwrap();
+        }
+        let past = charge(2, 0, 1e6);
+        let refused = accountant.check(&store, &past).await.unwrap_err();
+        assert!(matches!(refused, BudgetError::Refused(r) if r.code == Code::BudgetSpent));
+        let refused = settle(&accountant, &store, &[Out::Charge(past.clone())]).await.unwrap_err();
+        assert_eq!(refused.code, Code::BudgetSpent);
+        assert_eq!(rounds(&store).await, [("mine".to_owned(), 2)]);
+        // A restart changes nothing, and a larger limit of the owner's frees only what it adds.
+        store.close().await;
+        let store = Store::open(dir.path()).await.unwrap();
+        let accountant = Accountant::new(Some(limit), Some(Name::new("mine").unwrap()));
+        assert!(settle(&accountant, &store, &[Out::Charge(past.clone())]).await.is_err());
+        assert!(accountant.check(&store, &charge(1, 1, 1e6)).await.is_ok(), "charged before");
+        let spent = Accountant::spent(&store, 1e-6).await.unwrap();
+        assert!((spent[0].zcdp - epsilon(2)).abs() < 1e-9);
+        // The job's own epsilon binds where the owner sets none.
+        let open = Accountant::new(None, Some(Name::new("mine").unwrap()));
+        assert!(open.check(&store, &charge(2, 0, limit)).await.is_err());
+        assert!(open.check(&store, &charge(2, 0, epsilon(3) * 1.001)).await.is_ok());
+    }
+
+    #[tokio::test]
+    async fn a_refund_makes_room_again() {
+        let (_dir, store) = store().await;
+        let accountant = Accountant::new(Some((epsilon(1) + epsilon(2)) / 2.0), None);
+        settle(&accountant, &store, &[Out::Charge(charge(1, 0, 1e6))]).await.unwrap();
+        assert!(settle(&accountant, &store, &[Out::Charge(charge(3, 0, 1e6))]).await.is_err());
+        // Another data set has an account of its own.
+        settle(&accountant, &store, &[Out::Charge(charge(2, 0, 1e6))]).await.unwrap();
+        settle(&accountant, &store, &[Out::Refund(charge(1, 0, 1e6))]).await.unwrap();
+        settle(&accountant, &store, &[Out::Charge(charge(3, 0, 1e6))]).await.unwrap();
+        assert_eq!(rounds(&store).await, [("even".to_owned(), 1), ("odd".to_owned(), 1)]);
+    }
+
+    /// A record as version 0.1 left it in the middle of a job: three rounds, and a promise of epsilon 200.
+    const OLDER: &str = "01a0e6568bb037005f5ce5ab8aa2865ae4f1e1c8f7b4390c576becc0d6ce4456f2d9bfe3cf\
+                         b4e203000300010200000000000069408dedb5a0f7c6b03e";
+
+    #[tokio::test]
+    async fn an_older_record_is_read_and_divided_by_the_next_charge() {
+        let (_dir, store) = store().await;
+        let older = hex::decode(OLDER).unwrap();
+        let put = Batch::new().put_record(LEDGER, "even", older.clone());
+        store.commit(put).await.unwrap();
+        assert_eq!(rounds(&store).await, [("even".to_owned(), 3)]);
+        let before = Accountant::spent(&store, 1e-6).await.unwrap().remove(0);
+        let own = postcard::from_bytes::<PrivacyBudget>(&older).unwrap();
+        assert_eq!(own.spent(before.data_set.clone(), 1e-6), before);
+        let job = *own.into_jobs().keys().next().unwrap();
+        let accountant = Accountant::new(None, None);
+        // Past its promise nothing is charged, and nothing written.
+        let mut past = charge(2, 0, 1e6);
+        past.noise.multiplier = 0.05;
+        assert!(settle(&accountant, &store, &[Out::Charge(past)]).await.is_err());
+        assert_eq!(store.get_record(LEDGER, "even").await.unwrap(), Some(older.clone()));
+        // A round that it was charged costs nothing; a new one joins it.
+        let of_older = |round| Charge { job, ..charge(2, round, 1e6) };
+        settle(&accountant, &store, &[Out::Charge(of_older(1))]).await.unwrap();
+        assert_eq!(store.get_record(LEDGER, "even").await.unwrap(), Some(older));
+        settle(&accountant, &store, &[Out::Charge(charge(2, 0, 1e6))]).await.unwrap();
+        assert_eq!(store.list_keys(JOB, "even/").await.unwrap().len(), 2);
+        assert_eq!(rounds(&store).await, [("even".to_owned(), 4)]);
+        settle(&accountant, &store, &[Out::Charge(of_older(1))]).await.unwrap();
+        settle(&accountant, &store, &[Out::Refund(charge(2, 0, 1e6))]).await.unwrap();
+        assert_eq!(Accountant::spent(&store, 1e-6).await.unwrap(), [before]);
+        // A version that knows the older form alone stops at the new one.
+        let newer = store.get_record(LEDGER, "even").await.unwrap().unwrap();
+        assert!(postcard::from_bytes::<PrivacyBudget>(&newer).is_err());
+    }
+
+    /// Steps of a machine may charge several rounds at once, and what is written does not grow with the
+    /// jobs before.
+    #[tokio::test]
+    async fn a_charge_writes_two_small_records_after_many_jobs() {
+        let (_dir, store) = store().await;
+        let accountant = Accountant::new(None, None);
+        let noise = |job: u8| Charge {
+            noise: NoiseSpec { multiplier: 1e4, ..charge(0, 0, 1e6).noise },
+            ..charge(job, 0, 1e6)
+        };
+        let all: Vec<Out> = (0..=255).map(|job| Out::Charge(noise(job))).collect();
+        settle(&accountant, &store, &all).await.unwrap();
+        assert_eq!(rounds(&store).await, [("even".to_owned(), 256)]);
+        let next = Charge { round: 1, ..noise(9) };
+        let (batch, turn) =
+            accountant.settle(&store, &[Out::Charge(next)], Batch::new()).await.unwrap();
+        store.commit(batch).await.unwrap();
+        drop(turn);
+        let totals = store.get_record(LEDGER, "even").await.unwrap().unwrap();
+        assert!(totals.len() < 100, "{} bytes", totals.len());
+        assert_eq!(rounds(&store).await, [("even".to_owned(), 257)]);
+    }
+
+    #[tokio::test]
+    async fn jobs_at_once_share_one_account() {
+        let (_dir, store) = store().await;
+        let accountant = Accountant::new(Some((epsilon(5) + epsilon(6)) / 2.0), None);
+        let steps = (0..10).map(|job: u8| {
+            let (accountant, store) = (&accountant, &store);
+            async move {
+                let step = [Out::Charge(charge(2 * job, 0, 1e6))];
+                settle(accountant, store, &step).await.is_ok()
+            }
+        });
+        let taken = futures_util::future::join_all(steps).await;
+        assert_eq!(taken.iter().filter(|taken| **taken).count(), 5);
+        assert_eq!(rounds(&store).await, [("even".to_owned(), 5)]);
+    }
+}

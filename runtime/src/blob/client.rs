@@ -1,0 +1,302 @@
+//! Moving bulk objects over HTTP.
+//!
+//! An upload to `BASE` is: `POST BASE` with an [`UploadStart`], answered by [`MissingChunks`]; `PUT
+//! BASE/chunks/I` for each missing chunk, raw; `GET BASE/missing` to see that none is left; `POST
+//! BASE/complete`, whose answer is the receiver's receipt. An object of at most [`WHOLE_BYTES`] goes in one
+//! request, `PUT BASE` with the header and all bytes. A download is `GET BASE/leaves`, for more than one chunk,
+//! and `GET BASE/chunks/I`. Every step may be repeated.
+
+use std::time::Duration;
+
+use bytes::{Bytes, BytesMut};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use quorate_crypto::merkle::chunk_count;
+use reqwest::{Method, RequestBuilder, Response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{BRIEF_BYTES, Blob, BlobError, BlobInfo, BlobReader, PartialUpload, WHOLE_BYTES};
+use crate::connections::Requests;
+use crate::store::Blobs;
+use crate::transport::{asked_wait, is_later, is_unrouted};
+
+/// Most bytes kept of an answer that is not a chunk or a leaf list.
+pub const MAX_ANSWER_BYTES: usize = 64 << 10;
+
+/// How hard to try.
+#[derive(Clone, Debug)]
+pub struct Transfer {
+    /// Chunks in flight, each of 1 MiB.
+    pub concurrency: usize,
+    /// Attempts per request.
+    pub attempts: u32,
+    /// Wait after the first failure; doubles with each further one.
+    pub first_delay: Duration,
+    /// Longest wait.
+    pub max_delay: Duration,
+    /// Longest time for one request.
+    pub timeout: Duration,
+}
+
+impl Default for Transfer {
+    /// 4 chunks in flight; 12 attempts, which bridge half a minute without the peer.
+    fn default() -> Self {
+        Self {
+            concurrency: 4,
+            attempts: 12,
+            first_delay: Duration::from_millis(50),
+            max_delay: Duration::from_secs(5),
+            timeout: Duration::from_secs(60),
+        }
+    }
+}
+
+/// First message of an upload: the sender's header and the leaf list, or in the only message of a short one its
+/// bytes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UploadStart {
+    /// The protocol's header, which names and signs the object.
+    pub header: Vec<u8>,
+    /// 32 bytes per chunk, or the object itself.
+    pub leaves: Vec<u8>,
+}
+
+impl UploadStart {
+    /// Length of the header in 4 bytes, header, leaves.
+    ///
+    /// # Errors
+    ///
+    /// [`BlobError::BadOpening`] for a header of 4 GiB or more.
+    pub fn encode(&self) -> Result<Vec<u8>, BlobError> {
+        let len = u32::try_from(self.header.len()).map_err(|_| BlobError::BadOpening)?;
+        Ok([&len.to_le_bytes()[..], &self.header, &self.leaves].concat())
+    }
+
+    /// Reads [`UploadStart::encode`]; bounds on both lengths come with the protocol's own checks.
+    ///
+    /// # Errors
+    ///
+    /// [`BlobError::BadOpening`].
+    pub fn decode(bytes: &[u8]) -> Result<Self, BlobError> {
+        let (len, rest) = bytes.split_first_chunk::<4>().ok_or(BlobError::BadOpening)?;
+        let len = usize::try_from(u32::from_le_bytes(*len)).map_err(|_| BlobError::BadOpening)?;
+        let (header, leaves) = rest.split_at_checked(len).ok_or(BlobError::BadOpening)?;
+        Ok(Self { header: header.to_vec(), leaves: leaves.to_vec() })
+    }
+}
+
+/// What the receiver of an upload still needs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct MissingChunks {
+    /// Half-open ranges of chunk numbers; perhaps only the first of them. Empty: all have arrived.
+    pub missing: Vec<(u64, u64)>,
+}
+
+impl MissingChunks {
+    /// Ranges listed in one answer.
+    pub const MAX_RANGES: usize = 1000;
+
+    /// What a partial upload still needs.
+    #[must_use]
+    pub fn of(spool: &PartialUpload) -> Self {
+        Self { missing: spool.missing(Self::MAX_RANGES) }
+    }
+}
+
+/// Uploads an object and returns the answer to its completion.
+///
+/// # Errors
+///
+/// [`BlobError::Refused`] with the peer's problem, [`BlobError::Transport`], failures of the store.
+pub async fn upload(
+    client: &impl Requests,
+    base_url: &str,
+    header: &[u8],
+    reader: &BlobReader,
+    how: &Transfer,
+) -> Result<Bytes, BlobError> {
+    let blob = reader.bulk();
+    if blob.info().is_short() {
+        let whole =
+            UploadStart { header: header.to_vec(), leaves: reader.chunk(0).await?.to_vec() };
+        let whole = Bytes::from(whole.encode()?);
+        let put = || client.request(Method::PUT, base_url).body(whole.clone());
+        match send(how, put, MAX_ANSWER_BYTES).await {
+            // A receiver of an earlier version takes chunks only, or only less at once.
+            Err(BlobError::Refused { status: 405 | 413, .. }) => {}
+            // Its rejection may be lost with the connection.
+            Err(BlobError::Transport(_)) if blob.info().len > BRIEF_BYTES as u64 => {}
+            done => return done,
+        }
+    }
+    let opening = UploadStart { header: header.to_vec(), leaves: blob.leaf_bytes() };
+    let opening = Bytes::from(opening.encode()?);
+    let mut attempt = 0;
+    loop {
+        match upload_once(client, base_url, &opening, reader, how).await {
+            // The receiver forgot the upload, for instance with its disk: begin again.
+            Err(BlobError::Refused { status: 404 | 409, .. }) if attempt + 1 < how.attempts => {
+                attempt += 1;
+                tokio::time::sleep(delay(how, attempt)).await;
+            }
+            done => return done,
+        }
+    }
+}
+
+async fn upload_once(
+    client: &impl Requests,
+    base_url: &str,
+    opening: &Bytes,
+    reader: &BlobReader,
+    how: &Transfer,
+) -> Result<Bytes, BlobError> {
+    let open = || client.request(Method::POST, base_url).body(opening.clone());
+    let mut needed = read_missing(send(how, open, MAX_ANSWER_BYTES).await?)?;
+    // Each pass closes the ranges listed, so an object of any size ends; a receiver that asks for
+    // the same chunks again and again does not.
+    let passes = reader.bulk().leaves().len() / MissingChunks::MAX_RANGES + 4;
+    for _ in 0..passes {
+        if needed.missing.is_empty() {
+            let complete = || client.request(Method::POST, &format!("{base_url}/complete"));
+            return send(how, complete, MAX_ANSWER_BYTES).await;
+        }
+        let count = reader.bulk().leaves().len() as u64;
+        let indices = needed.missing.into_iter().flat_map(move |(from, to)| from..to.min(count));
+        let indices = indices.take(reader.bulk().leaves().len());
+        // Each transfer owns what it uses: borrowed, the whole could not move between threads.
+        let put = (client.clone(), base_url.to_owned(), reader.clone(), how.clone());
+        stream::iter(indices)
+            .map(move |index| {
+                let (client, base, reader, how) = put.clone();
+                async move {
+                    let chunk = reader.chunk(index).await?;
+                    let url = format!("{base}/chunks/{index}");
+                    let put = || client.request(Method::PUT, &url).body(chunk.clone());
+                    send(&how, put, MAX_ANSWER_BYTES).await.map(drop)
+                }
+            })
+            .buffer_unordered(how.concurrency.max(1))
+            .try_collect::<()>()
+            .await?;
+        let ask = || client.request(Method::GET, &format!("{base_url}/missing"));
+        needed = read_missing(send(how, ask, MAX_ANSWER_BYTES).await?)?;
+    }
+    Err(BlobError::BadAnswer)
+}
+
+fn read_missing(answer: Bytes) -> Result<MissingChunks, BlobError> {
+    serde_json::from_slice(&answer).map_err(|_| BlobError::BadAnswer)
+}
+
+/// Downloads an object into a namespace, taking up where an earlier download stopped.
+///
+/// # Errors
+///
+/// As [`Blob::parse`] and [`PartialUpload::put`] for what the peer sends; [`BlobError::Refused`],
+/// [`BlobError::Transport`], failures of the store.
+pub async fn download(
+    client: &impl Requests,
+    base_url: &str,
+    expected: &BlobInfo,
+    blobs: &Blobs,
+    namespace: &str,
+    how: &Transfer,
+) -> Result<BlobReader, BlobError> {
+    if expected.is_short() {
+        let ask = || client.request(Method::GET, &format!("{base_url}/chunks/0"));
+        let most = usize::try_from(expected.len).unwrap_or(WHOLE_BYTES);
+        let whole = Blob::parse_whole(*expected, &send(how, ask, most).await?)?;
+        return Ok(BlobReader::new(blobs, namespace, whole));
+    }
+    let leaves = match chunk_count(expected.len) {
+        // The only leaf is the root.
+        1 => Bytes::copy_from_slice(&expected.root.0),
+        count => {
+            let len =
+                usize::try_from(count.saturating_mul(32)).map_err(|_| BlobError::LeafCount)?;
+            let ask = || client.request(Method::GET, &format!("{base_url}/leaves"));
+            send(how, ask, len).await?
+        }
+    };
+    let blob = Blob::parse(*expected, expected.len, &leaves)?;
+    let spool = PartialUpload::open(blobs, namespace, blob).await?;
+    let indices = spool.missing(usize::MAX).into_iter().flat_map(|(from, to)| from..to);
+    // As above.
+    let fetch = (client.clone(), base_url.to_owned(), spool.clone(), how.clone());
+    stream::iter(indices)
+        .map(move |index| {
+            let (client, base, spool, how) = fetch.clone();
+            async move {
+                let url = format!("{base}/chunks/{index}");
+                let chunk = send(
+                    &how,
+                    || client.request(Method::GET, &url),
+                    spool.bulk().chunk_len(index)?,
+                )
+                .await?;
+                spool.put(index, chunk).await
+            }
+        })
+        .buffer_unordered(how.concurrency.max(1))
+        .try_collect::<()>()
+        .await?;
+    spool.complete().ok_or(BlobError::BadAnswer)
+}
+
+/// Sends a request until it is answered for good, and reads at most `max` bytes of the answer.
+async fn send(
+    how: &Transfer,
+    request: impl Fn() -> RequestBuilder,
+    max: usize,
+) -> Result<Bytes, BlobError> {
+    let mut attempt = 0;
+    loop {
+        let (failure, asked) = match crate::ports::send(request().timeout(how.timeout)).await {
+            Ok(response) => {
+                let asked = asked_wait(response.headers());
+                match read(response, max).await {
+                    Ok(answer) => return answer,
+                    Err(failure) => (failure, asked),
+                }
+            }
+            Err(error) => (error.without_url().to_string(), Duration::ZERO),
+        };
+        attempt += 1;
+        if attempt >= how.attempts {
+            return Err(BlobError::Transport(failure));
+        }
+        tokio::time::sleep(asked + delay(how, attempt)).await;
+    }
+}
+
+/// The outer error is one to try again after.
+async fn read(mut response: Response, max: usize) -> Result<Result<Bytes, BlobError>, String> {
+    let status = response.status();
+    if is_later(status) {
+        return Err(format!("status {status}"));
+    }
+    let max = if status.is_success() { max } else { MAX_ANSWER_BYTES };
+    let declared = response.content_length().and_then(|len| usize::try_from(len).ok());
+    let mut body = BytesMut::with_capacity(declared.unwrap_or(0).min(max));
+    while let Some(part) = response.chunk().await.map_err(|e| e.without_url().to_string())? {
+        if body.len() + part.len() > max {
+            return Ok(Err(BlobError::BadAnswer));
+        }
+        body.extend_from_slice(&part);
+    }
+    if status.is_success() {
+        Ok(Ok(body.freeze()))
+    } else if is_unrouted(status, &body) {
+        // A transfer follows other requests to the same service, so its address is right.
+        Err(format!("status {status} from a proxy in front of the service"))
+    } else {
+        Ok(Err(BlobError::Refused { status: status.as_u16(), body: body.to_vec() }))
+    }
+}
+
+/// The wait after a number of failures.
+fn delay(how: &Transfer, attempt: u32) -> Duration {
+    let delay = how.first_delay.saturating_mul(1u32.checked_shl(attempt - 1).unwrap_or(u32::MAX));
+    delay.min(how.max_delay)
+}

@@ -1,0 +1,187 @@
+use bytes::Bytes;
+use proptest::prelude::*;
+use quorate_crypto::merkle::leaf_hash;
+
+use super::*;
+use crate::store::Store;
+
+fn sample(len: usize, seed: u64) -> Vec<u8> {
+    let mut state = seed | 1;
+    let mut next = || {
+        state ^= state << 13;
+        state ^= state >> 7;
+        state ^= state << 17;
+        state.to_le_bytes()[3]
+    };
+    (0..len).map(|_| next()).collect()
+}
+
+async fn written(store: &Store, bytes: &[u8], step: usize) -> Blob {
+    let mut writer = BlobWriter::new(store.blobs(), "own");
+    for part in bytes.chunks(step) {
+        writer.write(part).await.unwrap();
+    }
+    writer.finish().await.unwrap()
+}
+
+async fn open() -> (tempfile::TempDir, Store) {
+    let dir = tempfile::tempdir().unwrap();
+    let store = Store::open(dir.path()).await.unwrap();
+    (dir, store)
+}
+
+#[tokio::test]
+async fn what_is_written_is_read_at_every_boundary() {
+    let (_dir, store) = open().await;
+    for len in [0, 1, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 3 * CHUNK_BYTES + 5] {
+        let bytes = sample(len, len as u64);
+        let blob = written(&store, &bytes, 300_007).await;
+        let leaves: Vec<Hash> = bytes.chunks(CHUNK_BYTES).map(leaf_hash).collect();
+        assert_eq!(blob.info(), BlobInfo { len: len as u64, root: root(&leaves) });
+        assert_eq!(blob, written(&store, &bytes, len.max(1)).await);
+        assert_eq!(blob, Blob::from_record(&blob.to_record()).unwrap());
+        let reader = BlobReader::new(store.blobs(), "own", blob);
+        let end = len as u64;
+        let edge = (CHUNK_BYTES as u64).min(end);
+        for range in
+            [0..end, 0..0, end..end, edge.saturating_sub(3)..end.min(edge + 3), end / 2..end]
+        {
+            let expected =
+                &bytes[usize::try_from(range.start).unwrap()..usize::try_from(range.end).unwrap()];
+            assert!(reader.read_range(range).await.unwrap() == expected);
+        }
+        assert!(matches!(reader.read_range(0..end + 1).await, Err(BlobError::OutOfRange)));
+        assert!(matches!(reader.chunk(chunk_count(end)).await, Err(BlobError::OutOfRange)));
+    }
+}
+
+#[tokio::test]
+async fn a_spool_takes_chunks_in_any_order_and_survives_a_restart() {
+    let (dir, store) = open().await;
+    let mut bytes = sample(3 * CHUNK_BYTES + 17, 5);
+    // Two equal chunks: one arrival serves both places.
+    bytes.copy_within(0..CHUNK_BYTES, CHUNK_BYTES);
+    let blob = written(&store, &bytes, CHUNK_BYTES).await;
+    let chunk = |i: usize| Bytes::from(bytes.chunks(CHUNK_BYTES).nth(i).unwrap().to_vec());
+    let spool = PartialUpload::open(store.blobs(), "in", blob.clone()).await.unwrap();
+    assert_eq!(spool.missing(9), [(0, 4)]);
+    assert!(spool.complete().is_none());
+    spool.put(2, chunk(2)).await.unwrap();
+    spool.put(2, chunk(2)).await.unwrap();
+    assert_eq!(spool.missing(9), [(0, 2), (3, 4)]);
+    assert_eq!(spool.missing(1), [(0, 2)]);
+
+    let wrong = spool.put(0, chunk(2)).await;
+    assert!(matches!(wrong, Err(BlobError::WrongChunk { index: 0 })));
+    for len in [0, 1, CHUNK_BYTES - 1, CHUNK_BYTES + 1] {
+        let refused = spool.put(0, Bytes::from(vec![0; len])).await;
+        assert!(matches!(refused, Err(BlobError::ChunkLength { .. })), "{len}");
+    }
+    for index in [4, u64::MAX, u64::MAX / CHUNK_BYTES as u64] {
+        assert!(matches!(spool.put(index, chunk(0)).await, Err(BlobError::OutOfRange)));
+    }
+    drop(spool);
+    store.close().await;
+
+    let store = Store::open(dir.path()).await.unwrap();
+    let spool = PartialUpload::open(store.blobs(), "in", blob).await.unwrap();
+    assert_eq!(spool.missing(9), [(0, 2), (3, 4)]);
+    spool.put(1, chunk(1)).await.unwrap();
+    assert_eq!(spool.missing(9), [(3, 4)]);
+    spool.put(3, chunk(3)).await.unwrap();
+    let reader = spool.complete().unwrap();
+    assert!(reader.read_range(0..bytes.len() as u64).await.unwrap() == bytes);
+}
+
+#[tokio::test]
+async fn short_objects_lie_in_their_record_and_long_ones_in_one_file() {
+    let (dir, store) = open().await;
+    for len in [1, WHOLE_BYTES, WHOLE_BYTES + 1, CHUNK_BYTES + 1, 3 * CHUNK_BYTES] {
+        let bytes = sample(len, len as u64);
+        let mut writer = BlobWriter::for_record(store.blobs(), "own");
+        for part in bytes.chunks(CHUNK_BYTES) {
+            writer.push(part.to_vec()).await.unwrap();
+        }
+        let blob = writer.finish().await.unwrap();
+        let same = written(&store, &bytes, 70_001).await;
+        assert_eq!((blob.info(), blob.leaves()), (same.info(), same.leaves()));
+        assert_eq!(blob.whole().is_some(), len <= WHOLE_BYTES);
+        let again = Blob::from_record(&blob.to_record()).unwrap();
+        assert_eq!(again, blob);
+        let reader = BlobReader::new(store.blobs(), "own", again);
+        assert!(reader.read_range(0..len as u64).await.unwrap() == bytes);
+        if let Some(whole) = blob.whole() {
+            let mut record = blob.to_record();
+            *record.last_mut().unwrap() ^= 1;
+            assert!(Blob::from_record(&record).is_err());
+            assert!(Blob::parse_whole(blob.info(), &whole[1..]).is_err());
+        }
+    }
+    // A flipped bit of a long one is noticed.
+    let bytes = sample(2 * CHUNK_BYTES, 1);
+    let blob = written(&store, &bytes, CHUNK_BYTES).await;
+    let path = dir.path().join(format!("blobs/own/{}.long", blob.info().root));
+    let mut damaged = std::fs::read(&path).unwrap();
+    damaged[CHUNK_BYTES + 99] ^= 1;
+    std::fs::write(&path, damaged).unwrap();
+    let reader = BlobReader::new(store.blobs(), "own", blob);
+    assert!(reader.chunk(0).await.is_ok());
+    let error = reader.chunk(1).await.unwrap_err();
+    assert!(matches!(error, BlobError::Store(crate::store::StoreError::Damaged(_))), "{error}");
+}
+
+#[tokio::test]
+async fn chunks_of_earlier_versions_are_read_where_they_lie() {
+    let (_dir, store) = open().await;
+    let bytes = sample(2 * CHUNK_BYTES + 5, 9);
+    let leaves: Vec<Hash> = bytes.chunks(CHUNK_BYTES).map(leaf_hash).collect();
+    for (leaf, chunk) in leaves.iter().zip(bytes.chunks(CHUNK_BYTES)) {
+        store.blobs().put_chunk("old", leaf, Bytes::copy_from_slice(chunk)).await.unwrap();
+    }
+    let info = BlobInfo { len: bytes.len() as u64, root: root(&leaves) };
+    let list: Vec<u8> = leaves.iter().flat_map(|leaf| leaf.0).collect();
+    let reader = BlobReader::new(store.blobs(), "old", Blob::parse(info, info.len, &list).unwrap());
+    assert!(reader.read_range(0..info.len).await.unwrap() == bytes);
+}
+
+#[test]
+fn a_declared_length_is_refused_before_allocation() {
+    let ten_gb = BlobInfo { len: 10_000_000_000, root: Hash([0; 32]) };
+    let refused = Blob::parse(ten_gb, 4_000_000, &[]);
+    assert!(matches!(refused, Err(BlobError::WrongLength { declared: 10_000_000_000, .. })));
+    // Even where the protocol would expect it, nothing is allocated beyond the bytes that came.
+    assert!(matches!(Blob::parse(ten_gb, ten_gb.len, &[0; 64]), Err(BlobError::LeafCount)));
+    let huge = BlobInfo { len: u64::MAX, root: Hash([0; 32]) };
+    assert!(matches!(Blob::parse(huge, u64::MAX, &[]), Err(BlobError::LeafCount)));
+    let empty = BlobInfo { len: 0, root: root(&[]) };
+    assert_eq!(Blob::parse(empty, 0, &[]).unwrap().leaves(), []);
+    assert!(Blob::parse(empty, 0, &[0; 32]).is_err());
+    // A short last chunk with the leaf of a full one.
+    let twice = [leaf_hash(b"x"); 2];
+    let info = BlobInfo { len: CHUNK_BYTES as u64 + 1, root: root(&twice) };
+    let bytes = [twice[0].0, twice[1].0].concat();
+    assert!(matches!(Blob::parse(info, info.len, &bytes), Err(BlobError::LeafCount)));
+    let full = BlobInfo { len: 2 * CHUNK_BYTES as u64, ..info };
+    assert!(Blob::parse(full, full.len, &bytes).is_ok());
+}
+
+proptest! {
+    #[test]
+    fn any_change_of_the_leaves_is_noticed(seed: u64, byte in 0usize..96, bit in 0u32..8) {
+        let leaves: Vec<Hash> = (0..3u8).map(|i| leaf_hash(&[i, seed.to_le_bytes()[0]])).collect();
+        let info = BlobInfo { len: 2 * CHUNK_BYTES as u64 + 1, root: root(&leaves) };
+        let mut bytes: Vec<u8> = leaves.iter().flat_map(|l| l.0).collect();
+        prop_assert!(Blob::parse(info, info.len, &bytes).is_ok());
+        prop_assert!(matches!(Blob::parse(info, info.len, &bytes[..95]), Err(BlobError::LeafCount)));
+        bytes[byte] ^= 1 << bit;
+        prop_assert!(matches!(Blob::parse(info, info.len, &bytes), Err(BlobError::WrongRoot)));
+    }
+
+    #[test]
+    fn hostile_bytes_do_not_panic(bytes: Vec<u8>) {
+        let _ = Blob::from_record(&bytes);
+        if let Ok(opening) = UploadStart::decode(&bytes) {
+            prop_assert_eq!(opening.encode().unwrap(), bytes);
+        }
+    }
+}

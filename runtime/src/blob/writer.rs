@@ -1,0 +1,182 @@
+//! Building a bulk object from a stream of bytes.
+
+use bytes::{Bytes, BytesMut};
+use quorate_crypto::merkle::{CHUNK_BYTES, Hash, leaf_hash, root};
+use tokio::task::JoinSet;
+
+use super::{Blob, BlobError, BlobInfo, WHOLE_BYTES};
+use crate::store::{Blobs, LongFile, StoreError};
+
+/// Cuts a stream of bytes into chunks and stores each; holds one chunk in memory, or a few on their way into a bucket.
+pub struct BlobWriter {
+    blobs: Blobs,
+    namespace: String,
+    /// Whether a short object goes into the record that will name it.
+    in_record: bool,
+    buffer: BytesMut,
+    /// A chunk that waits for what follows it.
+    last: Bytes,
+    leaves: Vec<Hash>,
+    len: u64,
+    /// Where the chunks are, once there is more than one.
+    file: Option<LongFile>,
+    /// Chunks on their way into a bucket, where each is an object of its own.
+    underway: JoinSet<Result<(), StoreError>>,
+}
+
+/// Most chunks on their way into a bucket: one alone would wait for the network most of the time.
+const UNDERWAY: usize = 8;
+
+impl BlobWriter {
+    /// A writer of a new object into a namespace.
+    #[must_use]
+    pub fn new(blobs: &Blobs, namespace: &str) -> Self {
+        Self {
+            blobs: blobs.clone(),
+            namespace: namespace.to_owned(),
+            in_record: false,
+            buffer: BytesMut::new(),
+            last: Bytes::new(),
+            leaves: Vec::new(),
+            len: 0,
+            file: None,
+            underway: JoinSet::new(),
+        }
+    }
+
+    /// A writer of an object that is read by its [record](Blob::to_record) alone: a short one lies there, and
+    /// is durable once the record is committed.
+    #[must_use]
+    pub fn for_record(blobs: &Blobs, namespace: &str) -> Self {
+        Self { in_record: true, ..Self::new(blobs, namespace) }
+    }
+
+    /// Appends bytes.
+    ///
+    /// # Errors
+    ///
+    /// Failures of the store.
+    pub async fn write(&mut self, mut bytes: &[u8]) -> Result<(), BlobError> {
+        while !bytes.is_empty() {
+            self.release().await?;
+            if self.buffer.is_empty() {
+                self.buffer.reserve(bytes.len().min(CHUNK_BYTES));
+            }
+            let (now, later) = bytes.split_at(bytes.len().min(CHUNK_BYTES - self.buffer.len()));
+            self.buffer.extend_from_slice(now);
+            if self.buffer.len() == CHUNK_BYTES {
+                self.last = self.buffer.split().freeze();
+            }
+            bytes = later;
+        }
+        Ok(())
+    }
+
+    /// Appends bytes without a copy, where they are a chunk of their own: a full one, or the last.
+    ///
+    /// # Errors
+    ///
+    /// Failures of the store.
+    pub async fn push(&mut self, bytes: impl Into<Bytes>) -> Result<(), BlobError> {
+        let bytes = bytes.into();
+        self.release().await?;
+        if !self.buffer.is_empty() || bytes.len() > CHUNK_BYTES {
+            return self.write(&bytes).await;
+        }
+        self.last = bytes;
+        Ok(())
+    }
+
+    /// Lets go of the chunk that waited for what follows it: alone it would have been an object of one chunk.
+    async fn release(&mut self) -> Result<(), BlobError> {
+        let last = std::mem::take(&mut self.last);
+        match last.len() {
+            0 => Ok(()),
+            CHUNK_BYTES => self.append(last).await,
+            _ => {
+                self.buffer = last.as_ref().into();
+                Ok(())
+            }
+        }
+    }
+
+    /// Stores the last chunk and names the object, which is on the disk when this returns, unless it lies in
+    /// its record.
+    ///
+    /// # Errors
+    ///
+    /// Failures of the store.
+    pub async fn finish(mut self) -> Result<Blob, BlobError> {
+        if self.last.is_empty() {
+            self.last = self.buffer.split().freeze();
+        }
+        let last = std::mem::take(&mut self.last);
+        if self.leaves.is_empty() {
+            return self.one(last).await;
+        }
+        self.append(last).await?;
+        let info = BlobInfo { len: self.len, root: root(&self.leaves) };
+        if let Some(file) = self.file {
+            file.finish(info.root).await?;
+        }
+        while let Some(stored) = self.underway.join_next().await {
+            stored.map_err(|_| StoreError::Interrupted)??;
+        }
+        Ok(Blob { info, leaves: self.leaves, whole: None })
+    }
+
+    /// An object of at most one chunk.
+    async fn one(self, chunk: Bytes) -> Result<Blob, BlobError> {
+        let len = chunk.len() as u64;
+        if self.in_record && (1..=WHOLE_BYTES).contains(&chunk.len()) {
+            return Blob::of_whole(&chunk);
+        }
+        let mut leaves = Vec::new();
+        if len > 0 {
+            let leaf = hash_chunk(chunk.clone()).await?;
+            self.blobs.put_chunk(&self.namespace, &leaf, chunk).await?;
+            leaves.push(leaf);
+        }
+        Ok(Blob { info: BlobInfo { len, root: root(&leaves) }, leaves, whole: None })
+    }
+
+    /// Stores the next chunk of a long object.
+    async fn append(&mut self, chunk: Bytes) -> Result<(), BlobError> {
+        if self.blobs.root().is_none() {
+            return self.send(chunk).await;
+        }
+        let file = match &self.file {
+            Some(file) => file.clone(),
+            None => self.blobs.begin_long(&self.namespace).await?,
+        };
+        self.file = Some(file.clone());
+        self.len += chunk.len() as u64;
+        let index = self.leaves.len() as u64;
+        let work = move || file.write(index, &chunk).map(|()| leaf_hash(&chunk));
+        let leaf = crate::ports::compute(work).await.map_err(|_| StoreError::Interrupted)??;
+        self.leaves.push(leaf);
+        Ok(())
+    }
+}
+
+impl BlobWriter {
+    /// Sends the next chunk to a bucket.
+    async fn send(&mut self, chunk: Bytes) -> Result<(), BlobError> {
+        while self.underway.len() >= UNDERWAY {
+            let stored = self.underway.join_next().await.unwrap_or(Ok(Ok(())));
+            stored.map_err(|_| StoreError::Interrupted)??;
+        }
+        self.len += chunk.len() as u64;
+        let leaf = hash_chunk(chunk.clone()).await?;
+        self.leaves.push(leaf);
+        let (blobs, namespace) = (self.blobs.clone(), self.namespace.clone());
+        let put = async move { blobs.put_chunk(&namespace, &leaf, chunk).await };
+        self.underway.spawn(crate::ports::in_process(put));
+        Ok(())
+    }
+}
+
+/// Hashes on the blocking pool: a chunk takes half a millisecond or more.
+pub(super) async fn hash_chunk(chunk: Bytes) -> Result<Hash, StoreError> {
+    crate::ports::compute(move || leaf_hash(&chunk)).await.map_err(|_| StoreError::Interrupted)
+}
