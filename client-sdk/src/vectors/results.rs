@@ -6,7 +6,7 @@ use std::sync::Arc;
 use quorate_crypto::fixed::{CodecError, from_ring, mean};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
-use quorate_protocols::model::{ModelState, mean_loss};
+use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::{
     self, OpenedSum, PayloadError, PayloadKind, PayloadSpec, check_part,
 };
@@ -131,7 +131,7 @@ pub async fn advance(
             .advance(&manifest.workload, round, &opened)
             .map_err(|error| Rejection::new(Code::CheckSlot, error.to_string()))?;
         let trained = manifest.workload.purpose(round) == Some(Purpose::Train);
-        let loss = if trained { mean_loss(&opened, &manifest.code) } else { None };
+        let loss = manifest.workload.loss_before_round(&opened, &manifest.code).filter(|_| trained);
         let evaluation = Evaluation::of_sum(&manifest.workload, &manifest.code, round, &opened);
         let (hash, state) = (next.hash(), Arc::new(next));
         Ok(Advanced { hash, state, rows: opened.rows, loss, evaluation })

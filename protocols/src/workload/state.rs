@@ -9,7 +9,7 @@ use quorate_crypto::merkle::{Hash, hash_parts};
 use serde::{Deserialize, Serialize};
 
 use super::{Progress, Purpose, Summed as _, Workload};
-use crate::payload::{MOMENT_BITS, OpenedSum};
+use crate::payload::{LOSS_BITS, MOMENT_BITS, OpenedSum};
 
 /// Fractional bits of means and standard deviations in a [`MomentTable`].
 pub const TABLE_BITS: u32 = 38;
@@ -231,6 +231,17 @@ pub fn model_after_all<'a>(
 ) -> Result<ModelState, ModelError> {
     let initial = ModelState::initial(workload, code, job);
     (0..).zip(sums).try_fold(initial, |state, (round, sum)| state.advance(workload, round, sum))
+}
+
+impl Workload {
+    /// Returns the mean loss of the model at the start of a training round, from that round's sum.
+    #[must_use]
+    pub fn loss_before_round(&self, sum: &OpenedSum, code: &FixedPoint) -> Option<f64> {
+        // Newton's method sums losses in a unit of its own.
+        let frac_bits =
+            if self.is_newton() { u8::try_from(LOSS_BITS).ok()? } else { code.frac_bits };
+        mean_loss(sum, &FixedPoint { frac_bits, ..*code })
+    }
 }
 
 /// Mean loss before the local training behind an opened sum of weights.

@@ -17,9 +17,7 @@ pub mod unlearn;
 use core::cell::Cell;
 
 use quorate_crypto::fixed::FixedPoint;
-use quorate_protocols::model::{
-    ModelState, Moment, Progress, TABLE_BITS, mean_loss as loss_before,
-};
+use quorate_protocols::model::{ModelState, Moment, Progress, TABLE_BITS};
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::workload::{
     ColumnPart, EvaluatedSpec, FairBy, FairSpec, ModelSpec, Purpose, RobustSpec, Schema, TrainSpec,
@@ -272,7 +270,8 @@ impl Learner for TrainLearner {
         let round = file.history.last().map(|last| last.round);
         let params: Vec<f64> = state.params.iter().map(|value| code.decode(*value)).collect();
         let averaged = round.and_then(|round| file.workload.purpose(round)) == Some(Purpose::Train);
-        let loss = sum.filter(|_| averaged).and_then(|sum| loss_before(sum, code));
+        let loss =
+            sum.filter(|_| averaged).and_then(|sum| file.workload.loss_before_round(sum, code));
         // In units of each column's scale: u = (x - offset) / 2^scale_log2.
         let scale = 2f64.powi(-TABLE_BITS.cast_signed());
         let moments = state.moments.as_ref().map(|table| {

@@ -130,4 +130,17 @@ mod tests {
             }
         }
     }
+
+    #[test]
+    fn the_reported_loss_is_the_mean_loss_of_the_rows() {
+        use quorate_protocols::payload::OpenedSum;
+        use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, Schema, TrainSpec, Workload};
+
+        let schema = Schema { columns: Vec::new(), target: "y".to_owned(), classes: Vec::new() };
+        let mut spec = TrainSpec::default_for(schema, ModelSpec::Logistic { l2: 0.0 });
+        spec.local.epochs = 0;
+        // Eight rows with a loss of 0.25 each.
+        let sum = OpenedSum { rows: 8, body: vec![2 << LOSS_BITS] };
+        assert_eq!(Workload::Train(spec).loss_before_round(&sum, &DEFAULT_CODE), Some(0.25));
+    }
 }
