@@ -164,10 +164,15 @@ pub(super) fn init(args: &InitArgs) -> anyhow::Result<()> {
     let mut command = of_role(&args.role).no_binary_name(true).subcommand_negates_reqs(false);
     let names: Vec<_> = command.get_arguments().map(|arg| arg.get_id().clone()).collect();
     for name in names {
-        command = command.mut_arg(name, |arg| arg.required(false));
+        command = command.mut_arg(name, |arg| {
+            arg.required(false)
+                .required_unless_present(clap::builder::Resettable::<clap::Id>::Reset)
+        });
     }
     let matches = command.clone().ignore_errors(false).try_get_matches_from(&args.flags);
-    let matches = matches.map_err(|error| anyhow::anyhow!("{}", error.render()))?;
+    let matches = matches.map_err(|error| {
+        anyhow::anyhow!("{}", error.render().to_string().trim_start_matches("error: "))
+    })?;
     let mut text = format!("# Settings of `quorate {} --config FILE`.\n", args.role);
     for arg in flags(&command) {
         let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
