@@ -29,7 +29,7 @@ pub fn check_witness(commits: u64, witnessed: u64) -> Result<(), Rejection> {
         return Ok(());
     }
     let why = format!(
-        "the store ends at commit {commits}, and its witness saw commit {witnessed}: this is an older copy"
+        "the store ends at commit {commits}, but its rollback guard has recorded commit {witnessed}: this is an older copy"
     );
     Err(Rejection::new(Code::StoreRolledBack, why))
 }

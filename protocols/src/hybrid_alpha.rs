@@ -20,7 +20,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
     guarantees: &[
         Guarantee {
             role: "aggregator",
-            learns: "one sum per round over the frozen set, at least r_min = max(quorum, k_min + c) \
+            learns: "one sum per round over the frozen set, at least max(quorum, k_min + c) \
                      parties, and who is in it; no party's vector, and never two sums of one round",
         },
         Guarantee {

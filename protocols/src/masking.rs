@@ -50,7 +50,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
     guarantees: &[
         Guarantee {
             role: "aggregator",
-            learns: "one sum per round over the frozen set, at least r_min = max(quorum, k_min + c) \
+            learns: "one sum per round over the frozen set, at least max(quorum, k_min + c) \
                      parties, and who is in it; with the keys and records of every authority, and c \
                      parties (in jobs of over 128 parties also a tenth of them), no more than the sum \
                      over the others",

@@ -447,7 +447,7 @@ fn scaled_clip(code: &FixedPoint) -> Result<u128, CodecError> {
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
-        reason = "positive and below 2^62, and the floor is intended"
+        reason = "positive and below 2^62, and rounding down is intended"
     )]
     Ok(scaled.floor() as u128)
 }

@@ -35,7 +35,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
     guarantees: &[
         Guarantee {
             role: "aggregator",
-            learns: "one noised sum per round over the frozen set, at least r_min = max(quorum, k_min \
+            learns: "one noised sum per round over the frozen set, at least max(quorum, k_min \
                      + c) parties, and who is in it",
         },
         Guarantee {

@@ -180,7 +180,7 @@ pub fn table_header(metric_name: &str) -> String {
         "train",
         "encrypt",
         "freeze",
-        "promise",
+        "vote",
         "key",
         "open"
     )

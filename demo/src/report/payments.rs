@@ -150,7 +150,7 @@ fn summary(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
     }
     write!(
         f,
-        "<div><dt>time</dt><dd>{:.0} s</dd></div><div><dt>letters</dt><dd>{}</dd></div></dl>",
+        "<div><dt>time</dt><dd>{:.0} s</dd></div><div><dt>messages</dt><dd>{}</dd></div></dl>",
         ms as f64 / 1000.0,
         bytes(sent),
     )?;
@@ -190,7 +190,7 @@ fn plots(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
         (
             "noise",
             "Precision over recall with noise, simulated",
-            "The twin in the clear, with all banks, without noise and under several budgets.",
+            "The plaintext reference, with all banks, without noise and under several budgets.",
             &report.noise,
         ),
     ];
@@ -230,7 +230,7 @@ fn areas(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
 fn phases(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
     f.write_str(
         "<section><h2>Phases</h2><div class=\"scroll\"><table><thead><tr><th scope=\"col\">phase</th>\
-         <th scope=\"col\" class=\"n\">ms</th><th scope=\"col\" class=\"n\">letters</th>\
+         <th scope=\"col\" class=\"n\">ms</th><th scope=\"col\" class=\"n\">messages</th>\
          <th scope=\"col\" class=\"n\">bytes</th></tr></thead><tbody>",
     )?;
     for row in &report.phases {
@@ -254,7 +254,7 @@ fn phases(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
 
 fn wire(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
     f.write_str(
-        "<section><h2>Letters</h2><div class=\"scroll\"><table><thead><tr><th scope=\"col\">role</th>\
+        "<section><h2>Messages</h2><div class=\"scroll\"><table><thead><tr><th scope=\"col\">role</th>\
          <th scope=\"col\" class=\"n\">sent</th><th scope=\"col\" class=\"n\">bytes</th>\
          <th scope=\"col\" class=\"n\">received</th><th scope=\"col\" class=\"n\">bytes</th></tr></thead>\
          <tbody>",
@@ -280,7 +280,7 @@ fn wire(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
 fn handled(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
     f.write_str(
         "<section><h2>Work</h2><div class=\"scroll\"><table><thead><tr><th scope=\"col\">party</th>\
-         <th scope=\"col\">message</th><th scope=\"col\" class=\"n\">letters</th>\
+         <th scope=\"col\">message</th><th scope=\"col\" class=\"n\">messages</th>\
          <th scope=\"col\" class=\"n\">ms</th></tr></thead><tbody>",
     )?;
     for row in &report.handled {
@@ -295,7 +295,7 @@ fn handled(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
         )?;
     }
     f.write_str(
-        "</tbody></table></div><p class=\"note\">Wall-clock time from a letter to its stored answer, as each \
+        "</tbody></table></div><p class=\"note\">Wall-clock time from a message to its stored answer, as each \
          party reports; parties work at the same time.</p></section>",
     )
 }

@@ -306,7 +306,7 @@ fn real(f: &mut fmt::Formatter<'_>, report: &ThresholdReport, run: &RealRun) -> 
          <th scope=\"col\" class=\"n\">values</th><th scope=\"col\" class=\"n\">members</th>\
          <th scope=\"col\" class=\"n\">{}</th><th scope=\"col\" class=\"n\">up</th>\
          <th scope=\"col\" class=\"n\">partial decryptions</th><th scope=\"col\" class=\"n\">down</th>\
-         <th scope=\"col\" class=\"n\">collect ms</th><th scope=\"col\" class=\"n\">promise ms</th>\
+         <th scope=\"col\" class=\"n\">collect ms</th><th scope=\"col\" class=\"n\">vote ms</th>\
          <th scope=\"col\" class=\"n\">decrypt ms</th><th scope=\"col\" class=\"n\">open ms</th>\
          <th scope=\"col\">opened by</th></tr></thead><tbody>",
         Escaped(&report.metric_name)

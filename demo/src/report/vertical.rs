@@ -349,7 +349,7 @@ fn costs(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result {
     }
     write!(
         f,
-        "</tbody></table></div><p class=\"note\"><strong>Simulated</strong>: the plain twin over {} seeds, \
+        "</tbody></table></div><p class=\"note\"><strong>Simulated</strong>: the plaintext reference over {} seeds, \
          mean ± standard deviation. The noise is on the residuals that passive parties get products of; \
          epsilon bounds what they learn of one label over all epochs.</p></section>",
         report.seeds

@@ -193,7 +193,7 @@ impl Chronicle for ThresholdProgress<'_> {
     fn header(&self) -> String {
         format!(
             "{:>5} {:>7} {:>7} {:>8}  {:>8} {:>8} {:>8} {:>8}  opened by",
-            "round", "values", "parties", "macro-F1", "collect", "promise", "decrypt", "open ms"
+            "round", "values", "parties", "macro-F1", "collect", "vote", "decrypt", "open ms"
         )
     }
 

@@ -384,7 +384,7 @@ impl<'a> VerticalDemoOutcome<'a> {
             );
         }
         if let Some(why) = self.miscounted() {
-            bail!("{why}: see the facts in the aggregator's log");
+            bail!("{why}: see the aggregator's audit log");
         }
         self.judge_fit(name)?;
         println!("equal bit for bit to training on the joined rows in the clear: yes");

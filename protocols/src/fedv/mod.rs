@@ -442,7 +442,7 @@ pub fn check_epoch(
     if !holds(Check::Floor, members >= manifest.floor()) {
         return Err(blame(
             Code::BelowFloor,
-            "fewer passive parties than the floor max(quorum, k_min + c)",
+            "fewer passive parties than the minimum of max(quorum, k_min + colluders)",
         ));
     }
     if open.align {

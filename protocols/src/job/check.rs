@@ -99,7 +99,7 @@ impl Manifest {
         }
         if self.max_parties > MAX_PARTIES || self.floor() > self.max_parties {
             return bad(format!(
-                "the floor max(quorum, k_min + c) = {} must not exceed max_parties = {}, itself at most {MAX_PARTIES}",
+                "the minimum number of contributors, max(quorum, k_min + colluders) = {}, must not exceed max_parties = {}, itself at most {MAX_PARTIES}",
                 self.floor(),
                 self.max_parties
             ));
@@ -128,7 +128,7 @@ impl Manifest {
             return bad("groups need a scheme without key holders, such as pad".into());
         }
         if self.noise_divisor() < 1 {
-            return bad("h = floor - c - 1 must be at least 1".into());
+            return bad("the minimum number of contributors must be at least colluders + 2".into());
         }
         let limits = &self.deadlines;
         let day = 24 * 3_600_000;

@@ -66,7 +66,7 @@ impl PaymentsAggregatorJob {
         let (to, _) = self.role(&claimed.to)?;
         let network = &self.job.network.party;
         if (claimed.from == *network) == (claimed.to == *network) {
-            let why = "letters go from the network and to the network";
+            let why = "the network must be the sender or the receiver of a relayed message";
             return Err(Rejection::new(Code::UnknownParty, why));
         }
         Ok((to, letter.verify(&key)?))

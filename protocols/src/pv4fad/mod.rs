@@ -131,7 +131,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
         "the authority and T banks do not collude: together they read every flag",
         "the network and the authority do not collude: together they know the rows behind a ciphertext, and \
          have any sum released, a single flag too, that T honest banks then help to open",
-        "at most c banks collude with the network; h = r_min - c - 1 others' noise hides an account",
+        "at most c banks collude with the network; the noise of h = max(quorum, k_min + c) - c - 1 other banks hides an account",
         "a bank that sends false flags is not detected: a proof says that a bit is a bit",
         "every store is durable and is not rolled back behind its process",
     ],
@@ -401,11 +401,11 @@ impl PaymentsParams {
         let banks = self.holders;
         if self.k_min < 2 || self.floor() > banks || banks > MAX_HOLDERS {
             return bad(
-                "k_min must be at least 2, the floor at most the number of banks, itself at most 64",
+                "k_min must be at least 2, and the job needs between max(quorum, k_min + colluders) and 64 banks",
             );
         }
         if self.noise_divisor() < 1 {
-            return bad("h = floor - c - 1 must be at least 1");
+            return bad("the minimum number of contributors must be at least colluders + 2");
         }
         if self.threshold <= self.colluders || self.threshold > banks {
             return bad("T must be over c and at most the number of banks");

@@ -69,7 +69,7 @@ impl Envelope {
     ) -> Result<Verified<Self>, Rejection> {
         let message = zeroize::Zeroizing::new(encode(message));
         if message.len() > MAX_LETTER_BYTES {
-            return Err(Rejection::new(Code::TooLarge, "a message longer than a letter carries"));
+            return Err(Rejection::new(Code::TooLarge, "the message is too long to be relayed"));
         }
         let length = u32::try_from(message.len()).unwrap_or(u32::MAX).to_le_bytes();
         let whole = message.len().saturating_add(length.len()).next_multiple_of(ENVELOPE_STEP);

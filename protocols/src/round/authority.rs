@@ -335,7 +335,7 @@ impl AuthorityJob {
                 Message::TombstoneRequest(request) => next.tombstone(cx, &request),
                 _ => Err(Rejection::new(
                     Code::WrongState,
-                    "an authority takes promise, key and tombstone requests",
+                    "an authority accepts only prepare, key and abort requests",
                 )),
             },
             AuthorityEvent::Posted { call, step, bytes } => {
@@ -509,7 +509,7 @@ impl AuthorityJob {
         if !holds(Check::Floor, size >= self.manifest.floor()) {
             return Err(Rejection::new(
                 self.manifest.floor_code(),
-                format!("{size} members, the floor is {}", self.manifest.floor()),
+                format!("{size} members, but the minimum is {}", self.manifest.floor()),
             )
             .blaming(Culprit::Aggregator));
         }
@@ -517,7 +517,8 @@ impl AuthorityJob {
         let behind = organisations(directory, members.iter().map(|member| &member.party)).len();
         if !holds(Check::Floor, behind as u64 >= u64::from(self.manifest.floor())) {
             let floor = self.manifest.floor();
-            let why = format!("{size} parties of {behind} organisations, the floor is {floor}");
+            let why =
+                format!("{size} parties of {behind} organisations, but the minimum is {floor}");
             return Err(Rejection::new(self.manifest.floor_code(), why));
         }
         // A7
@@ -668,7 +669,7 @@ impl AuthorityJob {
         }
     }
 
-    /// Whether a later round was entered: nothing is promised for this one any more.
+    /// Whether a later round was entered: this authority has voted for no set for this one any more.
     fn is_decided(&self, round: u32) -> bool {
         self.rounds.last_key_value().is_some_and(|(last, _)| round < *last)
     }
@@ -687,7 +688,10 @@ impl AuthorityJob {
             matches.then_some((*round, ledger))
         });
         let Some((round, ledger)) = found else {
-            return Err(Rejection::new(Code::NotFrozen, "no set was promised under this label"));
+            return Err(Rejection::new(
+                Code::NotFrozen,
+                "this authority has voted for no set under this label",
+            ));
         };
         let promised = match &ledger.live {
             Some(LiveAttempt::Released(released)) => {
@@ -697,7 +701,9 @@ impl AuthorityJob {
                 });
             }
             Some(LiveAttempt::Promised(promised)) => promised.clone(),
-            None => return Err(Rejection::new(Code::NotFrozen, "nothing is promised")),
+            None => {
+                return Err(Rejection::new(Code::NotFrozen, "this authority has voted for no set"));
+            }
         };
         // A13
         let agree = promises_agree(
@@ -708,7 +714,7 @@ impl AuthorityJob {
         if !holds(Check::AllPromises, agree) {
             return Err(Rejection::new(
                 Code::BadPromises,
-                "a key needs every authority's promise for the same frozen set",
+                "a key needs every authority's prepare vote for the same frozen set",
             ));
         }
         self.opened_models.insert((promised.purpose.opens_as(), promised.model));

@@ -112,7 +112,7 @@ pub(crate) fn check_open(
         return Err(blame(Code::BadRoster, "the roster is too large or not sorted"));
     }
     if size < manifest.floor() && !holds(Check::Floor, false) {
-        return Err(blame(manifest.floor_code(), "fewer parties are invited than the floor"));
+        return Err(blame(manifest.floor_code(), "fewer parties are invited than the minimum"));
     }
     if !holds(Check::Label, roster_root(&open.roster) == fields.roster_root) {
         return Err(blame(Code::WrongLabel, "the roster is not the one in the label"));
@@ -128,7 +128,7 @@ fn check_tombstones(manifest: &Manifest, open: &RoundOpen) -> Result<(), Rejecti
     let missing = || {
         Rejection::new(
             Code::MissingTombstones,
-            "an attempt needs every authority's tombstone of the attempt before",
+            "an attempt needs every authority's abort certificate for the previous attempt",
         )
         .blaming(Culprit::Aggregator)
     };

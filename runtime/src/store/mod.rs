@@ -144,7 +144,7 @@ pub enum StoreError {
     RolledBack(PathBuf, String),
     /// The store had a witness that is not given now, or is gone.
     #[error(
-        "{} has a witness, and opens only with it: give the same --rollback-guard as before",
+        "{} has a rollback guard; pass the same --rollback-guard as before",
         .0.display()
     )]
     NoWitness(PathBuf),

@@ -175,7 +175,7 @@ impl Store {
             None if new => None,
             // Emptied or damaged, or the wrong folder.
             None if !older => return Err(StoreError::NoWitness(path)),
-            None => Some("its witness is lost".to_owned()),
+            None => Some("its rollback guard is lost".to_owned()),
         };
         if let Some(mark) = seen.filter(|mark| !runs.contains(&mark.run.to_le_bytes())) {
             rejection.get_or_insert_with(|| {

@@ -20,7 +20,7 @@ pub(crate) async fn bury(
     let authority = authority.of(&job).await;
     let request = routes::message(&body)?;
     if !matches!(request, Message::TombstoneRequest(_)) {
-        return Err(routes::wrong_message("tombstone request").into());
+        return Err(routes::wrong_message("abort request").into());
     }
     let state = authority.clone();
     let bury = move |decision: Decision| async move {

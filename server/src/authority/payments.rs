@@ -49,14 +49,14 @@ pub(super) async fn letter(
     let job = routes::job_id(&job)?;
     let authority = authority.of(&job).await;
     let Message::Payments(message) = routes::message(&body)? else {
-        return Err(routes::wrong_message("letter or close").into());
+        return Err(routes::wrong_message("relay or close").into());
     };
     // A task of its own: adding up outlives the request that began it, and the next request waits.
     let task = quorate_client::ports::spawn(async move {
         match message {
             PaymentsMessage::Letter(letter) => handled(&authority, job, letter).await,
             PaymentsMessage::Close(close) => ended(&authority, job, close).await,
-            _ => Err(routes::wrong_message("letter or close").into()),
+            _ => Err(routes::wrong_message("relay or close").into()),
         }
     });
     let answers = task.await.map_err(|_| Failure::Interrupted)??;
@@ -133,7 +133,7 @@ struct AuthorityResources {
 }
 
 fn no_letters() -> Rejection {
-    Rejection::new(Code::WrongState, "the job takes no letters, or its key is not made")
+    Rejection::new(Code::WrongState, "the job accepts no relayed messages, or has no key yet")
 }
 
 /// A job's network: what it takes to tell its letters from those of strangers, and no more.
@@ -284,7 +284,7 @@ fn read(
     if !ours {
         return Err(Rejection::new(
             Code::UnknownParty,
-            "a letter of another job, sender or receiver",
+            "the relayed message has another job, sender or receiver",
         ));
     }
     letter.open(identity)

@@ -23,7 +23,7 @@ pub(crate) async fn promise(
     let job = routes::job_id(&job)?;
     let authority = authority.of(&job).await;
     let Message::PromiseRequest(request) = routes::message(&body)? else {
-        return Err(routes::wrong_message("promise request").into());
+        return Err(routes::wrong_message("prepare request").into());
     };
     let (state, freeze, known) = (authority.clone(), request.freeze.clone(), records(&request));
     let promise = move |enrolled: EnrolledMembers, noted: Batch| async move {

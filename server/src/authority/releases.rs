@@ -33,7 +33,7 @@ pub(crate) async fn release(
     let job = routes::job_id(&job)?;
     let authority = authority.of(&job).await;
     let Message::PromiseRequest(request) = routes::message(&body)? else {
-        return Err(routes::wrong_message("promise request").into());
+        return Err(routes::wrong_message("prepare request").into());
     };
     let (computing, members) = oneshot::channel();
     // The key is computed while its release is stored, and leaves after.
@@ -59,7 +59,7 @@ pub(crate) async fn release(
         }
         _ => return Err(Problem::internal(&"the machine gave no answer")),
     };
-    let promise = promise.ok_or_else(|| Problem::internal(&"the machine gave no promise"))?;
+    let promise = promise.ok_or_else(|| Problem::internal(&"the machine gave no prepare vote"))?;
     let header = encode(&(promise.to_wire(), answer.to_wire()));
     let bytes = key.whole().ok_or_else(|| Problem::internal(&"a long key"))?;
     Ok(routes::octets(UploadStart { header, leaves: bytes.to_vec() }.encode()?))

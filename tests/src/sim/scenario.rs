@@ -174,7 +174,7 @@ pub fn roster_outside_the_label() -> Result<(), String> {
     refused(&stage, promise, Code::WrongLabel, &[Culprit::Aggregator])
 }
 
-/// A frozen set of fewer members than the floor.
+/// A frozen set of fewer members than the minimum.
 ///
 /// # Errors
 /// When a promise is given.

@@ -337,7 +337,10 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
             PaymentsAggregatorJob::new(self.job.clone()).route(letter).and_then(|(_, letter)| {
                 match letter.to == self.party.name {
                     true => letter.open(&self.party.keys.identity),
-                    false => Err(Rejection::new(Code::UnknownParty, "a letter to somebody else")),
+                    false => Err(Rejection::new(
+                        Code::UnknownParty,
+                        "a relayed message for another receiver",
+                    )),
                 }
             });
         match opened {

@@ -233,7 +233,7 @@ impl PaymentsAuthorityJob {
         if !holds(Check::Floor, count >= self.job.floor()) {
             return Err(Rejection::new(
                 Code::SetTooSmall,
-                "fewer banks behind the sums than r_min",
+                "fewer banks behind the sums than the minimum",
             ));
         }
         let keep = Keep::of(sums.to_bytes());
@@ -480,7 +480,7 @@ impl PaymentsAuthorityJob {
         }
         let count = u32::try_from(ask.shares.len()).unwrap_or(u32::MAX);
         if !holds(Check::Floor, count >= self.job.floor()) {
-            return Err(Rejection::new(Code::SetTooSmall, "fewer noise shares than r_min"));
+            return Err(Rejection::new(Code::SetTooSmall, "fewer noise shares than the minimum"));
         }
         let sums = world.world.blob(&version.sums)?;
         let mut total = Ciphers::decode_sums(&sums).map_err(|error| self.own(&error))?;

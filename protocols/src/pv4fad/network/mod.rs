@@ -346,7 +346,7 @@ impl NetworkJob {
         // What was frozen stands: whether it opens is a question of the holders that are left.
         if few && self.phase < VersionPhase::Frozen && !self.frozen && !holds(Check::Floor, false) {
             let mut rejection =
-                Rejection::new(Code::SetTooSmall, "fewer banks are left than r_min");
+                Rejection::new(Code::SetTooSmall, "fewer banks are left than the minimum");
             rejection.concerns = self.lost.iter().cloned().collect();
             return Ok(self.fail(rejection));
         }

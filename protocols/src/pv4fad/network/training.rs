@@ -367,7 +367,7 @@ impl NetworkJob {
         // Before the one assignment of this version is logged: the authority would not sum it.
         let enough = self.assigned > 0 || self.behind(world) >= self.job.floor();
         if !holds(Check::Floor, enough) {
-            let why = "fewer banks than r_min have payments that count";
+            let why = "fewer banks than the minimum have payments that count";
             return Ok(self.fail(Rejection::new(Code::SetTooSmall, why)));
         }
         self.phase = VersionPhase::Flagged;

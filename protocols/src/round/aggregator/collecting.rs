@@ -303,7 +303,7 @@ impl AggregatorJob {
         if enough && (!self.one_set || attempt.headers.len() == attempt.open.roster.len()) {
             return self.freeze(cx);
         }
-        let why = format!("{count} replies, the floor is {}{}", self.floor(), self.missing());
+        let why = format!("{count} replies, but the minimum is {}{}", self.floor(), self.missing());
         if !self.summed.is_empty() || self.one_set {
             // Those that hold an earlier sum would wait for ever for who is away. And parties know with whom they
             // give exact counts: without some of them the others are asked again.

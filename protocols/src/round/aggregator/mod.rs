@@ -427,7 +427,7 @@ impl AggregatorJob {
                 let end = frozen.attempt.open.deadline_ms;
                 if cx.now_ms >= end.saturating_add(self.charter.manifest.deadlines.key_ms) {
                     let mut outputs: Vec<_> = self.leave_out_silent().into_iter().collect();
-                    outputs.extend(self.give_up(cx, "not everyone promised the set in time"));
+                    outputs.extend(self.give_up(cx, "not everyone voted for the set in time"));
                     return Ok(outputs);
                 }
                 Ok(Vec::new())

@@ -92,7 +92,7 @@ impl AggregatorJob {
             return Ok(Vec::new());
         }
         if promise.freeze != frozen.freeze.hash() || promise.y != y_hash(&frozen.y) {
-            return Err(Rejection::new(Code::BadPromises, "a promise for another set")
+            return Err(Rejection::new(Code::BadPromises, "a prepare vote for another set")
                 .blaming(Culprit::Party(name)));
         }
         let RoundFields { round, attempt, .. } = frozen.attempt.open.fields;

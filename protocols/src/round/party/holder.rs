@@ -258,7 +258,10 @@ impl PartyJob {
         let members = check_members(&self.manifest, &freeze, &open, &label)?;
         let size = u32::try_from(members.len()).unwrap_or(u32::MAX);
         if !holds(Check::Floor, size >= self.manifest.floor()) {
-            return Err(blame(self.manifest.floor_code(), "a set of fewer members than the floor"));
+            return Err(blame(
+                self.manifest.floor_code(),
+                "a set of fewer members than the minimum",
+            ));
         }
         let y = y_hash(&indicator(&open.roster, &members));
         let set = (&label, &hash, &y);
@@ -273,7 +276,7 @@ impl PartyJob {
         if !holds(Check::AllPromises, agree) {
             return Err(Rejection::new(
                 Code::BadPromises,
-                "a share needs the authority's promise for the frozen set",
+                "a share needs the authority's prepare vote for the frozen set",
             ));
         }
         // H5: one set per round.

@@ -89,7 +89,7 @@ impl PartyJob {
         }
     }
 
-    /// H7: T parties promised the same set. Other jobs have nobody to ask.
+    /// Checks that T parties voted for the same set. Other jobs have nobody to ask.
     pub(super) fn check_agreement(
         &self,
         promises: &[Signed<PrepareVote>],
@@ -112,7 +112,7 @@ impl PartyJob {
         if !holds(Check::Agreement, agreed.len() >= needed) {
             return Err(Rejection::new(
                 Code::BadPromises,
-                "a share of masks needs the promise of enough members for the same set",
+                "a share of masks needs the prepare votes of enough members for the same set",
             ));
         }
         Ok(())

@@ -740,7 +740,10 @@ impl PartyJob {
         }
         let size = u32::try_from(record.members.len()).unwrap_or(u32::MAX);
         if !holds(Check::Floor, size >= self.manifest.floor()) {
-            return Err(blame(self.manifest.floor_code(), "a sum of fewer members than the floor"));
+            return Err(blame(
+                self.manifest.floor_code(),
+                "a sum of fewer members than the minimum",
+            ));
         }
         if let PartyPhase::Sent(sent) = &self.phase
             && sent.receipt.is_some()

@@ -79,7 +79,7 @@ pub(in crate::aggregator) async fn forward(
                     Err(rejection) => rejection.to_string(),
                 }
             }
-            AuthorityAnswer::Message(_) => "no answer to a letter".to_owned(),
+            AuthorityAnswer::Message(_) => "no answer to a relayed message".to_owned(),
             AuthorityAnswer::Refused(rejection) => {
                 // For good: nothing that is sent again would be taken.
                 aggregator.driver.log_refusal(job, &rejection).await?;
@@ -88,7 +88,7 @@ pub(in crate::aggregator) async fn forward(
             }
             AuthorityAnswer::Later(why) => why,
         };
-        tracing::warn!(%job, %authority, why, "a letter is handed over again");
+        tracing::warn!(%job, %authority, why, "retrying a relayed message");
         tokio::time::sleep(delay).await;
         delay = (delay * 2).min(MAX_DELAY);
     }
@@ -152,7 +152,7 @@ async fn routed(
                 true => Ok(letter),
                 false => Err(Rejection::new(
                     quorate_protocols::rejection::Code::UnknownParty,
-                    "a letter of somebody else",
+                    "a relayed message from another sender",
                 )),
             }
         });

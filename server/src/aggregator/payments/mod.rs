@@ -71,7 +71,7 @@ async fn message(
                 None => Ok(StatusCode::NO_CONTENT.into_response()),
             }
         }
-        _ => Err(routes::wrong_message("letter, collect, assigned or close").into()),
+        _ => Err(routes::wrong_message("relay, collect, assigned or close").into()),
     }
 }
 
@@ -107,7 +107,7 @@ async fn take(
 fn not_carrying(machine: &AggregatorJob) -> Rejection {
     let why = match machine.outcome() {
         Some(_) => "the job is over",
-        None => "no letters are carried: the job's key is not made, or it has none",
+        None => "the job relays no messages, because it has no key yet or is not a payments job",
     };
     Rejection::new(Code::WrongState, why)
 }

@@ -166,7 +166,7 @@ impl<'a> QueueChange<'a> {
             bytes += other.bytes;
         }
         if count >= MAX_WAITING || (count > 0 && bytes > MAX_WAITING_BYTES) {
-            let why = format!("{to} has letters enough of {from} waiting: send later");
+            let why = format!("the relay queue from {from} to {to} is full; retry later");
             return Err(Rejection::new(Code::RateLimited, why));
         }
         let last = new.clone().map(|put| put.number).max();

@@ -210,7 +210,7 @@ struct Participation {
     /// Rejection of jobs without noise, and of jobs with an epsilon above 10 unless --max-epsilon allows more.
     #[arg(long)]
     require_privacy: bool,
-    /// Maximum total epsilon that jobs may spend on this party's data, at each job's delta. With this flag the party
+    /// Maximum total epsilon that jobs may spend on this party's data, at the smaller of the job's delta and 1e-6. With this flag the party
     /// rejects jobs without noise.
     #[arg(long, value_name = "EPSILON")]
     max_epsilon: Option<f64>,
