@@ -1,8 +1,11 @@
 """A Flower app with and without secure averaging, on a grid in this process: nothing but loopback is used."""
 
 import logging
+import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -43,6 +46,8 @@ class Here(Grid):
 
     def __init__(self, app, configs):
         self.app, self.configs, self.seen = app, configs, []
+        #: Fields of a node's context that the server has changed.
+        self.changes = {}
 
     def set_run(self, run):
         raise NotImplementedError
@@ -55,6 +60,7 @@ class Here(Grid):
     def _answer(self, message):
         node = message.metadata.dst_node_id
         context = Context(1, node, self.configs[node - 1], RecordDict(), {})
+        vars(context).update(self.changes.get(node, {}))
         try:
             return self.app(message, context)
         except Exception as error:
@@ -199,6 +205,11 @@ def test_a_supernode_never_uses_the_services_that_a_server_names(caplog):
         assert [job["opened"] for job in q.aggregator.jobs()] == [0, 0]
 
 
+def count_weight_means(q):
+    (job,) = [job for job in q.aggregator.jobs() if job["title"] != "Flower: requests"]
+    return job["opened"]
+
+
 def other_weights(message):
     other = {**message.content, "arrays": ArrayRecord({"w": Array(np.full(3, 1e-6))})}
     return Message(RecordDict(other), message.metadata.dst_node_id, "train")
@@ -219,7 +230,7 @@ def test_a_server_that_asks_banks_for_different_things_gets_no_mean(changed, tmp
         assert all(reply.has_error() for reply in replies)
         assert "single one out" in caplog.text
         # The server could read a mean at the aggregator, too.
-        assert [job["opened"] for job in q.aggregator.jobs() if job["title"] == "Flower"] == [0]
+        assert count_weight_means(q) == 0
 
 
 def test_strategies_that_need_single_replies_are_refused():
@@ -250,3 +261,256 @@ def test_what_is_wrong_at_a_bank_stays_in_its_log(tmp_path, caplog):
         with pytest.raises(RuntimeError, match="no mean without all banks") as failed:
             strategy.start(Here(client, nodes), start, num_rounds=1)
         assert "123.456" not in str(failed.value) and "123.456" in caplog.text
+
+
+@pytest.fixture
+def q():
+    with quorate.local(parties=0) as services:
+        yield services
+
+
+def reply_with(message, weights=(1.0, 2.0, 3.0), rows=10, loss=0.5, **records):
+    arrays = ArrayRecord({"w": Array(np.array(weights))})
+    metrics = MetricRecord({"num-examples": rows, "loss": loss})
+    return Message(RecordDict({"arrays": arrays, "metrics": metrics, **records}), reply_to=message)
+
+
+def make_grid(nodes, first_bank=reply_with):
+    """Returns a grid whose first bank replies with `first_bank`. Its `runs` lists the nodes that ran the app."""
+    client = ClientApp(mods=[flower.secure])
+    grid = Here(client, nodes)
+    grid.runs = []
+
+    @client.train()
+    def train(message, context):
+        grid.runs.append(context.node_id)
+        return (first_bank if context.node_id == 1 else reply_with)(message)
+
+    return grid
+
+
+def make_requests(q, grid):
+    start = ArrayRecord({"w": Array(np.zeros(3)), "batches": Array(np.array(0))})
+    strategy = flower.Secure(FedAvg(), q.aggregator_url)
+    asked = strategy.configure_train(1, start, ConfigRecord(), grid)
+    return sorted(asked, key=lambda message: message.metadata.dst_node_id)
+
+
+def create_check(q, **changes):
+    spec = quorate.Average(
+        title="Flower: requests", parties=3, dim=17, rounds=100, max_rows=1, match_names=False
+    )
+    return q.create(replace(spec, **changes))
+
+
+def create_weights(q, check, parties=3):
+    title = f"Flower: weights, checked by {check}"
+    dim = flower.HEAD + 3
+    return q.create(
+        quorate.Average(title=title, parties=parties, dim=dim, rounds=100, match_names=False)
+    )
+
+
+def send(grid, job, check, lr=0.5, nodes=(1, 2, 3)):
+    """Sends a request that names any two jobs, and returns whether each node replied with a mean."""
+    told = {"job": job, "check": check, "round": 1}
+    messages = [
+        Message(
+            RecordDict({"config": ConfigRecord({"lr": lr}), flower.RECORD: ConfigRecord(told)}),
+            node,
+            "train",
+        )
+        for node in nodes
+    ]
+    return [not reply.has_error() for reply in grid.send_and_receive(messages)]
+
+
+def test_a_weights_job_accepts_only_its_own_check_job(q, tmp_path, caplog):
+    grid = make_grid(banks(q, tmp_path, 3))
+    job = create_weights(q, create_check(q))
+    assert not any(send(grid, job, create_check(q)))
+    assert "not bound to this check job" in caplog.text
+    assert grid.runs == [] and count_weight_means(q) == 0
+
+
+def test_a_check_job_that_has_ended_approves_no_request(q, tmp_path):
+    grid = make_grid(banks(q, tmp_path, 3))
+    check = create_check(q, rounds=2)
+    job = create_weights(q, check)
+    assert all(send(grid, job, check))
+    assert not any(send(grid, job, check))
+    assert len(grid.runs) == 3 and count_weight_means(q) == 1
+
+
+def test_a_stored_mean_is_not_accepted_as_a_new_round():
+    with quorate.local(parties=3) as q:
+        check = create_check(q)
+
+        def compare(party):
+            job = party.open(check)
+            # Two equal means end the job, which then returns the last one to every call.
+            for number in range(2):
+                assert flower._compare(job, number, bytes(range(32))) == (False, True)
+            with pytest.raises(PermissionError, match="ended before round 2"):
+                flower._compare(job, 2, bytes(range(32)))
+
+        q.run(compare)
+
+
+def test_a_round_of_weights_belongs_to_one_request_even_after_an_interruption(
+    q, tmp_path, monkeypatch
+):
+    def interrupt(*_):
+        raise InterruptedError
+
+    grid = make_grid(banks(q, tmp_path, 3))
+    check = create_check(q)
+    job = create_weights(q, check)
+    # One bank could have submitted its weights by now. They would stay in the round of the next request.
+    with monkeypatch.context() as patch:
+        patch.setattr(flower, "_average", interrupt)
+        assert not any(send(grid, job, check, lr=0.5))
+    assert not any(send(grid, job, check, lr=0.0))
+    assert len(grid.runs) == 3 and count_weight_means(q) == 0
+
+
+def test_the_weights_job_must_need_all_banks_that_compared_the_request(q, tmp_path, caplog):
+    grid = make_grid(banks(q, tmp_path, 3))
+    check = create_check(q)
+    assert not any(send(grid, create_weights(q, check, parties=4), check))
+    assert "averages 4 banks, but 3" in caplog.text and grid.runs == []
+
+
+def test_a_check_job_with_a_coarse_encoding_is_rejected(q, tmp_path, caplog):
+    grid = make_grid(banks(q, tmp_path, 3))
+    check = create_check(q, settings={"frac_bits": 0})
+    assert not any(send(grid, create_weights(q, check), check))
+    assert "exact means" in caplog.text and grid.runs == []
+
+
+def test_a_server_cannot_leave_out_a_listed_bank(q, tmp_path, caplog):
+    names = {"quorate-banks": "bank-2, bank-0, bank-1"}
+    grid = make_grid([node | names for node in banks(q, tmp_path, 3)])
+    check = create_check(q)
+    assert all(send(grid, create_weights(q, check), check))
+    check = create_check(q, parties=2)
+    assert not any(send(grid, create_weights(q, check, parties=2), check, nodes=(2, 3)))
+    assert "quorate-banks lists" in caplog.text and len(grid.runs) == 3
+
+
+@pytest.mark.parametrize("field", ["run_config", "run_id", "group_id"])
+def test_banks_compare_the_settings_of_the_run_before_they_run_the_app(field, q, tmp_path, caplog):
+    grid = make_grid(banks(q, tmp_path, 3))
+    asked = make_requests(q, grid)
+    if field == "group_id":
+        asked[0].metadata.group_id = "other"
+    else:
+        grid.changes[1] = {field: {"lr": 0.5} if field == "run_config" else 2}
+    assert all(reply.has_error() for reply in grid.send_and_receive(asked))
+    assert "single one out" in caplog.text
+    assert grid.runs == [] and count_weight_means(q) == 0
+
+
+def test_the_order_of_the_run_config_does_not_matter(q, tmp_path):
+    grid = make_grid(banks(q, tmp_path, 2))
+    grid.changes = {1: {"run_config": {"a": 1, "b": 2}}, 2: {"run_config": {"b": 2, "a": 1}}}
+    assert not any(reply.has_error() for reply in grid.send_and_receive(make_requests(q, grid)))
+
+
+FAILURES = {
+    "overflow": lambda message: reply_with(message, weights=[np.inf, 0.0, 0.0]),
+    "nan-metric": lambda message: reply_with(message, loss=float("nan")),
+    "exception": lambda message: 1 / 0,
+    "exit": lambda message: sys.exit(1),
+    "error-reply": lambda message: Message(Error(1, "no data"), reply_to=message),
+    "no-rows": lambda message: reply_with(message, rows=0),
+    "too-many-rows": lambda message: reply_with(message, rows=1e30),
+    "too-many-weights": lambda message: reply_with(message, weights=np.zeros(9)),
+    "other-shape": lambda message: reply_with(message, weights=np.zeros(2)),
+    "empty-record": lambda message: reply_with(message, extra=MetricRecord()),
+}
+
+
+@pytest.mark.parametrize("failure", FAILURES)
+def test_a_failure_at_one_bank_fails_all_banks_alike(failure, q, tmp_path):
+    grid = make_grid(banks(q, tmp_path, 3), FAILURES[failure])
+    asked = make_requests(q, grid)
+    with ThreadPoolExecutor(3) as threads:
+        answers = [threads.submit(grid._answer, message) for message in asked]
+        try:
+            reasons = {answer.result(timeout=60).error.reason for answer in answers}
+            jobs = q.aggregator.jobs()
+        finally:
+            # If the test fails, this releases the banks that still wait.
+            for job in q.aggregator.jobs():
+                q.aggregator.cancel(job["job"])
+    assert reasons == {"secure averaging failed: the log of this SuperNode has the reason"}
+    assert [job["opened"] for job in jobs] == [2, 0]
+    assert not any(job["submitted"] or job.get("left") for job in jobs)
+
+
+def test_a_bank_that_failed_replies_no_earlier_than_the_others(q, tmp_path):
+    client, events = ClientApp(mods=[flower.secure]), []
+
+    @client.train()
+    def train(message, context):
+        if context.node_id == 1:
+            raise ValueError
+        time.sleep(1)
+        events.append("trained")
+        return reply_with(message)
+
+    grid = Here(client, banks(q, tmp_path, 2))
+    with ThreadPoolExecutor(2) as threads:
+        for message in make_requests(q, grid):
+            threads.submit(grid._answer, message).add_done_callback(
+                lambda _: events.append("replied")
+            )
+    assert events == ["trained", "replied", "replied"]
+
+
+def test_an_app_that_overwrites_the_request_reveals_no_counter(q, tmp_path):
+    client = ClientApp(mods=[flower.secure])
+
+    @client.train()
+    def train(message, context):
+        arrays = message.content["arrays"]
+        arrays["batches"] = Array(np.array(context.node_id))
+        metrics = MetricRecord({"num-examples": 10})
+        return Message(RecordDict({"arrays": arrays, "metrics": metrics}), reply_to=message)
+
+    grid = Here(client, banks(q, tmp_path, 2))
+    asked = make_requests(q, grid)
+    for message in asked:
+        # Real nodes do not share a record.
+        message.content["arrays"] = ArrayRecord(dict(message.content["arrays"]))
+    replies = grid.send_and_receive(asked)
+    assert [reply.content["arrays"]["batches"].numpy() for reply in replies] == [0, 0]
+
+
+def test_requests_that_an_app_can_tell_apart_have_different_hashes():
+    w, mask = Array(np.ones(3)), Array(np.zeros(3))
+    # NumPy ignores the bytes that follow an array.
+    tail = repr(("arrays", "mask", mask.dtype, mask.shape)).encode() + mask.data
+    requests = [
+        {},
+        {"arrays": ArrayRecord()},
+        {"arrays": ConfigRecord()},
+        {"arrays": MetricRecord()},
+        {"arrays": ArrayRecord({"w": w})},
+        {"arrays": ArrayRecord({"w": w, "mask": mask})},
+        {"arrays": ArrayRecord({"mask": mask, "w": w})},
+        {"arrays": ArrayRecord({"w": Array(w.dtype, w.shape, w.stype, w.data + tail)})},
+        {"arrays": ArrayRecord({"w": Array(w.dtype, w.shape, "other", w.data)})},
+        {"a": ArrayRecord({"w": w}), "b": ConfigRecord()},
+        {"b": ConfigRecord(), "a": ArrayRecord({"w": w})},
+        *(
+            {"config": ConfigRecord({"lr": value})}
+            for value in (1, 1.0, True, "1", b"1", [1], ["a", "b"], ["ab"], np.nan, -np.nan)
+        ),
+    ]
+    hashes = {
+        flower._hash_request(Message(RecordDict(records), 1, "train"), ConfigRecord())
+        for records in requests
+    }
+    assert len(hashes) == len(requests)

@@ -1,4 +1,4 @@
-"""Secure averaging for Flower apps: the server sees no bank's weights, row count or loss.
+"""Secure averaging for Flower apps. The section "Flower" of docs/python.md lists what the server learns.
 
 ```python
 app = ClientApp(mods=[quorate_client.flower.secure])                # flwr.clientapp
@@ -9,10 +9,20 @@ The `node_config` of each SuperNode identifies its party. `quorate-store` is the
 enough if the party has run `quorate join`. Otherwise also set `quorate-name`, `quorate-aggregator` and
 `quorate-authorities` (comma-separated addresses). `quorate-weighted-by` names the metric that holds the number of rows;
 the default is `num-examples`. With two banks, each learns the other's mean, so both must set
-`quorate-seen-alone = "true"`. The server chooses the job, but none of these settings.
+`quorate-seen-alone = "true"`. `quorate-banks` lists the names of all banks, separated by commas, so that the server
+cannot leave one out. The server chooses the jobs, but none of these settings.
 
 Flower's simulation needs no `node_config`: each simulated node gets a temporary store. The simulation must run on one
 machine, with one worker per node, and its services must accept parties without invitations, as those of `local()` do.
+
+The server creates a weights job and a check job, and can read the means of both. Each request takes three rounds:
+
+1. In round 2r of the check job, the banks compare the request. Only then do they run the app.
+2. In round 2r + 1 of the check job, they count failures and compare the layouts of their replies.
+3. In round r of the weights job, they average the replies.
+
+The title of the weights job names its check job, and a round has only one mean. So all vectors in round r answer the
+same request, even if the server repeats, delays or interrupts its messages. This relies on an honest aggregator.
 """
 
 from __future__ import annotations
@@ -20,11 +30,12 @@ from __future__ import annotations
 import hashlib
 import logging
 import secrets
+import struct
 import sys
 import tempfile
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import nullcontext
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -45,8 +56,14 @@ RECORD = "quorate"
 HEAD = 64
 #: Scale of the round number.
 UNIT = 2.0**-16
-#: Number of 16-bit values in the digest of a request.
+#: Number of 16-bit values of the request's digest that precede the metrics.
 DIGEST = 8
+#: Number of values in a round of the check job: the failure flag and a SHA-256 hash in 16-bit values.
+CHECK_DIM = 17
+#: Maximum number of requests in a run. Each takes two rounds of the check job, which can have 100,000.
+MAX_REQUESTS = 50_000
+#: Title of the weights job, which binds that job to one check job.
+WEIGHTS_TITLE = "Flower: weights, checked by {check}"
 #: Maximum rounding error in a mean of equal numbers.
 SPREAD = 2.0**-20
 #: Strategies that need each bank's reply. Given only the mean, they would silently compute something else.
@@ -71,9 +88,9 @@ _log = logging.getLogger("quorate_client.flower")
 def secure(message: Message, context: Context, call_next: Callable[..., Message]) -> Message:
     """Replaces this bank's reply with the mean over all banks. Use it as a mod of a `ClientApp`.
 
-    The mod rejects messages that name no job, so a server cannot request a plaintext reply. It writes errors to this
-    SuperNode's log, and the server learns only that an error occurred. In a simulation, the server also gets the
-    reason.
+    The mod rejects messages that name no job, so a server cannot request a plaintext reply. If the app fails at one
+    bank, the round fails at all banks with the same error. The reason is only in that SuperNode's log. In a
+    simulation, the server also gets the reason.
     """
     kind = message.metadata.message_type.split(".")[0]
     told = message.content.config_records.get(RECORD) if kind in ("train", "evaluate") else None
@@ -84,21 +101,12 @@ def secure(message: Message, context: Context, call_next: Callable[..., Message]
         )
     # What the app gets is what it would get without us.
     del message.content[RECORD]
-    sent = message.content
-    asked = _hash_request(message, told)
     is_simulated = _is_simulated(context)
     try:
-        reply = call_next(message, context)
-        number = int(str(told["round"]))
-        weighted_by = str(context.node_config.get("quorate-weighted-by", "num-examples"))
-        digest = _digest(asked, reply.content)
         party = _simulated_party(context, told) if is_simulated else _party(context)
         # A simulation may hand this node's next message to another process, which must be able to open the store.
         with party if is_simulated else nullcontext():
-            _agree(party, told, number, digest)
-            content = _averaged(
-                party.open(str(told["job"])), reply.content, sent, weighted_by, number, digest
-            )
+            content = _answer(party, told, message, context, call_next)
     except Exception:
         if is_simulated:
             raise
@@ -109,51 +117,157 @@ def secure(message: Message, context: Context, call_next: Callable[..., Message]
     return Message(content=content, reply_to=message)
 
 
+def _answer(
+    party: Party,
+    told: ConfigRecord,
+    message: Message,
+    context: Context,
+    call_next: Callable[..., Message],
+) -> RecordDict:
+    """Runs the app and the three rounds of one request, and returns the mean of all banks' replies."""
+    job, check = _open_jobs(party, told)
+    number = job.next_round
+    request = _hash([number, _hash_request(message, told), _hash_run(message, context)])
+    _, is_equal = _compare(check, 2 * number, request)
+    if not is_equal:
+        raise PermissionError(
+            "the server did not send all banks the same model and settings, by which it could single one out: this "
+            "bank does not run the app"
+        )
+    _check_members(job, check, context)
+
+    # The app may overwrite the arrays of the request with this bank's values.
+    sent = {
+        (record, name): Array(array.dtype, tuple(array.shape), array.stype, array.data)
+        for record, named in message.content.array_records.items()
+        for name, array in named.items()
+    }
+    weighted_by = str(context.node_config.get("quorate-weighted-by", "num-examples"))
+    try:
+        reply = _read_reply(call_next(message, context), sent, weighted_by, job)
+    except (Exception, SystemExit) as error:
+        # The server can craft a request that fails only on certain data, so this bank must wait like the others.
+        _log.error("the app failed at this bank, so the round fails at all banks: %r", error)
+        _compare(check, 2 * number + 1, request, has_failed=True)
+        raise RuntimeError(f"the app failed at this bank: {error!r}") from error
+    has_failures, is_equal = _compare(check, 2 * number + 1, _hash([request, reply.layout]))
+    if has_failures:
+        raise RuntimeError("the app failed at another bank, so this bank submits no weights")
+    if not is_equal:
+        raise ValueError(
+            "the banks' replies differ in names, shapes or types, so this bank submits no weights"
+        )
+    return _average(job, number, request, reply, sent)
+
+
+def _encode(value: Any) -> Iterator[bytes]:
+    """Encodes nested lists of scalars. Every part has its type and length, so different values never encode alike."""
+    if isinstance(value, list | tuple):
+        yield f"list {len(value)}:".encode()
+        for item in value:
+            yield from _encode(item)
+        return
+    if isinstance(value, bytes):
+        data = value
+    elif isinstance(value, float):
+        data = struct.pack("<d", value)
+    else:
+        data = str(value).encode()
+    yield f"{type(value).__name__} {len(data)}:".encode()
+    yield data
+
+
+def _hash(value: Any) -> bytes:
+    """Returns the SHA-256 hash of nested lists of scalars."""
+    state = hashlib.sha256()
+    for part in _encode(value):
+        state.update(part)
+    return state.digest()
+
+
 def _hash_request(message: Message, told: ConfigRecord) -> bytes:
-    """Returns a hash of the server's entire request."""
-    sent = message.content
-    seen = hashlib.sha256(repr((message.metadata.message_type, dict(told))).encode())
-    for record, arrays in sent.array_records.items():
-        for name, array in arrays.items():
-            seen.update(repr((record, name, array.dtype, array.shape)).encode())
-            seen.update(array.data)
-    for records in (sent.config_records, sent.metric_records):
-        seen.update(repr([(name, dict(one)) for name, one in records.items()]).encode())
-    return seen.digest()
+    """Returns a hash of the message's type and records, and of the record that names the jobs."""
+    records = []
+    for record, named in message.content.items():
+        entries = [
+            (name, [one.dtype, one.shape, one.stype, one.data] if isinstance(one, Array) else one)
+            for name, one in named.items()
+        ]
+        records.append((record, type(named).__name__, entries))
+    return _hash([message.metadata.message_type, list(told.items()), records])
 
 
-def _digest(asked: bytes, own: RecordDict) -> npt.NDArray[np.float64]:
-    """Returns a digest of the request and of the reply's layout, as numbers in [0, 1)."""
-    arrays = [
-        (record, name, one.dtype, tuple(one.shape))
-        for record, named in own.array_records.items()
-        for name, one in named.items()
-    ]
-    metrics = [
-        (record, name, np.shape(one))
-        for record, named in own.metric_records.items()
-        for name, one in named.items()
-    ]
-    seen = hashlib.sha256(asked + repr((arrays, metrics)).encode())
-    return np.frombuffer(seen.digest()[: 2 * DIGEST], dtype="<u2").astype(np.float64) / 2.0**16
+def _hash_run(message: Message, context: Context) -> bytes:
+    """Returns a hash of the settings that the server chooses outside the message's records."""
+    # Older versions of Flower have no series.
+    ids = [context.run_id, getattr(context, "series_id", 0), message.metadata.run_id]
+    # Flower does not preserve the order of `run_config`.
+    return _hash([ids, message.metadata.group_id, sorted(context.run_config.items())])
 
 
-def _agree(party: Party, told: ConfigRecord, number: int, digest: npt.NDArray[np.float64]) -> None:
-    """Checks that all banks have the same digest, before any bank submits weights.
+def _to_fractions(digest: bytes) -> npt.NDArray[np.float64]:
+    """Converts a hash to numbers in [0, 1), one for every 16 bits."""
+    return np.frombuffer(digest, dtype="<u2").astype(np.float64) / 2.0**16
 
-    The server creates the jobs and can read their means, so a check within the mean of the weights would come too
-    late.
-    """
-    if "check" not in told:
+
+def _open_jobs(party: Party, told: ConfigRecord) -> tuple[Job, Job]:
+    """Joins the weights job and its check job, and returns them in this order."""
+    job = party.open(str(told["job"]))
+    title, expected = job.status()["title"], WEIGHTS_TITLE.format(check=told.get("check"))
+    if title != expected:
         raise PermissionError(
-            "the server names no job in which the banks compare its requests: upgrade its quorate-client"
+            f"the weights job has the title {title!r} instead of {expected!r}, so it is not bound to this check job; "
+            "upgrade the server's quorate-client"
         )
-    own = np.array([number * UNIT, *digest])
-    if np.abs(party.open(str(told["check"])).average(own) - own).max() > SPREAD:
+    check = party.open(str(told["check"]))
+    # Noise or coarse rounding could erase a failure flag.
+    if not (job._keeps_fractions and check._keeps_fractions):
         raise PermissionError(
-            "the server did not send all banks the same model and settings, by which it could single one out, or their "
-            "replies differ in names or shapes: this bank gives no weights"
+            "the server's jobs must compute exact means with the default encoding"
         )
+    return job, check
+
+
+def _submit(job: Job, number: int, values: Any, rows: int = 1) -> Any:
+    """Submits values to the round with this number, and returns the mean of that round."""
+    if job.next_round != number:
+        raise PermissionError(
+            f"job {job.id} is in round {job.next_round} instead of {number}, because an earlier request failed or was "
+            "interrupted; start the strategy again"
+        )
+    mean = job.average(values, weight=rows)
+    # A job that has ended returns its last mean without contacting any other bank.
+    if job.last is None or job.last.round != number:
+        raise PermissionError(f"job {job.id} ended before round {number}; start the strategy again")
+    return mean
+
+
+def _compare(check: Job, number: int, digest: bytes, has_failed: bool = False) -> tuple[bool, bool]:
+    """Runs a round of the check job. Returns whether any bank failed, and whether the mean equals `digest`."""
+    own = _to_fractions(digest)
+    mean = _submit(check, number, np.array([float(has_failed), *own]))
+    return bool(mean[0] > SPREAD), bool(np.abs(mean[1:] - own).max() <= SPREAD)
+
+
+def _check_members(job: Job, check: Job, context: Context) -> None:
+    """Checks that the weights job needs all banks that compared the request, and that these are `quorate-banks`."""
+    assert check.last is not None
+    members, needed = sorted(check.last.members), job.status()["floor"]
+    if needed != len(members):
+        raise PermissionError(
+            f"the weights job averages {needed} banks, but {len(members)} banks compared the request"
+        )
+    expected = sorted(_read_list(context, "quorate-banks"))
+    if expected and members != expected:
+        raise PermissionError(
+            f"the server's jobs have the banks {members}, but quorate-banks lists {expected}"
+        )
+
+
+def _read_list(context: Context, key: str) -> list[str]:
+    """Returns the comma-separated items of a setting in the `node_config`."""
+    items = str(context.node_config.get(key, "")).split(",")
+    return [item.strip() for item in items if item.strip()]
 
 
 def _is_simulated(context: Context) -> bool:
@@ -196,44 +310,63 @@ def _party(context: Context) -> Party:
         raise KeyError(
             "the node_config of this SuperNode has no quorate-store, the folder of its party's store"
         )
-    urls = str(config.get("quorate-authorities", ""))
     name, aggregator = config.get("quorate-name"), config.get("quorate-aggregator")
     return Party(
         str(store),
         name=None if name is None else str(name),
         aggregator=None if aggregator is None else str(aggregator),
-        authorities=[url.strip() for url in urls.split(",") if url.strip()],
+        authorities=_read_list(context, "quorate-authorities"),
         seen_alone=str(config.get("quorate-seen-alone", "")).lower() in ("1", "true", "yes"),
     )
 
 
-def _averaged(
-    job: Job,
-    own: RecordDict,
-    sent: RecordDict,
-    weighted_by: str,
-    number: int,
-    asked: npt.NDArray[np.float64],
-) -> RecordDict:
-    """Returns this bank's reply with every number replaced by the mean over all banks."""
+@dataclass(frozen=True)
+class _Reply:
+    """A reply of the app that the weights job accepts."""
+
+    content: RecordDict
+    #: Name of the metric that holds `rows`.
+    weighted_by: str
+    rows: int
+    #: The values of all other metrics.
+    figures: list[npt.NDArray[np.float64]]
+    #: The arrays of real numbers, by record and name.
+    real: dict[tuple[str, str], npt.NDArray[Any]]
+    #: Everything that the server can see in the averaged reply, apart from the means.
+    layout: list[Any]
+
+
+def _read_reply(
+    reply: Message, sent: dict[tuple[str, str], Array], weighted_by: str, job: Job
+) -> _Reply:
+    """Validates the app's reply. It raises every error that could otherwise stop this bank alone in a later round."""
+    if reply.has_error():
+        raise RuntimeError(f"the app replied with an error: {reply.error.reason}")
+    own = reply.content
     metrics = [
         (record, name, value)
         for record, values in own.metric_records.items()
         for name, value in values.items()
     ]
     rows = next((value for _, name, value in metrics if name == weighted_by), None)
-    if not isinstance(rows, int | float) or rows != int(rows) or rows < 1:
+    if not isinstance(rows, int | float):
         raise ValueError(
             f"the reply has no metric {weighted_by!r} with this bank's number of rows: let quorate-weighted-by in the "
             "node_config name the one that has"
         )
-    given = [(record, name, value) for record, name, value in metrics if name != weighted_by]
-    figures = [np.atleast_1d(np.asarray(value, dtype=np.float64)) for _, _, value in given]
-    # The number of the round keeps one mean from equalling another, which would end the job.
-    head = np.concatenate([np.array([number * UNIT]), asked, *figures])
-    if head.size > HEAD:
+    if not 1 <= rows <= job.spec["max_rows"] or rows != int(rows):
         raise ValueError(
-            f"the reply has {head.size - DIGEST - 1} metrics, and at most {HEAD - DIGEST - 1} are averaged"
+            f"{weighted_by!r} is {rows}; the job requires a whole number from 1 to {job.spec['max_rows']}"
+        )
+    figures = [
+        np.atleast_1d(np.asarray(value, dtype=np.float64))
+        for _, name, value in metrics
+        if name != weighted_by
+    ]
+    count = sum(figure.size for figure in figures)
+    if count > HEAD - DIGEST - 1:
+        raise ValueError(
+            f"the reply has {count} metrics, and at most {HEAD - DIGEST - 1} are averaged"
         )
     arrays = {
         (record, name): array.numpy()
@@ -243,49 +376,57 @@ def _averaged(
     real = {place: array for place, array in arrays.items() if array.dtype.kind == "f"}
     if arrays and not real:
         raise ValueError("the reply has no array of real numbers, and only those are averaged")
-    mean = job.average([np.pad(head, (0, HEAD - head.size)), *real.values()], weight=int(rows))
-    assert job.last is not None
-    first = mean[0]
-    # The banks of this mean must be those that agreed.
-    if np.abs(first[1 : DIGEST + 1] - asked).max() > SPREAD:
-        raise PermissionError(
-            "the server did not send all banks the same model and settings, by which it could single one out: it gets "
-            "no reply"
-        )
-    found = dict(zip(real, mean[1:], strict=True))
-    content = RecordDict()
-    parts = iter(np.split(first, np.cumsum([DIGEST + 1, *(figure.size for figure in figures)]))[1:])
-    averaged: dict[str, dict[str, Any]] = {record: {} for record in own.metric_records}
-    for record, name, value in metrics:
-        if name == weighted_by:
-            averaged[record][name] = job.last.rows
-        else:
-            figure = next(parts)
-            averaged[record][name] = (
-                figure.tolist() if isinstance(value, list) else float(figure[0])
+    for record, name in arrays:
+        if (record, name) not in real and (record, name) not in sent:
+            raise ValueError(
+                f"{record}/{name} holds whole numbers, which are not averaged: leave it out"
             )
-    for record, values in averaged.items():
-        content[record] = MetricRecord(values)
-    for record, named in own.array_records.items():
-        # Whole numbers, such as counters, tell of this bank's rows: the server gets its own back.
-        content[record] = ArrayRecord(
-            {
-                name: Array(found[record, name])
-                if (record, name) in found
-                else _own(sent, record, name)
-                for name in named
-            }
-        )
+    size, room = sum(array.size for array in real.values()), job.spec["dim"] - HEAD
+    if size > room:
+        raise ValueError(f"the reply has {size} weights; the job accepts at most {room}")
+    for values in (*figures, *real.values()):
+        if not np.isfinite(values.astype(np.float64, copy=False)).all():
+            raise ValueError("the reply has a weight or a metric that is NaN or infinite")
+    layout = [
+        weighted_by,
+        list(own.metric_records),
+        list(own.array_records),
+        [(record, name, np.shape(value)) for record, name, value in metrics],
+        [(place, array.dtype.str, array.shape) for place, array in arrays.items()],
+    ]
+    return _Reply(own, weighted_by, int(rows), figures, real, layout)
+
+
+def _average(
+    job: Job, number: int, request: bytes, reply: _Reply, sent: dict[tuple[str, str], Array]
+) -> RecordDict:
+    """Returns this bank's reply with every number replaced by the mean over all banks."""
+    # The round number keeps one mean from equalling another, which would end the job. The digest differs between jobs,
+    # so the reuse guard never stops a bank alone because its weights are the same as in an earlier job.
+    prefix = np.array([number * UNIT, *_to_fractions(request)[:DIGEST]])
+    head = np.concatenate([prefix, *reply.figures])
+    vectors = [np.pad(head, (0, HEAD - head.size)), *reply.real.values()]
+    first, *means = _submit(job, number, vectors, reply.rows)
+    assert job.last is not None
+    if np.abs(first[: prefix.size] - prefix).max() > SPREAD:
+        raise PermissionError("the mean includes a party that answered a different request")
+    sizes = [prefix.size, *(figure.size for figure in reply.figures)]
+    figures = iter(np.split(first, np.cumsum(sizes))[1:])
+    content = RecordDict()
+    for record, values in reply.content.metric_records.items():
+        averaged: dict[str, Any] = {}
+        for name, value in values.items():
+            if name == reply.weighted_by:
+                averaged[name] = job.last.rows
+            else:
+                figure = next(figures)
+                averaged[name] = figure.tolist() if isinstance(value, list) else float(figure[0])
+        content[record] = MetricRecord(averaged)
+    # Whole numbers, such as counters, depend on this bank's rows, so the server gets its own back.
+    arrays = sent | {place: Array(mean) for place, mean in zip(reply.real, means, strict=True)}
+    for record, named in reply.content.array_records.items():
+        content[record] = ArrayRecord({name: arrays[record, name] for name in named})
     return content
-
-
-def _own(sent: RecordDict, record: str, name: str) -> Array:
-    arrays = sent.array_records.get(record)
-    if arrays is None or name not in arrays:
-        raise ValueError(
-            f"{record}/{name} holds whole numbers, which are not averaged: leave it out"
-        )
-    return arrays[name]
 
 
 class Secure(Strategy):
@@ -355,18 +496,25 @@ class Secure(Strategy):
             if type(grid).__name__ == "InMemoryGrid":
                 self._prepare_simulation()
             size = sum(int(array.numpy().size) for array in arrays.values())
-            spec = Average(
-                title="Flower",
+            check = Average(
+                title="Flower: requests",
                 parties=len(nodes),
-                dim=HEAD + size,
-                rounds=100_000,
-                max_rows=MAX_ROWS,
-                clip=self.clip,
+                dim=CHECK_DIM,
+                rounds=2 * MAX_REQUESTS,
+                max_rows=1,
+                clip=2.0,
                 round_timeout_seconds=self.collect_seconds,
                 match_names=False,
             )
-            check = replace(spec, title="Flower: requests", dim=DIGEST + 1, max_rows=1, clip=2.0)
             self._check = self.aggregator.create(check)
+            spec = replace(
+                check,
+                title=WEIGHTS_TITLE.format(check=self._check),
+                dim=HEAD + size,
+                rounds=MAX_REQUESTS,
+                max_rows=MAX_ROWS,
+                clip=self.clip,
+            )
             self._job, self._nodes = self.aggregator.create(spec), nodes
         if nodes != self._nodes:
             raise RuntimeError(
