@@ -449,6 +449,15 @@ def test_a_failure_at_one_bank_fails_all_banks_alike(failure, q, tmp_path):
     assert not any(job["submitted"] or job.get("left") for job in jobs)
 
 
+def test_a_value_beyond_clip_at_one_bank_fails_all_banks_alike(q, tmp_path):
+    grid = make_grid(banks(q, tmp_path, 3), lambda message: reply_with(message, loss=65.0))
+    replies = grid.send_and_receive(make_requests(q, grid))
+    assert len({reply.error.reason for reply in replies}) == 1
+    assert count_weight_means(q) == 0
+    job = q.aggregator.jobs()[1]
+    assert not job.get("left") and "bank-0, bank-1, bank-2" in job["outcome"]["detail"]
+
+
 def test_a_bank_that_failed_replies_no_earlier_than_the_others(q, tmp_path):
     client, events = ClientApp(mods=[flower.secure]), []
 
