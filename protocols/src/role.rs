@@ -3,9 +3,9 @@
 //! The host releases a step's outputs only after the state that justifies them is durable. A role can declare that an event
 //! is repeated by its sender. The host then checks whether the step may share a later write.
 
+use crate::aggregator::Outputs;
 use crate::machine::{Bug, Context, Output};
 use crate::stored::{Record, Stored};
-use crate::wire::message::Message;
 
 /// The latest time at which a step must be written. Earlier variants are stricter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,10 +33,10 @@ pub trait Role: Stored + Clone + Send + Sync + 'static {
         self,
         cx: &mut Context<'_>,
         event: Self::Event,
-    ) -> Result<(Self, Vec<Output<Message, Self::Work>>), Bug>;
+    ) -> Result<(Self, Outputs<Self::Work>), Bug>;
 
     /// Returns the unanswered messages and the unfinished work of this state.
-    fn pending(&self) -> Vec<Output<Message, Self::Work>>;
+    fn pending(&self) -> Outputs<Self::Work>;
 
     /// Returns how late the step for `event` may be written.
     fn durability(_event: &Self::Event) -> Durability {

@@ -92,8 +92,8 @@ impl OldNameFinder {
                 // A leading dot or quote marks a JSON key, which keeps its name.
                 let continues_left =
                     text[..at].ends_with(|c| is_in_name(c) || matches!(c, '.' | '"'));
-                !(continues_left && name.starts_with(is_in_name))
-                    && !text[at + name.len()..].starts_with(is_in_name)
+                let continues_right = text[at + name.len()..].starts_with(is_in_name);
+                !(continues_right || continues_left && name.starts_with(is_in_name))
             })
         };
         let mut found: Vec<String> = self.names.iter().filter(contains).cloned().collect();
