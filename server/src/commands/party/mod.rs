@@ -203,7 +203,7 @@ struct Participation {
     #[arg(long, default_value_t = 0)]
     min_colluders: u32,
     /// Permission to contribute values that the party already contributed to another job. Anybody who sees two sums
-    /// whose contributors differ only in this party can compute those values.
+    /// whose contributors differ only in this party can compute those values. This flag includes --seen-alone.
     #[arg(long, alias = "allow-repeats")]
     allow_reuse: bool,
     /// Consent that others may learn this party's own figures, even single rows. They can if it is one of two
