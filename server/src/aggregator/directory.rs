@@ -102,9 +102,7 @@ impl PrincipalDirectory for Aggregator {
 
     fn findings(&self) -> BoxFuture<'_, Result<Vec<Finding>, Problem>> {
         Box::pin(async {
-            let mut all = [self.authorities.findings().await, self.forgotten.findings()].concat();
-            all.extend(self.find_suspended().await?);
-            Ok(all)
+            Ok([self.authorities.findings().await, self.forgotten.findings()].concat())
         })
     }
 

@@ -120,11 +120,9 @@ pub(super) async fn poll<M: ServedMachine, T>(
 
 /// Runs a job until it is finished; a restart begins again from the stored machine.
 pub(super) async fn run<M: ServedMachine>(aggregator: SharedAggregator, job: Hash) {
-    let attempt = || async {
-        aggregator.wait_for_resumption(&job).await?;
+    while let Err(error) =
         tokio::try_join!(drive::<M>(&aggregator, job), M::beside(&aggregator, &job))
-    };
-    while let Err(error) = attempt().await {
+    {
         if error.is_unknown_job() {
             return;
         }

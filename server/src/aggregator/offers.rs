@@ -188,8 +188,7 @@ pub(super) async fn offer(
         let job = Hash::from(job);
         // A job that was deleted meanwhile is none that can begin.
         let Ok((status, most)) = jobs::standing(&aggregator, &job).await else { continue };
-        if status.outcome.is_none() && !status.registers() && !aggregator.is_suspended(&job).await?
-        {
+        if status.outcome.is_none() && !status.registers() {
             open.push((status, most));
         }
     }

@@ -13,7 +13,6 @@ mod audit;
 mod console;
 mod job_keys;
 mod login;
-mod monthly;
 mod neighbours;
 mod proxy;
 mod queue;

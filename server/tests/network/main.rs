@@ -9,7 +9,6 @@ mod drills;
 mod joining;
 mod manual;
 mod moving;
-mod restores;
 mod transport;
 mod upgrading;
 mod world;
