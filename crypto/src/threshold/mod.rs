@@ -106,7 +106,7 @@ pub trait ThresholdScheme: Send + Sync {
     fn partial_bytes(&self, shape: &SumShape) -> Option<usize>;
 
     /// Steps in which the key is made. In each, every participant of the step's role
-    /// ([`Role::Authority`](crate::sum::Role) or [`Role::Decryptor`](crate::sum::Role)) posts once,
+    /// ([`Role::Authority`](crate::sum::ContributorRole) or [`Role::Decryptor`](crate::sum::ContributorRole)) posts once,
     /// having seen all posts of the steps before. The last step is the authority's: with its post the
     /// key is complete, and protocols rely on that.
     fn key_steps(&self) -> &'static [Step];

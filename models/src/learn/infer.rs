@@ -132,7 +132,7 @@ pub fn infer(table: &Table, target: &str, hints: &Hints) -> Result<Inferred, Lea
 /// As [`infer`], for a schema that leaves the party: ranges are wide and round, missing numbers are marked,
 /// and levels of fewer than [`SENT_LEVEL_ROWS`] rows are left out. So are classes of fewer than 10 rows, which other parties
 /// may know; but of a target with two values both are told, as that a bank has some fraud is no news. Columns, levels and
-/// classes that look like [identifiers](super::identifiers::Identifier) are left out as well. `gaps` says whether rows may
+/// classes that look like [identifiers](super::identifiers::IdentifierKind) are left out as well. `gaps` says whether rows may
 /// lack the target.
 ///
 /// # Errors
@@ -147,7 +147,7 @@ pub fn infer_to_send(
 }
 
 /// As [`infer_to_send`], with columns to keep though they look like identifiers. Of their texts those are still left out that
-/// [surely](super::identifiers::Identifier::sure) are some.
+/// [surely](super::identifiers::IdentifierKind::sure) are some.
 ///
 /// # Errors
 /// As [`infer_to_send`], and when there is no such column.

@@ -1,5 +1,5 @@
 //! What a party does for one batch outside its machine, whoever drives it: the pure steps of
-//! [`PartyWork`](super::party::PartyWork), with the party's data at hand.
+//! [`PartyWork`](super::party::VerticalPartyWork), with the party's data at hand.
 
 use quorate_crypto::sum::Nonce;
 use zeroize::Zeroizing;

@@ -44,7 +44,7 @@ pub struct FrozenCells {
     pub job: Hash,
     /// Model version.
     pub version: u32,
-    /// Hash of the signed [`Summed`](super::messages::Summed).
+    /// Hash of the signed [`Summed`](super::messages::CellSums).
     pub summed: Hash,
     /// The frozen noise shares: bank and hash.
     pub shares: Vec<(Name, Hash)>,

@@ -61,7 +61,7 @@ struct NumberEdges {
 }
 
 impl Edges {
-    /// Returns the least numbers of all bins, to the last bit as [`Binned`](super::Binned) has them.
+    /// Returns the least numbers of all bins, to the last bit as [`Binned`](super::BinnedRows) has them.
     ///
     /// # Errors
     /// [`LearnError::State`] when a number has no bins.
