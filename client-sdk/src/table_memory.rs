@@ -7,8 +7,11 @@
 //! # Security
 //! The copies lie in the party's store in the clear, as plaintexts do. A row that has left the file, such as that of a customer
 //! who demanded erasure, leaves the copy in the first job 30 days after the party noticed it. The copy then loses many other rows, too.
+//! Older copies, and copies of other data sets, can keep the row until the owner calls [`erase_copies`].
 
 mod agreed;
+mod erasure;
+mod overlap;
 mod trained;
 
 use std::ops::Range;
@@ -24,6 +27,7 @@ use crate::blob::{Blob, BlobReader, BlobWriter};
 use crate::clock::now_ms;
 use crate::store::{Batch, Store};
 use crate::table::{ComparisonStep, CopyComparison, Difference, Table, TableCopyDecoder};
+pub use erasure::{CopyErasureReceipt, CopySelection, StoredTableCopy, erase_copies, list_copies};
 pub(crate) use trained::TableUse;
 
 /// Kind of the records with the versions of a data set, by its name.
@@ -32,6 +36,8 @@ pub(crate) const TABLES: &str = "tables";
 pub(crate) const GIVEN: &str = "table-of";
 /// Kind of the records with the number of rows of a copy, by its place. Copies of earlier versions have none.
 const COPY_ROWS: &str = "table-rows";
+/// Namespace of the blobs of all copies.
+const COPY_SPACE: &str = "tables";
 
 /// Rows that a table must differ in from every earlier version to be given as a new one. Of a smaller table all must differ.
 const LEAST_ROWS: usize = 300;
@@ -118,7 +124,7 @@ const MAY_WAIT: &str = "this table differs from those that the party gave before
 
 /// What the owner is told if the store has lost its copies.
 const NO_COPIES: &str = "this party took part in earlier sums, but its store has no copy of those tables, for example after a new \
-    installation. So this table counts as a changed one, and needs two other parties with changed tables. If it is the same \
+    installation or `quorate party erase-copies`. So this table counts as a changed one, and needs two other parties with changed tables. If it is the same \
     table as in your last job, there is no change to show, and you can add --seen-alone for this job. That flag also lets the \
     others continue without this party, which reveals its figures";
 
@@ -179,13 +185,20 @@ impl TableMemory {
     /// Failures of the store.
     pub(crate) fn remember(&self, table: Table) -> anyhow::Result<(Table, Vec<String>)> {
         self.runtime.block_on(async {
+            if self.store.get_record(erasure::ABANDONED, &self.job).await?.is_some() {
+                // Another table must not enter the job under the version number of the erased one.
+                anyhow::bail!(
+                    "this party cannot continue the job, because `quorate party erase-copies` erased its table; create a new job"
+                );
+            }
+            let overlap = self.warn_of_overlap(&table).await;
             let (table, note) = if self.is_preview {
                 self.preview(table).await?
             } else {
                 self.settle(table).await?
             };
             let warning = self.warn_of_training(&table).await?;
-            Ok((table, note.into_iter().chain(warning).collect()))
+            Ok((table, note.into_iter().chain(overlap).chain(warning).collect()))
         })
     }
 
@@ -337,10 +350,8 @@ impl TableMemory {
             self.store.blobs().delete_namespace(&space).await?;
             erased = erased.del_record(COPY_ROWS, &space);
         }
-        Ok(self
-            .store
-            .commit(write(&known).and(erased).and(self.forget_trainings(&known).await?))
-            .await?)
+        let trainings = trained::forget_trainings(&self.store, &self.data_set, &known).await?;
+        Ok(self.store.commit(write(&known).and(erased).and(trainings)).await?)
     }
 
     /// Versions that running jobs have.
@@ -502,7 +513,12 @@ impl TableMemory {
 
     /// Where the copy of a version lies.
     fn space(&self, version: &TableVersion) -> String {
-        let hash = version.hash.to_string();
-        format!("tables/{}-{}-{}", self.data_set, version.number, hash.get(..16).unwrap_or(&hash))
+        copy_space(&self.data_set, version)
     }
+}
+
+/// Returns the namespace of the blobs of a copy.
+fn copy_space(data_set: &str, version: &TableVersion) -> String {
+    let hash = version.hash.to_string();
+    format!("{COPY_SPACE}/{data_set}-{}-{}", version.number, hash.get(..16).unwrap_or(&hash))
 }

@@ -384,14 +384,15 @@ impl CsvTrainer {
         if !self.rows.as_ref().is_some_and(is_known) {
             let schema = workload.schema().context("this job takes no table of rows")?;
             let mut table = self.read(schema, has_noise)?;
-            table.adapt(&self.own)?;
+            let units = self.own.warn_of_units(&table);
+            table.adapt(&self.own.for_table(&table))?;
             let mut told = Vec::new();
             if let Some(memory) = self.memory.as_ref().filter(|_| job.shows_changes()) {
                 (table, told) = memory.remember(table)?;
             }
             let fitted = Fitted::of_job(&table, job, self.party.as_str())?;
             let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
-            self.notes = [table.notes(), &doubts, &fitted.notes].concat();
+            self.notes = [table.notes(), &units, &doubts, &fitted.notes].concat();
             self.notes.extend(told);
             self.losses = fitted.losses;
             let lost = self.judge_losses(unknown_classes(&table, workload), has_noise);
@@ -421,11 +422,11 @@ impl CsvTrainer {
     /// Reads the table by the rules of the job. A row that cannot be read is left out: the other parties would see it if
     /// this one left because of a row.
     fn read(&self, schema: &Schema, has_noise: bool) -> Result<Table, LearnError> {
-        let names: Vec<&str> =
-            schema.column_names().map(|name| self.own.name_in_table(name)).collect();
+        let names: Vec<&str> = schema.column_names().map(String::as_str).collect();
+        let names = find_names(&self.origin, &self.options, &self.own, &names);
         let mut options = self.options.clone();
         options.rowless = true;
-        let by_row = |reading| options.clone().expecting(reading, names.iter().copied());
+        let by_row = |reading| options.clone().expecting(reading, names.iter().map(String::as_str));
         if has_noise {
             return self.origin.read(&by_row(Reading::ByCell));
         }
@@ -435,6 +436,31 @@ impl CsvTrainer {
             table.filter(has_names).ok_or(refused)
         })
     }
+}
+
+/// Returns the names that the job's `columns` have in the table. Reads only the header.
+pub(crate) fn find_names(
+    origin: &TableOrigin,
+    options: &ReadOptions,
+    own: &OwnColumns,
+    columns: &[&str],
+) -> Vec<String> {
+    let names_by = |rules: &OwnColumns| -> Vec<String> {
+        columns.iter().map(|column| rules.name_in_table(column).to_owned()).collect()
+    };
+    if own.rename.is_empty() {
+        return names_by(own);
+    }
+    // The expected names locate the header, and an older file may still have the job's names.
+    let found = [own, &OwnColumns::default()].into_iter().find_map(|guess| {
+        let expected = names_by(guess);
+        let options =
+            options.clone().expecting(Reading::ByCell, expected.iter().map(String::as_str));
+        let header = origin.columns(&options).ok()?;
+        let names = names_by(&own.for_table(&header));
+        names.iter().all(|name| header.position(name).is_ok()).then_some(names)
+    });
+    found.unwrap_or_else(|| names_by(own))
 }
 
 /// What the owner of a table should declare before a job with noise.

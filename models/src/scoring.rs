@@ -33,10 +33,11 @@ impl RowsToScore {
     /// # Errors
     /// [`LearnError::Data`] when a column is absent, or has a text where numbers stand.
     pub fn read(table: &mut Table, schema: &Schema, own: &OwnColumns) -> Result<Self, LearnError> {
-        table.adapt(&own.of_rows(table, &schema.target))?;
+        let units = own.warn_of_units(table);
+        table.adapt(&own.for_table(table).of_rows(table, &schema.target))?;
         let rows: Vec<usize> = (0..table.rows()).collect();
         let (data, losses) = Dataset::to_score(table, schema, &rows)?;
-        let mut warnings = table.notes().to_vec();
+        let mut warnings = [table.notes(), &units].concat();
         warnings.extend(losses.iter().map(ToString::to_string));
         let lost = losses.iter().filter(|loss| loss.share() > MOST_LOST && loss.rows > 1);
         warnings.extend(lost.map(|loss| format!("column {}: {OTHERWISE}", loss.column)));

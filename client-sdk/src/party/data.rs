@@ -9,7 +9,9 @@ use crate::payments::bank::AccountBook;
 use crate::payments::record::{accounts_of, payments_of};
 use crate::table::{OwnColumns, ReadOptions, TableOrigin, VectorFile};
 use crate::table_memory::TableMemory;
-use crate::trainer::{CsvTrainer, LocalTraining as _, MOST_LOST, OTHERWISE, refuse_lost};
+use crate::trainer::{
+    CsvTrainer, LocalTraining as _, MOST_LOST, OTHERWISE, find_names, refuse_lost,
+};
 use crate::vertical::block::losses;
 use crate::vertical::identify::lost_zeros;
 use crate::vertical::rows::OwnRows;
@@ -172,11 +174,13 @@ impl DataSource {
         let mut options = self.options.clone();
         if workload.schema().is_some() && manifest.privacy.noise().is_some() {
             // As the rows are read later: no row decides which line has the names.
-            let names = names.iter().map(|name| self.own.name_in_table(name));
+            let names: Vec<&str> = names.iter().map(|name| name.as_str()).collect();
+            let names = find_names(&self.origin, &self.options, &self.own, &names);
+            let names = names.iter().map(String::as_str);
             options = options.expecting(crate::table::Reading::ByCell, names);
         }
         let mut columns = self.origin.columns(&options)?;
-        columns.adapt(&self.own)?;
+        columns.adapt(&self.own.for_table(&columns))?;
         for name in names {
             columns.position(name).map_err(|error| {
                 NoColumn(format!("{error}. If yours has another name, add to your schema file: rename.NAME = {name:?}"))
@@ -230,8 +234,10 @@ impl DataSource {
                 let mut options = self.options.clone().keeping(&spec.identifiers);
                 options.rowless = true;
                 let mut table = self.origin.read(&options)?;
-                table.adapt(&self.own)?;
-                let notes = self.notes_of_columns(&table, spec, name)?;
+                let units = self.own.warn_of_units(&table);
+                table.adapt(&self.own.for_table(&table))?;
+                let mut notes = self.notes_of_columns(&table, spec, name)?;
+                notes.extend(notes_of(&units));
                 Ok((PartyData::Columns(Box::new(spec.clone()), table), notes))
             }
             _ => {

@@ -8,7 +8,7 @@ use quorate_protocols::job::Manifest;
 use quorate_protocols::policy::companions::{Consent, DataSet};
 use quorate_protocols::round::party::RoundPartyEvent;
 use quorate_protocols::wire::submission::SubmitExtension;
-use quorate_protocols::wire::{Signed, encode};
+use quorate_protocols::wire::{Name, Signed, encode};
 
 use super::contribute::TrainerSlot;
 use super::differencing_guard::COUNTED;
@@ -16,21 +16,30 @@ use super::run::{AGGREGATOR, JobRun, RESULT};
 use super::{DEFAULT_DATA_SET, PartyCore, PartyError, PartyEvent};
 use crate::api::{GivenDataSet, JobCompanions, JobStatus, MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;
-use crate::store::Batch;
+use crate::store::{Batch, Store, StoreError};
 use crate::table_memory::{GIVEN, GivenTable, TABLES, TableMemory, TableUse};
 use crate::transport::{Ask, CallError};
 
-impl PartyCore {
-    /// Id of this party's data set. It follows from the name, so that a party that lost its store finds its versions.
-    async fn data_set_id(&self) -> Result<[u8; 16], PartyError> {
-        let name = self.data_set.as_str();
+impl TableMemory {
+    /// Returns the id of the data set `name`. It follows from the name, so that a party that lost its store finds its versions.
+    pub(crate) async fn derive_id(
+        store: &Store,
+        party: &Name,
+        name: &str,
+    ) -> Result<[u8; 16], StoreError> {
         // Notes of an earlier version are about sums in which it had no id.
         let is_only = name == DEFAULT_DATA_SET
-            || !self.store.list_keys(COUNTED, &format!("{name}/")).await?.is_empty();
-        let hash =
-            hash_parts("quorate/data-set/1", &[self.name.as_str().as_bytes(), name.as_bytes()]);
+            || !store.list_keys(COUNTED, &format!("{name}/")).await?.is_empty();
+        let hash = hash_parts("quorate/data-set/1", &[party.as_str().as_bytes(), name.as_bytes()]);
         let id = hash.0.first_chunk().copied().unwrap_or_default();
         Ok(if is_only { [0; 16] } else { id })
+    }
+}
+
+impl PartyCore {
+    /// Returns the id of this party's data set.
+    async fn data_set_id(&self) -> Result<[u8; 16], PartyError> {
+        Ok(TableMemory::derive_id(&self.store, &self.name, self.data_set.as_str()).await?)
     }
 
     /// Whether the authorities compare a job's tables with those of earlier sums. Jobs that this party joined with an earlier

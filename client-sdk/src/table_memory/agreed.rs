@@ -12,7 +12,7 @@ use crate::store::Batch;
 use crate::table::Table;
 
 /// Kind of the records with the changed table of a job, by the job's id.
-const AGREED: &str = "table-agreed";
+pub(super) const AGREED: &str = "table-agreed";
 
 impl TableMemory {
     /// Stores `table` as this job's variant of version `number`.

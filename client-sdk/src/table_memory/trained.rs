@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{TableMemory, Versions};
 use crate::clock::now_ms;
 use crate::payments::civil::format_time;
-use crate::store::Batch;
+use crate::store::{Batch, Store};
 use crate::table::Table;
 
 /// Kind of the records with the trainings that got a version of a table, by data set, version and job.
@@ -53,18 +53,6 @@ impl TableMemory {
             &format!("{}/{version}/{}", self.data_set, self.job),
             record,
         )
-    }
-
-    /// The writes that forget the trainings with versions whose copies are gone.
-    pub(super) async fn forget_trainings(&self, known: &Versions) -> anyhow::Result<Batch> {
-        let mut batch = Batch::new();
-        for key in self.store.list_keys(TRAINED, &format!("{}/", self.data_set)).await? {
-            let is_kept = |number: u32| known.all.iter().any(|version| version.number == number);
-            if !version_of(&key).is_some_and(is_kept) {
-                batch = batch.del_record(TRAINED, &key);
-            }
-        }
-        Ok(batch)
     }
 
     /// Returns whether the job judges a model, and gets a version that a training got.
@@ -119,6 +107,22 @@ impl TableMemory {
             )
         }))
     }
+}
+
+/// Returns the writes that forget the trainings with versions whose copies are gone.
+pub(super) async fn forget_trainings(
+    store: &Store,
+    data_set: &str,
+    known: &Versions,
+) -> anyhow::Result<Batch> {
+    let mut batch = Batch::new();
+    for key in store.list_keys(TRAINED, &format!("{data_set}/")).await? {
+        let is_kept = |number: u32| known.all.iter().any(|version| version.number == number);
+        if !version_of(&key).is_some_and(is_kept) {
+            batch = batch.del_record(TRAINED, &key);
+        }
+    }
+    Ok(batch)
 }
 
 /// The version in the key of a record.

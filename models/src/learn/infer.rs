@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use quorate_protocols::workload::{Column, ColumnKind, MAX_NAME_BYTES, Missing, Quantity, Schema};
 
 use super::LearnError;
+use super::export::find_unexported_spelling;
 use super::identifiers::IdentifierKind;
 use super::identifiers::column::{identified_by, reason, without_identifiers};
 use super::positive::choose_positive;
@@ -523,7 +524,18 @@ impl RangeSearch<'_> {
         levels.truncate(INFERRED_LEVELS);
         let mut levels: Vec<String> = levels.into_iter().map(|(text, _)| text).collect();
         levels.sort_by(|a, b| natural_order(a, b));
+        notes.extend(self.describe_unexported_spelling(position, &levels));
         Ok(ColumnKind::Category { levels })
+    }
+
+    /// Returns a note if the table writes a level in a way that exported models do not accept.
+    fn describe_unexported_spelling(&self, position: usize, levels: &[String]) -> Option<String> {
+        let cells = (0..self.table.rows()).map(|row| self.table.cell(row, position));
+        let (text, level) = find_unexported_spelling(levels, cells)?;
+        Some(format!(
+            "column {}: {text:?} counts as {level:?}; exported models treat the first spelling as \"other\"",
+            self.table.header()[position]
+        ))
     }
 
     /// Why a column of whole numbers names the rows instead of telling of them.
@@ -670,7 +682,8 @@ mod tests {
             .map(|row| format!("\"{}\",{}\n", ["New\nYork", "Rom"][row / 2 % 2], row % 2))
             .collect();
         let table = Table::parse(format!("town,late\n{rows}").as_bytes()).unwrap();
-        let schema = infer(&table, "late", &Hints::default()).unwrap().schema;
+        let Inferred { schema, notes, .. } = infer(&table, "late", &Hints::default()).unwrap();
+        assert!(notes.iter().any(|note| note.contains("exported models")), "{notes:?}");
         let levels = vec!["New York".to_owned(), "Rom".to_owned()];
         assert_eq!(schema.columns[0].kind, ColumnKind::Category { levels });
     }

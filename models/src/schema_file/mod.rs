@@ -5,6 +5,7 @@
 //! That line stays with the party, whose data are read by it.
 
 mod released;
+mod renames;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

@@ -106,6 +106,25 @@ impl Companions {
         small.flatten().map(|(data, _)| data).filter(|data| !has_agreed(data)).collect()
     }
 
+    /// Divides the groups so that two tables stay together only if they are together in `other` as well.
+    fn refine(&mut self, other: &Self) {
+        let mut places: BTreeMap<&(DataSet, u32), [Option<usize>; 2]> = BTreeMap::new();
+        for (index, group) in self.0.iter().enumerate() {
+            places.extend(group.iter().map(|table| (table, [Some(index), None])));
+        }
+        for (index, group) in other.0.iter().enumerate() {
+            for table in group {
+                let [_, theirs] = places.entry(table).or_default();
+                *theirs = Some(index);
+            }
+        }
+        let mut groups: BTreeMap<_, CompanionGroup> = BTreeMap::new();
+        for (table, place) in places {
+            groups.entry(place).or_default().insert(table.clone());
+        }
+        self.0 = groups.into_values().collect();
+    }
+
     fn first_versions(&self) -> BTreeMap<&DataSet, u32> {
         let mut first = BTreeMap::new();
         for (data, version) in self.0.iter().flatten() {
@@ -250,6 +269,30 @@ impl CompanionHistory {
     /// Adds a sum that was opened before this ledger began.
     pub fn open(&mut self, tables: &Tables) {
         self.opened.open(tables);
+    }
+
+    /// Adds the sums and the withdrawals that another authority knows.
+    ///
+    /// # Security
+    /// The other authority may be dishonest, so no sum is dropped and no consent is taken over.
+    pub fn merge(&mut self, other: &Self) {
+        self.opened.refine(&other.opened);
+        for (round, tables) in &other.promised {
+            self.promised.entry(*round).or_insert_with(|| tables.clone());
+        }
+        self.willing.retain(|data| other.willing.contains(data));
+        for (data, (at_ms, _)) in other.decisions.iter().filter(|(_, (_, is_agreed))| !is_agreed) {
+            if self.decisions.get(data).is_none_or(|(known_ms, _)| known_ms <= at_ms) {
+                self.decisions.insert(data.clone(), (*at_ms, false));
+                self.willing.remove(data);
+            }
+        }
+    }
+
+    /// Withdraws every consent, for a history that may lack later withdrawals. Owners can agree again.
+    pub fn withdraw_consents(&mut self) {
+        self.willing.clear();
+        self.decisions.values_mut().for_each(|(_, is_agreed)| *is_agreed = false);
     }
 
     /// Stores an owner's decision, unless a later one is known. Returns whether anything changed.

@@ -159,8 +159,8 @@ impl Blobs {
             Err(error) => return undeletable(error.to_string()),
             Ok(()) => {}
         }
-        match files.head(&probe).await {
-            Err(object_store::Error::NotFound { .. }) => {}
+        match files.get(&probe).await {
+            Err(error) if is_absent(&error) => {}
             Err(error) => return Err(error.into()),
             Ok(_) => return undeletable("a deleted object is still there".to_owned()),
         }
@@ -230,7 +230,7 @@ impl Blobs {
     pub async fn get_chunk(&self, namespace: &str, hash: &Hash) -> Result<Bytes, StoreError> {
         let path = self.chunk_path(namespace, hash)?;
         let found = match self.inner.files.get(&path).await {
-            Err(object_store::Error::NotFound { .. }) => return Err(StoreError::NoChunk(*hash)),
+            Err(error) if is_absent(&error) => return Err(StoreError::NoChunk(*hash)),
             other => other?,
         };
         if found.meta.size > CHUNK_BYTES as u64 {
@@ -257,9 +257,16 @@ impl Blobs {
         hash: &Hash,
         len: usize,
     ) -> Result<bool, StoreError> {
-        match self.inner.files.head(&self.chunk_path(namespace, hash)?).await {
+        let (files, path) = (&self.inner.files, self.chunk_path(namespace, hash)?);
+        let found = match files.head(&path).await {
+            Err(error @ object_store::Error::NotFound { .. }) if !is_absent(&error) => {
+                files.get(&path).await.map(|found| found.meta)
+            }
+            found => found,
+        };
+        match found {
             Ok(found) => Ok(found.size == len as u64),
-            Err(object_store::Error::NotFound { .. }) => Ok(false),
+            Err(error) if is_absent(&error) => Ok(false),
             Err(error) => Err(error.into()),
         }
     }
@@ -402,6 +409,16 @@ impl Blobs {
     }
 }
 
+/// Returns whether an error proves that an object does not exist.
+///
+/// A proxy without a route also answers 404, so a bucket must name the code `NoSuchKey`. The response to `HEAD` has no body
+/// and therefore proves nothing.
+pub(super) fn is_absent(error: &object_store::Error) -> bool {
+    let object_store::Error::NotFound { source, .. } = error else { return false };
+    let text = source.to_string();
+    !text.contains("status code: 404") || text.contains("NoSuchKey")
+}
+
 /// Deletes all objects under a prefix. Objects that are already gone are not an error.
 async fn delete_listed(
     files: &dyn ObjectStore,
@@ -411,8 +428,8 @@ async fn delete_listed(
     let mut done = files.delete_stream(listed);
     while let Some(one) = done.next().await {
         match one {
-            Err(object_store::Error::NotFound { .. }) | Ok(_) => {}
-            Err(error) => return Err(error),
+            Err(error) if !is_absent(&error) => return Err(error),
+            _ => {}
         }
     }
     Ok(())

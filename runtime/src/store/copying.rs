@@ -9,8 +9,9 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate_crypto::merkle::leaf_hash;
 use rand_core::Rng as _;
 
+use super::blobs::PROBED;
 use super::db::{Conn, Db};
-use super::shared::{SharedDatabase, bucket};
+use super::shared::{SharedDatabase, bucket, is_outage};
 use super::{
     Batch, Blobs, LongFile, MOVED, Places, Store, StoreError, blocking, open_private, prepare,
     rollback_guard, sync_dir,
@@ -52,8 +53,16 @@ impl Store {
     /// A copy that was cut short begins anew. `told` hears how many files and rows are done, of how many.
     ///
     /// # Errors
-    /// [`StoreError::NotEmpty`]; failures of either store.
+    /// [`StoreError::NotEmpty`], [`StoreError::CopyStalled`]; failures of either store.
     pub async fn copy_into(
+        self,
+        places: &Places,
+        told: impl FnMut(u64, u64),
+    ) -> Result<Copied, StoreError> {
+        self.copy_all(places, told).await.map_err(|error| explain_stall(error, places))
+    }
+
+    async fn copy_all(
         self,
         places: &Places,
         mut told: impl FnMut(u64, u64),
@@ -84,7 +93,7 @@ impl Store {
         let id = [folder_id, generate_id()].concat();
         let begin = Batch::new().put_record(COPYING, "", Vec::new());
         to.commit(begin.put_record(COPY_ID, "", id.clone())).await?;
-        to.pair().await?;
+        to.pair_for_copy(places).await?;
         let facts = self.last_fact().await?;
         let root = self.blobs().root().unwrap_or(Path::new("")).to_owned();
         let files = blocking(move || files(&root)).await?;
@@ -152,10 +161,22 @@ impl Store {
         if !is_same || !is_complete {
             return Err(StoreError::Moved(to.dir().to_owned()));
         }
-        to.pair().await?;
-        to.commit(Batch::new().del_record(COPYING, "")).await?;
+        to.pair_for_copy(places).await?;
+        let finished = to.commit(Batch::new().del_record(COPYING, "")).await;
+        finished.map_err(|error| explain_stall(error, places))?;
         to.close().await;
         Ok(())
+    }
+
+    /// Pairs the database with the bucket, and names the bucket if that takes too long.
+    async fn pair_for_copy(&self, places: &Places) -> Result<(), StoreError> {
+        self.pair().await.map_err(|error| match error {
+            StoreError::Interrupted => StoreError::CopyStalled {
+                place: format!("the bucket {}", places.vectors),
+                reason: format!("it did not answer within {} s", PROBED.as_secs()),
+            },
+            error => explain_stall(error, places),
+        })
     }
 
     /// Closes this store for good, and only then opens the one that took its place.
@@ -254,6 +275,18 @@ impl Store {
         }
         Ok(())
     }
+}
+
+/// Adds the place and the remedy to an error that a second attempt may not have.
+fn explain_stall(error: StoreError, places: &Places) -> StoreError {
+    let (place, reason) = match error {
+        StoreError::Blob(error) if is_outage(&error) => {
+            (format!("the bucket {}", places.vectors), error.to_string())
+        }
+        StoreError::Interrupted => ("the database".to_owned(), "a request timed out".to_owned()),
+        error => return error,
+    };
+    StoreError::CopyStalled { place, reason }
 }
 
 fn generate_id() -> Vec<u8> {

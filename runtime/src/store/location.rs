@@ -30,8 +30,11 @@ impl Store {
     pub async fn check_location(&self) -> Result<Option<NewStoreLocation>, StoreError> {
         let (recorded, actual) =
             (self.get_record(KIND, "").await?, self.locate().await?.into_bytes());
-        Ok((recorded.as_ref() != Some(&actual)).then(|| NewStoreLocation {
-            is_restored: recorded.is_some(),
+        if recorded.as_ref().is_some_and(|recorded| starts_with_parts(recorded, &actual)) {
+            return Ok(None);
+        }
+        Ok(Some(NewStoreLocation {
+            is_restored: recorded.as_ref().is_some_and(|old| !starts_with_parts(&actual, old)),
             record: Batch::new().swap_record(KIND, "", recorded, actual),
         }))
     }
@@ -40,8 +43,7 @@ impl Store {
     async fn locate(&self) -> Result<String, StoreError> {
         #[cfg(feature = "shared")]
         if let Some(shared) = self.shared() {
-            let table = sqlx::query_scalar("SELECT 'table ' || 'records'::regclass::oid");
-            return super::shared::within(table.fetch_one(&shared.rows)).await;
+            return super::shared::within(locate_table(&shared.rows)).await;
         }
         let path = self.dir().join(DATABASE);
         let file = fs::metadata(&path).map_err(StoreError::io(&path))?;
@@ -55,6 +57,40 @@ impl Store {
             None => String::new(),
         })
     }
+}
+
+/// Returns the identifiers of the table, of its database and, if the server reveals it, of its cluster.
+///
+/// Every new cluster assigns the same OIDs, so only the last part distinguishes two restores into new clusters.
+#[cfg(feature = "shared")]
+async fn locate_table(rows: &sqlx::PgPool) -> Result<String, sqlx::Error> {
+    let table = sqlx::query_scalar::<_, String>(
+        "SELECT 'table ' || 'records'::regclass::oid || ',database ' || oid
+         FROM pg_database WHERE datname = current_database()",
+    );
+    let table = table.fetch_one(rows).await?;
+    let cluster = sqlx::query_scalar::<_, i64>("SELECT system_identifier FROM pg_control_system()");
+    // These classes of SQLSTATE cover a missing privilege, a missing function and an unsupported feature.
+    let is_denied = |code: &str| code.starts_with("42") || code.starts_with("0A");
+    match cluster.fetch_one(rows).await {
+        Ok(cluster) => Ok(format!("{table},cluster {cluster}")),
+        Err(sqlx::Error::Database(error)) if error.code().is_some_and(|code| is_denied(&code)) => {
+            tracing::warn!(
+                %error,
+                "a restore into a new PostgreSQL cluster may go undetected; grant EXECUTE on pg_control_system(), or run \
+                 `quorate store restored` after every restore"
+            );
+            Ok(table)
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Returns whether `location` begins with all comma-separated parts of `start`.
+///
+/// A location lacks its last parts if an earlier version recorded it, or if the server hides them. That is not a restore.
+fn starts_with_parts(location: &[u8], start: &[u8]) -> bool {
+    location.strip_prefix(start).is_some_and(|rest| matches!(rest, [] | [b',', ..]))
 }
 
 impl Batch {

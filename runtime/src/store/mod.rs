@@ -21,6 +21,8 @@ mod blobs;
 mod commit;
 #[cfg(feature = "shared")]
 mod copying;
+#[cfg(feature = "shared")]
+mod database_tls;
 mod db;
 pub mod folder;
 mod location;
@@ -219,6 +221,14 @@ pub enum StoreError {
     /// A copy into this shared store was cut short.
     #[error("a copy into this database was cut short: repeat `quorate store copy`")]
     HalfCopied,
+    /// A copy into a shared store stopped because the bucket or the database was slow or unavailable.
+    #[error("{place} is slow or unavailable: {reason}; repeat `quorate store copy`")]
+    CopyStalled {
+        /// The bucket with its address, or the database.
+        place: String,
+        /// The error of the last request.
+        reason: String,
+    },
     /// A namespace is not made of `/`-separated parts of 1 to 128 letters, digits, `-`, `_`.
     #[error("bad namespace")]
     BadNamespace,

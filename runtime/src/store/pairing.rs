@@ -12,7 +12,7 @@ use object_store::ObjectStoreExt as _;
 use object_store::path::Path as ObjectPath;
 use rand_core::Rng as _;
 
-use super::blobs::{PROBED, short};
+use super::blobs::{PROBED, is_absent, short};
 use super::shared::is_outage;
 use super::{Blobs, Store, StoreError};
 use crate::clock::os_rng;
@@ -56,12 +56,12 @@ impl Blobs {
         };
         let (id, first) = expected.split_once(' ').unwrap_or((expected, ""));
         let marker = locate_marker(id);
-        match self.files().head(&marker).await {
+        match self.files().get(&marker).await {
             Ok(_) => {
                 is_confirmed.store(true, Ordering::Relaxed);
                 Ok(())
             }
-            Err(object_store::Error::NotFound { .. }) => Err(StoreError::WrongBucket {
+            Err(error) if is_absent(&error) => Err(StoreError::WrongBucket {
                 given: url.clone(),
                 first: first.to_owned(),
                 marker: marker.to_string(),

@@ -22,6 +22,7 @@ use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
 use sqlx::{Connection as _, PgConnection, PgTransaction, Row as _, SqlSafeStr as _};
 
 use super::blobs::BucketClients;
+use super::database_tls::apply_tls_settings;
 use super::db::{Conn, Db, FACTS};
 use super::s3_client::NoRedirectConnector;
 use super::{Batch, Store, StoreError};
@@ -86,6 +87,8 @@ impl SharedDatabase {
             .extra_float_digits(None::<i8>);
         let place = format!("{}:{}", options.get_host(), options.get_port());
         let limit = limit.map_err(|why| StoreError::NoDatabase(place.clone(), why))?;
+        let options = apply_tls_settings(options, &url)
+            .map_err(|why| StoreError::NoDatabase(place.clone(), why))?;
         let is_pooled = detect_pgbouncer(&options).await;
         let limit = limit.unwrap_or(if is_pooled { POOLED_CONNECTIONS } else { CONNECTIONS });
         check_sessions(&options, &place, limit).await?;
@@ -324,7 +327,9 @@ pub(super) fn is_outage(error: &object_store::Error) -> bool {
     }
     let codes =
         ["status code: 5", "status code: 408", "status code: 429", "SlowDown", "InternalError"];
-    codes.iter().any(|code| said.contains(code))
+    // A proxy without a route answers 404, but without the error code that an S3 server would add.
+    let is_unrouted = said.contains("status code: 404") && !said.contains("<Code>");
+    is_unrouted || codes.iter().any(|code| said.contains(code))
 }
 
 /// A turn at something that only one may do at a time, in all processes; it ends with [`Turn::end`], or a little

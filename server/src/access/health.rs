@@ -13,6 +13,7 @@ use super::AccessGuard;
 use super::rights::{Right, Routes};
 use crate::http::observe;
 use crate::http::problem::Answer;
+use crate::retention;
 
 /// A certificate with fewer days left should have been renewed.
 const CERTIFICATE_DAYS: i64 = 7;
@@ -50,6 +51,7 @@ async fn metrics(State(guard): State<Arc<AccessGuard>>) -> Answer {
 async fn doctor(State(guard): State<Arc<AccessGuard>>) -> Answer<Json<Checkup>> {
     let mut findings = guard.findings();
     findings.extend(guard.token_findings().await?);
+    findings.extend(retention::find_pause(&guard.store).await?);
     findings.extend(guard.people()?.findings().await?);
     findings.extend(guard.check_logins().await);
     let address = InvitationLine::Address(guard.describe_service().await).to_text().to_string();

@@ -128,7 +128,7 @@ impl Invitations {
     }
 
     /// Returns the writes that end all unused invitations, and the names that were invited.
-    pub(super) async fn end_all(store: &Store) -> Result<(Batch, Vec<Name>), Problem> {
+    pub(crate) async fn end_all(store: &Store) -> Result<(Batch, Vec<Name>), Problem> {
         Self::end_unused(store, |_, stored| stored.expires_s > now_ms() / 1000).await
     }
 

@@ -284,6 +284,19 @@ fn check_purpose(header: &Header, claims: &Map<String, Value>) -> Result<(), Pro
     Err(refuse(format!("{why}; use an ID token or a bearer access token")))
 }
 
+/// Rejects a token whose `iat` is further ahead than the leeway, because a revocation would miss that token.
+fn check_issue_time(claims: &Map<String, Value>) -> Result<(), Problem> {
+    let issued_s = claims.get("iat").and_then(Value::as_f64).unwrap_or(0.0);
+    let ahead_s = issued_s - now_s() as f64;
+    if ahead_s > LEEWAY_S as f64 {
+        return Err(refuse(format!(
+            "the token's `iat` is {ahead_s:.0} s in the future, but at most {LEEWAY_S} s are allowed; correct the clock of \
+             the login provider or of this service"
+        )));
+    }
+    Ok(())
+}
+
 /// Returns the key of `jwk` if the provider allows it for signatures with this algorithm (RFC 7517, section 4).
 fn read_signing_key(jwk: &Jwk, algorithm: Algorithm) -> Option<DecodingKey> {
     let common = &jwk.common;
@@ -409,7 +422,9 @@ impl LoginProvider {
         let record = self.store.get_record(REVOKED, name).await?;
         let revoked_s = record.and_then(|bytes| bytes.try_into().ok()).map(u64::from_le_bytes);
         if revoked_s.is_some_and(|revoked_s| issued_s <= revoked_s) {
-            return Err(refuse("an operator has revoked this login; log in again"));
+            return Err(refuse(
+                "an operator has revoked this login; wait two minutes and log in again",
+            ));
         }
         Ok(())
     }
@@ -465,6 +480,7 @@ impl LoginProvider {
         let claims =
             checked.map_err(|error| refuse(format!("the provider's token: {error}")))?.claims;
         check_purpose(&header, &claims)?;
+        check_issue_time(&claims)?;
         Ok(claims)
     }
 
@@ -682,8 +698,10 @@ impl LoginProvider {
 }
 
 /// Returns the write that revokes all sessions and provider tokens that a person has now.
+///
+/// The provider's clock may be ahead, so the revocation also covers the next [`LEEWAY_S`] seconds.
 pub(super) fn revoke_logins(person: &str) -> Batch {
-    Batch::new().put_record(REVOKED, person, now_s().to_le_bytes().to_vec())
+    Batch::new().put_record(REVOKED, person, (now_s() + LEEWAY_S).to_le_bytes().to_vec())
 }
 
 /// Returns whether a name belongs to somebody who logs in at a provider.

@@ -1,6 +1,6 @@
 //! Suspends the credentials in a store that was restored from a copy, because the copy does not know of later revocations.
 //!
-//! Parties and services keep their keys, so running jobs continue.
+//! Parties and services keep their keys. An aggregator's jobs are [suspended](crate::aggregator::suspension) in the same commit.
 
 use quorate_client::clock::now_ms;
 use quorate_client::invitations::ServiceKind;
@@ -9,6 +9,7 @@ use quorate_protocols::wire::Name;
 use serde_json::json;
 
 use super::{Invitations, SECRET, tokens};
+use crate::aggregator::suspension::suspend_jobs;
 
 /// The operator's next step while tokens are suspended.
 pub(super) const REMEDY: &str = "review `quorate token list --store DIR`, run `quorate token keep NAME... --store DIR` for the \
@@ -43,6 +44,11 @@ pub(super) async fn suspend_credentials(
             tracing::warn!(
                 "if this copy is older than the authority's last run, it could release a second key for a round; then stop \
                  the authority and run `quorate authority recover --store DIR`"
+            );
+        } else {
+            batch = batch.and(suspend_jobs(store).await?);
+            tracing::warn!(
+                "the store may also lack later cancellations; `quorate doctor` lists the jobs that wait for `quorate store resume`"
             );
         }
     }

@@ -28,7 +28,7 @@ use quorate_protocols::wire::{Name, decode, encode};
 use reqwest::Method;
 
 use crate::access::AccessGuard;
-use crate::aggregator::records::{AUTHORITY, AUTHORITY_LINE};
+use crate::aggregator::records::{AUTHORITY, AUTHORITY_LINE, REMOVED_PARTY};
 use crate::http::limits::bounded;
 use crate::routes::MESSAGE_BYTES;
 
@@ -189,8 +189,17 @@ impl AuthorityClients {
         }
     }
 
-    /// One attempt of a request; the answer is at most one control message.
+    /// Returns the body of an answer, which is at most one control message.
     async fn get(&self, url: &str) -> anyhow::Result<Vec<u8>> {
+        let ahead_ms = self.http.ahead_ms(url);
+        match self.get_once(url).await {
+            // The token was dated by an old reading of the authority's clock, which the answer has corrected.
+            Err(_) if self.http.ahead_ms(url) != ahead_ms => self.get_once(url).await,
+            answer => answer,
+        }
+    }
+
+    async fn get_once(&self, url: &str) -> anyhow::Result<Vec<u8>> {
         let answer =
             quorate_client::ports::send(self.http.request(Method::GET, url).timeout(TIMEOUT)).await;
         let answer = answer.map_err(reqwest::Error::without_url)?;
@@ -349,8 +358,7 @@ impl AuthorityClients {
             tokio::time::sleep(REST.saturating_sub(last.elapsed())).await;
         }
         asked.insert(url.to_owned(), Instant::now());
-        let listed = self.get(&format!("{url}/v1/parties")).await;
-        match listed.and_then(|listed| Ok(from_json::<Vec<ListedParty>>(&listed)?)) {
+        match self.fetch_parties(url).await {
             Ok(listed) => {
                 let mut parties = self.parties.write().unwrap_or_else(PoisonError::into_inner);
                 parties.insert(url.to_owned(), listed);
@@ -359,6 +367,32 @@ impl AuthorityClients {
                 tracing::warn!(url, "the parties of an authority cannot be read: {error:#}")
             }
         }
+    }
+
+    /// Returns the parties of an authority. A removal is stored, and lasts until the party enrols again, because an authority
+    /// that is recovered from a backup forgets it.
+    async fn fetch_parties(&self, url: &str) -> anyhow::Result<Vec<ListedParty>> {
+        let mut listed: Vec<ListedParty> =
+            from_json(&self.get(&format!("{url}/v1/parties")).await?)?;
+        let known = self.store.list_records(REMOVED_PARTY, &format!("{url}/")).await?;
+        let (known, mut batch) = (HashMap::<_, _>::from_iter(known), Batch::new());
+        for party in &mut listed {
+            let (key, enrolled_ms) =
+                (format!("{url}/{}", party.party), party.enrolled_ms.unwrap_or(0));
+            let removed_ms = known.get(&key).map(|record| decode::<u64>(record)).transpose()?;
+            if removed_ms.is_some_and(|removed_ms| enrolled_ms <= removed_ms) {
+                party.removed = true;
+            } else if party.removed {
+                batch = batch.put_record(REMOVED_PARTY, &key, encode(&enrolled_ms));
+            }
+        }
+        // The removal must take effect even if the disk is full.
+        if !batch.is_empty()
+            && let Err(error) = self.store.commit(batch).await
+        {
+            tracing::warn!(url, %error, "the removal of a party is not stored yet");
+        }
+        Ok(listed)
     }
 
     /// The key of a party that every authority knows and none has removed. They are asked `again` where the
@@ -399,6 +433,13 @@ impl AuthorityClients {
         let Some(url) = self.url(to) else {
             return AuthorityAnswer::Later("its address is not known".to_owned());
         };
+        // The last reading may be old, and the clock may have been corrected since.
+        if matches!(request, Message::Register(_))
+            && self.wrong_clock(&url).is_some()
+            && let Err(error) = self.meet_one(&url).await
+        {
+            return AuthorityAnswer::Later(format!("{error:#}"));
+        }
         if matches!(request, Message::Register(_))
             && let Some(ahead) = self.wrong_clock(&url)
         {

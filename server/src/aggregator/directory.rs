@@ -102,7 +102,9 @@ impl PrincipalDirectory for Aggregator {
 
     fn findings(&self) -> BoxFuture<'_, Result<Vec<Finding>, Problem>> {
         Box::pin(async {
-            Ok([self.authorities.findings().await, self.forgotten.findings()].concat())
+            let mut all = [self.authorities.findings().await, self.forgotten.findings()].concat();
+            all.extend(self.find_suspended().await?);
+            Ok(all)
         })
     }
 

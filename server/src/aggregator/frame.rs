@@ -120,9 +120,11 @@ pub(super) async fn poll<M: ServedMachine, T>(
 
 /// Runs a job until it is finished; a restart begins again from the stored machine.
 pub(super) async fn run<M: ServedMachine>(aggregator: SharedAggregator, job: Hash) {
-    while let Err(error) =
+    let attempt = || async {
+        aggregator.wait_for_resumption(&job).await?;
         tokio::try_join!(drive::<M>(&aggregator, job), M::beside(&aggregator, &job))
-    {
+    };
+    while let Err(error) = attempt().await {
         if error.is_unknown_job() {
             return;
         }

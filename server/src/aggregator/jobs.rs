@@ -22,7 +22,7 @@ use serde_json::json;
 
 use super::PageQuery;
 use super::kinds::{MachineKind, Standing};
-use super::{Aggregator, SharedAggregator, directory, evaluations};
+use super::{Aggregator, SharedAggregator, accounts, directory, evaluations};
 use crate::access::{Principal, PrincipalDirectory as _, act};
 use crate::aggregator::records::EARLIER_MODEL;
 use crate::driver::Failure;
@@ -272,6 +272,7 @@ pub(super) async fn erase(aggregator: &Aggregator, job: &Hash, rows: Batch) -> A
             format!("authority {names} has not heard of the job's end: try again when it has");
         return Err(Rejection::new(Code::WrongState, why).into());
     }
+    let rows = rows.and(accounts::keep_charges(aggregator, job).await?);
     let store = aggregator.store();
     let failed = |error: StoreError| Failure::from(error);
     // The rows go last: as long as they are there, the same request can be repeated.

@@ -4,6 +4,7 @@
 
 mod abort_certificates;
 mod about;
+pub(crate) mod accounts;
 mod at_hand;
 mod authorities;
 mod companions;
@@ -31,11 +32,12 @@ mod shares;
 mod states;
 mod submission_queue;
 mod submissions;
+pub(crate) mod suspension;
 mod tasks;
 mod vertical;
 mod view;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::future::Future;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
@@ -69,11 +71,15 @@ use crate::access::{
 use crate::driver::{Driver, Failure, TICK, parse_hash};
 use crate::http::observe::Unmeasured;
 use crate::http::{self, Access, Limits, Readiness, Server};
+use crate::retention::RetentionClock;
 use crate::{audit_log, openapi, routes};
 use authorities::AuthorityClients;
 use frame::ServedMachine as _;
 use kinds::{MachineKind, with_machine};
-use records::{IDENTITY, key_space, result_space, state_space, upload_space, uploads_space};
+use records::{
+    IDENTITY, ROUNDS_JOB, VERTICAL_JOB, key_space, result_space, state_space, upload_space,
+    uploads_space,
+};
 
 /// Settings of an aggregator.
 #[derive(Clone, Debug)]
@@ -104,6 +110,8 @@ pub(crate) struct Aggregator {
     kinds: RwLock<HashMap<Hash, MachineKind>>,
     /// Jobs that this process runs.
     unfinished: RwLock<HashSet<Hash>>,
+    /// Jobs that had a record of suspension when this process started.
+    restored: BTreeSet<Hash>,
     authorities: AuthorityClients,
     /// Letters of payments jobs.
     mail: payments::RelayQueues,
@@ -237,6 +245,7 @@ pub async fn serve(
     let store = Store::open_with(&config.store, &setup.store).await?;
     let keys = load_or_create_identity(&store, IDENTITY).await?;
     let (own, actor) = (Arc::clone(&keys.identity), Name::new("aggregator")?);
+    let retention = RetentionClock::open(&store, &actor, setup.retain).await?;
     let principal = (ServiceKind::Aggregator, &actor, &config.tenant);
     let place = (config.access, listener.local_addr()?);
     let service_access =
@@ -247,9 +256,8 @@ pub async fn serve(
         store.commit(guard.close(Batch::new())).await?;
         guard.closed();
     }
-    let kind = "vertical-aggregator-job";
-    let vertical = Arc::new(Driver::new(store.clone(), keys.clone(), kind, actor.clone()));
-    let driver = Arc::new(Driver::new(store.clone(), keys, "aggregator-job", actor));
+    let vertical = Arc::new(Driver::new(store.clone(), keys.clone(), VERTICAL_JOB, actor.clone()));
+    let driver = Arc::new(Driver::new(store.clone(), keys, ROUNDS_JOB, actor));
     let (tenant, urls) = (config.tenant.clone(), &config.authorities);
     let authorities = AuthorityClients::open(store.clone(), tenant, urls, (&own, &guard)).await?;
     let (starting, started) = mpsc::unbounded_channel();
@@ -262,6 +270,7 @@ pub async fn serve(
         lease_owner: hex::encode(owner),
         kinds: RwLock::default(),
         unfinished: RwLock::default(),
+        restored: suspension::load(&guard).await?,
         authorities,
         mail: payments::RelayQueues::default(),
         offers: offers::Offers::default(),
@@ -313,7 +322,7 @@ pub async fn serve(
         () = aggregator.driver.follow() => {}
         () = aggregator.vertical.follow() => {}
         () = meeting => {}
-        () = retention::keep(&aggregator, setup.retain) => {}
+        () = retention::keep(&aggregator, retention) => {}
         () = service_access.tls.keep() => {}
         () = store.superseded() => bail!(superseded(&store)),
     }
@@ -349,6 +358,8 @@ fn router(aggregator: &SharedAggregator) -> Router {
         .on(M::GET, "/v1/jobs/{job}", about_jobs, jobs::show)
         .on(M::DELETE, "/v1/jobs/{job}", owner, jobs::cancel)
         .on(M::DELETE, &job("data"), owner, jobs::delete)
+        .on(M::POST, &job("resume"), operator, suspension::resume)
+        .on(M::GET, "/v1/accounts", watching, accounts::accounts)
         .on(M::GET, &job("package"), about_jobs, package::package)
         .on(M::POST, &job("parties"), party, parties::join)
         .on(M::GET, &job("view"), sums, view::view)
@@ -374,6 +385,7 @@ fn router(aggregator: &SharedAggregator) -> Router {
         .merge(console::pages(aggregator))
         .merge(token_routes(guard))
         .merge(openapi::routes(guard))
+        .layer(from_fn_with_state(Arc::clone(aggregator), suspension::reject_contributions))
         .layer(from_fn(routes::refuse_long))
         .layer(from_fn_with_state(Arc::clone(aggregator), unmeasured))
 }

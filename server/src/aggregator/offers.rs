@@ -188,7 +188,8 @@ pub(super) async fn offer(
         let job = Hash::from(job);
         // A job that was deleted meanwhile is none that can begin.
         let Ok((status, most)) = jobs::standing(&aggregator, &job).await else { continue };
-        if status.outcome.is_none() && !status.registers() {
+        if status.outcome.is_none() && !status.registers() && !aggregator.is_suspended(&job).await?
+        {
             open.push((status, most));
         }
     }

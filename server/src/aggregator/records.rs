@@ -43,6 +43,16 @@ pub(crate) const TAKEN_LETTERS: &str = "letter-taken";
 pub(crate) const CLOSED_BOX: &str = "letter-over";
 /// Kind of the records with the network's last word on a job, until the authority has it.
 pub(crate) const CLOSE_ACCOUNTS: &str = "payments-close";
+/// Kind of the records with the most that an erased job may have cost, under `of/` and the job.
+pub(crate) const ERASED_CHARGES: &str = "erased-charges";
+/// Kind of the records of jobs that wait for the operator after a restore, by job.
+pub(crate) const SUSPENDED_JOB: &str = "suspended-job";
+/// Kind of the records with the time of enrolment of a removed party, by the authority's address and the party.
+pub(crate) const REMOVED_PARTY: &str = "removed-party";
+/// Kind of the machines of jobs in rounds.
+pub(crate) const ROUNDS_JOB: &str = "aggregator-job";
+/// Kind of the machines of vertical jobs.
+pub(crate) const VERTICAL_JOB: &str = "vertical-aggregator-job";
 
 /// The first half of a label's hex: enough to tell labels apart in a path of limited length.
 fn short(label: &Label) -> String {

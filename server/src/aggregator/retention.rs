@@ -1,22 +1,19 @@
 //! Old jobs of an aggregator.
 
-use std::time::Duration;
-
+use quorate_client::clock::now_ms;
 use quorate_client::store::{AuditRecord, Batch};
 use quorate_crypto::merkle::Hash;
 use serde_json::json;
 
 use super::kinds::MachineKind;
 use super::{Aggregator, jobs};
-use crate::access::{Principal, act};
 use crate::http::Problem;
-use crate::retention::{Looks, told};
+use crate::retention::{RetentionClock, told};
 
 /// Erases old jobs, for as long as this future lives.
-pub(super) async fn keep(aggregator: &Aggregator, retain: Option<Duration>) {
-    let mut looks = Looks::new(retain);
+pub(super) async fn keep(aggregator: &Aggregator, mut clock: RetentionClock) {
     loop {
-        let old_ms = looks.next().await;
+        let old_ms = clock.next().await;
         told(erase(aggregator, old_ms).await);
     }
 }
@@ -36,9 +33,13 @@ async fn erase(aggregator: &Aggregator, old_ms: u64) -> Result<usize, Problem> {
 
 /// Erases one job, unless it still has to tell an authority of its end.
 async fn is_erased(aggregator: &Aggregator, job: &Hash) -> bool {
-    let audit_event =
-        act(&aggregator.guard, &Principal::Anyone, "job.erased", json!({ "why": "retain" }));
-    let rows = Batch::new().fact(AuditRecord { job: job.to_string(), ..audit_event });
+    let rows = Batch::new().fact(AuditRecord {
+        at_ms: now_ms(),
+        job: job.to_string(),
+        actor: aggregator.guard.service().name.to_string(),
+        predicate: "job.erased".to_owned(),
+        body: json!({ "why": "retain" }),
+    });
     let done = jobs::erase(aggregator, job, rows).await;
     if let Err(problem) = &done {
         tracing::info!(%job, why = problem.detail(), "an old job is not erased yet");

@@ -92,7 +92,7 @@ impl DifferencingGuard {
         })
     }
 
-    fn ledger(&self) -> Arc<CompanionHistory> {
+    pub(super) fn ledger(&self) -> Arc<CompanionHistory> {
         Arc::clone(&self.ledger.read().unwrap_or_else(PoisonError::into_inner))
     }
 
@@ -106,7 +106,7 @@ impl DifferencingGuard {
     }
 }
 
-fn write(ledger: &CompanionHistory) -> Batch {
+pub(super) fn write(ledger: &CompanionHistory) -> Batch {
     Batch::new().put_record(COMPANIONS, "", encode(ledger))
 }
 
@@ -275,6 +275,16 @@ pub(super) async fn consent(
     let consent = signed.verify(&entry.verify)?;
     if consent.tenant != authority.config.tenant {
         return Err(Rejection::new(Code::Malformed, "the consent is for another tenant").into());
+    }
+    // The keys may have been stolen and replaced after the backup.
+    if consent.seen_alone && members.is_unconfirmed(&party) {
+        if members.is_removed(&party) {
+            let why = format!(
+                "the keys of {party} are not valid since this authority was recovered; ask its operator for an invitation"
+            );
+            return Err(Rejection::new(Code::UnknownParty, why).into());
+        }
+        return Err(authority.reject_unconfirmed().into());
     }
     let guard = &authority.companions;
     let _turn = guard.turn.lock().await;

@@ -70,6 +70,10 @@ async fn enrolled(
             return Err(not_invited(&entry, "was removed"));
         }
         None if authority.parties().keys_of(&entry.party) == Some(&entry) => {}
+        // A thief could otherwise replace the keys that the operator is about to review.
+        None if authority.parties().is_unconfirmed(&entry.party) => {
+            return Err(authority.reject_unconfirmed().into());
+        }
         // Keys that the old ones signed need no invitation.
         None if authority.guard.is_open()
             || authority.parties().keys_of(&entry.party).is_some() =>

@@ -14,7 +14,7 @@ use crate::http::observe;
 const BACKUP_DAYS: u64 = 30;
 
 pub(super) async fn findings(authority: &Authority) -> Result<Vec<Finding>, StoreError> {
-    let mut all = Vec::new();
+    let mut all = authority.review_findings();
     let members = authority.parties();
     if authority.accounts_closed {
         all.push(Finding::problem(

@@ -32,6 +32,7 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
         );
         return Err(Rejection::new(Code::BudgetSpent, why).into());
     }
+    authority.check_reviewed(&manifest)?;
     let authority = authority.of(&job).await;
     if manifest.is_vertical() {
         return super::vertical::register(&authority, job, manifest).await;

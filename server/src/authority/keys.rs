@@ -3,7 +3,6 @@
 //! partial decryption of the sum.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
@@ -30,7 +29,7 @@ use crate::driver::{Done, Failure};
 use crate::http::Problem;
 use crate::http::blob::{chunk_response, leaves_response};
 use crate::http::problem::Answer;
-use crate::retention::{Looks, told};
+use crate::retention::{RetentionClock, told};
 use crate::routes;
 
 /// A functional key is kept for two months at least: longer than any label lives.
@@ -202,10 +201,9 @@ async fn old_keys(
 }
 
 /// Erases old functional keys, for as long as this future lives.
-pub(super) async fn keep(store: &Store, retain: Option<Duration>) {
-    let mut looks = Looks::new(retain);
+pub(super) async fn keep(store: &Store, mut clock: RetentionClock) {
     loop {
-        let old_ms = looks.next().await;
+        let old_ms = clock.next().await;
         told(erase_old(store, old_ms).await);
     }
 }

@@ -32,6 +32,26 @@ struct MemberDetails {
     enrolled_ms: u64,
     #[serde(default)]
     removed: bool,
+    /// Whether its keys come from a backup, and no operator has confirmed them.
+    #[serde(default)]
+    is_unconfirmed: bool,
+}
+
+impl MemberDetails {
+    fn put(&self, batch: Batch, party: &Name) -> Batch {
+        batch.put_record(MEMBER, party.as_str(), serde_json::to_vec(self).unwrap_or_default())
+    }
+}
+
+/// Adds the write that marks the keys of a recovered party as unconfirmed. Parties of the first format have no `record`.
+pub(super) fn put_unconfirmed(
+    batch: Batch,
+    party: &Name,
+    record: Option<&[u8]>,
+) -> serde_json::Result<Batch> {
+    let known = record.map(serde_json::from_slice).transpose()?;
+    let known = known.unwrap_or_else(|| Members::default().details(party));
+    Ok(MemberDetails { is_unconfirmed: true, ..known }.put(batch, party))
 }
 
 /// The parties of an authority.
@@ -70,6 +90,30 @@ impl Members {
         self.about.get(party).is_some_and(|member| member.removed)
     }
 
+    pub(super) fn is_unconfirmed(&self, party: &Name) -> bool {
+        self.about.get(party).is_some_and(|member| member.is_unconfirmed)
+    }
+
+    /// Returns the parties that wait for the review after a recovery.
+    pub(super) fn unconfirmed(&self) -> impl Iterator<Item = &Name> {
+        self.names().filter(|party| self.is_unconfirmed(party))
+    }
+
+    /// Adds the write that confirms the keys of a party, or removes the party.
+    pub(super) fn put_review(&self, batch: Batch, party: &Name, is_kept: bool) -> Batch {
+        let known = self.details(party);
+        MemberDetails { removed: !is_kept, is_unconfirmed: !is_kept, ..known }.put(batch, party)
+    }
+
+    fn details(&self, party: &Name) -> MemberDetails {
+        self.about.get(party).cloned().unwrap_or_else(|| MemberDetails {
+            organisation: party.clone(),
+            enrolled_ms: 0,
+            removed: false,
+            is_unconfirmed: false,
+        })
+    }
+
     /// The names that take part.
     pub(super) fn names(&self) -> impl Iterator<Item = &Name> {
         self.keys.keys().filter(|party| !self.is_removed(party))
@@ -81,7 +125,11 @@ impl Members {
             organisation: self.organisation(&entry.party),
             epoch: entry.epoch,
             verify: entry.verify.into(),
-            enrolled_ms: self.about.get(&entry.party).map(|member| member.enrolled_ms),
+            enrolled_ms: self
+                .about
+                .get(&entry.party)
+                .map(|member| member.enrolled_ms)
+                .filter(|ms| *ms > 0),
             removed: self.is_removed(&entry.party),
         };
         self.keys.values().map(listed).collect()
@@ -125,7 +173,12 @@ impl Authority {
         let known = self.parties().about.get(&entry.party).cloned();
         let organisation = organisation.or_else(|| known.map(|member| member.organisation));
         let organisation = organisation.unwrap_or_else(|| entry.party.clone());
-        let member = MemberDetails { organisation, enrolled_ms: now_ms(), removed: false };
+        let member = MemberDetails {
+            organisation,
+            enrolled_ms: now_ms(),
+            removed: false,
+            is_unconfirmed: false,
+        };
         let audit_event = self.fact(
             "party.enrolled",
             json!({ "party": entry.party, "epoch": entry.epoch, "organisation": member.organisation }),
@@ -218,18 +271,23 @@ pub(super) async fn remove(
     let party = routes::name(&party)?;
     let _one_at_a_time = authority.enrolling.lock().await;
     let members = authority.parties();
+    let store = authority.driver.store();
+    let lines = Invitations::end(store, (Invited::Party, &party), None).await?;
     if members.keys_of(&party).is_none() {
-        let why = format!("no party {party} is enrolled here: `quorate party list` shows all");
-        return Err(Rejection::new(Code::UnknownParty, why).into());
+        if lines.is_empty() {
+            let why = format!(
+                "no party {party} is enrolled or invited here; `quorate party list` shows all parties"
+            );
+            return Err(Rejection::new(Code::UnknownParty, why).into());
+        }
+        let about = json!({ "name": party, "by": principal.name() });
+        store.commit(lines.fact(authority.fact("invitation.revoked", about))).await?;
+        return Ok(StatusCode::NO_CONTENT);
     }
-    let organisation = members.organisation(&party);
-    let enrolled_ms = members.about.get(&party).map_or(0, |member| member.enrolled_ms);
-    let member = MemberDetails { organisation, enrolled_ms, removed: true };
-    let record = serde_json::to_vec(&member).unwrap_or_default();
+    let member = MemberDetails { removed: true, ..members.details(&party) };
     let audit_event =
         authority.fact("party.removed", json!({ "party": party, "by": principal.name() }));
-    let lines = Invitations::end(authority.driver.store(), (Invited::Party, &party), None).await?;
-    let batch = lines.put_record(MEMBER, party.as_str(), record).fact(audit_event);
+    let batch = member.put(lines, &party).fact(audit_event);
     authority.change(batch, |members| drop(members.about.insert(party, member))).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -23,6 +23,7 @@ mod prepare_votes;
 mod records;
 pub mod recovery;
 mod releases;
+pub(crate) mod review;
 mod services;
 mod vertical;
 
@@ -65,6 +66,7 @@ use crate::access::{
 use crate::authority::records::{IDENTITY, NAME, TENANT};
 use crate::driver::Driver;
 use crate::http::{self, Access, Limits, Problem, Readiness, Server};
+use crate::retention::RetentionClock;
 use crate::{audit_log, openapi, routes};
 use members::Members;
 
@@ -123,6 +125,8 @@ pub(crate) struct Authority {
     earlier: Vec<SharedAuthority>,
     /// Whether jobs with noise wait until the accounts are compared.
     accounts_closed: bool,
+    /// Whether the differencing guard may lack sums, because the authority was recovered.
+    is_history_incomplete: bool,
 }
 
 impl AuthorityConfig {
@@ -239,6 +243,7 @@ pub async fn serve(
     let readers = Arc::new(backup::BackupReaders::new(std::mem::take(&mut setup.backup_to))?);
     let store = Store::open_with(&config.store, &setup.store).await?;
     pin_name(&store, &config.name, &config.tenant).await?;
+    let retention = RetentionClock::open(&store, &config.name, setup.retain).await?;
     let keys = load_or_create_identity(&store, IDENTITY).await?;
     setup.earlier = epochs::keys(&store).await?;
     let principal = (ServiceKind::Authority, &config.name, &config.tenant);
@@ -260,6 +265,7 @@ pub async fn serve(
     if accounts_closed {
         tracing::warn!("jobs with noise are refused until `quorate authority accounts` was run");
     }
+    let is_history_incomplete = review::is_history_incomplete(&store).await?;
     let first_epoch = epochs::first(&store).await?;
     let parties = Arc::new(RwLock::new(Arc::new(Members::load(&store, first_epoch).await?)));
     let accountant = Arc::new(Accountant::new(config.max_epsilon, None));
@@ -288,11 +294,15 @@ pub async fn serve(
             readers: Arc::clone(&readers),
             earlier,
             accounts_closed,
+            is_history_incomplete,
         })
     };
     let earlier = epochs::earlier(&store, IDENTITY).await?;
     let earlier = earlier.into_iter().map(|keys| with(keys, Vec::new())).collect();
     let authority = with(keys, earlier);
+    for Finding { what, remedy, .. } in authority.review_findings() {
+        tracing::warn!("{what}; {remedy}");
+    }
     let people: Weak<dyn PrincipalDirectory> = Arc::<Authority>::downgrade(&authority);
     guard.asks(people);
     let ready = Readiness::of_store(store.clone(), || async { None });
@@ -308,7 +318,7 @@ pub async fn serve(
         () = server.run(shutdown) => {}
         () = service_access.tls.keep() => {}
         () = epochs::erase_old(&store, IDENTITY) => {}
-        () = keys::keep(&store, setup.retain) => {}
+        () = keys::keep(&store, retention) => {}
         () = store.superseded() => bail!(superseded(&store)),
     }
     drop(authority);
@@ -362,6 +372,7 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>) -> Router {
         .on(M::POST, &job("tombstones"), service, abort_certificates::bury)
         .on(M::GET, "/v1/budget", budget, budget::budget)
         .on(M::GET, "/v1/accounts", watching, budget::accounts)
+        .on(M::GET, "/v1/history", watching, review::history)
         .on(M::POST, "/v1/backup", operator, backup::backup)
         .done()
         .with_state(Arc::clone(authority))

@@ -29,3 +29,5 @@ pub(crate) const LAST_BACKUP: &str = "last-backup";
 pub(crate) const COMPANIONS: &str = "companions";
 /// Kind of the records of frozen sets, by hash.
 pub(crate) const FREEZE: &str = "freeze";
+/// Kind of the record that exists from a recovery until the operator has decided about the sums that the history lacks.
+pub(crate) const HISTORY_INCOMPLETE: &str = "history-incomplete";

@@ -11,6 +11,7 @@ use quorate_client::identity::StoredIdentity;
 use quorate_client::joining;
 use quorate_client::store::{AuditRecord, Batch, Store};
 use quorate_crypto::keys::Identity;
+use quorate_crypto::merkle::Hash;
 use quorate_protocols::continuity::{SignedSuccession, Succession};
 use quorate_protocols::fedv;
 use quorate_protocols::job::{AuthorityKey, Manifest};
@@ -22,11 +23,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use zeroize::{Zeroize as _, Zeroizing};
 
-use super::epochs;
 use super::records::{
-    CLOSED_ACCOUNTS, COMPANIONS, IDENTITY, INVITED_AGGREGATOR, MEMBER, NAME, PARTY, SUCCESSIONS,
-    TENANT,
+    CLOSED_ACCOUNTS, COMPANIONS, HISTORY_INCOMPLETE, IDENTITY, INVITED_AGGREGATOR, MEMBER, NAME,
+    PARTY, SUCCESSIONS, TENANT,
 };
+use super::{epochs, members};
 use crate::access;
 use crate::http::tls;
 
@@ -184,7 +185,7 @@ fn succession(
     SignedSuccession::new(Succession { tenant, old, new: new_key }, signing, &new.identity)
 }
 
-fn fact(name: &Name, predicate: &str, epoch: u32) -> AuditRecord {
+pub(super) fn fact(name: &Name, predicate: &str, epoch: u32) -> AuditRecord {
     let (actor, predicate) = (name.to_string(), predicate.to_owned());
     AuditRecord {
         at_ms: now_ms(),
@@ -241,6 +242,10 @@ pub async fn recover(
         let mut of_kind = lasting.records.iter().filter(|(of, ..)| of == kind);
         of_kind.find(|(_, of, _)| of == key).map(|(.., value)| value.as_slice())
     };
+    for (_, party, _) in lasting.records.iter().filter(|(kind, ..)| kind == PARTY) {
+        batch = members::put_unconfirmed(batch, &Name::new(party)?, record(MEMBER, party))?;
+    }
+    batch = batch.put_record(HISTORY_INCOMPLETE, "", Vec::new());
     let tenant = tenant_of(record(NAME, TENANT), tenant)?;
     let chain = record(SUCCESSIONS, "").map(decode_own).transpose()?;
     let mut chain: Vec<SignedSuccession> = chain.unwrap_or_default();
@@ -286,6 +291,25 @@ pub async fn rotate(store: &Store, tenant: Option<Name>) -> anyhow::Result<Renew
     store.commit(batch.fact(fact(&name, "authority.rotated", new.epoch))).await?;
     let (parties, accounts_closed) = (parties(store).await?, accounts_closed(store).await?);
     Ok(Renewed { name, epoch: new.epoch, accounts_closed, parties })
+}
+
+/// Erases the root of the authority's own certificates, so that the next start creates a new one. Unused invitations end,
+/// because they name the old root and a stolen store contains their secrets.
+pub(crate) async fn replace_tls_root(store: &Store) -> anyhow::Result<()> {
+    let name = name_of(store).await?.context("this is no store of an authority")?;
+    let ended = access::Invitations::end_all(store).await;
+    let (batch, invited) = ended.map_err(|problem| anyhow::anyhow!("{}", problem.detail()))?;
+    let body = json!({ "ended_invitations": invited });
+    let event = AuditRecord { body, ..fact(&name, "tls.replaced", 0) };
+    store.commit(batch.del_records(tls::KIND, "").fact(event)).await?;
+    Ok(store.scrub().await?)
+}
+
+/// Returns the `jobs` of which the accounts know nothing, not even that they were running.
+pub(crate) async fn find_uncharged(store: &Store, jobs: &[Hash]) -> anyhow::Result<Vec<Hash>> {
+    let mut books = Books::read(store).await?;
+    books.merge(&closed(store).await?.unwrap_or_default());
+    Ok(jobs.iter().filter(|job| !books.knows(job)).copied().collect())
 }
 
 async fn parties(store: &Store) -> anyhow::Result<usize> {

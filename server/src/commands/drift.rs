@@ -8,6 +8,10 @@ use quorate_client::learn::evaluate::versus::better_evaluated;
 use quorate_client::learn::model_document::ModelDocument;
 use serde_json::json;
 
+/// The verdict if no change is significant but some checks are not certain.
+pub(super) const NO_CHANGE_FOUND: &str =
+    "no significant change was found, but the points marked `not certain` remain open";
+
 /// Arguments of `quorate drift`.
 #[derive(Debug, Args)]
 pub(super) struct DriftArgs {
@@ -44,8 +48,10 @@ pub(super) fn run(args: &DriftArgs) -> anyhow::Result<()> {
     }
     changes.iter().for_each(|change| say!("{change}"));
     doubts.iter().for_each(|doubt| say!("not certain: {doubt}"));
-    if changes.is_empty() && doubts.is_empty() {
-        say!("nothing has changed significantly");
+    match (changes.is_empty(), doubts.is_empty()) {
+        (true, true) => say!("nothing has changed significantly"),
+        (true, false) => say!("verdict: {NO_CHANGE_FOUND}"),
+        (false, _) => say!("verdict: significant changes were found"),
     }
     Ok(())
 }

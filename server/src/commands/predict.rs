@@ -123,6 +123,16 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     let scores = model.scores(&data)?;
     let classes = &schema.classes;
     let (rows, count) = chosen(args, &model, &scores)?;
+    if let Some(class) = schema.positive().filter(|_| are_alerts) {
+        let unlikely = rows.iter().filter(|row| find_likeliest(&scores[**row]) == Some(0)).count();
+        if unlikely > 0 {
+            eprintln!(
+                "note: every written row is an alert. The column `class` names the likelier class, which is not {class:?} \
+                 for {unlikely} of the {} alerts",
+                rows.len()
+            );
+        }
+    }
     let reasons = (count > 0 || args.contributions.is_some())
         .then(|| Reasons::new(&model, &data.select(&rows)))
         .transpose()?;
@@ -158,10 +168,8 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     writer.write_record(header.chain(names).chain(values).chain(last))?;
     for (place, row) in rows.iter().copied().enumerate() {
         let scores = &scores[row];
-        let best = (0..scores.len()).rev().max_by(|a, b| scores[*a].total_cmp(&scores[*b]));
-        // An alert is a decision for the class to find, whichever class is likelier.
-        let best = if are_alerts { scores.len().checked_sub(1) } else { best };
-        let class = best.and_then(|best| classes.get(best)).map(|class| text(class));
+        let class =
+            find_likeliest(scores).and_then(|best| classes.get(best)).map(|class| text(class));
         let class = kind.as_ref().map(|_| class.unwrap_or_default());
         let own = id.map(|id| text(table.text(row, id)));
         let values = shown.iter().filter_map(|class| scores.get(*class)).map(f64::to_string);
@@ -174,6 +182,11 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
         done => done.context("cannot write the scores"),
     }
+}
+
+/// Returns the index of the class with the highest score. The first class wins a tie.
+fn find_likeliest(scores: &[f64]) -> Option<usize> {
+    (0..scores.len()).rev().max_by(|a, b| scores[*a].total_cmp(&scores[*b]))
 }
 
 /// Writes the rows with their scores in a new column.

@@ -5,11 +5,16 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
+use quorate_client::api::JobStatus;
+use quorate_client::payments::civil::format_time;
 use quorate_client::store::{Batch, DATABASE, Store, StoreError, StoreOptions, folder};
 use serde_json::json;
 
+use super::client::{id_in, short};
+use super::operator_args::Operator;
 use super::shared::{self, SharedArgs};
 use super::store_args::{NewKeyArgs, StoreArgs};
+use crate::retention;
 
 /// Number of jobs that `store size` lists.
 const JOBS: usize = 10;
@@ -23,10 +28,19 @@ pub(super) enum StoreCommand {
     Backup(StoreBackupArgs),
     /// Declare that the store of a stopped aggregator is an older copy.
     ///
-    /// The next start suspends all tokens until you run `quorate token keep`. An aggregator detects most copies by itself. Run
+    /// The next start suspends all tokens until you run `quorate token keep`, and all unfinished jobs until you run `quorate
+    /// store resume`. An aggregator detects most copies by itself. Run
     /// this command after you restore a volume snapshot or a physical backup of PostgreSQL, after you overwrite the store's
     /// files in place, and after `STORE_ROLLED_BACK`. For an authority, use `quorate authority recover`.
     Restored(StoppedStoreArgs),
+    /// Resume jobs that a running aggregator has suspended because its store was restored from a copy.
+    ///
+    /// A copy does not know which jobs were cancelled after it was made. Cancel those jobs again, and resume the others.
+    Resume(StoreResumeArgs),
+    /// Confirm that the clock is right, so that a stopped service erases old jobs again (--retain).
+    ///
+    /// A service pauses the erasure if its clock jumps ahead. A long downtime looks like such a jump.
+    ConfirmClock(StoppedStoreArgs),
     /// Move the store of a stopped aggregator into an empty database and bucket. Its jobs continue there, and the folder
     /// no longer opens.
     Copy(shared::CopyArgs),
@@ -81,6 +95,19 @@ impl StoppedStoreArgs {
     }
 }
 
+/// Arguments of `quorate store resume`.
+#[derive(Debug, Args)]
+pub(super) struct StoreResumeArgs {
+    /// Ids of the jobs, or prefixes of the ids.
+    #[arg(value_parser = id_in, value_name = "JOB", required_unless_present = "all")]
+    jobs: Vec<String>,
+    /// All unfinished jobs, for a store that was moved and has missed no cancellation.
+    #[arg(long, conflicts_with = "jobs")]
+    all: bool,
+    #[command(flatten)]
+    operator: Operator,
+}
+
 /// Arguments of `quorate store rekey`.
 #[derive(Debug, Args)]
 pub(super) struct RekeyArgs {
@@ -121,9 +148,42 @@ pub(super) async fn run(command: StoreCommand) -> anyhow::Result<()> {
         StoreCommand::Size(args) => size(&args).await,
         StoreCommand::Backup(args) => backup(&args).await,
         StoreCommand::Restored(args) => mark_restored(&args).await,
+        StoreCommand::Resume(args) => resume(&args).await,
+        StoreCommand::ConfirmClock(args) => confirm_clock(&args).await,
         StoreCommand::Copy(args) => shared::copy(args).await,
         StoreCommand::Rekey(args) => rekey(&args).await,
     }
+}
+
+async fn resume(args: &StoreResumeArgs) -> anyhow::Result<()> {
+    let (service, _) = args.operator.service()?;
+    let running: Vec<JobStatus> = service.json("/v1/jobs?running=true").await?;
+    let is_named = |status: &JobStatus, id: &str| status.job.to_string().starts_with(id);
+    for id in &args.jobs {
+        let count = running.iter().filter(|status| is_named(status, id)).count();
+        if count != 1 {
+            bail!(
+                "{count} unfinished jobs start with {id}, so no job was resumed; `quorate job list` shows all jobs"
+            );
+        }
+    }
+    for status in &running {
+        if args.all || args.jobs.iter().any(|id| is_named(status, id)) {
+            service.post_only(&format!("/v1/jobs/{}/resume", status.job), Vec::new()).await?;
+            say!("job {} continues", short(&status.job));
+        }
+    }
+    Ok(())
+}
+
+async fn confirm_clock(args: &StoppedStoreArgs) -> anyhow::Result<()> {
+    let store = args.open(false).await?;
+    let time = format_time(retention::confirm_clock(&store).await? / 1000);
+    store.close().await;
+    say!(
+        "the time {time} is confirmed; the next start erases the jobs that are older than --retain"
+    );
+    Ok(())
 }
 
 async fn rekey(args: &RekeyArgs) -> anyhow::Result<()> {
@@ -157,6 +217,10 @@ async fn mark_restored(args: &StoppedStoreArgs) -> anyhow::Result<()> {
     store.close().await;
     say!(
         "the next start suspends all tokens; then review `quorate token list` and run `quorate token keep NAME...`"
+    );
+    say!(
+        "it also suspends all unfinished jobs; cancel those that were cancelled after the copy was made, and run `quorate \
+         store resume JOB...` for the others"
     );
     Ok(())
 }
@@ -212,7 +276,8 @@ async fn backup(args: &StoreBackupArgs) -> anyhow::Result<()> {
     copied.with_context(|| format!("cannot write the copy {}", args.out.display()))?;
     say!("{} is a copy: an aggregator starts with it if the store is lost", args.out.display());
     eprintln!(
-        "note: this copy does not know of later revocations, so its tokens stay suspended until you run `quorate token keep`"
+        "note: this copy does not know of later revocations, so its tokens stay suspended until you run `quorate token keep`, \
+         and its unfinished jobs until you run `quorate store resume`"
     );
     Ok(())
 }

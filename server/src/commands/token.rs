@@ -9,6 +9,8 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_client::api::{ListedToken, NewToken, TokenDetails, TokenRequest, TokenRole};
 use quorate_client::clock::now_ms;
 use quorate_client::payments::civil::format_time;
+use quorate_client::transport::CallError;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::text::Clean;
 use quorate_protocols::wire::Name;
 use serde_json::Value;
@@ -32,8 +34,9 @@ enum TokenAction {
         /// Name of the token, by which the audit log identifies its holder.
         #[arg(value_parser = parse_name)]
         name: Name,
-        /// Role of the token. An `operator` manages the service, but cannot read the sums of creators. A `creator` creates
-        /// jobs and reads their sums. An `observer` reads jobs, budgets and the audit log. `metrics` reads only metrics.
+        /// Role of the token. An `operator` manages the service. Its own token does not read the sums of creators, but it
+        /// can create a creator's token again, which the audit log records. A `creator` creates jobs and reads their sums. An
+        /// `observer` reads jobs, budgets and the audit log. `metrics` reads only metrics.
         #[arg(long, value_parser = role())]
         role: TokenRole,
         /// Lifetime of the token, in days.
@@ -133,7 +136,7 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             let (service, _) = operator.service()?;
             // Callers that revoke their own token cannot list afterwards.
             let mut created: Vec<TokenDetails> = service.json("/v1/tokens").await?;
-            service.delete_only(&format!("/v1/tokens/{name}")).await?;
+            service.delete_only(&format!("/v1/tokens/{name}")).await.map_err(explain_revocation)?;
             say!("token {name} is revoked");
             created.retain(|own| own.token.name != name && own.stems_from(name.as_str()));
             created.retain(|own| !is_expired(&own.token) && !own.suspended);
@@ -148,7 +151,8 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             let person = person.context("give the name of a token, or --person")?;
             let path =
                 format!("/v1/tokens?person={}", utf8_percent_encode(&person, NON_ALPHANUMERIC));
-            let revoked: Vec<TokenDetails> = operator.service()?.0.delete(&path).await?;
+            let revoked: Vec<TokenDetails> =
+                operator.service()?.0.delete(&path).await.map_err(explain_revocation)?;
             if is_person(&person) {
                 eprintln!(
                     "note: the current logins of {person} are revoked; also remove the person's role at the login provider"
@@ -162,6 +166,19 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Distinguishes a service that cannot store a revocation from one that does not answer.
+fn explain_revocation(error: CallError) -> anyhow::Error {
+    match error {
+        CallError::Unreachable { peer, why } if why.starts_with(Code::Unavailable.as_str()) => {
+            anyhow::anyhow!(
+                "{peer} cannot write to its store, so the revocation failed and the token may still work; check whether the \
+                 disk is full (`quorate doctor`), and run this command again"
+            )
+        }
+        other => other.into(),
+    }
 }
 
 /// Ends the suspension of the named tokens, or of `all`.
@@ -210,4 +227,19 @@ fn describe(details: &TokenDetails) -> String {
         line += "  SUSPENDED";
     }
     line
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_store_that_rejects_writes_is_not_reported_as_an_outage() {
+        let explain = |why: &str| {
+            let error = CallError::Unreachable { peer: "agg".to_owned(), why: why.to_owned() };
+            explain_revocation(error).to_string()
+        };
+        assert!(explain("UNAVAILABLE try again later").contains("may still work"));
+        assert!(explain("connection refused").contains("cannot be reached"));
+    }
 }

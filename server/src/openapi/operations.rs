@@ -107,6 +107,12 @@ pub(super) fn aggregator() -> Vec<Operation> {
             octets(),
         ),
         get("GET /v1/jobs/{job}", "Returns the status of a job", one::<JobStatus>()),
+        get("POST /v1/jobs/{job}/resume", "Ends the suspension of a job after a restore", nothing()),
+        get(
+            "GET /v1/accounts",
+            "Returns the most that all jobs may have cost, including erased jobs, for a recovered authority",
+            octets(),
+        ),
         get("DELETE /v1/jobs/{job}", "Cancels a job permanently", one::<JobStatus>()),
         get("DELETE /v1/jobs/{job}/data", "Erases an ended job and its sums", one::<JobStatus>()),
         get(
@@ -344,6 +350,11 @@ pub(super) fn authority() -> Vec<Operation> {
         get(
             "GET /v1/accounts",
             "Returns all charges to privacy budgets, for another authority to compare",
+            octets(),
+        ),
+        get(
+            "GET /v1/history",
+            "Returns the parties and the history of sums, for another authority to compare",
             octets(),
         ),
         send(

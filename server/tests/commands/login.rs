@@ -439,13 +439,15 @@ fn the_current_logins_of_a_person_who_leaves_are_revoked() {
     let logins = [
         ("cookie", header(&back, "set-cookie", "quorate-token")),
         bearer(json!({ "iat": now_s })),
+        // The provider's clock is ahead, within the leeway and beyond it.
+        bearer(json!({ "iat": now_s + 55 })),
         bearer(json!({ "iat": now_s + 3600 })),
         bearer(json!({ "iat": now_s, "sub": "bert" })),
     ];
     let tokens = format!("{}/v1/tokens", world.aggregator);
     let statuses =
         || logins.each_ref().map(|(name, value)| get(&tokens, name, value).status().as_u16());
-    assert_eq!(statuses(), [200; 4]);
+    assert_eq!(statuses(), [200, 200, 200, 401, 200]);
     world.run("token revoke --person oidc:ana --store agg");
-    assert_eq!(statuses(), [401, 401, 200, 200]);
+    assert_eq!(statuses(), [401, 401, 401, 401, 200]);
 }

@@ -13,6 +13,7 @@ mod audit;
 mod console;
 mod job_keys;
 mod login;
+mod monthly;
 mod neighbours;
 mod proxy;
 mod queue;

@@ -9,6 +9,7 @@ mod drills;
 mod joining;
 mod manual;
 mod moving;
+mod restores;
 mod transport;
 mod upgrading;
 mod world;

@@ -282,6 +282,16 @@ impl PeriodRows {
         Ok(Self { column: column.to_owned(), value, evaluation, seen, own, noise })
     }
 
+    /// Adds the distribution of a column, given the rows with each of its values.
+    pub(super) fn add_distribution(&mut self, column: &str, slices: &[Self]) {
+        self.seen.push(Distribution {
+            what: column.to_owned(),
+            scale: Scale::Levels(slices.iter().map(|slice| slice.value.clone()).collect()),
+            cells: slices.iter().map(|slice| slice.rows().cast_signed()).collect(),
+            is_of_column: true,
+        });
+    }
+
     /// The rows that were held out of a training, of which only the classes are known.
     fn held_out(schema: &Schema, evaluation: &Evaluation) -> Self {
         let own = evaluation.cases().unwrap_or(0).cast_signed();

@@ -5,6 +5,7 @@ use quorate_protocols::workload::EvaluateSpec;
 use serde::{Deserialize, Serialize};
 
 use super::super::held_out::LEAST_ROWS;
+use super::super::words::printable;
 use super::{LearnError, level_names};
 
 /// What a model decides for one group, and how that differs from the largest one.
@@ -30,8 +31,40 @@ pub struct GroupStanding {
     pub opportunity: Option<f64>,
     /// Average odds difference: half of those of `found` and `false_alarms` together.
     pub odds: Option<f64>,
-    /// Disparate impact: `decided` by that of the largest group. Below 0.8 many call it unfair.
+    /// Disparate impact: `decided` by that of the largest group. Below 0.8 many call it unfair. It is `None` if the ratio is
+    /// infinite; see [`GroupStanding::disparate_impact`].
     pub impact: Option<f64>,
+}
+
+/// The usual limit of the ratio of two groups' alert rates.
+const FOUR_FIFTHS: f64 = 0.8;
+
+impl GroupStanding {
+    /// Returns the disparate impact. It is infinite if this group has alerts and the largest group has none.
+    #[must_use]
+    pub fn disparate_impact(&self) -> Option<f64> {
+        // The difference equals the group's own rate only if the largest group's rate is 0.
+        let is_infinite = self.decided.is_some_and(|own| own > 0.0) && self.parity == self.decided;
+        self.impact.or(is_infinite.then_some(f64::INFINITY))
+    }
+
+    /// Returns whether the alert rates of this group and of the largest group violate the four-fifths rule.
+    #[must_use]
+    pub fn is_unequal(&self) -> bool {
+        let fair = FOUR_FIFTHS..=1.0 / FOUR_FIFTHS;
+        self.disparate_impact().is_some_and(|impact| !fair.contains(&impact))
+    }
+
+    /// Returns a note if the disparate impact is infinite, because JSON has no such number.
+    pub(super) fn describe_infinite_impact(&self) -> Option<String> {
+        self.disparate_impact().is_some_and(f64::is_infinite).then(|| {
+            format!(
+                "the group {} {} has alerts and the largest group has none, so the disparate impact is infinite",
+                printable(&self.column),
+                printable(&self.value)
+            )
+        })
+    }
 }
 
 /// Rows of a group, by class and by what was decided.
@@ -72,6 +105,12 @@ pub(super) fn of(spec: &EvaluateSpec, cells: &[i64]) -> Result<Vec<GroupStanding
         let groups = groups.collect::<Result<Vec<_>, LearnError>>()?;
         let largest = groups.iter().max_by(|a, b| a.rows().total_cmp(&b.rows()));
         let [all_decided, all_found, all_false] = largest.map_or([None; 3], GroupCounts::shares);
+        let has_alerts = groups.iter().any(|group| group.shares()[0].is_some_and(|own| own > 0.0));
+        let ratio = |(own, of): (f64, f64)| match of > 0.0 {
+            true => Some(own / of),
+            // Two rates of 0 are equal, but that means nothing if no group has alerts.
+            false => (has_alerts && own == 0.0).then_some(1.0),
+        };
         for group in &groups {
             let [decided, found, false_alarms] = group.shares();
             let less = |own: Option<f64>, other: Option<f64>| Some(own? - other?);
@@ -92,10 +131,7 @@ pub(super) fn of(spec: &EvaluateSpec, cells: &[i64]) -> Result<Vec<GroupStanding
                 parity: less(decided, all_decided),
                 opportunity,
                 odds: opportunity.zip(alarms).map(|(found, alarms)| (found + alarms) / 2.0),
-                impact: decided
-                    .zip(all_decided)
-                    .filter(|(_, of)| *of > 0.0)
-                    .map(|(own, of)| own / of),
+                impact: decided.zip(all_decided).and_then(ratio),
             });
         }
     }

@@ -11,7 +11,8 @@ use std::borrow::Cow;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::policy::noise::round_scale;
 use quorate_protocols::workload::{
-    Buckets, Column, ColumnPart, EvaluateSpec, JOINED_BUCKETS, NUMBER_CELLS, ScoredModel, Workload,
+    Buckets, Column, ColumnKind, ColumnPart, EvaluateSpec, JOINED_BUCKETS, NUMBER_CELLS,
+    ScoredModel, Workload,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -165,6 +166,7 @@ impl Findings {
             }));
         }
         let groups = groups::of(spec, opened.groups)?;
+        doubts.extend(groups.iter().filter_map(GroupStanding::describe_infinite_impact));
         Ok(Self { assessment: Assessment { all: all.evaluation, by, groups, changes }, doubts })
     }
 }
@@ -206,7 +208,27 @@ impl<'a> EvaluationCounts<'a> {
 
     fn all(&self) -> Result<PeriodRows, LearnError> {
         let first = self.slices.first().ok_or(LearnError::State)?;
-        PeriodRows::new(self.spec, ("", String::new()), first, self.noise)
+        let mut all = PeriodRows::new(self.spec, ("", String::new()), first, self.noise)?;
+        // The job counts no distribution for a column of `by`, but the sizes of its slices are that distribution.
+        for column in self.spec.by.iter().filter(|column| self.is_watched_by_slices(column)) {
+            all.add_distribution(column, &self.sides(column)?);
+        }
+        Ok(all)
+    }
+
+    /// Returns whether changes in a column of `by` matter. Columns that name a period change by design.
+    fn is_watched_by_slices(&self, name: &str) -> bool {
+        let model = self.spec.model.as_ref().and_then(|model| model.0.workload.schema());
+        let is_feature = model.is_some_and(|schema| schema.category(name).is_some());
+        let column = self.spec.schema.columns.iter().find(|column| column.name == name);
+        self.spec.drift
+            && column.is_some_and(|column| match &column.kind {
+                ColumnKind::Category { levels } => {
+                    is_feature || !levels.iter().all(|level| drift::is_time(level))
+                }
+                ColumnKind::Weekday => true,
+                _ => false,
+            })
     }
 
     /// The rows with each value of a column of `by`.

@@ -52,9 +52,6 @@ fn changes(all: &[DriftChange]) -> Vec<String> {
     of_slices.flat_map(of_slice).collect()
 }
 
-/// The usual limit of the ratio of two groups' rates of decisions.
-const FOUR_FIFTHS: f64 = 0.8;
-
 fn group(group: &GroupStanding) -> String {
     let figures = [
         ("decided", group.decided),
@@ -63,7 +60,7 @@ fn group(group: &GroupStanding) -> String {
         ("statistical parity", group.parity),
         ("equal opportunity", group.opportunity),
         ("average odds", group.odds),
-        ("disparate impact", group.impact),
+        ("disparate impact", group.disparate_impact()),
     ];
     let known = figures.iter().filter_map(|(name, value)| Some(format!("{name} {:.3}", (*value)?)));
     let known: Vec<String> = known.collect();
@@ -78,9 +75,7 @@ fn group(group: &GroupStanding) -> String {
     } else {
         format!("; too few rows or alerts to tell {}", untold.join(", "))
     };
-    let is_unequal =
-        group.impact.is_some_and(|impact| !(FOUR_FIFTHS..=1.0 / FOUR_FIFTHS).contains(&impact));
-    let mark = if is_unequal { "; UNEQUAL by the four-fifths rule" } else { "" };
+    let mark = if group.is_unequal() { "; UNEQUAL by the four-fifths rule" } else { "" };
     format!("{column} {value}: {} rows, {}{few}{mark}", group.rows, known.join(", "))
 }
 

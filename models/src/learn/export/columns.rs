@@ -1,11 +1,16 @@
 //! The columns of a schema as other systems read them.
 
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
 use chrono::NaiveDate;
 use quorate_protocols::workload::{Column, ColumnKind, Quantity, Schema};
 
 use super::super::LearnError;
 use super::{Holds, InputKind, ModelInput, RawColumn, TextLevels};
 use crate::table::{Cell, LevelIndex, canonical, number, one_line, range};
+
+/// Length of the longest text that the table's reader compares with levels by its value.
+pub(super) const LONGEST_NUMBER: usize = 16;
 
 /// Returns the columns of a schema, and an input for each of its parts in their order.
 ///
@@ -89,7 +94,7 @@ fn ranges(column: &Column, levels: &[String]) -> Result<InputKind, LearnError> {
 /// which level a spelling is.
 fn texts(levels: &[String]) -> TextLevels {
     let found = LevelIndex::new(levels);
-    let mut spellings = std::collections::BTreeMap::new();
+    let mut spellings = BTreeMap::new();
     for level in levels {
         let (lower, mut letters) = (level.to_lowercase(), level.chars());
         let first = letters.next().map(|first| first.to_uppercase().to_string());
@@ -119,7 +124,60 @@ fn texts(levels: &[String]) -> TextLevels {
     }
     let other = u32::try_from(levels.len()).unwrap_or(u32::MAX);
     let missing = found.find(Cell::Empty).unwrap_or(other);
-    TextLevels { spellings: spellings.into_iter().collect(), missing, other }
+    let numbers = spellings.keys().filter(|text| parse_shortest(text).is_some());
+    let padded = numbers
+        .flat_map(|text| pad_number(text))
+        .filter(|text| !spellings.contains_key(text))
+        .filter_map(|text| found.find(Cell::Text(&text)).map(|index| (text, index)))
+        .collect();
+    TextLevels { spellings: spellings.into_iter().collect(), padded, missing, other }
+}
+
+/// Returns the first text that the table's reader assigns to a level but that exported models do not, and that level.
+pub(in super::super) fn find_unexported_spelling<'a>(
+    levels: &'a [String],
+    mut cells: impl Iterator<Item = Cell<'a>>,
+) -> Option<(&'a str, &'a String)> {
+    let (found, TextLevels { spellings, padded, .. }) = (LevelIndex::new(levels), texts(levels));
+    let mut seen: HashSet<&str> =
+        spellings.iter().chain(&padded).map(|(text, _)| text.as_str()).collect();
+    cells.find_map(|cell| match cell {
+        Cell::Text(text) if seen.insert(text) => {
+            let level = levels.get(found.find(cell)? as usize)?;
+            // Ranges are exported as comparisons of numbers.
+            range(level).is_none().then_some((text, level))
+        }
+        _ => None,
+    })
+}
+
+/// Returns the number that `text` is the shortest decimal spelling of.
+pub(super) fn parse_shortest(text: &str) -> Option<f64> {
+    number(text).filter(|value| (value + 0.0).to_string() == text)
+}
+
+/// Returns the spellings with zeros or a plus sign that an inferred schema shortens to the number `shortest`.
+fn pad_number(shortest: &str) -> BTreeSet<String> {
+    let (sign, digits) = shortest.strip_prefix('-').map_or(("", shortest), |rest| ("-", rest));
+    let (units, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+    let units = units.trim_start_matches('0');
+    let mut all = BTreeSet::new();
+    for places in fraction.len()..=fraction.len().max(8) {
+        let tail = if places == 0 { String::new() } else { format!(".{fraction:0<places$}") };
+        // Codes with a point, such as 01.10, are short. All combinations would only enlarge the file.
+        let widest = match places {
+            0 => LONGEST_NUMBER,
+            1..=4 => 4,
+            _ => 1,
+        };
+        for width in usize::from(places == 0)..=widest {
+            all.insert(format!("{sign}{units:0>width$}{tail}"));
+            if sign.is_empty() && places <= 2 && (1..=4).contains(&width) {
+                all.insert(format!("+{units:0>width$}{tail}"));
+            }
+        }
+    }
+    all
 }
 
 /// Returns the least number of which `is_above` is true, if it is false of all below and true of all above.

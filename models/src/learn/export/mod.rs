@@ -13,7 +13,7 @@ use std::str::FromStr;
 use serde::Serialize;
 
 use super::LearnError;
-pub(super) use columns::{edge_where, portable_columns};
+pub(super) use columns::{edge_where, find_unexported_spelling, portable_columns};
 
 /// A format that other systems read models in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -104,6 +104,8 @@ pub(super) enum Holds {
 pub(super) struct TextLevels {
     /// Texts and the number of their level. Several spellings may have the same level.
     pub(super) spellings: Vec<(String, u32)>,
+    /// Further spellings of levels that are numbers, such as `01` and `1.50`. SQL compares these by value instead.
+    pub(super) padded: Vec<(String, u32)>,
     /// The number of a missing text.
     pub(super) missing: u32,
     /// The number of all other texts.

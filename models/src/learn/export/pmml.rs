@@ -346,7 +346,7 @@ fn expression(input: &ModelInput, column: &RawColumn) -> String {
         Holds::Number => field(&column.name),
         Holds::Date => apply("dateDaysSinceYear", &[field(&column.name), constant(1970.0)]),
         Holds::Text(levels) => {
-            let rows = levels.spellings.iter().map(|(text, level)| {
+            let rows = levels.spellings.iter().chain(&levels.padded).map(|(text, level)| {
                 format!("<row><text>{}</text><level>{level}</level></row>\n", escaped(text))
             });
             return format!(

@@ -6,6 +6,7 @@
 use chrono::NaiveDate;
 
 use super::super::LearnError;
+use super::columns::{LONGEST_NUMBER, parse_shortest};
 use super::{
     DecisionTree, Holds, InputKind, LinkFunction, ModelInput, ModelSums, PortableModel, RawColumn,
     Test, TextLevels, TreeDecision,
@@ -14,6 +15,9 @@ use crate::table::one_line;
 
 /// Largest number whose exponential a double holds with room to spare.
 const LARGEST_EXPONENT: f64 = 700.0;
+
+/// The ways in which DuckDB prints a NaN whose sign bit is set, such as the result of 0/0.
+const SIGNED_NANS: [&str; 2] = ["-nan", "-nan(ind)"];
 
 /// Returns the model as an expression, or for more than two classes as one for each class with its name.
 pub(super) fn write(model: &PortableModel) -> Result<String, LearnError> {
@@ -137,10 +141,10 @@ fn raw(column: &RawColumn) -> String {
     let as_text = format!("TRIM(CAST({own} AS VARCHAR))");
     match &column.holds {
         Holds::Number => {
-            let gaps =
-                ["", "NaN", "nan", "NA", "N/A", "n/a", "null", "NULL", "None", "?"].map(text);
+            let gaps = ["", "?", "na", "n/a", "nan", "null", "none"];
+            let gaps: Vec<String> = gaps.into_iter().chain(SIGNED_NANS).map(text).collect();
             format!(
-                "CASE WHEN {as_text} IN ({}) THEN NULL ELSE CAST({own} AS DOUBLE PRECISION) END",
+                "CASE WHEN LOWER({as_text}) IN ({}) THEN NULL ELSE CAST({own} AS DOUBLE PRECISION) END",
                 gaps.join(", ")
             )
         }
@@ -194,10 +198,13 @@ fn detect_styled_date(as_text: &str) -> String {
     )
 }
 
-/// Returns the level of a value that the database prints in none of the known spellings, such as the decimal `2.00`.
+/// Returns the level of a value that the database prints in none of the known spellings, such as `02` or `2.00`.
 fn match_by_value(levels: &TextLevels, own: &str, as_text: &str) -> String {
-    let (mut numbers, mut dates) = (String::new(), String::new());
+    let (mut values, mut numbers, mut dates) = (String::new(), String::new(), String::new());
     for (spelling, level) in &levels.spellings {
+        if let Some(value) = parse_shortest(spelling) {
+            values += &format!(" WHEN {} THEN {level}", number(value));
+        }
         if crate::table::number(spelling).is_some() {
             numbers += &format!(" WHEN {} THEN {level}", text(spelling));
         } else if spelling.parse::<NaiveDate>().is_ok_and(|date| date.to_string() == *spelling)
@@ -207,8 +214,21 @@ fn match_by_value(levels: &TextLevels, own: &str, as_text: &str) -> String {
         }
     }
     let (other, mut cases) = (levels.other, String::new());
+    if levels.missing != other {
+        let nans = SIGNED_NANS.map(text).join(", ");
+        cases += &format!(" WHEN {as_text} IN ({nans}) THEN {}", levels.missing);
+    }
+    if !values.is_empty() {
+        // The cast must not fail, so the text has at most one sign, at most one point, and at least one digit.
+        let unsigned = format!("LTRIM({as_text}, '+-')");
+        cases += &format!(
+            " WHEN LENGTH({as_text}) <= {LONGEST_NUMBER} AND LENGTH({as_text}) - LENGTH({unsigned}) < 2 \
+             AND {unsigned} NOT IN ('', '.') AND LTRIM(RTRIM({unsigned}, '0123456789'), '0123456789') IN ('', '.') \
+             THEN CASE CAST({as_text} AS DOUBLE PRECISION){values} ELSE {other} END"
+        );
+    }
     if !numbers.is_empty() {
-        // Only digits may surround the point: the version 1.2.0 is not the number 1.2.
+        // Longer decimals are compared as texts. Only digits may surround the point: the version 1.2.0 is not the number 1.2.
         cases += &format!(
             " WHEN LTRIM(RTRIM({as_text}, '0123456789'), '-0123456789') = '.' \
              THEN CASE RTRIM(RTRIM({as_text}, '0'), '.'){numbers} ELSE {other} END"

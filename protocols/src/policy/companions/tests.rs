@@ -210,3 +210,39 @@ fn a_promised_sum_counts_until_it_is_aborted() {
     assert!(!ledger.decide(&decided(false, 4)) && check(&ledger, &second, &three).is_ok());
     assert!(ledger.decide(&decided(false, 6)) && check(&ledger, &second, &three).is_err());
 }
+
+#[test]
+fn merging_an_earlier_and_a_later_history_yields_the_later_groups() {
+    let mut rng = ChaCha20Rng::seed_from_u64(7);
+    let groups = |of: &CompanionHistory| of.opened.0.iter().cloned().collect::<BTreeSet<_>>();
+    for _ in 0..50 {
+        let sums = history(&mut rng, 6, 3);
+        let (mut earlier, mut later) = (CompanionHistory::default(), CompanionHistory::default());
+        sums.iter().take(2).for_each(|tables| earlier.open(tables));
+        sums.iter().for_each(|tables| later.open(tables));
+        for (mut own, other) in [(earlier.clone(), &later), (later.clone(), &earlier)] {
+            own.merge(other);
+            assert_eq!(groups(&own), groups(&later));
+        }
+    }
+}
+
+#[test]
+fn merging_takes_over_withdrawals_but_no_consents() {
+    let consent = |number, seen_alone, at_ms| Consent {
+        tenant: Name::new("default").unwrap(),
+        data: party(number),
+        seen_alone,
+        at_ms,
+    };
+    let mut own = CompanionHistory::default();
+    own.decide(&consent(1, true, 1));
+    own.decide(&consent(2, true, 1));
+    let mut other = own.clone();
+    other.decide(&consent(1, false, 2));
+    other.decide(&consent(3, true, 2));
+    own.merge(&other);
+    assert_eq!([1, 2, 3].map(|number| own.has_agreed(&party(number))), [false, true, false]);
+    own.withdraw_consents();
+    assert!(!own.decide(&consent(2, true, 1)) && !own.has_agreed(&party(2)));
+}

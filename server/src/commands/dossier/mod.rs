@@ -17,8 +17,8 @@ use sources::Sources;
 /// Arguments of `quorate dossier`.
 #[derive(Debug, Args)]
 pub(super) struct DossierArgs {
-    /// Ids, or id prefixes, of the job that trained the model and of the jobs that evaluated or audited it. The report
-    /// compares each evaluation with the first one. You can also name an earlier training that this one continues.
+    /// Ids, or id prefixes, of the job that trained the model and of the jobs that evaluated, compared or audited it. The
+    /// report compares each evaluation with the first one. You can also name an earlier training that this one continues.
     #[arg(required = true, value_name = "JOB")]
     jobs: Vec<String>,
     /// Output file for the report: a self-contained, printable HTML page.

@@ -26,7 +26,7 @@ pub(super) async fn list(operator: &Operator, json: bool) -> anyhow::Result<()> 
 pub(super) async fn remove(operator: &Operator, party: &Name) -> anyhow::Result<()> {
     operator.authority()?.delete_only(&format!("/v1/parties/{party}")).await?;
     say!(
-        "{party} is removed: no further sum includes its contributions. `quorate invite {party}` admits it again"
+        "{party} is removed: no further sum includes its contributions, and its unused invitations are revoked. `quorate invite {party}` admits it again"
     );
     Ok(())
 }

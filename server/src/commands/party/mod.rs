@@ -3,6 +3,7 @@
 mod agree;
 mod auto_join;
 pub(super) mod consent;
+mod copies;
 mod described;
 mod lines;
 mod members;
@@ -94,6 +95,13 @@ enum PartyAction {
     /// If a party leaves, the others could subtract their next result from the previous one and learn its figures. The
     /// authorities release no such result until the party's owner consents.
     Agree(agree::AgreeArgs),
+    /// List the copies of earlier tables in the store of a stopped party.
+    ListCopies(copies::ListCopiesArgs),
+    /// Erase copies of earlier tables from the store of a stopped party, and print a receipt.
+    ///
+    /// A party keeps a copy of each table that it supplies, so a deleted customer can remain in the store. Erasure cannot
+    /// be undone. If a data set has no copy left, its next table counts as changed.
+    EraseCopies(copies::EraseCopiesArgs),
     /// Check a table for rows that may have been poisoned before this party received them.
     CheckRows(rows::CheckArgs),
     /// List the parties that an authority knows.
@@ -195,7 +203,7 @@ struct Participation {
     #[arg(long, default_value_t = 0)]
     min_colluders: u32,
     /// Permission to contribute values that the party already contributed to another job. Anybody who sees two sums
-    /// whose contributors differ only in this party can compute those values.
+    /// whose contributors differ only in this party can compute those values. This flag includes --seen-alone.
     #[arg(long, alias = "allow-repeats")]
     allow_reuse: bool,
     /// Consent that others may learn this party's own figures, even single rows. They can if it is one of two
@@ -214,8 +222,8 @@ struct Participation {
     /// rejects jobs without noise.
     #[arg(long, value_name = "EPSILON")]
     max_epsilon: Option<f64>,
-    /// Name of the privacy budget for this data, if the store serves several data sets. By default all data shares one
-    /// budget.
+    /// Name of the data set that the rows belong to, such as a month. Each data set has its own privacy budget, and the
+    /// differencing guard compares only tables of one data set. By default all data belongs to one data set.
     #[arg(long, value_name = "NAME")]
     data_set: Option<String>,
     /// Seed for the noise, so that another process can reproduce the sums. INSECURE: anybody who knows the seed can
@@ -277,6 +285,8 @@ pub(super) async fn run(args: PartyArgs) -> anyhow::Result<()> {
         Some(PartyAction::Approve(args)) => return consent::approve(&args),
         Some(PartyAction::Leave(args)) => return consent::leave(&args),
         Some(PartyAction::Agree(args)) => return agree::run(&args).await,
+        Some(PartyAction::ListCopies(args)) => return copies::list(args).await,
+        Some(PartyAction::EraseCopies(args)) => return copies::erase(args).await,
         Some(PartyAction::CheckRows(args)) => return rows::run(&args),
         Some(PartyAction::List { operator, json }) => return members::list(&operator, json).await,
         Some(PartyAction::Remove { party, operator }) => {

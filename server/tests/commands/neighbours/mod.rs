@@ -10,6 +10,7 @@ use super::{ChildProcess, PATIENCE, quorate, text};
 
 mod balancers;
 mod certificates;
+mod databases;
 mod files;
 mod sql;
 mod storage;

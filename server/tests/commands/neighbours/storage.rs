@@ -33,6 +33,8 @@ enum Deletion {
 struct BucketDouble {
     deletion: Deletion,
     objects: Mutex<BTreeMap<String, Bytes>>,
+    /// The methods for which a proxy in front of the bucket has no route.
+    unrouted: Mutex<Vec<Method>>,
 }
 
 fn make_error(status: u16, code: &str) -> Response {
@@ -47,6 +49,9 @@ async fn answer(
     uri: Uri,
     body: Bytes,
 ) -> Response {
+    if bucket.unrouted.lock().unwrap().contains(&method) {
+        return (StatusCode::NOT_FOUND, "404 page not found").into_response();
+    }
     let key = uri.path().strip_prefix("/bucket").unwrap().trim_start_matches('/');
     let mut objects = bucket.objects.lock().unwrap();
     let headers = [("etag", "\"1\""), ("last-modified", "Thu, 01 Jan 2026 00:00:00 GMT")];
@@ -96,7 +101,8 @@ async fn answer(
 
 /// Starts a bucket, and returns it with the places of a store in it.
 async fn start_bucket(deletion: Deletion) -> (Arc<BucketDouble>, Places) {
-    let bucket = Arc::new(BucketDouble { deletion, objects: Mutex::default() });
+    let (objects, unrouted) = Default::default();
+    let bucket = Arc::new(BucketDouble { deletion, objects, unrouted });
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let endpoint = format!("http://{}", listener.local_addr().unwrap());
     let app = Router::new().fallback(answer).with_state(Arc::clone(&bucket));
@@ -110,12 +116,12 @@ async fn start_bucket(deletion: Deletion) -> (Arc<BucketDouble>, Places) {
     (bucket, Places { database: Postgres::common(), vectors: "s3://bucket/main".into(), settings })
 }
 
-fn locate(database: String, bucket: &Bucket) -> Places {
+pub(super) fn locate(database: String, bucket: &Bucket) -> Places {
     let settings = bucket.settings().map(|(name, value)| (name.to_owned(), value)).into();
     Places { database, vectors: bucket.url(), settings }
 }
 
-async fn open(dir: &Path, places: Places) -> Result<Store, StoreError> {
+pub(super) async fn open(dir: &Path, places: Places) -> Result<Store, StoreError> {
     Store::open_with(dir, &StoreOptions { shared: Some(places), ..StoreOptions::default() }).await
 }
 
@@ -334,4 +340,45 @@ async fn a_database_works_only_with_its_own_vectors() {
     assert!(has_vectors(&right, &job).await);
     assert!(is_wrong(early.probe().await.err()));
     assert!(is_wrong(start("late", "mian").await.err()));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_404_of_a_proxy_is_an_outage_and_not_a_missing_object() {
+    let dir = tempfile::tempdir().unwrap();
+    let (bucket, places) = start_bucket(Deletion::SingleOnly(400)).await;
+    let store = open(&dir.path().join("first"), places.clone()).await.unwrap();
+    add_job(&store, "job").await;
+    let (blobs, hash) = (store.blobs(), leaf_hash(b"sum"));
+    let is_outage = |error| matches!(error, Some(StoreError::Blob(_)));
+
+    *bucket.unrouted.lock().unwrap() = vec![Method::DELETE];
+    assert!(is_outage(blobs.delete_namespace("job").await.err()));
+    *bucket.unrouted.lock().unwrap() = vec![Method::GET, Method::HEAD, Method::PUT];
+    assert!(is_outage(blobs.get_chunk("job", &hash).await.err()));
+    assert!(is_outage(blobs.has_chunk("job", &hash, 3).await.err()));
+    let second = open(&dir.path().join("second"), places).await.unwrap();
+    assert!(is_outage(second.probe().await.err()));
+
+    bucket.unrouted.lock().unwrap().clear();
+    second.probe().await.unwrap();
+    assert!(has_vectors(&store, "job").await && !has_vectors(&store, "other").await);
+    assert!(matches!(blobs.get_chunk("other", &hash).await, Err(StoreError::NoChunk(_))));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_names_a_slow_or_unavailable_bucket_and_can_be_repeated() {
+    let dir = tempfile::tempdir().unwrap();
+    Store::open(dir.path()).await.unwrap().close().await;
+    let (bucket, places) = start_bucket(Deletion::Versioned).await;
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut slow = places.clone();
+    slow.settings[0].1 = format!("http://{}", silent.local_addr().unwrap());
+    *bucket.unrouted.lock().unwrap() = vec![Method::PUT];
+    for places in [&slow, &places] {
+        let error = copy(dir.path(), places).unwrap_err();
+        assert!(error.contains("the bucket s3://bucket/main is slow or unavailable"), "{error}");
+        assert!(error.contains("repeat `quorate store copy`"), "{error}");
+    }
+    bucket.unrouted.lock().unwrap().clear();
+    copy(dir.path(), &places).unwrap();
 }

@@ -24,8 +24,8 @@ const DOUBLE: i32 = 11;
 /// Domain of the operators for trees and texts.
 const ML: &str = "ai.onnx.ml";
 
-/// First and last year of a date that is read. Other dates count as missing.
-const YEARS: std::ops::RangeInclusive<i64> = 1600..=2400;
+/// The years of dates that are read. Databases use the first and the last one for "always" and "never".
+const YEARS: std::ops::RangeInclusive<i64> = 1..=9999;
 
 /// Returns the model as a file.
 pub(super) fn write(model: &PortableModel) -> Vec<u8> {
@@ -186,8 +186,11 @@ impl Graph {
             Holds::Number => name.clone(),
             Holds::Date => self.days(name),
             Holds::Text(levels) => {
-                let known =
-                    levels.spellings.iter().map(|(text, level)| (text.clone(), (*level).into()));
+                let known = levels
+                    .spellings
+                    .iter()
+                    .chain(&levels.padded)
+                    .map(|(text, level)| (text.clone(), (*level).into()));
                 let mut known: Vec<(String, i64)> = known.collect();
                 if levels.missing == levels.other || known.is_empty() {
                     known.push((String::new(), levels.missing.into()));
@@ -214,13 +217,14 @@ impl Graph {
             date.unwrap_or_default().signed_duration_since(chrono::NaiveDate::default()).num_days()
         };
         let all = |values: &dyn Fn(i64) -> i64| -> Vec<(String, i64)> {
-            YEARS.map(|year| (year.to_string(), values(year))).collect()
+            YEARS.map(|year| (format!("{year:04}"), values(year))).collect()
         };
         // Whatever is no date ends far below all days.
         let none = -1_000_000_000;
         let year = self.lookup(&parts[0], &all(&first_day), none);
-        let leap =
-            self.lookup(&parts[0], &all(&|year| first_day(year + 1) - first_day(year) - 365), 0);
+        let mut leap_years = all(&|year| first_day(year + 1) - first_day(year) - 365);
+        leap_years.retain(|(_, extra_days)| *extra_days > 0);
+        let leap = self.lookup(&parts[0], &leap_years, 0);
         let before = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334];
         let months = |values: &dyn Fn(usize) -> i64| -> Vec<(String, i64)> {
             (0..12).map(|month| (format!("{:02}", month + 1), values(month))).collect()

@@ -1,5 +1,6 @@
 //! What a dossier claims, and what stands behind each claim.
 
+mod comparisons;
 mod quality;
 
 use std::collections::BTreeSet;
@@ -139,6 +140,7 @@ impl Dossier {
         parts.extend(origin(from));
         parts.extend([data(training, said)?, people(training), settings(training)?]);
         parts.extend(quality::parts(from)?);
+        parts.extend(comparisons::section(from)?);
         parts.push(leaks(from)?);
         parts.push(software(training));
         Ok(Self { title, parts })
@@ -334,7 +336,9 @@ fn flat(path: &str, value: &Value, rows: &mut Vec<Vec<String>>) {
     }
 }
 
-fn leaks(Sources { training, checks, .. }: &Sources) -> anyhow::Result<ClaimSection> {
+fn leaks(
+    Sources { training, checks, earlier_checks, .. }: &Sources,
+) -> anyhow::Result<ClaimSection> {
     let CheckedJob { manifest, model, .. } = training;
     let mut part = ClaimSection::new("What it gives away");
     part.proved("The opened sums tell", manifest.workload.tells(), MANIFEST);
@@ -371,6 +375,13 @@ fn leaks(Sources { training, checks, .. }: &Sources) -> anyhow::Result<ClaimSect
             .map(|model| vec![model.round.to_string(), format!("{:.2}", model.epsilon)]);
         let header = ["round", "epsilon at least"];
         part.table("Attacks by round", ClaimSupport::Proved, &header, rows.collect());
+    }
+    for (job, check) in earlier_checks {
+        let Some(found) = PrivacyAudit::of(&check.model) else { continue };
+        let title =
+            format!("Attacks on the earlier model of job {job}, in {}", quality::name(check));
+        let alarm = if found.alarm { "; ALARM: it reveals more than its noise allows" } else { "" };
+        part.proved(&title, format!("epsilon is at least {:.2}{alarm}", found.epsilon), SUMS);
     }
     if !audited {
         let how = "quorate job create --audit tells what attacks find";

@@ -6,6 +6,7 @@ use quorate_client::learn::evaluate::{Findings, GroupStanding, alert_score};
 
 use super::{AGGREGATOR, ClaimSection, ClaimSupport, MANIFEST, SUMS, Sources};
 use crate::commands::dossier::sources::CheckedJob;
+use crate::commands::drift::NO_CHANGE_FOUND;
 
 const FIGURES: [&str; 7] =
     ["rows", "cases", "average precision", "recall", "AUC", "log loss", "error"];
@@ -106,7 +107,7 @@ pub(super) fn parts(
     Ok([quality, changes, groups])
 }
 
-fn name(check: &CheckedJob) -> String {
+pub(super) fn name(check: &CheckedJob) -> String {
     let job = check.status.job.to_string();
     format!("{} (job {})", check.model.title, job.get(..12).unwrap_or(&job))
 }
@@ -137,10 +138,10 @@ fn add_assessment(
 
 /// What has changed, and what cannot be told.
 fn add_drift(part: &mut ClaimSection, title: &str, Drift { changes, doubts }: &Drift) {
-    if changes.is_empty() && doubts.is_empty() {
-        part.proved(title, "nothing that matters", SUMS);
-    }
-    if !changes.is_empty() {
+    if changes.is_empty() {
+        let verdict = if doubts.is_empty() { "nothing that matters" } else { NO_CHANGE_FOUND };
+        part.proved(title, verdict, SUMS);
+    } else {
         let row = |change: &DriftChange| {
             let when = format!("{} {}", change.column, change.value);
             vec![
@@ -162,7 +163,8 @@ fn add_drift(part: &mut ClaimSection, title: &str, Drift { changes, doubts }: &D
 fn add_groups(part: &mut ClaimSection, check: &CheckedJob, groups: &[GroupStanding]) {
     let told = groups.iter().filter(|group| group.rows > 0).map(|group| {
         let shares = [group.decided, group.found, group.false_alarms, group.parity];
-        let shares = shares.into_iter().chain([group.opportunity, group.odds, group.impact]);
+        let shares =
+            shares.into_iter().chain([group.opportunity, group.odds, group.disparate_impact()]);
         let name = format!("{} {}", group.column, group.value);
         [name, group.rows.to_string()].into_iter().chain(shares.map(|own| figure(own, 3))).collect()
     });
@@ -172,6 +174,12 @@ fn add_groups(part: &mut ClaimSection, check: &CheckedJob, groups: &[GroupStandi
     }
     if let Some(score) = alert_score(&check.model) {
         part.proved("Decisions are alerts from this score on", format!("{score:.4}"), MANIFEST);
+    }
+    for group in groups.iter().filter(|group| group.is_unequal()) {
+        let title = format!("Group {} {}, in {}", group.column, group.value, name(check));
+        let impact = figure(group.disparate_impact(), 3);
+        let mark = format!("UNEQUAL by the four-fifths rule: the disparate impact is {impact}");
+        part.proved(&title, mark, SUMS);
     }
     let header = [["group", "rows"].as_slice(), &SHARES].concat();
     let title = "Decisions by group, beside the largest one";

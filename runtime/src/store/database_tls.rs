@@ -1,0 +1,109 @@
+//! Applies the security settings of a database address as libpq does, or rejects them
+//! (<https://www.postgresql.org/docs/current/libpq-ssl.html>).
+//!
+//! The driver ignores settings that it does not know, and would then connect with less protection than requested.
+//!
+//! # Security
+//! The driver trusts the system's certificate authorities in addition to `sslrootcert`, which libpq does not.
+
+use reqwest::Url;
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
+
+/// Protections that the driver lacks: the parameter, its variable, and the values that do not request the protection.
+const UNSUPPORTED: [(&str, &str, &[&str]); 8] = [
+    ("channel_binding", "PGCHANNELBINDING", &["disable", "prefer"]),
+    ("gssencmode", "PGGSSENCMODE", &["disable", "prefer"]),
+    ("require_auth", "PGREQUIREAUTH", &[]),
+    ("requirepeer", "PGREQUIREPEER", &[]),
+    ("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION", &["TLSv1", "TLSv1.1", "TLSv1.2"]),
+    ("sslcertmode", "PGSSLCERTMODE", &["allow", "disable"]),
+    ("sslcrl", "PGSSLCRL", &[]),
+    ("sslcrldir", "PGSSLCRLDIR", &[]),
+];
+/// The names of two parameters, with the driver's aliases.
+const MODE_KEYS: [&str; 2] = ["sslmode", "ssl-mode"];
+const ROOT_KEYS: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
+/// The remaining TLS parameters of libpq and of the driver.
+const OTHER_KEYS: [&str; 12] = [
+    "requiressl",
+    "ssl",
+    "ssl-cert",
+    "ssl-key",
+    "ssl_max_protocol_version",
+    "sslcert",
+    "sslcompression",
+    "sslkey",
+    "sslkeylogfile",
+    "sslnegotiation",
+    "sslpassword",
+    "sslsni",
+];
+
+/// Returns `options` with the protection that `url` and the environment request, or the reason why that is impossible.
+pub(super) fn apply_tls_settings(
+    mut options: PgConnectOptions,
+    url: &str,
+) -> Result<PgConnectOptions, String> {
+    let url = Url::parse(url).map_err(|error| error.to_string())?;
+    check_parameter_names(&url)?;
+    let find = |keys: &[&str], variable: &str| {
+        let given = url.query_pairs().filter(|(key, _)| keys.contains(&&**key)).last();
+        let value = given.map(|(_, value)| value.into_owned());
+        value.or_else(|| std::env::var(variable).ok()).filter(|value| !value.is_empty())
+    };
+    for (key, variable, harmless) in UNSUPPORTED {
+        if let Some(value) = find(&[key], variable)
+            && !harmless.iter().any(|one| one.eq_ignore_ascii_case(&value))
+        {
+            return Err(format!(
+                "{key}={value} ({variable}) is not supported; remove it, and use sslmode=verify-full"
+            ));
+        }
+    }
+    let root = find(&ROOT_KEYS, "PGSSLROOTCERT");
+    let uses_system_roots = root.as_deref() == Some("system");
+    let is_required = find(&["ssl", "requiressl"], "PGREQUIRESSL")
+        .is_some_and(|value| matches!(value.as_str(), "1" | "true"));
+    let mut mode = match find(&MODE_KEYS, "PGSSLMODE") {
+        // The driver has already rejected a wrong value in the address.
+        Some(text) => text.parse::<PgSslMode>().map_err(|_| {
+            format!(
+                "PGSSLMODE is {text:?}, but must be disable, allow, prefer, require, verify-ca or verify-full"
+            )
+        })?,
+        None if uses_system_roots => PgSslMode::VerifyFull,
+        None if is_required => PgSslMode::Require,
+        None => PgSslMode::Prefer,
+    };
+    let mut has_root = root.is_some();
+    if uses_system_roots {
+        if !matches!(mode, PgSslMode::VerifyFull) {
+            return Err("sslrootcert=system requires sslmode=verify-full".to_owned());
+        }
+        // The driver would look for a file named `system`.
+        options = options.ssl_root_cert_from_pem(Vec::new());
+    } else if !has_root
+        && let Some(file) = std::env::home_dir().map(|home| home.join(".postgresql/root.crt"))
+        && file.is_file()
+    {
+        options = options.ssl_root_cert(file);
+        has_root = true;
+    }
+    if has_root && matches!(mode, PgSslMode::Require) {
+        mode = PgSslMode::VerifyCa;
+    }
+    Ok(options.ssl_mode(mode))
+}
+
+/// Rejects parameters that look like a mistyped TLS setting.
+fn check_parameter_names(url: &Url) -> Result<(), String> {
+    let unsupported = UNSUPPORTED.map(|(key, ..)| key);
+    let known = [&MODE_KEYS[..], &ROOT_KEYS, &OTHER_KEYS, &unsupported].concat();
+    for (key, _) in url.query_pairs() {
+        let lower = key.to_ascii_lowercase();
+        if (lower.starts_with("ssl") || lower.starts_with("tls")) && !known.contains(&&*key) {
+            return Err(format!("{key:?} is not a TLS parameter, such as sslmode or sslrootcert"));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,125 @@
+//! Suspends the unfinished jobs of a restored store, because the copy does not know which jobs were cancelled later.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use axum::Extension;
+use axum::extract::{Path, Request, State};
+use axum::http::{Method, StatusCode};
+use axum::middleware::Next;
+use axum::response::Response;
+use quorate_client::api::Finding;
+use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
+use quorate_crypto::merkle::Hash;
+use serde_json::json;
+
+use super::records::{ROUNDS_JOB, SUSPENDED_JOB, VERTICAL_JOB};
+use super::{Aggregator, SharedAggregator};
+use crate::access::{AccessGuard, Principal, act};
+use crate::driver::{Failure, parse_hash};
+use crate::http::Problem;
+use crate::http::problem::Answer;
+use crate::routes;
+
+/// How often a suspended job checks whether it was resumed or cancelled.
+const CHECK: Duration = Duration::from_secs(1);
+
+/// Returns the writes that suspend all jobs. They have no effect on jobs that have ended.
+pub(crate) async fn suspend_jobs(store: &Store) -> Result<Batch, StoreError> {
+    let mut batch = Batch::new();
+    for kind in [ROUNDS_JOB, VERTICAL_JOB] {
+        for job in store.list_machines(kind).await? {
+            batch = batch.put_record(SUSPENDED_JOB, &job, Vec::new());
+        }
+    }
+    Ok(batch)
+}
+
+/// Returns the jobs that may be suspended. An open service suspends none, because every caller can create any job there.
+pub(super) async fn load(guard: &AccessGuard) -> Result<BTreeSet<Hash>, StoreError> {
+    let jobs = guard.store().list_keys(SUSPENDED_JOB, "").await?;
+    if guard.is_open() && !jobs.is_empty() {
+        guard.store().commit(Batch::new().del_records(SUSPENDED_JOB, "")).await?;
+        return Ok(BTreeSet::new());
+    }
+    Ok(jobs.iter().filter_map(|job| parse_hash(job)).collect())
+}
+
+impl Aggregator {
+    /// Returns whether a job is unfinished and waits for the operator.
+    pub(super) async fn is_suspended(&self, job: &Hash) -> Result<bool, Failure> {
+        if !self.restored.contains(job)
+            || self.store().get_record(SUSPENDED_JOB, &job.to_string()).await?.is_none()
+        {
+            return Ok(false);
+        }
+        Ok(self.of(job).await?.standing(self, job).await?.status.outcome.is_none())
+    }
+
+    /// Waits until a job is not suspended.
+    pub(super) async fn wait_for_resumption(&self, job: &Hash) -> Result<(), Failure> {
+        while self.is_suspended(job).await? {
+            tokio::time::sleep(CHECK).await;
+        }
+        Ok(())
+    }
+
+    /// Returns a finding if jobs are suspended.
+    pub(super) async fn find_suspended(&self) -> Result<Option<Finding>, Failure> {
+        let mut jobs = Vec::new();
+        for job in self.unfinished().await? {
+            if self.is_suspended(&job).await? {
+                jobs.push(format!("{:.12}", job.to_string()));
+            }
+        }
+        jobs.sort_unstable();
+        Ok((!jobs.is_empty()).then(|| {
+            Finding::problem(
+                "JOBS_SUSPENDED",
+                &format!("the store was restored, so these jobs are suspended: {}", jobs.join(", ")),
+                "run `quorate job cancel JOB` for the jobs that were cancelled after the copy was made, and `quorate store \
+                 resume JOB... --store DIR` for the others",
+            )
+        }))
+    }
+}
+
+/// Keeps parties from contributing to a suspended job. They retry.
+pub(super) async fn reject_contributions(
+    State(aggregator): State<SharedAggregator>,
+    request: Request,
+    next: Next,
+) -> Answer<Response> {
+    let is_write = [Method::POST, Method::PUT].contains(request.method());
+    let path = request.uri().path().strip_prefix("/v1/jobs/").and_then(|rest| rest.split_once('/'));
+    let job = path.filter(|(_, rest)| is_write && *rest != "resume");
+    let job = job.and_then(|(job, _)| parse_hash(job));
+    if let Some(job) = job
+        && aggregator.is_suspended(&job).await?
+    {
+        let why = format!(
+            "the job is suspended because the aggregator was restored from a copy; ask the operator to run `quorate store \
+             resume {job}`"
+        );
+        return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "JOB_SUSPENDED", why));
+    }
+    Ok(next.run(request).await)
+}
+
+/// `POST /v1/jobs/{job}/resume`: ends the suspension of a job. Does nothing if the job is not suspended.
+pub(super) async fn resume(
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
+    Path(job): Path<String>,
+) -> Answer<StatusCode> {
+    let job = routes::job_id(&job)?;
+    if aggregator.is_suspended(&job).await? {
+        let event = act(&aggregator.guard, &principal, "job.resumed", json!({}));
+        let batch = Batch::new().del_record(SUSPENDED_JOB, &job.to_string());
+        aggregator
+            .store()
+            .commit(batch.fact(AuditRecord { job: job.to_string(), ..event }))
+            .await?;
+    }
+    Ok(StatusCode::NO_CONTENT)
+}

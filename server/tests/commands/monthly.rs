@@ -1,0 +1,280 @@
+//! Three banks that supply new rows each month: their table copies, evaluations and reports.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use super::{ChildProcess, ProcessDeployment, text};
+
+/// Returns a bank's table. Only men commit fraud, and the channel `wallet` is new in month 2.
+fn table(bank: u64, month: u64, rows: u64) -> String {
+    let mut state = 10 * month + bank;
+    let mut draw = |limit: u64| {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (state >> 33) % limit
+    };
+    let mut table = "customer_id,amount,channel,sex,outcome\n".to_owned();
+    for row in 0..rows {
+        let (amount, is_man) = (draw(1000), draw(10) < 4);
+        let channel = match draw(if month == 2 { 3 } else { 2 }) {
+            0 => "pos",
+            1 => "web",
+            _ => "wallet",
+        };
+        let outcome = if is_man && amount > 500 && draw(10) < 4 { "fraud" } else { "genuine" };
+        let sex = if is_man { "M" } else { "F" };
+        table += &format!("CUST{month}{bank}{row:06},{amount},{channel},{sex},{outcome}\n");
+    }
+    table
+}
+
+/// Writes the tables of two months, such as `0-m1.csv`, and their schema.
+fn deployment(rows: u64) -> ProcessDeployment {
+    let world = ProcessDeployment::start();
+    for bank in 0..3 {
+        for month in [1, 2] {
+            world.file(&format!("{bank}-m{month}.csv"), &table(bank, month, rows));
+        }
+    }
+    world.file("s.toml", &world.run("schema infer 0-m1.csv --target outcome"));
+    world.until(|| world.attempt(STATS).status.success());
+    world
+}
+
+const STATS: &str = "job create --stats s.toml --parties 3";
+const TRAIN: &str = "job create --train s.toml --parties 3 --validation-fraction 0.2";
+
+fn spawn(world: &ProcessDeployment, bank: u64, job: &str, files: &str, set: &str) -> ChildProcess {
+    let data = world.dir.path().join(format!("{bank}-{files}.csv"));
+    world.spawn(&format!("bank-{bank}"), &data, &["--job", job, "--data-set", set])
+}
+
+/// Creates a job with `command`, runs it with the `files` of all banks as data set `set`, and returns its id.
+fn run_job(world: &ProcessDeployment, command: &str, files: &str, set: &str) -> String {
+    let job = world.run(command).trim().to_owned();
+    let mut parties = [0, 1, 2].map(|bank| spawn(world, bank, &job, files, set));
+    let log = || std::fs::read_to_string(world.log("bank-0")).unwrap();
+    assert!(parties.iter_mut().all(ChildProcess::ends), "{}", log());
+    job
+}
+
+/// Runs `quorate party --check` as the first bank, and returns all that it printed.
+fn check(world: &ProcessDeployment, job: &str, arguments: &str) -> String {
+    let party =
+        format!("party --check --name bank-0 --store bank-0 --authority {}", world.authority);
+    let done = world.attempt(&format!("{party} --job {} {arguments}", job.trim()));
+    assert!(done.status.success(), "{}", text(&done.stderr));
+    text(&done.stdout) + &text(&done.stderr)
+}
+
+fn contains_text(path: &Path, wanted: &str) -> bool {
+    if path.is_dir() {
+        return path.read_dir().unwrap().any(|entry| contains_text(&entry.unwrap().path(), wanted));
+    }
+    text(&std::fs::read(path).unwrap()).contains(wanted)
+}
+
+fn list_copies(world: &ProcessDeployment) -> Value {
+    let listed = world.run("party list-copies --store bank-0 --json");
+    let listed: Value = serde_json::from_str(&listed).unwrap();
+    let copies = listed["copies"].as_array().unwrap().iter();
+    copies.map(|copy| json!([copy["data_set"], copy["version"]])).collect()
+}
+
+#[test]
+fn erased_copies_leave_no_row_in_the_store_and_no_version_is_reused() {
+    // Small copies are in the database, and large copies are blobs.
+    for rows in [400, 60_000] {
+        let world = deployment(rows);
+        let has = |id: &str| contains_text(&world.dir.path().join("bank-0"), id);
+        run_job(&world, STATS, "m1", "m");
+        run_job(&world, STATS, "m2", "m-0");
+        assert!(has("CUST10000007"));
+        let said = world.fail("party erase-copies --store bank-0 --data-set typo");
+        assert!(said.contains("no data set typo"), "{said}");
+        world.fail("party erase-copies --store bank-0");
+
+        let receipt = world.run("party erase-copies --store bank-0 --data-set m");
+        assert!(receipt.contains(&format!("erased: data set m, version 0: {rows} rows")));
+        assert!(receipt.contains("counts as changed"), "{receipt}");
+        assert!(!has("CUST10000007") && has("CUST20000007") && has("copies.erased"));
+        assert_eq!(list_copies(&world), json!([["m-0", 0]]));
+
+        // The same table now counts as changed, so it needs two other changed tables.
+        for bank in [1, 2] {
+            world.run(&format!("party erase-copies --store bank-{bank} --data-set m"));
+        }
+        run_job(&world, STATS, "m1", "m");
+        run_job(&world, STATS, "m2", "m");
+        assert_eq!(list_copies(&world), json!([["m", 1], ["m", 2], ["m-0", 0]]));
+        world.run("party erase-copies --store bank-0 --all --keep-latest");
+        assert_eq!(list_copies(&world), json!([["m", 2], ["m-0", 0]]));
+        assert!(!has("CUST10000007"));
+        let receipt = world.run("party erase-copies --store bank-0 --all --json");
+        let receipt: Value = serde_json::from_str(&receipt).unwrap();
+        assert!(receipt["erased"][1]["data_set"] == "m-0" && receipt["remaining"] == json!([]));
+        assert!(!has("CUST"));
+    }
+}
+
+#[test]
+fn a_copy_that_an_unfinished_job_uses_is_erased_only_on_request() {
+    let world = deployment(400);
+    let job = world.run(STATS).trim().to_owned();
+    let waiting = spawn(&world, 0, &job, "m1", "m1");
+    world.until(|| world.said("bank-0", "parties are here"));
+    assert!(world.fail("party erase-copies --store bank-0 --all").contains("stop the party"));
+    drop(waiting);
+    let said = world.fail("party erase-copies --store bank-0 --all");
+    assert!(said.contains(&job) && list_copies(&world) == json!([["m1", 0]]), "{said}");
+    world.run("party erase-copies --store bank-0 --all --abandon-jobs");
+    assert!(!spawn(&world, 0, &job, "m2", "m1").ends());
+    assert!(world.said("bank-0", "cannot continue the job"));
+    assert!(!contains_text(&world.dir.path().join("bank-0"), "CUST"));
+}
+
+#[test]
+fn only_the_owner_is_warned_of_rows_from_another_data_set() {
+    let world = deployment(400);
+    run_job(&world, STATS, "m1", "m1");
+    let job = world.run(STATS);
+    world.file("longer.csv", &table(0, 1, 900));
+    for (arguments, warning) in [
+        ("--data 0-m1.csv --data-set typo", Some("400 of the 400 rows")),
+        ("--data 0-m1.csv", Some("400 of the 400 rows")),
+        ("--data longer.csv --data-set m2", Some("400 of the 900 rows")),
+        ("--data 0-m1.csv --data-set m1", None),
+        ("--data 0-m2.csv --data-set m2", None),
+    ] {
+        let said = check(&world, &job, arguments);
+        let expected =
+            format!("{} were already supplied as data set \"m1\"", warning.unwrap_or(""));
+        assert_eq!(said.contains(&expected), warning.is_some(), "{arguments}: {said}");
+    }
+    world.file("0-m2.csv", &table(0, 1, 400));
+    let job = run_job(&world, STATS, "m2", "m2");
+    assert!(world.said("bank-0", "already supplied") && !world.said("bank-1", "already supplied"));
+    assert!(!world.status(&job).to_string().contains("already supplied"));
+    let said = check(&world, &world.run(STATS), "--data 0-m1.csv --data-set m1");
+    assert!(!said.contains("already supplied"), "{said}");
+}
+
+/// Trains `model.json` on the first month, and returns the id of that job.
+fn train(world: &ProcessDeployment) -> String {
+    let job = run_job(world, &format!("{TRAIN} --rounds 3"), "m1", "m1");
+    world.run(&format!("job result {job} --out model.json"));
+    job
+}
+
+/// Evaluates `model.json` on one month. Returns the job's id and its result, which is also in a file such as `m2.json`.
+fn evaluate(world: &ProcessDeployment, flags: &str, month: &str) -> (String, String) {
+    let create = format!("job create --evaluate model.json --parties 3 {flags}");
+    let job = run_job(world, &create, month, month);
+    world.run(&format!("job result {job} --out {month}.json"));
+    let result = world.run(&format!("job result {job}"));
+    (job, result)
+}
+
+#[test]
+fn a_group_is_unequal_if_the_largest_group_has_no_alerts() {
+    let world = deployment(800);
+    let training = train(&world);
+    let (job, result) = evaluate(&world, "--group sex --alert-at 10%", "m2");
+    let line = |start| result.lines().find(|line| line.starts_with(start)).unwrap();
+    assert!(line("sex F:").contains("decided 0.000") && !line("sex F:").contains("UNEQUAL"));
+    assert!(line("sex M:").contains("impact inf") && line("sex M:").contains("UNEQUAL"));
+    assert!(world.run(&format!("job result {job} --json")).contains("impact is infinite"));
+    let dossier = world.run(&format!("dossier {training} {job} --json"));
+    assert!(dossier.contains("Group sex M") && dossier.matches("UNEQUAL").count() == 1);
+}
+
+#[test]
+fn a_dossier_shows_a_comparison_and_the_role_of_its_model() {
+    let world = deployment(800);
+    let old = train(&world);
+    let new = run_job(&world, &format!("{TRAIN} --rounds 1"), "m1", "m1");
+    world.run(&format!("job result {new} --out new.json"));
+    let job = run_job(&world, "model compare model.json new.json --parties 3", "m2", "m2");
+    let result = world.run(&format!("job result {job}"));
+    let verdict = result.lines().find(|line| line.contains("is better")).unwrap();
+    for (training, role) in [(old, "old"), (new, "new")] {
+        let dossier = world.run(&format!("dossier {training} {job} --json"));
+        assert!(dossier.contains(&format!("this model is the {role} model")), "{dossier}");
+        assert!(dossier.contains(verdict) && dossier.contains(&job[..12]), "{dossier}");
+    }
+}
+
+#[test]
+fn a_column_of_by_keeps_its_note_and_drift_ends_with_a_verdict() {
+    let world = deployment(800);
+    train(&world);
+    let (_, before) = evaluate(&world, "--by channel", "m1");
+    let (_, after) = evaluate(&world, "--by channel", "m2");
+    assert!(!before.contains("column channel") && after.contains("note: column channel: 3"));
+    let drift = world.run("drift m1.json m2.json");
+    assert!(drift.contains("channel has changed"), "{drift}");
+    assert_eq!(drift.lines().last(), Some("verdict: significant changes were found"));
+    let drift = world.run("drift model.json m2.json");
+    assert!(drift.lines().last().unwrap().starts_with("verdict: no significant change"), "{drift}");
+}
+
+#[test]
+fn an_alert_has_the_same_class_as_its_score() {
+    let world = deployment(800);
+    train(&world);
+    let scores = world.run("predict model.json 0-m2.csv");
+    let done = world.attempt("predict model.json 0-m2.csv --alerts 400 --reasons 0");
+    let alerts = text(&done.stdout);
+    assert!(alerts.contains(",genuine,") && text(&done.stderr).contains("the likelier class"));
+    assert!(alerts.lines().all(|alert| scores.lines().any(|score| score == alert)), "{alerts}");
+}
+
+#[test]
+fn one_schema_file_reads_a_column_under_each_of_its_names() {
+    let world = deployment(800);
+    train(&world);
+    let schema = std::fs::read_to_string(world.dir.path().join("s.toml")).unwrap();
+    let own = format!("{schema}rename.amount_eur = 'amount'\nrename.Betrag = 'amount'\n");
+    world.file("own.toml", &own);
+    let noisy = "title = 'noisy'\nmax_parties = 3\nquorum = 3\n[privacy]\ndata_set = 'd'\nepsilon = 1.0\n[bayes.schema]\n";
+    world.file("noisy.toml", &format!("{noisy}{schema}"));
+    let jobs = [world.run(STATS), world.run("job create noisy.toml")];
+    let scores = world.run("predict model.json 0-m1.csv");
+    for name in ["amount", "amount_eur", "Betrag"] {
+        world.file("own.csv", &table(0, 1, 800).replace("amount", name));
+        assert_eq!(world.run("predict model.json own.csv --schema own.toml"), scores);
+        for job in &jobs {
+            check(&world, job, "--data own.csv --schema own.toml --data-set m1");
+        }
+    }
+    world.file("own.csv", &table(0, 1, 800).replace("amount", "total"));
+    world.fail("predict model.json own.csv --schema own.toml");
+    world.file("cents.toml", &format!("{schema}rename.cents = 'amount'\nunits.amount = 0.01\n"));
+    let done = world.attempt("predict model.json 0-m1.csv --schema cents.toml");
+    assert!(text(&done.stderr).contains("multiplied by 0.01"), "{}", text(&done.stderr));
+}
+
+#[test]
+fn a_values_line_turns_na_into_a_level() {
+    let world = deployment(400);
+    for bank in 0..3 {
+        world.file(&format!("{bank}-m1.csv"), &table(bank, 1, 400).replace(",pos,", ",NA,"));
+    }
+    let own = "target = 'outcome'\nclasses = ['genuine', 'fraud']\nvalues.channel = { NA = 'Namibia' }\n\
+               columns = [{ name = 'channel', kind = { category = { levels = ['Namibia', 'web'] } } }]\n";
+    let own = world.file("s.toml", own);
+    let job = world.run(STATS);
+    let more = ["--job", job.trim(), "--schema", own.to_str().unwrap()];
+    let start = |bank| {
+        world.spawn(
+            &format!("bank-{bank}"),
+            &world.dir.path().join(format!("{bank}-m1.csv")),
+            &more,
+        )
+    };
+    assert!([0, 1, 2].map(start).iter_mut().all(ChildProcess::ends));
+    let rows: usize = (0..3).map(|bank| table(bank, 1, 400).matches(",pos,").count()).sum();
+    let result = world.run(&format!("job result {}", job.trim()));
+    let is_counted = |line: &str| line.contains("Namibia") && line.contains(&rows.to_string());
+    assert!(result.lines().any(is_counted), "{result}");
+}
