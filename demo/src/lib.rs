@@ -8,6 +8,7 @@ pub mod data;
 pub mod faults;
 pub mod fleet;
 mod folder;
+mod harness;
 pub mod job;
 pub mod payments;
 pub mod report;

@@ -7,7 +7,7 @@ mod outcome;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use quorate_client::api::{Hex32, JobSpec, ThresholdTable};
@@ -21,8 +21,7 @@ use quorate_protocols::workload::{MAX_QUERIED, PART_ROWS, PaymentsJobSpec, Query
 use crate::faults::FaultSchedule;
 use crate::fleet::Fleet;
 use crate::fleet::{COLLUDERS, K_MIN};
-use crate::folder::{prepare_folder, remove_stores};
-use crate::job::AggregatorClient;
+use crate::harness::{DemoHarness, start_parties};
 use crate::supervisor::until_stopped;
 use crate::watch::follow;
 use course::PaymentsProgress;
@@ -98,19 +97,18 @@ pub async fn run(options: &PaymentsOptions) -> anyhow::Result<()> {
 }
 
 async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
-    let begun = Instant::now();
     let floor = K_MIN + COLLUDERS;
     ensure!(
         options.banks >= floor,
         "--banks must be at least {floor}: {K_MIN} honest banks and {COLLUDERS} colluder stand behind \
          an opening"
     );
-    let out = prepare_folder(&options.out, options.json.as_deref())?;
+    let harness = DemoHarness::new(&options.out, options.json.as_deref(), options.keep)?;
+    let out = harness.out.clone();
     let PaymentsOptions { banks, rows, seed, .. } = *options;
     let generated = PaymentsSpec { rows, banks, seed, anomaly_rate: ANOMALY_RATE };
     let members = write(&generated, &out)?;
     let spec = spec(options, &members);
-    let program = std::env::current_exe().context("cannot find this program's own file")?;
     let figures = tokio::task::spawn_blocking({
         let members = members.clone();
         move || PaymentsFigures::new(&members, seed)
@@ -123,18 +121,10 @@ async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
         spec.depth
     );
 
-    let mut fleet = Fleet::threshold(&program, &out).await?;
-    let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
     let job = job_spec(options, &spec);
-    let file = out.join("job.toml");
-    std::fs::write(&file, toml::to_string(&job)?)
-        .with_context(|| format!("cannot write {}", file.display()))?;
-    let job = aggregator.create(&job).await?;
-    let followed = aggregator.follow(job).await?;
-    add_parties(&mut fleet, &members, job).await?;
-    println!(
-        "1 key authority, 1 aggregator, 1 network and {banks} banks run on loopback; job {job}"
-    );
+    harness.write_job_file(&job)?;
+    let (mut fleet, followed) = harness.create_job(&out, &job).await?;
+    add_parties(&mut fleet, &members, followed.id())?;
 
     let mut faults = FaultSchedule::default();
     if options.faults {
@@ -142,6 +132,7 @@ async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
         let lost = (banks > floor).then_some(banks as usize);
         faults = FaultSchedule::payments(lost);
     }
+    start_parties(&mut fleet, &faults, &followed).await?;
     let mut course = PaymentsProgress::new(followed);
     follow(&mut fleet, &mut faults, &mut course, STALL).await?;
     fleet.end(LEAVE).await?;
@@ -153,14 +144,9 @@ async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
     let figures = figures.await.context("the simulated figures were interrupted")??;
     let mut outcome =
         PaymentsDemoOutcome::new(options, &spec, &members, (course, handled), figures, state)?;
-    outcome.repeat_in_the_clear(&program, &out).await?;
-    outcome.write(&out, begun.elapsed())?;
-    if !options.keep {
-        remove_stores(&out)?;
-    }
-    outcome.judge(&out)?;
-    println!("done in {:.0} s", begun.elapsed().as_secs_f64());
-    Ok(())
+    outcome.repeat_in_the_clear(&harness.program, &out).await?;
+    outcome.write(&out, harness.elapsed())?;
+    harness.finish(|out| outcome.judge(out))
 }
 
 /// Generates the payments and gives each party its own table; the network's first.
@@ -223,8 +209,8 @@ fn job_spec(options: &PaymentsOptions, spec: &PaymentsJobSpec) -> JobSpec {
     }
 }
 
-/// Starts every party on its own file.
-async fn add_parties(fleet: &mut Fleet, members: &[DemoParty], job: Hex32) -> anyhow::Result<()> {
+/// Adds every party with its own file.
+fn add_parties(fleet: &mut Fleet, members: &[DemoParty], job: Hex32) -> anyhow::Result<()> {
     for (number, member) in members.iter().enumerate() {
         let mut extra: Vec<OsString> = Vec::new();
         if number == 0 {
@@ -233,9 +219,6 @@ async fn add_parties(fleet: &mut Fleet, members: &[DemoParty], job: Hex32) -> an
             extra.extend(["--score-rows".into(), SCORED.to_string().into()]);
         }
         fleet.add_bank(member.name.as_str(), &member.data(), job, &extra)?;
-    }
-    for party in &mut fleet.banks {
-        party.start().await?;
     }
     Ok(())
 }

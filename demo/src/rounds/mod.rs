@@ -7,7 +7,7 @@ mod record;
 pub(crate) mod verdict;
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use quorate_client::api::JobSpec;
@@ -23,10 +23,9 @@ use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, ModelSpec, TrainSpec,
 
 use crate::data::{CREDIT, FEW_ROWS, InputTable, LearningSource, PreparedData};
 use crate::faults::FaultSchedule;
-use crate::fleet::{AUTHORITIES, COLLUDERS, Fleet, K_MIN};
-use crate::folder::{prepare_folder, remove_stores};
-use crate::job::AggregatorClient;
-use crate::supervisor::{ServiceProcess, until_stopped};
+use crate::fleet::{COLLUDERS, K_MIN};
+use crate::harness::{DemoHarness, start_parties};
+use crate::supervisor::until_stopped;
 use crate::watch::watch;
 use record::RoundsProgress;
 use verdict::Verdict;
@@ -102,7 +101,6 @@ pub async fn run(options: &RoundsOptions) -> anyhow::Result<()> {
 }
 
 async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
-    let begun = Instant::now();
     let floor = (K_MIN + COLLUDERS) as usize;
     ensure!(
         options.parties >= floor,
@@ -111,11 +109,11 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     );
     let input = InputTable::find(options.data.as_deref(), CREDIT, options.seed, &options.reading)?;
     let mut source = LearningSource::of(input, options.target.as_deref(), &options.categorical)?;
-    let out = prepare_folder(&options.out, options.json.as_deref())?;
+    let harness = DemoHarness::new(&options.out, options.json.as_deref(), options.keep)?;
+    let out = harness.out.clone();
     source.settle(&out)?;
     let prepared = source.prepare(options.fold, options.parties, &out)?;
     let workload = training(options, &prepared);
-    let program = std::env::current_exe().context("cannot find this program's own file")?;
 
     let pooled = {
         let (workload, train) = (workload.clone(), prepared.pooled.clone());
@@ -152,24 +150,12 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
         options.parties,
         prepared.test.rows
     );
-    let authorities = Fleet::authorities(&program, &out, AUTHORITIES).await?;
-    let urls = authorities.iter().map(ServiceProcess::url).collect::<anyhow::Result<Vec<_>>>()?;
-    let mut fleet = Fleet::start(&program, &out, authorities, &urls).await?;
-    let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
-    let job = aggregator.create(&job_spec(options, &source, &prepared, workload)).await?;
-    let mut followed = aggregator.follow(job).await?;
-    for (index, bank) in prepared.banks.iter().enumerate() {
-        fleet.add_bank::<&str>(&bank.name, &bank.file, job, &[])?;
-        if !faults.is_late(index)
-            && let Some(service) = fleet.banks.get_mut(index)
-        {
-            service.start().await?;
-        }
+    let spec = job_spec(options, &source, &prepared, workload);
+    let (mut fleet, mut followed) = harness.create_job(&out, &spec).await?;
+    for bank in &prepared.banks {
+        fleet.add_bank::<&str>(&bank.name, &bank.file, followed.id(), &[])?;
     }
-    println!(
-        "{AUTHORITIES} key authorities, 1 aggregator and {} banks run on loopback; job {job}",
-        options.parties
-    );
+    start_parties(&mut fleet, &faults, &followed).await?;
 
     let mut course = RoundsProgress::new(&prepared);
     watch(&mut fleet, &mut faults, &mut followed, &mut course, STALL).await?;
@@ -181,15 +167,10 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let mut verdict = Verdict::new(&prepared, &followed, course, pooled)?;
     verdict.write_model(&out, &frozen)?;
     if options.check {
-        verdict.compare(&program, &out).await?;
+        verdict.compare(&harness.program, &out).await?;
     }
-    verdict.write_report(options, &source, (&out, noise), begun.elapsed())?;
-    if !options.keep {
-        remove_stores(&out)?;
-    }
-    verdict.judge(options, &out)?;
-    println!("done in {:.0} s", begun.elapsed().as_secs_f64());
-    Ok(())
+    verdict.write_report(options, &source, (&out, noise), harness.elapsed())?;
+    harness.finish(|out| verdict.judge(options, out))
 }
 
 /// The workload: defaults that suit the size of the data.

@@ -10,7 +10,6 @@ mod outcome;
 mod real;
 
 use std::path::PathBuf;
-use std::time::Instant;
 
 use anyhow::{Context as _, bail, ensure};
 use quorate_client::learn::data::Dataset;
@@ -24,7 +23,7 @@ use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, Schema, TrainSpec, Tr
 use crate::data::{DemoBank, InputTable, LearningSource};
 use crate::fleet::{COLLUDERS, K_MIN};
 pub use crate::folder::RUNS;
-use crate::folder::{prepare_folder, remove_stores};
+use crate::harness::DemoHarness;
 use crate::supervisor::until_stopped;
 use figures::ThresholdFigures;
 use outcome::ThresholdDemoOutcome;
@@ -197,7 +196,6 @@ pub async fn run(options: &ThresholdOptions) -> anyhow::Result<()> {
 }
 
 async fn run_to_the_end(options: &ThresholdOptions) -> anyhow::Result<()> {
-    let begun = Instant::now();
     let floor = (K_MIN + COLLUDERS) as usize;
     ensure!(
         options.parties >= floor,
@@ -210,7 +208,8 @@ async fn run_to_the_end(options: &ThresholdOptions) -> anyhow::Result<()> {
     let input = InputTable::find(options.data.as_deref(), usual, options.seed, &options.reading)?;
     let mut source = LearningSource::of(input, options.target.as_deref(), &options.categorical)?;
     source.suit_noise();
-    let out = prepare_folder(&options.out, options.json.as_deref())?;
+    let harness = DemoHarness::new(&options.out, options.json.as_deref(), options.keep)?;
+    let out = harness.out.clone();
     source.settle(&out)?;
     let prepared = source.prepare_evenly(options.fold, options.parties, &out)?;
     let largest = prepared.banks.iter().map(|bank| bank.rows.rows).max().unwrap_or(1);
@@ -237,7 +236,8 @@ async fn run_to_the_end(options: &ThresholdOptions) -> anyhow::Result<()> {
     );
     let mut runs = Vec::new();
     for scheme in schemes {
-        let run = real::run(&plan, &prepared.banks, &setting, scheme, options.seed, &out).await?;
+        let run =
+            real::run(&plan, &prepared.banks, &setting, scheme, options.seed, &harness).await?;
         runs.push(run);
     }
     let figures = ThresholdFigures::of(&plan, &source, options, &setting).await?;
@@ -249,13 +249,8 @@ async fn run_to_the_end(options: &ThresholdOptions) -> anyhow::Result<()> {
         runs,
         figures,
     };
-    outcome.write(&out, begun.elapsed())?;
-    if !options.keep {
-        remove_stores(&out)?;
-    }
-    outcome.judge(&out)?;
-    println!("done in {:.0} s", begun.elapsed().as_secs_f64());
-    Ok(())
+    outcome.write(&out, harness.elapsed())?;
+    harness.finish(|out| outcome.judge(out))
 }
 
 /// The schemes of the real runs.

@@ -1,6 +1,5 @@
 //! One job through the real services, and the same cell in plain arithmetic.
 
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
@@ -19,6 +18,7 @@ use super::{DATA_SET, TrainingPlan};
 use crate::data::DemoBank;
 use crate::faults::FaultSchedule;
 use crate::fleet::{COLLUDERS, Fleet, K_MIN};
+use crate::harness::{DemoHarness, start_parties};
 use crate::job::{AggregatorClient, WatchedRound};
 use crate::report::{RealRound, RealRun, number};
 use crate::watch::{Chronicle, watch};
@@ -43,26 +43,18 @@ pub(super) async fn run(
     setting: &Setting<'_>,
     scheme: &str,
     seed: u64,
-    out: &Path,
+    harness: &DemoHarness,
 ) -> anyhow::Result<RealRun> {
-    let program = std::env::current_exe().context("cannot find this program's own file")?;
     let seed = hash_parts("quorate/demo-noise-seed/1", &[&seed.to_le_bytes()]);
-    let mut fleet = Fleet::threshold(&program, &out.join(scheme)).await?;
-    let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
-    let begun = Instant::now();
-    let job = aggregator.create(&job_spec(plan, setting, scheme)?).await?;
-    let mut followed = aggregator.follow(job).await?;
+    let spec = job_spec(plan, setting, scheme)?;
+    let (mut fleet, mut followed) = harness.create_job(&harness.out.join(scheme), &spec).await?;
+    let (job, begun) = (followed.id(), Instant::now());
     let hex = hex::encode(seed.0);
     for bank in banks {
         fleet.add_bank(&bank.name, &bank.file, job, &["--insecure-noise-seed", &hex])?;
     }
-    for party in &mut fleet.banks {
-        party.start().await?;
-    }
-    println!(
-        "\n{scheme}: 1 authority, 1 aggregator and {} parties run on loopback; job {job}",
-        banks.len()
-    );
+    print!("\n{scheme}: ");
+    start_parties(&mut fleet, &FaultSchedule::default(), &followed).await?;
     let mut course = ThresholdProgress {
         setting,
         authority: fleet.authorities.iter().map(|service| service.name().to_owned()).collect(),

@@ -10,7 +10,7 @@ pub use cut::Cut;
 
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use quorate_client::api::JobSpec;
@@ -22,12 +22,9 @@ use quorate_protocols::workload::{
 use crate::data::{CREDIT, FEW_ROWS};
 use crate::data::{InputTable, LearningSource};
 use crate::faults::FaultSchedule;
-use crate::fleet::Fleet;
-use crate::fleet::{AUTHORITIES, K_MIN};
-use crate::folder::{prepare_folder, remove_stores};
-use crate::job::AggregatorClient;
+use crate::fleet::{Fleet, K_MIN};
+use crate::harness::{DemoHarness, start_parties};
 use crate::report::SchemeComparison;
-use crate::supervisor::ServiceProcess;
 use crate::supervisor::until_stopped;
 use crate::watch::follow;
 use course::VerticalProgress;
@@ -107,16 +104,15 @@ pub async fn run(options: &VerticalOptions) -> anyhow::Result<()> {
 }
 
 async fn run_to_the_end(options: &VerticalOptions) -> anyhow::Result<()> {
-    let begun = Instant::now();
     ensure!(options.seeds > 0, "--seeds must be at least 1");
     let comparison = options.compare.as_deref().map(SchemeComparison::read).transpose()?;
     let mut source = read(options)?;
     let blocks = options.cut.blocks(&source, (K_MIN + COLLUDERS) as usize)?;
-    let out = prepare_folder(&options.out, options.json.as_deref())?;
+    let harness = DemoHarness::new(&options.out, options.json.as_deref(), options.keep)?;
+    let out = harness.out.clone();
     source.settle(&out)?;
     let shares = PartyFiles::write(&source, &blocks, options.fold, options.seed, &out)?;
     let spec = spec(options, &source, &blocks, &shares)?;
-    let program = std::env::current_exe().context("cannot find this program's own file")?;
     let (targets, truth) = Truth::of(&source, &shares, &spec)?;
     let settings = (options.seeds, options.sweep);
     let figures = VerticalFigures::of(&source, &shares, &spec, (targets, truth.clone()), settings)?;
@@ -132,21 +128,10 @@ async fn run_to_the_end(options: &VerticalOptions) -> anyhow::Result<()> {
         shares.test.len()
     );
 
-    let authorities = Fleet::authorities(&program, &out, AUTHORITIES).await?;
-    let urls = authorities.iter().map(ServiceProcess::url).collect::<anyhow::Result<Vec<_>>>()?;
-    let mut fleet = Fleet::start(&program, &out, authorities, &urls).await?;
-    let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
     let job = job_spec(&source, &spec)?;
-    let file = out.join("job.toml");
-    std::fs::write(&file, toml::to_string(&job)?)
-        .with_context(|| format!("cannot write {}", file.display()))?;
-    let job = aggregator.create(&job).await?;
-    let followed = aggregator.follow(job).await?;
-    add_parties(&mut fleet, &shares, job).await?;
-    println!(
-        "{AUTHORITIES} key authorities, 1 aggregator and {} parties run on loopback; job {job}",
-        blocks.len()
-    );
+    harness.write_job_file(&job)?;
+    let (mut fleet, followed) = harness.create_job(&out, &job).await?;
+    add_parties(&mut fleet, &shares, followed.id())?;
 
     let per_epoch = u32::try_from(shares.train.len())?.checked_div(spec.batch).unwrap_or(0);
     let scoring = u32::try_from(shares.test.len())?.div_ceil(spec.batch);
@@ -154,6 +139,7 @@ async fn run_to_the_end(options: &VerticalOptions) -> anyhow::Result<()> {
     if options.faults {
         faults = FaultSchedule::vertical(blocks.len() - 1, 0, per_epoch * spec.epochs);
     }
+    start_parties(&mut fleet, &faults, &followed).await?;
     let mut course = VerticalProgress::new(followed, per_epoch, spec.epochs, scoring);
     follow(&mut fleet, &mut faults, &mut course, STALL).await?;
     fleet.end(LEAVE).await?;
@@ -165,14 +151,9 @@ async fn run_to_the_end(options: &VerticalOptions) -> anyhow::Result<()> {
         VerticalDemoOutcome::new(options, &source, &spec, &shares, course, figures, truth)?;
     outcome.comparison = comparison;
     outcome.name_model(&states)?;
-    outcome.repeat_in_the_clear(&program, &out).await?;
-    outcome.write(&out, begun.elapsed())?;
-    if !options.keep {
-        remove_stores(&out)?;
-    }
-    outcome.judge(&out)?;
-    println!("done in {:.0} s", begun.elapsed().as_secs_f64());
-    Ok(())
+    outcome.repeat_in_the_clear(&harness.program, &out).await?;
+    outcome.write(&out, harness.elapsed())?;
+    harness.finish(|out| outcome.judge(out))
 }
 
 /// The table with its target: classes, or for a linear model a number that has more than a few values.
@@ -270,8 +251,8 @@ fn job_spec(source: &LearningSource, spec: &VerticalSpec) -> anyhow::Result<JobS
     })
 }
 
-/// Starts every party on its own file.
-async fn add_parties(
+/// Adds every party with its own file.
+fn add_parties(
     fleet: &mut Fleet,
     shares: &PartyFiles,
     job: quorate_client::api::Hex32,
@@ -282,9 +263,6 @@ async fn add_parties(
             extra.extend(["--scores".into(), share.scores().into()]);
         }
         fleet.add_bank(share.name.as_str(), &share.data(), job, &extra)?;
-    }
-    for party in &mut fleet.banks {
-        party.start().await?;
     }
     Ok(())
 }

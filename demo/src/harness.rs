@@ -1,0 +1,95 @@
+//! The steps that all demos share: prepare the output folder, start a job on real services, and clean up.
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use quorate_client::api::JobSpec;
+
+use crate::faults::FaultSchedule;
+use crate::fleet::{AUTHORITIES, Fleet};
+use crate::folder::{prepare_folder, remove_stores};
+use crate::job::{AggregatorClient, Followed};
+use crate::supervisor::ServiceProcess;
+
+/// One run of a demo.
+pub(crate) struct DemoHarness {
+    /// This program, which also runs every service and party.
+    pub(crate) program: PathBuf,
+    /// The output folder, as an absolute path.
+    pub(crate) out: PathBuf,
+    keeps_stores: bool,
+    start: Instant,
+}
+
+impl DemoHarness {
+    /// Empties the output folder. Check the options first, so that a mistake leaves the previous results in place.
+    pub(crate) fn new(out: &Path, json: Option<&Path>, keep: bool) -> anyhow::Result<Self> {
+        let program = std::env::current_exe().context("cannot find this program's own file")?;
+        let out = prepare_folder(out, json)?;
+        Ok(Self { program, out, keeps_stores: keep, start: Instant::now() })
+    }
+
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.start.elapsed()
+    }
+
+    /// Saves the job as `job.toml`, so that the user can adapt it.
+    pub(crate) fn write_job_file(&self, spec: &JobSpec) -> anyhow::Result<()> {
+        let file = self.out.join("job.toml");
+        std::fs::write(&file, toml::to_string(spec)?)
+            .with_context(|| format!("cannot write {}", file.display()))
+    }
+
+    /// Starts the services that a job needs, with their stores in `folder`, and creates the job.
+    pub(crate) async fn create_job(
+        &self,
+        folder: &Path,
+        spec: &JobSpec,
+    ) -> anyhow::Result<(Fleet, Followed)> {
+        let fleet = if spec.threshold.is_some() {
+            Fleet::threshold(&self.program, folder).await?
+        } else {
+            let authorities = Fleet::authorities(&self.program, folder, AUTHORITIES).await?;
+            let urls: anyhow::Result<Vec<_>> =
+                authorities.iter().map(ServiceProcess::url).collect();
+            Fleet::start(&self.program, folder, authorities, &urls?).await?
+        };
+        let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
+        let followed = aggregator.follow(aggregator.create(spec).await?).await?;
+        Ok((fleet, followed))
+    }
+
+    /// Removes the stores unless the user keeps them, and then checks the results with `judge`.
+    pub(crate) fn finish(
+        self,
+        judge: impl FnOnce(&Path) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        if !self.keeps_stores {
+            remove_stores(&self.out)?;
+        }
+        judge(&self.out)?;
+        println!("done in {:.0} s", self.elapsed().as_secs_f64());
+        Ok(())
+    }
+}
+
+/// Starts all parties that the schedule does not delay, and prints what runs.
+pub(crate) async fn start_parties(
+    fleet: &mut Fleet,
+    faults: &FaultSchedule,
+    job: &Followed,
+) -> anyhow::Result<()> {
+    for (index, party) in fleet.banks.iter_mut().enumerate() {
+        if !faults.is_late(index) {
+            party.start().await?;
+        }
+    }
+    let authorities = match fleet.authorities.len() {
+        1 => "1 key authority".to_owned(),
+        count => format!("{count} key authorities"),
+    };
+    let (parties, job) = (fleet.banks.len(), job.id());
+    println!("{authorities}, 1 aggregator and {parties} parties run on loopback; job {job}");
+    Ok(())
+}
