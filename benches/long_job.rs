@@ -21,8 +21,9 @@ use quorate_client::api::{JobSpec, SumTable};
 use quorate_client::party::{Party, PartyConfig, PartyEvent};
 use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
+use quorate_tests::testbed::LoggedService;
 use serde::Serialize;
-use service::{BenchService, binary, cpu, exit};
+use service::{binary, cpu, exit, start_service};
 
 const PARTIES: u32 = 3;
 
@@ -34,11 +35,11 @@ struct Usage {
 }
 
 impl Usage {
-    fn of(service: &BenchService) -> anyhow::Result<Self> {
-        let status = read_to_string(format!("/proc/{}/status", service.id()))?;
+    fn of(service: &LoggedService) -> anyhow::Result<Self> {
+        let status = read_to_string(format!("/proc/{}/status", service.process.0.id()))?;
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
         let peak_kb = peak.and_then(|text| text.split_whitespace().next()).context("no VmHWM")?;
-        Ok(Self { peak_kb: peak_kb.parse()?, cpu: cpu(service.id())? })
+        Ok(Self { peak_kb: peak_kb.parse()?, cpu: cpu(service.process.0.id())? })
     }
 }
 
@@ -54,10 +55,10 @@ struct RoundReading {
 async fn measure(binary: &Path, rounds: u32) -> anyhow::Result<Vec<RoundReading>> {
     let folder = std::env::temp_dir().join(format!("quorate-long-job-{}", std::process::id()));
     let authority = ["authority", "--name", "auth-1"];
-    let authority = BenchService::start(binary, &folder.join("authority"), &authority, &[])?;
+    let authority = start_service(binary, &folder.join("authority"), &authority, &[])?;
     let url = authority.url();
     let aggregator = ["aggregator", "--authority", &url];
-    let aggregator = BenchService::start(binary, &folder.join("aggregator"), &aggregator, &[])?;
+    let aggregator = start_service(binary, &folder.join("aggregator"), &aggregator, &[])?;
     let table = SumTable { dim: 3, rounds, max_abs: 1 << 40 };
     let spec = JobSpec { quorum: PARTIES, ..JobSpec::of_sum("many rounds", PARTIES, table) };
     let http = Transport::new(Duration::from_secs(30))?;

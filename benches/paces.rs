@@ -26,7 +26,7 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
 use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, TrainSpec, Workload};
 use serde_json::json;
-use service::{BenchService, binary, cpu, exit};
+use service::{binary, cpu, exit, start_service};
 
 const PARTIES: u32 = 20;
 const SLOW: u32 = 5;
@@ -106,9 +106,9 @@ async fn trained(
 async fn measure(binary: &Path, rounds: u32) -> anyhow::Result<serde_json::Value> {
     let folder = std::env::temp_dir().join(format!("quorate-paces-{}", std::process::id()));
     let authority = ["authority", "--name", "auth-1"];
-    let authority = BenchService::start(binary, &folder.join("authority"), &authority, &[])?;
+    let authority = start_service(binary, &folder.join("authority"), &authority, &[])?;
     let url = authority.url();
-    let aggregator = BenchService::start(
+    let aggregator = start_service(
         binary,
         &folder.join("aggregator"),
         &["aggregator", "--authority", &url],
@@ -126,7 +126,7 @@ async fn measure(binary: &Path, rounds: u32) -> anyhow::Result<serde_json::Value
     // One round in ten has all; a few more make up for the others.
     let more = TrainSpec { rounds: rounds + rounds.div_ceil(5), ..spec };
     let paced = trained(at, (&folder, "paced"), (&more, &data), PARTIES - SLOW).await?;
-    let used = cpu(aggregator.id())? + cpu(authority.id())?;
+    let used = cpu(aggregator.process.0.id())? + cpu(authority.process.0.id())?;
     drop((aggregator, authority));
     std::fs::remove_dir_all(folder)?;
     Ok(json!({

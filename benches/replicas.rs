@@ -18,8 +18,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use quorate_tests::testbed::LoggedService;
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
-use service::{BenchService, after, binary, cpu, exit};
+use service::{after, binary, cpu, exit};
 use several::Several;
 
 const DIM: u32 = 20_000;
@@ -36,8 +37,8 @@ impl Drop for Leash {
 }
 
 impl Leash {
-    fn of(service: &BenchService, share: f64) -> Self {
-        let (over, id) = (Arc::new(AtomicBool::new(false)), service.id());
+    fn of(service: &LoggedService, share: f64) -> Self {
+        let (over, id) = (Arc::new(AtomicBool::new(false)), service.process.0.id());
         let ended = Arc::clone(&over);
         let leash = std::thread::spawn(move || {
             let Some(pid) = i32::try_from(id).ok().and_then(Pid::from_raw) else { return };

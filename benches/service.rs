@@ -1,60 +1,25 @@
 //! Services as processes of their own: the bench started again as `quorate`, or with `--binary FILE` that one.
 
-use std::io::{BufRead as _, BufReader};
-use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitCode, Stdio};
+use std::process::ExitCode;
 
 use anyhow::Context as _;
 use quorate_server::commands::{Cli, run};
+use quorate_tests::testbed::{LoggedService, isolated_command};
 
-/// A service, ended with this value. Its log lies beside its store.
-pub(crate) struct BenchService {
-    process: Child,
-    pub(crate) address: SocketAddr,
-}
-
-impl Drop for BenchService {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-}
-
-impl BenchService {
-    pub(crate) fn start(
-        binary: &Path,
-        store: &Path,
-        role: &[&str],
-        variables: &[(&str, String)],
-    ) -> anyhow::Result<Self> {
-        std::fs::create_dir_all(store.parent().context("no folder")?)?;
-        let log = std::fs::File::create(store.with_extension("log"))?;
-        let mut process = Command::new(binary)
-            // One heap for all threads, as `quorate` sets it itself.
-            .env("MALLOC_ARENA_MAX", "1")
-            .env("QUORATE_LOG", "warn")
-            .args(role)
-            .args(["--listen", "127.0.0.1:0", "--store"])
-            .arg(store)
-            .envs(variables.iter().map(|(name, value)| (name, value)))
-            .stdout(Stdio::piped())
-            .stderr(log)
-            .spawn()?;
-        let mut line = String::new();
-        let output = process.stdout.take().context("no output")?;
-        BufReader::new(output).read_line(&mut line)?;
-        let address = line.trim().strip_prefix("listening on ").context("no address")?.parse()?;
-        Ok(Self { process, address })
-    }
-
-    pub(crate) fn url(&self) -> String {
-        format!("http://{}", self.address)
-    }
-
-    pub(crate) fn id(&self) -> u32 {
-        self.process.id()
-    }
+/// Starts a service whose log lies beside its store.
+pub(crate) fn start_service(
+    binary: &Path,
+    store: &Path,
+    role: &[&str],
+    variables: &[(&str, String)],
+) -> anyhow::Result<LoggedService> {
+    std::fs::create_dir_all(store.parent().context("no folder")?)?;
+    let mut command = isolated_command(binary);
+    // One heap for all threads, as `quorate` sets it itself.
+    command.env("MALLOC_ARENA_MAX", "1").env("QUORATE_LOG", "warn");
+    command.args(role).arg("--store").arg(store).envs(variables.iter().cloned());
+    LoggedService::start(&mut command, &store.with_extension("log")).map_err(anyhow::Error::msg)
 }
 
 /// CPU time of a process so far, in hundredths of a second.

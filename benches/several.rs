@@ -10,14 +10,16 @@ use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
 use quorate_tests::{Bucket, Postgres, balance};
 
-use super::service::BenchService;
+use quorate_tests::testbed::LoggedService;
+
+use super::service::start_service;
 
 const PARTIES: u32 = 3;
 
 /// The services, which end with this value.
 pub(crate) struct Several {
-    pub(crate) aggregators: Vec<BenchService>,
-    pub(crate) authority: BenchService,
+    pub(crate) aggregators: Vec<LoggedService>,
+    pub(crate) authority: LoggedService,
     /// The one address of all aggregators.
     pub(crate) url: String,
     _store: (Postgres, Bucket),
@@ -33,7 +35,7 @@ impl Several {
     ) -> anyhow::Result<(Self, String)> {
         let (postgres, bucket) = (Postgres::start(), Bucket::start());
         let authority = ["authority", "--name", "auth-1"];
-        let authority = BenchService::start(binary, &folder.join("authority"), &authority, &[])?;
+        let authority = start_service(binary, &folder.join("authority"), &authority, &[])?;
         let (mut variables, database) = (bucket.settings().to_vec(), postgres.database());
         variables.push(("QUORATE_DATABASE", database.clone()));
         variables.push(("QUORATE_VECTORS", bucket.url()));
@@ -41,7 +43,7 @@ impl Several {
         let at = authority.url();
         let role = ["aggregator", "--authority", &at];
         let aggregators = (0..count)
-            .map(|at| BenchService::start(binary, &folder.join(at.to_string()), &role, &variables));
+            .map(|at| start_service(binary, &folder.join(at.to_string()), &role, &variables));
         let aggregators = aggregators.collect::<anyhow::Result<Vec<_>>>()?;
         let url =
             format!("http://{}", balance(aggregators.iter().map(|one| one.address).collect()));

@@ -20,9 +20,10 @@ use anyhow::{Context as _, ensure};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate_client::party::{Party, PartyConfig};
 use quorate_client::transport::{Ask, Transport};
+use quorate_tests::testbed::LoggedService;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
-use service::{BenchService, after, binary, cpu, exit};
+use service::{after, binary, cpu, exit};
 use several::Several;
 
 /// Values of a small round.
@@ -34,8 +35,8 @@ const AT_ONCE: usize = 16;
 const DAY: f64 = 86_400.0;
 
 /// Memory that a process has now, in kB.
-fn memory(service: &BenchService) -> anyhow::Result<u64> {
-    let status = std::fs::read_to_string(format!("/proc/{}/status", service.id()))?;
+fn memory(service: &LoggedService) -> anyhow::Result<u64> {
+    let status = std::fs::read_to_string(format!("/proc/{}/status", service.process.0.id()))?;
     let held = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
     let held = held.and_then(|text| text.split_whitespace().next()).context("no VmRSS")?;
     Ok(held.parse()?)
@@ -93,7 +94,8 @@ async fn measure(
     }
     // What they asked when they came does not count.
     tokio::time::sleep(Duration::from_secs(seconds.min(10))).await;
-    let used = || world.aggregators.iter().map(|one| cpu(one.id())).sum::<anyhow::Result<u64>>();
+    let used =
+        || world.aggregators.iter().map(|one| cpu(one.process.0.id())).sum::<anyhow::Result<u64>>();
     let logged = || {
         let logs = (0..3).map(|at| folder.join(format!("{at}.log")));
         logs.map(|log| std::fs::metadata(log).map_or(0, |log| log.len())).sum::<u64>()

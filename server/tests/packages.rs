@@ -2,16 +2,14 @@
 
 use std::fs;
 use std::io::{ErrorKind, Write as _};
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use quorate_tests::testbed::{ChildProcess, PATIENCE, find_free_port, text};
 use quorate_tests::unchecked;
 use serde_json::Value;
 
-/// Far above what any step takes; only a hang meets it.
-const PATIENCE: Duration = Duration::from_secs(120);
 /// A template for tests alone: all objects of the chart as one line of JSON.
 const AS_JSON: &str = r#"
 {{- $all := list }}
@@ -20,10 +18,6 @@ const AS_JSON: &str = r#"
 {{- end }}
 {{ dict "apiVersion" "v1" "kind" "List" "items" $all | toJson }}
 "#;
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
 
 /// What a command did, or nothing if it is not installed.
 fn run(command: &mut Command) -> Option<Output> {
@@ -171,7 +165,7 @@ impl Pod {
     }
 
     /// Starts the program on a port of loopback in place of the pod's own.
-    fn start(&self, port: u16) -> PackagedProcess {
+    fn start(&self, port: u16) -> ChildProcess {
         let listen = format!("--listen=127.0.0.1:{port}");
         let own = |argument: String| match argument.starts_with("--listen=0.0.0.0:") {
             true => listen.clone(),
@@ -180,7 +174,7 @@ impl Pod {
         let mut command = quorate();
         command.args(self.arguments().into_iter().map(own));
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        PackagedProcess(command.spawn().unwrap())
+        ChildProcess(command.spawn().unwrap())
     }
 
     /// Waits until a probe of this pod gets a good answer, as the kubelet asks.
@@ -199,24 +193,10 @@ impl Pod {
     }
 }
 
-/// A process that ends with this value.
-struct PackagedProcess(Child);
-
-impl Drop for PackagedProcess {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
-}
-
 #[tokio::test]
 async fn what_the_chart_starts_gets_ready() {
     let chart = HelmChart::new();
-    let (port, public) = (free_port(), |port| format!("publicUrl=https://localhost:{port}"));
+    let (port, public) = (find_free_port(), |port| format!("publicUrl=https://localhost:{port}"));
     let sealed = ["storeKey.existingSecret=key", "rollbackGuard.enabled=true"];
     let key = [("store-key", "0123456789abcdef0123456789abcdef")];
 
@@ -232,7 +212,7 @@ async fn what_the_chart_starts_gets_ready() {
     invite.args(["invite", "--aggregator", "--store"]).arg(authority.volume("store"));
     let line = ok(&invite.output().unwrap());
 
-    let port = free_port();
+    let port = find_free_port();
     let own = ["role=aggregator", "tls.existingSecret=tls", &public(port)];
     let own = [&own[..], &sealed].concat();
     let joining = chart.pod("agg", &[&own[..], &["joining=true"]].concat()).unwrap();

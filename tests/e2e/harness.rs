@@ -15,8 +15,7 @@ use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
-use quorate_server::http::{Access, Limits};
-use quorate_server::{aggregator, authority};
+use quorate_tests::testbed::in_process::ServiceRole;
 use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
@@ -30,22 +29,6 @@ pub(crate) fn name(text: &str) -> Name {
     Name::new(text).unwrap()
 }
 
-/// What a service is started from.
-#[derive(Clone)]
-enum ServiceRole {
-    Authority(AuthoritySettings),
-    Aggregator(Vec<String>),
-}
-
-/// Settings of an authority that tests choose.
-#[derive(Clone)]
-struct AuthoritySettings {
-    name: Name,
-    minima: AcceptanceMinimums,
-    max_epsilon: Option<f64>,
-    aggregator: Option<String>,
-}
-
 /// A running service.
 pub(crate) struct TestService {
     role: ServiceRole,
@@ -57,32 +40,7 @@ pub(crate) struct TestService {
 impl TestService {
     async fn start(role: ServiceRole, store: PathBuf, listener: TcpListener) -> Result<Self> {
         let addr = listener.local_addr()?;
-        let (limits, tenant) = (aggregator::limits(), name("t"));
-        let task = match role.clone() {
-            ServiceRole::Authority(settings) => {
-                let config = authority::AuthorityConfig {
-                    name: settings.name,
-                    tenant,
-                    store: store.clone(),
-                    minima: settings.minima,
-                    aggregator: settings.aggregator,
-                    max_epsilon: settings.max_epsilon,
-                    access: Access::Loopback,
-                    limits: Limits::default(),
-                };
-                tokio::spawn(authority::run(config, listener, std::future::pending()))
-            }
-            ServiceRole::Aggregator(authorities) => {
-                let config = aggregator::AggregatorConfig {
-                    tenant,
-                    store: store.clone(),
-                    authorities,
-                    access: Access::Loopback,
-                    limits,
-                };
-                tokio::spawn(aggregator::run(config, listener, std::future::pending()))
-            }
-        };
+        let task = tokio::spawn(role.clone().run(store.clone(), listener));
         Ok(Self { role, store, addr, task })
     }
 
@@ -96,8 +54,8 @@ impl TestService {
 
     /// Starts an authority again with other minimums.
     pub(crate) async fn restart_with(&mut self, minimums: AcceptanceMinimums) -> Result<()> {
-        if let ServiceRole::Authority(settings) = &mut self.role {
-            settings.minima = minimums;
+        if let ServiceRole::Authority { minimums: current, .. } = &mut self.role {
+            *current = minimums;
         }
         self.restart().await
     }
@@ -178,7 +136,7 @@ impl Deployment {
         let (via, tape) = altered(world.authorities[0].addr(), alter).await?;
         let service = &mut world.aggregator;
         (service.role, service.store) =
-            (ServiceRole::Aggregator(vec![via]), world.dir.path().join("new"));
+            (ServiceRole::Aggregator { authorities: vec![via] }, world.dir.path().join("new"));
         service.restart().await?;
         Ok((world, tape))
     }
@@ -201,16 +159,17 @@ impl Deployment {
         let mut authorities = Vec::new();
         for (index, minimums) in minimums.iter().enumerate() {
             let id = format!("a{index}");
-            let role = ServiceRole::Authority(AuthoritySettings {
+            let role = ServiceRole::Authority {
                 name: name(&id),
-                minima: minimums.clone(),
+                minimums: minimums.clone(),
                 max_epsilon,
                 aggregator: told.then(|| url.clone()),
-            });
+            };
             let listener = TcpListener::bind(any).await?;
             authorities.push(TestService::start(role, dir.path().join(&id), listener).await?);
         }
-        let role = ServiceRole::Aggregator(authorities.iter().map(TestService::url).collect());
+        let urls = authorities.iter().map(TestService::url).collect();
+        let role = ServiceRole::Aggregator { authorities: urls };
         let aggregator = TestService::start(role, dir.path().join("aggregator"), listener).await?;
         wait_ready(&aggregator.url()).await?;
         Ok(Self { authorities, aggregator, dir })

@@ -16,6 +16,7 @@ mod jobs;
 mod judged;
 mod named;
 mod payments;
+mod redaction;
 mod restart;
 mod robust;
 mod sight;

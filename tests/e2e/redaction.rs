@@ -1,7 +1,5 @@
-//! Services in this process, and what they answer of one party's table: nothing, however often they are asked.
+//! Checks that the services reveal nothing about one party's table, and that a caller who hangs up harms no job.
 
-use std::future::pending;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use quorate_client::api::JobSpec;
@@ -9,67 +7,20 @@ use quorate_client::clock::{now_ms, os_rng};
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::enrol::{Enroll, EnrollRequest};
-use quorate_protocols::job::{AcceptanceMinimums, RosterEntry};
+use quorate_protocols::job::RosterEntry;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::Leave;
-use quorate_protocols::wire::{Name, decode, encode};
-use quorate_server::http::{Access, Limits};
-use quorate_server::{aggregator, authority};
+use quorate_protocols::wire::{decode, encode};
 use reqwest::Client;
 use serde_json::Value;
-use tempfile::TempDir;
 use tokio::io::AsyncWriteExt as _;
-use tokio::net::{TcpListener, TcpStream};
-use tokio::task::JoinSet;
+use tokio::net::TcpStream;
 
-fn name(text: &str) -> Name {
-    Name::new(text).unwrap()
-}
+use crate::harness::{Deployment, name};
 
-/// An authority and an aggregator in this process, which end with this value.
-struct InProcessServices {
-    authority: String,
-    addr: SocketAddr,
-    _services: JoinSet<anyhow::Result<()>>,
-    _dir: TempDir,
-}
-
-impl InProcessServices {
-    async fn start() -> Self {
-        let dir = tempfile::tempdir().unwrap();
-        let listener = async || TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (keys, own) = (listener().await, listener().await);
-        let (keys_addr, addr) = (keys.local_addr().unwrap(), own.local_addr().unwrap());
-        let config = authority::AuthorityConfig {
-            name: name("a"),
-            tenant: name("t"),
-            store: dir.path().join("authority"),
-            minima: AcceptanceMinimums::default(),
-            aggregator: None,
-            max_epsilon: None,
-            access: Access::Loopback,
-            limits: Limits::default(),
-        };
-        let mut services = JoinSet::new();
-        services.spawn(authority::run(config, keys, pending()));
-        let authority = format!("http://{keys_addr}");
-        let config = aggregator::AggregatorConfig {
-            tenant: name("t"),
-            store: dir.path().join("aggregator"),
-            authorities: vec![authority.clone()],
-            access: Access::Loopback,
-            limits: aggregator::limits(),
-        };
-        services.spawn(aggregator::run(config, own, pending()));
-        let world = Self { authority, addr, _services: services, _dir: dir };
-        while !reqwest::get(world.url("/readyz")).await.unwrap().status().is_success() {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-        world
-    }
-
+impl Deployment {
     fn url(&self, path: &str) -> String {
-        format!("http://{}{path}", self.addr)
+        self.aggregator.url() + path
     }
 
     async fn get(&self, path: &str) -> Value {
@@ -95,7 +46,7 @@ impl InProcessServices {
 /// A job that is created by a caller who hangs up before the answer runs like any other.
 #[tokio::test]
 async fn a_job_whose_creator_hangs_up_is_run() {
-    let world = InProcessServices::start().await;
+    let world = Deployment::one_alone().await.unwrap();
     let work = async {
         let job = r#"{"title":"t","max_parties":3,"quorum":2,"sum":{"dim":3,"max_abs":9}}"#;
         let head = format!(
@@ -105,7 +56,7 @@ async fn a_job_whose_creator_hangs_up_is_run() {
         // Some hang up before the server has looked at their request, and get no job.
         let mut patience = Duration::ZERO;
         let jobs = loop {
-            let mut caller = TcpStream::connect(world.addr).await.unwrap();
+            let mut caller = TcpStream::connect(world.aggregator.addr()).await.unwrap();
             caller.write_all(format!("{head}{job}").as_bytes()).await.unwrap();
             tokio::time::sleep(patience).await;
             drop(caller);
@@ -125,7 +76,7 @@ async fn a_job_whose_creator_hangs_up_is_run() {
 /// A party of an earlier version says why it leaves, which may follow from its table: the others learn that it left.
 #[tokio::test]
 async fn nobody_is_told_why_a_party_left() {
-    let world = InProcessServices::start().await;
+    let world = Deployment::one_alone().await.unwrap();
     let job = r#"{"title":"t","max_parties":3,"quorum":3,"sum":{"dim":3,"max_abs":9}}"#;
     let created = world.post(&world.url("/v1/jobs"), job.into()).await;
     let created: Value = serde_json::from_slice(&created).unwrap();
@@ -136,7 +87,8 @@ async fn nobody_is_told_why_a_party_left() {
     let entry = RosterEntry::of(&name("bank-2"), 1, &keys);
     let enroll = Enroll { tenant: name("t"), entry: entry.clone() };
     let request = encode(&EnrollRequest::new(enroll, &keys, None));
-    let certificate = world.post(&format!("{}/v1/enrollments", world.authority), request).await;
+    let certificate =
+        world.post(&format!("{}/v1/enrollments", world.authorities[0].url()), request).await;
     let leave = Leave {
         manifest: Hash(hex::decode(job).unwrap().try_into().unwrap()),
         entry,
@@ -175,7 +127,7 @@ async fn nobody_is_told_why_a_party_left() {
 #[tokio::test]
 async fn metrics_do_not_say_how_many_rows_a_party_has() {
     const BYTES: usize = 54_321;
-    let world = InProcessServices::start().await;
+    let world = Deployment::one_alone().await.unwrap();
     let upload = async |example: &str| {
         let job = serde_json::to_vec(&toml::from_str::<JobSpec>(example).unwrap()).unwrap();
         let created = world.post(&world.url("/v1/jobs"), job).await;

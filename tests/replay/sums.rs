@@ -14,8 +14,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
-use quorate_server::http::{Access, Limits};
-use quorate_server::{aggregator, authority};
+use quorate_tests::testbed::in_process::ServiceRole;
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
@@ -95,36 +94,24 @@ impl ReplayedServices {
 
     /// Starts a process, for the first time or after a crash.
     fn start(&self, (process, name): (ProcessId, &'static str), job: Option<Hash>) -> Result<()> {
-        let (tenant, store) = (Name::new("t")?, self.folder.join(name));
+        let store = self.folder.join(name);
         match name {
-            "authority" => {
-                let config = authority::AuthorityConfig {
-                    name: Name::new("a0")?,
-                    tenant,
-                    store,
-                    minima: AcceptanceMinimums::default(),
-                    aggregator: Some(url(self.aggregator)),
-                    max_epsilon: None,
-                    access: Access::Loopback,
-                    limits: Limits::default(),
+            "authority" | "aggregator" => {
+                let (role, listener) = if name == "authority" {
+                    let role = ServiceRole::Authority {
+                        name: Name::new("a0")?,
+                        minimums: AcceptanceMinimums::default(),
+                        max_epsilon: None,
+                        aggregator: Some(url(self.aggregator)),
+                    };
+                    (role, &self.listeners[0])
+                } else {
+                    let authorities = vec![url(self.authority)];
+                    (ServiceRole::Aggregator { authorities }, &self.listeners[1])
                 };
-                let listener = TcpListener::from_std(self.listeners[0].try_clone()?)?;
+                let listener = TcpListener::from_std(listener.try_clone()?)?;
                 world::spawn_in(process, async move {
-                    let ended = authority::run(config, listener, std::future::pending()).await;
-                    world::note(&format!("ended: {ended:?}"));
-                });
-            }
-            "aggregator" => {
-                let config = aggregator::AggregatorConfig {
-                    tenant,
-                    store,
-                    authorities: vec![url(self.authority)],
-                    access: Access::Loopback,
-                    limits: aggregator::limits(),
-                };
-                let listener = TcpListener::from_std(self.listeners[1].try_clone()?)?;
-                world::spawn_in(process, async move {
-                    let ended = aggregator::run(config, listener, std::future::pending()).await;
+                    let ended = role.run(store, listener).await;
                     world::note(&format!("ended: {ended:?}"));
                 });
             }

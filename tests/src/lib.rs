@@ -1,6 +1,6 @@
-//! Servers that tests start for themselves: [`Postgres`], [`Bucket`], and what [`balance`]s between others; and what they
-//! say when a tool is missing. With the feature `sim` also the protocols' simulators: the real machines in memory, under
-//! faults and lies. The tests across the layers lie beside this library.
+//! What tests share: the [`testbed`] that runs Quorate, and the servers around it ([`Postgres`], [`Bucket`], [`balance`]).
+//!
+//! The feature `sim` adds the simulators, which run the real state machines in memory with faults and dishonest roles.
 
 mod balancer;
 mod bucket;
@@ -9,6 +9,7 @@ pub mod payments;
 mod postgres;
 #[cfg(feature = "sim")]
 pub mod sim;
+pub mod testbed;
 mod unchecked;
 #[cfg(feature = "sim")]
 pub mod vertical;

@@ -23,14 +23,14 @@ impl Prometheus {
         let rules = RULES.lines().filter(|line| !line.trim_start().starts_with("for:"));
         let rules = rules.collect::<Vec<_>>().join("\n").replace("[1h]", "[15s]");
         let global = json!({ "scrape_interval": "2s", "evaluation_interval": "1s" });
-        let settings = json!({ "global": global, "rule_files": [world.file("rules.yaml", &rules)], "scrape_configs": targets });
+        let settings = json!({ "global": global, "rule_files": [world.write("rules.yaml", &rules)], "scrape_configs": targets });
         // JSON is YAML.
-        world.file("prometheus.yml", &settings.to_string());
+        world.write("prometheus.yml", &settings.to_string());
         let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
         let mut command = Command::new("prometheus");
         command.args(["--config.file=prometheus.yml", "--storage.tsdb.path=series"]);
         command.arg(format!("--web.listen-address={address}"));
-        let Ok(child) = command.current_dir(world.dir.path()).stderr(Stdio::null()).spawn() else {
+        let Ok(child) = command.current_dir(world.folder()).stderr(Stdio::null()).spawn() else {
             quorate_tests::unchecked("alerts", "prometheus is not installed");
             return None;
         };
@@ -66,7 +66,7 @@ fn alerts_about_tokens_backups_and_a_stopped_service_fire_and_end() {
     let mut world = ProcessDeployment::start();
     let renew = |world: &ProcessDeployment, days: u32| {
         let create = format!("token create prometheus --role metrics --days {days} --store auth-1");
-        world.file("token", &world.run(&create));
+        world.write("token", &world.run(&create));
     };
     renew(&world, 1);
     // A token that is meant to be temporary needs no renewal.
@@ -81,9 +81,9 @@ fn alerts_about_tokens_backups_and_a_stopped_service_fire_and_end() {
     prometheus.expect(&world, &["Down"]);
     renew(&world, 90);
     prometheus.expect(&world, &[]);
-    world.stop(0);
+    world.kill("auth-1");
     prometheus.expect(&world, &["Down"]);
-    world.resume(0, "--store auth-1");
+    world.resume("auth-1", "--store auth-1");
     prometheus.expect(&world, &[]);
 }
 
@@ -93,17 +93,17 @@ fn alerts_about_a_missing_authority_and_a_failed_job_fire_and_end() {
     world.create("first", 2, 1);
     // The Prometheus operator copies the token into the settings without trimming it.
     let token = world.run("token create prometheus --role metrics --store agg");
-    world.file("anna", &world.run("token create anna --role creator --store agg"));
+    world.write("anna", &world.run("token create anna --role creator --store agg"));
     let targets = json!([target("quorate", &world.aggregator, &json!({ "credentials": token }))]);
-    world.stop(0);
-    world.stop(1);
-    world.resume(1, "--store agg");
+    world.kill("auth-1");
+    world.kill("agg");
+    world.resume("agg", "--store agg");
     let Some(prometheus) = Prometheus::start(&world, &targets) else { return };
     prometheus.expect(&world, &["AuthorityAway"]);
-    world.resume(0, "--store auth-1");
+    world.resume("auth-1", "--store auth-1");
     prometheus.expect(&world, &[]);
     let job = "title = 'alone'\nmax_parties = 3\nquorum = 3\ncollect_seconds = 1\nmax_attempts = 1\n[sum]\ndim = 1\nmax_abs = 9\n";
-    world.file("job.toml", job);
+    world.write("job.toml", job);
     world.run("job create job.toml --token anna");
     prometheus.expect(&world, &["JobFailed"]);
     prometheus.expect(&world, &[]);

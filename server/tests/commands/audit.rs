@@ -8,7 +8,7 @@ use super::{ProcessDeployment, fetch, quorate, text};
 
 /// Creates an operator's token in a file of its name.
 fn create(world: &ProcessDeployment, name: &str, by: &str) {
-    world.file(name, &world.run(&format!("token create {name} --role operator {by}")));
+    world.write(name, &world.run(&format!("token create {name} --role operator {by}")));
 }
 
 fn names(world: &ProcessDeployment, more: &str) -> Vec<String> {
@@ -40,7 +40,7 @@ fn the_log_shows_who_did_what_and_when() {
     assert_eq!(world.run(&format!("log --job {}", "0".repeat(64))), "");
 
     let whole = world.run("log --token anna --kind token");
-    world.stop(0);
+    world.kill("auth-1");
     assert_eq!(world.run("log --store auth-1 --kind token"), whole);
     let count = |filter: &str| world.run(&format!("log --store auth-1 {filter}")).lines().count();
     assert_eq!(
@@ -162,7 +162,7 @@ fn the_log_rejects_filters_that_can_match_nothing() {
 fn a_token_cannot_take_the_name_of_another_actor() {
     let world = ProcessDeployment::start();
     let job = world.create("one", 2, 1);
-    let _party = world.spawn("bank", &world.file("d.csv", "1,2,3\n"), &["--job", &job]);
+    let _party = world.spawn("bank", &world.write("d.csv", "1,2,3\n"), &["--job", &job]);
     world.until(|| world.said("bank", "enrolled"));
     for store in ["agg", "auth-1"] {
         for name in ["anyone", "aggregator", "operator", "0perator", "any-one", "auth-1", "bank"] {

@@ -141,7 +141,7 @@ fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
     let token = |name: &str, role: &str| {
         let mut create = quorate();
         create.args(["token", "create", name, "--role", role, "--store"]);
-        let done = create.arg(world.dir.path().join("agg")).output().unwrap();
+        let done = create.arg(world.path("agg")).output().unwrap();
         assert!(done.status.success(), "{}", text(&done.stderr));
         text(&done.stdout).trim().to_owned()
     };
@@ -192,7 +192,7 @@ fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
         browser.reads(what);
         assert_eq!(browser.run("window.here"), "true");
     };
-    let bad = world.file("bad.csv", "1,2,3\n");
+    let bad = world.write("bad.csv", "1,2,3\n");
     assert!(!world.party("bank-4", &bad, &["--job", &id]).output().unwrap().status.success());
     // Why is not for others.
     sees(&format!("left: {}", Code::PartyLeft.reason()));
@@ -200,7 +200,7 @@ fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
     let mut parties = Vec::new();
     for (index, [a, b, c]) in values.into_iter().enumerate() {
         let name = format!("bank-{}", index + 1);
-        let data = world.file(&format!("{name}.csv"), &format!("{a},{b},{c}\n{c},{b},{a}\n"));
+        let data = world.write(&format!("{name}.csv"), &format!("{a},{b},{c}\n{c},{b},{a}\n"));
         if index == 2 {
             sees("2 of 3 parties are here: bank-1, bank-2");
             if std::env::var_os("QUORATE_BLESS").is_some() {
@@ -213,7 +213,7 @@ fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
     }
     assert!(parties.iter_mut().all(ChildProcess::ends));
     sees("done, 2 of 2");
-    let token = world.file("ana.token", &ana);
+    let token = world.write("ana.token", &ana);
     let result = world.job(&["--token", token.to_str().unwrap(), "result", &id]);
     let sum = "777777";
     assert!(text(&result.stdout).contains(sum), "{}", text(&result.stderr));
@@ -232,7 +232,7 @@ fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
     let id = browser.run("document.querySelector('main code').innerText");
     let rows = "amount,country,fraud\n10,de,0\n20,fr,0\n30,de,1\n40,it,0\n";
     let join = |bank: usize| {
-        let data = world.file(&format!("stats-{bank}.csv"), rows);
+        let data = world.write(&format!("stats-{bank}.csv"), rows);
         world.spawn(&format!("bank-{bank}"), &data, &["--job", &id])
     };
     let mut parties: Vec<ChildProcess> = (1..=3).map(join).collect();
@@ -303,7 +303,7 @@ fn who_has_no_token_any_more_sees_no_further_facts() {
     let world = ProcessDeployment::start();
     let token = |arguments: &[&str]| {
         let mut command = quorate();
-        command.arg("token").args(arguments).arg("--store").arg(world.dir.path().join("agg"));
+        command.arg("token").args(arguments).arg("--store").arg(world.path("agg"));
         text(&command.output().unwrap().stdout).trim().to_owned()
     };
     let auditor = token(&["create", "auditor", "--role", "observer"]);

@@ -10,12 +10,12 @@ fn run_job(world: &ProcessDeployment, arguments: &str) -> (String, Value) {
     for bank in 0..3 {
         let row =
             |row: usize| format!("{},{}\n", (row * 7 + bank) % 100, ["no", "no", "yes"][row % 3]);
-        world.file(
+        world.write(
             &format!("{bank}.csv"),
             &format!("age,fraud\n{}", (0..300).map(row).collect::<String>()),
         );
     }
-    world.file("s.toml", &world.run("schema infer 0.csv --target fraud"));
+    world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
     let mut job = String::new();
     world.until(|| {
         let output = world.attempt(&format!("job create {arguments}"));
@@ -23,7 +23,7 @@ fn run_job(world: &ProcessDeployment, arguments: &str) -> (String, Value) {
         output.status.success()
     });
     let start = |bank| {
-        let data = world.dir.path().join(format!("{bank}.csv"));
+        let data = world.path(&format!("{bank}.csv"));
         world.spawn(&format!("bank-{bank}"), &data, &["--job", &job])
     };
     assert!([0, 1, 2].map(start).iter_mut().all(ChildProcess::ends), "{}", world.status(&job));
@@ -40,8 +40,7 @@ fn flags_set_the_standard_keys_and_written_files_use_them() {
     assert_eq!((&trees["row_share"], &trees["held_out_permille"]), (&json!(0.5), &json!(200)));
     for command in ["unlearn", "erase"] {
         world.run(&format!("job {command} {job} --party bank-0 --out {command}.toml"));
-        let written =
-            std::fs::read_to_string(world.dir.path().join(format!("{command}.toml"))).unwrap();
+        let written = std::fs::read_to_string(world.path(&format!("{command}.toml"))).unwrap();
         assert!(written.contains("\nsubsample = 0.5\n"), "{written}");
     }
     for (flag, key) in [
@@ -65,7 +64,7 @@ fn flags_set_the_standard_keys_and_written_files_use_them() {
 #[test]
 fn a_histogram_has_a_result_and_a_card() {
     let world = ProcessDeployment::start();
-    world.file(
+    world.write(
         "h.toml",
         "title = 'ages'\nmax_parties = 3\nquorum = 3\n[histogram]\ncolumn = 'age'\nedges = [25]",
     );

@@ -21,7 +21,7 @@ use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
 use super::console::Browser;
-use super::neighbours::LoggedService;
+use super::neighbours::start_service;
 use super::{ProcessDeployment, quorate, text};
 
 type FormFields = BTreeMap<String, String>;
@@ -212,7 +212,7 @@ fn people_and_programs_come_with_the_logins_of_their_organisation() {
     assert!(browser.text().contains("this login was not begun here"), "{}", browser.text());
 
     let list = |token: &str| {
-        let file = world.file("token", token);
+        let file = world.write("token", token);
         let done = world.job(&["--token", file.to_str().unwrap(), "list"]);
         text(&done.stdout) + &text(&done.stderr)
     };
@@ -328,13 +328,14 @@ fn a_wrong_issuer_is_reported_with_the_right_one() {
     let flags =
         format!("--oidc-issuer {issuer}/ --oidc-client quorate --oidc-role creator=modellers");
     let flags = format!("aggregator --authority http://127.0.0.1:1 {flags}");
-    let service = LoggedService::start(dir.path(), &flags);
+    let service = start_service(dir.path(), &flags);
     let right = format!("issuer is \"{issuer}\"");
     service.wait_for_log(&right);
     let doctor = quorate().args(["doctor", "--store", "store"]).current_dir(&dir).output().unwrap();
     assert!(text(&doctor.stdout).contains(&right), "{}", text(&doctor.stdout));
     let ask = |path: &str, token: Option<String>| {
-        let ask = reqwest::Client::new().get(format!("http://127.0.0.1:{}{path}", service.port));
+        let ask = reqwest::Client::new()
+            .get(format!("http://127.0.0.1:{}{path}", service.address.port()));
         let ask = token.into_iter().fold(ask, reqwest::RequestBuilder::bearer_auth);
         let answer = provider.runtime.block_on(async { ask.send().await?.text().await });
         answer.unwrap().replace("\\\"", "\"").replace("&quot;", "\"")
@@ -384,27 +385,27 @@ fn the_same_subject_of_another_issuer_owns_no_earlier_job() {
     let (old, new) = (TestProvider::start("none"), TestProvider::start("none"));
     let mut world = ProcessDeployment::start();
     let log_in = |world: &mut ProcessDeployment, provider: &TestProvider| {
-        world.stop(1);
+        world.kill("agg");
         let flags = "--store agg --oidc-client quorate --oidc-role creator=modellers";
-        world.resume(1, &format!("{flags} --oidc-issuer {}", provider.known.url));
-        world.file("token", &provider.known.token(&json!({})));
+        world.resume("agg", &format!("{flags} --oidc-issuer {}", provider.known.url));
+        world.write("token", &provider.known.token(&json!({})));
     };
     // Earlier versions stored an owner under this name, and no issuer.
     let earlier = world.create("earlier", 2, 1);
-    world.stop(1);
+    world.kill("agg");
     old.runtime.block_on(async {
-        let store = Store::open(&world.dir.path().join("agg")).await.unwrap();
+        let store = Store::open(&world.path("agg")).await.unwrap();
         let owner = Batch::new().put_record("job-owner", &earlier, b"oidc:ana".to_vec());
         store.commit(owner).await.unwrap();
         store.close().await;
     });
-    world.resume(1, "--store agg");
+    world.resume("agg", "--store agg");
     log_in(&mut world, &old);
     assert!(world.run("job --token token list").contains("earlier"));
 
     log_in(&mut world, &new);
     assert!(world.fail(&format!("job --token token cancel {earlier}")).contains("FORBIDDEN"));
-    world.file(
+    world.write(
         "job.toml",
         "title = 'later'\nmax_parties = 2\nquorum = 2\n[sum]\ndim = 2\nmax_abs = 9\n",
     );

@@ -1,11 +1,12 @@
 //! Services, parties and jobs as their users run them: one process each, on free ports of loopback.
 
-use std::io::{BufRead, BufReader, Read as _, Write as _};
+use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::ops::{Deref, DerefMut};
+use std::path::Path;
+use std::process::{Command, Output};
 
+use quorate_tests::testbed::{ChildProcess, PATIENCE, Testbed, isolated_command, text, wait_until};
 use serde_json::Value;
 
 mod alerts;
@@ -25,19 +26,10 @@ mod tables;
 mod traces;
 mod vertical;
 
-/// Far above what any step takes; only a hang meets it.
-const PATIENCE: Duration = Duration::from_secs(120);
+const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
 
 fn quorate() -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
-    for name in ["QUORATE_AGGREGATOR", "HTTPS_PROXY", "https_proxy", "NO_PROXY", "no_proxy"] {
-        command.env_remove(name);
-    }
-    command
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
+    isolated_command(PROGRAM)
 }
 
 /// Sends a request to a service on loopback, and returns the body of the answer.
@@ -51,36 +43,25 @@ fn fetch(base: &str, method: &str, path: &str, body: &str) -> std::io::Result<St
     Ok(answer.split_once("\r\n\r\n").unwrap_or_default().1.to_owned())
 }
 
-/// A process that ends with this value.
-struct ChildProcess(Child);
-
-impl Drop for ChildProcess {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-impl ChildProcess {
-    /// Waits for its end, and says whether it was a success.
-    fn ends(&mut self) -> bool {
-        let start = Instant::now();
-        loop {
-            if let Some(status) = self.0.try_wait().unwrap() {
-                return status.success();
-            }
-            assert!(start.elapsed() < PATIENCE, "a process goes on");
-            std::thread::sleep(Duration::from_millis(20));
-        }
-    }
-}
-
-/// One authority and an aggregator.
+/// A testbed with the authority `auth-1` and the aggregator `agg`.
 struct ProcessDeployment {
-    dir: tempfile::TempDir,
+    testbed: Testbed,
     aggregator: String,
     authority: String,
-    _services: Vec<ChildProcess>,
+}
+
+impl Deref for ProcessDeployment {
+    type Target = Testbed;
+
+    fn deref(&self) -> &Testbed {
+        &self.testbed
+    }
+}
+
+impl DerefMut for ProcessDeployment {
+    fn deref_mut(&mut self) -> &mut Testbed {
+        &mut self.testbed
+    }
 }
 
 impl ProcessDeployment {
@@ -94,22 +75,16 @@ impl ProcessDeployment {
 
     /// With further arguments of the authority and the aggregator.
     fn start_as(authority: &[&str], aggregator: &[&str]) -> Self {
-        let dir = tempfile::tempdir().unwrap();
-        let mut services = Vec::new();
-        let mut start = |arguments: &[&str], store: &str| {
-            let mut command = quorate();
-            command.args(arguments).args(["--listen", "127.0.0.1:0", "--store"]);
-            command.arg(dir.path().join(store)).stdout(Stdio::piped()).stderr(Stdio::null());
-            let mut child = command.spawn().unwrap();
-            let mut line = String::new();
-            BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-            services.push(ChildProcess(child));
-            format!("http://{}", line.trim().strip_prefix("listening on ").unwrap())
+        let mut testbed = Testbed::new(PROGRAM);
+        let mut serve = |name: &str, role: &str, more: &[&str]| {
+            let mut command = testbed.command(role);
+            command.args(more).arg("--store").arg(testbed.path(name));
+            testbed.serve_command(name, &mut command)
         };
-        let authority = start(&[&["authority", "--name", "auth-1"], authority].concat(), "auth-1");
-        let aggregator =
-            start(&[&["aggregator", "--authority", &authority], aggregator].concat(), "agg");
-        let world = Self { dir, aggregator, authority, _services: services };
+        let authority = serve("auth-1", "authority --name auth-1", authority);
+        let aggregator = serve("agg", &format!("aggregator --authority {authority}"), aggregator);
+        testbed.aggregator_url = Some(aggregator.clone());
+        let world = Self { testbed, aggregator, authority };
         world.until(|| {
             let listed = world.job(&["list"]);
             listed.status.success() || text(&listed.stderr).contains("this is for")
@@ -117,61 +92,19 @@ impl ProcessDeployment {
         world
     }
 
-    fn until(&self, mut done: impl FnMut() -> bool) {
-        let start = Instant::now();
-        while !done() {
-            assert!(start.elapsed() < PATIENCE, "nothing happens");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+    fn until(&self, is_done: impl FnMut() -> bool) {
+        wait_until("the deployment", is_done);
     }
 
-    fn file(&self, name: &str, text: &str) -> PathBuf {
-        let path = self.dir.path().join(name);
-        std::fs::write(&path, text).unwrap();
-        path
-    }
-
-    /// Runs a command in the deployment's folder. Its arguments are separated by spaces.
-    fn attempt(&self, arguments: &str) -> Output {
-        let mut command = quorate();
-        command.args(arguments.split(' ')).env("QUORATE_AGGREGATOR", &self.aggregator);
-        command.current_dir(self.dir.path()).output().unwrap()
-    }
-
-    /// Runs a command that must succeed, and returns its standard output.
-    fn run(&self, arguments: &str) -> String {
-        let done = self.attempt(arguments);
-        assert!(done.status.success(), "{arguments}: {}", text(&done.stderr));
-        text(&done.stdout)
-    }
-
-    /// Runs a command that must fail, and returns all that it printed.
-    fn fail(&self, arguments: &str) -> String {
-        let done = self.attempt(arguments);
-        assert!(!done.status.success(), "{arguments}: {}", text(&done.stdout));
-        text(&done.stdout) + &text(&done.stderr)
-    }
-
-    /// Kills the authority (0) or the aggregator (1).
-    fn stop(&mut self, service: usize) {
-        self._services[service].0.kill().unwrap();
-        self._services[service].0.wait().unwrap();
-    }
-
-    /// Starts a stopped service at its former address, with these further arguments.
-    fn resume(&mut self, service: usize, arguments: &str) {
-        let (role, url) = match service {
-            0 => (["authority", "--name", "auth-1"], &self.authority),
-            _ => (["aggregator", "--authority", &self.authority], &self.aggregator),
+    /// Starts a killed service at its former address, with these further arguments.
+    fn resume(&mut self, name: &str, arguments: &str) {
+        let (role, url) = match name {
+            "agg" => (format!("aggregator --authority {}", self.authority), &self.aggregator),
+            _ => (format!("authority --name {name}"), &self.authority),
         };
-        let mut command = quorate();
-        command.args(role).args(["--listen", url.trim_start_matches("http://")]);
-        command.args(arguments.split(' ')).current_dir(self.dir.path());
-        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-        let mut line = String::new();
-        BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        self._services[service] = ChildProcess(child);
-        assert!(line.starts_with("listening on"), "{arguments}");
+        let address = url.trim_start_matches("http://");
+        let mut command = self.command(&format!("{role} --listen {address} {arguments}"));
+        self.serve_command(name, command.env_remove("QUORATE_AGGREGATOR"));
     }
 
     fn job(&self, arguments: &[&str]) -> Output {
@@ -190,7 +123,7 @@ impl ProcessDeployment {
             "title = \"{title}\"\nmax_parties = 5\nquorum = {quorum}\ngrace_seconds = 0.2\n\
              [sum]\ndim = 3\n{settings}"
         );
-        let file = self.file("job.toml", &job);
+        let file = self.write("job.toml", &job);
         let mut id = String::new();
         // The aggregator may not have met its authority yet.
         self.until(|| {
@@ -210,23 +143,18 @@ impl ProcessDeployment {
         let mut command = quorate();
         command.args(["party", "--name", name, "--aggregator", &self.aggregator]);
         command.args(["--authority", &self.authority]).args(more);
-        command.arg("--data").arg(data).arg("--store").arg(self.dir.path().join(name));
+        command.arg("--data").arg(data).arg("--store").arg(self.path(name));
         command
     }
 
     /// Starts a party that writes into a file of its own.
     fn spawn(&self, name: &str, data: &Path, more: &[&str]) -> ChildProcess {
-        let log = std::fs::File::create(self.log(name)).unwrap();
-        let mut command = self.party(name, data, more);
-        ChildProcess(command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap())
-    }
-
-    fn log(&self, name: &str) -> PathBuf {
-        self.dir.path().join(format!("{name}.log"))
+        self.write(&format!("{name}.log"), "");
+        ChildProcess::start(&mut self.party(name, data, more), &self.log_path(name))
     }
 
     fn said(&self, name: &str, what: &str) -> bool {
-        std::fs::read_to_string(self.log(name)).unwrap().contains(what)
+        self.log(name).contains(what)
     }
 }
 
@@ -258,17 +186,17 @@ fn an_address_that_cannot_work_is_refused_with_one_that_can() {
 #[test]
 fn a_party_that_cannot_take_part_says_why_and_what_to_do() {
     let world = ProcessDeployment::start();
-    let good = world.file("good.csv", "1,2,3\n4,5,6\n");
+    let good = world.write("good.csv", "1,2,3\n4,5,6\n");
     let job = world.create("two rounds", 3, 2);
     // Its job by the beginning of the id.
     let short = ["--job", &job[..12]];
     for (file, what) in [("1,2,3\n", "has 1 lines"), ("1,2,3\n4,5\n", "line 2 has 2 values")] {
-        let done = world.party("p", &world.file("bad.csv", file), &short).output().unwrap();
+        let done = world.party("p", &world.write("bad.csv", file), &short).output().unwrap();
         let said = text(&done.stderr);
         assert!(!done.status.success() && said.contains(what), "{said}");
     }
     // That is for its owner alone, and so is a number beyond the limit, which keeps nobody from a job.
-    let large = world.spawn("q", &world.file("large.csv", "1,2,3\n4,5,6000\n"), &short);
+    let large = world.spawn("q", &world.write("large.csv", "1,2,3\n4,5,6000\n"), &short);
     world.until(|| world.said("q", "6000 is beyond max_abs"));
     world.until(|| world.said("q", "1 of 3 parties are here: q"));
     let shown = text(&world.job(&["show", &job]).stdout);
@@ -277,7 +205,7 @@ fn a_party_that_cannot_take_part_says_why_and_what_to_do() {
     let _waits = world.spawn("bank-1", &good, &short);
     world.until(|| world.said("bank-1", "parties are here: bank-1"));
     // The same name from a store that lacks its keys, and then another name from that store.
-    let elsewhere = world.dir.path().join("elsewhere");
+    let elsewhere = world.path("elsewhere");
     let twin = |name: &str, job: &str| {
         let mut command = quorate();
         command.args(["party", "--name", name, "--job", job, "--aggregator", &world.aggregator]);
@@ -297,10 +225,10 @@ fn a_party_that_cannot_take_part_says_why_and_what_to_do() {
 #[test]
 fn a_party_that_requires_privacy_refuses_hardly_any_noise() {
     let world = ProcessDeployment::start();
-    let data = world.file("d.csv", "1,2,3\n");
+    let data = world.write("d.csv", "1,2,3\n");
     let weak = "title = \"weak\"\nmax_parties = 5\nquorum = 3\n[sum]\ndim = 3\nmax_abs = 1000\n\
                 [privacy]\ndata_set = \"d\"\nepsilon = 1000.0\nclip = 10.0\nnoise_multiplier = 0.5\n";
-    let file = world.file("weak.toml", weak);
+    let file = world.write("weak.toml", weak);
     let mut job = String::new();
     world.until(|| {
         let done = world.job(&["create", file.to_str().unwrap()]);
@@ -317,12 +245,12 @@ fn a_party_that_requires_privacy_refuses_hardly_any_noise() {
 #[test]
 fn a_budget_is_shown_whatever_the_environment_says() {
     let world = ProcessDeployment::start();
-    let data = world.file("d.csv", "1,2,3\n");
+    let data = world.write("d.csv", "1,2,3\n");
     let job = world.create("one", 2, 1);
     let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
     assert!(parties.iter_mut().all(ChildProcess::ends));
     let mut budget = quorate();
-    budget.args(["party", "budget", "--store"]).arg(world.dir.path().join("a"));
+    budget.args(["party", "budget", "--store"]).arg(world.path("a"));
     let done = budget.env("QUORATE_AGGREGATOR", &world.aggregator).output().unwrap();
     assert!(text(&done.stdout).contains("nothing was spent"), "{}", text(&done.stderr));
 }
@@ -337,7 +265,7 @@ fn parties_that_take_any_job_begin_the_one_that_has_enough() {
     let files = ["1,2,3\n", "10,20,30\n", "100,200,300\n"];
     let mut parties: Vec<ChildProcess> = Vec::new();
     for (name, text) in ["a", "b", "c"].into_iter().zip(files) {
-        let file = world.file(&format!("{name}.csv"), text);
+        let file = world.write(&format!("{name}.csv"), text);
         parties.push(world.spawn(name, &file, &["--auto-join"]));
     }
     assert!(parties.iter_mut().all(ChildProcess::ends));
@@ -362,7 +290,7 @@ fn parties_that_take_any_job_begin_the_one_that_has_enough() {
     assert!(delete(&three, &["--yes"]).0);
     let gone = world.job(&["result", &three]);
     assert!(text(&gone.stderr).contains("UNKNOWN_JOB"), "{}", text(&gone.stderr));
-    let blobs = world.dir.path().join("agg/blobs");
+    let blobs = world.path("agg/blobs");
     assert!(blobs.is_dir() && !blobs.join(&three).exists());
 }
 
@@ -373,7 +301,7 @@ fn a_party_takes_part_in_several_jobs_at_a_time() {
     let rows: String = (0..5000).map(|row| format!("{},{},1\n", row % 1000, row / 1000)).collect();
     let start = |name: &str| {
         let more = ["--auto-join", "--keep-running", "--jobs", "2", "--allow-reuse"];
-        world.spawn(name, &world.file(&format!("{name}.csv"), &rows), &more)
+        world.spawn(name, &world.write(&format!("{name}.csv"), &rows), &more)
     };
     let _parties = ["a", "b"].map(start);
     world.until(|| world.status(&long)["opened"].as_u64() > Some(2));
@@ -389,7 +317,7 @@ fn a_party_takes_part_in_several_jobs_at_a_time() {
 fn a_party_that_stays_takes_the_next_job_and_looks_again_at_a_changed_file() {
     let world = ProcessDeployment::start();
     let first = world.create("first", 2, 1);
-    let files = ["a", "b"].map(|name| (name, world.file(&format!("{name}.csv"), "1,2,3\n")));
+    let files = ["a", "b"].map(|name| (name, world.write(&format!("{name}.csv"), "1,2,3\n")));
     let start = |(name, file): &(&str, PathBuf)| {
         world.spawn(name, file, &["--auto-join", "--keep-running"])
     };
@@ -417,7 +345,7 @@ fn a_party_refuses_a_second_sum_whether_its_numbers_fit_or_not() {
     let start = |(name, text)| {
         world.spawn(
             name,
-            &world.file(&format!("{name}.csv"), text),
+            &world.write(&format!("{name}.csv"), text),
             &["--auto-join", "--keep-running"],
         )
     };
@@ -429,7 +357,7 @@ fn a_party_refuses_a_second_sum_whether_its_numbers_fit_or_not() {
         world.until(|| {
             let joined = &world.status(&job)["joined"];
             assert_eq!(*joined, Value::Array(Vec::new()), "{title}");
-            let log = std::fs::read_to_string(world.log("a")).unwrap();
+            let log = world.log("a");
             log.lines().any(|line| line.contains(&title) && line.contains("summed the same values"))
         });
         assert!(world.job(&["cancel", &job]).status.success());

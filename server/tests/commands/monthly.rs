@@ -33,10 +33,10 @@ fn deployment(rows: u64) -> ProcessDeployment {
     let world = ProcessDeployment::start();
     for bank in 0..3 {
         for month in [1, 2] {
-            world.file(&format!("{bank}-m{month}.csv"), &table(bank, month, rows));
+            world.write(&format!("{bank}-m{month}.csv"), &table(bank, month, rows));
         }
     }
-    world.file("s.toml", &world.run("schema infer 0-m1.csv --target outcome"));
+    world.write("s.toml", &world.run("schema infer 0-m1.csv --target outcome"));
     world.until(|| world.attempt(STATS).status.success());
     world
 }
@@ -45,7 +45,7 @@ const STATS: &str = "job create --stats s.toml --parties 3";
 const TRAIN: &str = "job create --train s.toml --parties 3 --validation-fraction 0.2";
 
 fn spawn(world: &ProcessDeployment, bank: u64, job: &str, files: &str, set: &str) -> ChildProcess {
-    let data = world.dir.path().join(format!("{bank}-{files}.csv"));
+    let data = world.path(&format!("{bank}-{files}.csv"));
     world.spawn(&format!("bank-{bank}"), &data, &["--job", job, "--data-set", set])
 }
 
@@ -53,7 +53,7 @@ fn spawn(world: &ProcessDeployment, bank: u64, job: &str, files: &str, set: &str
 fn run_job(world: &ProcessDeployment, command: &str, files: &str, set: &str) -> String {
     let job = world.run(command).trim().to_owned();
     let mut parties = [0, 1, 2].map(|bank| spawn(world, bank, &job, files, set));
-    let log = || std::fs::read_to_string(world.log("bank-0")).unwrap();
+    let log = || world.log("bank-0");
     assert!(parties.iter_mut().all(ChildProcess::ends), "{}", log());
     job
 }
@@ -86,7 +86,7 @@ fn erased_copies_leave_no_row_in_the_store_and_no_version_is_reused() {
     // Small copies are in the database, and large copies are blobs.
     for rows in [400, 60_000] {
         let world = deployment(rows);
-        let has = |id: &str| contains_text(&world.dir.path().join("bank-0"), id);
+        let has = |id: &str| contains_text(&world.path("bank-0"), id);
         run_job(&world, STATS, "m1", "m");
         run_job(&world, STATS, "m2", "m-0");
         assert!(has("CUST10000007"));
@@ -130,7 +130,7 @@ fn a_copy_that_an_unfinished_job_uses_is_erased_only_on_request() {
     world.run("party erase-copies --store bank-0 --all --abandon-jobs");
     assert!(!spawn(&world, 0, &job, "m2", "m1").ends());
     assert!(world.said("bank-0", "cannot continue the job"));
-    assert!(!contains_text(&world.dir.path().join("bank-0"), "CUST"));
+    assert!(!contains_text(&world.path("bank-0"), "CUST"));
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn only_the_owner_is_warned_of_rows_from_another_data_set() {
     let world = deployment(400);
     run_job(&world, STATS, "m1", "m1");
     let job = world.run(STATS);
-    world.file("longer.csv", &table(0, 1, 900));
+    world.write("longer.csv", &table(0, 1, 900));
     for (arguments, warning) in [
         ("--data 0-m1.csv --data-set typo", Some("400 of the 400 rows")),
         ("--data 0-m1.csv", Some("400 of the 400 rows")),
@@ -151,7 +151,7 @@ fn only_the_owner_is_warned_of_rows_from_another_data_set() {
             format!("{} were already supplied as data set \"m1\"", warning.unwrap_or(""));
         assert_eq!(said.contains(&expected), warning.is_some(), "{arguments}: {said}");
     }
-    world.file("0-m2.csv", &table(0, 1, 400));
+    world.write("0-m2.csv", &table(0, 1, 400));
     let job = run_job(&world, STATS, "m2", "m2");
     assert!(world.said("bank-0", "already supplied") && !world.said("bank-1", "already supplied"));
     assert!(!world.status(&job).to_string().contains("already supplied"));
@@ -233,23 +233,23 @@ fn an_alert_has_the_same_class_as_its_score() {
 fn one_schema_file_reads_a_column_under_each_of_its_names() {
     let world = deployment(800);
     train(&world);
-    let schema = std::fs::read_to_string(world.dir.path().join("s.toml")).unwrap();
+    let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
     let own = format!("{schema}rename.amount_eur = 'amount'\nrename.Betrag = 'amount'\n");
-    world.file("own.toml", &own);
+    world.write("own.toml", &own);
     let noisy = "title = 'noisy'\nmax_parties = 3\nquorum = 3\n[privacy]\ndata_set = 'd'\nepsilon = 1.0\n[bayes.schema]\n";
-    world.file("noisy.toml", &format!("{noisy}{schema}"));
+    world.write("noisy.toml", &format!("{noisy}{schema}"));
     let jobs = [world.run(STATS), world.run("job create noisy.toml")];
     let scores = world.run("predict model.json 0-m1.csv");
     for name in ["amount", "amount_eur", "Betrag"] {
-        world.file("own.csv", &table(0, 1, 800).replace("amount", name));
+        world.write("own.csv", &table(0, 1, 800).replace("amount", name));
         assert_eq!(world.run("predict model.json own.csv --schema own.toml"), scores);
         for job in &jobs {
             check(&world, job, "--data own.csv --schema own.toml --data-set m1");
         }
     }
-    world.file("own.csv", &table(0, 1, 800).replace("amount", "total"));
+    world.write("own.csv", &table(0, 1, 800).replace("amount", "total"));
     world.fail("predict model.json own.csv --schema own.toml");
-    world.file("cents.toml", &format!("{schema}rename.cents = 'amount'\nunits.amount = 0.01\n"));
+    world.write("cents.toml", &format!("{schema}rename.cents = 'amount'\nunits.amount = 0.01\n"));
     let done = world.attempt("predict model.json 0-m1.csv --schema cents.toml");
     assert!(text(&done.stderr).contains("multiplied by 0.01"), "{}", text(&done.stderr));
 }
@@ -258,20 +258,15 @@ fn one_schema_file_reads_a_column_under_each_of_its_names() {
 fn a_values_line_turns_na_into_a_level() {
     let world = deployment(400);
     for bank in 0..3 {
-        world.file(&format!("{bank}-m1.csv"), &table(bank, 1, 400).replace(",pos,", ",NA,"));
+        world.write(&format!("{bank}-m1.csv"), &table(bank, 1, 400).replace(",pos,", ",NA,"));
     }
     let own = "target = 'outcome'\nclasses = ['genuine', 'fraud']\nvalues.channel = { NA = 'Namibia' }\n\
                columns = [{ name = 'channel', kind = { category = { levels = ['Namibia', 'web'] } } }]\n";
-    let own = world.file("s.toml", own);
+    let own = world.write("s.toml", own);
     let job = world.run(STATS);
     let more = ["--job", job.trim(), "--schema", own.to_str().unwrap()];
-    let start = |bank| {
-        world.spawn(
-            &format!("bank-{bank}"),
-            &world.dir.path().join(format!("{bank}-m1.csv")),
-            &more,
-        )
-    };
+    let start =
+        |bank| world.spawn(&format!("bank-{bank}"), &world.path(&format!("{bank}-m1.csv")), &more);
     assert!([0, 1, 2].map(start).iter_mut().all(ChildProcess::ends));
     let rows: usize = (0..3).map(|bank| table(bank, 1, 400).matches(",pos,").count()).sum();
     let result = world.run(&format!("job result {}", job.trim()));

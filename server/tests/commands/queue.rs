@@ -45,7 +45,7 @@ fn requests_per_sum(waiting: usize) -> u64 {
             + metric(&world.authority, "quorate_http_requests_total")
     };
     let done = || metric(&world.aggregator, "quorate_facts_total{what=\"job.done\"");
-    let (before, data) = (requests(), world.file("d.csv", "1,2,3\n"));
+    let (before, data) = (requests(), world.write("d.csv", "1,2,3\n"));
     let parties = ["a", "b", "c"]
         .map(|name| world.spawn(name, &data, &["--auto-join", "--keep-running", "--allow-reuse"]));
     world.until(|| {
@@ -69,7 +69,7 @@ fn parties_find_their_job_behind_more_than_a_page_of_others() {
     let world = ProcessDeployment::start();
     enqueue(&world, 330, 4);
     let job = enqueue(&world, 1, 3).remove(0);
-    let data = world.file("d.csv", "1,2,3\n");
+    let data = world.write("d.csv", "1,2,3\n");
     let _parties = ["a", "b", "c"].map(|name| world.spawn(name, &data, &["--auto-join"]));
     world.until(|| world.status(&job)["outcome"]["status"] == "done");
 }

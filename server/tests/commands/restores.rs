@@ -9,12 +9,12 @@ use super::{ChildProcess, ProcessDeployment, quorate, text};
 
 /// Creates an operator's token in a file of its name.
 fn create(world: &ProcessDeployment, name: &str, by: &str) {
-    world.file(name, &world.run(&format!("token create {name} --role operator {by}")));
+    world.write(name, &world.run(&format!("token create {name} --role operator {by}")));
 }
 
 fn run_shell(world: &ProcessDeployment, script: &str) {
     let mut shell = Command::new("sh");
-    assert!(shell.args(["-ec", script]).current_dir(world.dir.path()).status().unwrap().success());
+    assert!(shell.args(["-ec", script]).current_dir(world.folder()).status().unwrap().success());
 }
 
 fn is_suspended(world: &ProcessDeployment, token: &str) -> bool {
@@ -30,17 +30,17 @@ fn tokens_in_a_backup_work_only_after_an_operator_keeps_them() {
     create(&world, "anna", "--store agg");
     create(&world, "bert", "--store agg");
     world.run("store backup --store agg --out copy");
-    assert!(!world.dir.path().join("copy/operator.token").exists());
+    assert!(!world.path("copy/operator.token").exists());
     world.run("token revoke anna --store agg");
-    world.stop(1);
-    world.resume(1, "--store copy");
+    world.kill("agg");
+    world.resume("agg", "--store copy");
     assert!(is_suspended(&world, "anna") && is_suspended(&world, "bert"));
     assert!(world.fail("doctor --store copy").contains("TOKENS_SUSPENDED"));
     world.fail("token keep anna --token anna");
     world.fail("token keep anna betr --store copy");
     world.run("token keep bert --store copy");
-    world.stop(1);
-    world.resume(1, "--store copy");
+    world.kill("agg");
+    world.resume("agg", "--store copy");
     assert!(is_suspended(&world, "anna") && !is_suspended(&world, "bert"));
     assert_eq!(world.run("token list --store copy").matches("SUSPENDED").count(), 1);
     assert_eq!(world.run("log --store copy --kind store.restored,token.kept").lines().count(), 2);
@@ -50,16 +50,16 @@ fn tokens_in_a_backup_work_only_after_an_operator_keeps_them() {
 fn a_copied_folder_loses_its_credentials_but_a_renamed_folder_does_not() {
     let mut world = ProcessDeployment::start();
     create(&world, "anna", "--store auth-1");
-    world.file("invitation", &world.run("invite bank --store auth-1"));
-    world.stop(0);
+    world.write("invitation", &world.run("invite bank --store auth-1"));
+    world.kill("auth-1");
     run_shell(&world, "cp -a auth-1 copy; mv auth-1 renamed");
-    world.resume(0, "--store renamed");
+    world.resume("auth-1", "--store renamed");
     assert!(!is_suspended(&world, "anna"));
-    world.stop(0);
+    world.kill("auth-1");
     run_shell(&world, "rm -r renamed; cp -a copy renamed");
-    world.resume(0, "--store renamed");
+    world.resume("auth-1", "--store renamed");
     assert!(is_suspended(&world, "anna"));
-    let invitation = std::fs::read_to_string(world.dir.path().join("invitation")).unwrap();
+    let invitation = std::fs::read_to_string(world.path("invitation")).unwrap();
     let rejected = world.fail(&format!("join --store bank {}", invitation.trim()));
     assert!(rejected.contains("INVITATION_EXPIRED"), "{rejected}");
     world.run("token keep --all --store renamed");
@@ -70,13 +70,13 @@ fn a_copied_folder_loses_its_credentials_but_a_renamed_folder_does_not() {
 fn an_operator_declares_a_restore_that_keeps_the_files() {
     let mut world = ProcessDeployment::start();
     create(&world, "anna", "--store agg");
-    world.stop(1);
-    world.resume(1, "--store agg --witness guard");
-    world.stop(1);
+    world.kill("agg");
+    world.resume("agg", "--store agg --witness guard");
+    world.kill("agg");
     run_shell(&world, "cp -a agg snapshot");
-    world.resume(1, "--store agg --witness guard");
+    world.resume("agg", "--store agg --witness guard");
     world.run("token revoke anna --store agg");
-    world.stop(1);
+    world.kill("agg");
     run_shell(&world, "cp snapshot/store.sqlite* agg");
     let start = format!(
         "aggregator --listen 127.0.0.1:0 --authority {} --store agg --witness guard",
@@ -85,7 +85,7 @@ fn an_operator_declares_a_restore_that_keeps_the_files() {
     assert!(world.fail(&start).contains("quorate store restored"));
     assert!(world.fail("store restored --store auth-1").contains("authority recover"));
     world.run("store restored --store agg --witness guard");
-    world.resume(1, "--store agg --witness guard");
+    world.resume("agg", "--store agg --witness guard");
     assert!(is_suspended(&world, "anna"));
 }
 
@@ -98,7 +98,7 @@ fn start_shared(
     let mut command = quorate();
     command.args(arguments.split(' ')).args(["--store", "agg", "--database", database]);
     command.args(["--vectors", &bucket.url()]).envs(bucket.settings());
-    command.current_dir(world.dir.path()).stdout(Stdio::piped()).stderr(Stdio::null());
+    command.current_dir(world.folder()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut running = ChildProcess(command.spawn().unwrap());
     let mut line = String::new();
     BufReader::new(running.0.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
@@ -112,7 +112,7 @@ fn a_database_from_a_dump_loses_its_credentials_but_a_moved_store_does_not() {
         (ProcessDeployment::start(), Bucket::start(), Postgres::start());
     let (first, second) = (server.database(), server.database());
     create(&world, "anna", "--store agg");
-    world.stop(1);
+    world.kill("agg");
     assert!(start_shared(&world, "store copy", (&first, &bucket)).ends());
     let address = world.aggregator.trim_start_matches("http://");
     let serve = format!("aggregator --listen {address} --authority {}", world.authority);

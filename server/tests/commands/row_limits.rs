@@ -10,12 +10,12 @@ fn deployment(rows: [usize; 3]) -> ProcessDeployment {
     for (bank, rows) in rows.into_iter().enumerate() {
         let row =
             |row: usize| format!("{},{}\n", (row * 7 + bank) % 1000, ["no", "no", "yes"][row % 3]);
-        world.file(
+        world.write(
             &format!("{bank}.csv"),
             &format!("amount,fraud\n{}", (0..rows).map(row).collect::<String>()),
         );
     }
-    world.file("s.toml", &world.run("schema infer 0.csv --target fraud"));
+    world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
     world.until(|| world.attempt("job create --stats s.toml --parties 3").status.success());
     world
 }
@@ -25,10 +25,10 @@ fn result(world: &ProcessDeployment, settings: &str) -> (String, Value) {
     let job = world.run(&format!("job create {settings} --parties 3"));
     let job = job.trim();
     let start = |bank| {
-        let own = world.dir.path().join(format!("{bank}.json"));
+        let own = world.path(&format!("{bank}.json"));
         world.spawn(
             &format!("bank-{bank}"),
-            &world.dir.path().join(format!("{bank}.csv")),
+            &world.path(&format!("{bank}.csv")),
             &["--job", job, "--model", own.to_str().unwrap()],
         )
     };
@@ -52,7 +52,7 @@ fn a_result_reports_that_every_table_was_sampled() {
         json["row_limit"],
         json!({ "max_rows": 1000, "sampled_rows": 512, "cut": "likely" })
     );
-    let at_party = std::fs::read(world.dir.path().join("0.json")).unwrap();
+    let at_party = std::fs::read(world.path("0.json")).unwrap();
     assert_eq!(serde_json::from_slice::<Value>(&at_party).unwrap()["row_limit"], json["row_limit"]);
     assert!(shown.contains("rows: 1536") && shown.contains("only a part of the rows"), "{shown}");
 }
@@ -118,8 +118,8 @@ fn a_grown_table_counts_from_300_new_rows_on() {
     let rows_after = |added: usize| {
         for bank in 0..3 {
             let name = format!("{bank}.csv");
-            let table = std::fs::read_to_string(world.dir.path().join(&name)).unwrap();
-            world.file(&name, &(table + &"17,no\n".repeat(added)));
+            let table = std::fs::read_to_string(world.folder().join(&name)).unwrap();
+            world.write(&name, &(table + &"17,no\n".repeat(added)));
         }
         result(&world, "--stats s.toml").1["statistics"]["rows"].as_u64().unwrap()
     };
@@ -131,11 +131,10 @@ fn a_party_with_a_renamed_column_can_correct_its_file_and_join() {
     let world = deployment([100; 3]);
     let job = world.run("job create --stats s.toml --parties 3");
     let more = ["--job", job.trim()];
-    assert!(!world.spawn("bank-0", &world.file("renamed.csv", "sum,fraud\n1,no\n"), &more).ends());
+    assert!(!world.spawn("bank-0", &world.write("renamed.csv", "sum,fraud\n1,no\n"), &more).ends());
     assert!(world.said("bank-0", "rename.NAME = \"amount\""));
-    let start = |bank| {
-        world.spawn(&format!("bank-{bank}"), &world.dir.path().join(format!("{bank}.csv")), &more)
-    };
+    let start =
+        |bank| world.spawn(&format!("bank-{bank}"), &world.path(&format!("{bank}.csv")), &more);
     assert!(
         [0, 1, 2].map(start).iter_mut().all(ChildProcess::ends),
         "{}",

@@ -5,6 +5,8 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::Stdio;
 
+use quorate_tests::testbed::LoggedService;
+
 use super::{ChildProcess, PATIENCE, ProcessDeployment, quorate, text};
 
 /// The answer of a service to a `GET` with a token.
@@ -18,15 +20,11 @@ fn get(address: &str, path: &str, token: &str) -> String {
     answer
 }
 
-/// Starts a service, and says where it listens.
+/// Starts a service, and returns its address.
 fn serve(role: &[&str], store: &Path) -> (ChildProcess, String) {
-    let mut command = quorate();
-    command.args(role).args(["--listen", "127.0.0.1:0", "--store"]).arg(store);
-    let mut running =
-        ChildProcess(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
-    let mut line = String::new();
-    BufReader::new(running.0.stdout.take().unwrap()).read_line(&mut line).unwrap();
-    (running, line.trim().strip_prefix("listening on ").unwrap().to_owned())
+    let log = store.with_extension("out");
+    let service = LoggedService::start(quorate().args(role).arg("--store").arg(store), &log);
+    service.map(|service| (service.process, service.address.to_string())).unwrap()
 }
 
 #[test]
@@ -46,8 +44,12 @@ fn a_wrong_setting_ends_a_service_as_a_wrong_flag_does() {
 #[test]
 fn a_service_whose_log_nobody_reads_goes_on() {
     let dir = tempfile::tempdir().unwrap();
-    let role = ["authority", "--name", "a", "--log", "debug"];
-    let (mut running, address) = serve(&role, &dir.path().join("s"));
+    let mut command = quorate();
+    command.args("authority --name a --log debug --listen 127.0.0.1:0 --store s".split(' '));
+    command.current_dir(dir.path()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let (mut running, mut line) = (ChildProcess(command.spawn().unwrap()), String::new());
+    BufReader::new(running.0.stdout.take().unwrap()).read_line(&mut line).unwrap();
+    let address = line.trim().strip_prefix("listening on ").unwrap().to_owned();
     drop(running.0.stderr.take());
     let answers = || {
         for _ in 0..20 {
@@ -92,7 +94,7 @@ fn a_store_is_measured_and_copied_while_its_service_runs_and_old_jobs_are_erased
     let mut world = ProcessDeployment::start();
     let job = world.create("old", 2, 1);
     assert!(world.job(&["cancel", &job]).status.success());
-    let (agg, copy) = (world.dir.path().join("agg"), world.dir.path().join("copy"));
+    let (agg, copy) = (world.path("agg"), world.path("copy"));
     let store = |arguments: &[&str], of: &Path| {
         let done = quorate().arg("store").args(arguments).arg("--store").arg(of).output().unwrap();
         (done.status.success(), text(&done.stdout) + &text(&done.stderr))
@@ -102,10 +104,10 @@ fn a_store_is_measured_and_copied_while_its_service_runs_and_old_jobs_are_erased
     let out = ["backup", "--out", copy.to_str().unwrap()];
     let (copied, said) = store(&out, &agg);
     assert!(copied, "{said}");
-    let (refused, why) = store(&out, &world.dir.path().join("auth-1"));
+    let (refused, why) = store(&out, &world.path("auth-1"));
     assert!(!refused && why.contains("quorate backup"), "{why}");
 
-    drop(world._services.pop());
+    world.kill("agg");
     let listed = |store: &Path, more: &[&str]| {
         let role = [&["aggregator", "--authority", &world.authority], more].concat();
         let ((running, address), job) = (serve(&role, store), job.clone());
@@ -120,12 +122,12 @@ fn a_store_is_measured_and_copied_while_its_service_runs_and_old_jobs_are_erased
 #[test]
 fn a_job_names_who_created_it_and_ended_jobs_are_not_told_to_who_waits() {
     let world = ProcessDeployment::start();
-    let operator = world.dir.path().join("agg");
+    let operator = world.path("agg");
     let mut create = quorate();
     create.args(["token", "create", "anna", "--role", "creator", "--store"]).arg(&operator);
     let token = create.output().unwrap();
-    let token = world.file("anna.token", &text(&token.stdout));
-    let job = world.file(
+    let token = world.write("anna.token", &text(&token.stdout));
+    let job = world.write(
         "job.toml",
         "title = \"t\"\nmax_parties = 3\nquorum = 3\n[sum]\ndim = 1\nmax_abs = 9\n",
     );

@@ -6,6 +6,8 @@ use std::process::{Command, Stdio};
 
 use quorate_tests::{Bucket, Postgres};
 
+use quorate_tests::testbed::LoggedService;
+
 use super::{ChildProcess, ProcessDeployment, fetch, quorate, text};
 
 #[test]
@@ -14,15 +16,14 @@ fn a_job_continues_after_its_authority_gets_a_new_store_key() {
     let job = world.create("before", 2, 1);
     world.until(|| world.run("log --store auth-1").contains("job.approved"));
     for (name, digit) in [("old", "1"), ("new", "2"), ("other", "3")] {
-        world.file(name, &digit.repeat(64));
+        world.write(name, &digit.repeat(64));
     }
     let rekey = "store rekey --store auth-1";
     assert!(world.fail(&format!("{rekey} --new-key old")).contains("in use"));
-    world.stop(0);
+    world.kill("auth-1");
     world.run(&format!("{rekey} --new-key old"));
     let files = |world: &ProcessDeployment| {
-        let read =
-            |name| std::fs::read(world.dir.path().join("auth-1").join(name)).unwrap_or_default();
+        let read = |name| std::fs::read(world.path("auth-1").join(name)).unwrap_or_default();
         [read("store.sqlite"), read("store.sqlite-wal")].concat()
     };
     let before = files(&world);
@@ -46,8 +47,8 @@ fn a_job_continues_after_its_authority_gets_a_new_store_key() {
     assert!(!files(&world).windows(48).any(|bytes| sealed.contains(&bytes)));
     assert!(world.fail(&format!("{rekey} --store-key old --new-key other")).contains("sealed"));
 
-    world.resume(0, "--store auth-1 --store-key new");
-    let data = world.file("d.csv", "1,2,3\n");
+    world.resume("auth-1", "--store auth-1 --store-key new");
+    let data = world.write("d.csv", "1,2,3\n");
     assert!(
         ["a", "b"]
             .map(|name| world.spawn(name, &data, &["--job", &job]))
@@ -61,8 +62,8 @@ fn a_job_continues_after_its_authority_gets_a_new_store_key() {
 fn the_command_of_the_timer_writes_a_backup_that_recovers_the_authority() {
     let mut world = ProcessDeployment::start();
     let reader = world.run("backup --make-key reader.key");
-    world.stop(0);
-    world.resume(0, &format!("--store auth-1 --backup-to {}", reader.trim()));
+    world.kill("auth-1");
+    world.resume("auth-1", &format!("--store auth-1 --backup-to {}", reader.trim()));
     let unit = include_str!("../../deb/quorate-backup@.service");
     let command =
         unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/bin/quorate ")).unwrap();
@@ -74,7 +75,7 @@ fn the_command_of_the_timer_writes_a_backup_that_recovers_the_authority() {
     world.fail(&command);
     let metrics = || fetch(&world.authority, "GET", "/metrics", "").unwrap();
     assert!(metrics().contains("quorate_backup_exists 0"));
-    let folder = world.dir.path().join("backups");
+    let folder = world.path("backups");
     std::fs::create_dir(&folder).unwrap();
     world.run(&command);
     assert!(metrics().contains("quorate_backup_exists 1"));
@@ -112,10 +113,10 @@ fn systemd_accepts_the_backup_units() {
 fn a_restored_aggregator_names_the_jobs_that_cannot_resume() {
     let mut world = ProcessDeployment::start();
     let file = "title = 't'\nmax_parties = 2\nquorum = 2\ncollect_seconds = 10\n[sum]\ndim = 2\nmax_abs = 9999\nrounds = 5000\n";
-    world.file("job.toml", file);
+    world.write("job.toml", file);
     world.until(|| world.attempt("job create job.toml").status.success());
     let job = world.run("job create job.toml").trim().to_owned();
-    let data = world.file("d.csv", &(0..5000).map(|row| format!("{row},1\n")).collect::<String>());
+    let data = world.write("d.csv", &(0..5000).map(|row| format!("{row},1\n")).collect::<String>());
     let _parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
     let opened = |world: &ProcessDeployment| world.status(&job)["opened"].as_u64().unwrap();
     world.until(|| opened(&world) > 1);
@@ -127,8 +128,8 @@ fn a_restored_aggregator_names_the_jobs_that_cannot_resume() {
         found.contains(&format!("ROUNDS_FORGOTTEN: a party of job {job}"))
     };
     assert!(!is_reported(&world, "agg"));
-    world.stop(1);
-    world.resume(1, "--store copy");
+    world.kill("agg");
+    world.resume("agg", "--store copy");
     // A copy that was made in the middle of an opening ends the job before a party asks.
     world.until(|| is_reported(&world, "copy") || !world.status(&job)["outcome"].is_null());
     world.until(|| !world.status(&job)["outcome"].is_null());
@@ -155,13 +156,13 @@ fn the_doctor_reports_a_party_that_is_ahead_of_the_store() {
 fn a_shared_store_keeps_its_identity_and_its_tokens_under_a_new_key() {
     let (world, bucket, database) =
         (ProcessDeployment::start(), Bucket::start(), Postgres::common());
-    world.file("old", &"1".repeat(64));
-    world.file("new", &"2".repeat(64));
+    world.write("old", &"1".repeat(64));
+    world.write("new", &"2".repeat(64));
     let shared = |arguments: &str| {
         let mut command = quorate();
         command.args(arguments.split(' ')).args(["--store", "node", "--vectors", &bucket.url()]);
         command.env("QUORATE_DATABASE", &database).envs(bucket.settings());
-        command.current_dir(world.dir.path()).stderr(Stdio::null());
+        command.current_dir(world.folder()).stderr(Stdio::null());
         command
     };
     let start = |key: &str| {
@@ -169,13 +170,10 @@ fn a_shared_store_keeps_its_identity_and_its_tokens_under_a_new_key() {
             "aggregator --listen 127.0.0.1:0 --authority {} --store-key {key}",
             world.authority
         );
-        let mut running = ChildProcess(shared(&role).stdout(Stdio::piped()).spawn().unwrap());
-        let mut line = String::new();
-        BufReader::new(running.0.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        let address = line.trim().strip_prefix("listening on ")?;
+        let running = LoggedService::start(&mut shared(&role), &world.log_path("node")).ok()?;
         let mut verify = None;
         world.until(|| {
-            let about = fetch(address, "GET", "/v1/aggregator", "").unwrap();
+            let about = fetch(&running.url(), "GET", "/v1/aggregator", "").unwrap();
             verify =
                 serde_json::from_str::<serde_json::Value>(&about).unwrap().get("verify").cloned();
             verify.is_some()
@@ -191,7 +189,7 @@ fn a_shared_store_keeps_its_identity_and_its_tokens_under_a_new_key() {
         .args(early)
         .env("QUORATE_DATABASE", &database)
         .envs(bucket.settings())
-        .current_dir(world.dir.path())
+        .current_dir(world.folder())
         .output();
     assert!(text(&early.unwrap().stderr).contains("stop all aggregators"));
     drop(running);

@@ -83,7 +83,7 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
     let (header, rows) = table.split_once('\n').unwrap();
     let rows: Vec<&str> = rows.lines().collect();
     let write = |bank: usize, from: usize, to: usize| {
-        world.file(
+        world.write(
             &format!("bank-{bank}.csv"),
             &format!("{header}\n{}\n", rows[from..to].join("\n")),
         )
@@ -92,16 +92,16 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
     let infer = |file: &Path| {
         let inferred =
             quorate().args(["schema", "infer", "--target", "default"]).arg(file).output();
-        world.file(
+        world.write(
             &format!("{}.toml", file.file_stem().unwrap().display()),
             &text(&inferred.unwrap().stdout),
         )
     };
     let schemas = files.each_ref().map(|file| infer(file));
     let agreed = quorate().args(["schema", "check"]).args(&schemas).output().unwrap();
-    let schema = world.file("schema.toml", &text(&agreed.stdout));
+    let schema = world.write("schema.toml", &text(&agreed.stdout));
     let models: Vec<PathBuf> =
-        (1..4).map(|bank| world.dir.path().join(format!("model-{bank}.json"))).collect();
+        (1..4).map(|bank| world.path(&format!("model-{bank}.json"))).collect();
     let run = |create: &[&str], files: &[PathBuf; 3]| -> Value {
         let created = world.job(&[&["create"], create].concat());
         assert!(created.status.success(), "{}", text(&created.stderr));
@@ -112,7 +112,7 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
         });
         let mut parties: Vec<ChildProcess> = parties.collect();
         world.until(|| parties.iter_mut().all(ChildProcess::ends));
-        let log = std::fs::read_to_string(world.log("bank-2")).unwrap();
+        let log = world.log("bank-2");
         assert_eq!(world.status(&job)["outcome"]["status"], "done", "{log}");
         assert!(log.contains("our own rows alone: average precision"), "{log}");
         serde_json::from_slice(&std::fs::read(&models[0]).unwrap()).unwrap()

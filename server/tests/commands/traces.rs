@@ -43,7 +43,7 @@ fn a_round_is_one_trace_of_all_services() {
     let job = world.create("traced", 3, 2);
     let mut parties = Vec::new();
     for name in ["a", "b", "c"] {
-        let data = world.file(&format!("{name}.csv"), "1,2,3\n4,5,6\n");
+        let data = world.write(&format!("{name}.csv"), "1,2,3\n4,5,6\n");
         parties.push(world.spawn(name, &data, &["--job", &job]));
     }
     assert!(parties.iter_mut().all(ChildProcess::ends));
@@ -102,7 +102,7 @@ fn traces_do_not_follow_a_redirect() {
     for value in 0..2 {
         let before = SENT.load(Ordering::SeqCst);
         let job = world.create("traced", 2, 1);
-        let data = world.file("rows.csv", &format!("1,2,{value}\n"));
+        let data = world.write("rows.csv", &format!("1,2,{value}\n"));
         let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
         assert!(parties.iter_mut().all(ChildProcess::ends));
         world.until(|| SENT.load(Ordering::SeqCst) > before);

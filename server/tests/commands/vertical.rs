@@ -37,13 +37,13 @@ blocks = [
 #[test]
 fn how_many_rows_are_common_is_for_the_parties_of_the_job() {
     let world = ProcessDeployment::start();
-    let file = world.file("vertical.toml", JOB);
+    let file = world.write("vertical.toml", JOB);
     let created = world.job(&["create", file.to_str().unwrap()]);
     assert!(created.status.success(), "{}", text(&created.stderr));
     let job = text(&created.stdout).trim().to_owned();
     let rows = |row: usize| format!("c{row},{},{}\n", row % 40, row % 2);
     let table = "id,x,late\n".to_owned() + &(0..40).map(rows).collect::<String>();
-    let table = world.file("rows.csv", &table);
+    let table = world.write("rows.csv", &table);
     let names = ["bureau", "lender", "shop"];
     let mut parties = names.map(|name| world.spawn(name, &table, &["--job", &job]));
     assert!(parties.iter_mut().all(ChildProcess::ends));

@@ -13,33 +13,33 @@ fn an_operator_elsewhere_gets_backups_for_those_whom_the_settings_name() {
         "backups::an_operator_elsewhere_gets_backups_for_those_whom_the_settings_name",
         |mut world| {
             let [ours, own] = ["ours.key", "own.key"]
-                .map(|file| world.ok(&format!("backup --make-key {file}")).trim().to_owned());
+                .map(|file| world.run(&format!("backup --make-key {file}")).trim().to_owned());
             world.serve("auth-1", &authority("auth-1"));
-            let token = world.ok("token create colleague --role operator --store auth-1");
+            let token = world.run("token create colleague --role operator --store auth-1");
             world.write("colleague.token", &token);
             let ask = |to: &str| format!("backup --token colleague.token --out x.age {to}");
             for to in [String::new(), format!("--to {own}")] {
-                let refused = world.refused(&ask(&to), "");
+                let refused = world.fail(&ask(&to));
                 assert!(refused.contains("write backup-to"), "{refused}");
             }
             assert!(!world.path("x.age").exists());
 
             let settings = format!("init {} --backup-to {ours}", authority("auth-1"));
-            let settings = world.ok(&settings);
+            let settings = world.run(&settings);
             world.write("auth-1.toml", &settings);
             world.kill("auth-1");
             world.serve("auth-1", "authority --config auth-1.toml");
             for to in [format!("--to {own}"), format!("--to {ours} --to {own}")] {
-                let refused = world.refused(&ask(&to), "");
+                let refused = world.fail(&ask(&to));
                 assert!(refused.contains("is none of those"), "{refused}");
             }
-            world.ok(&ask(&format!("--to {ours}")));
-            world.ok(&ask(""));
+            world.run(&ask(&format!("--to {ours}")));
+            world.run(&ask(""));
             world.kill("auth-1");
             let recover = "authority recover --store new --backup x.age --identity";
-            let refused = world.refused(&format!("{recover} own.key"), "");
+            let refused = world.fail(&format!("{recover} own.key"));
             assert!(refused.contains("cannot be read with this --identity"), "{refused}");
-            world.ok(&format!("{recover} ours.key"));
+            world.run(&format!("{recover} ours.key"));
         },
     );
 }
@@ -66,13 +66,13 @@ async fn asked(from: &str, token: &str, key: &str) -> String {
 #[test]
 fn other_keys_are_named_on_the_authoritys_machine_alone() {
     alone("backups::other_keys_are_named_on_the_authoritys_machine_alone", |mut world| {
-        let key = world.ok("backup --make-key own.key");
+        let key = world.run("backup --make-key own.key");
         let key = key.trim();
         world.serve(
             "auth-1",
             "authority --name auth-1 --store auth-1 --listen auth-1.example:7101 --plain-http-from-anyone",
         );
-        world.ok(&format!("backup --store auth-1 --out x.age --to {key}"));
+        world.run(&format!("backup --store auth-1 --out x.age --to {key}"));
         let token = std::fs::read_to_string(world.path("auth-1/operator.token")).unwrap();
         let token = format!("authorization: Bearer {}\r\n", token.trim());
         // Where everybody may do everything, this is not part of it, nor for whoever got hold of the store's token.
@@ -87,19 +87,19 @@ fn other_keys_are_named_on_the_authoritys_machine_alone() {
 fn the_unused_invitations_of_a_leaver_end() {
     alone("backups::the_unused_invitations_of_a_leaver_end", |mut world| {
         world.serve("auth-1", &authority("auth-1"));
-        world.write("olga.token", &world.ok("token create olga --role operator --store auth-1"));
+        world.write("olga.token", &world.run("token create olga --role operator --store auth-1"));
         world.write(
             "deputy.token",
-            &world.ok("token create deputy --role operator --token olga.token"),
+            &world.run("token create deputy --role operator --token olga.token"),
         );
         let hers =
-            ["olga", "deputy"].map(|by| world.ok(&format!("invite of-{by} --token {by}.token")));
-        let other = world.ok("invite bank-1 --store auth-1");
-        world.ok("token revoke --person olga --store auth-1");
+            ["olga", "deputy"].map(|by| world.run(&format!("invite of-{by} --token {by}.token")));
+        let other = world.run("invite bank-1 --store auth-1");
+        world.run("token revoke --person olga --store auth-1");
         for (number, line) in hers.iter().enumerate() {
-            let refused = world.refused(&format!("join --store hers-{number}"), line);
+            let refused = world.fail_with(&format!("join --store hers-{number}"), line);
             assert!(refused.contains("INVITATION_EXPIRED"), "{refused}");
         }
-        world.given("join --store bank-1", &other);
+        world.run_with("join --store bank-1", &other);
     });
 }

@@ -30,7 +30,7 @@ fn spent(world: &HostWorld, job: &str, authority: &str) -> Value {
     if !world.path(&token).exists() {
         world.write(
             &token,
-            &world.ok(&format!("token create budget --role observer --store {authority}")),
+            &world.run(&format!("token create budget --role observer --store {authority}")),
         );
     }
     let budget = world.job(&format!("--json budget {job} --authority-token {token}"));
@@ -69,10 +69,10 @@ fn an_authority_that_was_rolled_back_begins_anew_with_its_accounts() {
             fs::remove_dir_all(world.path("auth-1")).unwrap();
             copy(&world.path("an-hour-ago"), &world.path("auth-1"));
 
-            let refused = world.refused(&authority("auth-1"), "");
+            let refused = world.fail(&authority("auth-1"));
             assert!(refused.contains("STORE_ROLLED_BACK"), "{refused}");
             let place = "--store auth-1 --witness witness-auth-1";
-            world.ok(&format!("authority recover {place}"));
+            world.run(&format!("authority recover {place}"));
             world.serve("auth-1", &authority("auth-1"));
 
             // What it had signed off is over, whoever asks.
@@ -82,7 +82,7 @@ fn an_authority_that_was_rolled_back_begins_anew_with_its_accounts() {
             let outcome = world.status(&running)["outcome"].to_string();
             assert!(outcome.contains("KEYS_RETIRED"), "{outcome}");
             for bank in ["bank-1", "bank-2", "bank-3"] {
-                world.stop(bank);
+                world.kill(bank);
             }
             // Others go on at once; those with noise once the accounts are whole.
             let job = world.create(&sum("new", 3, 3, 1));
@@ -100,7 +100,7 @@ fn an_authority_that_was_rolled_back_begins_anew_with_its_accounts() {
                 "{outcome}"
             );
             world.kill("auth-1");
-            world.ok(&format!("authority accounts {place} --as-at auth-2.token"));
+            world.run(&format!("authority accounts {place} --as-at auth-2.token"));
             world.serve("auth-1", &authority("auth-1"));
             fs::remove_file(world.path("auth-1.token")).ok();
             assert_eq!(spent(&world, &private, "auth-1"), before);
@@ -120,15 +120,15 @@ fn a_lost_authority_comes_back_from_its_backup() {
         for bank in ["bank-1", "bank-2", "bank-3"] {
             world.admit(bank, "");
         }
-        let public = world.ok("backup --make-key backup.key");
-        world.ok(&format!("backup --store auth-1 --out auth-1.age --to {}", public.trim()));
+        let public = world.run("backup --make-key backup.key");
+        world.run(&format!("backup --store auth-1 --out auth-1.age --to {}", public.trim()));
         world.kill("auth-1");
         fs::remove_dir_all(world.path("auth-1")).unwrap();
         fs::remove_dir_all(world.path("witness-auth-1")).unwrap();
         let from = "--backup auth-1.age --identity backup.key";
-        let refused = world.refused(&format!("authority recover --store agg {from}"), "");
+        let refused = world.fail(&format!("authority recover --store agg {from}"));
         assert!(refused.contains("in use") || refused.contains("fresh --store"), "{refused}");
-        world.ok(&format!("authority recover --store auth-1 --witness witness-auth-1 {from}"));
+        world.run(&format!("authority recover --store auth-1 --witness witness-auth-1 {from}"));
         world.serve("auth-1", &authority("auth-1"));
         let job = world.create(&sum("after the loss", 3, 3, 1));
         for (bank, value) in [("bank-1", 1), ("bank-2", 2), ("bank-3", 3)] {
@@ -154,7 +154,7 @@ fn keys_are_rotated_while_jobs_go_on() {
         world.until("a round", |world| world.status(&job)["opened"].as_u64().unwrap() > 0);
         world.kill("auth-1");
         for _ in 0..3 {
-            world.ok("authority rotate --store auth-1 --witness witness-auth-1");
+            world.run("authority rotate --store auth-1 --witness witness-auth-1");
         }
         world.serve("auth-1", &authority("auth-1"));
         for bank in ["bank-1", "bank-2", "bank-3"] {
@@ -162,7 +162,7 @@ fn keys_are_rotated_while_jobs_go_on() {
         }
         assert!(world.job(&format!("result {job}")).contains("sum: [6,30,117]"));
         // A line from before the rotation still counts.
-        world.given("join --store bank-4", &late);
+        world.run_with("join --store bank-4", &late);
         let job = world.create(&sum("next", 4, 4, 1));
         for (bank, value) in [("bank-1", 1), ("bank-2", 2), ("bank-3", 3), ("bank-4", 4)] {
             world.contribute(bank, &job, value + 10, 1);
@@ -195,7 +195,7 @@ fn a_party_that_is_removed_in_a_round_is_not_in_its_next_attempt() {
             let submitted = world.status(&job)["submitted"].clone();
             submitted.as_array().is_some_and(|names| names.iter().any(|name| name == "bank-4"))
         });
-        world.ok("party remove bank-4 --store auth-2");
+        world.run("party remove bank-4 --store auth-2");
         world.signal("bank-1", "-CONT");
         for bank in ["bank-1", "bank-2", "bank-3"] {
             world.ends(bank);
@@ -229,7 +229,7 @@ fn a_banks_clock_may_be_wrong_and_an_authoritys_may_not() {
         world.until("its end", |world| !world.status(&refused)["outcome"].is_null());
         let outcome = world.status(&refused)["outcome"].to_string();
         assert!(outcome.contains("the clock of authority auth-2 is 3 days ahead"), "{outcome}");
-        let found = world.refused("doctor --store agg", "");
+        let found = world.fail("doctor --store agg");
         assert!(found.contains("CLOCKS_DIFFER"), "{found}");
     });
 }

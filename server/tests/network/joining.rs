@@ -33,7 +33,7 @@ fn banks_join_by_lines_and_a_fourth_comes_while_a_job_runs() {
         let result = world.job(&format!("result {job}"));
         assert!(result.contains("sum: [10,40,236]"), "{result}");
         assert!(read(&world) == before, "a fourth bank changed the files of others");
-        let doctor = world.ok("doctor --store bank-4");
+        let doctor = world.run("doctor --store bank-4");
         assert!(doctor.contains("STORE_NOT_SEALED") && !doctor.contains("problem"), "{doctor}");
     });
 }
@@ -51,8 +51,8 @@ fn ten_names_of_one_organisation_open_nothing() {
         world.until("a refusal", |world| world.log("auth-1").contains("organisation"));
         let status = world.status(&job);
         assert_eq!(status["opened"], 0, "{status}");
-        world.refused(&format!("job --token analyst.token result {job}"), "");
-        let found = world.refused("doctor --store auth-1", "");
+        world.fail(&format!("job --token analyst.token result {job}"));
+        let found = world.fail("doctor --store auth-1");
         assert!(found.contains("ONE_ORGANISATION"), "{found}");
     });
 }
@@ -62,35 +62,35 @@ fn lines_that_do_not_count_are_refused_by_name() {
     alone("joining::lines_that_do_not_count_are_refused_by_name", |mut world| {
         world.deploy();
         let used = world.lines("bank-1", "");
-        world.given("join --store bank-1", &used);
+        world.run_with("join --store bank-1", &used);
         // The same keys may use a line again: the first answer may have been lost.
-        world.given("join --store bank-1", &used);
-        let refused = world.refused("join --store other", &used);
+        world.run_with("join --store bank-1", &used);
+        let refused = world.fail_with("join --store other", &used);
         assert!(refused.contains("INVITATION_USED"), "{refused}");
 
         let lines = world.lines("bank-2", "");
         let (at, last) = lines.trim_end().char_indices().last().unwrap();
         let other = if last == 'A' { 'B' } else { 'A' };
-        let refused = world.refused("join --store bank-2", &format!("{}{other}", &lines[..at]));
+        let refused = world.fail_with("join --store bank-2", &format!("{}{other}", &lines[..at]));
         assert!(refused.contains("INVITATION_ALTERED"), "{refused}");
 
         // A newer line takes the place of one that nobody used.
         world.lines("bank-2", "");
-        let refused = world.refused("join --store bank-2", &lines);
+        let refused = world.fail_with("join --store bank-2", &lines);
         assert!(refused.contains("INVITATION_EXPIRED"), "{refused}");
 
         // Whoever was removed does not come back by a line that was used, nor by new keys.
-        world.ok("party remove bank-1 --store auth-1");
-        let refused = world.refused("join --store bank-1", &used);
+        world.run("party remove bank-1 --store auth-1");
+        let refused = world.fail_with("join --store bank-1", &used);
         assert!(refused.contains("INVITATION_USED"), "{refused}");
-        let refused = world.refused("key rotate --store bank-1", "");
+        let refused = world.fail("key rotate --store bank-1");
         assert!(refused.contains("NOT_INVITED"), "{refused}");
 
         // The authority that answers is not the one that printed the line.
         let lines = world.lines("bank-3", "");
         world.kill("auth-1");
         world.serve("auth-1", "authority --name auth-1 --store twin --listen auth-1.example:7101");
-        let refused = world.refused("join --patience 0 --store bank-3", &lines);
+        let refused = world.fail_with("join --patience 0 --store bank-3", &lines);
         assert!(refused.contains("quorate invite"), "{refused}");
         // Nor is it, where its certificate is taken over.
         world.kill("auth-1");
@@ -101,14 +101,14 @@ fn lines_that_do_not_count_are_refused_by_name() {
             "auth-1",
             &format!("authority --name auth-1 --store twin --listen auth-1.example:7101 {files}"),
         );
-        let lines = world.ok("invite bank-3 --store twin");
+        let lines = world.run("invite bank-3 --store twin");
         world.kill("auth-1");
         std::fs::remove_dir_all(world.path("twin")).unwrap();
         world.serve(
             "auth-1",
             &format!("authority --name auth-1 --store twin --listen auth-1.example:7101 {files}"),
         );
-        let refused = world.refused("join --patience 0 --store bank-3", &lines);
+        let refused = world.fail_with("join --patience 0 --store bank-3", &lines);
         assert!(refused.contains("INVITATION_FOREIGN"), "{refused}");
     });
 }
@@ -117,14 +117,14 @@ fn lines_that_do_not_count_are_refused_by_name() {
 fn an_aggregator_that_lost_its_place_does_not_take_it_back() {
     alone("joining::an_aggregator_that_lost_its_place_does_not_take_it_back", |mut world| {
         world.serve("auth-1", &crate::world::authority("auth-1"));
-        let first = world.ok("invite --aggregator --store auth-1");
-        world.given("join --store agg", &first);
-        let second = world.ok("invite --aggregator --store auth-1");
-        world.given("join --store agg-2", &second);
-        let refused = world.refused("join --store agg", &first);
+        let first = world.run("invite --aggregator --store auth-1");
+        world.run_with("join --store agg", &first);
+        let second = world.run("invite --aggregator --store auth-1");
+        world.run_with("join --store agg-2", &second);
+        let refused = world.fail_with("join --store agg", &first);
         assert!(refused.contains("INVITATION_USED"), "{refused}");
         world.serve("agg", AGGREGATOR);
-        let token = world.ok("token create analyst --role creator --store agg");
+        let token = world.run("token create analyst --role creator --store agg");
         world.write("analyst.token", &token);
         world.write("job.toml", &sum("none", 3, 3, 1));
         // The list of parties is for the aggregator that counts.

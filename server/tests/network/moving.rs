@@ -24,26 +24,26 @@ fn released_stores_move_to_tls_by_one_join_with_their_keys_and_jobs() {
             "auth-1",
             "authority --name auth-1 --store authority --listen auth-1.example:7101 --any-data-set",
         );
-            let line = world.ok("invite --aggregator --store authority");
-            world.given("join --store agg", &line);
+            let line = world.run("invite --aggregator --store authority");
+            world.run_with("join --store agg", &line);
             world.serve("agg", AGGREGATOR);
-            let address = world.ok("invite --store agg");
-            world.given("join --store authority", &address);
+            let address = world.run("invite --store agg");
+            world.run_with("join --store authority", &address);
             world.write(
                 "analyst.token",
-                &world.ok("token create analyst --role observer --store agg"),
+                &world.run("token create analyst --role observer --store agg"),
             );
 
-            let lines = world.ok("invite --all --store authority");
+            let lines = world.run("invite --all --store authority");
             let id = job["id"].as_str().unwrap();
             let mut names = Vec::new();
             for party in job["parties"].as_array().unwrap() {
                 let (name, file) = (party[0].as_str().unwrap(), party[1].as_str().unwrap());
                 let store = format!("party-{name}");
                 let line = lines.lines().find(|line| line.split(' ').next() == Some(name)).unwrap();
-                let before = world.ok(&format!("key show --store {store}"));
-                world.given(&format!("join --store {store}"), &format!("{address}{line}"));
-                assert_eq!(world.ok(&format!("key show --store {store}")), before);
+                let before = world.run(&format!("key show --store {store}"));
+                world.run_with(&format!("join --store {store}"), &format!("{address}{line}"));
+                assert_eq!(world.run(&format!("key show --store {store}")), before);
                 world.start(name, &format!("party --store {store} --data {file} --job {id}"));
                 names.push(name);
             }

@@ -10,20 +10,23 @@ const STORE: &str = "--store auth-1 --witness witness-auth-1";
 /// Starts one authority and an aggregator, and admits three banks.
 fn deploy_single(world: &mut HostWorld) {
     world.serve("auth-1", &authority("auth-1"));
-    world.given("join --store agg", &world.ok("invite --aggregator --store auth-1"));
+    world.run_with("join --store agg", &world.run("invite --aggregator --store auth-1"));
     world.serve("agg", AGGREGATOR);
-    world.write("analyst.token", &world.ok("token create analyst --role creator --store agg"));
+    world.write("analyst.token", &world.run("token create analyst --role creator --store agg"));
     BANKS[..3].iter().for_each(|bank| admit(world, bank, bank, ""));
 }
 
 fn admit(world: &HostWorld, bank: &str, store: &str, flags: &str) {
-    let invitation = world.ok(&format!("invite {bank} --store auth-1 {flags}"));
-    world.given(&format!("join --store {store}"), &(world.ok("invite --store agg") + &invitation));
+    let invitation = world.run(&format!("invite {bank} --store auth-1 {flags}"));
+    world.run_with(
+        &format!("join --store {store}"),
+        &(world.run("invite --store agg") + &invitation),
+    );
 }
 
 fn back_up(world: &HostWorld) {
-    let key = world.ok("backup --make-key backup.key");
-    world.ok(&format!("backup --store auth-1 --out auth-1.age --to {key}"));
+    let key = world.run("backup --make-key backup.key");
+    world.run(&format!("backup --store auth-1 --out auth-1.age --to {key}"));
 }
 
 /// Recovers the first authority from its backup, and leaves it stopped.
@@ -33,7 +36,7 @@ fn recover(world: &mut HostWorld) {
         fs::remove_dir_all(world.path(folder)).unwrap();
     }
     let said =
-        world.ok(&format!("authority recover {STORE} --backup auth-1.age --identity backup.key"));
+        world.run(&format!("authority recover {STORE} --backup auth-1.age --identity backup.key"));
     assert!(said.contains("quorate authority review"), "{said}");
 }
 
@@ -62,7 +65,7 @@ fn run_statistics(world: &mut HostWorld, count: usize) -> String {
         world.start(bank, &format!("party --store {bank} --data {bank}.csv --job {job}"));
     }
     let outcome = wait_for_outcome(world, &job);
-    BANKS[..count].iter().for_each(|bank| world.stop(bank));
+    BANKS[..count].iter().for_each(|bank| world.kill(bank));
     outcome
 }
 
@@ -75,17 +78,17 @@ fn sums_since_the_backup_still_protect_a_bank() {
         assert!(run_statistics(&mut world, 4).contains("done"));
         recover(&mut world);
         world.serve("auth-1", &authority("auth-1"));
-        assert!(world.refused("doctor --store auth-1", "").contains("HISTORY_INCOMPLETE"));
+        assert!(world.fail("doctor --store auth-1").contains("HISTORY_INCOMPLETE"));
         let outcome = run_statistics(&mut world, 3);
         assert!(outcome.contains("authority review"), "{outcome}");
 
         world.kill("auth-1");
-        world.write("other.token", &world.ok("token create o --role observer --store auth-2"));
-        let said = world.ok(&format!("authority review {STORE} --as-at other.token"));
+        world.write("other.token", &world.run("token create o --role observer --store auth-2"));
+        let said = world.run(&format!("authority review {STORE} --as-at other.token"));
         assert_eq!(said.trim(), "the review is complete");
-        world.ok(&format!("authority accounts {STORE} --as-at other.token"));
+        world.run(&format!("authority accounts {STORE} --as-at other.token"));
         world.serve("auth-1", &authority("auth-1"));
-        world.ok("doctor --store auth-1");
+        world.run("doctor --store auth-1");
         // The merged history knows a table that the backup did not.
         let token = fs::read_to_string(world.path("auth-1/operator.token")).unwrap();
         world.write("header", &format!("authorization: Bearer {}", token.trim()));
@@ -106,22 +109,22 @@ fn a_key_that_was_replaced_after_the_backup_stays_out() {
         admit(&world, "bank-3", "successor", "--replace");
         recover(&mut world);
         world.serve("auth-1", &authority("auth-1"));
-        assert!(world.refused("doctor --store auth-1", "").contains("PARTIES_UNCONFIRMED"));
+        assert!(world.fail("doctor --store auth-1").contains("PARTIES_UNCONFIRMED"));
         let job = world.create(&sum("early", 3, 3, 1));
         assert!(wait_for_outcome(&mut world, &job).contains("authority review"));
-        assert!(world.refused("key rotate --store bank-3", "").contains("authority review"));
+        assert!(world.fail("key rotate --store bank-3").contains("authority review"));
 
         world.kill("auth-1");
         assert_eq!(
-            world.ok(&format!("authority review {STORE}")).matches("unconfirmed").count(),
+            world.run(&format!("authority review {STORE}")).matches("unconfirmed").count(),
             3
         );
-        world.refused(&format!("authority review {STORE} --keep-parties --remove bank3"), "");
-        world.ok(&format!(
+        world.fail(&format!("authority review {STORE} --keep-parties --remove bank3"));
+        world.run(&format!(
             "authority review {STORE} --keep-parties --remove bank-3 --accept-forgotten-sums"
         ));
         world.serve("auth-1", &authority("auth-1"));
-        world.refused("doctor --store bank-3", "");
+        world.fail("doctor --store bank-3");
         admit(&world, "bank-3", "successor", "--replace");
         let job = world.create(&sum("reviewed", 3, 3, 1));
         run_sum(&mut world, &job, &["bank-1", "bank-2", "successor"]);
@@ -134,18 +137,18 @@ fn a_removal_at_one_authority_survives_its_recovery() {
         world.deploy();
         BANKS[..2].iter().for_each(|bank| world.admit(bank, ""));
         back_up(&world);
-        world.ok("party remove bank-1 --store auth-1");
-        world.ok("party remove bank-2 --store auth-2");
+        world.run("party remove bank-1 --store auth-1");
+        world.run("party remove bank-2 --store auth-2");
         // An unknown party makes the aggregator read the lists again.
-        world.ok("token create nobody --role observer --store agg");
+        world.run("token create nobody --role observer --store agg");
         recover(&mut world);
         world.serve("auth-1", &authority("auth-1"));
         world.kill("agg");
         world.serve("agg", AGGREGATOR);
-        assert!(world.refused("doctor --store bank-1", "").contains("NOT_CONNECTED"));
+        assert!(world.fail("doctor --store bank-1").contains("NOT_CONNECTED"));
         world.kill("auth-1");
-        world.write("other.token", &world.ok("token create o --role observer --store auth-2"));
-        let said = world.ok(&format!("authority review {STORE} --as-at other.token"));
+        world.write("other.token", &world.run("token create o --role observer --store auth-2"));
+        let said = world.run(&format!("authority review {STORE} --as-at other.token"));
         assert!(said.contains("bank-2 is removed"), "{said}");
     });
 }
@@ -162,16 +165,16 @@ fn a_deleted_job_is_charged_in_full() {
         run_sum(&mut world, &job, &BANKS[..3]);
         world.job(&format!("delete {job} --yes"));
         recover(&mut world);
-        world.write("agg.token", &world.ok("token create o --role observer --store agg"));
-        world.ok(&format!("authority accounts {STORE} --in-full agg.token"));
-        world.ok(&format!("authority review {STORE} --keep-parties"));
+        world.write("agg.token", &world.run("token create o --role observer --store agg"));
+        world.run(&format!("authority accounts {STORE} --in-full agg.token"));
+        world.run(&format!("authority review {STORE} --keep-parties"));
         world.serve("auth-1", &authority("auth-1"));
-        world.write("own.token", &world.ok("token create o --role observer --store auth-1"));
+        world.write("own.token", &world.run("token create o --role observer --store auth-1"));
         let job = world.create(&file);
         let budget =
             format!("job --token analyst.token --json budget {job} --authority-token own.token");
-        world.until("the approval", |world| world.run(&budget, "").status.success());
-        assert!(world.ok(&budget).contains("\"spent_rounds\":1"));
+        world.until("the approval", |world| world.attempt(&budget).status.success());
+        assert!(world.run(&budget).contains("\"spent_rounds\":1"));
     });
 }
 
@@ -182,26 +185,26 @@ fn jobs_of_a_restored_aggregator_wait_for_the_operator() {
         let [cancelled, kept] =
             ["cancelled", "kept"].map(|title| world.create(&sum(title, 3, 3, 1)));
         world.until("the approvals", |world| {
-            world.ok("log --store agg").matches("job.approved").count() == 2
+            world.run("log --store agg").matches("job.approved").count() == 2
         });
-        world.ok("store backup --store agg --out copy");
+        world.run("store backup --store agg --out copy");
         world.job(&format!("cancel {cancelled}"));
         world.kill("agg");
         fs::remove_dir_all(world.path("agg")).unwrap();
         fs::rename(world.path("copy"), world.path("agg")).unwrap();
         world.serve("agg", AGGREGATOR);
-        world.ok("token keep analyst --store agg");
+        world.run("token keep analyst --store agg");
         for (bank, value) in BANKS[..3].iter().zip(1..) {
             world.contribute(bank, &kept, value, 1);
         }
         world.until("a rejection", |world| world.log("bank-1").contains("quorate store resume"));
         assert_eq!(world.status(&kept)["opened"], 0);
-        world.ok(&format!("store resume {} --store agg", &kept[..12]));
+        world.run(&format!("store resume {} --store agg", &kept[..12]));
         BANKS[..3].iter().for_each(|bank| world.ends(bank));
-        let found = world.refused("doctor --store agg", "");
+        let found = world.fail("doctor --store agg");
         assert!(found.contains(&format!("suspended: {}\n", &cancelled[..12])), "{found}");
         world.job(&format!("cancel {cancelled}"));
-        world.ok("doctor --store agg");
+        world.run("doctor --store agg");
     });
 }
 
@@ -217,7 +220,7 @@ fn retention_pauses_after_a_jump_of_the_clock() {
         world.until("the pause", |world| world.log("agg").contains("confirm-clock"));
         world.kill("agg");
         world.serve("agg", &retaining);
-        world.until("its end", |world| world.ok("log --store agg").contains("retention.resumed"));
+        world.until("its end", |world| world.run("log --store agg").contains("retention.resumed"));
         world.job(&format!("result {job}"));
 
         world.kill("agg");
@@ -228,7 +231,7 @@ fn retention_pauses_after_a_jump_of_the_clock() {
         world.until("the erasure", |world| world.log("agg")[before..].contains("is erased"));
         world.kill("agg");
         world.serve("agg", AGGREGATOR);
-        let erased = world.ok("log --store agg --kind job.erased");
+        let erased = world.run("log --store agg --kind job.erased");
         assert!(erased.contains("aggregator") && !erased.contains("anyone"), "{erased}");
     });
 }
@@ -240,10 +243,10 @@ fn a_stolen_store_fails_tls_after_the_root_is_replaced() {
         world.kill("auth-1");
         fs::create_dir(world.path("stolen")).unwrap();
         assert!(world.tool("cp -a auth-1 witness-auth-1 stolen").status.success());
-        world.ok(&format!("authority rotate {STORE} --new-tls-root"));
+        world.run(&format!("authority rotate {STORE} --new-tls-root"));
         world.serve("auth-1", &authority("auth-1"));
         world.kill("agg");
-        world.given("join --store agg", &world.ok("invite --aggregator --store auth-1"));
+        world.run_with("join --store agg", &world.run("invite --aggregator --store auth-1"));
         world.serve("agg", AGGREGATOR);
         BANKS[..3].iter().for_each(|bank| admit(&world, bank, bank, ""));
         let job = world.create(&sum("new root", 3, 3, 1));
@@ -254,7 +257,7 @@ fn a_stolen_store_fails_tls_after_the_root_is_replaced() {
             "thief",
             &format!("authority --name auth-1 --listen auth-1.example:7101 {copy}"),
         );
-        let found = world.refused("doctor --store bank-1", "");
+        let found = world.fail("doctor --store bank-1");
         assert!(found.contains("UNREACHABLE") && found.contains("certificate"), "{found}");
     });
 }
@@ -265,7 +268,7 @@ fn an_old_reading_of_a_clock_fails_no_job() {
         deploy_single(&mut world);
         world.kill("auth-1");
         world.serve_at(Some("+10m"), "auth-1", &authority("auth-1"));
-        assert!(world.refused("doctor --store agg", "").contains("CLOCKS_DIFFER"));
+        assert!(world.fail("doctor --store agg").contains("CLOCKS_DIFFER"));
         world.kill("auth-1");
         let job = world.create(&sum("during the outage", 3, 3, 1));
         world.serve("auth-1", &authority("auth-1"));
@@ -277,9 +280,9 @@ fn an_old_reading_of_a_clock_fails_no_job() {
 fn removing_a_party_revokes_its_unused_invitation() {
     alone("restores::removing_a_party_revokes_its_unused_invitation", |mut world| {
         world.serve("auth-1", &authority("auth-1"));
-        let invitation = world.ok("invite bank-1 --store auth-1");
-        world.ok("party remove bank-1 --store auth-1");
-        world.refused("party remove bank-2 --store auth-1", "");
-        assert!(world.refused("join --store bank-1", &invitation).contains("INVITATION_EXPIRED"));
+        let invitation = world.run("invite bank-1 --store auth-1");
+        world.run("party remove bank-1 --store auth-1");
+        world.fail("party remove bank-2 --store auth-1");
+        assert!(world.fail_with("join --store bank-1", &invitation).contains("INVITATION_EXPIRED"));
     });
 }

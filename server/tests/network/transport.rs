@@ -23,15 +23,15 @@ fn services_speak_tls_1_3_alone_and_renew_their_certificates_while_they_run() {
                     && text(&refused.stderr).contains("alert protocol version")
             );
 
-            let line = world.ok("invite bank-1 --store auth-1");
+            let line = world.run("invite bank-1 --store auth-1");
             world.certify("auth-1.example", -1);
             world
                 .until("the other certificate", |world| world.log("auth-1").contains("is renewed"));
-            let refused = world.refused("join --patience 0 --store bank-1", &line);
+            let refused = world.fail_with("join --patience 0 --store bank-1", &line);
             assert!(refused.contains("has expired") && refused.contains("--tls-cert"), "{refused}");
             world.certify("auth-1.example", 30);
             world.until("a good one", |world| {
-                world.run("join --patience 0 --store bank-1", &line).status.success()
+                world.attempt_with("join --patience 0 --store bank-1", &line).status.success()
             });
             assert_eq!(world.log("auth-1").matches("authority started").count(), 1);
         },
@@ -47,26 +47,24 @@ fn tokens_count_at_their_service_and_until_their_time_is_over() {
         world.serve("agg", "aggregator --store agg --listen 127.0.0.1:7100");
         world.kill("auth-1");
         world.serve("auth-1", "authority --name auth-1 --store auth-1 --listen 127.0.0.1:7101 --witness witness-auth-1");
-        let token = world.ok("token create watcher --role observer --days 2 --store agg");
+        let token = world.run("token create watcher --role observer --days 2 --store agg");
         world.write("watcher.token", &token);
         let facts =
             |port: u32| format!("facts --url http://127.0.0.1:{port} --token watcher.token");
-        world.ok(&facts(7100));
-        let refused = world.refused(&facts(7101), "");
+        world.run(&facts(7100));
+        let refused = world.fail(&facts(7101));
         assert!(refused.contains("TOKEN_FOREIGN"), "{refused}");
         // What others could read on its way is not sent.
-        let refused =
-            world.refused("facts --url http://agg.example:7100 --token watcher.token", "");
+        let refused = world.fail("facts --url http://agg.example:7100 --token watcher.token");
         assert!(refused.contains("in the clear") || refused.contains("127.0.0.1"), "{refused}");
         world.kill("agg");
         world.serve_at(Some("+3d"), "agg", "aggregator --store agg --listen 127.0.0.1:7100");
-        let refused = world.refused(&facts(7100), "");
+        let refused = world.fail(&facts(7100));
         assert!(refused.contains("TOKEN_EXPIRED") && refused.contains("new one"), "{refused}");
         world.kill("agg");
         world.serve("agg", AGGREGATOR);
-        world.ok("token revoke watcher --store agg");
-        let refused =
-            world.refused("facts --url https://agg.example:7100 --token watcher.token", "");
+        world.run("token revoke watcher --store agg");
+        let refused = world.fail("facts --url https://agg.example:7100 --token watcher.token");
         assert!(refused.contains("TOKEN_REFUSED"), "{refused}");
     });
 }

@@ -44,7 +44,7 @@ fn replaced(world: &mut HostWorld, program: &Path, order: &[&str], first: u32) {
     rounds_go_on(world, &job);
     world.job(&format!("cancel {job}"));
     for bank in BANKS {
-        world.stop(bank);
+        world.kill(bank);
     }
     let opened = u32::try_from(world.status(&job)["opened"].as_u64().unwrap()).unwrap();
     for round in [0, opened - 1] {

@@ -1,16 +1,14 @@
-//! Hosts, services and commands.
+//! A testbed in which every host has its own address, and can have its own clock.
 
-use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
+use std::ops::{Deref, DerefMut};
 use std::os::unix::process::CommandExt as _;
-use std::path::PathBuf;
-use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Command, Output, Stdio};
 
+pub(crate) use quorate_tests::testbed::text;
+use quorate_tests::testbed::{Testbed, isolated_command, wait_until};
 use serde_json::Value;
 
-/// Far above what any step takes; only a hang meets it.
-const PATIENCE: Duration = Duration::from_secs(90);
 /// Set for the process that runs in the namespace.
 const INSIDE: &str = "QUORATE_TEST_NETWORK";
 /// The hosts, whose last byte of the address is their place in this list.
@@ -20,7 +18,7 @@ pub(crate) const HOSTS: [&str; 7] =
 /// Runs `body` in a network of its own, where every host has an address; `test` is the path of the test.
 pub(crate) fn alone(test: &str, body: impl FnOnce(HostWorld)) {
     if std::env::var_os(INSIDE).is_some() {
-        let world = HostWorld::new();
+        let world = HostWorld(Testbed::new(env!("CARGO_BIN_EXE_quorate")));
         world.name_hosts();
         return body(world);
     }
@@ -37,37 +35,24 @@ pub(crate) fn alone(test: &str, body: impl FnOnce(HostWorld)) {
     assert!(done.status.success() && printed.contains("1 passed"), "{printed}\n{said}");
 }
 
-pub(crate) fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
+/// The folders of all hosts, and the processes that run on them.
+pub(crate) struct HostWorld(Testbed);
+
+impl Deref for HostWorld {
+    type Target = Testbed;
+
+    fn deref(&self) -> &Testbed {
+        &self.0
+    }
 }
 
-/// The folders of all hosts, and what runs on them.
-pub(crate) struct HostWorld {
-    dir: tempfile::TempDir,
-    running: BTreeMap<String, Child>,
-    /// What is started from now on.
-    pub(crate) program: PathBuf,
-}
-
-impl Drop for HostWorld {
-    fn drop(&mut self) {
-        for (name, child) in &mut self.running {
-            let _ = child.kill();
-            let _ = child.wait();
-            if std::thread::panicking() {
-                let log = fs::read_to_string(self.dir.path().join(format!("{name}.log")));
-                eprintln!("--- {name}\n{}", log.unwrap_or_default());
-            }
-        }
+impl DerefMut for HostWorld {
+    fn deref_mut(&mut self) -> &mut Testbed {
+        &mut self.0
     }
 }
 
 impl HostWorld {
-    fn new() -> Self {
-        let program = env!("CARGO_BIN_EXE_quorate").into();
-        Self { dir: tempfile::tempdir().unwrap(), running: BTreeMap::new(), program }
-    }
-
     fn name_hosts(&self) {
         let tool = |line: &str| {
             let mut words = line.split(' ');
@@ -86,133 +71,37 @@ impl HostWorld {
         tool(&format!("mount --bind {} /etc/hosts", file.display()));
     }
 
-    pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.dir.path().join(name)
-    }
-
-    pub(crate) fn write(&self, name: &str, text: &str) -> PathBuf {
-        fs::write(self.path(name), text).unwrap();
-        self.path(name)
-    }
-
-    pub(crate) fn log(&self, name: &str) -> String {
-        fs::read_to_string(self.path(&format!("{name}.log"))).unwrap_or_default()
-    }
-
-    /// `quorate` with these arguments, perhaps with a clock of its own.
-    fn command(&self, clock: Option<&str>, arguments: &str) -> Command {
-        let mut command = match clock {
-            Some(off) => {
-                let mut command = Command::new("faketime");
-                // Waiting goes on at the usual pace.
-                command
-                    .args(["-f", off])
-                    .arg(&self.program)
-                    .env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
-                command
-            }
-            None => Command::new(&self.program),
-        };
-        command.args(arguments.split_whitespace()).current_dir(self.dir.path());
-        command.env_remove("QUORATE_AGGREGATOR").env_remove("QUORATE_TOKEN");
+    /// Returns a command whose clock is off by an offset such as `+2h`, if one is given.
+    fn command_at(&self, clock: Option<&str>, arguments: &str) -> Command {
+        let Some(offset) = clock else { return self.command(arguments) };
+        let mut command = isolated_command("faketime");
+        command.args(["-f", offset]).arg(&self.program).args(arguments.split_whitespace());
+        // Timeouts keep their usual pace.
+        command.env("FAKETIME_DONT_FAKE_MONOTONIC", "1").current_dir(self.folder());
+        // Signals go to the group, because the program is a child of `faketime`.
+        command.process_group(0);
         command
     }
 
-    /// Starts something that goes on; what it says goes into a log.
-    pub(crate) fn start(&mut self, name: &str, arguments: &str) {
-        self.start_at(None, name, arguments);
-    }
-
     pub(crate) fn start_at(&mut self, clock: Option<&str>, name: &str, arguments: &str) {
-        let log = File::options().create(true).append(true).open(self.path(&format!("{name}.log")));
-        let log = log.unwrap();
-        let mut command = self.command(clock, arguments);
-        command.stdout(log.try_clone().unwrap()).stderr(log).stdin(Stdio::null());
-        // A group of its own: a program with another clock runs under `faketime`.
-        command.process_group(0);
-        let before = self.running.insert(name.to_owned(), command.spawn().unwrap());
-        assert!(before.is_none(), "{name} runs already");
-    }
-
-    /// Starts a service and waits until it takes requests.
-    pub(crate) fn serve(&mut self, name: &str, arguments: &str) {
-        self.serve_at(None, name, arguments);
+        let mut command = self.command_at(clock, arguments);
+        self.start_command(name, &mut command);
     }
 
     pub(crate) fn serve_at(&mut self, clock: Option<&str>, name: &str, arguments: &str) {
-        let before = self.log(name).len();
-        self.start_at(clock, name, arguments);
-        self.until("a service", |world| {
-            let log = world.log(name);
-            let ended = world.running.get_mut(name).unwrap().try_wait().unwrap();
-            assert!(ended.is_none(), "{log}");
-            log[before..].contains("listening on ")
-        });
+        let mut command = self.command_at(clock, arguments);
+        self.serve_command(name, &mut command);
     }
 
-    /// Kills what was started under this name.
-    pub(crate) fn kill(&mut self, name: &str) {
-        self.signal(name, "-KILL");
-        self.running.remove(name).unwrap().wait().unwrap();
-    }
-
-    /// Lets what was started under this name stand still, or go on.
-    pub(crate) fn signal(&self, name: &str, signal: &str) {
-        let group = format!("-{}", self.running[name].id());
-        assert!(Command::new("kill").args([signal, "--", &group]).status().unwrap().success());
-    }
-
-    /// Runs another program in this network to its end.
+    /// Runs another program in this network.
     pub(crate) fn tool(&self, line: &str) -> Output {
         let mut words = line.split_whitespace();
         let mut command = Command::new(words.next().unwrap());
-        command.args(words).current_dir(self.dir.path()).stdin(Stdio::null()).output().unwrap()
+        command.args(words).current_dir(self.folder()).stdin(Stdio::null()).output().unwrap()
     }
 
-    /// Waits until what was started under this name ends well.
-    pub(crate) fn ends(&mut self, name: &str) {
-        self.until(&format!("the end of {name}"), |world| {
-            world.running.get_mut(name).unwrap().try_wait().unwrap().is_some()
-        });
-        let status = self.running.remove(name).unwrap().wait().unwrap();
-        assert!(status.success(), "{name}: {}", self.log(name));
-    }
-
-    pub(crate) fn until(&mut self, what: &str, mut done: impl FnMut(&mut Self) -> bool) {
-        let start = Instant::now();
-        while !done(self) {
-            assert!(start.elapsed() < PATIENCE, "waited in vain: {what}");
-            std::thread::sleep(Duration::from_millis(50));
-        }
-    }
-
-    /// Runs a command to its end.
-    pub(crate) fn run(&self, arguments: &str, input: &str) -> Output {
-        use std::io::Write as _;
-        let mut command = self.command(None, arguments);
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut child = command.spawn().unwrap();
-        child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
-        child.wait_with_output().unwrap()
-    }
-
-    /// What a command prints that does its work.
-    pub(crate) fn ok(&self, arguments: &str) -> String {
-        self.given(arguments, "")
-    }
-
-    /// The same for one that reads its standard input.
-    pub(crate) fn given(&self, arguments: &str, input: &str) -> String {
-        let done = self.run(arguments, input);
-        assert!(done.status.success(), "{arguments}: {}", text(&done.stderr));
-        text(&done.stdout)
-    }
-
-    /// What a command says that cannot do its work.
-    pub(crate) fn refused(&self, arguments: &str, input: &str) -> String {
-        let done = self.run(arguments, input);
-        assert!(!done.status.success(), "{arguments}: {}", text(&done.stdout));
-        text(&done.stdout) + &text(&done.stderr)
+    pub(crate) fn until(&mut self, what: &str, mut is_done: impl FnMut(&mut Self) -> bool) {
+        wait_until(what, || is_done(self));
     }
 
     /// Two authorities and an aggregator that know each other by lines, and a creator's token for jobs.
@@ -221,37 +110,27 @@ impl HostWorld {
             self.serve(name, &authority(name));
         }
         for name in ["auth-1", "auth-2"] {
-            let line = self.ok(&format!("invite --aggregator --store {name}"));
-            self.given("join --store agg", &line);
+            let line = self.run(&format!("invite --aggregator --store {name}"));
+            self.run_with("join --store agg", &line);
         }
         self.serve("agg", AGGREGATOR);
-        let line = self.ok("invite --store agg");
+        let line = self.run("invite --store agg");
         for name in ["auth-1", "auth-2"] {
-            self.given(&format!("join --store {name}"), &line);
+            self.run_with(&format!("join --store {name}"), &line);
         }
-        let token = self.ok("token create analyst --role creator --store agg");
+        let token = self.run("token create analyst --role creator --store agg");
         self.write("analyst.token", &token);
     }
 
     /// The lines with which a party joins.
     pub(crate) fn lines(&self, party: &str, more: &str) -> String {
-        let invite = |of: &str| self.ok(&format!("invite {party} --store {of} {more}"));
-        self.ok("invite --store agg") + &invite("auth-1") + &invite("auth-2")
+        let invite = |of: &str| self.run(&format!("invite {party} --store {of} {more}"));
+        self.run("invite --store agg") + &invite("auth-1") + &invite("auth-2")
     }
 
     /// Invites a party and lets it join.
     pub(crate) fn admit(&self, party: &str, more: &str) {
-        self.given(&format!("join --store {party}"), &self.lines(party, more));
-    }
-
-    /// Ends what was started under this name, however it goes.
-    pub(crate) fn stop(&mut self, name: &str) {
-        let running = self.running.get_mut(name).unwrap();
-        if running.try_wait().unwrap().is_none() {
-            self.kill(name);
-        } else {
-            self.running.remove(name);
-        }
+        self.run_with(&format!("join --store {party}"), &self.lines(party, more));
     }
 
     /// Writes a root, and a certificate under it for this host that ends in so many days, as an operator's own
@@ -281,7 +160,7 @@ impl HostWorld {
 
     /// A command on jobs, with the creator's token.
     pub(crate) fn job(&self, arguments: &str) -> String {
-        self.ok(&format!("job --token analyst.token {arguments}"))
+        self.run(&format!("job --token analyst.token {arguments}"))
     }
 
     /// Creates a job from the text of its file.
@@ -290,7 +169,7 @@ impl HostWorld {
         let mut id = String::new();
         // The aggregator may not have met its authorities yet.
         self.until("a job", |world| {
-            let done = world.run("job --token analyst.token create job.toml", "");
+            let done = world.attempt("job --token analyst.token create job.toml");
             id = text(&done.stdout).trim().to_owned();
             if !done.status.success() {
                 eprintln!("{}", text(&done.stderr));

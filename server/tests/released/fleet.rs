@@ -1,14 +1,10 @@
 //! One authority, one aggregator and the parties of five jobs, as processes with given folders and ports.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::fs::{OpenOptions, write};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::fs::write;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result};
+use quorate_tests::testbed::{Testbed, wait_until};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -18,8 +14,6 @@ const AUTHORITY: &str = "127.0.0.1:24711";
 const ROUNDS: u32 = 40;
 /// Values of a sum.
 const DIM: i64 = 4;
-/// Far above what any step takes; only a hang meets it.
-const PATIENCE: Duration = Duration::from_secs(300);
 
 /// A job of the fleet.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -34,86 +28,44 @@ pub(crate) struct FleetJob {
     pub(crate) last_sum: Option<Vec<i64>>,
 }
 
-/// The processes, ended with this value.
-pub(crate) struct ReleasedFleet {
-    binary: PathBuf,
-    folder: PathBuf,
-    running: BTreeMap<String, Child>,
-}
-
-impl Drop for ReleasedFleet {
-    fn drop(&mut self) {
-        self.kill();
-    }
-}
+/// A testbed whose services listen at the addresses that the fixtures have pinned.
+pub(crate) struct ReleasedFleet(pub(crate) Testbed);
 
 impl ReleasedFleet {
-    pub(crate) fn new(binary: &str, folder: &Path) -> Self {
-        let (binary, folder) = (PathBuf::from(binary), folder.to_owned());
-        Self { binary, folder, running: BTreeMap::new() }
-    }
-
-    /// Kills every process, as a loss of all machines would.
-    pub(crate) fn kill(&mut self) {
-        for process in self.running.values_mut() {
-            let _ = process.kill();
-        }
-        for (_, mut process) in std::mem::take(&mut self.running) {
-            let _ = process.wait();
-        }
-    }
-
-    fn start(&mut self, name: &str, arguments: &[&str]) -> Result<()> {
-        let log = self.folder.join(format!("{name}.log"));
-        let log = OpenOptions::new().create(true).append(true).open(log)?;
-        let process = Command::new(&self.binary)
-            .args(arguments)
-            .current_dir(&self.folder)
-            .stdin(Stdio::null())
-            .stderr(log.try_clone()?)
-            .stdout(log)
-            .spawn()?;
-        self.running.insert(name.to_owned(), process);
-        Ok(())
+    pub(crate) fn new(binary: &str) -> Self {
+        let mut testbed = Testbed::new(binary);
+        testbed.aggregator_url = Some(format!("http://{AGGREGATOR}"));
+        Self(testbed)
     }
 
     /// Starts the two services and waits until they are ready.
-    pub(crate) fn services(&mut self) -> Result<()> {
-        let (aggregator, authority) =
-            (format!("http://{AGGREGATOR}"), format!("http://{AUTHORITY}"));
-        let arguments = ["authority", "--name", "auth-1", "--store", "authority"];
-        let more = ["--listen", AUTHORITY, "--aggregator", &aggregator, "--any-data-set"];
-        self.start("authority", &[&arguments[..], &more].concat())?;
-        let arguments = ["aggregator", "--store", "aggregator", "--listen", AGGREGATOR];
-        self.start("aggregator", &[&arguments[..], &["--authority", &authority]].concat())?;
-        let ready = || get(&format!("{aggregator}/readyz")).is_ok();
-        until("the services are ready", || Ok(ready()))
+    pub(crate) fn services(&mut self) {
+        let authority = format!(
+            "authority --name auth-1 --store authority --listen {AUTHORITY} \
+             --aggregator http://{AGGREGATOR} --any-data-set"
+        );
+        self.0.serve("authority", &authority);
+        let aggregator = format!(
+            "aggregator --store aggregator --listen {AGGREGATOR} --authority http://{AUTHORITY}"
+        );
+        self.0.serve("aggregator", &aggregator);
+        wait_until("the services", || get(&format!("http://{AGGREGATOR}/readyz")).is_ok());
     }
 
-    fn command(&self, arguments: &[&str]) -> Result<String> {
-        let output = Command::new(&self.binary)
-            .args(arguments)
-            .env("QUORATE_AGGREGATOR", format!("http://{AGGREGATOR}"))
-            .current_dir(&self.folder)
-            .output()?;
-        let errors = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "{arguments:?}: {errors}");
-        Ok(String::from_utf8(output.stdout)?.trim().to_owned())
+    fn command(&self, arguments: &[&str]) -> String {
+        self.0.run(&arguments.join(" ")).trim().to_owned()
     }
 
     /// Starts the parties of a job.
-    pub(crate) fn parties(&mut self, job: &FleetJob) -> Result<()> {
-        let (aggregator, authority) =
-            (format!("http://{AGGREGATOR}"), format!("http://{AUTHORITY}"));
+    pub(crate) fn parties(&mut self, job: &FleetJob) {
         for (name, file, options) in &job.parties {
-            let store = format!("party-{name}");
-            let mut arguments = vec!["party", "--name", name, "--store", &store, "--data", file];
-            arguments.extend(["--job", &job.id, "--aggregator", &aggregator]);
-            arguments.extend(["--authority", &authority]);
-            arguments.extend(options.iter().map(String::as_str));
-            self.start(name, &arguments)?;
+            let (id, options) = (&job.id, options.join(" "));
+            let arguments = format!(
+                "party --name {name} --store party-{name} --data {file} --job {id} \
+                 --aggregator http://{AGGREGATOR} --authority http://{AUTHORITY} {options}"
+            );
+            self.0.start(name, &arguments);
         }
-        Ok(())
     }
 
     fn status(job: &FleetJob) -> Result<Value> {
@@ -143,17 +95,14 @@ impl ReleasedFleet {
             Ok(!outcome.is_null())
         })?;
         for (name, ..) in &job.parties {
-            let process = self.running.get_mut(name).context("no such party")?;
-            until("the parties end", || Ok(process.try_wait()?.is_some()))?;
-            let status = process.wait()?;
-            ensure!(status.success(), "{name} ended with {status}");
+            self.0.ends(name);
         }
         Ok(outcome)
     }
 
     pub(crate) fn last_sum(&self, job: &FleetJob) -> Result<Vec<i64>> {
         let result: Value =
-            serde_json::from_str(&self.command(&["job", "--json", "result", &job.id])?)?;
+            serde_json::from_str(&self.command(&["job", "--json", "result", &job.id]))?;
         Ok(serde_json::from_value(result["sum"].clone())?)
     }
 
@@ -168,7 +117,7 @@ impl ReleasedFleet {
                     let values = (0..DIM).map(|at| value(party, round, at).to_string());
                     values.collect::<Vec<_>>().join(",") + "\n"
                 };
-                write(self.folder.join(&file), (0..ROUNDS).map(line).collect::<String>())?;
+                write(self.0.path(&file), (0..ROUNDS).map(line).collect::<String>())?;
                 parties.push((format!("{kind}-{party}"), file, Vec::new()));
             }
             let last = (0..DIM).map(|at| (0..3).map(|party| value(party, ROUNDS - 1, at)).sum());
@@ -184,7 +133,7 @@ impl ReleasedFleet {
         let mut parties =
             vec![("network".to_owned(), "payments/network.csv".to_owned(), scores.to_vec())];
         let mut banks: Vec<String> = Vec::new();
-        for entry in std::fs::read_dir(self.folder.join("payments"))? {
+        for entry in std::fs::read_dir(self.0.path("payments"))? {
             let file = entry?.file_name().to_string_lossy().into_owned();
             if let Some(bank) = file.strip_suffix(".csv").filter(|name| name.starts_with("bank")) {
                 banks.push(bank.to_owned());
@@ -209,8 +158,8 @@ impl ReleasedFleet {
         parties: Vec<(String, String, Vec<String>)>,
         last_sum: Option<Vec<i64>>,
     ) -> Result<FleetJob> {
-        write(self.folder.join("job.toml"), toml)?;
-        let id = self.command(&["job", "create", "job.toml"])?;
+        write(self.0.path("job.toml"), toml)?;
+        let id = self.command(&["job", "create", "job.toml"]);
         Ok(FleetJob { kind: kind.to_owned(), id, opened: 0, parties, last_sum })
     }
 
@@ -243,8 +192,8 @@ impl ReleasedFleet {
             }
             let (by_rows, by_columns) =
                 (format!("training-{party}.csv"), format!("vertical-{party}.csv"));
-            write(self.folder.join(&by_rows), own_rows)?;
-            write(self.folder.join(&by_columns), own_columns)?;
+            write(self.0.path(&by_rows), own_rows)?;
+            write(self.0.path(&by_columns), own_columns)?;
             rows.push((format!("training-{party}"), by_rows, Vec::new()));
             columns.push((format!("vertical-{party}"), by_columns, Vec::new()));
         }
@@ -257,15 +206,13 @@ fn value(party: i64, round: u32, at: i64) -> i64 {
     (party * 131 + i64::from(round) * 17 + at * 7) % 997 - 400
 }
 
-fn until(what: &str, mut done: impl FnMut() -> Result<bool>) -> Result<()> {
-    let start = Instant::now();
-    while !done()? {
-        if start.elapsed() > PATIENCE {
-            bail!("waited in vain until {what}");
-        }
-        sleep(Duration::from_millis(20));
-    }
-    Ok(())
+fn until(what: &str, mut is_done: impl FnMut() -> Result<bool>) -> Result<()> {
+    let mut last = Ok(false);
+    wait_until(what, || {
+        last = is_done();
+        !matches!(last, Ok(false))
+    });
+    last.map(drop)
 }
 
 /// The JSON at an address, by a client that the services know nothing of.

@@ -55,32 +55,20 @@ fn jobs_of_format_6_go_on() -> Result<()> {
 
 fn go_on(format: u32, chosen: impl Fn(&FleetJob) -> bool) -> Result<()> {
     let _alone = PORTS.lock().unwrap_or_else(PoisonError::into_inner);
-    let folder = tempfile::tempdir()?;
-    tar(&["-xzf", &fixture(format)], folder.path())?;
-    let jobs: Vec<FleetJob> =
-        serde_json::from_slice(&std::fs::read(folder.path().join("jobs.json"))?)?;
+    let mut fleet = ReleasedFleet::new(env!("CARGO_BIN_EXE_quorate"));
+    tar(&["-xzf", &fixture(format)], fleet.0.folder())?;
+    let jobs: Vec<FleetJob> = serde_json::from_slice(&std::fs::read(fleet.0.path("jobs.json"))?)?;
     let jobs: Vec<FleetJob> = jobs.into_iter().filter(chosen).collect();
     ensure!(!jobs.is_empty(), "no job is left");
-    let done = finish(folder.path(), &jobs);
-    if done.is_err() {
-        // The logs are what one needs now.
-        let kept = folder.keep();
-        return done.with_context(|| format!("logs in {}", kept.display()));
-    }
-    done
-}
-
-fn finish(folder: &Path, jobs: &[FleetJob]) -> Result<()> {
-    let mut fleet = ReleasedFleet::new(env!("CARGO_BIN_EXE_quorate"), folder);
-    fleet.services()?;
-    for job in jobs {
+    fleet.services();
+    for job in &jobs {
         let (before, _) = fleet.progress(job)?;
         // The services finish a round by themselves if all its parts were in.
         let opened = job.opened..=job.opened + 1;
         ensure!(opened.contains(&before), "{}: {before} rounds, not {opened:?}", job.kind);
-        fleet.parties(job)?;
+        fleet.parties(job);
     }
-    for job in jobs {
+    for job in &jobs {
         let outcome = fleet.ended(job).with_context(|| job.kind.clone())?;
         ensure!(outcome["status"] == "done", "{}: {outcome}", job.kind);
         if let Some(expected) = &job.last_sum {
@@ -98,25 +86,24 @@ fn make() -> Result<()> {
     let binary = std::env::var("QUORATE_FLEET_BY").context("QUORATE_FLEET_BY names no binary")?;
     let format =
         std::env::var("QUORATE_FLEET_FORMAT").context("QUORATE_FLEET_FORMAT is not set")?;
-    let folder = tempfile::tempdir()?;
-    let mut fleet = ReleasedFleet::new(&binary, folder.path());
-    fleet.services()?;
+    let mut fleet = ReleasedFleet::new(&binary);
+    fleet.services();
     let mut jobs = fleet.create()?;
     // The slowest first, so that all are under way at one moment and none is over.
     for job in jobs.iter().rev() {
-        fleet.parties(job)?;
+        fleet.parties(job);
         fleet.under_way(job)?;
     }
-    fleet.kill();
+    fleet.0.kill_all();
     // What each had opened by then is read from its store, with the services started again.
-    fleet.services()?;
+    fleet.services();
     for job in &mut jobs {
         let (opened, over) = fleet.progress(job)?;
         ensure!(!over, "{} is over already: try again", job.kind);
         job.opened = opened;
         println!("{}: {opened} rounds", job.kind);
     }
-    fleet.kill();
-    std::fs::write(folder.path().join("jobs.json"), serde_json::to_vec_pretty(&jobs)?)?;
-    tar(&["-czf", &fixture(format.parse()?), "--exclude=*.log", "."], folder.path())
+    fleet.0.kill_all();
+    std::fs::write(fleet.0.path("jobs.json"), serde_json::to_vec_pretty(&jobs)?)?;
+    tar(&["-czf", &fixture(format.parse()?), "--exclude=*.log", "."], fleet.0.folder())
 }

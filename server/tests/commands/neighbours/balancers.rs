@@ -15,7 +15,7 @@ use quorate_server::http::{Access, Limits, PeerFilter, Readiness, Server, app};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
-use super::{ChildProcess, LoggedService, find_free_port, run, start_listener};
+use super::{ChildProcess, find_free_port, run, start_listener, start_service};
 
 /// Starts nginx on port `front` with its default settings, apart from `more` in the only location.
 fn start_nginx(dir: &Path, front: u16, back: u16, more: &str) -> ChildProcess {
@@ -47,8 +47,8 @@ async fn a_stolen_operator_token_gets_no_backup_through_a_local_proxy() {
     for flags in ["", " --behind-proxy 127.0.0.1 --public-url http://127.0.0.1:9"] {
         let (dir, front) = (tempfile::tempdir().unwrap(), find_free_port());
         let dir = dir.path();
-        let service = LoggedService::start(dir, &format!("authority --name a{flags}"));
-        let _nginx = start_nginx(dir, front, service.port, "");
+        let service = start_service(dir, &format!("authority --name a{flags}"));
+        let _nginx = start_nginx(dir, front, service.address.port(), "");
         let key = run(dir, "backup --make-key own.key").unwrap();
         let key = key.trim();
         // The approval of this command must end with it.
@@ -65,8 +65,8 @@ async fn a_stolen_operator_token_gets_no_backup_through_a_local_proxy() {
 #[tokio::test]
 async fn errors_of_nginx_name_the_proxy_and_do_not_end_a_party() {
     let (dir, front) = (tempfile::tempdir().unwrap(), find_free_port());
-    let service = LoggedService::start(dir.path(), "authority --name a");
-    let _nginx = start_nginx(dir.path(), front, service.port, "");
+    let service = start_service(dir.path(), "authority --name a");
+    let _nginx = start_nginx(dir.path(), front, service.address.port(), "");
     let http = Transport::new(Duration::ZERO).unwrap();
     let url = format!("http://127.0.0.1:{front}/healthz");
     let error = http.once("it", &Ask::post(url.clone(), vec![0; 2 << 20]), 99).await.unwrap_err();
@@ -80,9 +80,9 @@ async fn errors_of_nginx_name_the_proxy_and_do_not_end_a_party() {
 async fn a_caching_proxy_serves_no_answer_to_another_caller() {
     for role in ["authority --name a", "aggregator --authority http://127.0.0.1:1"] {
         let (dir, front) = (tempfile::tempdir().unwrap(), find_free_port());
-        let service = LoggedService::start(dir.path(), &format!("{role} --enrolment invited"));
+        let service = start_service(dir.path(), &format!("{role} --enrolment invited"));
         let cache = "proxy_cache answers; proxy_cache_valid any 1m;";
-        let _nginx = start_nginx(dir.path(), front, service.port, cache);
+        let _nginx = start_nginx(dir.path(), front, service.address.port(), cache);
         let token = fs::read_to_string(dir.path().join("store/operator.token")).unwrap();
         let get = |path| reqwest::Client::new().get(format!("http://127.0.0.1:{front}{path}"));
         let own = get("/v1/tokens").bearer_auth(token.trim()).send().await.unwrap();
@@ -98,10 +98,10 @@ async fn a_caching_proxy_serves_no_answer_to_another_caller() {
 #[tokio::test]
 async fn a_404_of_nginx_is_an_outage_once_the_service_has_answered() {
     let (dir, front) = (tempfile::tempdir().unwrap(), find_free_port());
-    let service = LoggedService::start(dir.path(), "authority --name a");
+    let service = start_service(dir.path(), "authority --name a");
     let down = dir.path().join("down");
     let rule = format!("if (-f {}) {{ return 404; }}", down.display());
-    let _nginx = start_nginx(dir.path(), front, service.port, &rule);
+    let _nginx = start_nginx(dir.path(), front, service.address.port(), &rule);
     let (http, base) =
         (Transport::new(Duration::ZERO).unwrap(), format!("http://127.0.0.1:{front}"));
     let get = async |path: &str| http.once("it", &Ask::get(format!("{base}{path}")), 1 << 20).await;
@@ -131,7 +131,7 @@ fn tokens_work_through_a_balancer_that_passes_tls_through() {
         let dir = dir.path();
         let flags = format!("--behind-proxy 127.0.0.1 --public-url https://127.0.0.1:{front}");
         let flag = if is_declared { " --tls-passthrough" } else { "" };
-        let service = LoggedService::start(dir, &format!("authority --name a {flags}{flag}"));
+        let service = start_service(dir, &format!("authority --name a {flags}{flag}"));
         let create = |name: &str| {
             let token = run(dir, &format!("token create {name} --role operator --store store"));
             token.unwrap().trim().to_owned()
@@ -140,7 +140,7 @@ fn tokens_work_through_a_balancer_that_passes_tls_through() {
             |line: &str| line.trim().parse::<InvitationLine>().unwrap().service().root.is_some();
         // Without evidence, the service assumes that the balancer has a certificate of its own.
         assert_eq!(has_root(&create("early")), is_declared);
-        let _haproxy = start_haproxy(dir, front, service.port, "send-proxy-v2");
+        let _haproxy = start_haproxy(dir, front, service.address.port(), "send-proxy-v2");
         assert!(has_root(&run(dir, "invite bank --store store").unwrap()));
         let listed = run(dir, &format!("token list --token {}", create("ana"))).unwrap();
         assert!(listed.contains("early"), "{listed}");
@@ -151,12 +151,12 @@ fn tokens_work_through_a_balancer_that_passes_tls_through() {
 async fn the_log_names_a_balancer_that_is_not_configured() {
     for version in [Some("send-proxy"), Some("send-proxy-v2"), None] {
         let (dir, front) = (tempfile::tempdir().unwrap(), find_free_port());
-        let service = LoggedService::start(dir.path(), "authority --name a");
+        let service = start_service(dir.path(), "authority --name a");
         let headers =
             "proxy_set_header Host a.example; proxy_set_header X-Forwarded-For $remote_addr;";
         let _balancer = match version {
-            Some(version) => start_haproxy(dir.path(), front, service.port, version),
-            None => start_nginx(dir.path(), front, service.port, headers),
+            Some(version) => start_haproxy(dir.path(), front, service.address.port(), version),
+            None => start_nginx(dir.path(), front, service.address.port(), headers),
         };
         let answer = reqwest::get(format!("http://127.0.0.1:{front}/healthz")).await;
         assert!(!answer.is_ok_and(|answer| answer.status().is_success()));

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::{LoggedService, find_free_port, run, text};
+use super::{find_free_port, run, start_service, text};
 
 #[test]
 fn the_service_and_its_callers_name_the_defect_of_a_certificate() {
@@ -23,7 +23,7 @@ fn the_service_and_its_callers_name_the_defect_of_a_certificate() {
         let address = format!("127.0.0.1:{}", find_free_port());
         let flags = format!("--listen {address} --public-url https://{address}");
         let flags = format!("authority --name a --tls-cert cert.pem --tls-key key.pem {flags}");
-        let service = LoggedService::start(dir.path(), &flags);
+        let service = start_service(dir.path(), &flags);
         let token = run(dir.path(), "token create ana --role operator --store store").unwrap();
         let listed = run(dir.path(), &format!("token list --token {}", token.trim()));
         let Some(defect) = defect else {

@@ -12,7 +12,7 @@ use rustls::pki_types::PrivateKeyDer;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
 use super::storage::{locate, open};
-use super::{LoggedService, quorate, run_sql, text};
+use super::{quorate, run_sql, text, try_start_service};
 
 /// Opens a store, records its location as a service does, and returns whether the store was restored.
 async fn detect_restore(database: &str, bucket: &Bucket) -> bool {
@@ -120,7 +120,7 @@ fn a_database_gets_no_login_without_the_requested_protection() {
         command.args(["--vectors", "s3://bucket"]).env("AWS_ENDPOINT_URL", "http://127.0.0.1:1");
         command.envs([("AWS_ACCESS_KEY_ID", "a"), ("AWS_SECRET_ACCESS_KEY", "b")]);
         command.env("HOME", dir.path()).envs(variable.split_once('='));
-        let error = LoggedService::try_start(dir.path(), &mut command).err().unwrap();
+        let error = try_start_service(dir.path(), &mut command).err().unwrap();
         assert!(error.contains(expected), "{query} {variable}: {error}");
     }
 }

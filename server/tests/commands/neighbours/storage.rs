@@ -14,7 +14,7 @@ use quorate_client::store::{Batch, Places, Store, StoreError, StoreOptions};
 use quorate_crypto::merkle::leaf_hash;
 use quorate_tests::{Bucket, Postgres};
 
-use super::{LoggedService, quorate, run_sql, text};
+use super::{LoggedService, quorate, run_sql, text, try_start_service};
 
 /// The way in which a bucket deletes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -129,7 +129,7 @@ fn start_aggregator(dir: &Path, places: &Places) -> Result<LoggedService, String
     let mut command = quorate();
     command.args(["aggregator", "--authority", "http://127.0.0.1:1"]).envs(places.settings.clone());
     command.args(["--database", &places.database, "--vectors", &places.vectors]);
-    LoggedService::try_start(dir, &mut command)
+    try_start_service(dir, &mut command)
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,0 +1,195 @@
+//! Starts services, parties and commands for tests and benches.
+//!
+//! [`Testbed`] runs the program `quorate` in a folder, as its users do. `in_process` runs a service inside the test's own
+//! process, so that the test can use the SDK's types and a simulated clock. Failures panic.
+
+#[cfg(feature = "in-process")]
+pub mod in_process;
+mod process;
+
+use std::collections::BTreeMap;
+use std::io::Write as _;
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
+use std::time::{Duration, Instant};
+
+pub use process::{ChildProcess, LoggedService};
+
+/// Far longer than any step takes, so that only a hang reaches it.
+pub const PATIENCE: Duration = Duration::from_secs(300);
+
+/// Waits until `is_done` returns true.
+pub fn wait_until(what: &str, mut is_done: impl FnMut() -> bool) {
+    let start = Instant::now();
+    while !is_done() {
+        assert!(start.elapsed() < PATIENCE, "timed out waiting for {what}");
+        std::thread::sleep(Duration::from_millis(25));
+    }
+}
+
+pub fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+/// Returns a loopback port that is free now.
+pub fn find_free_port() -> u16 {
+    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
+}
+
+/// Returns a command that ignores the developer's own aggregator, token, proxy and log level.
+pub fn isolated_command(program: impl AsRef<Path>) -> Command {
+    let mut command = Command::new(program.as_ref());
+    let own = "QUORATE_AGGREGATOR QUORATE_TOKEN RUST_LOG HTTPS_PROXY https_proxy NO_PROXY no_proxy";
+    for name in own.split(' ') {
+        command.env_remove(name);
+    }
+    command
+}
+
+/// A temporary folder, and the named processes that run in it. Each process logs to `NAME.log`.
+///
+/// Arguments are passed as one string, separated by spaces. If a test panics, the testbed prints the end of every log.
+#[derive(Debug)]
+pub struct Testbed {
+    /// The program for all later commands.
+    pub program: PathBuf,
+    /// The URL that later commands use by default.
+    pub aggregator_url: Option<String>,
+    // Declared before the folder, so that the processes end before it is removed.
+    running: BTreeMap<String, ChildProcess>,
+    dir: tempfile::TempDir,
+}
+
+impl Testbed {
+    pub fn new(program: impl Into<PathBuf>) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        Self { program: program.into(), aggregator_url: None, running: BTreeMap::new(), dir }
+    }
+
+    pub fn folder(&self) -> &Path {
+        self.dir.path()
+    }
+
+    pub fn path(&self, name: &str) -> PathBuf {
+        self.folder().join(name)
+    }
+
+    pub fn write(&self, name: &str, text: &str) -> PathBuf {
+        std::fs::write(self.path(name), text).unwrap();
+        self.path(name)
+    }
+
+    pub fn log_path(&self, name: &str) -> PathBuf {
+        self.path(&format!("{name}.log"))
+    }
+
+    pub fn log(&self, name: &str) -> String {
+        process::read_log(&self.log_path(name), 0)
+    }
+
+    pub fn command(&self, arguments: &str) -> Command {
+        let mut command = isolated_command(&self.program);
+        command.args(arguments.split_whitespace()).current_dir(self.folder());
+        command.envs(self.aggregator_url.iter().map(|url| ("QUORATE_AGGREGATOR", url)));
+        command
+    }
+
+    /// Runs a command that may fail.
+    pub fn attempt(&self, arguments: &str) -> Output {
+        self.attempt_with(arguments, "")
+    }
+
+    /// Runs a command that may fail, with `input` as its standard input.
+    pub fn attempt_with(&self, arguments: &str, input: &str) -> Output {
+        let mut command = self.command(arguments);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut child = command.spawn().unwrap();
+        child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
+        child.wait_with_output().unwrap()
+    }
+
+    /// Runs a command that must succeed, and returns its standard output.
+    pub fn run(&self, arguments: &str) -> String {
+        self.run_with(arguments, "")
+    }
+
+    pub fn run_with(&self, arguments: &str, input: &str) -> String {
+        let done = self.attempt_with(arguments, input);
+        assert!(done.status.success(), "{arguments}: {}", text(&done.stderr));
+        text(&done.stdout)
+    }
+
+    /// Runs a command that must fail, and returns both of its outputs.
+    pub fn fail(&self, arguments: &str) -> String {
+        self.fail_with(arguments, "")
+    }
+
+    pub fn fail_with(&self, arguments: &str, input: &str) -> String {
+        let done = self.attempt_with(arguments, input);
+        assert!(!done.status.success(), "{arguments}: {}", text(&done.stdout));
+        text(&done.stdout) + &text(&done.stderr)
+    }
+
+    /// Starts a process in the background.
+    pub fn start(&mut self, name: &str, arguments: &str) {
+        self.start_command(name, &mut self.command(arguments));
+    }
+
+    pub fn start_command(&mut self, name: &str, command: &mut Command) {
+        self.add(name, ChildProcess::start(command, &self.log_path(name)));
+    }
+
+    /// Starts a service, waits until it listens, and returns its URL.
+    pub fn serve(&mut self, name: &str, arguments: &str) -> String {
+        self.serve_command(name, &mut self.command(arguments))
+    }
+
+    pub fn serve_command(&mut self, name: &str, command: &mut Command) -> String {
+        let service = LoggedService::start(command, &self.log_path(name));
+        let service = service.unwrap_or_else(|log| panic!("{name} did not start:\n{log}"));
+        let url = service.url();
+        self.add(name, service.process);
+        url
+    }
+
+    fn add(&mut self, name: &str, process: ChildProcess) {
+        assert!(self.running.insert(name.to_owned(), process).is_none(), "{name} already runs");
+    }
+
+    /// Sends a signal such as `-STOP` to a process.
+    pub fn signal(&self, name: &str, signal: &str) {
+        self.running[name].signal(signal);
+    }
+
+    /// Kills a process unless it has already exited.
+    pub fn kill(&mut self, name: &str) {
+        let mut process = self.running.remove(name).unwrap();
+        if !process.has_exited() {
+            process.signal("-KILL");
+        }
+    }
+
+    /// Kills all processes at the same moment, like a loss of all machines.
+    pub fn kill_all(&mut self) {
+        for process in self.running.values_mut() {
+            let _ = process.0.kill();
+        }
+        self.running.clear();
+    }
+
+    /// Waits for a process to exit. It must succeed.
+    pub fn ends(&mut self, name: &str) {
+        assert!(self.running.remove(name).unwrap().ends(), "{name}: {}", self.log(name));
+    }
+}
+
+impl Drop for Testbed {
+    fn drop(&mut self) {
+        for name in self.running.keys().filter(|_| std::thread::panicking()) {
+            let log = self.log(name);
+            let lines: Vec<&str> = log.lines().collect();
+            eprintln!("--- {name}\n{}", lines[lines.len().saturating_sub(30)..].join("\n"));
+        }
+    }
+}
