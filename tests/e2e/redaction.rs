@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use quorate_client::api::JobSpec;
+use quorate_client::api::{Hex32, JobSpec};
 use quorate_client::clock::{now_ms, os_rng};
 use quorate_crypto::keys::Identity;
-use quorate_crypto::merkle::Hash;
 use quorate_protocols::enrol::{Enroll, EnrollRequest};
 use quorate_protocols::job::RosterEntry;
 use quorate_protocols::rejection::Code;
@@ -90,7 +89,7 @@ async fn nobody_is_told_why_a_party_left() {
     let certificate =
         world.post(&format!("{}/v1/enrollments", world.authorities[0].url()), request).await;
     let leave = Leave {
-        manifest: Hash(hex::decode(job).unwrap().try_into().unwrap()),
+        manifest: job.parse::<Hex32>().unwrap().into(),
         entry,
         certificates: vec![decode(&certificate).unwrap()],
         code: Code::DataUnfit,

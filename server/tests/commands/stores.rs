@@ -1,6 +1,5 @@
 //! New keys, backups and restored copies of stores.
 
-use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 

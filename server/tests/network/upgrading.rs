@@ -22,12 +22,12 @@ fn replace(world: &mut HostWorld, program: &Path, name: &str, job: &str) {
     world.ends(name);
     world.program = program.to_owned();
     match name {
-        "agg" => world.serve(name, AGGREGATOR),
+        "agg" => drop(world.serve(name, AGGREGATOR)),
         name if BANKS.contains(&name) => {
             let arguments = format!("party --store {name} --data {name}.csv --job {job}");
             world.start(name, &arguments);
         }
-        name => world.serve(name, &authority(name)),
+        name => drop(world.serve(name, &authority(name))),
     }
 }
 

@@ -128,7 +128,7 @@ impl ReleasedFleet {
         jobs.push(self.job("training", TRAINING, rows, None)?);
         jobs.push(self.job("vertical", VERTICAL, columns, None)?);
         let generate = ["data", "payments", "--rows", "2000", "--banks", "3", "--out", "payments"];
-        self.command(&generate)?;
+        self.command(&generate);
         let scores = ["--scores", "scores.csv", "--score-rows", "10"].map(str::to_owned);
         let mut parties =
             vec![("network".to_owned(), "payments/network.csv".to_owned(), scores.to_vec())];

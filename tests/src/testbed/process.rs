@@ -81,9 +81,14 @@ impl LoggedService {
         format!("http://{}", self.address)
     }
 
+    /// Returns what the service has printed since this start.
+    pub fn log(&self) -> String {
+        read_log(&self.log, self.log_start)
+    }
+
     /// Waits until the service has printed `words`.
     pub fn wait_for_log(&self, words: &str) {
-        wait_until(words, || read_log(&self.log, self.log_start).contains(words));
+        wait_until(words, || self.log().contains(words));
     }
 }
 

@@ -28,7 +28,7 @@ fn the_service_and_its_callers_name_the_defect_of_a_certificate() {
         let listed = run(dir.path(), &format!("token list --token {}", token.trim()));
         let Some(defect) = defect else {
             assert!(listed.unwrap().contains("ana"));
-            assert!(!std::fs::read_to_string(&service.log).unwrap().contains("will reject"));
+            assert!(!service.log().contains("will reject"));
             continue;
         };
         service.wait_for_log(defect);
