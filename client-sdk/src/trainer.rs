@@ -114,7 +114,7 @@ impl<F: FnMut(u32) -> anyhow::Result<Vec<i64>> + Send> LocalTraining for VectorT
         _: &ModelState,
     ) -> anyhow::Result<Contribution> {
         if job.workload.purpose(round) != Some(Purpose::Sum) {
-            anyhow::bail!("this job trains a model; vectors belong to jobs of plain sums");
+            anyhow::bail!("this job trains a model; only plain sum jobs accept vectors");
         }
         Ok(Contribution { rows: 1, body: (self.0)(round)? })
     }
@@ -251,8 +251,8 @@ impl CsvTrainer {
             if job.privacy.noise().is_none() {
                 self.notes = match checked {
                     Err(error) if error.is::<Unfit>() => vec![format!(
-                        "{error}. If this party takes part, it makes the sum void, so that nobody else learns of it. \
-                         Correct the file, or ask for a job with wider limits"
+                        "{error}. If this party takes part, it makes the sum void, so that no other party learns \
+                         of this problem. Correct the file, or ask for a job with wider limits"
                     )],
                     checked => checked?,
                 };
@@ -262,7 +262,8 @@ impl CsvTrainer {
             self.only = None;
             self.notes = checked.unwrap_or_else(|error| {
                 vec![format!(
-                    "{error}. A number beyond the job's limit counts as the limit, and a line that cannot be read as zeros"
+                    "{error}. Numbers beyond the job's limit are clipped to the limit, and unreadable lines are \
+                     replaced by zeros"
                 )]
             });
             return Ok(());
@@ -272,9 +273,9 @@ impl CsvTrainer {
 
     fn open(&self, job: &Manifest) -> anyhow::Result<table::VectorFile> {
         let dim =
-            job.workload.vector_len().context("this job takes a table of rows, and no vectors")?;
+            job.workload.vector_len().context("this job requires a table of rows, not vectors")?;
         let file =
-            self.origin.file().context("vectors come from a file, or from `Party::rounds`")?;
+            self.origin.file().context("vectors must come from a file or from `Party::rounds`")?;
         Ok(table::VectorFile::open(file, &self.options, dim)?)
     }
 
@@ -334,7 +335,7 @@ impl CsvTrainer {
                 Ok(Some(next)) => next,
                 Ok(None) if unread.is_some() => break,
                 Ok(None) => anyhow::bail!(
-                    "{name}: it has {round} lines, and the job has {rounds} rounds, one line each"
+                    "{name}: the file has {round} lines, but the job has {rounds} rounds and requires one line per round"
                 ),
                 Err(unfit) => {
                     unread.get_or_insert(unfit);
@@ -344,7 +345,7 @@ impl CsvTrainer {
             let values = numbers.values();
             if values.len() as u64 != dim {
                 anyhow::bail!(
-                    "{name}: line {line} has {} values, and the job takes {dim}",
+                    "{name}: line {line} has {} values, but the job requires {dim}",
                     values.len()
                 );
             }
@@ -352,8 +353,8 @@ impl CsvTrainer {
             let numbers = given.as_ref().map_or_else(|unfit| unfit.numbers, EncodedVector::numbers);
             if exact && let Some(before) = seen.insert(numbers.to_string(), line) {
                 anyhow::bail!(
-                    "{name}: lines {before} and {line} are the same, and two exact sums over one vector \
-                     can show it: a party gives each only once"
+                    "{name}: lines {before} and {line} are the same; a party may submit each vector only once, \
+                     because two exact sums that include the same vector can reveal it"
                 );
             }
             match given {
@@ -370,11 +371,10 @@ impl CsvTrainer {
         let left_over = match vectors.next(false, reals) {
             Ok(None) => return Ok(Vec::new()),
             Ok(Some((line, _))) => format!("line {line}"),
-            Err(_) => "a line that is not read".to_owned(),
+            Err(_) => "an unreadable line".to_owned(),
         };
         Ok(vec![format!(
-            "the job has {rounds} rounds, so {left_over} and what follows is left over; if line 1 is a \
-             heading, delete it"
+            "the job has {rounds} rounds, so {left_over} and all later lines are ignored; if line 1 is a header, delete it"
         )])
     }
 
@@ -382,7 +382,7 @@ impl CsvTrainer {
         let (workload, has_noise) = (&job.workload, job.privacy.noise().is_some());
         let is_known = |rows: &JobRows| rows.workload == *workload && rows.has_noise == has_noise;
         if !self.rows.as_ref().is_some_and(is_known) {
-            let schema = workload.schema().context("this job takes no table of rows")?;
+            let schema = workload.schema().context("this job does not accept a table of rows")?;
             let mut table = self.read(schema, has_noise)?;
             let units = self.own.warn_of_units(&table);
             table.adapt(&self.own.for_table(&table))?;
@@ -486,15 +486,15 @@ fn unknown_classes(table: &Table, workload: &Workload) -> Option<(f64, String)> 
     };
     let (rows, unknown) = (table.rows(), (0..table.rows()).filter(is_unknown).count());
     let (column, classes) = (&schema.target, schema.classes.join(", "));
-    let what = format!("{unknown} of {rows} values are none of the classes {classes}");
+    let what = format!("{unknown} of {rows} values do not match any of the classes {classes}");
     Some((unknown as f64 / rows.max(1) as f64, format!("column {column}: {what}. {OTHERWISE}")))
 }
 
 /// What becomes of rows of which a column loses more than their owner wants.
 const NONE_COUNTS: &str =
     "no row of this party counts in the job, because too many values are lost";
-const ALL_COUNT: &str = "too many values are lost, but all rows count, because the job adds noise; to take no part, leave \
-                         the job (quorate party leave)";
+const ALL_COUNT: &str = "too many values are lost, but all rows count because the job adds noise; to withdraw, \
+    leave the job (quorate party leave)";
 
 /// Refuses a file that loses more of a column than `most`.
 ///
@@ -503,7 +503,7 @@ const ALL_COUNT: &str = "too many values are lost, but all rows count, because t
 pub fn refuse_lost(losses: &[UnusableValues], most: f64) -> anyhow::Result<()> {
     let Some(loss) = losses.iter().find(|loss| loss.share() > most) else { return Ok(()) };
     anyhow::bail!(
-        "{loss}. {OTHERWISE}, or go on all the same (--max-unusable-share {:.2})",
+        "{loss}. {OTHERWISE}, or continue anyway (--max-unusable-share {:.2})",
         (loss.share() * 100.0).ceil() / 100.0
     );
 }

@@ -12,8 +12,8 @@ use crate::table::{OwnColumns, Table};
 pub const MOST_LOST: f64 = 0.5;
 
 /// What to do about a column that loses much.
-pub const OTHERWISE: &str = "Does the file have other units or texts than the job? Say so in a schema file \
-                                    (`units`, `values`)";
+pub const OTHERWISE: &str = "If the file uses different units or values than the job, declare them in a schema \
+    file (`units`, `values`)";
 
 /// Rows to be scored, and what their owner should know.
 #[derive(Debug)]

@@ -267,7 +267,7 @@ fn a_party_that_loses_too_much_takes_part_without_rows() {
         "{notes}"
     );
     let (notes, rows) = told("amount,late\n1,True\n2,False\n3,no\n", &job, 0.5);
-    let what = "column late: 2 of 3 values are none of the classes no, yes";
+    let what = "column late: 2 of 3 values do not match any of the classes no, yes";
     assert!(rows == 0 && notes.contains(what) && notes.contains("`values`"), "{notes}");
     // With noise one row must not decide about all others.
     let (notes, rows) = told(file, &noised(workload([amount()])), 0.5);

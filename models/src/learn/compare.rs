@@ -128,9 +128,9 @@ pub fn doubt_joint_labels(
     Ok((odds(expected) > MOST_TIMES_OWN * odds(own)).then(|| {
         let (target, class) = (&schema.target, &schema.classes[1]);
         format!(
-            "column {target}: {} % of our rows are of class {class:?}, and the joint model expects {} %. Another party may have \
-             swapped the two classes in its table, which makes the model wrong for everybody. Only the log of that party \
-             names the fault: ask every party to search its log for {target:?}, then train again",
+            "column {target}: {} % of our rows are of class {class:?}, and the joint model expects {} %. Another \
+             party may have swapped the two classes in its table, which makes the model wrong for everybody. Only \
+             that party's log shows the fault. Ask every party to search its log for {target:?}, then train again",
             figure(100.0 * own),
             figure(100.0 * expected)
         )

@@ -118,7 +118,7 @@ impl Evaluation {
         }
         if self.auc.is_none() && self.rmse.is_none() {
             return Some(format!(
-                "fewer than {LEAST_ROWS} of {rows} rows are of one class, which are too few to tell more"
+                "one class has fewer than {LEAST_ROWS} of the {rows} rows, which is too few to compute further metrics"
             ));
         }
         let few = self.cases().filter(|cases| *cases < FEW_CASES)?;

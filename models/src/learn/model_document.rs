@@ -119,8 +119,9 @@ impl ModelDocument {
     pub fn describe_earlier_tables(&self) -> Option<String> {
         (!self.provenance.earlier_tables.is_empty()).then(|| {
             format!(
-                "the tables of {} have changed since an earlier job, and too few others have. So these parties gave the earlier \
-                 tables, and nothing here is about their new rows",
+                "the tables of {} have changed since an earlier job, but too few other parties changed theirs. \
+                 These parties therefore supplied their earlier tables, and this result does not include their \
+                 new rows",
                 listed(&self.provenance.earlier_tables)
             )
         })

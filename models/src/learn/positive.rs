@@ -76,9 +76,9 @@ pub struct PositiveClass {
 impl fmt::Display for PositiveClass {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { class, other, is_default } = self;
-        write!(f, "{class:?} is the class to find")?;
+        write!(f, "{class:?} is the positive class")?;
         if *is_default {
-            write!(f, " by default; to find {other:?}, set positive = {other:?}")?;
+            write!(f, " by default; to use {other:?}, set positive = {other:?}")?;
         }
         Ok(())
     }

@@ -88,8 +88,8 @@ impl fmt::Display for AlertThreshold {
         let about = if *is_between { "about " } else { "" };
         write!(
             f,
-            "Of the held-out rows {about}{rows} had a score of at least {probability:.4}: {:.0} % of them were right, which is \
-             {:.0} % of all cases",
+            "In the held-out data, {about}{rows} rows had a score of at least {probability:.4}. {:.0} % of these \
+             alerts were right, and they covered {:.0} % of all cases",
             100.0 * precision,
             100.0 * recall
         )?;

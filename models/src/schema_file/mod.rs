@@ -104,7 +104,8 @@ pub fn read_text(path: &Path) -> io::Result<String> {
     let (encoding, mark) = Encoding::for_bom(&bytes).unwrap_or((UTF_8, 0));
     let text = bytes.get(mark..).unwrap_or_default();
     let text = encoding.decode_without_bom_handling_and_without_replacement(text);
-    let other = || io::Error::new(io::ErrorKind::InvalidData, "it is not in UTF-8: save it so");
+    let other =
+        || io::Error::new(io::ErrorKind::InvalidData, "the file is not in UTF-8; save it as UTF-8");
     text.map(Cow::into_owned).ok_or_else(other)
 }
 
@@ -124,7 +125,7 @@ impl PartySchema {
             // It shows the line, which can be a whole model.
             let short = |line: &str| line.chars().take(LONGEST_LINE).collect::<String>();
             let why: Vec<String> = error.to_string().lines().map(short).collect();
-            LearnError::Data(format!("{shown} is no schema file: {}", why.join("\n")))
+            LearnError::Data(format!("{shown} is not a schema file: {}", why.join("\n")))
         })?;
         for (column, texts) in &file.values {
             if let Some((own, _)) = texts.iter().find(|(_, job)| job.as_str() == OPEN) {
@@ -445,7 +446,7 @@ impl SchemaJoin<'_> {
             for (name, texts) in classes.chain(columns) {
                 if let Some(found) = texts.iter().find_map(|text| IdentifierKind::sure(text)) {
                     let what = format!(
-                        "one of its texts is {found}, and a job must not name people or accounts"
+                        "one of its values is {found}, but a job must not name people or accounts"
                     );
                     let line = match file.target.as_ref() == Some(name) {
                         true => "quorate schema infer FILE --target COLUMN".to_owned(),
@@ -479,7 +480,7 @@ impl SchemaJoin<'_> {
                     let two = files.iter().all(|file| file.classes.len() <= 2);
                     if !more.is_empty() && (two && known.len() + more.len() > 2) {
                         let what = format!(
-                            "the target has the values {} there, and elsewhere {}",
+                            "the target has the values {} in this file, but {} in the other files",
                             file.classes.join(", "),
                             classes.join(", ")
                         );
@@ -490,7 +491,7 @@ impl SchemaJoin<'_> {
                     }
                 }
                 Some(own) => {
-                    let what = format!("the target is called {own:?} there");
+                    let what = format!("the target is called {own:?} in this file");
                     self.conflict(&target, &[party], what, rename_line(own, &target));
                 }
                 None => {
@@ -507,7 +508,8 @@ impl SchemaJoin<'_> {
         self.positive(&target, &mut classes, files);
         if classes.len() < 2 && self.conflicts.is_empty() {
             let all: Vec<usize> = (0..files.len()).collect();
-            let what = format!("the files know one value of it, {}", classes.join(", "));
+            let what =
+                format!("the files contain only one value of the target: {}", classes.join(", "));
             let line = "# one party must have 10 rows of another class".to_owned();
             self.conflict(&target, &all, what, line);
         }
@@ -539,8 +541,8 @@ impl SchemaJoin<'_> {
                 if !others.is_empty() {
                     let (others, PositiveClass { class, other, .. }) = (others.join(", "), found);
                     note += &format!(
-                        ", though {others} would find {other:?}. If the table there writes the classes the other way round, \
-                         add to its schema file: {}",
+                        ", but the positive class of {others} is {other:?}. If such a party's table has the \
+                         classes swapped, add this line to its schema file: {}",
                         swap_line(target, &class, &other)
                     );
                 }
@@ -564,8 +566,8 @@ impl SchemaJoin<'_> {
             if !lone.is_empty() && !others.is_empty() {
                 let (name, texts) = (self.names[*party], shown(&lone));
                 self.notes.push(format!(
-                    "column {column}: only {name} has {texts}. If the others have another word for it, add a line \
-                     values.{} = {{ ... }} to {name}.toml",
+                    "column {column}: only {name} has {texts}. If the other parties use a different name for the \
+                     same value, add a line values.{} = {{ ... }} to {name}.toml",
                     key(column)
                 ));
             }
@@ -599,7 +601,7 @@ impl SchemaJoin<'_> {
                     let names: Vec<String> =
                         lone.iter().take(MOST_SHOWN + 1).map(|own| own.name.to_owned()).collect();
                     let line = format!(
-                        "{}  # in place of {OPEN} one of {}, if it is there under another name",
+                        "{}  # if the column has another name, replace {OPEN} with one of {}",
                         rename_line(OPEN, column.name),
                         shown(&names)
                     );
@@ -637,7 +639,7 @@ impl SchemaJoin<'_> {
         let tens = (-f64::from(scale - usual) * std::f64::consts::LOG10_2).round();
         let unit = format!("1e{tens}").parse::<f64>().unwrap_or(1.0);
         let what = format!(
-            "its numbers reach 2^{scale} there, and elsewhere 2^{usual}: is the unit another one?"
+            "its numbers reach 2^{scale} in this file, but 2^{usual} in the other files; check whether the units differ"
         );
         let line = format!("units.{} = {unit}  # or 1, if it is the same unit", key(column));
         self.conflict(column, &[party], what, line);
@@ -645,8 +647,8 @@ impl SchemaJoin<'_> {
 
     fn other_values(&mut self, column: &str, party: usize, own: &[String], others: &[String]) {
         let what = format!(
-            "its values are {} there, and elsewhere {}: are these other words for the same? A value that the others lack \
-             stays as it is",
+            "its values are {} in this file, but {} in the other files. Check whether these are different names \
+             for the same values. A value that the other files lack stays unchanged",
             shown(own),
             shown(others)
         );
@@ -684,7 +686,7 @@ impl SchemaJoin<'_> {
         let categories: Vec<usize> =
             categories.into_iter().filter(|party| !are_truths(party)).collect();
         if !categories.is_empty() {
-            let what = "it holds texts there, and numbers elsewhere".to_owned();
+            let what = "it contains text in this file, but numbers in the other files".to_owned();
             let line =
                 format!("# or infer the others' files again with --categorical {}", column.name);
             self.conflict(column.name, &categories, what, line);
@@ -732,8 +734,10 @@ impl SchemaJoin<'_> {
             column.own.iter().filter_map(|(party, kind)| Some((*party, of(kind)?))).collect();
         let (first, (quantity, ..)) = all.first().copied()?;
         if let Some((party, _)) = all.iter().find(|(_, (of, ..))| *of != quantity) {
-            let what =
-                format!("it holds dates there or at {}, and numbers elsewhere", self.names[first]);
+            let what = format!(
+                "it holds dates in one file and numbers in another; compare this file with the file of {}",
+                self.names[first]
+            );
             self.conflict(column.name, &[*party], what, ignore_line(column.name));
             return None;
         }
@@ -1106,7 +1110,7 @@ mod tests {
             .map(|(name, file)| (name.to_owned(), file));
         let agreed = agree_on(&files).unwrap();
         assert_eq!(agreed.schema.classes, ["ok", "fraud"]);
-        assert!(agreed.notes[0].contains("\"fraud\" is the class to find"), "{:?}", agreed.notes);
+        assert!(agreed.notes[0].contains("\"fraud\" is the positive class"), "{:?}", agreed.notes);
         // A file of an earlier version names none, and its order counts where words say nothing.
         let (target, classes) =
             (Some("state".to_owned()), |names: [&str; 2]| names.map(str::to_owned));

@@ -162,8 +162,8 @@ impl Summed for AuditSpec {
     }
 
     fn tells(&self) -> String {
-        "how many rows parties can attack a training with, of those that were in it and of others; how many of each an attack on \
-         its models takes for members"
+        "how many training rows and other rows the parties use for the audit; how many rows of each kind an \
+         attack on the models classifies as training rows"
             .to_owned()
     }
 

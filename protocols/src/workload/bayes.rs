@@ -100,7 +100,7 @@ impl Summed for BayesSpec {
     }
 
     fn tells(&self) -> String {
-        "rows by value of each column and class".to_owned()
+        "row counts by class and by the value of each column".to_owned()
     }
 
     fn name(&self) -> &'static str {

@@ -129,8 +129,8 @@ impl Summed for CompareSpec {
 
     fn tells(&self) -> String {
         let what = match self.facts().real {
-            Some(_) => "rows by how far the target is from what each of two finished models says",
-            None => "rows by the score of each of two finished models and by class",
+            Some(_) => "row counts by the prediction error of each of two trained models",
+            None => "row counts by class and by the score of each of two trained models",
         };
         format!("{what}, in {COMPARED_GROUPS} random groups")
     }

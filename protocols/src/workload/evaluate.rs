@@ -354,18 +354,21 @@ impl Summed for EvaluateSpec {
 
     fn tells(&self) -> String {
         let mut told = match self.real_target() {
-            Some(_) => "rows by how far the target is from what a finished model says",
-            None => "rows by the score of a finished model and by class",
+            Some(_) => "row counts by the prediction error of a trained model",
+            None => "row counts by class and by the score of a trained model",
         }
         .to_owned();
         if self.drift {
-            told += "; rows by value of each column";
+            told += "; row counts by the value of each column";
         }
         if !self.by.is_empty() {
-            told += &format!("; the same for each value of {}", self.by.join(", "));
+            told += &format!("; the same counts for each value of {}", self.by.join(", "));
         }
         if !self.groups.is_empty() {
-            told += &format!("; right and wrong decisions by {}", self.groups.join(", "));
+            told += &format!(
+                "; counts of correct and incorrect decisions by {}",
+                self.groups.join(", ")
+            );
         }
         told
     }

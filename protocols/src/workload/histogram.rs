@@ -155,7 +155,11 @@ impl Summed for HistogramSpec {
     }
 
     fn tells(&self) -> String {
-        format!("the rows in each of {} bins of {}", self.schema.features(), self.table.column)
+        format!(
+            "the number of rows in each of {} bins of {}",
+            self.schema.features(),
+            self.table.column
+        )
     }
 
     fn name(&self) -> &'static str {

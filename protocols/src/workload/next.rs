@@ -170,7 +170,7 @@ impl Summed for NextSpec {
     }
 
     fn tells(&self) -> String {
-        format!("{}; it goes on from a model", self.workload.tells())
+        format!("{}; the training continues from an earlier model", self.workload.tells())
     }
 
     fn name(&self) -> &'static str {

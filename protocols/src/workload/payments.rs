@@ -144,7 +144,10 @@ impl PaymentsJobSpec {
     }
 
     pub(super) fn tells(&self) -> String {
-        format!("rows by severity in the leaves of {} trees, and scores of payments", self.trees)
+        format!(
+            "row counts by severity in the leaves of {} trees, and scores of payments",
+            self.trees
+        )
     }
 
     /// Refuses anything out of bounds, so that later code need not check again.

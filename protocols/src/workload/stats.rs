@@ -139,7 +139,8 @@ impl Summed for StatsSpec {
     }
 
     fn tells(&self) -> String {
-        let of_all = "rows, means, deviations, correlations and quantiles; rows of each level";
+        let of_all = "row counts, means, standard deviations, correlations and quantiles; the row count of each \
+            category value";
         let groups: Vec<String> = self.by.iter().map(|names| names.join(" x ")).collect();
         match groups.as_slice() {
             [] => of_all.to_owned(),

@@ -193,7 +193,8 @@ impl Summed for TreeSpec {
 
     fn tells(&self) -> String {
         format!(
-            "rows by value and class, for every node of a tree of {} levels: small nodes tell of few rows",
+            "row counts by value and class for every node of a tree with {} levels; a small node reveals \
+             information about just a few rows",
             self.depth
         )
     }

@@ -324,7 +324,7 @@ impl Summed for TuneSpec {
     }
 
     fn tells(&self) -> String {
-        format!("how well {} settings of a training do", self.settings)
+        format!("how well each of {} training configurations performs", self.settings)
     }
 
     fn name(&self) -> &'static str {

@@ -208,7 +208,7 @@ impl VerticalSpec {
 
     pub(super) fn tells(&self) -> String {
         format!(
-            "which rows all parties have; then a model of {:?} over the columns of all, at {}",
+            "which rows all parties have in common; then a model of {:?} over all parties' columns, held by {}",
             self.target, self.holder
         )
     }

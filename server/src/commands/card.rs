@@ -52,7 +52,7 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     writeln!(out, "# Model card: {}\n", plain(title))?;
     let classes = if schema.classes.is_empty() { "a number".into() } else { list(&schema.classes) };
     let positive =
-        schema.positive().map(|class| format!("; {} is the class to find", plain(class)));
+        schema.positive().map(|class| format!("; {} is the positive class", plain(class)));
     if schema.has_target() {
         let (target, positive) = (plain(&schema.target), positive.unwrap_or_default());
         writeln!(out, "Predicts {target} ({classes}){positive}.\n")?;
@@ -62,11 +62,11 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     let rounds = model.history.len();
     writeln!(out, "- Opened sums: {rounds}")?;
     if let Some(moments) = &model.state.moments {
-        writeln!(out, "- Rows behind means and variances: {}", moments.rows)?;
+        writeln!(out, "- Rows used for means and variances: {}", moments.rows)?;
     }
     if let Some(limit) = limit.filter(|limit| limit.cut != RowCut::No) {
         let effect = match limit.cut {
-            RowCut::Likely => "Very likely only a part of every party's rows counted",
+            RowCut::Likely => "The job very likely used only a part of every party's rows",
             _ => "This file does not show whether a table was that large",
         };
         writeln!(out, "- Row limit: {limit}. {effect}")?;
@@ -90,14 +90,14 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     if let Some(last) = model.evaluation() {
         writeln!(out, "## On {} rows that the parties held out\n", last.rows)?;
         let figure =
-            |value: Option<f64>| value.map_or("not told".to_owned(), |x| format!("{x:.4}"));
+            |value: Option<f64>| value.map_or("not available".to_owned(), |x| format!("{x:.4}"));
         match last.rmse {
             Some(_) => writeln!(out, "- Root mean squared error: {}\n", figure(last.rmse))?,
             None => {
                 if last.average_precision.is_some() {
                     writeln!(
                         out,
-                        "- Average precision: {}\n- Recall, by as many alerts as there were cases to find: {}",
+                        "- Average precision: {}\n- Recall, with as many alerts as there are cases: {}",
                         figure(last.average_precision),
                         figure(last.recall)
                     )?;
@@ -114,10 +114,7 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
             writeln!(out, "Note: {doubt}.\n")?;
         }
         if !last.alerts.is_empty() {
-            writeln!(
-                out,
-                "| alerts from a score of | alerts | right | found of all |\n|---|---|---|---|"
-            )?;
+            writeln!(out, "| score threshold | alerts | precision | recall |\n|---|---|---|---|")?;
             for bin in &last.coarse_alerts() {
                 let (score, rows) = (bin.probability, bin.rows);
                 writeln!(
@@ -138,13 +135,17 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     }
     let importance = model.importance()?;
     if !importance.is_empty() {
-        writeln!(out, "## What it rests on\n\n| column | share of the gain |\n|---|---|")?;
+        writeln!(out, "## Feature importance\n\n| column | share of the gain |\n|---|---|")?;
         for (column, share) in importance.iter().take(20) {
             writeln!(out, "| {} | {share:.3} |", plain(column))?;
         }
         writeln!(out)?;
     }
-    writeln!(out, "## What was opened\n\nThe sums tell {}.\n", plain(&model.workload.tells()))?;
+    writeln!(
+        out,
+        "## What the job revealed\n\nThe opened sums reveal {}.\n",
+        plain(&model.workload.tells())
+    )?;
     if let Some(origin) = &model.provenance.origin {
         let job = origin
             .model
@@ -152,14 +153,14 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
             .map_or("an earlier job".to_owned(), |model| format!("job `{}`", model.job));
         writeln!(
             out,
-            "This model continues from that of {job}. The card of that model names the parties that taught it.\n"
+            "This model continues from the model of {job}. The card of the earlier model lists the parties that trained it.\n"
         )?;
     }
-    writeln!(out, "## Parties\n\n| party | sums it is in |\n|---|---|")?;
+    writeln!(out, "## Parties\n\n| party | sums contributed to |\n|---|---|")?;
     for (party, count) in parties(model) {
         writeln!(out, "| {} | {count} of {rounds} |", plain(party))?;
     }
-    writeln!(out, "\n## Columns\n\n| column | holds |\n|---|---|")?;
+    writeln!(out, "\n## Columns\n\n| column | values |\n|---|---|")?;
     for column in &schema.columns {
         writeln!(out, "| {} | {} |", plain(&column.name), plain(&holds(&column.kind, model)))?;
     }
@@ -170,7 +171,7 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
 fn continues(model: &ModelDocument, origin: &ModelOrigin) -> String {
     let whose = match &origin.model {
         Some(earlier) => format!("model `{}` of job `{}`", earlier.model, earlier.job),
-        None => "an earlier model, which nobody has named".to_owned(),
+        None => "an earlier model whose job is not named".to_owned(),
     };
     whose + &trees_from(model, origin)
 }
@@ -221,7 +222,9 @@ pub(super) fn holds(kind: &ColumnKind, model: &ModelDocument) -> String {
                 Missing::Refused => "",
                 Missing::Centre => "; a missing one counts as the middle",
                 // Boosted trees learn for each split where rows without a value go.
-                Missing::Marked if has_splits => "; each split sends a missing one its own way",
+                Missing::Marked if has_splits => {
+                    "; each split learns which branch missing values follow"
+                }
                 Missing::Marked => "; a missing one counts as the middle and is marked",
             };
             format!("{of}, {}{gaps}", range(*offset, *scale_log2))

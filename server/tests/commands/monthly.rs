@@ -181,7 +181,7 @@ fn a_group_is_unequal_if_the_largest_group_has_no_alerts() {
     let training = train(&world);
     let (job, result) = evaluate(&world, "--group sex --alert-at 10%", "m2");
     let line = |start| result.lines().find(|line| line.starts_with(start)).unwrap();
-    assert!(line("sex F:").contains("decided 0.000") && !line("sex F:").contains("UNEQUAL"));
+    assert!(line("sex F:").contains("alert rate 0.000") && !line("sex F:").contains("UNEQUAL"));
     assert!(line("sex M:").contains("impact inf") && line("sex M:").contains("UNEQUAL"));
     assert!(world.run(&format!("job result {job} --json")).contains("impact is infinite"));
     let dossier = world.run(&format!("dossier {training} {job} --json"));

@@ -146,16 +146,17 @@ impl PrivacyAudit {
     fn lines(&self) -> Vec<String> {
         let Self { rows, epsilon, claimed, .. } = self;
         let mut lines = vec![format!(
-            "attacks with {rows} rows of the training and as many others: epsilon is at least {epsilon:.2}"
+            "attacks with {rows} training rows and as many other rows: epsilon is at least {epsilon:.2}"
         )];
         lines.push(match claimed {
             Some(claimed) if self.alarm => format!(
-                "ALARM: the training claims epsilon {claimed:.2}. It gives away more than that: check how its noise is drawn"
+                "ALARM: the training claims epsilon {claimed:.2}, but it reveals more than that. Check how its \
+                 noise is generated"
             ),
             Some(claimed) => {
                 format!("the training claims epsilon {claimed:.2}, which these attacks do not contradict")
             }
-            None => "the training adds no noise and claims nothing".to_owned(),
+            None => "the training adds no noise and has no privacy guarantee".to_owned(),
         });
         for model in &self.models {
             for MembershipAttack { attack, epsilon, points } in &model.attacks {
@@ -163,13 +164,13 @@ impl PrivacyAudit {
                 let near = points.iter().rfind(|(wrong, _)| *wrong <= 0.015).or(points.first());
                 let (wrong, right) = near.copied().unwrap_or_default();
                 lines.push(format!(
-                    "round {}, {attack}: finds {:.2} % of the rows of the training and {:.2} % of the others; epsilon at least \
-                     {epsilon:.2}",
+                    "round {}, {attack}: flags {:.2} % of the training rows and {:.2} % of the other rows; \
+                     epsilon at least {epsilon:.2}",
                     model.round, 100.0 * right, 100.0 * wrong
                 ));
             }
         }
-        lines.push("other attacks may find more: this is no proof of privacy".to_owned());
+        lines.push("other attacks may reveal more, so this is no proof of privacy".to_owned());
         lines
     }
 }

@@ -70,8 +70,9 @@ pub struct DriftChange {
 fn opened(file: &ModelFile) -> Result<EvaluationCounts<'_>, LearnError> {
     EvaluationCounts::new(file).map_err(|_| {
         LearnError::Data(format!(
-            "{:?} is no evaluation: drift compares the results (`quorate job result JOB --out FILE.json`) of two jobs that \
-             `quorate job create --evaluate` makes. The first can also be a model that was trained with --held-out",
+            "{:?} is not an evaluation; drift compares the results (`quorate job result JOB --out FILE.json`) of \
+             two jobs created with `quorate job create --evaluate`. The first file can also be a model that was \
+             trained with --validation-fraction",
             file.title
         ))
     })
@@ -109,7 +110,7 @@ fn compare_with_training(
     after: &ModelFile,
 ) -> Result<Drift, LearnError> {
     if !after.workload.looks_at(&model.workload, &model.state) {
-        let why = format!("{:?} is no evaluation of the model {:?}", after.title, model.title);
+        let why = format!("{:?} is not an evaluation of the model {:?}", after.title, model.title);
         return Err(LearnError::Data(why));
     }
     let (before, now) = (PeriodRows::held_out(model.schema()?, held_out), opened(after)?.all()?);
@@ -118,8 +119,8 @@ fn compare_with_training(
         doubts.push("the held-out rows cannot tell whether the model got worse".to_owned());
     }
     doubts.push(
-        "held-out rows tell only the AUC and the share of cases, so no column was compared. To compare columns, name an \
-         earlier evaluation in place of the model"
+        "held-out rows provide only the AUC and the share of cases, so no column was compared. To compare \
+         columns, name an earlier evaluation in place of the model"
             .to_owned(),
     );
     Ok(Drift { changes: before.changes(&now), doubts })
@@ -130,17 +131,18 @@ fn compare_figures(before: &ModelFile, after: &ModelFile) -> Result<Drift, Learn
     let mut doubts = Vec::new();
     if one.spec.model != other.spec.model {
         doubts.push(
-            "the two evaluations judge different models, so the score and the AUC may differ for that reason alone"
+            "the two evaluations are of different models, so the score and the AUC may differ for that reason alone"
                 .to_owned(),
         );
     }
     let (one, other) = (one.all()?, other.all()?);
     if !one.has_same_scores(&other) {
-        let why = "the two evaluations count other scores or classes: evaluate both times by the same model or schema";
+        let why = "the two evaluations have different scores or classes; run both with the same model or schema";
         return Err(LearnError::Data(why.to_owned()));
     }
     doubts.extend(one.list_unshared(&other).map(|column| {
-        format!("column {} is not compared, because the two evaluations do not count it alike: give both the same --by and --group", printable(column))
+        format!("column {} is not compared, because the two evaluations count it differently; run both with the \
+            same --by and --group", printable(column))
     }));
     doubts.extend(one.doubts(&other));
     Ok(Drift { changes: one.changes(&other), doubts })
@@ -350,7 +352,7 @@ impl PeriodRows {
         let mut doubts: Vec<String> = few
             .map(|(when, side)| {
                 format!(
-                    "{} rows {when} are too few to compare: it takes {LEAST_ROWS} rows that have a label",
+                    "{} rows {when} are too few to compare; a comparison requires {LEAST_ROWS} labelled rows",
                     side.rows()
                 )
             })
@@ -360,8 +362,8 @@ impl PeriodRows {
         }
         if now.rows() * 2 < self.rows() {
             doubts.push(format!(
-                "only {} rows count now, and {} did before. Rows without a label do not count: check whether labels are \
-                 missing",
+                "only {} rows count now, compared with {} before. Rows without a label do not count, so check \
+                 whether labels are missing",
                 now.rows(),
                 self.rows()
             ));
@@ -370,14 +372,14 @@ impl PeriodRows {
         match self.aucs(now) {
             Some((before, after, unseen)) if unseen > LEAST_UNSEEN && before - after <= unseen => {
                 doubts.push(format!(
-                    "AUC was {before:.4} and is {after:.4}. With {} and {} rows of the class to find, which are too few, \
-                     only a loss above {unseen:.2} is no accident",
+                    "AUC was {before:.4} and is now {after:.4}. The positive class has too few rows ({} before, \
+                     {} now), so a drop of up to {unseen:.2} could be due to chance",
                     self.own, now.own
                 ));
             }
             _ => doubts.extend(sides.into_iter().filter(|(_, side)| side.lacks_cases()).map(|(when, _)| {
                 format!(
-                    "fewer than {CASES} rows {when} are of one of the classes: nobody can tell whether the model got worse"
+                    "{when}: one class has fewer than {CASES} rows, which is too few to show whether the model got worse"
                 )
             })),
         }
@@ -386,7 +388,8 @@ impl PeriodRows {
         let columns: BTreeSet<&str> = clipped.map(|own| own.what.as_str()).collect();
         doubts.extend(columns.into_iter().map(|column| {
             format!(
-                "column {}: many values are at the ends of the declared range or beyond. Changes among them do not show",
+                "column {}: many values are at the ends of the declared range or beyond, so changes among these \
+                 values cannot be detected",
                 printable(column)
             )
         }));
@@ -577,7 +580,7 @@ impl Distribution {
             }
             let at = |share: f64| rounded(side.quantile(share));
             let mut text = format!(
-                "a tenth below {}, half below {}, nine tenths below {}",
+                "10th percentile {}, median {}, 90th percentile {}",
                 at(0.1),
                 at(0.5),
                 at(0.9)
@@ -613,7 +616,7 @@ impl Distribution {
                 ("at the ends of the range or beyond", share(cells.first()) + share(cells.last())),
             ],
             (Scale::Levels(_), Some((last, _))) => {
-                vec![("with none of the declared values", share(Some(last)))]
+                vec![("in a category that the schema does not list", share(Some(last)))]
             }
             _ => Vec::new(),
         }

@@ -46,7 +46,7 @@ impl Learner for EvaluateLearner {
 
     fn lines(&self, file: &ModelFile) -> Result<Vec<String>, LearnError> {
         let positive = file.schema()?.positive();
-        let positive = positive.map(|class| format!("the class to find: {}", printable(class)));
+        let positive = positive.map(|class| format!("the positive class: {}", printable(class)));
         let found = Findings::new(file)?;
         let mut lines: Vec<String> = positive.into_iter().chain(text::lines(&found)).collect();
         if let Workload::Evaluate(EvaluateSpec { alert_at, .. }) = &file.workload
@@ -118,8 +118,8 @@ fn doubt_share(all: &Evaluation) -> Option<String> {
         rows >= drift::LEAST_ROWS as f64 && odds(observed) > MOST_TIMES_EXPECTED * odds(expected);
     is_doubtful.then(|| {
         format!(
-            "{} % of the rows are cases, and the model expects {} %. If a party writes its labels the other way round, only \
-             its own log says so: let every party look there",
+            "{} % of the rows are cases, but the model expects {} %. A party may have swapped its labels. Only \
+             that party's log would show this, so ask every party to check its log",
             figure(100.0 * observed),
             figure(100.0 * expected)
         )

@@ -284,7 +284,7 @@ fn what_is_missing_clipped_or_rare_is_never_passed_over() {
             "without a value",
         ),
         (&|row: &mut Vec<String>| row[0] = "99999".into(), "amount", "range or beyond"),
-        (&|row: &mut Vec<String>| row[1] = "phone".into(), "channel", "declared values"),
+        (&|row: &mut Vec<String>| row[1] = "phone".into(), "channel", "does not list"),
     ] {
         let (drift, losses) = found(&edited(25, edit));
         let changed: Vec<&str> = drift.changes.iter().map(|change| change.what.as_str()).collect();
@@ -296,7 +296,10 @@ fn what_is_missing_clipped_or_rare_is_never_passed_over() {
     }
     // Frauds that are not known yet, and rows without a label.
     let (drift, _) = found(&edited(1, &|row| row[3] = "0".into()));
-    assert!(drift.doubts.iter().any(|doubt| doubt.contains("fewer than 10 rows now")), "{drift:?}");
+    assert!(
+        drift.doubts.iter().any(|doubt| doubt.contains("now: one class has fewer")),
+        "{drift:?}"
+    );
     let few = month_text(5, 1.0, 0.05).lines().take(900).collect::<Vec<_>>().join("\n");
     let (drift, _) = found(&Table::parse(few.as_bytes()).unwrap());
     assert!(drift.doubts.iter().any(|doubt| doubt.contains("labels are missing")), "{drift:?}");

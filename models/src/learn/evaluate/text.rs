@@ -25,12 +25,12 @@ pub(super) fn decisions(found: &Assessment, alert_at: f64) -> String {
     let of_first = found.groups.iter().filter(|group| Some(&group.column) == first);
     let alerts: f64 = of_first.map(|group| group.decided.unwrap_or(0.0) * group.rows as f64).sum();
     let mut text = format!(
-        "groups are compared by alerts from a score of {} on: {alerts:.0} of {} rows",
+        "groups are compared by their alerts. A score of {} or more raises an alert, which applies to {alerts:.0} of {} rows",
         figure(alert_at),
         found.all.rows
     );
     if alerts < LEAST_ROWS as f64 {
-        text += ", which are too few to compare. Choose a lower score (--alert-at)";
+        text += ". These alerts are too few to compare. Choose a lower threshold (--alert-at)";
     }
     text
 }
@@ -54,9 +54,9 @@ fn changes(all: &[DriftChange]) -> Vec<String> {
 
 fn group(group: &GroupStanding) -> String {
     let figures = [
-        ("decided", group.decided),
-        ("found", group.found),
-        ("false alarms", group.false_alarms),
+        ("alert rate", group.decided),
+        ("recall", group.found),
+        ("false positive rate", group.false_alarms),
         ("statistical parity", group.parity),
         ("equal opportunity", group.opportunity),
         ("average odds", group.odds),
@@ -66,14 +66,14 @@ fn group(group: &GroupStanding) -> String {
     let known: Vec<String> = known.collect();
     let (column, value) = (printable(&group.column), printable(&group.value));
     if known.is_empty() {
-        return format!("{column} {value}: {} rows are too few to tell", group.rows);
+        return format!("{column} {value}: {} rows are too few to compute rates", group.rows);
     }
     let untold = figures.iter().filter(|(_, value)| value.is_none()).map(|(name, _)| *name);
     let untold: Vec<&str> = untold.collect();
     let few = if untold.is_empty() {
         String::new()
     } else {
-        format!("; too few rows or alerts to tell {}", untold.join(", "))
+        format!("; too few rows or alerts to compute {}", untold.join(", "))
     };
     let mark = if group.is_unequal() { "; UNEQUAL by the four-fifths rule" } else { "" };
     format!("{column} {value}: {} rows, {}{few}{mark}", group.rows, known.join(", "))

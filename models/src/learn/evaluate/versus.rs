@@ -50,7 +50,7 @@ impl Learner for CompareLearner {
 
     fn lines(&self, file: &ModelFile) -> Result<Vec<String>, LearnError> {
         let positive = file.schema()?.positive();
-        let positive = positive.map(|class| format!("the class to find: {}", printable(class)));
+        let positive = positive.map(|class| format!("the positive class: {}", printable(class)));
         Ok(positive.into_iter().chain(ModelComparison::new(file)?.lines()).collect())
     }
 }
@@ -181,9 +181,9 @@ impl ModelComparison {
         };
         let by = words(&first.name);
         let verdict = match self.better {
-            Some(ComparedModel::New) => format!("the new model is better, by its {by}"),
-            Some(ComparedModel::Old) => format!("the old model is better, by its {by}"),
-            None => format!("neither model is better: the difference in {by} may be chance"),
+            Some(ComparedModel::New) => format!("the new model is better, measured by {by}"),
+            Some(ComparedModel::Old) => format!("the old model is better, measured by {by}"),
+            None => format!("neither model is better: the difference in {by} may be due to chance"),
         };
         let of_figure = |own: &ComparedFigure| {
             let ComparedFigure { name, old, new, interval: [low, high], .. } = own;
@@ -238,8 +238,8 @@ impl fmt::Display for BetterEvaluated {
         }
         write!(
             f,
-            ": {by} is {old} for the first and {new} for the second. If the rows differ, that does not tell \
-             which model is better: `quorate model compare` lets both score the same rows"
+            ": {by} is {old} for the first and {new} for the second. If the rows differ, this does not show which \
+             model is better. To score both models on the same rows, run `quorate model compare`"
         )
     }
 }

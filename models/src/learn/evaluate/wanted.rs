@@ -66,8 +66,8 @@ impl GroupingRule {
         });
         if let Some(reach) = reach.filter(|reach| *reach > MOST_REACH) {
             return Err(LearnError::Data(format!(
-                "column {score} reaches {reach}, and a probability at most 1. If it is in percent, add units.{score:?} = 0.01 to \
-                 each party's schema file, and check the files again"
+                "column {score} reaches {reach}, but a probability is at most 1. If it is in percent, add \
+                 units.{score:?} = 0.01 to each party's schema file, and check the files again"
             )));
         }
         Ok(workload)
@@ -130,12 +130,12 @@ fn column(schema: &mut Schema, text: &str) -> Result<String, LearnError> {
         }
         if is_number(text) {
             return Err(LearnError::Data(format!(
-                "column {text} is a number: name the values from which its groups begin, as in \"{text}=18,30,60\""
+                "column {text} is numeric; specify the values at which its groups begin, as in \"{text}=18,30,60\""
             )));
         }
         return Err(LearnError::Data(format!(
-            "the model has no category {text:?}: name the values that count, as in \"{text}=A,B\", or the months of a date, \
-             as in \"{text}=2026-04..2026-06\""
+            "the model has no category {text:?}; list the values to count, as in \"{text}=A,B\", or the months of \
+             a date, as in \"{text}=2026-04..2026-06\""
         )));
     };
     let name = name.trim().to_owned();
@@ -168,7 +168,7 @@ fn month(text: &str) -> Option<u32> {
 fn months(first: &str, last: &str) -> Result<Vec<String>, LearnError> {
     let range = month(first).zip(month(last)).filter(|(first, last)| first <= last);
     let (first, last) = range.ok_or_else(|| {
-        let why = format!("{first}..{last} are no months: write them as 2026-04..2026-06");
+        let why = format!("{first}..{last} is not a range of months; write it as 2026-04..2026-06");
         LearnError::Data(why)
     })?;
     Ok((first..=last).map(|month| format!("{:04}-{:02}", month / 12, month % 12 + 1)).collect())
@@ -212,7 +212,7 @@ mod tests {
             );
         }
         assert!(levels("age").unwrap_err().to_string().contains("age=18,30,60"));
-        assert!(levels("d=june..july").unwrap_err().to_string().contains("are no months"));
+        assert!(levels("d=june..july").unwrap_err().to_string().contains("not a range of months"));
     }
 
     #[test]

@@ -622,8 +622,9 @@ impl Summed for BoostSpec {
 
     fn tells(&self) -> String {
         format!(
-            "rows by range of each number; then how the rows of every node of {} trees lie: bins have at least {} rows of \
-             all parties together, leaves 4, and other cells may have fewer",
+            "a histogram of each numeric column; then the distribution of the rows in every node of {} trees. \
+             Over all parties, each bin has at least {} rows and each leaf at least 4, but other cells may have \
+             fewer",
             self.trees, self.min_rows
         )
     }

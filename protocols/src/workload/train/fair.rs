@@ -177,7 +177,7 @@ impl Summed for FairSpec {
     fn tells(&self) -> String {
         match self.fair.by {
             FairBy::Weights => {
-                format!("{}; rows by {} and class", self.train.tells(), self.fair.column)
+                format!("{}; row counts by {} and class", self.train.tells(), self.fair.column)
             }
             FairBy::Penalty => self.train.tells(),
         }

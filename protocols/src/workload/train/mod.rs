@@ -459,17 +459,15 @@ impl Summed for TrainSpec {
 
     fn tells(&self) -> String {
         if self.steps.is_some() {
-            return format!(
-                "{} sums of clipped gradients, and the model that they make",
-                self.rounds
-            );
+            return format!("{} sums of clipped gradients, and the resulting model", self.rounds);
         }
         let then = if self.is_newton() {
-            "then slopes and second derivatives of a regression, which tell how levels of any two columns meet"
+            "then the gradients and second derivatives of a regression, which show how often the values of any \
+             two columns occur together"
         } else {
             "then the mean weights of each round of training"
         };
-        format!("means and variances of the numbers; {then}")
+        format!("means and variances of the numeric columns; {then}")
     }
 
     fn name(&self) -> &'static str {

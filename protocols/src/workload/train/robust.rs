@@ -272,8 +272,8 @@ impl Summed for RobustSpec {
         match self.robust.groups {
             1 => self.train.tells(),
             groups => format!(
-                "{}, of {groups} groups of parties apart; up to {} lying parties do not decide where the model goes, but a quiet \
-                 backdoor is not found",
+                "{}, separately for each of {groups} groups of parties; up to {} dishonest parties cannot control \
+                 the model, but a subtle backdoor is not detected",
                 self.train.tells(),
                 self.robust.withstands()
             ),

@@ -26,11 +26,12 @@ const fn mark(standing: ClaimSupport) -> (&'static str, &'static str) {
 pub(super) fn html(dossier: &Dossier) -> String {
     let title = Escaped(&dossier.title);
     let mut out = format!(
-        "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"/><title>{title}</title><style>{STYLE}</style></head>\
-         <body><h1>{title}</h1><p>A claim is <span class=\"proved\">proved</span> where signatures were checked or it was \
-         computed anew for this page, <span class=\"stated\">stated</span> where somebody says so, and <span \
-         class=\"not-known\">not known</span> where nobody does. \
-         Nothing here proves that the rows of a party are true.</p>"
+        "<!DOCTYPE html>\n<html lang=\"en\"><head><meta \
+         charset=\"utf-8\"/><title>{title}</title><style>{STYLE}</style></head><body><h1>{title}</h1><p>A claim \
+         is <span class=\"proved\">proved</span> if this program checked its signatures or recomputed it. It is \
+         <span class=\"stated\">stated</span> if a source asserts it without proof, and <span \
+         class=\"not-known\">not known</span> if it has no source. This page does not prove that a party's data \
+         is correct.</p>"
     );
     for part in &dossier.parts {
         let _ = write!(out, "<h2>{}</h2>", Escaped(&part.title));

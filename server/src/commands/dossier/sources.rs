@@ -140,7 +140,7 @@ impl Sources {
                     match CheckedJob::read(client, &job).await {
                         Ok(found) if last.continues(&found) => Ok(found),
                         Ok(_) => Err(format!(
-                            "the last model of job {job} is not the one that this training began with"
+                            "the last model of job {job} is not the model that this training started from"
                         )),
                         Err(error) => Err(format!("job {job} cannot be read: {error:#}")),
                     }

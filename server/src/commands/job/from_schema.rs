@@ -28,7 +28,8 @@ const MAX_ROWS: u64 = 1 << 20;
 const BATCH: u64 = 256;
 
 /// What `benches/peers/models.py` has measured.
-const TREES_ARE_BETTER: &str = "boosted trees are trained, which mostly find more than a logistic regression (--model logistic)";
+const TREES_ARE_BETTER: &str = "the job trains boosted trees, which usually detect more cases than a logistic \
+    regression (--model logistic)";
 
 /// The models that need no settings, each with what it is.
 fn models() -> PossibleValuesParser {
@@ -108,10 +109,14 @@ impl JobFlags {
         }
         let (model, why) = match (&self.fair, self.groups) {
             (None, None) => ("boost", TREES_ARE_BETTER),
-            (Some(_), _) => {
-                ("logistic", "a logistic regression is trained: boosted trees have no --fair")
-            }
-            _ => ("logistic", "a logistic regression is trained: boosted trees have no --groups"),
+            (Some(_), _) => (
+                "logistic",
+                "the job trains a logistic regression, because boosted trees do not support --fair",
+            ),
+            _ => (
+                "logistic",
+                "the job trains a logistic regression, because boosted trees do not support --groups",
+            ),
         };
         eprintln!("note: {why}");
         model
@@ -330,7 +335,7 @@ pub(super) fn vertical(
                 bail!("{first} and {party} both have a target; choose one with --label-holder");
             }
             if let Some(class) = &file.positive {
-                eprintln!("note: {class:?} is the class to find");
+                eprintln!("note: {class:?} is the positive class");
             }
             holder = Some((party.clone(), target, file.classes));
         }

@@ -8,7 +8,7 @@ use super::{AGGREGATOR, CheckedJob, ClaimSection, MANIFEST, SUMS, Sources};
 
 /// Returns the section about comparisons, or `None` if no job is a comparison.
 pub(super) fn section(from: &Sources) -> anyhow::Result<Option<ClaimSection>> {
-    let mut part = ClaimSection::new("How it compares with other models");
+    let mut part = ClaimSection::new("Comparison with other models");
     for check in &from.checks {
         add_comparison(&mut part, check, &from.training, "this model")?;
     }

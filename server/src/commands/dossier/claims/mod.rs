@@ -78,7 +78,7 @@ pub(super) struct FigureTable {
 
 const MANIFEST: &str = "the job's manifest, signed by all of its authorities";
 const RECORDS: &str = "the aggregator, in the signed records of the opened sums";
-const SUMS: &str = "computed anew from the opened sums";
+const SUMS: &str = "recomputed from the opened sums";
 const AGGREGATOR: &str = "the aggregator";
 const ITSELF: &str = "this program";
 
@@ -108,8 +108,8 @@ impl ClaimSection {
     /// What somebody says, or nobody; then `option` of this command adds it.
     fn said(&mut self, name: &str, value: Option<&str>, option: &str) {
         match value {
-            Some(value) => self.stated(name, value, "whoever made this page"),
-            None => self.unknown(name, &format!("{option} adds it")),
+            Some(value) => self.stated(name, value, "the author of this page"),
+            None => self.unknown(name, &format!("add it with {option}")),
         }
     }
 
@@ -156,7 +156,7 @@ fn identity(
     CheckedJob { status, manifest, model, .. }: &CheckedJob,
     said: &StatedClaims,
 ) -> anyhow::Result<ClaimSection> {
-    let mut part = ClaimSection::new("What it is");
+    let mut part = ClaimSection::new("Model overview");
     let schema = model.schema()?;
     let classes = match schema.classes.as_slice() {
         [] => "a number".to_owned(),
@@ -164,14 +164,14 @@ fn identity(
     };
     part.proved("Predicts", format!("{} ({classes})", schema.target), MANIFEST);
     if let Some(class) = schema.positive() {
-        part.proved("Class to find", class, MANIFEST);
+        part.proved("Positive class", class, MANIFEST);
     }
     part.proved("Kind of model", model.workload.name(), MANIFEST);
     part.said("Purpose", said.purpose.as_deref(), "--purpose");
-    part.said("Who answers for it", said.owner.as_deref(), "--owner");
+    part.said("Owner", said.owner.as_deref(), "--owner");
     part.proved("Model", model.hash(), SUMS);
     part.proved("Job", manifest.hash(), "the hash of its manifest");
-    for (name, ms) in [("Begun", status.created_ms), ("Ended", status.ended_ms)] {
+    for (name, ms) in [("Started", status.created_ms), ("Ended", status.ended_ms)] {
         match ms {
             Some(_) => part.stated(name, time(ms), AGGREGATOR),
             None => part.unknown(name, AGGREGATOR),
@@ -183,7 +183,7 @@ fn identity(
 /// The trainings that this one continued from; `None` if it began anew.
 fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<ClaimSection> {
     let origin = training.model.provenance.origin?;
-    let mut part = ClaimSection::new("What it continues from");
+    let mut part = ClaimSection::new("Earlier training");
     let trees = trees_from(&training.model, &origin);
     match (earlier.first(), origin.model) {
         (Some(first), _) => {
@@ -191,7 +191,7 @@ fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<ClaimSect
             part.proved(
                 "Earlier model",
                 value,
-                "its job's model, computed anew, is what this training began with",
+                "the earlier job's model was recomputed and matches the starting point of this training",
             );
         }
         (None, Some(named)) => {
@@ -212,7 +212,7 @@ fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<ClaimSect
         part.table(
             "Trainings before this one",
             ClaimSupport::Proved,
-            &["title", "begun", "job", "model"],
+            &["title", "started", "job", "model"],
             rows,
         );
         let members = |job: &CheckedJob| {
@@ -238,21 +238,21 @@ fn data(
     CheckedJob { manifest, model, rows, held_out, .. }: &CheckedJob,
     said: &StatedClaims,
 ) -> anyhow::Result<ClaimSection> {
-    let mut part = ClaimSection::new("What it learned from");
-    part.said("Origin and time of the rows", said.data.as_deref(), "--data");
+    let mut part = ClaimSection::new("Training data");
+    part.said("Source and period of the data", said.data.as_deref(), "--data");
     match rows {
         Some(rows) => part.proved(
-            "Rows that the parties gave",
+            "Rows supplied by the parties",
             rows,
-            "the first opened sum, to which each party adds its own number",
+            "the first opened sum, to which each party adds its row count",
         ),
-        None => part.unknown("Rows that the parties gave", "the sums do not tell it"),
+        None => part.unknown("Rows supplied by the parties", "the sums do not reveal this count"),
     }
     if let Some((known, is_computed)) = held_out {
         let standing = if *is_computed { ClaimSupport::Proved } else { ClaimSupport::Stated };
         let by = "a later opened sum";
         part.claim(
-            "Rows held out of the training, which it did not learn from",
+            "Rows held out for validation and not used for training",
             known.rows,
             standing,
             by,
@@ -261,14 +261,14 @@ fn data(
     if let Some(note) = model.describe_earlier_tables() {
         part.stated("Tables of an earlier job", note, AGGREGATOR);
     }
-    part.proved("Most rows of one party", manifest.workload.max_table_rows(), MANIFEST);
+    part.proved("Row limit per party", manifest.workload.max_table_rows(), MANIFEST);
     let limit = rows.and_then(|rows| RowLimit::of_result(model, rows));
     if let Some(notice) = limit.and_then(|limit| limit.notice()) {
-        part.proved("Whether all rows count", notice, MANIFEST);
+        part.proved("Effect of the row limit", notice, MANIFEST);
     }
-    let stays = "at the parties: services see encrypted sums only";
+    let stays = "the rows stay with the parties, and the services see encrypted sums only";
     part.stated(
-        "Where the rows are",
+        "Location of the data",
         stays,
         "the protocol's security properties (quorate security)",
     );
@@ -277,41 +277,46 @@ fn data(
         .iter()
         .map(|column| vec![column.name.clone(), holds(&column.kind, model)])
         .collect();
-    part.table("Columns", ClaimSupport::Proved, &["column", "holds"], rows);
+    part.table("Columns", ClaimSupport::Proved, &["column", "values"], rows);
     Ok(part)
 }
 
 fn people(CheckedJob { status, manifest, model, .. }: &CheckedJob) -> ClaimSection {
-    let mut part = ClaimSection::new("Who took part");
+    let mut part = ClaimSection::new("Participants");
     let sums = model.history.len();
     let least = model.history.iter().map(|opened| opened.members.len()).min().unwrap_or(0);
-    part.proved("Opened sums", sums, "the model was computed anew from them");
-    part.stated("Fewest parties behind a sum", least, RECORDS);
+    part.proved("Opened sums", sums, "the model was recomputed from these sums");
+    part.stated("Fewest contributors to any opened sum", least, RECORDS);
     let floor = format!("{}, of whom {} may collude", manifest.floor(), manifest.colluders);
-    part.proved("Parties without whom nothing opens", floor, MANIFEST);
+    part.proved("Minimum number of contributors required to open a sum", floor, MANIFEST);
     let authorities: Vec<&str> = manifest.authorities.iter().map(|own| own.name.as_str()).collect();
     part.proved(
         "Approved by the authorities",
         authorities.join(", "),
         "their signatures on the manifest",
     );
-    let agreed = "each signed what it gave to this job, after its own rules or its owner's word";
-    part.stated("Agreed by the parties", agreed, AGGREGATOR);
+    let agreed = "each party signed its contributions, after its acceptance policy or its owner had approved the job";
+    part.stated("Consent of the parties", agreed, AGGREGATOR);
     let rows = parties(model)
         .into_iter()
         .map(|(party, own)| vec![party.to_owned(), format!("{own} of {sums}")]);
-    part.table("Parties", ClaimSupport::Stated, &["party", "sums it is in"], rows.collect());
+    part.table("Parties", ClaimSupport::Stated, &["party", "sums contributed to"], rows.collect());
     if status.left.is_empty() {
-        part.stated("Left on the way", "nobody", AGGREGATOR);
+        part.stated("Parties that left the job", "nobody", AGGREGATOR);
     } else {
         let rows = status.left.iter().map(|left| vec![left.party.to_string(), left.why.clone()]);
-        part.table("Left on the way", ClaimSupport::Stated, &["party", "reason"], rows.collect());
+        part.table(
+            "Parties that left the job",
+            ClaimSupport::Stated,
+            &["party", "reason"],
+            rows.collect(),
+        );
     }
     part
 }
 
 fn settings(CheckedJob { manifest, model, .. }: &CheckedJob) -> anyhow::Result<ClaimSection> {
-    let mut part = ClaimSection::new("How it was trained");
+    let mut part = ClaimSection::new("Training method");
     let scheme = schemes::by_id(manifest.scheme).map_or("", |scheme| scheme.info().name);
     part.proved("Encryption", scheme, MANIFEST);
     let workload = serde_json::to_value(&model.workload)?;
@@ -340,14 +345,14 @@ fn leaks(
     Sources { training, checks, earlier_checks, .. }: &Sources,
 ) -> anyhow::Result<ClaimSection> {
     let CheckedJob { manifest, model, .. } = training;
-    let mut part = ClaimSection::new("What it gives away");
-    part.proved("The opened sums tell", manifest.workload.tells(), MANIFEST);
+    let mut part = ClaimSection::new("Privacy");
+    part.proved("The opened sums reveal", manifest.workload.tells(), MANIFEST);
     match manifest.privacy.noise() {
         None => part.proved("Noise", "none: the sums are exact", MANIFEST),
         Some(noise) => {
             let spent = spent(noise, model.history.len())?;
-            let by = "the manifest and the number of opened sums, if each party added its share";
-            part.proved("Noise spent", spent, by);
+            let by = "the manifest and the number of opened sums, provided that each party added its share of the noise";
+            part.proved("Privacy budget spent", spent, by);
         }
     }
     let mut audited = false;
@@ -355,18 +360,18 @@ fn leaks(
         let Some(found) = PrivacyAudit::of(file) else { continue };
         audited = true;
         let bound = format!(
-            "epsilon is at least {:.2}, by {} rows of the training and as many others",
+            "epsilon is at least {:.2}, based on {} training rows and as many other rows",
             found.epsilon, found.rows
         );
         part.proved(
-            "Attacks on it",
+            "Membership inference attacks",
             bound,
-            &format!("{SUMS}; each party says which rows it trained with"),
+            &format!("{SUMS}; each party declares which rows it trained with"),
         );
         let verdict = match (found.claimed, found.alarm) {
-            (_, true) => "ALARM: it gives away more than its noise allows",
-            (Some(_), false) => "these attacks do not contradict what its noise claims",
-            (None, false) => "it claims nothing; other attacks may find more",
+            (_, true) => "ALARM: the model reveals more than its noise allows",
+            (Some(_), false) => "these attacks do not contradict the model's privacy guarantee",
+            (None, false) => "the model has no privacy guarantee; other attacks may reveal more",
         };
         part.proved("Verdict", verdict, SUMS);
         let rows = found
@@ -380,20 +385,21 @@ fn leaks(
         let Some(found) = PrivacyAudit::of(&check.model) else { continue };
         let title =
             format!("Attacks on the earlier model of job {job}, in {}", quality::name(check));
-        let alarm = if found.alarm { "; ALARM: it reveals more than its noise allows" } else { "" };
+        let alarm =
+            if found.alarm { "; ALARM: the model reveals more than its noise allows" } else { "" };
         part.proved(&title, format!("epsilon is at least {:.2}{alarm}", found.epsilon), SUMS);
     }
     if !audited {
-        let how = "quorate job create --audit tells what attacks find";
-        part.unknown("Whether it tells who was in the training", how);
+        let how = "to measure what attacks can reveal, run quorate job create --audit";
+        part.unknown("Whether the model reveals who was in the training data", how);
     }
     Ok(part)
 }
 
 fn software(CheckedJob { manifest, .. }: &CheckedJob) -> ClaimSection {
     let mut part = ClaimSection::new("Keys and software");
-    part.stated("This page was made by", concat!("quorate ", env!("CARGO_PKG_VERSION")), ITSELF);
-    part.unknown("Versions of the services", "their operators");
+    part.stated("Page generated by", concat!("quorate ", env!("CARGO_PKG_VERSION")), ITSELF);
+    part.unknown("Versions of the services", "ask the operators of the services");
     let key = |name: String, epoch: String, key: &[u8]| vec![name, epoch, hex::encode(key)];
     let mut rows = vec![key("aggregator".to_owned(), String::new(), &manifest.aggregator.0)];
     let authorities = manifest.authorities.iter();

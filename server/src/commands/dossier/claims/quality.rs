@@ -12,9 +12,9 @@ const FIGURES: [&str; 7] =
     ["rows", "cases", "average precision", "recall", "AUC", "log loss", "error"];
 
 const SHARES: [&str; 7] = [
-    "decided",
-    "found",
-    "false alarms",
+    "alert rate",
+    "recall",
+    "false positive rate",
     "statistical parity",
     "equal opportunity",
     "average odds",
@@ -40,24 +40,23 @@ fn header(first: &'static str) -> Vec<&'static str> {
 pub(super) fn parts(
     Sources { training, checks, earlier_checks, .. }: &Sources,
 ) -> anyhow::Result<[ClaimSection; 3]> {
-    let mut quality = ClaimSection::new("How good it is");
+    let mut quality = ClaimSection::new("Model quality");
     if let Some((known, is_computed)) = &training.held_out {
         let rows = vec![[vec!["held out of the training".to_owned()], figures(known)].concat()];
         let standing = if *is_computed { ClaimSupport::Proved } else { ClaimSupport::Stated };
-        quality.table("On rows of the training", standing, &header("rows that were"), rows);
+        quality.table("On the validation rows", standing, &header("data"), rows);
         if let Some(doubt) = known.doubt() {
-            quality.claim("Note on the rows of the training", doubt, standing, SUMS);
+            quality.claim("Note on the validation rows", doubt, standing, SUMS);
         }
     }
-    let (mut changes, mut groups) =
-        (ClaimSection::new("What has changed"), ClaimSection::new("For whom"));
+    let (mut changes, mut groups) = (ClaimSection::new("Drift"), ClaimSection::new("Fairness"));
     let mut first: Option<&CheckedJob> = None;
     for check in checks {
         let Ok(found) = Findings::new(&check.model) else { continue };
         add_assessment(&mut quality, check, &found, None);
         let times = found.by.iter().filter(|slice| slice.evaluation.rows > 0).count();
         if times > 1 {
-            let title = format!("Each value beside the first one, within {}", name(check));
+            let title = format!("Each value compared with the first value, within {}", name(check));
             // Other doubts are about all rows.
             let of_slice = |doubt: &&String| {
                 let mut slices = found.by.iter();
@@ -88,20 +87,20 @@ pub(super) fn parts(
         }
     }
     if quality.tables.is_empty() {
-        let how = "hold rows out of the training, or evaluate it (quorate job create --evaluate)";
+        let how = "train with --validation-fraction, or evaluate the model (quorate job create --evaluate)";
         quality.unknown("Quality", how);
     }
     if first.is_some() {
-        let why = "nothing proves that rows are new. The log of each party warns it if it trained with the rows that it gives";
-        quality.unknown("Whether the model has never seen the rows of the evaluations", why);
+        let why = "nothing proves that the rows are new. If a party supplies rows that it used for training, its \
+            own log shows a warning";
+        quality.unknown("Whether the evaluation rows are new to the model", why);
     }
     if changes.claims.is_empty() && changes.tables.is_empty() {
-        let how =
-            "evaluate it again later, or by month (quorate job create --evaluate --by date=…)";
+        let how = "evaluate the model again later, or by month (quorate job create --evaluate --by date=…)";
         changes.unknown("Changes over time", how);
     }
     if groups.tables.is_empty() {
-        let how = "quorate job create --evaluate --group COLUMN tells it";
+        let how = "to compare groups, run quorate job create --evaluate --group COLUMN";
         groups.unknown("Groups of people", how);
     }
     Ok([quality, changes, groups])
@@ -125,8 +124,8 @@ fn add_assessment(
     rows.extend(slices.map(|own| row(format!("{} {}", own.column, own.value), &own.evaluation)));
     let of =
         earlier.map(|job| format!("The earlier model of job {job}: on")).unwrap_or("On".into());
-    let title = format!("{of} the rows that parties gave to {}", name(check));
-    part.table(&title, ClaimSupport::Proved, &header("of"), rows);
+    let title = format!("{of} the rows that the parties supplied to {}", name(check));
+    part.table(&title, ClaimSupport::Proved, &header("data"), rows);
     let title = format!("Note on {}", name(check));
     if let Some(note) = check.model.describe_earlier_tables() {
         part.claim(&title, note, ClaimSupport::Stated, AGGREGATOR);
@@ -151,7 +150,7 @@ fn add_drift(part: &mut ClaimSection, title: &str, Drift { changes, doubts }: &D
                 change.now.clone(),
             ]
         };
-        let header = ["rows", "what", "first", "these"];
+        let header = ["rows", "quantity", "reference", "compared"];
         part.table(title, ClaimSupport::Proved, &header, changes.iter().map(row).collect());
     }
     for doubt in doubts {
@@ -173,7 +172,7 @@ fn add_groups(part: &mut ClaimSection, check: &CheckedJob, groups: &[GroupStandi
         return;
     }
     if let Some(score) = alert_score(&check.model) {
-        part.proved("Decisions are alerts from this score on", format!("{score:.4}"), MANIFEST);
+        part.proved("Score threshold for alerts", format!("{score:.4}"), MANIFEST);
     }
     for group in groups.iter().filter(|group| group.is_unequal()) {
         let title = format!("Group {} {}, in {}", group.column, group.value, name(check));
@@ -182,6 +181,6 @@ fn add_groups(part: &mut ClaimSection, check: &CheckedJob, groups: &[GroupStandi
         part.proved(&title, mark, SUMS);
     }
     let header = [["group", "rows"].as_slice(), &SHARES].concat();
-    let title = "Decisions by group, beside the largest one";
+    let title = "Decisions by group, compared with the largest group";
     part.table(title, ClaimSupport::Proved, &header, told);
 }

@@ -39,27 +39,27 @@ const QUESTIONS: [(&str, &str); 31] = [
     ("How do I tell it from another one?", "<th>Model</th>"),
     ("Which job made it?", "the hash of its manifest"),
     ("When was it trained?", "2026-"),
-    ("What did it learn from?", "Origin and time of the rows"),
+    ("What did it learn from?", "Source and period of the data"),
     ("Which columns does it see?", "<td>amount</td>"),
     ("In which range?", "number, -"),
-    ("From how many rows?", "<th>Rows that the parties gave</th><td>900"),
+    ("From how many rows?", "<th>Rows supplied by the parties</th><td>900"),
     ("Did rows leave the banks?", "services see encrypted sums only"),
     ("Who took part?", "<td>north</td>"),
     ("In how much of it?", "3 of 3"),
-    ("Who left, and why?", "Left on the way"),
-    ("How few can stand behind a sum?", "Fewest parties behind a sum"),
+    ("Who left, and why?", "Parties that left the job"),
+    ("How few can stand behind a sum?", "Fewest contributors to any opened sum"),
     ("What if some collude?", "may collude"),
     ("Who approved it?", "notary"),
-    ("What did the banks agree to?", "Agreed by the parties"),
+    ("What did the banks agree to?", "Consent of the parties"),
     ("How is it encrypted?", "<th>Encryption</th>"),
     ("With which settings?", "boost.learning_rate"),
-    ("How good was it in training?", "On rows of the training"),
-    ("How good is it on other rows?", "On the rows that parties gave to"),
-    ("Are these rows new?", "nothing proves that rows are new"),
+    ("How good was it in training?", "On the validation rows"),
+    ("How good is it on other rows?", "On the rows that the parties supplied to"),
+    ("Are these rows new?", "nothing proves that the rows are new"),
     ("And in each region?", "region south"),
     ("Has anything changed?", "Changed since the first time"),
     ("Does it treat groups alike?", "disparate impact"),
-    ("What do the opened sums tell?", "The opened sums tell"),
+    ("What do the opened sums tell?", "The opened sums reveal"),
     ("Was noise added?", "none: the sums are exact"),
     ("Does it tell who was in the training?", "epsilon is at least"),
     ("Whose keys and software?", "signature key"),
@@ -133,7 +133,7 @@ fn a_reader_with_nothing_else_finds_the_answers() {
     from.checks.clear();
     let page = html(&Dossier::new(&from, &StatedClaims::default()).unwrap());
     assert!(page.contains("The earlier model of job") && !page.contains("disparate impact"));
-    for how in ["--purpose adds it", "--evaluate --group", "--audit tells", "evaluate it again"] {
+    for how in ["add it with --purpose", "--evaluate --group", "create --audit", "again later"] {
         assert!(page.contains(how), "{how}");
     }
 }
