@@ -271,8 +271,6 @@ class Boost(JobSpec):
         table: dict[str, Any] = {"trees": self.trees, "depth": self.depth}
         if self.number is None:
             table["schema"] = self.schema.for_job()
-            usual = json.loads(_core.training(json.dumps(table["schema"]), "boost", self.parties))
-            table |= {key: usual["boost"][key] for key in ("l2", "gamma", "column_share")}
         else:
             name, low, high = self.number
             if not low < high:
@@ -281,6 +279,11 @@ class Boost(JobSpec):
             table["schema"] = {"columns": columns, "target": name, "classes": []}
             half = math.ceil(math.log2((high - low) / 2))
             table["real"] = {"offset": (low + high) / 2, "scale_log2": half}
+        preset = json.loads(_core.training(json.dumps(table["schema"]), "boost", self.parties))
+        table |= {key: preset["boost"][key] for key in ("l2", "column_share")}
+        if self.number is None:
+            # In a regression, `gamma` is in squared units of the target, so no default suits every target.
+            table["gamma"] = preset["boost"]["gamma"]
         held_out = {"held_out": self.validation_fraction} if self.validation_fraction else {}
         table |= with_old_keys(_without_none(subsample=self.subsample, colsample=self.colsample))
         return {"boost": table | with_old_keys(self.options)} | held_out
