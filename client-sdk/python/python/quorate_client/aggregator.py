@@ -5,16 +5,25 @@ from __future__ import annotations
 import json
 import time
 import warnings
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from os import PathLike
 from pathlib import Path
 from typing import Any
 
-from . import _core
+from . import _core, binary
 from .jobs import Average, Continue, JobSpec, Sum, with_old_keys
 
 #: Seconds between looks at a job.
 LOOK = 0.5
+
+
+def _flags(**options: Any) -> list[str]:
+    """Returns a command-line flag for each option that is not `None`."""
+    return [f"--{name}={value}" for name, value in options.items() if value is not None]
+
+
+def _expand(path: str | PathLike[str] | None) -> Path | None:
+    return None if path is None else Path(path).expanduser().absolute()
 
 
 class Aggregator:
@@ -26,6 +35,18 @@ class Aggregator:
     def __init__(self, url: str | None = None, token: str | None = None) -> None:
         self._service = _core.Service(url, token and token.strip())
         self._url = url or "http://127.0.0.1:7100"
+        self._token = (token or "").strip()
+        # The token goes to standard input, because other users can read the arguments of a process.
+        self._flags = _flags(aggregator=url, token="-" if self._token else None)
+
+    def _run(self, command: Sequence[str], jobs: Sequence[str], **options: Any) -> dict[str, Any]:
+        """Runs a command of the program on jobs of this aggregator, and returns its JSON output."""
+        for job in jobs:
+            # This raises `Unreachable` or `Refused` with a code, which the program's message lacks.
+            self.status(job)
+        arguments = [*command, *jobs, "--json", *self._flags, *_flags(**options)]
+        found: dict[str, Any] = json.loads(binary.run(*arguments, stdin=self._token, stacklevel=4))
+        return found
 
     def _ask(self, method: str, path: str, body: str | None = None) -> Any:
         try:
@@ -99,6 +120,59 @@ class Aggregator:
             if status["outcome"] is not None:
                 return
             time.sleep(LOOK)
+
+    def result(self, job: str, *, round: int | None = None) -> dict[str, Any]:
+        """Fetches and verifies the result of a job, as `quorate job result` does.
+
+        The default `round` is the last decrypted round. For a training, `Model(result)` is the model after that round.
+        """
+        return self._run(["job", "result"], [job], round=round)
+
+    def dossier(
+        self,
+        job: str,
+        *others: str,
+        out: str | PathLike[str] | None = None,
+        purpose: str | None = None,
+        owner: str | None = None,
+        data: str | None = None,
+    ) -> dict[str, Any]:
+        """Verifies a model's jobs and returns its dossier, as `quorate dossier --json` does.
+
+        Args:
+            job: Id of the job that trained the model.
+            others: Ids of the jobs that evaluated, compared or audited the model.
+            out: Output file for the dossier as an HTML page.
+            purpose: What the model is for, and what it is not for.
+            owner: Person or team that is responsible for the model.
+            data: Origin and period of the rows.
+        """
+        stated = {"purpose": purpose, "owner": owner, "data": data}
+        return self._run(["dossier"], [job, *others], out=_expand(out), **stated)
+
+    def unlearn(
+        self,
+        job: str,
+        party: str,
+        *,
+        out: str | PathLike[str],
+        data: str | PathLike[str] | None = None,
+        noise: float | None = None,
+    ) -> dict[str, Any]:
+        """Removes the influence of one party from a model, as `quorate job unlearn` does.
+
+        Returns a summary. If it has the key `model_hash`, `out` holds a model for `Model.read`. Otherwise `out` holds
+        a job file for `create`, which trains from scratch.
+
+        Args:
+            job: Id of the job that trained the model.
+            party: Name of the party that leaves.
+            out: Output file, which must not exist.
+            data: File with the rows that the party trained on. It requires a model of federated averaging.
+            noise: Standard deviation of the noise that is added to each weight. It requires `data`.
+        """
+        files = {"out": _expand(out), "data": _expand(data)}
+        return self._run(["job", "unlearn"], [job], party=party, noise=noise, **files)
 
     def cancel(self, job: str) -> dict[str, Any]:
         """Cancels a job permanently."""

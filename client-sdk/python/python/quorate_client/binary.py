@@ -1,4 +1,4 @@
-"""Locates the program `quorate`, which ships with the package."""
+"""Locates and runs the program `quorate`, which ships with the package."""
 
 from __future__ import annotations
 
@@ -10,8 +10,14 @@ import os
 import shutil
 import subprocess
 import tempfile
+import warnings
 from importlib.metadata import version
 from pathlib import Path
+
+from . import _core
+
+#: Variables that would override the address and the token of an `Aggregator`.
+IGNORED_VARIABLES = ("QUORATE_AGGREGATOR", "QUORATE_TOKEN")
 
 
 def path() -> str:
@@ -32,6 +38,31 @@ def path() -> str:
         f"{where} no program that can be run. Install the wheel of quorate-client for this system again, or build the "
         "program where its source is, by `cargo install --locked --path server`, or let QUORATE_BIN name it"
     )
+
+
+def run(*arguments: str, stdin: str = "", stacklevel: int = 3) -> str:
+    """Runs a command of the program, and returns its standard output.
+
+    The command's warnings and notes become Python warnings. If it fails, the function raises `Error` with its message.
+    """
+    done = subprocess.run(
+        [path(), *arguments],
+        input=stdin,
+        capture_output=True,
+        encoding="utf-8",
+        env={name: value for name, value in os.environ.items() if name not in IGNORED_VARIABLES},
+    )
+    notes, _, failure = f"\n{done.stderr}".partition("\nerror: ")
+    for line in notes.splitlines():
+        kind, _, text = line.partition(": ")
+        if kind in ("warning", "note"):
+            warnings.warn(text, stacklevel=stacklevel)
+    if done.returncode != 0:
+        status = f"quorate exited with status {done.returncode}\n{done.stderr}"
+        error = _core.Error((failure or status).strip())
+        error.code = "CONFIG"
+        raise error
+    return done.stdout
 
 
 @functools.cache

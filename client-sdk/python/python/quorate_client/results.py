@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+import tempfile
 import textwrap
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
@@ -15,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import numpy.typing as npt
 
-from . import _core
+from . import _core, binary
 from .frames import to_frame
 
 if TYPE_CHECKING:
@@ -216,8 +217,8 @@ class Evaluation:
         found: list[str] = self._found.get("doubts", [])
         return found
 
-    def changes_since(self, before: Evaluation) -> list[dict[str, Any]]:
-        """Returns the differences from an earlier evaluation, such as one on the training rows.
+    def changes_since(self, before: Evaluation | Model) -> list[dict[str, Any]]:
+        """Returns the differences from an earlier evaluation, or from a model's validation results.
 
         If there are too few rows to detect a difference, the method issues a Python warning.
         """
@@ -263,6 +264,16 @@ class Model:
         """Reads the file."""
         with open(Path(path).expanduser(), encoding="utf-8") as file:
             return cls(json.load(file))
+
+    def card(self, path: str | PathLike[str] | None = None) -> str:
+        """Returns the model card in Markdown, as `quorate card` prints it. With `path`, also writes it to that file."""
+        with tempfile.TemporaryDirectory(prefix="quorate-") as folder:
+            model = Path(folder) / "model.json"
+            model.write_text(json.dumps(self.document), encoding="utf-8")
+            card = binary.run("card", str(model))
+        if path is not None:
+            Path(path).expanduser().write_text(card, encoding="utf-8")
+        return card
 
     def export(self, format: str, path: str | PathLike[str]) -> list[dict[str, str]]:
         """Exports the model as `xgboost`, `onnx`, `pmml` or `sql`.

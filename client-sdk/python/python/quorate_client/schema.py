@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import tomllib
 import warnings
 from collections.abc import Mapping, Sequence
@@ -13,6 +14,27 @@ from typing import Any
 
 from . import _core
 from .frames import to_frame
+
+
+def _toml_pairs(table: Mapping[str, Any]) -> list[str]:
+    """Returns `key = value` in TOML for each value that is not `None`."""
+    return [
+        f"{key if re.fullmatch(r'[A-Za-z0-9_-]+', key) else _toml(key)} = {_toml(value)}"
+        for key, value in table.items()
+        if value is not None
+    ]
+
+
+def _toml(value: Any) -> str:
+    """Returns a value in TOML. A list of tables gets one line for each table."""
+    if isinstance(value, Mapping):
+        return f"{{ {', '.join(_toml_pairs(value))} }}"
+    if isinstance(value, list | tuple):
+        if any(isinstance(one, Mapping) for one in value):
+            return "[\n" + "".join(f"  {_toml(one)},\n" for one in value) + "]"
+        return f"[{', '.join(map(_toml, value))}]"
+    # TOML writes other values as JSON does, but it also escapes DEL.
+    return json.dumps(value, ensure_ascii=False, allow_nan=False).replace("\x7f", "\\u007f")
 
 
 @dataclass(frozen=True)
@@ -29,6 +51,12 @@ class Schema:
         """Reads the file that `quorate schema` prints."""
         with open(os.path.expanduser(path), "rb") as file:
             return cls(tomllib.load(file))
+
+    def save(self, path: str | PathLike[str]) -> None:
+        """Writes a schema file, which `Schema.read` and the program's commands read."""
+        text = "".join(f"{line}\n" for line in _toml_pairs(self.fields))
+        with open(os.path.expanduser(path), "w", encoding="utf-8") as file:
+            file.write(text)
 
     @classmethod
     def infer(
