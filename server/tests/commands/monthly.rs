@@ -205,6 +205,24 @@ fn a_dossier_shows_a_comparison_and_the_role_of_its_model() {
 }
 
 #[test]
+fn the_job_list_distinguishes_a_comparison_from_an_evaluation() {
+    let world = deployment(800);
+    train(&world);
+    let comparison = world.run("model compare model.json model.json --parties 3");
+    let evaluation = world.run("job create --evaluate model.json --parties 3");
+    // The aggregator serves a job's package only after the authorities have approved the job.
+    world.until(|| world.run("job list").contains("  compare  "));
+    let list = world.run("job list");
+    for (job, kind) in [(comparison, "compare"), (evaluation, "evaluate")] {
+        let line = list.lines().find(|line| line.starts_with(&job[..12])).unwrap();
+        // The title is the last column, and it can start with the same word.
+        let found = line.split_whitespace().find(|word| ["compare", "evaluate"].contains(word));
+        assert_eq!(found, Some(kind), "{list}");
+    }
+    assert_eq!(world.run("job list --json").matches(r#""workload":"evaluate""#).count(), 2);
+}
+
+#[test]
 fn a_column_of_by_keeps_its_note_and_drift_ends_with_a_verdict() {
     let world = deployment(800);
     train(&world);

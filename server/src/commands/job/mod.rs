@@ -16,7 +16,9 @@ use clap::{Args, Subcommand};
 use quorate_client::api::{JobOutcome, JobStatus, listed};
 use quorate_client::payments::civil::format_time;
 use quorate_client::service::Service;
+use quorate_protocols::job::JobPackage;
 use quorate_protocols::wire::Name;
+use quorate_protocols::workload::{Workload, WorkloadKind};
 
 use super::client::{address, id_in, one_job, short};
 use super::operator_args::{AGGREGATOR, AUTHORITY, SecretArgument, asked};
@@ -195,13 +197,13 @@ async fn list(client: &Service, json: bool) -> anyhow::Result<()> {
         "rounds"
     );
     for job in jobs {
-        let kind = serde_json::to_value(job.workload)?;
+        let kind = kind_text(client, &job).await?;
         say!(
             "{:12}  {:20}  {:20}  {:8} {:10} {:12} {:>4}/{:<4}  {}",
             short(&job.job),
             time(job.created_ms),
             time(job.ended_ms),
-            kind.as_str().unwrap_or_default(),
+            kind,
             job.scheme,
             state(&job),
             job.opened,
@@ -210,6 +212,20 @@ async fn list(client: &Service, json: bool) -> anyhow::Result<()> {
         );
     }
     Ok(())
+}
+
+/// Returns the kind of a job as the list prints it.
+async fn kind_text(client: &Service, job: &JobStatus) -> anyhow::Result<String> {
+    // The status reports a comparison as an evaluation, because released clients reject unknown kinds.
+    if job.workload == WorkloadKind::Evaluate {
+        let path = format!("/v1/jobs/{}/package", job.job);
+        // If the package is unavailable, the list prints the kind from the status.
+        let package = client.packed::<JobPackage>(&path).await;
+        if package.is_ok_and(|package| matches!(package.manifest.workload, Workload::Compare(_))) {
+            return Ok("compare".to_owned());
+        }
+    }
+    Ok(serde_json::to_value(job.workload)?.as_str().unwrap_or_default().to_owned())
 }
 
 /// A time in UTC, or a dash.
