@@ -60,13 +60,22 @@ impl Learner for TuneLearner {
         let mut tried: Vec<&Tried> = found.tried.iter().collect();
         tried.sort_by(|a, b| a.loss.total_cmp(&b.loss));
         let line = |own: &Tried| {
-            let (loss, worst, setting) = (own.loss, own.worst, text(&own.setting));
-            format!("log loss {loss:.4}, at most {worst:.4} at any party: {setting}")
+            let (worst, setting) = (worst_text(&self.0, own.worst), text(&own.setting));
+            format!("log loss {:.4}, {worst}: {setting}", own.loss)
         };
         let mut lines: Vec<String> = tried.into_iter().map(line).collect();
         lines.push(format!("best: {}; log loss about {:.4}", text(&found.best), found.expected));
         lines.push("--next FILE.toml writes the job with these settings".to_owned());
         Ok(lines)
+    }
+}
+
+/// Describes the highest mean loss of any party. Beyond the last step, `worst` is [`MOST_LOSS`], which no party has measured.
+fn worst_text(spec: &TuneSpec, worst: f64) -> String {
+    if worst < MOST_LOSS {
+        format!("at most {worst:.4} at any party")
+    } else {
+        format!("above {:.4} at one or more parties", step_end(spec, LOSS_STEPS - 1))
     }
 }
 
@@ -307,7 +316,7 @@ mod tests {
     use std::path::Path;
 
     use quorate_protocols::workload::{
-        BoostSpec, DEFAULT_CODE as CODE, ModelSpec, TrainSpec, Workload,
+        BoostSpec, DEFAULT_CODE as CODE, ModelSpec, Schema, TrainSpec, Workload,
     };
 
     use super::*;
@@ -322,6 +331,16 @@ mod tests {
     ];
     const NETWORK: [(TuneKey, [f64; 2]); 2] =
         [(TuneKey::Hidden, [2.0, 12.0]), (TuneKey::LearningRate, [0.003, 0.3])];
+
+    #[test]
+    fn a_loss_beyond_the_last_step_is_not_printed_as_the_maximum_loss() {
+        let classes = vec!["0".to_owned(), "1".to_owned()];
+        let schema = Schema { columns: Vec::new(), target: "y".to_owned(), classes };
+        let training = Workload::Train(TrainSpec::default_for(schema, ModelSpec::LOGISTIC));
+        let spec = TuneSpec::of(&training).unwrap();
+        assert_eq!(worst_text(&spec, 0.5), "at most 0.5000 at any party");
+        assert_eq!(worst_text(&spec, MOST_LOSS), "above 1.3863 at one or more parties");
+    }
 
     /// Three parties find a setting that is as good for the rows of all as the best that was tried.
     #[test]
