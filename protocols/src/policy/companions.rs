@@ -274,11 +274,15 @@ impl CompanionHistory {
     /// Adds the sums and the withdrawals that another authority knows.
     ///
     /// # Security
-    /// The other authority may be dishonest, so no sum is dropped and no consent is taken over.
+    /// The other authority may be dishonest, so no sum is dropped and no consent is taken over. But finer groups permit more
+    /// sums, so the caller must check the result with [`CompanionHistory::find_exposed`].
     pub fn merge(&mut self, other: &Self) {
         self.opened.refine(&other.opened);
         for (round, tables) in &other.promised {
-            self.promised.entry(*round).or_insert_with(|| tables.clone());
+            // This authority never decides about a promise of another one, so the sum counts as opened.
+            if self.promised.get(round) != Some(tables) {
+                self.opened.open(tables);
+            }
         }
         self.willing.retain(|data| other.willing.contains(data));
         for (data, (at_ms, _)) in other.decisions.iter().filter(|(_, (_, is_agreed))| !is_agreed) {
@@ -287,6 +291,49 @@ impl CompanionHistory {
                 self.willing.remove(data);
             }
         }
+    }
+
+    /// Returns the groups as they will be if all promised sums are opened.
+    fn groups_with_promised(&self) -> Companions {
+        let mut groups = self.opened.clone();
+        self.promised.values().for_each(|tables| groups.open(tables));
+        groups
+    }
+
+    /// Returns the data sets that this history protects and the `merged` history no longer protects.
+    ///
+    /// These are the members of new groups of fewer than [`LEAST_COMPANIONS`] organisations, unless their owners have agreed
+    /// here. A version that was inserted before a known one exposes its data set too; see [`Companions::out_of_order`].
+    #[must_use]
+    pub fn find_exposed(
+        &self,
+        merged: &Self,
+        organisation: impl Fn(&Name) -> Name,
+    ) -> BTreeSet<DataSet> {
+        let (before, after) = (self.groups_with_promised(), merged.groups_with_promised());
+        let known: BTreeSet<&(DataSet, u32)> = before.0.iter().flatten().collect();
+        let mut exposed = BTreeSet::new();
+        for (data, version) in after.0.iter().flatten().filter(|table| !known.contains(table)) {
+            exposed.extend(self.opened.out_of_order(&Tables::from([(data.clone(), *version)])));
+        }
+        let first = after.first_versions();
+        for group in after.0.iter().filter(|group| !before.0.contains(group)) {
+            // Changes do not hide a whole table, so an honest history never has both in one group.
+            for is_change in [false, true] {
+                let members: Vec<&DataSet> = group
+                    .iter()
+                    .filter(|(data, version)| (first.get(data) != Some(version)) == is_change)
+                    .map(|(data, _)| data)
+                    .collect();
+                let hiding = members.iter().filter(|data| !(is_change && self.has_agreed(data)));
+                let behind: BTreeSet<Name> = hiding.map(|data| organisation(&data.party)).collect();
+                if (behind.len() as u64) < u64::from(LEAST_COMPANIONS) {
+                    let alone = members.into_iter().filter(|data| !merged.has_agreed(data));
+                    exposed.extend(alone.cloned());
+                }
+            }
+        }
+        exposed
     }
 
     /// Withdraws every consent, for a history that may lack later withdrawals. Owners can agree again.

@@ -1,6 +1,8 @@
 //! Implements the review after a recovery. A backup lacks all later sums, removals of parties and replacements of keys, so
 //! the authority rejects the jobs that depend on them until its operator has decided.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Context as _, ensure};
 use axum::extract::State;
 use quorate_client::api::Finding;
@@ -44,6 +46,8 @@ pub(crate) struct ReviewDecisions {
     pub(crate) keeps_parties: bool,
     /// Whether the history may stay incomplete.
     pub(crate) accepts_forgotten_sums: bool,
+    /// Parties that the sums of the other authorities may leave without companions.
+    pub(crate) accept_exposed: Vec<Name>,
 }
 
 /// The result of a review.
@@ -67,7 +71,8 @@ pub(crate) async fn review(
     store: &Store,
     decisions: &ReviewDecisions,
 ) -> anyhow::Result<ReviewOutcome> {
-    let ReviewDecisions { others, remove, keeps_parties, accepts_forgotten_sums } = decisions;
+    let ReviewDecisions { others, remove, keeps_parties, accepts_forgotten_sums, accept_exposed } =
+        decisions;
     let name = recovery::name_of(store).await?.context("this is not an authority's store")?;
     let tenant = store.get_record(NAME, TENANT).await?;
     for other in others {
@@ -113,8 +118,20 @@ pub(crate) async fn review(
     let is_accepted = was_incomplete && others.is_empty() && *accepts_forgotten_sums;
     let is_decided = is_accepted || !others.is_empty();
     if is_decided {
-        let mut sums = CompanionHistory::clone(&DifferencingGuard::open(store).await?.ledger());
+        let own = DifferencingGuard::open(store).await?.ledger();
+        let mut sums = CompanionHistory::clone(&own);
         others.iter().for_each(|other| sums.merge(&other.sums));
+        let exposed = own.find_exposed(&sums, |party| members.organisation(party));
+        let exposed = exposed.iter().map(|data| &data.party);
+        let names: BTreeSet<&str> =
+            exposed.filter(|party| !accept_exposed.contains(party)).map(Name::as_str).collect();
+        ensure!(
+            names.is_empty(),
+            "nothing was changed, because the history from --as-at leaves these parties without companions, so later sums \
+             could reveal their figures: {}; ask each owner whether it agreed to be seen alone, and if so add \
+             --accept-exposed NAME; otherwise the other authority may be dishonest, so do not use its history",
+            Vec::from_iter(names).join(", ")
+        );
         if is_accepted {
             sums.withdraw_consents();
         }
@@ -125,6 +142,7 @@ pub(crate) async fn review(
         let body = json!({
             "compared_with": compared, "kept": kept, "removed": removed,
             "aggregator_removed": is_aggregator_removed, "forgotten_sums_accepted": is_accepted,
+            "exposed_accepted": accept_exposed,
         });
         let event = AuditRecord { body, ..recovery::fact(&name, "recovery.reviewed", 0) };
         store.commit(batch.fact(event)).await?;
@@ -201,4 +219,64 @@ pub(super) async fn history(State(authority): State<SharedAuthority>) -> Answer 
         aggregator: members.aggregator,
         sums: CompanionHistory::clone(&authority.companions.ledger()),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_protocols::policy::companions::{DataSet, Tables};
+
+    use super::*;
+
+    fn name(text: &str) -> Name {
+        Name::new(text).unwrap()
+    }
+
+    fn data_set(bank: u32) -> DataSet {
+        DataSet { party: name(&format!("bank-{bank}")), id: [0; 16] }
+    }
+
+    /// Returns a history with one sum over the first `count` banks.
+    fn sum_of(count: u32) -> CompanionHistory {
+        let tables: Tables = (1..=count).map(|bank| (data_set(bank), 0)).collect();
+        let mut sums = CompanionHistory::default();
+        sums.open(&tables);
+        sums
+    }
+
+    /// Returns the store of a recovered authority that knows a sum over five banks.
+    async fn open_recovered() -> (tempfile::TempDir, Store) {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).await.unwrap();
+        let batch = companions::write(&sum_of(5))
+            .put_record(NAME, "", b"auth-1".to_vec())
+            .put_record(HISTORY_INCOMPLETE, "", Vec::new());
+        store.commit(batch).await.unwrap();
+        (dir, store)
+    }
+
+    fn compare_with(sums: CompanionHistory) -> ReviewDecisions {
+        let (tenant, parties) = (name("default"), Vec::new());
+        let other =
+            AuthorityHistory { name: name("auth-2"), tenant, parties, aggregator: None, sums };
+        ReviewDecisions {
+            others: vec![other],
+            remove: Vec::new(),
+            keeps_parties: false,
+            accepts_forgotten_sums: false,
+            accept_exposed: Vec::new(),
+        }
+    }
+
+    #[tokio::test]
+    async fn a_review_exposes_only_parties_that_the_operator_names() {
+        let (_dir, store) = open_recovered().await;
+        let mut decisions = compare_with(sum_of(3));
+        decisions.accept_exposed.push(name("bank-4"));
+        let error = review(&store, &decisions).await.err().unwrap().to_string();
+        assert!(error.contains("figures: bank-5;"), "{error}");
+        assert!(is_history_incomplete(&store).await.unwrap());
+        assert_eq!(*DifferencingGuard::open(&store).await.unwrap().ledger(), sum_of(5));
+        decisions.accept_exposed.push(name("bank-5"));
+        assert!(!review(&store, &decisions).await.unwrap().is_history_incomplete);
+    }
 }

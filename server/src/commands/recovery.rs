@@ -72,6 +72,10 @@ pub(super) enum Recovery {
         /// Acceptance of the risk that a new sum, subtracted from a sum since the backup, reveals a party's figures.
         #[arg(long, conflicts_with = "as_at")]
         accept_forgotten_sums: bool,
+        /// Party that the sums of the other authority may leave without companions, because its owner agreed to be seen alone.
+        /// Later sums can reveal its figures. Can be repeated.
+        #[arg(long, value_name = "NAME", value_parser = parse_name, requires = "as_at")]
+        accept_exposed: Vec<Name>,
     },
     /// Replace the authority's keys. Parties and the aggregator accept the new keys automatically.
     ///
@@ -156,7 +160,14 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
                 of.store.display()
             );
         }
-        Recovery::Review { of, as_at, remove, keep_parties, accept_forgotten_sums } => {
+        Recovery::Review {
+            of,
+            as_at,
+            remove,
+            keep_parties,
+            accept_forgotten_sums,
+            accept_exposed,
+        } => {
             let mut others = Vec::new();
             for place in &as_at {
                 others.push(at(place)?.packed("/v1/history").await?);
@@ -166,6 +177,7 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
                 remove,
                 keeps_parties: keep_parties,
                 accepts_forgotten_sums: accept_forgotten_sums,
+                accept_exposed,
             };
             let store = of.known(false).await?;
             let outcome = review(&store, &decisions).await?;

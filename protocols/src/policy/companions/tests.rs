@@ -221,8 +221,10 @@ fn merging_an_earlier_and_a_later_history_yields_the_later_groups() {
         sums.iter().take(2).for_each(|tables| earlier.open(tables));
         sums.iter().for_each(|tables| later.open(tables));
         for (mut own, other) in [(earlier.clone(), &later), (later.clone(), &earlier)] {
+            let before = own.clone();
             own.merge(other);
             assert_eq!(groups(&own), groups(&later));
+            assert_eq!(before.find_exposed(&own, Name::clone), BTreeSet::new());
         }
     }
 }
@@ -245,4 +247,53 @@ fn merging_takes_over_withdrawals_but_no_consents() {
     assert_eq!([1, 2, 3].map(|number| own.has_agreed(&party(number))), [false, true, false]);
     own.withdraw_consents();
     assert!(!own.decide(&consent(2, true, 1)) && !own.has_agreed(&party(2)));
+}
+
+/// Returns a history of opened sums, each given by its members and those among them with a changed table.
+fn open_all(sums: &[(&str, &str)]) -> CompanionHistory {
+    let mut history = CompanionHistory::default();
+    sums.iter().for_each(|(members, changed)| history.open(&tables(members, changed)));
+    history
+}
+
+/// Returns the letters of the parties that merging `other` into `own` exposes.
+fn exposed_by(own: &CompanionHistory, other: &CompanionHistory) -> String {
+    let mut merged = own.clone();
+    merged.merge(other);
+    let exposed = own.find_exposed(&merged, Name::clone);
+    ('A'..='J').filter(|letter| exposed.contains(&party(*letter as u32 - 'A' as u32))).collect()
+}
+
+#[test]
+fn a_dishonest_history_cannot_split_groups_unnoticed() {
+    let mut own = open_all(&[("ABCDE", "")]);
+    let singles = open_all(&[("A", ""), ("B", ""), ("C", ""), ("D", ""), ("E", "")]);
+    assert_eq!(exposed_by(&own, &singles), "ABCDE");
+    // The other history omits E, or gives it invented companions.
+    assert_eq!(exposed_by(&own, &open_all(&[("ABCD", "")])), "E");
+    assert_eq!(exposed_by(&own, &open_all(&[("ABCD", ""), ("EFGH", "")])), "E");
+    assert_eq!(exposed_by(&own, &open_all(&[("ABCDE", ""), ("ABCDE", "A")])), "A");
+    let mut promising = own.clone();
+    promising.promise(Hash([1; 32]), 0, tables("ABCD", ""));
+    assert_eq!(exposed_by(&own, &promising), "E");
+
+    // A consent counts only if this authority has received it.
+    let tenant = Name::new("t").unwrap();
+    let consent = Consent { tenant, data: party(4), seen_alone: true, at_ms: 1 };
+    promising.decide(&consent);
+    assert_eq!(exposed_by(&own, &promising), "E");
+    own.decide(&consent);
+    assert_eq!(exposed_by(&own, &promising), "");
+}
+
+#[test]
+fn a_dishonest_history_cannot_use_promises_or_versions_to_split_groups() {
+    let mut own = open_all(&[("ABCDEF", "")]);
+    let other = open_all(&[("ABD", ""), ("CEF", "")]);
+    assert_eq!(exposed_by(&own, &other), "");
+    own.promise(Hash([1; 32]), 0, tables("ABC", ""));
+    assert_eq!(exposed_by(&own, &other), "ABCDEF");
+
+    let own = open_all(&[("ABC", "ABC")]);
+    assert_eq!(exposed_by(&own, &open_all(&[("ABC", ""), ("ABC", "ABC")])), "ABC");
 }
