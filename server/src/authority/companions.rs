@@ -30,6 +30,8 @@ use crate::routes;
 
 /// Key of the record with the jobs that are older than the guard.
 const EARLIER: &str = "earlier-jobs";
+/// Key of the record with the time of the last review after a recovery, in milliseconds since 1970.
+const REVIEWED: &str = "reviewed-at";
 
 /// The ledger of an authority, for all of its jobs.
 pub(super) struct DifferencingGuard {
@@ -40,6 +42,8 @@ pub(super) struct DifferencingGuard {
     turn: tokio::sync::Mutex<()>,
     /// Jobs that were signed off before the guard began: they end by the rules of before.
     earlier: BTreeSet<Hash>,
+    /// Time of the last review after a recovery, or 0. Withdrawals before that time may be missing.
+    reviewed_ms: u64,
 }
 
 /// Who is enrolled, with what was opened over their tables.
@@ -84,12 +88,25 @@ impl DifferencingGuard {
             }
             None => begin(store).await?,
         };
+        let reviewed = store.get_record(COMPANIONS, REVIEWED).await?;
+        let reviewed_ms = reviewed.map(|record| decode_own::<u64>(&record)).transpose()?;
         Ok(Self {
             store: store.clone(),
             ledger: RwLock::new(Arc::new(ledger)),
             turn: tokio::sync::Mutex::default(),
             earlier,
+            reviewed_ms: reviewed_ms.unwrap_or(0),
         })
+    }
+
+    /// Rejects a consent from before the review after a recovery, because its owner may have withdrawn it since.
+    pub(super) fn check_fresh(&self, consent: &Consent) -> Result<(), Rejection> {
+        if consent.seen_alone && consent.at_ms < self.reviewed_ms {
+            let why = "the consent is dated before this authority's recovery was reviewed; check the party's clock, and run \
+                       `quorate party agree` again";
+            return Err(Rejection::new(Code::WrongState, why));
+        }
+        Ok(())
     }
 
     pub(super) fn ledger(&self) -> Arc<CompanionHistory> {
@@ -108,6 +125,11 @@ impl DifferencingGuard {
 
 pub(super) fn write(ledger: &CompanionHistory) -> Batch {
     Batch::new().put_record(COMPANIONS, "", encode(ledger))
+}
+
+/// Returns the write that makes the authority reject consents dated before `at_ms`.
+pub(super) fn write_review_time(at_ms: u64) -> Batch {
+    Batch::new().put_record(COMPANIONS, REVIEWED, encode(&at_ms))
 }
 
 /// Begins the guard of a store, with the sums that its jobs have opened so far.
@@ -286,7 +308,14 @@ pub(super) async fn consent(
         }
         return Err(authority.reject_unconfirmed().into());
     }
+    // Until the review, the ledger may lack the withdrawal of this consent.
+    if consent.seen_alone && authority.is_history_incomplete {
+        let why = "this authority was recovered and may lack withdrawals of consents; ask its operator to run `quorate authority \
+                   review`, and then agree again";
+        return Err(Rejection::new(Code::WrongState, why).into());
+    }
     let guard = &authority.companions;
+    guard.check_fresh(&consent)?;
     let _turn = guard.turn.lock().await;
     let mut ledger = CompanionHistory::clone(&guard.ledger());
     if ledger.decide(&consent) {

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context as _, ensure};
 use axum::extract::State;
 use quorate_client::api::Finding;
+use quorate_client::clock::now_ms;
 use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::job::{Manifest, RosterEntry};
@@ -135,6 +136,9 @@ pub(crate) async fn review(
         if is_accepted {
             sums.withdraw_consents();
         }
+        if was_incomplete {
+            batch = batch.and(companions::write_review_time(now_ms()));
+        }
         batch = batch.and(companions::write(&sums)).del_record(HISTORY_INCOMPLETE, "");
     }
     if !batch.is_empty() {
@@ -223,7 +227,7 @@ pub(super) async fn history(State(authority): State<SharedAuthority>) -> Answer 
 
 #[cfg(test)]
 mod tests {
-    use quorate_protocols::policy::companions::{DataSet, Tables};
+    use quorate_protocols::policy::companions::{Consent, DataSet, Tables};
 
     use super::*;
 
@@ -278,5 +282,24 @@ mod tests {
         assert_eq!(*DifferencingGuard::open(&store).await.unwrap().ledger(), sum_of(5));
         decisions.accept_exposed.push(name("bank-5"));
         assert!(!review(&store, &decisions).await.unwrap().is_history_incomplete);
+    }
+
+    #[tokio::test]
+    async fn a_consent_from_before_the_review_cannot_be_replayed() {
+        let forgetting = ReviewDecisions {
+            others: Vec::new(),
+            accepts_forgotten_sums: true,
+            ..compare_with(sum_of(5))
+        };
+        for decisions in [forgetting, compare_with(sum_of(5))] {
+            let (_dir, store) = open_recovered().await;
+            let (tenant, at_ms) = (name("default"), now_ms() - 1000);
+            let old = Consent { tenant, data: data_set(5), seen_alone: true, at_ms };
+            review(&store, &decisions).await.unwrap();
+            let guard = DifferencingGuard::open(&store).await.unwrap();
+            assert_eq!(guard.check_fresh(&old).unwrap_err().code, Code::WrongState);
+            assert!(guard.check_fresh(&Consent { seen_alone: false, ..old.clone() }).is_ok());
+            assert!(guard.check_fresh(&Consent { at_ms: now_ms() + 1000, ..old }).is_ok());
+        }
     }
 }
