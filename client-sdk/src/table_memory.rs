@@ -282,6 +282,11 @@ impl TableMemory {
             Some(near) => {
                 let (deleted, number) = (near.deleted, known.all[near.at].number);
                 let note = (deleted > 0).then(|| format!("{deleted} rows that you have deleted do not count in this job. The others may learn them from the results, as you agreed"));
+                // The copy may outlast the changed table, and must then know every column that this job has shown.
+                if near.is_wider {
+                    let wider = self.read(&known.all[near.at], &table).await?;
+                    self.replace(&mut known, near.at, &wider).await?;
+                }
                 self.keep_agreed(number, &table).await?;
                 (number, (table, note))
             }

@@ -376,3 +376,21 @@ async fn a_change_in_a_swapped_column_waits() -> Result<()> {
     banks.tables[0][5].0 += 1;
     agree(&banks.job("second", &three, 3, &[]).await?.1, &three, &before)
 }
+
+/// Consent to show a change in a file without some column is no consent to show later changes in that column.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_in_a_column_that_an_agreed_table_lacked_waits() -> Result<()> {
+    let mut banks = Consortium::of(3).await?;
+    let (three, mut narrow) = ([0, 1, 2], banks.spec.clone());
+    narrow.schema.columns.remove(0);
+    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
+    agree(&banks.job("first", &three, 3, &[]).await?.1, &three, &before)?;
+    banks.header = "note,region,fraud";
+    let row = &mut banks.tables[0][5];
+    row.1 = if row.1 == "north" { "south" } else { "north" };
+    let (_, ends) = banks.run("agreed", Workload::Stats(narrow), (&three, 3), &[0]).await?;
+    ensure!(matches!(&ends[0].finished, Ok(Finished { outcome: Outcome::Done, .. })));
+    banks.header = HEADER;
+    banks.tables[0][99].0 += 1;
+    agree(&banks.job("not agreed", &three, 3, &[]).await?.1, &three, &before)
+}

@@ -4,6 +4,10 @@
 //! tables from their companions. It could also pass for a companion of other changes, although it hides nothing.
 //!
 //! The changed table is stored for that job only. It replaces the version's copy once a sum has shown the change.
+//!
+//! # Security
+//! A changed table that lacks columns of the copy never replaces it, because later changes in those columns would go unnoticed.
+//! The missing columns cannot be taken from the copy either: rows without an id can be mismatched, which would show other rows.
 
 use quorate_protocols::wire::{decode_own, encode};
 
@@ -35,7 +39,9 @@ impl TableMemory {
         // Another running job must keep its table to the end.
         let jobs = self.in_use().await?.iter().filter(|used| **used == changed.number).count();
         let old = known.all.iter_mut().find(|version| version.number == changed.number);
-        let unused = match old.filter(|_| has_shown && jobs < 2) {
+        // The copy has all columns of the changed table, so equal counts mean equal columns.
+        let unused = match old.filter(|old| has_shown && jobs < 2 && old.columns == changed.columns)
+        {
             Some(old) => {
                 let new = TableVersion { given_ms: old.given_ms, erases: old.erases, ..changed };
                 std::mem::replace(old, new)
