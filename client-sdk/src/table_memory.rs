@@ -219,12 +219,17 @@ impl TableMemory {
 
     async fn settle(&self, table: Table) -> anyhow::Result<Remembered> {
         let _turn = self.turn.lock().await;
-        let (mut known, given) = (self.versions().await?, self.given().await?);
+        let given = self.given().await?;
+        // An earlier run may have stored a changed table that this run does not give. No later job may get that table.
+        if !self.seen_alone || !given.is_read() {
+            self.release_agreed(false).await?;
+        }
+        let mut known = self.versions().await?;
         let hash = table.hash_copy();
         // After a restart, or if the job has asked for an earlier version.
         let of_job = |version: &&TableVersion| Some(version.number) == given.version;
         if let Some(version) = known.all.iter().find(of_job) {
-            let agreed = self.agreed().await?.filter(|_| self.seen_alone);
+            let agreed = self.agreed().await?;
             let version = agreed.as_ref().unwrap_or(version);
             let table = if version.hash == hash {
                 table

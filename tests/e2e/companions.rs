@@ -107,6 +107,16 @@ impl Consortium {
         let parties = u32::try_from(banks.len())?;
         let job = JobSpec::of_workload(title, parties, workload);
         let job = self.world.create(&JobSpec { quorum, ..job }).await?;
+        Ok((job, self.take_part(job, banks, agreed).await?))
+    }
+
+    /// Runs some banks in an existing job until it ends.
+    async fn take_part(
+        &self,
+        job: Hash,
+        banks: &[usize],
+        agreed: &[usize],
+    ) -> Result<Vec<BankOutcome>> {
         let mut running = Vec::new();
         for bank in banks {
             let (id, file) = (format!("bank-{bank}"), self.file(*bank)?);
@@ -133,7 +143,7 @@ impl Consortium {
         for task in running {
             ends.push(tokio::time::timeout(PATIENCE, task).await???);
         }
-        Ok((job, ends))
+        Ok(ends)
     }
 
     fn file(&self, bank: usize) -> Result<PathBuf> {
@@ -393,4 +403,22 @@ async fn a_change_in_a_column_that_an_agreed_table_lacked_waits() -> Result<()> 
     banks.header = HEADER;
     banks.tables[0][99].0 += 1;
     agree(&banks.job("not agreed", &three, 3, &[]).await?.1, &three, &before)
+}
+
+/// A bank agrees to show a change, and restarts without agreeing before it has submitted anything.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_that_was_agreed_but_never_submitted_waits() -> Result<()> {
+    let mut banks = Consortium::of(3).await?;
+    let three = [0, 1, 2];
+    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
+    banks.job("first", &three, 3, &[]).await?;
+    banks.tables[0][5].0 += 1;
+    let spec = JobSpec::of_workload("second", 3, Workload::Stats(banks.spec.clone()));
+    let job = banks.world.create(&spec).await?;
+    let party = banks.world.party("bank-0").await?;
+    party.set_seen_alone(true);
+    party.bring(job, DataSource::from(TableOrigin::File(banks.file(0)?))).await?;
+    party.close().await;
+    agree(&banks.take_part(job, &three, &[]).await?, &three, &before)?;
+    agree(&banks.job("third", &three, 3, &[]).await?.1, &three, &before)
 }

@@ -34,6 +34,14 @@ impl TableMemory {
     /// Ends the job's use of its changed table. Later jobs get that table only if this job `has_shown` the change.
     pub(crate) async fn end_job(&self, has_shown: bool) -> anyhow::Result<()> {
         let _turn = self.turn.lock().await;
+        self.release_agreed(has_shown && self.seen_alone).await
+    }
+
+    /// Removes this job's changed table, which replaces the version's copy if the job `has_shown` it. The caller holds the turn.
+    ///
+    /// # Security
+    /// A run that gives any other table must call this first. So while the record exists, all plaintexts come from its table.
+    pub(super) async fn release_agreed(&self, has_shown: bool) -> anyhow::Result<()> {
         let Some(changed) = self.agreed().await? else { return Ok(()) };
         let mut known = self.versions().await?;
         // Another running job must keep its table to the end.
