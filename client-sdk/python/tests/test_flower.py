@@ -303,12 +303,17 @@ def create_check(q, **changes):
     return q.create(replace(spec, **changes))
 
 
-def create_weights(q, check, parties=3):
-    title = f"Flower: weights, checked by {check}"
-    dim = flower.HEAD + 3
-    return q.create(
-        quorate.Average(title=title, parties=parties, dim=dim, rounds=100, match_names=False)
+def create_weights(q, check, parties=3, max_rows=flower.MAX_ROWS):
+    spec = quorate.Average(
+        title=f"Flower: weights, checked by {check}",
+        parties=parties,
+        dim=flower.HEAD + 3,
+        rounds=100,
+        max_rows=max_rows,
+        clip=64.0,
+        match_names=False,
     )
+    return q.create(spec)
 
 
 def send(grid, job, check, lr=0.5, nodes=(1, 2, 3)):
@@ -386,6 +391,15 @@ def test_a_check_job_with_a_coarse_encoding_is_rejected(q, tmp_path, caplog):
     check = create_check(q, settings={"frac_bits": 0})
     assert not any(send(grid, create_weights(q, check), check))
     assert "exact means" in caplog.text and grid.runs == []
+
+
+@pytest.mark.parametrize("max_rows", [9, 10])
+def test_a_server_cannot_probe_row_counts_with_max_rows(max_rows, q, tmp_path, caplog):
+    grid = make_grid(banks(q, tmp_path, 3))
+    check = create_check(q)
+    assert not any(send(grid, create_weights(q, check, max_rows=max_rows), check))
+    assert f"max_rows = {max_rows} instead of" in caplog.text and grid.runs == []
+    assert [job["opened"] for job in q.aggregator.jobs()] == [0, 0]
 
 
 def test_a_server_cannot_leave_out_a_listed_bank(q, tmp_path, caplog):

@@ -225,6 +225,12 @@ def _open_jobs(party: Party, told: ConfigRecord) -> tuple[Job, Job]:
         raise PermissionError(
             "the server's jobs must compute exact means with the default encoding"
         )
+    # The server can read how many banks failed, so a limit of its choice would reveal their numbers of rows.
+    if job.spec["max_rows"] != MAX_ROWS:
+        raise PermissionError(
+            f"the weights job has max_rows = {job.spec['max_rows']} instead of {MAX_ROWS}; "
+            "let quorate_client.flower.Secure create the jobs"
+        )
     return job, check
 
 
