@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use percent_encoding::percent_decode_str;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -36,6 +37,16 @@ pub(crate) async fn refuse_long(request: Request, next: Next) -> Response {
 pub(crate) fn job_id(text: &str) -> Result<Hash, Rejection> {
     parse_hash(text)
         .ok_or_else(|| Rejection::new(Code::UnknownJob, "a job id is 64 hexadecimal digits"))
+}
+
+/// Returns the job of a raw path `/v1/jobs/{job}/{rest}`, and the rest, which may be empty.
+///
+/// # Security
+/// The id is percent-decoded, as it is for handlers. Otherwise an encoded id would bypass a filter and still reach its job.
+pub(crate) fn split_job_path(path: &str) -> Option<(Hash, &str)> {
+    let path = path.strip_prefix("/v1/jobs/")?;
+    let (job, rest) = path.split_once('/').unwrap_or((path, ""));
+    Some((parse_hash(&percent_decode_str(job).decode_utf8().ok()?)?, rest))
 }
 
 /// The label named in a path.

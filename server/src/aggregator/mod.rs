@@ -396,8 +396,7 @@ async fn unmeasured(
     request: Request,
     next: Next,
 ) -> Response {
-    let job = request.uri().path().strip_prefix("/v1/jobs/").and_then(|rest| rest.get(..64));
-    let job = job.and_then(parse_hash);
+    let job = routes::split_job_path(request.uri().path()).map(|(job, _)| job);
     let mut answer = next.run(request).await;
     // By now every process on a shared store knows it.
     if job.and_then(|job| aggregator.known(&job)).is_some_and(MachineKind::tells_rows) {

@@ -91,9 +91,8 @@ pub(super) async fn reject_contributions(
     next: Next,
 ) -> Answer<Response> {
     let is_write = [Method::POST, Method::PUT].contains(request.method());
-    let path = request.uri().path().strip_prefix("/v1/jobs/").and_then(|rest| rest.split_once('/'));
-    let job = path.filter(|(_, rest)| is_write && *rest != "resume");
-    let job = job.and_then(|(job, _)| parse_hash(job));
+    let path = routes::split_job_path(request.uri().path());
+    let job = path.filter(|(_, rest)| is_write && *rest != "resume").map(|(job, _)| job);
     if let Some(job) = job
         && aggregator.is_suspended(&job).await?
     {

@@ -196,6 +196,11 @@ fn jobs_of_a_restored_aggregator_wait_for_the_operator() {
         }
         world.until("a rejection", |world| world.log("bank-1").contains("quorate store resume"));
         assert_eq!(world.status(&kept)["opened"], 0);
+        // Handlers decode the id, so the filter must decode it too.
+        let encoded = format!("%{:02x}{}", kept.as_bytes()[0], &kept[1..]);
+        let url = format!("https://agg.example:7100/v1/jobs/{encoded}/parties");
+        let answer = world.tool(&format!("curl -sS --noproxy * --insecure -X POST {url}"));
+        assert!(text(&answer.stdout).contains("JOB_SUSPENDED"), "{answer:?}");
         world.ok(&format!("store resume {} --store agg", &kept[..12]));
         BANKS[..3].iter().for_each(|bank| world.ends(bank));
         let found = world.refused("doctor --store agg", "");
