@@ -2,14 +2,17 @@
 //! restart.
 
 use anyhow::{Result, bail, ensure};
+use quorate_client::accountant::Books;
 use quorate_client::api::{JobOutcome, JobSpec, PrivacyTable};
 use quorate_client::party::{PartyConfig, PartyError};
+use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::job::AcceptanceMinimums;
-use quorate_protocols::policy::{Mechanism, NoiseSpec, Spent, Unit};
+use quorate_protocols::job::{AcceptanceMinimums, Manifest};
+use quorate_protocols::policy::{JobCharges, Mechanism, NoiseSpec, Spent, Unit};
 use quorate_protocols::rejection::Code;
+use quorate_protocols::round::messages::Message;
 
-use crate::harness::{Deployment, name, spec, until};
+use crate::harness::{Deployment, HttpAnswer, name, spec, until};
 
 const PARTIES: [&str; 3] = ["p0", "p1", "p2"];
 
@@ -164,4 +167,32 @@ async fn spent(world: &Deployment) -> Result<Spent> {
     let mut all: Vec<Spent> = reqwest::get(url).await?.error_for_status()?.json().await?;
     ensure!(all.len() == 1, "{all:?}");
     Ok(all.remove(0))
+}
+
+/// After a recovery, a dishonest service can list a future job as paid. The rounds of that job would then cost nothing.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_job_that_imported_accounts_list_is_rejected() -> Result<()> {
+    let mut world = Deployment::one(Some(limit())).await?;
+    let job = world.create(&noised()).await?;
+    let approved = world.party("p0").await?.manifest(job).await?;
+    let [paid, empty, unlisted] = ["paid", "empty", "unlisted"]
+        .map(|title| Manifest { title: title.to_owned(), ..Manifest::clone(&approved) });
+    let noise = NoiseSpec { multiplier: 1e4, ..approved.charge(0).unwrap().noise };
+    let mut books = Books::default();
+    for (job, rounds) in [(paid.hash(), 2), (empty.hash(), 0), (job, 1)] {
+        books.add(&name("rows"), job, &JobCharges::in_full(&noise, 0..rounds));
+    }
+    world.authorities[0].restart_after(books.write(Batch::new())).await?;
+    let url = format!("{}/v1/jobs", world.authorities[0].url());
+    let register = |manifest: Manifest| {
+        HttpAnswer::post(url.clone(), Message::Register(Box::new(manifest)).to_wire())
+    };
+    for manifest in [paid, empty] {
+        assert_eq!(register(manifest).await?.code(), "BUDGET_SPENT");
+    }
+    // A job that was approved before it was charged can be registered again.
+    for manifest in [unlisted, Manifest::clone(&approved)] {
+        assert_eq!(register(manifest).await?.status, 200);
+    }
+    Ok(())
 }

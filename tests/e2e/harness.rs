@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobSpec, JobStatus, SumTable};
 use quorate_client::party::{Party, PartyConfig, PartyError, SumResult};
-use quorate_client::store::{Store, StoreError};
+use quorate_client::store::{Batch, Store, StoreError};
 use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::AcceptanceMinimums;
@@ -104,9 +104,19 @@ impl TestService {
 
     /// Stops it without a word and starts it again on the same store and port.
     pub(crate) async fn restart(&mut self) -> Result<()> {
+        self.restart_after(Batch::new()).await
+    }
+
+    /// Restarts the service, and commits `edit` to its store while it is stopped.
+    pub(crate) async fn restart_after(&mut self, edit: Batch) -> Result<()> {
         self.task.abort();
         let _ = (&mut self.task).await;
         unlocked(&self.store).await?;
+        if !edit.is_empty() {
+            let store = Store::open(&self.store).await?;
+            store.commit(edit).await?;
+            store.close().await;
+        }
         let listener = TcpListener::bind(self.addr).await?;
         *self = Self::start(self.role.clone(), self.store.clone(), listener).await?;
         wait_ready(&self.url()).await

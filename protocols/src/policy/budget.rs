@@ -72,6 +72,12 @@ impl JobCharges {
         self.rounds.extend(&other.rounds);
     }
 
+    /// Returns whether epsilon and delta are meaningful. A meaningless promise could displace those of other jobs.
+    #[must_use]
+    pub fn is_valid(&self) -> bool {
+        self.epsilon > 0.0 && self.delta > 0.0 && self.delta < 1.0
+    }
+
     /// Whether nothing is charged, or nothing is left of it.
     #[must_use]
     pub fn is_empty(&self) -> bool {
@@ -332,6 +338,17 @@ mod tests {
             data_set: Name::new("rows").unwrap(),
         };
         Charge { job: Hash([job; 32]), round, noise }
+    }
+
+    #[test]
+    fn charges_with_a_meaningless_promise_are_invalid() {
+        let valid = JobCharges::in_full(&charge(0, 0).noise, [0]);
+        assert!(JobCharges { epsilon: f64::INFINITY, ..valid.clone() }.is_valid());
+        for bad in [f64::NAN, -1.0, 0.0] {
+            assert!(!JobCharges { epsilon: bad, ..valid.clone() }.is_valid());
+            assert!(!JobCharges { delta: bad, ..valid.clone() }.is_valid());
+        }
+        assert!(!JobCharges { delta: 1.0, ..valid }.is_valid());
     }
 
     /// Against a plain list of all jobs: whatever is charged and taken back, the same charges are taken,

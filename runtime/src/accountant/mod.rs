@@ -116,6 +116,21 @@ impl Accountant {
         BudgetEntry::load(store, &self.key(charge)).await?.charge(store, charge, self.limit).await
     }
 
+    /// Returns whether the account of any data set has an entry for `job`, even one without rounds.
+    ///
+    /// # Errors
+    /// Failures of the store.
+    pub async fn has_entry(store: &Store, job: &Hash) -> Result<bool, StoreError> {
+        for name in store.list_keys(LEDGER, "").await? {
+            let name = Name::new(&name).map_err(|_| StoreError::BadNumber)?;
+            let account = BudgetEntry::load(store, &name).await?;
+            if account.job(store, job).await?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// What was spent on each data set, at `delta`.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 
 use axum::body::Bytes;
 use axum::extract::State;
+use quorate_client::accountant::Accountant;
 use quorate_client::store::Batch;
 use quorate_protocols::fedv;
 use quorate_protocols::machine::Context;
@@ -12,6 +13,20 @@ use quorate_protocols::round::messages::Message;
 use super::SharedAuthority;
 use crate::http::problem::Answer;
 use crate::routes;
+
+/// Rejects a new job that the privacy accounts already list.
+///
+/// # Security
+/// A round that is listed costs nothing again. No job is charged before this authority approves it, so the entry can come from
+/// a dishonest service whose charges were imported after a recovery.
+pub(super) fn check_uncharged(has_entry: bool) -> Result<(), Rejection> {
+    if has_entry {
+        let why = "the privacy accounts already list this job, although it is new to this authority; create another job, and \
+                   ask the operator to check the source of `quorate authority accounts`";
+        return Err(Rejection::new(Code::BudgetSpent, why));
+    }
+    Ok(())
+}
 
 pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Bytes) -> Answer {
     let Message::Register(manifest) = routes::message(&body)? else {
@@ -33,9 +48,10 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
         return Err(Rejection::new(Code::BudgetSpent, why).into());
     }
     authority.check_reviewed(&manifest)?;
+    let has_entry = Accountant::has_entry(authority.driver.store(), &job).await?;
     let authority = authority.of(&job).await;
     if manifest.is_vertical() {
-        return super::vertical::register(&authority, job, manifest).await;
+        return super::vertical::register(&authority, job, manifest, has_entry).await;
     }
     let (parties, state) = (authority.parties(), authority.clone());
     let register = move |known: Option<AuthorityJob>, cx: &mut Context<'_>| {
@@ -57,6 +73,7 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
                 AuthorityEvent::Message(Message::Register(manifest).into()),
             )?,
             None => {
+                check_uncharged(has_entry)?;
                 manifest.check_new()?;
                 config.policy().check(&manifest)?;
                 let epoch = state.driver.epoch();

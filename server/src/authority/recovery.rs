@@ -312,6 +312,10 @@ pub(crate) async fn find_uncharged(store: &Store, jobs: &[Hash]) -> anyhow::Resu
     Ok(jobs.iter().filter(|job| !books.knows(job)).copied().collect())
 }
 
+fn list_charges(books: &Books) -> impl Iterator<Item = (&Hash, &JobCharges)> {
+    books.0.values().flatten()
+}
+
 async fn parties(store: &Store) -> anyhow::Result<usize> {
     Ok(store.list_keys(PARTY, "").await?.len())
 }
@@ -321,13 +325,20 @@ async fn parties(store: &Store) -> anyhow::Result<usize> {
 /// so is one of `created` that these accounts do not know.
 ///
 /// # Errors
-/// Accounts that are open, failures of the store.
+/// Accounts that are open, charges with a meaningless epsilon or delta, failures of the store.
 pub async fn open_accounts(store: &Store, others: &[Books], created: &Books) -> anyhow::Result<()> {
     let Some(mut running) = closed(store).await? else {
         bail!(
             "the accounts of this authority are open: they are closed by `quorate authority recover`"
         )
     };
+    for (job, charges) in others.iter().chain([created]).flat_map(list_charges) {
+        if !charges.is_valid() {
+            bail!(
+                "the imported charges of job {job} have an invalid epsilon or delta, so the accounts stay closed; use another source"
+            );
+        }
+    }
     let mut books = Books::read(store).await?;
     for (data_set, jobs) in &created.0 {
         for (job, charges) in jobs.iter().filter(|(job, _)| !books.knows(job)) {

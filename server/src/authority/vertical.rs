@@ -55,6 +55,7 @@ pub(super) async fn register(
     authority: &SharedAuthority,
     job: Hash,
     manifest: Box<Manifest>,
+    has_account_entry: bool,
 ) -> Answer {
     // A job whose label noise finds no room is refused at once, not after its rows are aligned.
     if let Some(charge) = label_charge(&manifest) {
@@ -78,6 +79,7 @@ pub(super) async fn register(
         let (next, outputs) = match known {
             Some(job) => job.handle(cx, &*parties, Message::Register(manifest))?,
             None => {
+                super::jobs::check_uncharged(has_account_entry)?;
                 manifest.check_new()?;
                 config.policy().check(&manifest)?;
                 let epoch = state.vertical.epoch();
