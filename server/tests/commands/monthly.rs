@@ -181,7 +181,7 @@ fn a_group_is_unequal_if_the_largest_group_has_no_alerts() {
     let training = train(&world);
     let (job, result) = evaluate(&world, "--group sex --alert-at 10%", "m2");
     let line = |start| result.lines().find(|line| line.starts_with(start)).unwrap();
-    assert!(line("sex F:").contains("decided 0.000") && !line("sex F:").contains("UNEQUAL"));
+    assert!(line("sex F:").contains("alert rate 0.000") && !line("sex F:").contains("UNEQUAL"));
     assert!(line("sex M:").contains("impact inf") && line("sex M:").contains("UNEQUAL"));
     assert!(world.run(&format!("job result {job} --json")).contains("impact is infinite"));
     let dossier = world.run(&format!("dossier {training} {job} --json"));
@@ -202,6 +202,24 @@ fn a_dossier_shows_a_comparison_and_the_role_of_its_model() {
         assert!(dossier.contains(&format!("this model is the {role} model")), "{dossier}");
         assert!(dossier.contains(verdict) && dossier.contains(&job[..12]), "{dossier}");
     }
+}
+
+#[test]
+fn the_job_list_distinguishes_a_comparison_from_an_evaluation() {
+    let world = deployment(800);
+    train(&world);
+    let comparison = world.run("model compare model.json model.json --parties 3");
+    let evaluation = world.run("job create --evaluate model.json --parties 3");
+    // The aggregator serves a job's package only after the authorities have approved the job.
+    world.until(|| world.run("job list").contains("  compare  "));
+    let list = world.run("job list");
+    for (job, kind) in [(comparison, "compare"), (evaluation, "evaluate")] {
+        let line = list.lines().find(|line| line.starts_with(&job[..12])).unwrap();
+        // The title is the last column, and it can start with the same word.
+        let found = line.split_whitespace().find(|word| ["compare", "evaluate"].contains(word));
+        assert_eq!(found, Some(kind), "{list}");
+    }
+    assert_eq!(world.run("job list --json").matches(r#""workload":"evaluate""#).count(), 2);
 }
 
 #[test]
