@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_client::api::{Hex32, JobSpec};
+use quorate_client::api::Hex32;
 use quorate_client::clock::{now_ms, os_rng};
 use quorate_crypto::keys::Identity;
 use quorate_protocols::enrol::{Enroll, EnrollRequest};
@@ -120,32 +120,4 @@ async fn nobody_is_told_why_a_party_left() {
             assert!(!text.contains(reason), "{path}: {text}");
         }
     }
-}
-
-/// The list of tags that a party uploads to a vertical job is as long as its table.
-#[tokio::test]
-async fn metrics_do_not_say_how_many_rows_a_party_has() {
-    const BYTES: usize = 54_321;
-    let world = Deployment::one_alone().await.unwrap();
-    let upload = async |example: &str| {
-        let job = serde_json::to_vec(&toml::from_str::<JobSpec>(example).unwrap()).unwrap();
-        let created = world.post(&world.url("/v1/jobs"), job).await;
-        let created: Value = serde_json::from_slice(&created).unwrap();
-        let path = format!(
-            "/v1/jobs/{}/submissions/{}/bank",
-            created["job"].as_str().unwrap(),
-            "0".repeat(64)
-        );
-        let refused = Client::new().put(world.url(&path)).body(vec![1; BYTES]).send().await;
-        assert!(refused.unwrap().status().is_client_error());
-        let metrics = reqwest::get(world.url("/metrics")).await.unwrap().text().await.unwrap();
-        let of = r#"quorate_http_request_bytes_total{route="/v1/jobs/{job}/submissions/{label}/{party}",method="PUT""#;
-        let counted = metrics.lines().filter(|line| line.starts_with(of));
-        counted
-            .map(|line| line.rsplit(' ').next().unwrap().parse::<usize>().unwrap())
-            .sum::<usize>()
-    };
-    assert!(upload(include_str!("../../docs/examples/vertical.toml")).await < BYTES);
-    // What the job fixes is measured.
-    assert!(upload(include_str!("../../docs/examples/sum.toml")).await >= BYTES);
 }

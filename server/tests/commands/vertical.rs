@@ -4,7 +4,7 @@ use quorate_client::api::VerticalView;
 use quorate_protocols::wire::decode;
 use tokio::runtime::Runtime;
 
-use super::{ChildProcess, ProcessDeployment, text};
+use super::{ChildProcess, ProcessDeployment, fetch, text};
 
 const JOB: &str = r#"
 title = "three tables"
@@ -53,4 +53,29 @@ fn how_many_rows_are_common_is_for_the_parties_of_the_job() {
     });
     let view: VerticalView = decode(&view).unwrap();
     assert!(view.outcome.is_some() && view.view.common.is_none(), "{view:?}");
+}
+
+/// The list of tags that a party uploads to a vertical job is as long as its table.
+#[test]
+fn metrics_do_not_reveal_how_many_rows_a_party_has() {
+    const BYTES: usize = 54_321;
+    let world = ProcessDeployment::start();
+    let count_uploaded = |example: &str| -> usize {
+        world.write("job.toml", example);
+        let job = world.run("job create job.toml");
+        // An encoded id reaches the same job.
+        let encoded = format!("%{:02x}{}", job.as_bytes()[0], &job.trim()[1..]);
+        for job in [job.trim(), &encoded] {
+            let path = format!("/v1/jobs/{job}/submissions/{}/bank", "0".repeat(64));
+            // The aggregator may reject the upload and close the connection before it has read the body.
+            let _ = fetch(&world.aggregator, "PUT", &path, &"1".repeat(BYTES));
+        }
+        let metrics = fetch(&world.aggregator, "GET", "/metrics", "").unwrap();
+        let name = r#"quorate_http_request_bytes_total{route="/v1/jobs/{job}/submissions/{label}/{party}",method="PUT""#;
+        let counted = metrics.lines().filter(|line| line.starts_with(name));
+        counted.map(|line| line.rsplit(' ').next().unwrap().parse::<usize>().unwrap()).sum()
+    };
+    assert!(count_uploaded(include_str!("../../../docs/examples/vertical.toml")) < BYTES);
+    // The sizes that the job file fixes are measured.
+    assert!(count_uploaded(include_str!("../../../docs/examples/sum.toml")) >= BYTES);
 }
