@@ -251,6 +251,7 @@ mod tests {
     async fn open_recovered() -> (tempfile::TempDir, Store) {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).await.unwrap();
+        DifferencingGuard::open(&store).await.unwrap();
         let batch = companions::write(&sum_of(5))
             .put_record(NAME, "", b"auth-1".to_vec())
             .put_record(HISTORY_INCOMPLETE, "", Vec::new());

@@ -59,11 +59,11 @@ pub struct LoggedService {
 }
 
 impl LoggedService {
-    /// Starts a service and waits until it listens. Selects a free port unless the command has `--listen`.
+    /// Starts a service and waits until it listens. Selects a free port unless the command has `--listen` or `--config`.
     ///
     /// Returns the service's output if it exits instead.
     pub fn start(command: &mut Command, log: &Path) -> Result<Self, String> {
-        if !command.get_args().any(|word| word.as_encoded_bytes().starts_with(b"--listen")) {
+        if !command.get_args().any(|word| word == "--listen" || word == "--config") {
             command.args(["--listen", "127.0.0.1:0"]);
         }
         let log_start = read_log(log, 0).len();
