@@ -537,3 +537,25 @@ def test_requests_that_an_app_can_tell_apart_have_different_hashes():
         for records in requests
     }
     assert len(hashes) == len(requests)
+
+
+def test_banks_and_strategy_must_weight_by_the_same_metric(q, tmp_path):
+    def run(mods, strategy, nodes):
+        client = ClientApp(mods=mods)
+
+        @client.train()
+        def train(message, context):
+            reply = reply_with(message, weights=[float(context.node_id)])
+            reply.content["metrics"]["tokens"] = context.node_id**3
+            return reply
+
+        start = ArrayRecord({"w": Array(np.zeros(1))})
+        return strategy.start(Here(client, nodes), start, num_rounds=1).arrays["w"].numpy()
+
+    plain = FedAvg(weighted_by_key="tokens", fraction_evaluate=0.0)
+    secure = flower.Secure(plain, q.aggregator_url)
+    default = banks(q, tmp_path, 3)
+    nodes = [node | {"quorate-weighted-by": "tokens"} for node in default]
+    assert run([flower.secure], secure, nodes) == pytest.approx(run([], plain, nodes), abs=1e-6)
+    with pytest.raises(RuntimeError, match="weights by 'tokens', but this bank"):
+        run([flower.secure], secure, [default[0], *nodes[1:]])

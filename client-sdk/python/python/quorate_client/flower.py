@@ -8,9 +8,10 @@ strategy = quorate_client.flower.Secure(FedAvg(), aggregator_url)   # flwr.serve
 The `node_config` of each SuperNode identifies its party. `quorate-store` is the folder of the party's store, which is
 enough if the party has run `quorate join`. Otherwise also set `quorate-name`, `quorate-aggregator` and
 `quorate-authorities` (comma-separated addresses). `quorate-weighted-by` names the metric that holds the number of rows;
-the default is `num-examples`. With two banks, each learns the other's mean, so both must set
-`quorate-seen-alone = "true"`. `quorate-banks` lists the names of all banks, separated by commas, so that the server
-cannot leave one out. The server chooses the jobs, but none of these settings.
+the default is `num-examples`, and it must equal the strategy's `weighted_by_key`. With two banks, each learns the
+other's mean, so both must set `quorate-seen-alone = "true"`. `quorate-banks` lists the names of all banks, separated by
+commas, so that the server cannot leave one out.
+The server chooses the jobs, but none of these settings.
 
 Flower's simulation needs no `node_config`: each simulated node gets a temporary store. The simulation must run on one
 machine, with one worker per node, and its services must accept parties without invitations, as those of `local()` do.
@@ -85,6 +86,10 @@ MAX_ROWS = 1 << 26
 _log = logging.getLogger("quorate_client.flower")
 
 
+class _WeightKeyError(ValueError):
+    """The server and this bank weight by different metrics. The message holds only settings, so the server may read it."""
+
+
 def secure(message: Message, context: Context, call_next: Callable[..., Message]) -> Message:
     """Replaces this bank's reply with the mean over all banks. Use it as a mod of a `ClientApp`.
 
@@ -107,8 +112,8 @@ def secure(message: Message, context: Context, call_next: Callable[..., Message]
         # A simulation may hand this node's next message to another process, which must be able to open the store.
         with party if is_simulated else nullcontext():
             content = _answer(party, told, message, context, call_next)
-    except Exception:
-        if is_simulated:
+    except Exception as error:
+        if is_simulated or isinstance(error, _WeightKeyError):
             raise
         # The reason may have values of this bank in it, and errors go to the server.
         _log.exception("no mean")
@@ -142,7 +147,16 @@ def _answer(
         for record, named in message.content.array_records.items()
         for name, array in named.items()
     }
-    weighted_by = str(context.node_config.get("quorate-weighted-by", "num-examples"))
+    expected = told.get("weighted-by")
+    # A real bank never lets the server choose, because a metric could give one bank almost all the weight.
+    default = expected if expected and _is_simulated(context) else "num-examples"
+    weighted_by = str(context.node_config.get("quorate-weighted-by", default))
+    if expected not in (None, weighted_by):
+        _compare(check, 2 * number + 1, request, has_failed=True)
+        raise _WeightKeyError(
+            f"the strategy weights by {expected!r}, but this bank weights by {weighted_by!r}; set quorate-weighted-by "
+            "in every node_config to the strategy's weighted_by_key"
+        )
     try:
         reply = _read_reply(call_next(message, context), sent, weighted_by, job)
     except (Exception, SystemExit) as error:
@@ -435,6 +449,13 @@ def _average(
     return content
 
 
+def _unwrap(strategy: Any) -> Iterator[Any]:
+    """Yields a strategy and all strategies that it wraps."""
+    while strategy is not None:
+        yield strategy
+        strategy = getattr(strategy, "strategy", None)
+
+
 class Secure(Strategy):
     """A strategy that passes the mean over all banks to an inner strategy, as a single reply.
 
@@ -531,6 +552,9 @@ class Secure(Strategy):
         told = ConfigRecord(
             {"job": self._job, "check": self._check, "round": self._asked, **self._simulation}
         )
+        for inner in _unwrap(self.strategy):
+            if hasattr(inner, "weighted_by_key"):
+                told["weighted-by"] = inner.weighted_by_key
         for message in asked:
             # Messages may share what they hold.
             message.content = RecordDict({**message.content, RECORD: told})
