@@ -1,14 +1,16 @@
 //! People and programs by the organisation's own login: OpenID Connect.
 //!
 //! Programs show a token of the provider with each request. People log in at the console by the code flow with
-//! PKCE (RFC 7636), and get a session of an hour. The keys of the provider are kept, so that it may be away.
+//! PKCE (RFC 7636), and get a session of an hour. The service caches the provider's keys for their
+//! `max-age` (RFC 9111), and for at most six hours if the provider is unreachable.
 
 use std::fmt;
 use std::sync::{PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
-use axum::http::StatusCode;
+use axum::http::header::{AGE, CACHE_CONTROL};
+use axum::http::{HeaderMap, StatusCode};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::jwk::{Jwk, JwkSet, KeyOperations, PublicKeyUse};
@@ -50,10 +52,13 @@ const ALGORITHMS: [Algorithm; 9] = [
 const LEEWAY_S: u64 = 60;
 /// How often an unknown key is looked for at most.
 const AGAIN: Duration = Duration::from_secs(60);
-/// The same while the provider has never answered.
+/// The same while the service has no usable keys.
 const FIRST: Duration = Duration::from_secs(3);
-/// After how long its keys are read again.
-const RENEWED: Duration = Duration::from_secs(3600);
+/// Bounds of the time after which the provider's keys are fetched again.
+const MIN_KEY_LIFETIME: Duration = Duration::from_secs(60);
+const MAX_KEY_LIFETIME: Duration = Duration::from_secs(3600);
+/// Maximum age of the keys that the service uses while the provider is unreachable.
+const MAX_STALE_KEY_AGE: Duration = Duration::from_secs(6 * 3600);
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest answer of a provider, in bytes.
 const MAX_BYTES: usize = 1 << 20;
@@ -152,6 +157,34 @@ struct ProviderCache {
     discovery: Discovery,
     keys: JwkSet,
     at: Instant,
+    /// Time after which the keys must be fetched again.
+    lifetime: Duration,
+    /// Whether a later request for the keys has failed.
+    has_refresh_failed: bool,
+}
+
+impl ProviderCache {
+    /// Checks whether the keys may verify tokens. Expired keys may do so only during an outage of the provider.
+    fn is_usable(&self, now: Instant) -> bool {
+        let limit = if self.has_refresh_failed { MAX_STALE_KEY_AGE } else { self.lifetime };
+        now.saturating_duration_since(self.at) <= limit
+    }
+}
+
+/// Returns how long the keys in a response with these headers stay fresh (RFC 9111, section 4.2).
+fn read_key_lifetime(headers: &HeaderMap) -> Duration {
+    let parse = |text: &str| text.trim().trim_matches('"').parse::<u64>().unwrap_or(0);
+    let values = headers.get_all(CACHE_CONTROL).iter().filter_map(|value| value.to_str().ok());
+    let limits =
+        values.flat_map(|value| value.split(',')).filter_map(|directive| {
+            match directive.trim().to_ascii_lowercase().as_str() {
+                "no-cache" | "no-store" => Some(0),
+                other => other.strip_prefix("max-age=").map(parse),
+            }
+        });
+    let Some(max_age_s) = limits.min() else { return MAX_KEY_LIFETIME };
+    let age_s = headers.get(AGE).and_then(|value| value.to_str().ok()).map_or(0, parse);
+    Duration::from_secs(max_age_s.saturating_sub(age_s)).clamp(MIN_KEY_LIFETIME, MAX_KEY_LIFETIME)
 }
 
 /// A provider of logins.
@@ -162,7 +195,7 @@ pub(crate) struct LoginProvider {
     prefix: String,
     http: reqwest::Client,
     known: RwLock<Option<ProviderCache>>,
-    /// When the provider was last asked; whoever asks holds it, and nobody whose key is known waits for that.
+    /// When the provider was last asked; whoever asks holds it, and nobody whose key is usable waits for that.
     asked: Mutex<Option<Instant>>,
     /// The mismatch that the last request to the provider found, if any.
     mismatch: RwLock<Option<IssuerMismatch>>,
@@ -489,9 +522,12 @@ impl LoginProvider {
         self.known.read().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(look)
     }
 
-    /// Returns the provider's signing key of this name, and fetches the keys again if it is unknown.
+    /// Returns the provider's signing key of this name, and fetches the keys again if it is unknown or has expired.
     async fn key(&self, id: Option<&str>, algorithm: Algorithm) -> Result<DecodingKey, Problem> {
         let find = |known: &ProviderCache| {
+            if !known.is_usable(Instant::now()) {
+                return None;
+            }
             let is_named = |jwk: &&Jwk| id.is_none() || jwk.common.key_id.as_deref() == id;
             let named = known.keys.keys.iter().filter(is_named);
             let mut keys = named.filter_map(|jwk| read_signing_key(jwk, algorithm));
@@ -499,7 +535,7 @@ impl LoginProvider {
             (id.is_some() || keys.next().is_none()).then_some(first)
         };
         // A key that the provider has withdrawn is not for ever.
-        if self.known(|known| Some(known.at.elapsed() > RENEWED)) == Some(true)
+        if self.known(|known| Some(known.at.elapsed() > known.lifetime)) == Some(true)
             && let Ok(mut asked) = self.asked.try_lock()
             && let Err(problem) = self.ask(&mut asked).await
         {
@@ -512,36 +548,56 @@ impl LoginProvider {
         if let Some(key) = self.known(find) {
             return Ok(key);
         }
-        self.ask(&mut asked).await?;
-        self.known(find).ok_or_else(|| refuse("the provider has no key that signed this token"))
+        let outcome = self.ask(&mut asked).await;
+        if let Some(key) = self.known(find) {
+            return Ok(key);
+        }
+        outcome?;
+        Err(refuse("the provider has no key that signed this token"))
     }
 
     /// Asks the provider, but not again and again.
     async fn ask(&self, asked: &mut Option<Instant>) -> Result<(), Problem> {
-        let rest = if self.known(|_| Some(())).is_some() { AGAIN } else { FIRST };
+        let has_keys = self.known(|known| Some(known.is_usable(Instant::now()))) == Some(true);
+        let rest = if has_keys { AGAIN } else { FIRST };
         if asked.is_some_and(|asked| asked.elapsed() < rest) {
-            return match self.known(|_| Some(())) {
-                Some(()) => Ok(()),
-                None => {
-                    let mismatch = self.mismatch.read().unwrap_or_else(PoisonError::into_inner);
-                    let recent = || anyhow::anyhow!("it was asked just now");
-                    Err(away(&mismatch.clone().map_or_else(recent, anyhow::Error::from)))
-                }
-            };
+            if has_keys {
+                return Ok(());
+            }
+            let mismatch = self.mismatch.read().unwrap_or_else(PoisonError::into_inner);
+            let recent = || anyhow::anyhow!("it was asked just now");
+            return Err(away(&mismatch.clone().map_or_else(recent, anyhow::Error::from)));
         }
-        *asked = Some(Instant::now());
+        // Without usable keys, a caller that disconnects during the request must not delay the next attempt.
+        if has_keys {
+            *asked = Some(Instant::now());
+        }
         let known = self.fetch().await;
+        *asked = Some(Instant::now());
         *self.mismatch.write().unwrap_or_else(PoisonError::into_inner) =
             known.as_ref().err().and_then(|error| error.downcast_ref::<IssuerMismatch>()).cloned();
-        let known = known.map_err(|error| away(&error))?;
-        *self.known.write().unwrap_or_else(PoisonError::into_inner) = Some(known);
+        let mut cache = self.known.write().unwrap_or_else(PoisonError::into_inner);
+        if let Some(cache) = cache.as_mut() {
+            cache.has_refresh_failed = known.is_err();
+        }
+        *cache = Some(known.map_err(|error| away(&error))?);
         Ok(())
     }
 
     async fn fetch(&self) -> anyhow::Result<ProviderCache> {
         let discovery = discover(&self.http, &self.settings.issuer).await?;
-        let keys = read(self.http.get(&discovery.jwks_uri)).await?;
-        Ok(ProviderCache { discovery, keys, at: Instant::now() })
+        let response = self.http.get(&discovery.jwks_uri).send().await;
+        let response = response.map_err(reqwest::Error::without_url)?;
+        ensure!(response.status().is_success(), "status {}", response.status());
+        let lifetime = read_key_lifetime(response.headers());
+        let keys = serde_json::from_slice(&bounded(response, MAX_BYTES).await?)?;
+        Ok(ProviderCache {
+            discovery,
+            keys,
+            at: Instant::now(),
+            lifetime,
+            has_refresh_failed: false,
+        })
     }
 
     async fn discovery(&self) -> Result<Discovery, Problem> {
@@ -737,6 +793,45 @@ async fn read<T: DeserializeOwned>(ask: reqwest::RequestBuilder) -> anyhow::Resu
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn keys_expire_after_their_max_age_within_bounds() {
+        assert_eq!(read_key_lifetime(&HeaderMap::new()), MAX_KEY_LIFETIME);
+        for (control, age, expected_s) in [
+            ("max-age=300", "0", 300),
+            ("public, Max-Age=\"300\", must-revalidate", "100", 200),
+            ("max-age=300", "900", 60),
+            ("max-age=5", "0", 60),
+            ("max-age=86400", "0", 3600),
+            ("max-age=soon", "0", 60),
+            ("max-age=300, no-cache", "0", 60),
+            ("no-store", "0", 60),
+            ("s-maxage=300", "0", 3600),
+        ] {
+            let mut headers = HeaderMap::new();
+            headers.insert(CACHE_CONTROL, control.parse().unwrap());
+            headers.insert(AGE, age.parse().unwrap());
+            assert_eq!(read_key_lifetime(&headers).as_secs(), expected_s, "{control}");
+        }
+    }
+
+    #[test]
+    fn expired_keys_are_usable_only_during_a_limited_outage() {
+        let discovery = json!({ "issuer": "", "authorization_endpoint": "", "token_endpoint": "", "jwks_uri": "" });
+        let (at, second) = (Instant::now(), Duration::from_secs(1));
+        let mut cache = ProviderCache {
+            discovery: serde_json::from_value(discovery).unwrap(),
+            keys: serde_json::from_value(json!({ "keys": [] })).unwrap(),
+            at,
+            lifetime: MIN_KEY_LIFETIME,
+            has_refresh_failed: false,
+        };
+        assert!(cache.is_usable(at + MIN_KEY_LIFETIME));
+        assert!(!cache.is_usable(at + MIN_KEY_LIFETIME + second));
+        cache.has_refresh_failed = true;
+        assert!(cache.is_usable(at + MAX_STALE_KEY_AGE));
+        assert!(!cache.is_usable(at + MAX_STALE_KEY_AGE + second));
+    }
 
     #[test]
     fn claims_are_found_by_their_names_and_within_others() {
