@@ -1,5 +1,7 @@
 // Shows the page's content anew whenever the service says that something happened.
 const main = document.querySelector("main[data-live]");
+// A proxy may serve the console under a path prefix.
+const changes = new URL("changes", document.currentScript.src);
 if (main) {
   let late = false, busy = false, news = null;
   const renew = async () => {
@@ -26,7 +28,7 @@ if (main) {
     news?.close();
     news = null;
     if (document.hidden) return;
-    news = new EventSource("/console/changes");
+    news = new EventSource(changes);
     news.onmessage = renew;
     news.onerror = () => {
       if (news?.readyState === EventSource.CLOSED) setTimeout(() => renew().then(watch), 5000);

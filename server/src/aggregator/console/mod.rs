@@ -9,11 +9,11 @@ mod pages;
 
 use std::sync::Arc;
 
-use axum::body::to_bytes;
+use axum::body::{Body, to_bytes};
 use axum::extract::{Path, Query, Request, State};
 use axum::http::header::{
-    CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HOST, LOCATION, REFRESH, SET_COOKIE,
-    X_CONTENT_TYPE_OPTIONS,
+    CACHE_CONTROL, CONTENT_LENGTH, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HOST, LOCATION, REFRESH,
+    SET_COOKIE, X_CONTENT_TYPE_OPTIONS,
 };
 use axum::http::{Extensions, HeaderMap, HeaderValue, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
@@ -23,6 +23,8 @@ use axum::{Extension, Form, Json, Router};
 use quorate_client::api::{Hex32, JobFile, JobStatus};
 use quorate_client::invitations::InvitationLine;
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::text::Escaped;
+use reqwest::Url;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -75,9 +77,8 @@ pub(super) fn pages(aggregator: &SharedAggregator) -> Router {
         .on(M::GET, "/console/console.js", &[Right::Everyone], || async {
             ([(CONTENT_TYPE, "text/javascript")], include_str!("console.js"))
         });
-    let url = aggregator.guard.service().url.as_str();
-    let public: Arc<str> = url.split_once("://").map_or(url, |(_, host)| host).into();
-    let public = (public, aggregator.guard.provider().is_some());
+    let url: Arc<str> = aggregator.guard.service().url.as_str().into();
+    let public = (url, aggregator.guard.provider().is_some());
     let pages = routes.done().with_state(SharedAggregator::clone(aggregator));
     pages.layer(from_fn_with_state(public, for_people))
 }
@@ -87,13 +88,58 @@ fn header<'a>(request: &'a Request, name: &str) -> &'a str {
     request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
+/// Returns the host and port of a URL.
+fn find_host(url: &str) -> &str {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    rest.split_once('/').map_or(rest, |(host, _)| host)
+}
+
+/// Returns the path of the public URL, which a proxy removes from requests. A direct request has no prefix.
+fn find_prefix(public_url: &str, headers: &HeaderMap) -> String {
+    let is_proxied = headers.contains_key("x-forwarded-for")
+        || headers.get(HOST).is_some_and(|host| host == find_host(public_url));
+    match Url::parse(public_url) {
+        Ok(url) if is_proxied => url.path().trim_end_matches('/').to_owned(),
+        _ => String::new(),
+    }
+}
+
+/// Inserts `prefix` before the console's paths in the links, redirects and cookies of a response.
+async fn add_prefix(answer: Response, prefix: &str) -> Response {
+    if prefix.is_empty() {
+        return answer;
+    }
+    let (mut parts, body) = answer.into_parts();
+    for (name, value) in &mut parts.headers {
+        let Ok(text) = value.to_str() else { continue };
+        let text = match name.as_str() {
+            "location" if text.starts_with("/console") => format!("{prefix}{text}"),
+            "refresh" => text.replace("; url=/", &format!("; url={prefix}/")),
+            "set-cookie" => text.replace("; Path=/", &format!("; Path={prefix}/")),
+            _ => continue,
+        };
+        if let Ok(prefixed) = HeaderValue::from_str(&text) {
+            *value = prefixed;
+        }
+    }
+    if parts.headers.get(CONTENT_TYPE).is_none_or(|kind| kind != HTML) {
+        return Response::from_parts(parts, body);
+    }
+    // Pages escape the quotes in all text that users wrote, so the pattern matches only the console's own attributes.
+    let page = to_bytes(body, usize::MAX).await.unwrap_or_default();
+    let link = format!("=\"{}/console", Escaped(prefix));
+    let page = String::from_utf8_lossy(&page).replace("=\"/console", &link);
+    parts.headers.remove(CONTENT_LENGTH);
+    Response::from_parts(parts, Body::from(page))
+}
+
 /// Gives problems as pages to browsers, and the login where somebody must say who they are.
 async fn for_people(
-    State((public, sso)): State<(Arc<str>, bool)>,
+    State((url, sso)): State<(Arc<str>, bool)>,
     request: Request,
     next: Next,
 ) -> Response {
-    let public = &*public;
+    let (public, prefix) = (find_host(&url), find_prefix(&url, request.headers()));
     let is_browser = header(&request, "accept").contains("text/html");
     // Pages of other services on this host send the cookie too. Not every browser says `Sec-Fetch-Site`, and none
     // does to a plain address.
@@ -131,7 +177,7 @@ async fn for_people(
     headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    answer
+    add_prefix(answer, &prefix).await
 }
 
 /// What a browser does next.
@@ -184,7 +230,10 @@ fn back(aggregator: &Aggregator, request: &Extensions, headers: &HeaderMap) -> (
     let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
     let base = match guard.is_behind_tls() {
         true => guard.service().url.clone(),
-        false => format!("{}://{host}", if secure { "https" } else { "http" }),
+        false => {
+            let prefix = find_prefix(&guard.service().url, headers);
+            format!("{}://{host}{prefix}", if secure { "https" } else { "http" })
+        }
     };
     (base + "/console/sso/back", secure)
 }
@@ -355,4 +404,46 @@ async fn events(
     let end = before.unwrap_or(u64::MAX);
     let found = aggregator.store().facts_before(end, FACTS).await.map_err(Failure::from)?;
     Ok(Html(pages::events(&principal, &redaction::logged(found), before.is_none())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_requests_through_the_proxy_have_its_prefix() {
+        assert_eq!(find_host("https://agg.example:8443/q"), "agg.example:8443");
+        for (url, name, value, expected) in [
+            ("https://agg.example/q", "host", "agg.example", "/q"),
+            ("https://agg.example/a/b", "x-forwarded-for", "203.0.113.7", "/a/b"),
+            ("https://agg.example/q", "host", "127.0.0.1:7100", ""),
+            ("https://agg.example", "host", "agg.example", ""),
+        ] {
+            let mut headers = HeaderMap::new();
+            headers.insert(name, HeaderValue::from_static(value));
+            assert_eq!(find_prefix(url, &headers), expected, "{url} {value}");
+        }
+    }
+
+    #[tokio::test]
+    async fn links_stay_under_the_prefix() {
+        let page = Html(pages::login(true, "href=\"/console/typed", true)).into_response();
+        let page = to_bytes(add_prefix(page, "/q").await.into_body(), usize::MAX).await.unwrap();
+        let page = String::from_utf8_lossy(&page);
+        for path in ["style.css", "console.js", "login", "sso"] {
+            assert!(page.contains(&format!("=\"/q/console/{path}\"")), "{page}");
+        }
+        assert!(!page.contains("=\"/console") && page.contains("&quot;/console/typed"), "{page}");
+    }
+
+    #[tokio::test]
+    async fn redirects_and_cookies_stay_under_the_prefix() {
+        let answer = add_prefix(logout().await, "/q").await;
+        assert_eq!(answer.headers()[LOCATION], "/q/console");
+        assert!(answer.headers()[SET_COOKIE].to_str().unwrap().contains("; Path=/q/console;"));
+        let entered = ([(REFRESH, "0; url=/console")], "").into_response();
+        assert_eq!(add_prefix(entered, "/q").await.headers()[REFRESH], "0; url=/q/console");
+        let provider = "https://login.example/console";
+        assert_eq!(add_prefix(on(provider), "/q").await.headers()[LOCATION], provider);
+    }
 }
