@@ -259,6 +259,26 @@ fn named(listen: &str, access: Access, listener: &TcpListener) -> anyhow::Result
     Ok(host.map(|host| format!("{scheme}://{host}:{}", address.port())))
 }
 
+/// Returns the OpenTelemetry variable that turns traces off, if any. `read` returns the value of a variable.
+///
+/// See <https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/>.
+fn find_trace_opt_out(read: impl Fn(&str) -> Option<String>) -> Option<&'static str> {
+    let is_off = |name: &str| {
+        let value = read(name).unwrap_or_default().trim().to_ascii_lowercase();
+        match name {
+            "OTEL_SDK_DISABLED" => value == "true",
+            "OTEL_TRACES_EXPORTER" => {
+                !value.is_empty() && !value.split(',').any(|exporter| exporter.trim() == "otlp")
+            }
+            // Every round is a root span, so both samplers drop all traces.
+            _ => matches!(value.as_str(), "always_off" | "parentbased_always_off"),
+        }
+    };
+    ["OTEL_SDK_DISABLED", "OTEL_TRACES_EXPORTER", "OTEL_TRACES_SAMPLER"]
+        .into_iter()
+        .find(|&name| is_off(name))
+}
+
 /// Says which program runs; a log begins with it. Its traces go to `otlp`.
 fn started(
     (what, name): (&str, &str),
@@ -266,10 +286,15 @@ fn started(
     address: SocketAddr,
     otlp: Option<&str>,
 ) -> anyhow::Result<()> {
-    if let Some(url) = otlp {
+    let otlp = otlp.filter(|url| !url.is_empty());
+    let opt_out = otlp.and_then(|_| find_trace_opt_out(|name| std::env::var(name).ok()));
+    if let (Some(url), None) = (otlp, opt_out) {
         traces::begin(url, format!("quorate-{name}"))?;
     }
     tracing::info!(version = env!("CARGO_PKG_VERSION"), %tenant, %address, "{what} started");
+    if let Some(variable) = opt_out {
+        tracing::info!("the service sends no traces, because {variable} turns them off");
+    }
     Ok(())
 }
 
@@ -351,6 +376,25 @@ mod tests {
     struct AuthorityCommandLine {
         #[command(flatten)]
         args: AuthorityArgs,
+    }
+
+    #[test]
+    fn opentelemetry_variables_turn_traces_off() {
+        for (variable, value, is_off) in [
+            ("OTEL_SDK_DISABLED", "true", true),
+            ("OTEL_SDK_DISABLED", "TRUE", true),
+            ("OTEL_SDK_DISABLED", "false", false),
+            ("OTEL_SDK_DISABLED", "", false),
+            ("OTEL_TRACES_EXPORTER", "none", true),
+            ("OTEL_TRACES_EXPORTER", "console", true),
+            ("OTEL_TRACES_EXPORTER", "console, otlp", false),
+            ("OTEL_TRACES_EXPORTER", "", false),
+            ("OTEL_TRACES_SAMPLER", "always_off", true),
+            ("OTEL_TRACES_SAMPLER", "always_on", false),
+        ] {
+            let found = find_trace_opt_out(|name| (name == variable).then(|| value.to_owned()));
+            assert_eq!(found, is_off.then_some(variable), "{variable}={value}");
+        }
     }
 
     #[test]
