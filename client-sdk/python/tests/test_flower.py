@@ -20,7 +20,9 @@ from flwr.app import (
     RecordDict,
 )
 from flwr.clientapp import ClientApp
+from flwr.clientapp.mod import LocalDpMod, arrays_size_mod, fixedclipping_mod, message_size_mod
 from flwr.serverapp import Grid
+from flwr.serverapp import strategy as strategies
 from flwr.serverapp.strategy import (
     DifferentialPrivacyServerSideFixedClipping,
     FedAdam,
@@ -559,3 +561,66 @@ def test_banks_and_strategy_must_weight_by_the_same_metric(q, tmp_path):
     assert run([flower.secure], secure, nodes) == pytest.approx(run([], plain, nodes), abs=1e-6)
     with pytest.raises(RuntimeError, match="weights by 'tokens', but this bank"):
         run([flower.secure], secure, [default[0], *nodes[1:]])
+
+
+def clip_at_clients(inner):
+    return strategies.DifferentialPrivacyClientSideFixedClipping(inner, 0.0, 0.5, 3)
+
+
+@pytest.mark.parametrize(
+    ("make", "mods"),
+    [
+        (lambda wrap, **own: wrap(strategies.FedAvgM(server_momentum=0.5, **own)), []),
+        (lambda wrap, **own: wrap(strategies.FedProx(proximal_mu=0.1, **own)), []),
+        (lambda wrap, **own: wrap(strategies.FedAdagrad(**own)), [arrays_size_mod]),
+        (lambda wrap, **own: wrap(strategies.FedYogi(**own)), [message_size_mod]),
+        (lambda wrap, **own: wrap(FedAvg(**own)), [LocalDpMod(0.5, 0.0, 1.0, 0.1)]),
+        (lambda wrap, **own: wrap(clip_at_clients(FedAvg(**own))), [fixedclipping_mod]),
+        (lambda wrap, **own: clip_at_clients(wrap(FedAvg(**own))), [fixedclipping_mod]),
+    ],
+)
+def test_accepted_strategies_and_mods_give_the_result_of_flower(make, mods, q, tmp_path):
+    def run(wrap, mods):
+        client = ClientApp(mods=mods)
+
+        @client.train()
+        def train(message, context):
+            weights = message.content["arrays"]["w"].numpy() + context.node_id**3 / 10
+            return reply_with(message, weights, rows=context.node_id)
+
+        grid, start = Here(client, banks(q, tmp_path, 3)), ArrayRecord({"w": Array(np.zeros(1))})
+        return make(wrap, fraction_evaluate=0.0).start(grid, start, 2).arrays["w"].numpy()
+
+    found = run(lambda inner: flower.Secure(inner, q.aggregator_url), [flower.secure, *mods])
+    assert found == pytest.approx(run(lambda inner: inner, mods), abs=1e-5)
+
+
+@pytest.mark.parametrize(
+    "wrap",
+    [
+        lambda inner: DifferentialPrivacyServerSideFixedClipping(inner, 0.0, 1.0, 3),
+        lambda inner: strategies.DifferentialPrivacyServerSideAdaptiveClipping(inner, 0.0, 3),
+        lambda inner: strategies.DifferentialPrivacyClientSideAdaptiveClipping(inner, 0.0, 3),
+    ],
+)
+def test_wrappers_that_need_single_replies_are_rejected_on_both_sides(wrap, q):
+    with pytest.raises(ValueError, match="reply of each bank"):
+        flower.Secure(wrap(FedAvg()), q.aggregator_url)
+    outer = wrap(flower.Secure(FedAvg(), q.aggregator_url))
+    with pytest.raises(ValueError, match="reply of each bank"):
+        outer.start(Here(app([]), [{}] * 3), ArrayRecord({"w": Array(np.zeros(3))}))
+    assert not q.aggregator.jobs()
+
+
+def test_unknown_aggregation_code_needs_consent():
+    class Custom(FedAvg):
+        def aggregate_train(self, server_round, replies):
+            return super().aggregate_train(server_round, replies)
+
+    url = "http://127.0.0.1:9"
+    for strategy in (Custom(), clip_at_clients(Custom()), FedAvg(train_metrics_aggr_fn=max)):
+        with pytest.raises(ValueError, match="assume_mean_only"):
+            flower.Secure(strategy, url)
+        flower.Secure(strategy, url, assume_mean_only=True)
+    with pytest.raises(ValueError, match="all banks"):
+        flower.Secure(clip_at_clients(FedAvg(fraction_train=0.5)), url)

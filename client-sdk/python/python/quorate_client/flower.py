@@ -29,6 +29,7 @@ same request, even if the server repeats, delays or interrupts its messages. Thi
 from __future__ import annotations
 
 import hashlib
+import inspect
 import logging
 import secrets
 import struct
@@ -45,6 +46,7 @@ import numpy.typing as npt
 from flwr.app import Array, ArrayRecord, ConfigRecord, Context, Message, MetricRecord, RecordDict
 from flwr.serverapp import Grid
 from flwr.serverapp.strategy import Result, Strategy
+from flwr.serverapp.strategy.strategy_utils import aggregate_metricrecords
 
 from . import _core
 from .aggregator import Aggregator
@@ -79,7 +81,23 @@ NEED_REPLIES = (
     "FedXgbCyclic",
     "DifferentialPrivacyServerSideFixedClipping",
     "DifferentialPrivacyServerSideAdaptiveClipping",
+    "DifferentialPrivacyClientSideAdaptiveClipping",
 )
+#: Flower's classes that compute the same result from the mean as from all replies.
+_MEAN_ONLY = (
+    "Strategy",
+    "FedAvg",
+    "FedAvgM",
+    "FedProx",
+    "FedOpt",
+    "FedAdagrad",
+    "FedAdam",
+    "FedYogi",
+    "DifferentialPrivacyFixedClippingBase",
+    "DifferentialPrivacyClientSideFixedClipping",
+)
+#: Methods through which a strategy can read replies.
+_REPLY_METHODS = ("aggregate_train", "aggregate_evaluate", "_check_and_log_replies", "start")
 #: Maximum number of rows in one bank's reply.
 MAX_ROWS = 1 << 26
 
@@ -87,7 +105,7 @@ _log = logging.getLogger("quorate_client.flower")
 
 
 class _WeightKeyError(ValueError):
-    """The server and this bank weight by different metrics. The message holds only settings, so the server may read it."""
+    """The server and this bank weight by different metrics. The server may read the message, which has no data."""
 
 
 def secure(message: Message, context: Context, call_next: Callable[..., Message]) -> Message:
@@ -456,11 +474,60 @@ def _unwrap(strategy: Any) -> Iterator[Any]:
         strategy = getattr(strategy, "strategy", None)
 
 
+def _check_strategy(strategy: Any, assume_mean_only: bool) -> None:
+    """Rejects a strategy or wrapper unless it computes the same result from the mean as from all replies."""
+    name, kinds = type(strategy).__name__, type(strategy).__mro__
+    for key in ("fraction_train", "fraction_evaluate"):
+        if 0.0 < getattr(strategy, key, 1.0) < 1.0:
+            raise ValueError(f"{key} must be 1, or 0 for none: a secure mean is of all banks")
+    if any(kind.__name__ in NEED_REPLIES for kind in kinds):
+        raise ValueError(
+            f"{name} needs the reply of each bank, and a secure mean hides them: use a "
+            "strategy that works on the mean, such as FedAvg or FedAdam"
+        )
+    if getattr(strategy, "accountant", None) is not None:
+        raise ValueError(
+            f"the accountant of {name} needs the reply of each bank to compare their weights; remove the accountant"
+        )
+    unknown = [
+        f"{kind.__name__}.{method}"
+        for kind in kinds
+        if not (kind.__module__.startswith("flwr.serverapp.") and kind.__name__ in _MEAN_ONLY)
+        for method in _REPLY_METHODS
+        if method in vars(kind)
+    ]
+    unknown += [
+        f"the {key} of {name}"
+        for key in ("train_metrics_aggr_fn", "evaluate_metrics_aggr_fn")
+        if getattr(strategy, key, aggregate_metricrecords) is not aggregate_metricrecords
+    ]
+    if unknown and not assume_mean_only:
+        raise ValueError(
+            f"{unknown[0]} may need the reply of each bank, but gets only their weighted mean; pass "
+            "assume_mean_only=True to Secure if the mean is enough"
+        )
+
+
+def _find_wrappers(secure: Strategy) -> Iterator[Strategy]:
+    """Yields the strategies that are calling `secure`. A strategy has no reference to its wrappers."""
+    frame = inspect.currentframe()
+    while frame is not None:
+        if frame.f_code.co_name in ("configure_train", "configure_evaluate"):
+            caller = frame.f_locals.get("self")
+            if isinstance(caller, Strategy) and caller is not secure:
+                yield caller
+        frame = frame.f_back
+
+
 class Secure(Strategy):
     """A strategy that passes the mean over all banks to an inner strategy, as a single reply.
 
     `aggregator` is the address of Quorate's aggregator, or an `Aggregator`. A value beyond `clip` ends the job for
     all banks. All nodes take part in every round at the same time, so a simulation needs one worker per node.
+
+    The strategy, and every wrapper inside or around `Secure`, must need only the mean. `Secure` accepts FedAvg,
+    FedAvgM, FedProx, FedAdagrad, FedAdam, FedYogi and client-side fixed clipping. If your own code aggregates replies
+    or metrics, check that the weighted mean is enough for it, and pass `assume_mean_only=True`.
     """
 
     def __init__(
@@ -471,18 +538,11 @@ class Secure(Strategy):
         clip: float = 64.0,
         round_timeout_seconds: float = 86_400.0,
         collect_seconds: float | None = None,
+        assume_mean_only: bool = False,
     ) -> None:
-        for name in ("fraction_train", "fraction_evaluate"):
-            if 0.0 < getattr(strategy, name, 1.0) < 1.0:
-                raise ValueError(f"{name} must be 1, or 0 for none: a secure mean is of all banks")
-        inner: Any = strategy
-        while inner is not None:
-            if any(kind.__name__ in NEED_REPLIES for kind in type(inner).__mro__):
-                raise ValueError(
-                    f"{type(inner).__name__} needs the reply of each bank, and a secure mean hides them: use a "
-                    "strategy that works on the mean, such as FedAvg or FedAdam"
-                )
-            inner = getattr(inner, "strategy", None)
+        for inner in _unwrap(strategy):
+            _check_strategy(inner, assume_mean_only)
+        self._assume_mean_only = assume_mean_only
         self.strategy = strategy
         self.aggregator = (
             aggregator if isinstance(aggregator, Aggregator) else Aggregator(aggregator)
@@ -515,6 +575,8 @@ class Secure(Strategy):
 
     def _ask(self, messages: Iterable[Message], arrays: ArrayRecord, grid: Grid) -> list[Message]:
         """Adds the job's id to every message, and creates the jobs on the first call."""
+        for wrapper in _find_wrappers(self):
+            _check_strategy(wrapper, self._assume_mean_only)
         asked = list(messages)
         if not asked:
             return asked
