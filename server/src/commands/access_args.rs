@@ -56,9 +56,10 @@ pub(super) struct AccessArgs {
     connections_per_address: u32,
     /// Retention period for ended jobs, such as `400 days`. The default is forever. After this period an aggregator
     /// erases the jobs and their sums. An authority erases their functional keys, after two months at the earliest.
-    /// Prepare votes, privacy budgets and the audit log are never erased.
-    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
-    retain: Option<Duration>,
+    /// Prepare votes, privacy budgets and the audit log are never erased. Write `min` or `months`: with an ambiguous value
+    /// such as `3m`, the service warns and keeps the jobs for three months.
+    #[arg(long, value_name = "TIME", value_parser = RetentionPeriod::parse)]
+    retain: Option<RetentionPeriod>,
     /// OpenID Connect issuer of your organisation. Users log in to the console through it, and programs present its
     /// tokens.
     #[arg(long, value_name = "URL", requires_all = ["oidc_client", "oidc_role"])]
@@ -79,6 +80,60 @@ pub(super) struct AccessArgs {
     /// applies.
     #[arg(long, value_name = "ROLE=VALUE", value_parser = role, requires = "oidc_issuer")]
     oidc_role: Vec<(TokenRole, String)>,
+}
+
+/// The value of `--retain`.
+#[derive(Clone, Debug)]
+struct RetentionPeriod {
+    text: String,
+    /// How long ended jobs are kept.
+    period: Duration,
+    /// Whether the text has a unit `m` that its author may have meant as months.
+    is_ambiguous: bool,
+}
+
+impl RetentionPeriod {
+    /// Parses a period. An erasure cannot be undone, so an ambiguous period counts as the longer of its two readings.
+    fn parse(text: &str) -> Result<Self, humantime::DurationError> {
+        let mut period = humantime::parse_duration(text)?;
+        let is_separator = |c: char| !c.is_alphabetic();
+        // Next to hours or seconds, as in `1h 30m`, the unit can only mean minutes.
+        let is_ambiguous = text.split(is_separator).any(|unit| unit == "m")
+            && !text.split(is_separator).any(|unit| unit.starts_with(['h', 's']));
+        if is_ambiguous {
+            let months = replace_minutes(text, "months");
+            period = humantime::parse_duration(&months).unwrap_or(Duration::MAX);
+        }
+        Ok(Self { text: text.to_owned(), period, is_ambiguous })
+    }
+
+    /// Logs what the period means, and returns it.
+    fn announce(&self) -> Duration {
+        let text = &self.text;
+        if self.is_ambiguous {
+            let (minutes, months) = (replace_minutes(text, "min"), replace_minutes(text, "months"));
+            tracing::warn!(
+                "--retain {text} is ambiguous: `m` means minutes, not months. To be safe, ended jobs are kept for \
+                 {months} until you write either `{minutes}` or `{months}`"
+            );
+        } else {
+            tracing::info!("ended jobs are kept for {text} (--retain)");
+        }
+        self.period
+    }
+}
+
+/// Replaces each unit `m` in a period by `unit`.
+fn replace_minutes(text: &str, unit: &str) -> String {
+    let is_separator = |c: char| !c.is_alphabetic();
+    let replace = |part: &str| {
+        if part.trim_end_matches(is_separator) == "m" {
+            part.replacen('m', unit, 1)
+        } else {
+            part.to_owned()
+        }
+    };
+    text.split_inclusive(is_separator).map(replace).collect()
 }
 
 fn role(text: &str) -> Result<(TokenRole, String), String> {
@@ -135,7 +190,7 @@ impl AccessArgs {
             store: store_args.options()?,
             aggregator: None,
             backup_to: Vec::new(),
-            retain: self.retain,
+            retain: self.retain.as_ref().map(RetentionPeriod::announce),
             earlier: Vec::new(),
             is_tls_passthrough: self.tls_passthrough,
         })
@@ -148,5 +203,26 @@ fn root(file: &Path) -> anyhow::Result<Vec<u8>> {
     match all.as_slice() {
         [one] => Ok(one.to_vec()),
         _ => bail!("--tls-root {} must hold one certificate, not {}", file.display(), all.len()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::RetentionPeriod;
+
+    #[test]
+    fn an_ambiguous_retention_period_counts_as_months() {
+        for (text, meant) in [
+            ("3m", "3months"),
+            ("3 m", "3months"),
+            ("1y6m", "1year 6months"),
+            ("3min", "180s"),
+            ("1h 30m", "90min"),
+            ("1ms", "1ms"),
+            ("3M", "3months"),
+        ] {
+            let period = RetentionPeriod::parse(text).unwrap().period;
+            assert_eq!(period, humantime::parse_duration(meant).unwrap(), "{text}");
+        }
     }
 }

@@ -16,6 +16,7 @@ mod job_keys;
 mod login;
 mod monthly;
 mod neighbours;
+mod operations;
 mod proxy;
 mod queue;
 mod restores;
