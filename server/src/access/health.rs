@@ -50,9 +50,14 @@ async fn metrics(State(guard): State<Arc<AccessGuard>>) -> Answer {
 /// `GET /v1/doctor`.
 async fn doctor(State(guard): State<Arc<AccessGuard>>) -> Answer<Json<Checkup>> {
     let mut findings = guard.findings();
-    findings.extend(guard.token_findings().await?);
-    findings.extend(retention::find_pause(&guard.store).await?);
-    findings.extend(guard.people()?.findings().await?);
+    if let Err(error) = guard.store.probe().await {
+        // The other checks need the store, and their failure would hide this finding.
+        findings.push(guard.describe_outage(&format!("does not accept writes: {error}")));
+    } else {
+        findings.extend(guard.token_findings().await?);
+        findings.extend(retention::find_pause(&guard.store).await?);
+        findings.extend(guard.people()?.findings().await?);
+    }
     findings.extend(guard.check_logins().await);
     let address = InvitationLine::Address(guard.describe_service().await).to_text().to_string();
     Ok(Json(Checkup { address, findings }))
@@ -105,6 +110,23 @@ impl AccessGuard {
             ));
         }
         all
+    }
+
+    /// Returns the finding for a store that has this `failure`.
+    fn describe_outage(&self, failure: &str) -> Finding {
+        let (store, remedy) = if self.store.is_shared() {
+            (
+                "the PostgreSQL database or the bucket",
+                "check that both run and that this machine reaches them (--database, --vectors); the service's log has \
+                 the cause, and jobs resume by themselves",
+            )
+        } else {
+            (
+                "the store",
+                "check the free space, the quotas and the permissions of the store and of its rollback guard",
+            )
+        };
+        Finding::problem("STORE_UNAVAILABLE", &format!("{store} {failure}"), remedy)
     }
 
     /// Free room where the store lies.

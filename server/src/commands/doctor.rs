@@ -125,8 +125,16 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
         Err(finding) => return Ok(vec![finding]),
     };
     let (services, sealed) = (joining::services(&store).await?, store.is_sealed());
+    let probed = store.probe().await;
     store.close().await;
     let mut findings = Vec::new();
+    if let Err(error) = probed {
+        findings.push(Finding::problem(
+            "STORE_UNAVAILABLE",
+            &format!("the store does not accept writes: {error}"),
+            "check the free space, the quotas and the permissions of the store and of its rollback guard",
+        ));
+    }
     if services.is_empty() {
         findings.push(Finding::advice(
             "NOTHING_JOINED",
