@@ -27,7 +27,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write to its store"
           remedy: >-
-            Check its disk, or its database and bucket. Jobs resume by themselves afterwards, and `quorate job list` shows them.
+            Run `quorate doctor --store DIR` on its machine, and check its disk, or its database and bucket. Jobs resume by
+            themselves afterwards.
       - alert: QuorateAuthorityAway
         expr: quorate_authority_up == 0
         for: 5m

@@ -1,9 +1,12 @@
 //! What a service finds wrong with itself, and the figures that nothing counts on its way.
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
 
 use axum::extract::State;
-use axum::response::Response;
+use axum::http::HeaderMap;
+use axum::http::header::AUTHORIZATION;
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::MethodFilter;
 use axum::{Json, Router};
 use quorate_client::api::{Checkup, Finding};
@@ -11,6 +14,7 @@ use quorate_client::invitations::InvitationLine;
 
 use super::AccessGuard;
 use super::rights::{Right, Routes};
+use super::tokens::CallerRole;
 use crate::http::observe;
 use crate::http::problem::Answer;
 use crate::retention;
@@ -19,6 +23,53 @@ use crate::retention;
 const CERTIFICATE_DAYS: i64 = 7;
 /// Less room than this on the disk is little, in bytes.
 const ROOM: u64 = 1 << 30;
+
+/// How long the health routes wait for a database to confirm a token. Prometheus gives up after 10 s by default.
+pub(super) const DATABASE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The answer of a health route while the database, which holds the tokens, does not respond.
+#[derive(Clone, Copy)]
+pub(super) enum OutageReport {
+    Metrics,
+    Doctor,
+}
+
+impl OutageReport {
+    /// Returns the report that a caller may get at `path`, judged by the tokens that this process read last.
+    ///
+    /// # Security
+    /// Another process may have revoked the token since. So no other route relies on these tokens.
+    pub(super) fn for_caller(
+        guard: &AccessGuard,
+        path: &str,
+        rights: &[Right],
+        headers: &HeaderMap,
+    ) -> Option<Self> {
+        let report = match path {
+            "/metrics" => Self::Metrics,
+            "/v1/doctor" => Self::Doctor,
+            _ => return None,
+        };
+        let has_right = || guard.cached_right(headers).is_some_and(|right| rights.contains(&right));
+        (guard.store.is_shared() && (guard.is_open() || has_right())).then_some(report)
+    }
+
+    pub(super) async fn answer(self, guard: &AccessGuard) -> Response {
+        match self {
+            Self::Metrics => {
+                guard.measure_machine();
+                observe::gauge("quorate_store_up", 0.0);
+                observe::metrics().await
+            }
+            Self::Doctor => {
+                let findings = vec![guard.describe_outage("does not respond")];
+                let address =
+                    InvitationLine::Address(guard.service().clone()).to_text().to_string();
+                Json(Checkup { address, findings }).into_response()
+            }
+        }
+    }
+}
 
 /// The routes of a service's health.
 pub(crate) fn routes(guard: &Arc<AccessGuard>) -> Router {
@@ -31,13 +82,7 @@ pub(crate) fn routes(guard: &Arc<AccessGuard>) -> Router {
 }
 
 async fn metrics(State(guard): State<Arc<AccessGuard>>) -> Answer {
-    if let (Some(days), Some(seconds)) = (guard.tls.days_left(), guard.tls.seconds_left()) {
-        observe::gauge("quorate_certificate_days", days as f64);
-        observe::gauge("quorate_certificate_remaining_seconds", seconds as f64);
-    }
-    if let Some(free) = guard.free_bytes() {
-        observe::gauge("quorate_store_free_bytes", free as f64);
-    }
+    guard.measure_machine();
     let writes = guard.store.probe().await.is_ok();
     observe::gauge("quorate_store_up", f64::from(u8::from(writes)));
     let measured = [guard.measure_tokens().await, guard.people()?.measure().await];
@@ -64,6 +109,40 @@ async fn doctor(State(guard): State<Arc<AccessGuard>>) -> Answer<Json<Checkup>> 
 }
 
 impl AccessGuard {
+    /// Updates the metrics that do not need the store.
+    fn measure_machine(&self) {
+        if let (Some(days), Some(seconds)) = (self.tls.days_left(), self.tls.seconds_left()) {
+            observe::gauge("quorate_certificate_days", days as f64);
+            observe::gauge("quorate_certificate_remaining_seconds", seconds as f64);
+        }
+        if let Some(free) = self.free_bytes() {
+            observe::gauge("quorate_store_free_bytes", free as f64);
+        }
+    }
+
+    /// Returns the right of the bearer token in `headers` without reading the store.
+    fn cached_right(&self, headers: &HeaderMap) -> Option<Right> {
+        let (scheme, text) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+        let Ok(InvitationLine::Token(service, token)) = text.parse::<InvitationLine>() else {
+            return None;
+        };
+        if !scheme.eq_ignore_ascii_case("bearer") || !self.own.contains(&service.verify) {
+            return None;
+        }
+        let digest = token.digest();
+        if digest == *self.operator.read().unwrap_or_else(PoisonError::into_inner) {
+            return Some(Right::Operator);
+        }
+        let tokens = self.tokens.read().unwrap_or_else(PoisonError::into_inner);
+        let token = tokens.get(&digest).filter(|token| !token.is_over() && !token.is_suspended)?;
+        Some(match token.role {
+            CallerRole::Operator => Right::Operator,
+            CallerRole::Creator => Right::Creator,
+            CallerRole::Observer => Right::Observer,
+            CallerRole::Metrics => Right::Metrics,
+        })
+    }
+
     /// What both services look at.
     fn findings(&self) -> Vec<Finding> {
         let mut all = Vec::new();

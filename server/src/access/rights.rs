@@ -11,6 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::{self, MethodFilter, MethodRouter};
 use quorate_client::caller::Subject;
 
+use super::health::{DATABASE_TIMEOUT, OutageReport};
 use super::tokens::CallerRole;
 use super::{AccessGuard, Principal, forbidden};
 use crate::http::Problem;
@@ -101,12 +102,25 @@ async fn check(
 ) -> Response {
     // Copied, because a body cannot be shared while others are asked.
     let headers = request.headers().clone();
-    let asker = if guard.is_open() { guard.named(&headers).await } else { Asker(None) };
-    let principal =
-        match allowed(&guard, rights, &params, (request.method().is_safe(), headers)).await {
-            Ok(principal) => principal,
-            Err(problem) => return problem.into_response(),
-        };
+    let (path, reads) = (request.uri().path(), request.method().is_safe());
+    let report = OutageReport::for_caller(&guard, path, rights, &headers);
+    let checked = async {
+        let asker = if guard.is_open() { guard.named(&headers).await } else { Asker(None) };
+        let principal = allowed(&guard, rights, &params, (reads, headers.clone())).await;
+        principal.map(|principal| (asker, principal))
+    };
+    let checked = match report {
+        None => checked.await,
+        Some(report) => match tokio::time::timeout(DATABASE_TIMEOUT, checked).await {
+            Ok(Ok(caller)) => Ok(caller),
+            Ok(Err(problem)) if !problem.status().is_server_error() => Err(problem),
+            _ => return report.answer(&guard).await,
+        },
+    };
+    let (asker, principal) = match checked {
+        Ok(caller) => caller,
+        Err(problem) => return problem.into_response(),
+    };
     let asker = if principal == Principal::Anyone { asker } else { principal.asker() };
     request.extensions_mut().insert(principal);
     request.extensions_mut().insert(asker.clone());

@@ -104,6 +104,11 @@ async fn of_store(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Result<S
                 "start the newest copy, or give this copy new keys with `quorate authority recover`",
             ))
         }
+        Err(StoreError::Locked(_)) => Err(Finding::problem(
+            "STORE_CLOSED",
+            &format!("{} is in use by another process, so it cannot be checked", dir.display()),
+            "if that process is the service or party, read the end of its log; to check the store, stop it first",
+        )),
         Err(error) => {
             let remedy =
                 "pass the same --store-key, --key-command and --rollback-guard as the service uses";

@@ -1,6 +1,7 @@
 //! Tests what operators see when a setting, a file or a store is wrong.
 
-use quorate_tests::testbed::{Testbed, isolated_command};
+use quorate_tests::testbed::{Testbed, isolated_command, text, wait_until};
+use quorate_tests::{Bucket, Postgres};
 
 use super::{PROGRAM, ProcessDeployment, fetch};
 
@@ -26,4 +27,41 @@ fn doctor_reports_a_store_that_accepts_no_writes() {
     assert!(limit.args(["--pid", pid.trim(), "--fsize=1:"]).status().unwrap().success());
     let found = world.fail("doctor --store a");
     assert!(found.contains("STORE_UNAVAILABLE"), "{found}");
+}
+
+/// Returns the status and the text of an answer.
+fn get_with_token(url: &str, token: &str) -> (u16, String) {
+    use std::io::{Read as _, Write as _};
+    let (address, path) = url.trim_start_matches("http://").split_once('/').unwrap();
+    let mut stream = std::net::TcpStream::connect(address).unwrap();
+    let request = format!(
+        "GET /{path} HTTP/1.0\r\nhost: localhost\r\nauthorization: Bearer {}\r\n\r\n",
+        token.trim()
+    );
+    stream.write_all(request.as_bytes()).unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).unwrap();
+    (answer.split(' ').nth(1).unwrap().parse().unwrap(), answer)
+}
+
+#[test]
+fn metrics_and_doctor_report_a_database_that_is_down() {
+    let (postgres, bucket, mut world) = (Postgres::start(), Bucket::start(), Testbed::new(PROGRAM));
+    let authority = world.serve("a", "authority --name a --store a");
+    let mut command = world.command(&format!("aggregator --store agg --authority {authority}"));
+    command.args(["--database", &postgres.database(), "--vectors", &bucket.url()]);
+    let url = world.serve_command("agg", command.envs(bucket.settings()));
+    let collector = world.run("token create prometheus --role metrics --store agg");
+    let creator = world.run("token create anna --role creator --store agg");
+    let metrics = format!("{url}/metrics");
+    let shows = |line: &str| get_with_token(&metrics, &collector).1.contains(line);
+    wait_until("a working store", || shows("\nquorate_store_up 1"));
+
+    postgres.stop();
+    assert!(shows("\nquorate_store_up 0"));
+    assert_ne!(get_with_token(&metrics, &creator).0, 200);
+    let found = world.fail("doctor --store agg");
+    assert!(found.contains("STORE_UNAVAILABLE") && found.contains("PostgreSQL"), "{found}");
+    postgres.resume();
+    wait_until("a working store", || shows("\nquorate_store_up 1"));
 }
