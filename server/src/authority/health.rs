@@ -1,20 +1,28 @@
 //! What is wrong with this authority, or could be safer.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use quorate_client::api::Finding;
+use quorate_client::api::{AggregatorInfo, Finding};
 use quorate_client::clock::now_ms;
+use quorate_client::connections::Requests as _;
 use quorate_client::store::StoreError;
-use quorate_protocols::round::authority::Directory as _;
+use quorate_protocols::round::authority::{CLOCK_SKEW_MS, Directory as _};
+use reqwest::Method;
 
 use super::{Authority, backup};
+use crate::http::limits::bounded;
 use crate::http::observe;
+use crate::routes::MESSAGE_BYTES;
 
 /// A backup that is older is old, in days.
 const BACKUP_DAYS: u64 = 30;
+/// How long `doctor` waits for the time of the aggregator.
+const CLOCK_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) async fn findings(authority: &Authority) -> Result<Vec<Finding>, StoreError> {
     let mut all = authority.review_findings();
+    all.extend(compare_clocks(authority).await);
     let members = authority.parties();
     if authority.accounts_closed {
         all.push(Finding::problem(
@@ -59,6 +67,24 @@ pub(super) async fn findings(authority: &Authority) -> Result<Vec<Finding>, Stor
         Some(_) => {}
     }
     Ok(all)
+}
+
+/// Returns a finding if the aggregator answers, and its clock differs so much that jobs fail.
+async fn compare_clocks(authority: &Authority) -> Option<Finding> {
+    let aggregator = authority.aggregator()?;
+    let url = format!("{}/v1/aggregator", aggregator.trim_end_matches('/'));
+    let request = authority.http.request(Method::GET, &url).timeout(CLOCK_TIMEOUT);
+    let answer = quorate_client::ports::send(request).await.ok()?;
+    let body = bounded(answer, MESSAGE_BYTES).await.ok()?;
+    let info: AggregatorInfo = serde_json::from_slice(&body).ok()?;
+    let apart_ms = info.now_ms?.abs_diff(now_ms());
+    (apart_ms > CLOCK_SKEW_MS).then(|| {
+        let what = format!(
+            "the clocks of this authority and of the aggregator differ by {} s, so every new job fails",
+            apart_ms / 1000
+        );
+        Finding::problem("CLOCKS_DIFFER", &what, "correct the clock that is wrong")
+    })
 }
 
 /// Age of the last backup, in seconds.

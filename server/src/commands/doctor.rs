@@ -13,6 +13,7 @@ use quorate_client::party::{Party, PartyConfig};
 use quorate_client::service::Service;
 use quorate_client::store::{DATABASE, Store, StoreError};
 use quorate_client::transport::CallError;
+use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use serde_json::json;
 
 use super::client::service;
@@ -88,7 +89,8 @@ async fn of_service(args: &DoctorArgs) -> anyhow::Result<Vec<Finding>> {
     let line: InvitationLine = address.parse()?;
     let known = line.service();
     if known.url != asked.url("") {
-        findings.extend(reached(known).await?);
+        // A remote operator's own clock has no effect on jobs.
+        findings.extend(reached(known, args.whose.folder().is_some()).await?);
     }
     Ok(findings)
 }
@@ -164,7 +166,7 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
         ));
     }
     for known in &services {
-        findings.extend(reached(known).await?);
+        findings.extend(reached(known, false).await?);
     }
     if findings.iter().all(|finding| finding.weight != Weight::Problem) {
         findings.extend(admitted(dir, store_args).await?);
@@ -194,8 +196,8 @@ async fn admitted(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Option<F
     })
 }
 
-/// Looks at a service as others see it.
-async fn reached(known: &KnownService) -> anyhow::Result<Option<Finding>> {
+/// Looks at a service as others see it. If it `is_local`, a large difference between the clocks is a problem.
+async fn reached(known: &KnownService, is_local: bool) -> anyhow::Result<Option<Finding>> {
     let KnownService { kind, name, url, .. } = known;
     let whom = format!("{} {name} at {url}", kind.as_str());
     let asked = service(url)?;
@@ -222,7 +224,9 @@ async fn reached(known: &KnownService) -> anyhow::Result<Option<Finding>> {
     let off = about.now_ms.map_or(0, |theirs| theirs.abs_diff(now_ms()));
     Ok((u128::from(off) > CLOCK.as_millis()).then(|| {
         let what = format!("the clocks of this machine and of {whom} differ by {} s", off / 1000);
-        Finding::advice("CLOCKS_DIFFER", &what, "correct the clock that is wrong")
+        let finding =
+            if is_local && off > CLOCK_SKEW_MS { Finding::problem } else { Finding::advice };
+        finding("CLOCKS_DIFFER", &what, "correct the clock that is wrong")
     }))
 }
 

@@ -291,3 +291,22 @@ fn removing_a_party_revokes_its_unused_invitation() {
         assert!(world.fail_with("join --store bank-1", &invitation).contains("INVITATION_EXPIRED"));
     });
 }
+
+#[test]
+fn the_doctor_of_an_authority_fails_if_its_clock_fails_jobs() {
+    alone("restores::the_doctor_of_an_authority_fails_if_its_clock_fails_jobs", |mut world| {
+        world.deploy();
+        world.until("a ready aggregator", |world| {
+            world.attempt("doctor --store agg").status.success()
+        });
+        world.kill("auth-1");
+        world.serve_at(Some("+10m"), "auth-1", &authority("auth-1"));
+        let found = world.fail("doctor --store auth-1");
+        for clocks in ["this authority and of the aggregator", "this machine"] {
+            assert!(
+                found.contains(&format!("problem  CLOCKS_DIFFER: the clocks of {clocks}")),
+                "{found}"
+            );
+        }
+    });
+}
