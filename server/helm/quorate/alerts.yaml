@@ -77,7 +77,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The authority {{ $labels.instance }} has no backup"
+          summary: "The authority {{ $labels.instance }} has no backup of its current keys"
           remedy: >-
             Run `quorate backup --store DIR --out FILE.age`. For weekly backups, run
             `systemctl enable --now quorate-backup@NAME.timer`.

@@ -57,9 +57,11 @@ pub(super) async fn findings(authority: &Authority) -> Result<Vec<Finding>, Stor
     }
     let remedy = "run `quorate backup`, and keep the file and its key away from this machine";
     match age_s(authority).await? {
-        None => {
-            all.push(Finding::advice("NO_BACKUP", "this authority was never backed up", remedy))
-        }
+        None => all.push(Finding::advice(
+            "NO_BACKUP",
+            "this authority has no backup of its current keys",
+            remedy,
+        )),
         Some(age) if age > BACKUP_DAYS * 86_400 => {
             let what = format!("the last backup is {} days old", age / 86_400);
             all.push(Finding::advice("OLD_BACKUP", &what, remedy));

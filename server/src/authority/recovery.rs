@@ -24,8 +24,8 @@ use serde_json::json;
 use zeroize::{Zeroize as _, Zeroizing};
 
 use super::records::{
-    CLOSED_ACCOUNTS, COMPANIONS, HISTORY_INCOMPLETE, IDENTITY, INVITED_AGGREGATOR, MEMBER, NAME,
-    PARTY, SUCCESSIONS, TENANT,
+    CLOSED_ACCOUNTS, COMPANIONS, HISTORY_INCOMPLETE, IDENTITY, INVITED_AGGREGATOR, LAST_BACKUP,
+    MEMBER, NAME, PARTY, SUCCESSIONS, TENANT,
 };
 use super::{epochs, members};
 use crate::access;
@@ -288,6 +288,8 @@ pub async fn rotate(store: &Store, tenant: Option<Name>) -> anyhow::Result<Renew
     // Its epoch is the time in seconds, or later, and never the same.
     let batch = old.put(Batch::new(), &epochs::slot(IDENTITY, new.epoch.into()));
     let batch = epochs::keep(new.put(batch, IDENTITY), &chain);
+    // Parties cannot follow an authority that is recovered from an earlier backup, so that backup no longer counts.
+    let batch = batch.del_record(LAST_BACKUP, "");
     store.commit(batch.fact(fact(&name, "authority.rotated", new.epoch))).await?;
     let (parties, accounts_closed) = (parties(store).await?, accounts_closed(store).await?);
     Ok(Renewed { name, epoch: new.epoch, accounts_closed, parties })

@@ -65,3 +65,27 @@ fn metrics_and_doctor_report_a_database_that_is_down() {
     postgres.resume();
     wait_until("a working store", || shows("\nquorate_store_up 1"));
 }
+
+#[test]
+fn a_backup_from_before_a_rotation_does_not_count() {
+    let mut world = ProcessDeployment::start();
+    let reader = world.run("backup --make-key reader.key");
+    let back_up = format!("backup --store auth-1 --out b.age --to {}", reader.trim());
+    let check = |world: &ProcessDeployment, exists: bool| {
+        let found = text(&world.attempt("doctor --store auth-1").stdout);
+        assert_eq!(found.contains("NO_BACKUP"), !exists, "{found}");
+        let metrics = fetch(&world.authority, "GET", "/metrics", "").unwrap();
+        assert!(
+            metrics.contains(&format!("\nquorate_backup_exists {}", u8::from(exists))),
+            "{metrics}"
+        );
+    };
+    world.run(&back_up);
+    check(&world, true);
+    world.kill("auth-1");
+    world.run("authority rotate --store auth-1");
+    world.resume("auth-1", "--store auth-1");
+    check(&world, false);
+    world.run(&back_up);
+    check(&world, true);
+}
