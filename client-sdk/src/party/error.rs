@@ -125,9 +125,9 @@ fn changed_pin(pin: &str) -> String {
             "this store belongs to party {other}: give its --name, or another --store to this party"
         ),
         _ => format!(
-            "{pin}: its keys are not those that this store has pinned. Ask its operator: a service that \
-             lost its store has new keys, and only a party with another --name and a fresh --store can \
-             work with it"
+            "{pin}: its keys are not those that this store has pinned; ask its operator whether the service was \
+             restored or replaced. If so, keep this store, and pass a new invitation (`quorate invite`) to \
+             `quorate join`"
         ),
     }
 }

@@ -310,3 +310,25 @@ fn the_doctor_of_an_authority_fails_if_its_clock_fails_jobs() {
         }
     });
 }
+
+#[test]
+fn a_bank_keeps_its_store_after_a_restore_from_before_a_rotation() {
+    alone(
+        "restores::a_bank_keeps_its_store_after_a_restore_from_before_a_rotation",
+        |mut world| {
+            deploy_single(&mut world);
+            back_up(&world);
+            world.kill("auth-1");
+            world.run(&format!("authority rotate {STORE}"));
+            world.serve("auth-1", &authority("auth-1"));
+            let job = world.create(&sum("rotated", 3, 3, 1));
+            run_sum(&mut world, &job, &BANKS[..3]);
+            recover(&mut world);
+            world.run(&format!("authority review {STORE} --keep-parties"));
+            world.serve("auth-1", &authority("auth-1"));
+            let said = world.fail(&format!("party --store bank-1 --data bank-1.csv --job {job}"));
+            assert!(said.contains("keep this store") && said.contains("`quorate join`"), "{said}");
+            world.run_with("join --store bank-1", &world.run("invite bank-1 --store auth-1"));
+        },
+    );
+}
