@@ -14,6 +14,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::aggregator::{AggregatorMachine, JobEvent};
 use quorate_protocols::machine::Peer;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::role::Role;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::SubmitHeader;
@@ -122,13 +123,56 @@ pub(super) async fn poll<M: ServedMachine, T>(
 pub(super) async fn run<M: ServedMachine>(aggregator: SharedAggregator, job: Hash) {
     let attempt = || async {
         aggregator.wait_for_resumption(&job).await?;
-        tokio::try_join!(drive::<M>(&aggregator, job), M::beside(&aggregator, &job))
+        let work =
+            async { tokio::try_join!(drive::<M>(&aggregator, job), M::beside(&aggregator, &job)) };
+        tokio::select! {
+            biased;
+            done = work => done.map(drop),
+            failed = watch_keys::<M>(&aggregator, job) => failed,
+        }
     };
     while let Err(error) = attempt().await {
         if error.is_unknown_job() {
             return;
         }
         tracing::error!(%job, %error, "job interrupted, going on shortly");
+        tokio::time::sleep(MAX_DELAY).await;
+    }
+}
+
+/// Fails the job if an authority has retired the keys that approved it. Returns only after a failure of the store.
+///
+/// A job that waits for parties sends nothing to its authorities, so it would never learn of a recovery. New keys can also
+/// come from a rotation, which the job survives, so the authority decides.
+async fn watch_keys<M: ServedMachine>(aggregator: &Aggregator, job: Hash) -> Result<(), Failure> {
+    let driver = M::driver(aggregator);
+    tokio::time::sleep(MAX_DELAY).await;
+    let mut checked =
+        driver.read(&job, |machine: &M| machine.manifest().authorities.clone()).await?;
+    loop {
+        for known in &mut checked {
+            let Some(current) = aggregator.authorities.key(&known.name) else { continue };
+            if current == known.verify {
+                continue;
+            }
+            let look = |machine: &M| {
+                let is_running = machine.outcome().is_none() && machine.package().is_some();
+                is_running.then(|| Message::Register(Box::new(machine.manifest().clone())))
+            };
+            let Some(request) = driver.read(&job, look).await? else { continue };
+            let answer = aggregator.authorities.ask(&known.name, &job, &request).await;
+            match answer {
+                AuthorityAnswer::Refused(refusal) if refusal.code == Code::KeysRetired => {
+                    let (by, request) = (known.name.clone(), Box::new(request));
+                    let event = JobEvent::Refused { by, request, refusal };
+                    driver.handle(job, vec![event.into()], Batch::new()).await?;
+                }
+                // A wrong clock has kept the request from being sent.
+                AuthorityAnswer::Refused(refusal) if refusal.code == Code::Expired => {}
+                AuthorityAnswer::Later(_) => {}
+                AuthorityAnswer::Message(_) | AuthorityAnswer::Refused(_) => known.verify = current,
+            }
+        }
         tokio::time::sleep(MAX_DELAY).await;
     }
 }

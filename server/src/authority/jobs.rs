@@ -4,6 +4,7 @@ use axum::body::Bytes;
 use axum::extract::State;
 use quorate_client::accountant::Accountant;
 use quorate_client::store::Batch;
+use quorate_protocols::continuity::check_own_keys;
 use quorate_protocols::fedv;
 use quorate_protocols::machine::Context;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -37,6 +38,8 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
         let why = "the manifest is of another aggregator than the one that was invited here";
         return Err(Rejection::new(Code::BadManifest, why).into());
     }
+    // The aggregator repeats this request to learn whether a job has survived a change of keys.
+    check_own_keys(authority.parties().first_epoch, &manifest, &authority.config.name)?;
     if authority.accounts_closed
         && (manifest.charge(0).is_some() || fedv::label_charge(&manifest).is_some())
     {

@@ -332,3 +332,33 @@ fn a_bank_keeps_its_store_after_a_restore_from_before_a_rotation() {
         },
     );
 }
+
+#[test]
+fn a_gathering_job_survives_a_rotation_but_fails_after_a_restore() {
+    alone(
+        "restores::a_gathering_job_survives_a_rotation_but_fails_after_a_restore",
+        |mut world| {
+            deploy_single(&mut world);
+            let jobs = ["rotated", "restored"].map(|title| world.create(&sum(title, 3, 3, 1)));
+            for job in &jobs {
+                world.until("the approval", |world| {
+                    world.job(&format!("show {job}")).contains("gathering")
+                });
+            }
+            world.kill("auth-1");
+            world.run(&format!("authority rotate {STORE}"));
+            world.serve("auth-1", &authority("auth-1"));
+            // This makes the aggregator read the new keys at once. It checks its jobs every five seconds.
+            world.attempt("doctor --store agg");
+            std::thread::sleep(std::time::Duration::from_secs(7));
+            run_sum(&mut world, &jobs[0], &BANKS[..3]);
+
+            back_up(&world);
+            recover(&mut world);
+            world.serve("auth-1", &authority("auth-1"));
+            world.attempt("doctor --store agg");
+            let outcome = wait_for_outcome(&mut world, &jobs[1]);
+            assert!(outcome.contains("KEYS_RETIRED"), "{outcome}");
+        },
+    );
+}

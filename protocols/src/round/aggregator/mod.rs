@@ -518,7 +518,12 @@ impl AggregatorJob {
             }
             _ => false,
         });
-        if !current {
+        // An authority withdraws its approval by a recovery, whichever phase the job is in.
+        let is_withdrawn = rejection.code == Code::KeysRetired
+            && matches!(request, Message::Register(_))
+            && self.charter.manifest.authority(by).is_some()
+            && self.outcome().is_none();
+        if !current && !is_withdrawn {
             return Vec::new();
         }
         if self.outcome().is_some() {
