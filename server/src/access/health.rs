@@ -181,6 +181,13 @@ impl AccessGuard {
                 "renew the files of --tls-cert and --tls-key; the service reads them again by itself",
             ));
         }
+        if let Some(why) = self.tls.rejection() {
+            all.push(Finding::problem(
+                "CERTIFICATE_REJECTED",
+                &format!("the service keeps its previous certificate: {why}"),
+                "correct the files of --tls-cert and --tls-key before the next start, which has no previous certificate",
+            ));
+        }
         if self.free_bytes().is_some_and(|free| free < ROOM) {
             all.push(Finding::problem(
                 "DISK_FULL",

@@ -73,6 +73,8 @@ struct CurrentCertificate {
     made_s: u64,
     /// Of the files.
     changed: Option<SystemTime>,
+    /// Why the files that have changed since are not in use.
+    rejection: Option<String>,
 }
 
 struct ServedCertificate(RwLock<CurrentCertificate>);
@@ -216,6 +218,9 @@ impl Tls {
             None => CertificateSource::Own { root: Root::load(store, name).await?, names },
         };
         let current = source.make()?;
+        if let Some(why) = current.find_invalid_date() {
+            tracing::warn!("parties will reject --tls-cert: {why}");
+        }
         Ok(Self { source, shown: Arc::new(ServedCertificate(RwLock::new(current))) })
     }
 
@@ -269,17 +274,33 @@ impl Tls {
             },
         };
         drop(current);
-        if !due {
-            return;
-        }
-        match self.source.make() {
-            Ok(current) => {
-                *self.shown.0.write().unwrap_or_else(PoisonError::into_inner) = current;
-                tracing::info!("the certificate is renewed");
-            }
+        let made = due.then(|| self.source.make());
+        let mut current = self.shown.0.write().unwrap_or_else(PoisonError::into_inner);
+        let rejection = match made {
+            None => None,
+            Some(Ok(new)) => match new.find_invalid_date() {
+                Some(why) if current.find_invalid_date().is_none() => Some(why.to_owned()),
+                why => {
+                    if let Some(why) = why {
+                        tracing::warn!("parties will reject --tls-cert: {why}");
+                    }
+                    *current = new;
+                    tracing::info!("the certificate is renewed");
+                    None
+                }
+            },
             // Key and certificate are two files, which change one after the other.
-            Err(error) => tracing::warn!("the certificate stays the one before: {error:#}"),
+            Some(Err(error)) => Some(format!("{error:#}")),
+        };
+        if let Some(why) = rejection.as_ref().filter(|_| rejection != current.rejection) {
+            tracing::warn!("the service keeps its previous certificate: {why}");
         }
+        current.rejection = rejection;
+    }
+
+    /// Returns why the service does not use the certificate files that changed last.
+    pub(crate) fn rejection(&self) -> Option<String> {
+        self.shown.0.read().unwrap_or_else(PoisonError::into_inner).rejection.clone()
     }
 
     /// Returns whether the certificate that the service shows is valid for a host name or address.
@@ -304,6 +325,21 @@ impl Tls {
     }
 }
 
+impl CurrentCertificate {
+    /// Returns why clients reject the certificate at the current time.
+    fn find_invalid_date(&self) -> Option<&'static str> {
+        let (_, cert) = x509_parser::parse_x509_certificate(self.key.cert.first()?).ok()?;
+        let now = i64::try_from(now_s()).ok()?;
+        if now > cert.validity().not_after.timestamp() {
+            Some("the certificate in the file has expired")
+        } else if now < cert.validity().not_before.timestamp() {
+            Some("the certificate in the file is not valid yet")
+        } else {
+            None
+        }
+    }
+}
+
 impl CertificateSource {
     fn make(&self) -> anyhow::Result<CurrentCertificate> {
         let (key, changed) = match self {
@@ -315,7 +351,7 @@ impl CertificateSource {
                 (files.read()?, Some(changed))
             }
         };
-        Ok(CurrentCertificate { key: Arc::new(key), made_s: now_s(), changed })
+        Ok(CurrentCertificate { key: Arc::new(key), made_s: now_s(), changed, rejection: None })
     }
 }
 

@@ -25,15 +25,23 @@ fn services_speak_tls_1_3_alone_and_renew_their_certificates_while_they_run() {
 
             let line = world.run("invite bank-1 --store auth-1");
             world.certify("auth-1.example", -1);
-            world
-                .until("the other certificate", |world| world.log("auth-1").contains("is renewed"));
+            world.until("the warning", |world| {
+                world.log("auth-1").contains("in the file has expired")
+            });
+            assert!(world.tool(&format!("{connect} -tls1_3")).status.success());
+            let found = world.fail("doctor --store auth-1");
+            assert!(found.contains("CERTIFICATE_REJECTED"), "{found}");
+            // After a restart, the service has only the expired certificate.
+            world.kill("auth-1");
+            world.serve("auth-1", &start);
+            assert!(world.log("auth-1").contains("parties will reject --tls-cert"));
             let refused = world.fail_with("join --patience 0 --store bank-1", &line);
             assert!(refused.contains("has expired") && refused.contains("--tls-cert"), "{refused}");
             world.certify("auth-1.example", 30);
             world.until("a good one", |world| {
                 world.attempt_with("join --patience 0 --store bank-1", &line).status.success()
             });
-            assert_eq!(world.log("auth-1").matches("authority started").count(), 1);
+            assert_eq!(world.log("auth-1").matches("authority started").count(), 2);
         },
     );
 }
