@@ -63,7 +63,8 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           remedy: >-
-            Renew the files of --tls-cert and --tls-key. The service reloads them, and `quorate doctor --store DIR` confirms it.
+            Keep the same key if the certificate is self-signed, and otherwise the same root, or all parties must join again and
+            all tokens must be replaced. `quorate doctor --store DIR` prints how to renew the files of --tls-cert and --tls-key.
       - alert: QuorateTokenExpires
         expr: quorate_token_remaining_seconds < 7 * 86400
         labels: {severity: warning}

@@ -178,7 +178,7 @@ impl AccessGuard {
             all.push(Finding::problem(
                 "CERTIFICATE_ENDS",
                 &format!("the certificate ends in {days} days"),
-                "renew the files of --tls-cert and --tls-key; the service reads them again by itself",
+                &self.describe_renewal(),
             ));
         }
         if let Some(why) = self.tls.rejection() {
@@ -196,6 +196,20 @@ impl AccessGuard {
             ));
         }
         all
+    }
+
+    /// Returns how to renew the certificate without locking clients out.
+    fn describe_renewal(&self) -> String {
+        let Some(files) = self.tls.self_signed_files() else {
+            return "keep the same root, or parties must join again and tokens must be replaced; renew the files of \
+                    --tls-cert and --tls-key, which the service then reloads"
+                .to_owned();
+        };
+        let (cert, key) = (files.cert.display(), files.key.display());
+        format!(
+            "keep the same key, or parties must join again and tokens must be replaced; run `openssl x509 -in {cert} \
+             -signkey {key} -days 365 -out {cert}.new && mv {cert}.new {cert}`, and the service reloads the file"
+        )
     }
 
     /// Returns the finding for a store that has this `failure`.

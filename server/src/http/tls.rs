@@ -284,6 +284,13 @@ impl Tls {
                     if let Some(why) = why {
                         tracing::warn!("parties will reject --tls-cert: {why}");
                     }
+                    if current.read_root().is_some_and(|root| Some(root) != new.read_root()) {
+                        tracing::warn!(
+                            "the new certificate has another root or self-signed key, so parties and tokens that trust the \
+                             previous one cannot connect; put the previous files back, or restart the service and issue new \
+                             invitations and tokens"
+                        );
+                    }
                     *current = new;
                     tracing::info!("the certificate is renewed");
                     None
@@ -296,6 +303,13 @@ impl Tls {
             tracing::warn!("the service keeps its previous certificate: {why}");
         }
         current.rejection = rejection;
+    }
+
+    /// Returns the operator's files if their certificate is self-signed. Clients then trust its key and its subject.
+    pub(crate) fn self_signed_files(&self) -> Option<&TlsFiles> {
+        let CertificateSource::Files(files) = &self.source else { return None };
+        let current = self.shown.0.read().unwrap_or_else(PoisonError::into_inner);
+        current.key.cert.first().is_some_and(is_self_issued).then_some(files)
     }
 
     /// Returns why the service does not use the certificate files that changed last.
@@ -326,6 +340,13 @@ impl Tls {
 }
 
 impl CurrentCertificate {
+    /// Returns the subject and the public key of the root, if the chain ends with one.
+    fn read_root(&self) -> Option<(Vec<u8>, Vec<u8>)> {
+        let root = self.key.cert.last().filter(|cert| is_self_issued(cert))?;
+        let (_, root) = x509_parser::parse_x509_certificate(root).ok()?;
+        Some((root.subject().as_raw().to_vec(), root.public_key().raw.to_vec()))
+    }
+
     /// Returns why clients reject the certificate at the current time.
     fn find_invalid_date(&self) -> Option<&'static str> {
         let (_, cert) = x509_parser::parse_x509_certificate(self.key.cert.first()?).ok()?;

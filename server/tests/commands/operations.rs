@@ -89,3 +89,26 @@ fn a_backup_from_before_a_rotation_does_not_count() {
     world.run(&back_up);
     check(&world, true);
 }
+
+#[test]
+fn the_renewal_that_doctor_prints_keeps_tokens_valid() {
+    let mut world = Testbed::new(PROGRAM);
+    let shell = |world: &Testbed, line: &str| {
+        let done =
+            isolated_command("sh").args(["-c", line]).current_dir(world.folder()).output().unwrap();
+        assert!(done.status.success(), "{line}: {}", text(&done.stderr));
+    };
+    let create = "openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -days 5 -subj /CN=a \
+                  -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE";
+    shell(&world, create);
+    world.serve("a", "authority --name a --store a --tls-cert cert.pem --tls-key key.pem");
+    world.write("token", &world.run("token create ana --role operator --store a"));
+    let found = world.fail("doctor --store a");
+    let remedy = found.lines().find(|line| line.contains("keep the same key")).unwrap();
+    shell(&world, remedy.split('`').nth(1).unwrap());
+    wait_until("the renewal", || world.log("a").contains("is renewed"));
+    world.run("token list --token token");
+    assert!(!world.log("a").contains("another root"));
+    shell(&world, create);
+    wait_until("the warning", || world.log("a").contains("another root"));
+}
