@@ -177,11 +177,21 @@ async fn allowed(
             return Ok(principal);
         }
     }
-    Err(forbidden(format!(
-        "this is for {}, and {} is none of them",
-        listed(rights),
-        principal.name()
-    )))
+    let (roles, name) = (listed(rights), principal.name());
+    let depends_on_job = match &principal {
+        Principal::Holder { role: CallerRole::Creator, .. } => rights.contains(&Right::Owner),
+        Principal::Peer(Subject::Party(_)) => rights.contains(&Right::Member),
+        _ => false,
+    };
+    // One answer covers all cases, so that it does not reveal whether somebody else's job exists.
+    Err(forbidden(if depends_on_job {
+        format!(
+            "the job was deleted, does not exist, or is not a job of {name}; this is for {roles}, and `quorate job \
+             list` shows the jobs that you may see"
+        )
+    } else {
+        format!("this is for {roles}, and {name} is none of them")
+    }))
 }
 
 /// The roles as people read them.

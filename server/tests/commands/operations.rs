@@ -112,3 +112,19 @@ fn the_renewal_that_doctor_prints_keeps_tokens_valid() {
     shell(&world, create);
     wait_until("the warning", || world.log("a").contains("another root"));
 }
+
+#[test]
+fn a_deleted_job_and_the_job_of_another_creator_get_the_same_answer() {
+    let world = ProcessDeployment::start();
+    let job = world.create("deleted", 2, 1);
+    for name in ["anna", "ben"] {
+        world.write(name, &world.run(&format!("token create {name} --role creator --store agg")));
+    }
+    let show = |name: &str| world.fail(&format!("job show {job} --token {name}"));
+    let while_it_exists = show("ben");
+    let operator = "--token agg/operator.token";
+    world.run(&format!("job cancel {job} {operator}"));
+    world.until(|| world.attempt(&format!("job delete {job} --yes {operator}")).status.success());
+    assert_eq!(show("ben"), while_it_exists);
+    assert!(show("anna").contains("the job was deleted"));
+}
