@@ -86,6 +86,15 @@ impl Operator {
         Ok((with(&line, None)?, line.service().clone()))
     }
 
+    /// Returns the service, which must be an aggregator.
+    pub(super) fn aggregator(&self) -> anyhow::Result<Service> {
+        let (service, known) = self.service()?;
+        if known.kind != ServiceKind::Aggregator {
+            bail!("this store or token belongs to an authority; only an aggregator manages jobs");
+        }
+        Ok(service)
+    }
+
     /// The same, where it has to be an authority.
     pub(super) fn authority(&self) -> anyhow::Result<Service> {
         let (service, known) = self.service()?;

@@ -128,3 +128,14 @@ fn a_deleted_job_and_the_job_of_another_creator_get_the_same_answer() {
     assert_eq!(show("ben"), while_it_exists);
     assert!(show("anna").contains("the job was deleted"));
 }
+
+#[test]
+fn job_commands_accept_the_store_of_the_aggregator() {
+    let world = ProcessDeployment::start();
+    let job = world.create("listed", 2, 1);
+    world.run("token create anna --role creator --store agg");
+    world.fail("job list");
+    assert!(world.run("job list --store agg").contains("listed"));
+    assert!(world.run(&format!("job show {job} --store agg")).contains("listed"));
+    assert!(world.fail("job list --store auth-1").contains("only an aggregator"));
+}

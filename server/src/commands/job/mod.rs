@@ -21,7 +21,7 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Workload, WorkloadKind};
 
 use super::client::{address, id_in, one_job, short};
-use super::operator_args::{AGGREGATOR, AUTHORITY, SecretArgument, asked};
+use super::operator_args::{AGGREGATOR, AUTHORITY, Operator, SecretArgument, asked};
 
 /// Arguments of `quorate job`.
 #[derive(Debug, Args)]
@@ -38,6 +38,10 @@ pub(super) struct JobArgs {
     /// File with the access token for the aggregator, or - for standard input.
     #[arg(long, global = true, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
     token: Option<SecretArgument>,
+    /// Store folder of an aggregator that runs on this machine. The command reads the address and the operator's token
+    /// from it, and ignores --aggregator and --token. Operators cannot create jobs or read other people's results.
+    #[arg(long, global = true, value_name = "DIR")]
+    store: Option<PathBuf>,
     /// Output in JSON.
     #[arg(long, global = true)]
     json: bool,
@@ -121,7 +125,10 @@ enum JobAction {
 }
 
 pub(super) async fn run(args: JobArgs) -> anyhow::Result<()> {
-    let client = asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?;
+    let client = match &args.store {
+        Some(store) => Operator::of_store(store).aggregator()?,
+        None => asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?,
+    };
     match args.action {
         JobAction::Create(create) => create::create(&client, args.json, &create).await,
         JobAction::List => list(&client, args.json).await,
