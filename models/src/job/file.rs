@@ -21,6 +21,7 @@ use super::JobSpec;
 use super::keys::{RENAMED_KEYS, released_key, standard_key};
 use super::spec::{SPEC_FIELDS, has_newer_table, newer_tables, one_workload_required, packed};
 use crate::learn::positive::{PositiveClass, choose_positive};
+use crate::schema_file::shorten_toml_error;
 
 /// A job as its author writes it, in TOML or JSON: a [`JobSpec`] and newer keys.
 ///
@@ -91,9 +92,10 @@ impl JobFile {
     /// # Errors
     /// What is wrong with the text, with its line.
     pub fn read(text: &str) -> Result<Self, toml::de::Error> {
-        let mut job: Self = toml::from_str(text)?;
+        let mut job: Self = toml::from_str(text).map_err(shorten_toml_error)?;
         if job.newer.positive.is_none() {
-            job.newer.positive = text_within(&toml::from_str(text)?, "positive");
+            let table = toml::from_str(text).map_err(shorten_toml_error)?;
+            job.newer.positive = text_within(&table, "positive");
         }
         Ok(job)
     }

@@ -112,6 +112,25 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 /// Characters of a wrong line that a message shows.
 const LONGEST_LINE: usize = 200;
 
+/// Returns the error unchanged if it is short. Otherwise returns its position and both ends of its message, because TOML
+/// errors quote lines, keys and values of any length.
+#[must_use]
+pub fn shorten_toml_error(error: toml::de::Error) -> toml::de::Error {
+    const LONGEST_ERROR: usize = 2000;
+    let whole = error.to_string();
+    if whole.len() <= LONGEST_ERROR {
+        return error;
+    }
+    let message = error.message().trim_end();
+    let omitted = message.chars().count().saturating_sub(2 * LONGEST_LINE);
+    let start: String = message.chars().take(LONGEST_LINE).collect();
+    let end: String = message.chars().skip(LONGEST_LINE + omitted).collect();
+    let gap = if omitted > 0 { "…" } else { "" };
+    let position = whole.lines().next().filter(|line| line.starts_with("TOML parse error at"));
+    let position = position.unwrap_or("TOML parse error");
+    <toml::de::Error as serde::de::Error>::custom(format!("{position}\n{start}{gap}{end}"))
+}
+
 impl PartySchema {
     /// Reads a file.
     ///
@@ -124,7 +143,8 @@ impl PartySchema {
         let file: Self = toml::from_str(&text).map_err(|error| {
             // It shows the line, which can be a whole model.
             let short = |line: &str| line.chars().take(LONGEST_LINE).collect::<String>();
-            let why: Vec<String> = error.to_string().lines().map(short).collect();
+            let why: Vec<String> =
+                shorten_toml_error(error).to_string().lines().map(short).collect();
             LearnError::Data(format!("{shown} is not a schema file: {}", why.join("\n")))
         })?;
         for (column, texts) in &file.values {

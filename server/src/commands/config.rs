@@ -13,7 +13,7 @@ use anyhow::{Context as _, bail};
 use clap::builder::ValueRange;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, CommandFactory as _};
-use quorate_client::schema_file::read_text;
+use quorate_client::schema_file::{read_text, shorten_toml_error};
 use toml::{Spanned, Value};
 
 use super::Cli;
@@ -80,7 +80,8 @@ fn of_role(role: &str) -> clap::Command {
 
 /// What `text` says beyond the command line and the environment.
 fn arguments(role: &str, text: &str, given: &[OsString]) -> anyhow::Result<Vec<OsString>> {
-    let settings: BTreeMap<Spanned<String>, Spanned<Value>> = toml::from_str(text)?;
+    let settings: BTreeMap<Spanned<String>, Spanned<Value>> =
+        toml::from_str(text).map_err(shorten_toml_error)?;
     let command = of_role(role);
     let mut line = Vec::new();
     for (key, value) in &settings {
@@ -92,7 +93,7 @@ fn arguments(role: &str, text: &str, given: &[OsString]) -> anyhow::Result<Vec<O
                 continue;
             }
             bail!(
-                "line {place}: {name} is not a setting; `quorate {role} --help` lists the settings as flags"
+                "line {place}: {name:.200} is not a setting; `quorate {role} --help` lists the settings as flags"
             )
         };
         if is_given(arg, given) {

@@ -139,3 +139,21 @@ fn job_commands_accept_the_store_of_the_aggregator() {
     assert!(world.run(&format!("job show {job} --store agg")).contains("listed"));
     assert!(world.fail("job list --store auth-1").contains("only an aggregator"));
 }
+
+#[test]
+fn an_error_does_not_repeat_a_long_toml_file() {
+    let world = ProcessDeployment::start();
+    let long = "x".repeat(100_000);
+    let lines = "x\\n".repeat(50_000);
+    for file in [long.clone(), format!("{long} = 1"), format!("\"{lines}\" = 1")] {
+        world.write("long.toml", &file);
+        for command in ["job create long.toml", "aggregator --config long.toml"] {
+            let said = world.fail(command);
+            assert!(
+                said.len() < 5000 && said.contains("long.toml"),
+                "{command}: {} bytes",
+                said.len()
+            );
+        }
+    }
+}
