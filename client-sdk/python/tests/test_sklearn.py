@@ -8,14 +8,14 @@ import numpy as np
 import pandas as pd
 import pytest
 from sklearn.linear_model import SGDClassifier, SGDRegressor
-from sklearn.metrics import roc_auc_score
+from sklearn.metrics import get_scorer, roc_auc_score
 from sklearn.neural_network import MLPClassifier
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler as PlainScaler
 from sklearn.utils.estimator_checks import parametrize_with_checks
 
 import quorate_client as quorate
-from quorate_client.sklearn import Federated, StandardScaler, plain
+from quorate_client.sklearn import BoostedTrees, Federated, StandardScaler, plain
 
 DATA = Path(__file__).parents[3] / "data"
 
@@ -125,3 +125,58 @@ def test_a_trained_model_scores_the_same_in_scikit_learn():
         score += model.document["bias"][0]
         assert pipeline.decision_function(asked)[row] == pytest.approx(score, abs=1e-9)
     assert set(pipeline.predict(asked)) <= {"yes", "no"}
+
+
+@pytest.mark.parametrize(
+    "labels",
+    [
+        ["ok", "fraud"],
+        [False, True],
+        [True, False],
+        [10, 2],
+        [2.0, -1.0],
+        ["10", "2"],
+        ["low", "Mid", "high"],
+        [10, 2, -1],
+    ],
+    ids=str,
+)
+def test_scorers_read_the_classes_of_every_estimator_correctly(labels):
+    rng = np.random.default_rng(2)
+    X = pd.DataFrame({"amount": rng.uniform(-3, 3, 900), "age": rng.normal(size=900)})
+    is_binary = len(labels) == 2
+    y = np.array(labels)[np.digitize(X["amount"], [0.5] if is_binary else [-1, 1])]
+    table = X.assign(label=y)
+    positive = str(labels[1]).lower().removesuffix(".0") if is_binary else None
+    schema = quorate.Schema.infer(table, "label", positive=positive)
+    with quorate.local(parties=3) as q:
+        boost = q.create(quorate.Boost(schema, trees=4, parties=3))
+        train = q.create(quorate.Train(schema, rounds=4, parties=3))
+        average = q.create(quorate.Average(dim=20, rounds=3, parties=3))
+
+        def bank(party):
+            own = slice(party.index, None, 3)
+            sgd = SGDClassifier(loss="log_loss", alpha=0.01, random_state=0)
+            return [
+                party.open(train).fit(table[own]),
+                BoostedTrees(party.open(boost)).fit(X[own], y[own]),
+                Federated(sgd, party.open(average), classes=labels).fit(X[own], y[own]),
+            ]
+
+        logistic, *models = q.run(bank)[0]
+    if labels == [10, 2]:
+        with pytest.warns(UserWarning, match="sort differently"):
+            assert logistic.to_sklearn().classes_.tolist() == ["10", "2"]
+    for model in [*models, logistic.to_sklearn(text_labels=isinstance(labels[0], str))]:
+        assert model.classes_.tolist() == sorted(labels)
+        assert get_scorer("roc_auc" if is_binary else "roc_auc_ovr")(model, X, y) > 0.85
+        assert get_scorer("neg_log_loss")(model, X, y) > -np.log(len(labels))
+        assert get_scorer("accuracy")(model, X, y) > 0.65
+
+
+def test_a_plain_estimator_rejects_reordered_columns():
+    X = pd.DataFrame(np.random.default_rng(0).normal(size=(50, 2)), columns=["a", "b"])
+    model = Federated(SGDRegressor(random_state=0)).fit(X, X["a"])
+    np.testing.assert_array_equal(plain(model).predict(X), model.predict(X))
+    with pytest.raises(ValueError, match="same order"):
+        plain(model).predict(X[["b", "a"]])

@@ -287,14 +287,17 @@ class Model:
         found: list[dict[str, str]] = json.loads(inputs)
         return found
 
-    def to_sklearn(self) -> Any:
+    def to_sklearn(self, *, text_labels: bool | None = None) -> Any:
         """Returns the model as a fitted scikit-learn pipeline that accepts a frame with the job's columns.
 
         The pipeline reads rows as `scores` does, so a process that loads it from a file needs this package.
+
+        `classes_` is sorted, so the positive class can be the first. By default, the classes are strings. With
+        `text_labels=False`, classes such as `1` and `true` become numbers and booleans.
         """
         from .sklearn import from_model
 
-        return from_model(self.document)
+        return from_model(self.document, text_labels=text_labels)
 
     def to_xgboost(self) -> Any:
         """Returns boosted trees as an `xgboost.Booster`.

@@ -287,9 +287,14 @@ class BoostedTrees(ClassifierMixin, BaseEstimator):
         self.model_ = self.job.fit(frame)
         self.feature_names_in_ = np.array([str(name) for name in X.columns], dtype=object)
         self.n_features_in_ = len(self.feature_names_in_)
-        own = {_text(value): value for value in np.unique(target).tolist()}
-        classes = [own.get(name.lower(), _like(name, target)) for name in schema["classes"]]
-        self.classes_ = np.array(classes)
+        labels = np.unique(target).tolist()
+        own = {_text(label): label for label in labels if not isinstance(label, str)}
+        # A column of Python objects does not reveal the type of its labels.
+        like = np.array(labels)
+        classes = np.array([own.get(name.lower(), _like(name, like)) for name in schema["classes"]])
+        # The schema puts the positive class last, but scikit-learn's metrics assume sorted classes.
+        self._class_order = np.argsort(classes)
+        self.classes_ = classes[self._class_order]
         return self
 
     def _scores(self, X: Any) -> Array:
@@ -305,10 +310,13 @@ class BoostedTrees(ClassifierMixin, BaseEstimator):
                     f"the array has the shape {X.shape}; the trees take rows of {names}"
                 )
             X = {name: X[:, place].tolist() for place, name in enumerate(self.feature_names_in_)}
-        return self.model_.scores(X)
+        scores = self.model_.scores(X)
+        # An estimator that an earlier version saved has its classes in the schema's order.
+        order = getattr(self, "_class_order", ())
+        return scores[:, order] if len(order) else scores
 
     def predict_proba(self, X: Any) -> Array:
-        """Returns the probability of each class."""
+        """Returns the probability of each class, in the order of `classes_`, which is sorted."""
         check_is_fitted(self)
         if not len(self.classes_):
             raise ValueError("these trees predict a number, which has no classes: predict(X)")
@@ -327,7 +335,10 @@ class BoostedTrees(ClassifierMixin, BaseEstimator):
         return float(how(y, self.predict(X), sample_weight=sample_weight))
 
     def to_xgboost(self) -> Any:
-        """Returns the trees as an `xgboost.Booster`, which reads the output of `model_.features`."""
+        """Returns the trees as an `xgboost.Booster`, which reads the output of `model_.features`.
+
+        The booster keeps the schema's order of classes, so with two classes it scores the schema's positive class.
+        """
         check_is_fitted(self)
         return self.model_.to_xgboost()
 
@@ -361,7 +372,12 @@ def plain(model: Any) -> Any:
         return found
     if isinstance(model, Federated):
         check_is_fitted(model)
-        return model.estimator_
+        if not hasattr(model, "feature_names_in_"):
+            return model.estimator_
+        # Without the names, scikit-learn would read the columns of a reordered frame by position.
+        estimator = copy.copy(model.estimator_)
+        estimator.feature_names_in_ = model.feature_names_in_
+        return estimator
     if isinstance(model, StandardScaler):
         check_is_fitted(model)
         scaler = PlainScaler(with_mean=model.with_mean)
@@ -393,7 +409,20 @@ class ModelColumns(TransformerMixin, BaseEstimator):
         return found.reshape(frame.shape[0], -1)
 
 
-def from_model(document: Mapping[str, Any]) -> Pipeline:
+def _parse_labels(names: Sequence[str]) -> Array:
+    """Returns a model's classes as booleans or numbers if they all have that form, and otherwise as text."""
+    if sorted(name.lower() for name in names) == ["false", "true"]:
+        return np.array([name.lower() == "true" for name in names])
+    for kind in (int, float):
+        with suppress(ValueError):
+            numbers = np.array([kind(name) for name in names])
+            # Codes such as "007" stay text.
+            if [_text(number) for number in numbers.tolist()] == list(names):
+                return numbers
+    return np.array(names)
+
+
+def from_model(document: Mapping[str, Any], *, text_labels: bool | None = None) -> Pipeline:
     """Returns a logistic model from `Job.fit` as a fitted pipeline that reads frames with the job's columns."""
     workload = document["workload"]
     # A training may stand in what is asked of it besides.
@@ -403,8 +432,21 @@ def from_model(document: Mapping[str, Any]) -> Pipeline:
             "only logistic models have the same form there: `quorate predict` scores with any"
         )
     model = LogisticRegression()
-    model.classes_ = np.array(document["classes"])
-    model.coef_ = np.array(document["weights"])
-    model.intercept_ = np.array(document["bias"])
+    texts, parsed = np.array(document["classes"]), _parse_labels(document["classes"])
+    if text_labels is None and (np.argsort(texts) != np.argsort(parsed)).any():
+        warnings.warn(
+            f"the classes {texts.tolist()} sort differently as text and as numbers, so metrics are wrong for numeric "
+            "labels; pass text_labels=False if your labels are numbers, or text_labels=True if they are text",
+            stacklevel=3,
+        )
+    classes = parsed if text_labels is False else texts
+    weights, bias = np.array(document["weights"]), np.array(document["bias"])
+    # The document puts the positive class last, but scikit-learn's metrics assume sorted classes.
+    order = np.argsort(classes)
+    if len(weights) > 1:
+        weights, bias = weights[order], bias[order]
+    elif order[0] == 1:
+        weights, bias = -weights, -bias
+    model.classes_, model.coef_, model.intercept_ = classes[order], weights, bias
     model.n_features_in_ = model.coef_.shape[1]
     return Pipeline([("features", ModelColumns(json.dumps(document))), ("model", model)])
