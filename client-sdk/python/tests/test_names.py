@@ -1,15 +1,20 @@
 """Arrays and columns are matched by name, and job keys have standard and old names."""
 
 import json
+from collections import namedtuple
 from dataclasses import replace
 
 import numpy as np
 import pandas as pd
+import polars as pl
+import pyarrow as pa
 import pytest
 from sklearn.linear_model import SGDClassifier
 from sklearn.neural_network import MLPClassifier
 
 import quorate_client as quorate
+from quorate_client.arrays import flatten, to_array
+from quorate_client.frames import _column, to_frame
 from quorate_client.sklearn import Federated
 
 W, B = np.array([1.0, 2.0]), np.array([5.0, 7.0])
@@ -129,3 +134,61 @@ def test_standard_and_old_arguments_give_the_old_keys():
         quorate.Sum(
             dim=1, max_abs=1, parties=3, settings={"ring": 32, "modulus_bits": 64}
         ).to_dict()
+
+
+@pytest.mark.parametrize("make", [pl.DataFrame, pa.table, pa.record_batch])
+def test_columns_of_other_frames_are_matched_by_name(make):
+    with quorate.local(parties=3) as q:
+        mean = q.create(quorate.Average(dim=4, parties=3))
+        total, wrong = (q.create(quorate.Sum(dim=2, max_abs=100, parties=3)) for _ in range(2))
+
+        def bank(party):
+            names = ["ba", "ab", "ba"][party.index]
+            frame = pd.DataFrame if party.index == 2 else make
+            real, whole = {"a": W, "b": B}, {"a": [1], "b": [30]}
+            found = party.open(mean).average(frame({name: real[name] for name in names}))
+            assert found.T.tolist() == [real[name].tolist() for name in names]
+            found = party.open(total).sum(frame({name: whole[name] for name in names}))
+            assert found.values.tolist() == [[3 * whole[name][0] for name in names]]
+            with pytest.raises(ValueError, match="different names"):
+                party.open(wrong).sum(make({"a": [7], "b" if party.index else "c": [8]}))
+
+        q.run(bank)
+
+
+def test_a_named_tuple_is_matched_by_name():
+    model = namedtuple("Weights", "w b")(W, B)
+    vector, rebuild = flatten(model, by_name=True)
+    assert vector.tolist() == [*B, *W] and rebuild(2 * vector).w.tolist() == [2.0, 4.0]
+
+
+@pytest.mark.parametrize(
+    "values",
+    [
+        np.zeros(2, dtype=[("a", float), ("b", float)]),
+        pl.Series([{"a": 1.0, "b": 2.0}]),
+        pa.array([{"a": 1.0, "b": 2.0}]),
+        pl.LazyFrame({"a": W}),
+        np.ma.array(W, mask=[True, False]),
+        {"w": W}.values(),
+        iter([W]),
+    ],
+    ids=lambda values: type(values).__name__,
+)
+def test_containers_that_would_lose_names_or_numbers_are_rejected(values):
+    with pytest.raises(TypeError):
+        flatten({"w": W, "other": values})
+    with pytest.raises(TypeError):
+        to_array(values)
+
+
+def test_a_sum_rejects_a_list_of_labelled_rows(q):
+    job = q.parties[0].open(q.create(quorate.Sum(dim=2, max_abs=100, parties=3)))
+    with pytest.raises(TypeError, match="cannot be matched"):
+        job.sum([pd.Series({"b": 1, "a": 2})])
+
+
+def test_a_table_keeps_masks_and_rejects_misaligned_series():
+    np.testing.assert_array_equal(_column(np.ma.array(W, mask=[True, False])), [np.nan, 2.0])
+    with pytest.raises(ValueError, match="different orders"):
+        to_frame({"w": pd.Series(W), "b": pd.Series(B, index=[1, 0])})

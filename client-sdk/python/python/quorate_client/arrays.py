@@ -1,11 +1,12 @@
 """Converts a model to one vector and back. A model consists of arrays or PyTorch tensors in lists and dictionaries.
 
-Neither PyTorch nor pandas is imported, because their objects have the methods that the conversion needs.
+PyTorch and the libraries of frames are not imported, because their objects have the methods that the conversion needs.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, MappingView, Sequence
+from decimal import Decimal
 from typing import Any
 
 import numpy as np
@@ -19,7 +20,7 @@ def flatten(values: Any, by_name: bool = False) -> tuple[Vector, Rebuild]:
     """Returns the real numbers of `values` as one vector, and a function that converts such a vector back.
 
     Integers, such as counters, are not included, so every party keeps its own. With `by_name`, the entries of
-    dictionaries and the labels of pandas objects are sorted.
+    dictionaries, the labels of pandas objects and the columns of other frames are sorted.
     """
     parts: list[Vector] = []
     rebuild = _collect(values, parts, by_name)
@@ -43,6 +44,8 @@ def flatten(values: Any, by_name: bool = False) -> tuple[Vector, Rebuild]:
 
 def describe_layout(values: Any, by_name: bool = False) -> str:
     """Returns the names and shapes of the real arrays of `values`, in the order of `flatten`."""
+    if _is_named_tuple(values):
+        values = values._asdict()
     if isinstance(values, Mapping):
         items = _items(values, by_name)
         layouts = ((str(name), describe_layout(value, by_name)) for name, value in items)
@@ -55,13 +58,13 @@ def describe_layout(values: Any, by_name: bool = False) -> str:
 
 
 def describe_array(values: Any, by_name: bool) -> str:
-    """Returns the shape of an array, followed by its labels if it is a pandas object."""
+    """Returns the shape of an array, followed by its labels if it has any."""
     labels = (sorted(axis) if by_name else axis for axis in _labels(values) if axis)
     return str(np.shape(values)) + "".join(map(str, labels))
 
 
 def label_order(values: Any) -> Any:
-    """Returns the index that sorts the array of a pandas object by its labels, or `...` if it has none."""
+    """Returns the index that sorts the array of a frame or series by its labels, or `...` if it has none."""
     labels = _labels(values)
     if not any(labels):
         return ...
@@ -79,9 +82,48 @@ def unsort(array: npt.NDArray[Any], order: Any) -> npt.NDArray[Any]:
 
 
 def _labels(values: Any) -> list[list[str]]:
-    """Returns the labels of each axis of a pandas object. An axis that only numbers its entries has none."""
+    """Returns the labels of each axis of a frame or series. An axis that only numbers its entries has none."""
+    if not hasattr(values, "axes"):
+        # In pyarrow, `columns` holds the data.
+        names = (
+            values.column_names
+            if hasattr(values, "column_names")
+            else getattr(values, "columns", None)
+        )
+        return [] if names is None else [[], list(map(str, names))]
     axes = (list(axis) for axis in getattr(values, "axes", ()))
     return [[] if axis == list(range(len(axis))) else list(map(str, axis)) for axis in axes]
+
+
+def to_array(values: Any) -> npt.NDArray[Any]:
+    """Converts `values` to an array. Raises `TypeError` if the conversion would lose names, a mask or numbers."""
+    kind = type(values).__name__
+    dtype = getattr(values, "dtype", getattr(values, "type", None))
+    has_fields = getattr(dtype, "fields", None) is not None
+    has_coordinates = hasattr(type(values), "coords")
+    has_named_rows = isinstance(values, list | tuple) and any(
+        any(_labels(row)) or _is_named_tuple(row) for row in values if not np.isscalar(row)
+    )
+    if has_fields or has_coordinates or has_named_rows or _is_named_tuple(values):
+        raise TypeError(
+            f"the names in this {kind} cannot be matched with those of other parties; pass a frame of pandas, polars "
+            "or pyarrow"
+        )
+    if isinstance(values, np.ma.MaskedArray) and np.any(values.mask):
+        raise TypeError("the array has masked values; replace them with `filled`")
+    array = np.asarray(values)
+    is_lazy = isinstance(values, Iterator | MappingView) or any(
+        hasattr(type(values), name) for name in ("columns", "state_dict")
+    )
+    if is_lazy and array.ndim == 0:
+        raise TypeError(
+            f"the numbers of a {kind} cannot be read; pass a list, a collected frame or a `state_dict()`"
+        )
+    return array
+
+
+def _is_named_tuple(values: Any) -> bool:
+    return isinstance(values, tuple) and hasattr(values, "_asdict")
 
 
 def _items(values: Mapping[Any, Any], by_name: bool) -> list[tuple[Any, Any]]:
@@ -93,6 +135,9 @@ def _collect(
     values: Any, parts: list[Vector], by_name: bool
 ) -> Callable[[Callable[[int], Vector]], Any]:
     """Adds the numbers of `values` to `parts`, and returns a function that rebuilds `values` from them."""
+    if _is_named_tuple(values):
+        fields = _collect(values._asdict(), parts, by_name)
+        return lambda take: type(values)(**fields(take))
     if isinstance(values, Mapping):
         made = {name: _collect(value, parts, by_name) for name, value in _items(values, by_name)}
         kind: Any = type(values)
@@ -108,8 +153,10 @@ def _collect(
         return lambda take: type(values)(make(take) for make in rows)  # type: ignore[call-arg]
     if hasattr(values, "detach"):
         return _tensor(values, parts)
-    array = np.asarray(values)
-    is_hidden = array.dtype.kind == "O" and any(isinstance(cell, float) for cell in array.flat)
+    array = to_array(values)
+    is_hidden = array.dtype.kind == "O" and any(
+        isinstance(cell, float | np.floating | Decimal | np.ndarray) for cell in array.flat
+    )
     if is_hidden or hasattr(values, "toarray") or array.dtype.kind == "c":
         raise TypeError(
             f"the numbers of a {type(values).__name__} with the type {array.dtype} are not averaged; pass a dense "
@@ -133,6 +180,10 @@ def _real(array: npt.NDArray[Any]) -> Vector:
 
 
 def _tensor(tensor: Any, parts: list[Vector]) -> Callable[[Callable[[int], Vector]], Any]:
+    if getattr(tensor, "is_quantized", False) or "complex" in str(getattr(tensor, "dtype", "")):
+        raise TypeError(
+            f"a tensor with the type {tensor.dtype} is not averaged; pass a tensor of real numbers"
+        )
     if not tensor.is_floating_point():
         return lambda _take: tensor
     own = tensor.detach().cpu()

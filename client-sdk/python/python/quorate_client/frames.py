@@ -39,10 +39,24 @@ def to_frame(data: Any) -> _core.Frame:
         raise TypeError(
             f"{type(data).__name__} is no table: give a frame of pandas, polars or pyarrow, or a dictionary of columns"
         )
+    _check_indexes(data)
     return _core.Frame.of_columns([(str(name), _column(data[name])) for name in data])
 
 
+def _check_indexes(columns: Mapping[Any, Any]) -> None:
+    """Rejects pandas series that have the same rows in different orders, because columns are joined by position."""
+    indexes = [column.index for column in columns.values() if hasattr(column, "reindex")]
+    for index in indexes[1:]:
+        if not index.equals(indexes[0]) and set(index) == set(indexes[0]):
+            raise ValueError(
+                "the series have their rows in different orders; align them with `pandas.DataFrame(columns)`"
+            )
+
+
 def _column(values: Any) -> Any:
+    if isinstance(values, np.ma.MaskedArray) and np.any(values.mask):
+        # `asarray` would return the values under the mask, but `tolist` returns None for them.
+        values = values.tolist()
     array = np.asarray(values)
     if array.ndim != 1:
         raise ValueError(f"a column has one dimension, and this one has {array.ndim}")

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Self
 import numpy as np
 
 from . import _core
-from .arrays import describe_array, describe_layout, flatten, label_order, unsort
+from .arrays import describe_array, describe_layout, flatten, label_order, to_array, unsort
 from .frames import to_frame
 from .jobs import WORKLOADS
 from .results import Evaluation, Mean, Model, Opened, Part, Scores, Statistics, Tuned
@@ -311,11 +311,11 @@ class Job:
     def sum(self, values: Any) -> Opened:
         """Submits an array of integers, waits for the other parties, and returns the sum in the same order.
 
-        In a job with `match_names`, the labels of a pandas object can be in any order. Without noise, different labels
-        or shapes raise `ValueError`.
+        In a job with `match_names`, the labels of a pandas object and the columns of a polars or pyarrow frame can be
+        in any order. Without noise, different labels or shapes raise `ValueError`.
         """
         self._check("sum")
-        vector = np.asarray(values)
+        vector = to_array(values)
         if vector.dtype == np.uint64:
             # Larger ones would wrap round to small negative numbers. This one is beyond every job's limit, too.
             vector = np.minimum(vector, np.uint64(np.iinfo(np.int64).max))
