@@ -147,6 +147,13 @@ impl PyParty {
         Ok(manifest.privacy.noise().is_none() && code.frac_bits >= 22 && code.clip >= 1.0)
     }
 
+    /// Returns the maximum absolute value in a job's vectors.
+    fn clip(&self, py: Python<'_>, job: &str) -> PyResult<f64> {
+        let job = Self::job(py, job)?;
+        let manifest = self.waits.wait(py, self.party.manifest(job.into()))?;
+        Ok(manifest.map_err(|error| of_party(py, &error))?.code.clip)
+    }
+
     /// Takes part in a job of vectors, one call a round.
     fn rounds(&self, py: Python<'_>, job: &str) -> PyResult<PyRounds> {
         let job = Self::job(py, job)?;

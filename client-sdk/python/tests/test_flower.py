@@ -624,3 +624,11 @@ def test_unknown_aggregation_code_needs_consent():
         flower.Secure(strategy, url, assume_mean_only=True)
     with pytest.raises(ValueError, match="all banks"):
         flower.Secure(clip_at_clients(FedAvg(fraction_train=0.5)), url)
+
+
+@pytest.mark.parametrize("clip", [64, "64", 32.0, 128])
+def test_banks_can_require_a_clip(clip, q, tmp_path, caplog):
+    grid = make_grid([node | {"quorate-clip": clip} for node in banks(q, tmp_path, 3)])
+    check, is_accepted = create_check(q), float(clip) == 64
+    assert send(grid, create_weights(q, check), check) == [is_accepted] * 3
+    assert is_accepted or ("but quorate-clip is" in caplog.text and grid.runs == [])

@@ -10,7 +10,7 @@ enough if the party has run `quorate join`. Otherwise also set `quorate-name`, `
 `quorate-authorities` (comma-separated addresses). `quorate-weighted-by` names the metric that holds the number of rows;
 the default is `num-examples`, and it must equal the strategy's `weighted_by_key`. With two banks, each learns the
 other's mean, so both must set `quorate-seen-alone = "true"`. `quorate-banks` lists the names of all banks, separated by
-commas, so that the server cannot leave one out.
+commas, so that the server cannot leave one out. `quorate-clip` is the only `clip` that the bank accepts.
 The server chooses the jobs, but none of these settings.
 
 Flower's simulation needs no `node_config`: each simulated node gets a temporary store. The simulation must run on one
@@ -149,6 +149,7 @@ def _answer(
 ) -> RecordDict:
     """Runs the app and the three rounds of one request, and returns the mean of all banks' replies."""
     job, check = _open_jobs(party, told)
+    _check_clip(job, context)
     number = job.next_round
     request = _hash([number, _hash_request(message, told), _hash_run(message, context)])
     _, is_equal = _compare(check, 2 * number, request)
@@ -264,6 +265,15 @@ def _open_jobs(party: Party, told: ConfigRecord) -> tuple[Job, Job]:
             "let quorate_client.flower.Secure create the jobs"
         )
     return job, check
+
+
+def _check_clip(job: Job, context: Context) -> None:
+    """Checks `quorate-clip`. The server learns whether a value exceeds `clip`, so it could search for the largest."""
+    required = context.node_config.get("quorate-clip")
+    if required is not None and (clip := job._core.clip(job.id)) != float(required):
+        raise PermissionError(
+            f"the weights job has clip = {clip}, but quorate-clip is {required}; pass that clip to Secure"
+        )
 
 
 def _submit(job: Job, number: int, values: Any, rows: int = 1) -> Any:
