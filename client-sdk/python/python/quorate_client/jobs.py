@@ -149,9 +149,9 @@ class Average(JobSpec):
     Args:
         dim: Maximum number of values in a vector, such as the number of model parameters. Vectors can be shorter.
         rounds: Maximum number of means.
-        clip: Maximum absolute value. Without noise, a larger value ends the job. With `privacy`, the party clips the
-            value and the job continues. The default is 4096, or less if the parties and rows leave no room for it. It
-            is 64 with `privacy`, or with settings that change the encoding.
+        clip: Maximum absolute value. Without noise, a larger value ends the job. With `privacy`, the party shortens
+            a long vector to the norm `privacy.clip` instead. The default is 4096, or less if the parties and rows leave
+            no room for it. It is 64 with `privacy`, or with settings that change the encoding.
         max_rows: Maximum number of rows behind one party's vector. With 1, all parties have the same weight.
         round_timeout_seconds: Time that a round waits for a party that is away.
         match_names: Whether parties match arrays and columns by name. The default is `True` if the aggregator supports

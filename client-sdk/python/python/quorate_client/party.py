@@ -353,8 +353,8 @@ class Job:
         `values` is an array, a list or dictionary of arrays, or the `state_dict()` of a PyTorch module. The mean has
         the same form. Values that are not real numbers stay unchanged. NaN and infinite values are rejected before
         anything is sent. Without noise, a value beyond the job's `clip` ends the job for all parties, and only this
-        party learns why (`JobEnded`). With noise, the party clips the value and the job continues. If a mean equals the
-        previous mean, the job ends, and later calls return that mean.
+        party learns why (`JobEnded`). With noise, the party shortens a long vector to the norm `privacy.clip` instead.
+        If a mean equals the previous mean, the job ends, and later calls return that mean.
 
         In a job with `match_names`, which is the default of `Average`, names can be in any order. Without noise,
         different names or shapes raise `ValueError`. In other jobs, all parties must use the same order, and a
