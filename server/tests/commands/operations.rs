@@ -15,9 +15,9 @@ fn a_service_warns_about_an_ambiguous_retention_period() {
 #[test]
 fn doctor_reports_a_store_that_accepts_no_writes() {
     let mut world = Testbed::new(PROGRAM);
-    // A limit on file sizes stands in for a full disk. Its signal must not end the service.
-    let script = r#"trap '' XFSZ; echo $$ >pid; exec "$0" "$@""#;
-    let mut command = isolated_command("sh");
+    // A limit on file sizes stands in for a full disk. Its signal must not end the service, and the pipe exempts the log.
+    let script = r#"trap '' XFSZ; echo $$ >pid; exec "$0" "$@" > >(cat) 2>&1"#;
+    let mut command = isolated_command("bash");
     command.args(["-c", script, PROGRAM, "authority", "--name", "a", "--store", "a"]);
     command.current_dir(world.folder());
     world.serve_command("a", &mut command);
