@@ -56,8 +56,8 @@ pub(super) struct AccessArgs {
     connections_per_address: u32,
     /// Retention period for ended jobs, such as `400 days`. The default is forever. After this period an aggregator
     /// erases the jobs and their sums. An authority erases their functional keys, after two months at the earliest.
-    /// Prepare votes, privacy budgets and the audit log are never erased. Write `min` or `months`: with an ambiguous value
-    /// such as `3m`, the service warns and keeps the jobs for three months.
+    /// Prepare votes, privacy budgets and the audit log are never erased. Write `min` or `months`. A bare `m`, as in
+    /// `3m`, means minutes, and the service warns about it.
     #[arg(long, value_name = "TIME", value_parser = RetentionPeriod::parse)]
     retain: Option<RetentionPeriod>,
     /// OpenID Connect issuer of your organisation. Users log in to the console through it, and programs present its
@@ -93,17 +93,13 @@ struct RetentionPeriod {
 }
 
 impl RetentionPeriod {
-    /// Parses a period. An erasure cannot be undone, so an ambiguous period counts as the longer of its two readings.
+    /// Parses a period. The unit `m` means minutes, as in released versions.
     fn parse(text: &str) -> Result<Self, humantime::DurationError> {
-        let mut period = humantime::parse_duration(text)?;
+        let period = humantime::parse_duration(text)?;
         let is_separator = |c: char| !c.is_alphabetic();
         // Next to hours or seconds, as in `1h 30m`, the unit can only mean minutes.
         let is_ambiguous = text.split(is_separator).any(|unit| unit == "m")
             && !text.split(is_separator).any(|unit| unit.starts_with(['h', 's']));
-        if is_ambiguous {
-            let months = replace_minutes(text, "months");
-            period = humantime::parse_duration(&months).unwrap_or(Duration::MAX);
-        }
         Ok(Self { text: text.to_owned(), period, is_ambiguous })
     }
 
@@ -113,8 +109,8 @@ impl RetentionPeriod {
         if self.is_ambiguous {
             let (minutes, months) = (replace_minutes(text, "min"), replace_minutes(text, "months"));
             tracing::warn!(
-                "--retain {text} is ambiguous: `m` means minutes, not months. To be safe, ended jobs are kept for \
-                 {months} until you write either `{minutes}` or `{months}`"
+                "--retain {text} is ambiguous: `m` means minutes, not months. Ended jobs are erased after \
+                 {minutes}; write either `{minutes}` or `{months}`"
             );
         } else {
             tracing::info!("ended jobs are kept for {text} (--retain)");
@@ -211,18 +207,10 @@ mod tests {
     use super::RetentionPeriod;
 
     #[test]
-    fn an_ambiguous_retention_period_counts_as_months() {
-        for (text, meant) in [
-            ("3m", "3months"),
-            ("3 m", "3months"),
-            ("1y6m", "1year 6months"),
-            ("3min", "180s"),
-            ("1h 30m", "90min"),
-            ("1ms", "1ms"),
-            ("3M", "3months"),
-        ] {
-            let period = RetentionPeriod::parse(text).unwrap().period;
-            assert_eq!(period, humantime::parse_duration(meant).unwrap(), "{text}");
-        }
+    fn only_a_bare_m_is_ambiguous() {
+        let is_ambiguous = |text| RetentionPeriod::parse(text).unwrap().is_ambiguous;
+        assert!(["3m", "3 m", "1y6m"].into_iter().all(is_ambiguous));
+        assert!(!["3min", "1h 30m", "1ms", "3M"].into_iter().any(is_ambiguous));
+        assert_eq!(RetentionPeriod::parse("3m").unwrap().period.as_secs(), 180);
     }
 }
