@@ -612,14 +612,14 @@ def test_wrappers_that_need_single_replies_are_rejected_on_both_sides(wrap, q):
     assert not q.aggregator.jobs()
 
 
-def test_unknown_aggregation_code_needs_consent():
+def test_unknown_aggregation_code_causes_a_warning():
     class Custom(FedAvg):
         def aggregate_train(self, server_round, replies):
             return super().aggregate_train(server_round, replies)
 
     url = "http://127.0.0.1:9"
     for strategy in (Custom(), clip_at_clients(Custom()), FedAvg(train_metrics_aggr_fn=max)):
-        with pytest.raises(ValueError, match="assume_mean_only"):
+        with pytest.warns(UserWarning, match="assume_mean_only"):
             flower.Secure(strategy, url)
         flower.Secure(strategy, url, assume_mean_only=True)
     with pytest.raises(ValueError, match="all banks"):

@@ -35,6 +35,7 @@ import secrets
 import struct
 import sys
 import tempfile
+import warnings
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass, replace
@@ -485,7 +486,7 @@ def _unwrap(strategy: Any) -> Iterator[Any]:
 
 
 def _check_strategy(strategy: Any, assume_mean_only: bool) -> None:
-    """Rejects a strategy or wrapper unless it computes the same result from the mean as from all replies."""
+    """Rejects strategies and wrappers that need each bank's reply, and warns about unknown ones."""
     name, kinds = type(strategy).__name__, type(strategy).__mro__
     for key in ("fraction_train", "fraction_evaluate"):
         if 0.0 < getattr(strategy, key, 1.0) < 1.0:
@@ -512,9 +513,10 @@ def _check_strategy(strategy: Any, assume_mean_only: bool) -> None:
         if getattr(strategy, key, aggregate_metricrecords) is not aggregate_metricrecords
     ]
     if unknown and not assume_mean_only:
-        raise ValueError(
-            f"{unknown[0]} may need the reply of each bank, but gets only their weighted mean; pass "
-            "assume_mean_only=True to Secure if the mean is enough"
+        warnings.warn(
+            f"{unknown[0]} gets only one reply, with the weighted mean of all banks. If it needs each bank's reply, "
+            "its result is wrong. If the mean is enough, pass assume_mean_only=True to Secure",
+            stacklevel=3,
         )
 
 
@@ -537,7 +539,7 @@ class Secure(Strategy):
 
     The strategy, and every wrapper inside or around `Secure`, must need only the mean. `Secure` accepts FedAvg,
     FedAvgM, FedProx, FedAdagrad, FedAdam, FedYogi and client-side fixed clipping. If your own code aggregates replies
-    or metrics, check that the weighted mean is enough for it, and pass `assume_mean_only=True`.
+    or metrics, `Secure` warns. Check that the weighted mean is enough, and pass `assume_mean_only=True`.
     """
 
     def __init__(
