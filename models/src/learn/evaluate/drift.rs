@@ -44,6 +44,9 @@ const TOLD: f64 = 0.01;
 /// Share of values at the ends of a range from which changes among them may matter.
 const MANY_CLIPPED: f64 = 0.05;
 
+/// Description of the rows in the last cell of a category.
+const EMPTY_OR_UNLISTED: &str = "empty or in a category that the schema does not list";
+
 /// Groups of neighbouring values that a distribution is compared by.
 const GROUPS: f64 = 10.0;
 
@@ -427,7 +430,13 @@ impl PeriodRows {
                 .map(|(what, share)| format!("{} of the rows are {what}", percent(share)))
                 .collect();
             let column = printable(&own.what);
-            (!lost.is_empty()).then(|| format!("column {column}: {}", lost.join(", ")))
+            let hint = match own.scale {
+                Scale::Levels(_) => {
+                    ". The job counts both together, but each party's log reports its empty cells"
+                }
+                _ => "",
+            };
+            (!lost.is_empty()).then(|| format!("column {column}: {}{hint}", lost.join(", ")))
         };
         self.seen.iter().filter(|own| own.is_of_column).filter_map(told).collect()
     }
@@ -616,7 +625,8 @@ impl Distribution {
                 ("at the ends of the range or beyond", share(cells.first()) + share(cells.last())),
             ],
             (Scale::Levels(_), Some((last, _))) => {
-                vec![("in a category that the schema does not list", share(Some(last)))]
+                // A category has one cell for both, so the sum cannot separate them.
+                vec![(EMPTY_OR_UNLISTED, share(Some(last)))]
             }
             _ => Vec::new(),
         }

@@ -285,6 +285,7 @@ fn what_is_missing_clipped_or_rare_is_never_passed_over() {
         ),
         (&|row: &mut Vec<String>| row[0] = "99999".into(), "amount", "range or beyond"),
         (&|row: &mut Vec<String>| row[1] = "phone".into(), "channel", "does not list"),
+        (&|row: &mut Vec<String>| row[1].clear(), "channel", "are empty or"),
     ] {
         let (drift, losses) = found(&edited(25, edit));
         let changed: Vec<&str> = drift.changes.iter().map(|change| change.what.as_str()).collect();
