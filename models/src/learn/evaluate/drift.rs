@@ -121,6 +121,8 @@ fn compare_with_training(
     if before.own == 0 {
         doubts.push("the held-out rows cannot tell whether the model got worse".to_owned());
     }
+    // The held-out rows have no columns to compare with, but a new category must not go unmentioned.
+    doubts.extend(now.describe_losses().iter().map(|loss| format!("now: {loss}")));
     doubts.push(
         "held-out rows provide only the AUC and the share of cases, so no column was compared. To compare \
          columns, name an earlier evaluation in place of the model"
