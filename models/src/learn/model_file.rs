@@ -11,7 +11,7 @@ use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::policy::NoiseSpec;
 use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{Schema, Workload};
+use quorate_protocols::workload::{Schema, ScoredModel, Workload};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -131,6 +131,14 @@ impl ModelFile {
         self.state.hash_in(&self.workload)
     }
 
+    /// Returns the hash of the part of this model that scores rows. Evaluations and comparisons report the same hash.
+    ///
+    /// [`ModelFile::hash`] also covers the progress of the training, which those jobs do not receive.
+    #[must_use]
+    pub fn scoring_hash(&self) -> Hash {
+        hash_scored_model(&ScoredModel::new(&self.workload, self.code, &self.state))
+    }
+
     /// How good this model is on held-out rows, as far as that is known.
     #[must_use]
     pub fn evaluation(&self) -> Option<&Evaluation> {
@@ -228,6 +236,11 @@ impl ModelFile {
     pub fn importance(&self) -> Result<Vec<(String, f64)>, LearnError> {
         learner(&self.workload).map_or(Ok(Vec::new()), |learner| learner.importance(&self.state))
     }
+}
+
+/// Returns the [scoring hash](ModelFile::scoring_hash) of a model in a manifest.
+pub(super) fn hash_scored_model(model: &ScoredModel) -> Hash {
+    model.state.hash_in(&model.workload)
 }
 
 /// As [`ModelFile::scores`], of any state.

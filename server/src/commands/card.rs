@@ -79,6 +79,11 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     }
     writeln!(out, "- Job (hash of its manifest): `{}`", model.job)?;
     writeln!(out, "- Model: `{}`", model.hash())?;
+    writeln!(
+        out,
+        "- Scoring hash, which evaluations of this model report: `{}`",
+        model.scoring_hash()
+    )?;
     if let Some(origin) = &model.provenance.origin {
         writeln!(out, "- Continues from: {}", continues(model, origin))?;
     }

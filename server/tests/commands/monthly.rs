@@ -293,3 +293,15 @@ fn a_values_line_turns_na_into_a_level() {
     let is_counted = |line: &str| line.contains("Namibia") && line.contains(&rows.to_string());
     assert!(result.lines().any(is_counted), "{result}");
 }
+
+#[test]
+fn the_card_and_an_evaluation_report_the_same_hash() {
+    let world = deployment(800);
+    train(&world);
+    let (job, result) = evaluate(&world, "--by channel", "m2");
+    let keys: Value =
+        serde_json::from_str(&world.run(&format!("job result {job} --json"))).unwrap();
+    let hash = keys["scoring_hash"].as_str().unwrap();
+    assert!(keys["model_hash"].is_string() && !result.contains("model_hash"), "{result}");
+    assert!(result.contains(hash) && world.run("card model.json").contains(hash), "{result}");
+}

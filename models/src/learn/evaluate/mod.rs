@@ -21,7 +21,7 @@ use super::LearnError;
 use super::data::{Dataset, real_value};
 use super::held_out::{Bins, CalibrationBin, Evaluation};
 use super::learner::{Learner, Model, NewLearner, RoundInput, learner};
-use super::model_file::ModelFile;
+use super::model_file::{ModelFile, hash_scored_model};
 use super::words::{figure, printable, with_other};
 use drift::{DriftChange, PeriodRows};
 pub use groups::GroupStanding;
@@ -41,7 +41,11 @@ impl Learner for EvaluateLearner {
     }
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
-        Ok(json!({ "evaluation": Findings::new(file)? }))
+        let mut keys = json!({ "evaluation": Findings::new(file)? });
+        if let Some(model) = &self.0.model {
+            keys["scoring_hash"] = json!(hash_scored_model(&model.0).to_string());
+        }
+        Ok(keys)
     }
 
     fn lines(&self, file: &ModelFile) -> Result<Vec<String>, LearnError> {

@@ -22,7 +22,7 @@ use super::super::LearnError;
 use super::super::data::Dataset;
 use super::super::held_out::{Bins, Evaluation};
 use super::super::learner::{Learner, NewLearner, RoundInput};
-use super::super::model_file::ModelFile;
+use super::super::model_file::{ModelFile, hash_scored_model};
 use super::super::train::shuffle;
 use super::super::words::{figure, printable};
 use super::{Assessment, counts};
@@ -45,7 +45,11 @@ impl Learner for CompareLearner {
     }
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
-        Ok(json!({ "comparison": ModelComparison::new(file)? }))
+        Ok(json!({
+            "comparison": ModelComparison::new(file)?,
+            "old_scoring_hash": hash_scored_model(&self.0.old.0).to_string(),
+            "new_scoring_hash": hash_scored_model(&self.0.new.0).to_string(),
+        }))
     }
 
     fn lines(&self, file: &ModelFile) -> Result<Vec<String>, LearnError> {

@@ -87,6 +87,13 @@ pub(super) async fn result(
     if json {
         say!("{printed}");
     } else {
+        // Only a training results in a model. The JSON key keeps its released name.
+        if !workload.trains_on_tables()
+            && let Some(fields) = printed.as_object_mut()
+            && let Some(hash) = fields.remove("model_hash")
+        {
+            fields.insert("result_hash".to_owned(), hash);
+        }
         print_short(&printed);
         lines.iter().for_each(|line| say!("{line}"));
     }
@@ -115,13 +122,17 @@ fn sigma_total(manifest: &Manifest, round: u32, members: usize) -> Option<f64> {
 }
 
 /// What people see of a model; the file has all.
-const FOR_PEOPLE: [&str; 15] = [
+const FOR_PEOPLE: [&str; 19] = [
     "job",
     "round",
     "members",
     "rows",
     "loss_before_round",
     "model_hash",
+    "result_hash",
+    "scoring_hash",
+    "old_scoring_hash",
+    "new_scoring_hash",
     "moments",
     "params",
     "tree",

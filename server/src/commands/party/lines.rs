@@ -137,7 +137,7 @@ fn line(event: &PartyEvent) -> String {
         PartyEvent::Waiting { why } => format!("waiting: {why}"),
         PartyEvent::Progress { detail, .. } => detail.clone(),
         PartyEvent::Finished { outcome: JobOutcome::Done, rounds, state } => {
-            format!("done after {rounds} rounds, model {state}")
+            format!("done after {rounds} rounds, result {state}")
         }
         PartyEvent::Finished { outcome, rounds, .. } => {
             format!("ended after {rounds} rounds: the job {}", outcome_text(outcome))

@@ -170,6 +170,9 @@ fn identity(
     part.said("Purpose", said.purpose.as_deref(), "--purpose");
     part.said("Owner", said.owner.as_deref(), "--owner");
     part.proved("Model", model.hash(), SUMS);
+    if model.workload.trains_on_tables() {
+        part.proved("Scoring hash", model.scoring_hash(), SUMS);
+    }
     part.proved("Job", manifest.hash(), "the hash of its manifest");
     for (name, ms) in [("Started", status.created_ms), ("Ended", status.ended_ms)] {
         match ms {
