@@ -49,6 +49,8 @@ impl GroupStanding {
     }
 
     /// Returns whether the alert rates of this group and of the largest group violate the four-fifths rule.
+    ///
+    /// Chance can cause this if alerts are few. [`ImpactInterval::verdict`] accounts for that.
     #[must_use]
     pub fn is_unequal(&self) -> bool {
         let fair = FOUR_FIFTHS..=1.0 / FOUR_FIFTHS;
@@ -65,6 +67,109 @@ impl GroupStanding {
             )
         })
     }
+}
+
+/// The 97.5 % quantile of the normal distribution.
+const NORMAL_QUANTILE: f64 = 1.96;
+
+/// The outcome of the four-fifths rule for one group, allowing for chance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum ImpactVerdict {
+    /// The whole interval satisfies the rule.
+    WithinRule,
+    /// The disparate impact violates the rule, and its interval excludes equal alert rates.
+    Unequal,
+    /// The alerts are too few for either verdict.
+    TooFewToTell,
+}
+
+/// The 95 % confidence interval of a group's disparate impact.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct ImpactInterval {
+    /// Name of the column.
+    pub column: String,
+    /// The group's value in the column.
+    pub value: String,
+    /// Lower limit.
+    pub low: f64,
+    /// Upper limit. If it is infinite, JSON has `null`.
+    pub high: f64,
+    /// Outcome of the four-fifths rule.
+    pub verdict: ImpactVerdict,
+}
+
+impl ImpactInterval {
+    /// Returns whether this is the interval of `group`.
+    #[must_use]
+    pub fn is_of(&self, group: &GroupStanding) -> bool {
+        self.column == group.column && self.value == group.value
+    }
+}
+
+impl core::fmt::Display for ImpactInterval {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        write!(f, "95 % interval {:.2} to {:.2}", self.low, self.high)
+    }
+}
+
+/// An alert rate, with its distances to the limits of its 95 % interval.
+#[derive(Clone, Copy)]
+struct AlertRateInterval {
+    rate: f64,
+    below: f64,
+    above: f64,
+}
+
+impl AlertRateInterval {
+    /// Computes Wilson's interval, and widens it by the `noise` variance of the two cells that count alerts.
+    fn new(group: &GroupStanding, noise: f64) -> Option<Self> {
+        let (rate, rows) = (group.decided?, group.rows as f64);
+        let weight = NORMAL_QUANTILE * NORMAL_QUANTILE / rows;
+        let centre = (rate + weight / 2.0) / (1.0 + weight);
+        let reach = (weight * rate * (1.0 - rate) + weight * weight / 4.0).sqrt() / (1.0 + weight);
+        let widen = |distance: f64| (distance * distance + 2.0 * noise * weight / rows).sqrt();
+        let below = widen(rate - centre + reach).min(rate);
+        Some(Self { rate, below, above: widen(centre + reach - rate) })
+    }
+
+    /// Returns the lower limit of the ratio of this rate to `other`, which can be 0: Donner and Zou, "Closed-form confidence
+    /// intervals for functions of the normal mean and standard deviation" (2012).
+    fn bound_ratio(self, other: Self) -> f64 {
+        let own = self.rate * self.rate - self.below * self.below;
+        if own <= 0.0 {
+            return 0.0;
+        }
+        let theirs = other.rate * other.rate - other.above * other.above;
+        let product = self.rate * other.rate;
+        own / (product + (product * product - own * theirs).max(0.0).sqrt())
+    }
+}
+
+/// Returns the interval of each group that has a disparate impact, except for the largest group of each column.
+pub(super) fn list_intervals(groups: &[GroupStanding], noise: f64) -> Vec<ImpactInterval> {
+    let interval = |group: &GroupStanding| {
+        let peers = groups.iter().filter(|peer| peer.column == group.column);
+        let largest = peers.max_by_key(|peer| peer.rows)?;
+        if largest.value == group.value || group.disparate_impact().is_none() {
+            return None;
+        }
+        let own = AlertRateInterval::new(group, noise)?;
+        let other = AlertRateInterval::new(largest, noise)?;
+        let (low, high) = (own.bound_ratio(other), 1.0 / other.bound_ratio(own));
+        let verdict = if group.is_unequal() && !(low..=high).contains(&1.0) {
+            ImpactVerdict::Unequal
+        } else if low >= FOUR_FIFTHS && high <= 1.0 / FOUR_FIFTHS {
+            ImpactVerdict::WithinRule
+        } else {
+            ImpactVerdict::TooFewToTell
+        };
+        let (column, value) = (group.column.clone(), group.value.clone());
+        Some(ImpactInterval { column, value, low, high, verdict })
+    };
+    groups.iter().filter_map(interval).collect()
 }
 
 /// Rows of a group, by class and by what was decided.

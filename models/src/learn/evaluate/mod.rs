@@ -24,7 +24,7 @@ use super::learner::{Learner, Model, NewLearner, RoundInput, learner};
 use super::model_file::{ModelFile, hash_scored_model};
 use super::words::{figure, printable, with_other};
 use drift::{DriftChange, PeriodRows};
-pub use groups::GroupStanding;
+pub use groups::{GroupStanding, ImpactInterval, ImpactVerdict};
 
 /// A party that scores its rows for an evaluation.
 struct EvaluateLearner(EvaluateSpec);
@@ -42,6 +42,10 @@ impl Learner for EvaluateLearner {
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
         let mut keys = json!({ "evaluation": Findings::new(file)? });
+        let intervals = list_impact_intervals(file)?;
+        if !intervals.is_empty() {
+            keys["impact_intervals"] = json!(intervals);
+        }
         if let Some(model) = &self.0.model {
             keys["scoring_hash"] = json!(hash_scored_model(&model.0).to_string());
         }
@@ -52,7 +56,8 @@ impl Learner for EvaluateLearner {
         let positive = file.schema()?.positive();
         let positive = positive.map(|class| format!("the positive class: {}", printable(class)));
         let found = Findings::new(file)?;
-        let mut lines: Vec<String> = positive.into_iter().chain(text::lines(&found)).collect();
+        let figures = text::lines(&found, &list_impact_intervals(file)?);
+        let mut lines: Vec<String> = positive.into_iter().chain(figures).collect();
         if let Workload::Evaluate(EvaluateSpec { alert_at, .. }) = &file.workload
             && !found.groups.is_empty()
         {
@@ -182,6 +187,15 @@ pub const fn alert_score(file: &ModelFile) -> Option<f64> {
         Workload::Evaluate(spec) => Some(spec.alert_at),
         _ => None,
     }
+}
+
+/// Returns the confidence intervals of the disparate impacts in an evaluation.
+///
+/// # Errors
+/// [`LearnError::State`] if the file is not an evaluation.
+pub fn list_impact_intervals(file: &ModelFile) -> Result<Vec<ImpactInterval>, LearnError> {
+    let opened = EvaluationCounts::new(file)?;
+    Ok(groups::list_intervals(&groups::of(opened.spec, opened.groups)?, opened.noise))
 }
 
 /// The opened counts of an evaluation.

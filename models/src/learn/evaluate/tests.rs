@@ -438,3 +438,37 @@ fn a_model_is_the_baseline_of_its_first_evaluation() {
     let found = drift::compare(&model.into(), &result.into()).unwrap();
     assert!(found.doubts.iter().any(|doubt| doubt.contains("probably changed")), "{found:?}");
 }
+
+#[test]
+fn a_group_is_unequal_only_if_chance_does_not_explain_its_alerts() {
+    let kind = ColumnKind::Numeric { offset: 0.5, scale_log2: -1 };
+    let columns = vec![Column { name: "score".into(), kind }];
+    let schema = Schema { columns, target: "fraud".into(), classes: vec!["0".into(), "1".into()] };
+    let rule = GroupingRule { by: Vec::new(), groups: vec!["sex=F,M".to_owned()] };
+    let workload = rule.of_scores(schema, "score").unwrap();
+    for (women, men, verdict, words) in [
+        (5, 3, ImpactVerdict::TooFewToTell, "too few to tell"),
+        (4, 4, ImpactVerdict::TooFewToTell, "too few to tell"),
+        (2, 0, ImpactVerdict::TooFewToTell, "too few to tell"),
+        (8, 0, ImpactVerdict::Unequal, "UNEQUAL"),
+        (0, 8, ImpactVerdict::Unequal, "UNEQUAL"),
+        (50, 30, ImpactVerdict::Unequal, "UNEQUAL"),
+        (300, 300, ImpactVerdict::WithinRule, "interval 0.89 to 1.12"),
+    ] {
+        let mut text = "score,sex,fraud\n".to_owned();
+        for (sex, rows, alerts) in [("F", 600, women), ("M", 601, men)] {
+            for row in 0..rows {
+                text += &format!("{},{sex},{}\n", if row < alerts { 0.99 } else { 0.001 }, row % 2);
+            }
+        }
+        let file = evaluated(&workload, &Table::parse(text.as_bytes()).unwrap());
+        let intervals = list_impact_intervals(&file).unwrap();
+        assert!(intervals.len() == 1 && intervals[0].verdict == verdict, "{intervals:?}");
+        let lines = file.lines().unwrap().join("\n");
+        assert!(lines.contains(words), "{lines}");
+        assert_eq!(lines.contains("UNEQUAL"), verdict == ImpactVerdict::Unequal, "{lines}");
+        // Noise widens the interval.
+        let noisy = groups::list_intervals(&Assessment::new(&file).unwrap().groups, 1e4);
+        assert_eq!(noisy[0].verdict, ImpactVerdict::TooFewToTell);
+    }
+}

@@ -2,11 +2,11 @@
 
 use super::super::words::{figure, printable};
 use super::drift::{DriftChange, LEAST_ROWS, is_time};
-use super::{Assessment, Findings, GroupStanding, Slice};
+use super::{Assessment, Findings, GroupStanding, ImpactInterval, ImpactVerdict, Slice};
 
 /// A line for each doubt, which readers must know before the figures, for all rows, for each value of a column, each group and
 /// each change.
-pub(super) fn lines(found: &Findings) -> Vec<String> {
+pub(super) fn lines(found: &Findings, intervals: &[ImpactInterval]) -> Vec<String> {
     let mut lines: Vec<String> =
         found.doubts.iter().map(|doubt| format!("note: {doubt}")).collect();
     lines.push(format!("all rows: {}", found.all.figures()));
@@ -14,7 +14,10 @@ pub(super) fn lines(found: &Findings) -> Vec<String> {
         let Slice { column, value, evaluation } = slice;
         format!("{} {}: {}", printable(column), printable(value), evaluation.figures())
     }));
-    lines.extend(found.groups.iter().filter(|group| group.rows > 0).map(group));
+    let groups = found.groups.iter().filter(|own| own.rows > 0);
+    lines.extend(
+        groups.map(|own| group(own, intervals.iter().find(|interval| interval.is_of(own)))),
+    );
     lines.extend(changes(&found.changes));
     lines
 }
@@ -52,7 +55,7 @@ fn changes(all: &[DriftChange]) -> Vec<String> {
     of_slices.flat_map(of_slice).collect()
 }
 
-fn group(group: &GroupStanding) -> String {
+fn group(group: &GroupStanding, interval: Option<&ImpactInterval>) -> String {
     let figures = [
         ("alert rate", group.decided),
         ("recall", group.found),
@@ -75,8 +78,19 @@ fn group(group: &GroupStanding) -> String {
     } else {
         format!("; too few rows or alerts to compute {}", untold.join(", "))
     };
-    let mark = if group.is_unequal() { "; UNEQUAL by the four-fifths rule" } else { "" };
-    format!("{column} {value}: {} rows, {}{few}{mark}", group.rows, known.join(", "))
+    let mark = match interval.map(|interval| interval.verdict) {
+        Some(ImpactVerdict::Unequal) => "; UNEQUAL by the four-fifths rule",
+        Some(ImpactVerdict::TooFewToTell) if group.is_unequal() => {
+            "; outside the four-fifths rule, but the alerts are too few to tell whether chance explains this"
+        }
+        Some(ImpactVerdict::TooFewToTell) => {
+            "; the alerts are too few to tell whether the four-fifths rule holds"
+        }
+        Some(ImpactVerdict::WithinRule) | None => "",
+    };
+    // The disparate impact is the last figure.
+    let interval = interval.map_or_else(String::new, |interval| format!(" ({interval})"));
+    format!("{column} {value}: {} rows, {}{interval}{few}{mark}", group.rows, known.join(", "))
 }
 
 impl core::fmt::Display for DriftChange {

@@ -2,7 +2,9 @@
 
 use quorate_client::api::{Evaluation, Hex32};
 use quorate_client::learn::evaluate::drift::{Drift, DriftChange, compare};
-use quorate_client::learn::evaluate::{Findings, GroupStanding, alert_score};
+use quorate_client::learn::evaluate::{
+    Findings, GroupStanding, ImpactVerdict, alert_score, list_impact_intervals,
+};
 
 use super::{AGGREGATOR, ClaimSection, ClaimSupport, MANIFEST, SUMS, Sources};
 use crate::commands::dossier::sources::CheckedJob;
@@ -174,11 +176,23 @@ fn add_groups(part: &mut ClaimSection, check: &CheckedJob, groups: &[GroupStandi
     if let Some(score) = alert_score(&check.model) {
         part.proved("Score threshold for alerts", format!("{score:.4}"), MANIFEST);
     }
-    for group in groups.iter().filter(|group| group.is_unequal()) {
+    // The groups come from the same counts, so this cannot fail.
+    let intervals = list_impact_intervals(&check.model).unwrap_or_default();
+    for group in groups {
+        let Some(interval) = intervals.iter().find(|interval| interval.is_of(group)) else {
+            continue;
+        };
         let title = format!("Group {} {}, in {}", group.column, group.value, name(check));
         let impact = figure(group.disparate_impact(), 3);
-        let mark = format!("UNEQUAL by the four-fifths rule: the disparate impact is {impact}");
-        part.proved(&title, mark, SUMS);
+        let impact = format!("the disparate impact is {impact} ({interval})");
+        if interval.verdict == ImpactVerdict::Unequal {
+            part.proved(&title, format!("UNEQUAL by the four-fifths rule: {impact}"), SUMS);
+        } else if interval.verdict == ImpactVerdict::TooFewToTell {
+            let mark = format!(
+                "the alerts are too few to tell whether the four-fifths rule holds: {impact}"
+            );
+            part.claim(&title, mark, ClaimSupport::NotKnown, SUMS);
+        }
     }
     let header = [["group", "rows"].as_slice(), &SHARES].concat();
     let title = "Decisions by group, compared with the largest group";
