@@ -14,7 +14,7 @@ use quorate_client::learn::train::poisoned;
 use quorate_client::result_file::write_result;
 use quorate_client::schema_file::PartySchema;
 use quorate_client::scoring::RowsToScore;
-use quorate_client::table::{ReadOptions, TableOrigin};
+use quorate_client::table::{ReadOptions, Table, TableOrigin};
 use quorate_protocols::workload::{BoostSpec, Schema};
 
 use crate::errors::{misused, warn};
@@ -22,15 +22,27 @@ use crate::frames::Frame;
 
 /// The rows of a frame as a model reads them; `own` is the party's schema file. Its owner is warned of what does not fit.
 fn rows(py: Python<'_>, schema: &Schema, frame: &Frame, own: Option<PathBuf>) -> PyResult<Dataset> {
+    Ok(read_frame(py, schema, frame, own)?.1)
+}
+
+/// Returns the frame as a table with the model's column names, and its [`rows`].
+fn read_frame(
+    py: Python<'_>,
+    schema: &Schema,
+    frame: &Frame,
+    own: Option<PathBuf>,
+) -> PyResult<(Table, Dataset)> {
     let origin = TableOrigin::from(frame);
     let read = py.detach(|| {
         let mut table = origin.read(&ReadOptions::default())?;
         let own = own.map(|file| PartySchema::read(&file)).transpose()?;
-        RowsToScore::read(&mut table, schema, &own.map(|file| file.own()).unwrap_or_default())
+        let read =
+            RowsToScore::read(&mut table, schema, &own.map(|file| file.own()).unwrap_or_default());
+        read.map(|read| (table, read))
     });
-    let RowsToScore { data, warnings, .. } = read.map_err(|error| misused(py, error))?;
+    let (table, RowsToScore { data, warnings, .. }) = read.map_err(|error| misused(py, error))?;
     warn(py, warnings)?;
-    Ok(data)
+    Ok((table, data))
 }
 
 /// For each row a value for each class, as 64-bit floats; the model is its file's text.
@@ -60,9 +72,12 @@ pub(crate) fn reasons(
     own: Option<PathBuf>,
 ) -> PyResult<String> {
     let file: ModelFile = serde_json::from_str(model).map_err(|error| misused(py, error))?;
-    let data = rows(py, file.schema().map_err(|error| misused(py, error))?, frame, own)?;
+    let (table, data) =
+        read_frame(py, file.schema().map_err(|error| misused(py, error))?, frame, own)?;
     let found = py.detach(|| Reasons::new(&file, &data)).map_err(|error| misused(py, error))?;
-    let texts: Vec<String> = (0..found.rows.len()).map(|row| found.text(row, count)).collect();
+    let texts: Vec<String> = (0..found.rows.len())
+        .map(|row| found.describe_with_values(row, count, &table, row))
+        .collect();
     Ok(serde_json::json!({ "features": found.features, "rows": found.rows, "texts": texts })
         .to_string())
 }

@@ -4,6 +4,7 @@ use super::LearnError;
 use super::data::Dataset;
 use super::learner::learner;
 use super::model_file::ModelFile;
+use crate::table::Table;
 
 /// How much features moved the scores of some rows, in log-odds; where the target is a number in its unit.
 pub struct Reasons {
@@ -28,6 +29,28 @@ impl Reasons {
     /// The `count` columns that moved a row's score most, as text; levels of one column count together.
     #[must_use]
     pub fn text(&self, row: usize, count: usize) -> String {
+        self.describe(row, count, |_| String::new())
+    }
+
+    /// Returns [`Reasons::text`] with the value of each column. `table_row` is the position of the same row in `table`.
+    #[must_use]
+    pub fn describe_with_values(
+        &self,
+        row: usize,
+        count: usize,
+        table: &Table,
+        table_row: usize,
+    ) -> String {
+        self.describe(row, count, |column| {
+            match table.position(column).map(|at| table.text(table_row, at)) {
+                Ok("") => " (no value)".to_owned(),
+                Ok(value) => format!(" (value {value})"),
+                Err(_) => String::new(),
+            }
+        })
+    }
+
+    fn describe(&self, row: usize, count: usize, suffix: impl Fn(&str) -> String) -> String {
         let mut columns: Vec<(&str, f64)> = Vec::new();
         let moved = self.rows.get(row).into_iter().flatten();
         for (name, value) in self.features.iter().zip(moved) {
@@ -39,6 +62,22 @@ impl Reasons {
         }
         columns.sort_by(|a, b| b.1.abs().total_cmp(&a.1.abs()));
         let shown = columns.iter().take(count).filter(|(_, value)| value.abs() >= 0.005);
-        shown.map(|(column, value)| format!("{column} {value:+.2}")).collect::<Vec<_>>().join("; ")
+        let shown = shown.map(|&(column, value)| format!("{column} {value:+.2}{}", suffix(column)));
+        shown.collect::<Vec<_>>().join("; ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reason_shows_the_value_in_its_own_row() {
+        let table = Table::parse(b"amount,entry\n7,chip\n516.9,\n").unwrap();
+        let features = ["amount", "entry=chip"].map(str::to_owned).into();
+        let reasons = Reasons { features, rows: vec![vec![1.5, -0.25, 0.0]] };
+        assert_eq!(reasons.text(0, 2), "amount +1.50; entry -0.25");
+        let text = reasons.describe_with_values(0, 2, &table, 1);
+        assert_eq!(text, "amount +1.50 (value 516.9); entry -0.25 (no value)");
     }
 }

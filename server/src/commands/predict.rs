@@ -1,5 +1,6 @@
 //! `quorate predict`: scores rows with a model that a job has trained.
 
+use std::collections::HashSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -15,6 +16,7 @@ use quorate_client::scoring::RowsToScore;
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{OwnColumns, spreadsheet_text};
 use quorate_client::trainer::refuse_lost;
+use quorate_protocols::workload::Schema;
 
 use super::rows::{number, texts, write};
 
@@ -47,7 +49,7 @@ pub(super) struct PredictArgs {
     /// on the parties' validation rows.
     #[arg(long, value_name = "SHARE")]
     precision: Option<f64>,
-    /// Number of reasons per row: the columns that changed its score most. The default for alerts is 3.
+    /// Number of reasons per row: the columns that changed its score most, with their values. The default for alerts is 3.
     #[arg(long, value_name = "N")]
     reasons: Option<usize>,
     /// Output file for each feature's contribution to each score. For boosted trees these are exact Shapley values.
@@ -120,6 +122,14 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
         Some(name) => Some(table.position(name)?),
         None => table.position("id").ok(),
     };
+    // Adding the column unasked would shift the columns that scripts read.
+    if are_alerts && id.is_none() {
+        let column = find_id_column(&table, schema)
+            .map_or_else(|| "COLUMN".to_owned(), |name| format!("{name:?}"));
+        eprintln!(
+            "note: alerts are identified only by their line; to write an identifier too, add --id {column}"
+        );
+    }
     let scores = model.scores(&data)?;
     let classes = &schema.classes;
     let (rows, count) = chosen(args, &model, &scores)?;
@@ -174,14 +184,31 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
         let own = id.map(|id| text(table.text(row, id)));
         let values = shown.iter().filter_map(|class| scores.get(*class)).map(f64::to_string);
         let first = [table.line(row).to_string()].into_iter().chain(own).chain(class);
-        let why =
-            reasons.as_ref().filter(|_| count > 0).map(|reasons| text(&reasons.text(place, count)));
+        let why = reasons
+            .as_ref()
+            .filter(|_| count > 0)
+            .map(|reasons| text(&reasons.describe_with_values(place, count, &table, row)));
         writer.write_record(first.chain(values).chain(why))?;
     }
     match writer.flush() {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
         done => done.context("cannot write the scores"),
     }
+}
+
+/// Returns the first column that the model does not use, and whose first rows all have different values.
+fn find_id_column<'a>(table: &'a Table, schema: &Schema) -> Option<&'a str> {
+    const SAMPLE_ROWS: usize = 1000;
+    let is_id = |at: usize, name: &str| {
+        let mut seen = HashSet::new();
+        name != schema.target
+            && schema.columns.iter().all(|column| column.name != name)
+            && (0..table.rows().min(SAMPLE_ROWS))
+                .map(|row| table.text(row, at))
+                .all(|id| !id.is_empty() && seen.insert(id))
+    };
+    let mut names = table.header().iter().map(String::as_str).enumerate();
+    names.find(|&(at, name)| is_id(at, name)).map(|(_, name)| name)
 }
 
 /// Returns the index of the class with the highest score. The first class wins a tie.

@@ -305,3 +305,14 @@ fn the_card_and_an_evaluation_report_the_same_hash() {
     assert!(keys["model_hash"].is_string() && !result.contains("model_hash"), "{result}");
     assert!(result.contains(hash) && world.run("card model.json").contains(hash), "{result}");
 }
+
+#[test]
+fn alerts_suggest_an_id_column_and_their_reasons_have_values() {
+    let world = deployment(800);
+    train(&world);
+    let done = world.attempt("predict model.json 0-m2.csv --alerts 3");
+    assert!(text(&done.stderr).contains("add --id \"customer_id\""), "{}", text(&done.stderr));
+    assert!(text(&done.stdout).contains("(value M)"), "{}", text(&done.stdout));
+    let done = world.attempt("predict model.json 0-m2.csv --alerts 3 --id customer_id");
+    assert!(text(&done.stdout).contains("CUST20") && !text(&done.stderr).contains("--id"));
+}
