@@ -128,6 +128,11 @@ def test_a_training_continues_and_explains_its_scores(table):
     odds = sum(second.contributions(table).values())
     assert np.allclose(1 / (1 + np.exp(-odds)), second.scores(table)[:, 1], atol=1e-6)
     assert all(text.startswith("amount") for text in second.reasons(table, 1))
+    inferred = quorate.Schema.infer(table[["amount"]].assign(y=np.arange(len(table)) % 2), "y")
+    own = quorate.Schema({**inferred.fields, "rename": {"Betrag": "amount"}})
+    renamed = table.rename(columns={"amount": "Betrag"})
+    assert (second.scores(renamed, schema=own) == second.scores(table)).all()
+    assert second.reasons(renamed, 1, schema=own) == second.reasons(table, 1)
 
 
 ONES = np.ones(2)

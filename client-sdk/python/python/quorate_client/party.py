@@ -24,6 +24,7 @@ from .arrays import describe_array, describe_layout, flatten, label_order, to_ar
 from .frames import to_frame
 from .jobs import WORKLOADS
 from .results import Evaluation, Mean, Model, Opened, Part, Scores, Statistics, Tuned
+from .schema import _schema_file
 
 Listener = Callable[[dict[str, Any]], None]
 #: Seconds without a word: before a wait is told, and between two lines about what a call does.
@@ -415,13 +416,13 @@ class Job:
         return vector
 
     def _take_part(self, data: Any, schema: Any, lose: float | None, score: int | None) -> Any:
-        own = None if schema is None else os.path.expanduser(str(schema))
-        return json.loads(self._core.take_part(self.id, to_frame(data), own, lose, score))
+        with _schema_file(schema) as own:
+            return json.loads(self._core.take_part(self.id, to_frame(data), own, lose, score))
 
     def stats(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Statistics:
         """Takes part in a statistics job with a frame, and returns the statistics over all parties.
 
-        A repeated call returns the stored result. `schema` is this party's own schema file, which maps its data to
+        A repeated call returns the stored result. `schema` is this party's own `Schema` or its file, which maps its data to
         the job's columns. `lose` is the maximum fraction of a column that may be outside the job's range or
         categories. If a column exceeds it, the party warns you and contributes no rows, which the others cannot see.
         In a job with noise, the party only warns you.

@@ -18,6 +18,7 @@ import numpy.typing as npt
 
 from . import _core, binary
 from .frames import to_frame
+from .schema import Schema, _schema_file
 
 if TYPE_CHECKING:
     from .party import Job
@@ -311,16 +312,15 @@ class Model:
         return booster
 
     def scores(
-        self, data: Any, *, schema: str | PathLike[str] | None = None
+        self, data: Any, *, schema: Schema | str | PathLike[str] | None = None
     ) -> npt.NDArray[np.float64]:
         """Returns a score per class, or the predicted number, for each row of a frame, as `quorate predict` does.
 
-        `schema` is this party's own schema file. Values that do not fit the model cause a Python warning.
+        `schema` is this party's own `Schema`, or its file. Values that do not fit the model cause a Python warning.
         """
         frame = to_frame(data)
-        scores = _core.scores(
-            json.dumps(self.document), frame, schema and Path(schema).expanduser()
-        )
+        with _schema_file(schema) as own:
+            scores = _core.scores(json.dumps(self.document), frame, own)
         found = np.frombuffer(scores, dtype=np.float64)
         return found.reshape(frame.shape[0], -1)
 
@@ -331,7 +331,7 @@ class Model:
         precision: float | None = None,
         number: int | None = None,
         share: float | None = None,
-        schema: str | PathLike[str] | None = None,
+        schema: Schema | str | PathLike[str] | None = None,
     ) -> npt.NDArray[np.int64]:
         """Returns the positions of the alerts in a frame, highest score first, as `quorate predict` selects them.
 
@@ -349,14 +349,14 @@ class Model:
         return order[:most]
 
     def reasons(
-        self, data: Any, count: int = 3, *, schema: str | PathLike[str] | None = None
+        self, data: Any, count: int = 3, *, schema: Schema | str | PathLike[str] | None = None
     ) -> list[str]:
         """Returns the `count` columns that changed each row's score most, as `quorate predict` writes them."""
         texts: list[str] = self._explain(data, count, schema)["texts"]
         return texts
 
     def contributions(
-        self, data: Any, *, schema: str | PathLike[str] | None = None
+        self, data: Any, *, schema: Schema | str | PathLike[str] | None = None
     ) -> dict[str, npt.NDArray[np.float64]]:
         """Returns each feature's contribution to the log-odds of each row, as columns for a frame.
 
@@ -368,9 +368,9 @@ class Model:
         values = np.array(found["rows"], dtype=np.float64).reshape(-1, len(names))
         return dict(zip(names, values.T, strict=True))
 
-    def _explain(self, data: Any, count: int, schema: str | PathLike[str] | None) -> Any:
-        own = schema and Path(schema).expanduser()
-        return json.loads(_core.reasons(json.dumps(self.document), to_frame(data), count, own))
+    def _explain(self, data: Any, count: int, schema: Schema | str | PathLike[str] | None) -> Any:
+        with _schema_file(schema) as own:
+            return json.loads(_core.reasons(json.dumps(self.document), to_frame(data), count, own))
 
     def suspicious(self, data: Any) -> list[dict[str, Any]]:
         """Returns the rows of a frame that may have been poisoned, as `quorate party check-rows` does.

@@ -5,9 +5,11 @@ from __future__ import annotations
 import json
 import os
 import re
+import tempfile
 import tomllib
 import warnings
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from os import PathLike
 from typing import Any
@@ -143,3 +145,19 @@ class Schema:
             )
         found: dict[str, Any] = json.loads(_core.job_schema(json.dumps(dict(self.fields))))
         return found
+
+
+@contextmanager
+def _schema_file(schema: Schema | str | PathLike[str] | None) -> Iterator[str | None]:
+    """Yields the path of a schema file. A `Schema` is written to a temporary file."""
+    if isinstance(schema, Schema):
+        with tempfile.TemporaryDirectory() as folder:
+            path = os.path.join(folder, "schema.toml")
+            schema.save(path)
+            yield path
+    elif isinstance(schema, str | PathLike):
+        yield os.path.expanduser(schema) or None
+    elif schema is None:
+        yield None
+    else:
+        raise TypeError(f"schema must be a Schema or a path, not {type(schema).__name__}")
