@@ -25,9 +25,13 @@ use serde::{Deserialize, Serialize};
 use crate::accountant::BudgetError;
 use crate::blob::{Blob, BlobReader, BlobWriter};
 use crate::clock::now_ms;
+use crate::payments::civil::format_time;
 use crate::store::{Batch, Store};
 use crate::table::{ComparisonStep, CopyComparison, Difference, Table, TableCopyDecoder};
-pub use erasure::{CopyErasureReceipt, CopySelection, StoredTableCopy, erase_copies, list_copies};
+pub use erasure::{
+    CopyErasureReceipt, CopySelection, CustomerSelector, SearchedTableCopy, StoredTableCopy,
+    erase_copies, list_copies, search_copies,
+};
 pub(crate) use trained::TableUse;
 
 /// Kind of the records with the versions of a data set, by its name.
@@ -129,19 +133,48 @@ const NO_COPIES: &str = "this party took part in earlier sums, but its store has
     others continue without this party, which reveals its figures";
 
 impl NearVersion {
-    /// Tells the owner that the job gets this copy, which was given so many `days` ago.
-    fn describe_wait(&self, days: u64) -> String {
-        let rows = self.difference.rows;
-        let deleted = match self.deleted {
-            0 => String::new(),
-            removed => format!(" So the job still counts {removed} rows that you have deleted."),
-        };
-        format!(
-            "{rows} rows of the table have changed since it was given {days} days ago. This job gets the table as it was then, \
-             because so small a change would show in the difference of two results.{deleted} The change counts as soon as three \
-             parties have {LEAST_ROWS} changed rows each. To let it count now, agree with --seen-alone that the others may learn \
-             these rows, in all columns"
-        )
+    /// Explains that the job gets the old `copy`, when deleted rows stop counting, and how to stop them at once.
+    fn describe_wait(&self, copy: &TableVersion, memory: &TableMemory) -> String {
+        let (rows, now) = (self.difference.rows, now_ms());
+        let mut text = format!(
+            "{rows} rows of the table have changed, but this job does not use the changes. It gets the table that you supplied \
+             at {}, because the others could work out so small a change from two results.",
+            format_time(copy.given_ms / 1000)
+        );
+        if self.deleted > 0 {
+            text +=
+                &format!(" So the job still counts {} rows that you have deleted.", self.deleted);
+        }
+        text += &format!(
+            " The change counts as soon as three parties have {LEAST_ROWS} changed rows each."
+        );
+        if self.difference.removed > 0 {
+            // The period starts with the first job that misses the rows, and a check is not a job.
+            let (since, condition) = match copy.missing_since_ms {
+                0 => (now, " if you take part in a job today"),
+                since => (since, ""),
+            };
+            text += &format!(
+                " Otherwise new jobs stop using deleted or replaced rows at {}{condition}. After that, this party needs two other \
+                 changed tables or your consent to take part. From {}, it first offers a table without these rows and without \
+                 {LEAST_ROWS} others.",
+                format_time((since + ERASED_WITHIN_MS) / 1000),
+                format_time((since + ERASED_FROM_MS) / 1000)
+            );
+        }
+        // A job keeps the table that it has read.
+        let job = if memory.is_preview { memory.job.as_str() } else { "NEXT_JOB" };
+        text += &format!(
+            " To let the change count at once, run `quorate party --job {job} --data-set {} --seen-alone` with your usual \
+             flags. The others can then learn these rows, in all columns. They may also continue without this party, which \
+             reveals its figures",
+            memory.data_set
+        );
+        if self.difference.removed > 0 {
+            text += ". After that job, erase a customer's stored copies with `quorate party erase-copies --store DIR \
+                     --containing COLUMN=VALUE`";
+        }
+        text
     }
 }
 
@@ -209,7 +242,7 @@ impl TableMemory {
             _ if self.seen_alone => (table, None),
             Some(near) if near.difference.rows == 0 => (table, None),
             Some(near) => {
-                let note = near.describe_wait(days_since(known.all[near.at].given_ms));
+                let note = near.describe_wait(&known.all[near.at], self);
                 (self.read_instead(&known.all[near.at], table).await?, Some(note))
             }
             None if known.all.is_empty() => (table, self.known.map(|_| NO_COPIES.to_owned())),
@@ -280,7 +313,7 @@ impl TableMemory {
                     );
                     (next, (left, Some(note)))
                 } else {
-                    let note = near.describe_wait(days);
+                    let note = near.describe_wait(&known.all[near.at], self);
                     (number, (copy, Some(note)))
                 }
             }

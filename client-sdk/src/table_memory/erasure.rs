@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::bail;
+use quorate_crypto::merkle::chunk_count;
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::wire::{Name, decode_own, encode};
 use serde::Serialize;
@@ -17,9 +18,11 @@ use super::{
     COPY_ROWS, COPY_SPACE, GIVEN, GivenTable, TABLES, TableMemory, TableVersion, Versions,
     copy_space,
 };
+use crate::blob::{Blob, BlobReader};
 use crate::clock::now_ms;
 use crate::machine::log_line;
 use crate::store::{Batch, Store, StoreError};
+use crate::table::{Cell, ReadOptions, TableCopyDecoder};
 
 /// Kind of the records that mark an unfinished job whose table was erased, by the job's id.
 pub(super) const ABANDONED: &str = "table-erased";
@@ -52,6 +55,67 @@ pub struct CopySelection {
     pub keeps_latest: bool,
     /// Whether copies are erased even if unfinished jobs use them. The party cannot continue those jobs.
     pub abandons_jobs: bool,
+    /// The customer whose rows a copy must contain to be erased. Copies without that column are kept.
+    pub containing: Option<CustomerSelector>,
+}
+
+/// The value that identifies a customer's rows, parsed from `COLUMN=VALUE`.
+#[derive(Clone, Debug)]
+pub struct CustomerSelector {
+    column: String,
+    value: String,
+}
+
+impl std::str::FromStr for CustomerSelector {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text.split_once('=').map(|(column, value)| (column.trim(), value.trim())) {
+            Some((column, value)) if !column.is_empty() && !value.is_empty() => {
+                Ok(Self { column: column.to_owned(), value: value.to_owned() })
+            }
+            _ => Err("expected COLUMN=VALUE, such as customer_id=K7000267".to_owned()),
+        }
+    }
+}
+
+impl CustomerSelector {
+    /// Counts the customer's rows in a copy. Returns `None` if the copy lacks the column.
+    async fn count_rows(
+        &self,
+        store: &Store,
+        data_set: &str,
+        copy: &TableVersion,
+    ) -> anyhow::Result<Option<usize>> {
+        let blob = Blob::from_record(&copy.copy)?;
+        let chunks = chunk_count(blob.info().len);
+        let reader = BlobReader::new(store.blobs(), &copy_space(data_set, copy), blob);
+        let mut decoder = TableCopyDecoder::default();
+        for index in 0..chunks {
+            decoder.push(&reader.chunk(index).await?);
+        }
+        let table = decoder.finish(&ReadOptions::default())?;
+        let Ok(column) = table.position(&self.column) else { return Ok(None) };
+        // A copy stores plain numbers without their spelling.
+        let number = self.value.parse::<f64>().ok();
+        let is_match = |row: &usize| match table.cell(*row, column) {
+            Cell::Text(text) => text.trim().eq_ignore_ascii_case(&self.value),
+            Cell::Number(own) => number.is_some_and(|number| number.total_cmp(&own).is_eq()),
+            Cell::Empty => false,
+        };
+        Ok(Some((0..table.rows()).filter(is_match).count()))
+    }
+}
+
+/// The result of searching one copy for a customer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct SearchedTableCopy {
+    /// The copy that was searched.
+    #[serde(flatten)]
+    pub copy: StoredTableCopy,
+    /// Number of the customer's rows, or `None` if the copy lacks the column and so may still hold such rows.
+    pub matching_rows: Option<usize>,
 }
 
 /// The receipt of an erasure.
@@ -135,9 +199,18 @@ impl DataSetCopies {
     }
 
     /// Moves the copies to the garbage in memory. Returns them, and the writes that store this change.
-    fn discard(&mut self, keeps_latest: bool) -> (Vec<StoredTableCopy>, Batch) {
+    ///
+    /// The copies in the `spared` namespaces are kept.
+    fn discard(
+        &mut self,
+        keeps_latest: bool,
+        spared: &BTreeSet<String>,
+    ) -> (Vec<StoredTableCopy>, Batch) {
         let latest = self.known.all.last().map(|copy| copy.number).filter(|_| keeps_latest);
-        let is_kept = |copy: &TableVersion| Some(copy.number) == latest;
+        let name = self.name.clone();
+        let is_kept = |copy: &TableVersion| {
+            Some(copy.number) == latest || spared.contains(&copy_space(&name, copy))
+        };
         let mut spaces: BTreeSet<String> = self.rows.keys().cloned().collect();
         spaces.extend(self.copies().map(|copy| copy_space(&self.name, copy)));
         spaces.extend(std::mem::take(&mut self.known.garbage));
@@ -179,6 +252,43 @@ pub async fn list_copies(store: &Store, party: &Name) -> anyhow::Result<Vec<Stor
     Ok(all.iter().flat_map(|set| set.copies().map(|copy| set.describe(copy))).collect())
 }
 
+/// Searches every table copy in the store of `party` for a customer.
+///
+/// # Errors
+/// Failures of the store, or a column that no copy has.
+pub async fn search_copies(
+    store: &Store,
+    party: &Name,
+    customer: &CustomerSelector,
+) -> anyhow::Result<Vec<SearchedTableCopy>> {
+    let sets = DataSetCopies::load_all(store, party).await?;
+    Ok(search_sets(store, &sets, customer).await?.into_iter().map(|(_, found)| found).collect())
+}
+
+/// Returns the namespace and the search result of each copy in `sets`.
+async fn search_sets(
+    store: &Store,
+    sets: &[DataSetCopies],
+    customer: &CustomerSelector,
+) -> anyhow::Result<Vec<(String, SearchedTableCopy)>> {
+    let mut all = Vec::new();
+    for set in sets {
+        let copies: Vec<&TableVersion> = set.copies().collect();
+        for copy in copies {
+            let matching_rows = customer.count_rows(store, &set.name, copy).await?;
+            let found = SearchedTableCopy { copy: set.describe(copy), matching_rows };
+            all.push((copy_space(&set.name, copy), found));
+        }
+    }
+    if !all.is_empty() && all.iter().all(|(_, found)| found.matching_rows.is_none()) {
+        bail!(
+            "no stored copy has a column {:?}; check its spelling, or use the job's name if your schema file renames it",
+            customer.column
+        );
+    }
+    Ok(all)
+}
+
 /// Erases table copies from the blobs, the database and its log, and records an audit event. The party must not be running.
 ///
 /// If the call is interrupted, repeat it to complete the erasure.
@@ -197,9 +307,17 @@ pub async fn erase_copies(
             bail!("the store has no data set {name}; `quorate party list-copies` lists its copies");
         }
     }
+    let mut spared = BTreeSet::new();
+    if let Some(customer) = &selection.containing {
+        for (space, found) in search_sets(store, &sets, customer).await? {
+            if found.matching_rows.unwrap_or(0) == 0 {
+                spared.insert(space);
+            }
+        }
+    }
     let (mut erased, mut batch) = (Vec::new(), Batch::new());
     for set in &mut sets {
-        let (copies, writes) = set.discard(selection.keeps_latest);
+        let (copies, writes) = set.discard(selection.keeps_latest, &spared);
         erased.extend(copies);
         batch = batch.and(writes);
     }

@@ -316,3 +316,30 @@ fn alerts_suggest_an_id_column_and_their_reasons_have_values() {
     let done = world.attempt("predict model.json 0-m2.csv --alerts 3 --id customer_id");
     assert!(text(&done.stdout).contains("CUST20") && !text(&done.stderr).contains("--id"));
 }
+
+#[test]
+fn the_owner_finds_and_erases_the_copies_that_contain_a_customer() {
+    const CUSTOMER: &str = "--store bank-0 --containing customer_id=CUST10000007";
+    let world = deployment(400);
+    for (files, set) in [("m1", "m"), ("m2", "m"), ("m1", "other")] {
+        run_job(&world, STATS, files, set);
+    }
+    let job = world.run(STATS);
+    world.write("shorter.csv", &table(0, 2, 399));
+    let said = check(&world, &job, "--data shorter.csv --data-set m");
+    let command = format!("quorate party --job {} --data-set m --seen-alone", job.trim());
+    for words in [command.as_str(), "stop using deleted or replaced rows at 2", "can then learn"] {
+        assert!(said.contains(words), "{said}");
+    }
+
+    let listed = world.run(&format!("party list-copies {CUSTOMER}"));
+    assert!(listed.contains("matching rows are in 2 of 3 copies"), "{listed}");
+    let said = world.fail("party erase-copies --store bank-0 --containing typo=CUST10000007");
+    assert!(said.contains("no stored copy has a column"), "{said}");
+    let receipt = world.run(&format!("party erase-copies {CUSTOMER} --data-set other"));
+    assert!(receipt.contains("not erased: data set m, version 0"), "{receipt}");
+    let receipt = world.run(&format!("party erase-copies {CUSTOMER}"));
+    assert!(!receipt.contains("not erased") && !receipt.contains("counts as changed"), "{receipt}");
+    assert_eq!(list_copies(&world), json!([["m", 1]]));
+    assert!(!contains_text(&world.path("bank-0"), "CUST10000007"));
+}

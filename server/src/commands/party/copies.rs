@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use clap::Args;
 use quorate_client::payments::civil::format_time;
 use quorate_client::table_memory::{
-    CopyErasureReceipt, CopySelection, StoredTableCopy, erase_copies, list_copies,
+    CopyErasureReceipt, CopySelection, CustomerSelector, SearchedTableCopy, StoredTableCopy,
+    erase_copies, list_copies, search_copies,
 };
 use quorate_protocols::wire::Name;
 use serde_json::json;
@@ -21,6 +22,9 @@ pub(super) struct ListCopiesArgs {
     /// Store folder of the party.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
+    /// Customer to search for, such as `customer_id=K7000267`. The command counts the matching rows in every copy.
+    #[arg(long, value_name = "COLUMN=VALUE")]
+    containing: Option<CustomerSelector>,
     /// Output as JSON.
     #[arg(long)]
     json: bool,
@@ -36,11 +40,15 @@ pub(super) struct EraseCopiesArgs {
     store: PathBuf,
     /// Data set whose copies are erased, as `quorate party list-copies` names it.
     #[arg(long, value_name = "NAME", value_parser = parse_name)]
-    #[arg(required_unless_present = "all", conflicts_with = "all")]
+    #[arg(required_unless_present_any = ["all", "containing"], conflicts_with = "all")]
     data_set: Option<Name>,
     /// Erasure of the copies of all data sets.
     #[arg(long)]
     all: bool,
+    /// Customer whose copies are erased, such as `customer_id=K7000267`. The command erases each whole copy that has a
+    /// matching row, in all data sets unless you name one.
+    #[arg(long, value_name = "COLUMN=VALUE", conflicts_with = "keep_latest")]
+    containing: Option<CustomerSelector>,
     /// Retention of the latest copy of each data set, so that the differencing guard can still measure changes.
     #[arg(long)]
     keep_latest: bool,
@@ -57,6 +65,17 @@ pub(super) struct EraseCopiesArgs {
 /// Prints the copies in the store.
 pub(super) async fn list(args: ListCopiesArgs) -> anyhow::Result<()> {
     let (store, party) = open(args.store, &args.store_args).await?;
+    if let Some(customer) = &args.containing {
+        let copies = search_copies(&store, &party, customer).await?;
+        if args.json {
+            say!("{}", json!({ "party": party, "copies": copies }));
+            return Ok(());
+        }
+        copies.iter().for_each(|found| say!("{}", describe_search(found)));
+        let count = copies.iter().filter(|found| found.matching_rows.unwrap_or(0) > 0).count();
+        say!("{party}: matching rows are in {count} of {} copies", copies.len());
+        return Ok(());
+    }
     let copies = list_copies(&store, &party).await?;
     if args.json {
         say!("{}", json!({ "party": party, "copies": copies }));
@@ -75,9 +94,20 @@ pub(super) async fn erase(args: EraseCopiesArgs) -> anyhow::Result<()> {
     selection.data_set = args.data_set.filter(|_| !args.all);
     selection.keeps_latest = args.keep_latest;
     selection.abandons_jobs = args.abandon_jobs;
+    selection.containing = args.containing;
+    // The receipt must name the copies that may still hold the customer, in all data sets.
+    let searched = match &selection.containing {
+        Some(customer) => search_copies(&store, &party, customer).await?,
+        None => Vec::new(),
+    };
     let receipt = erase_copies(&store, &party, &selection).await?;
     store.close().await;
-    let notes = list_consequences(&receipt);
+    let mut notes = list_consequences(&receipt);
+    for found in &searched {
+        if found.matching_rows != Some(0) && receipt.remaining.contains(&found.copy) {
+            notes.push(format!("not erased: {}", describe_search(found)));
+        }
+    }
     if args.json {
         let mut printed = serde_json::to_value(&receipt)?;
         printed["notes"] = json!(notes);
@@ -90,6 +120,16 @@ pub(super) async fn erase(args: EraseCopiesArgs) -> anyhow::Result<()> {
     remaining.iter().for_each(|copy| say!("still stored: {}", describe(copy)));
     notes.iter().for_each(|note| say!("note: {note}"));
     Ok(())
+}
+
+fn describe_search(found: &SearchedTableCopy) -> String {
+    let copy = describe(&found.copy);
+    match found.matching_rows {
+        Some(rows) => format!("{copy}; matching rows: {rows}"),
+        None => {
+            format!("{copy}; this copy lacks the column, so it may still hold the customer's rows")
+        }
+    }
 }
 
 fn describe(copy: &StoredTableCopy) -> String {
@@ -113,11 +153,15 @@ fn list_consequences(receipt: &CopyErasureReceipt) -> Vec<String> {
     if erased.is_empty() {
         return Vec::new();
     }
-    let names = erased.iter().map(|copy| copy.data_set.as_str());
-    let is_emptied = |name: &&str| remaining.iter().all(|copy| copy.data_set != *name);
-    let emptied: BTreeSet<&str> = names.filter(is_emptied).collect();
+    let was_latest = |copy: &&StoredTableCopy| {
+        remaining
+            .iter()
+            .all(|other| other.data_set != copy.data_set || other.version < copy.version)
+    };
+    let changed: BTreeSet<&str> =
+        erased.iter().filter(was_latest).map(|copy| copy.data_set.as_str()).collect();
     let mut notes = Vec::new();
-    for name in emptied {
+    for name in changed {
         notes.push(format!(
             "the next table of data set {name} counts as changed, and gets a new version number. A job uses it only if two \
              other parties also supply changed tables, or if you agree with --seen-alone"
