@@ -141,7 +141,13 @@ impl NearVersion {
              at {}, because the others could work out so small a change from two results.",
             format_time(copy.given_ms / 1000)
         );
-        if self.deleted > 0 {
+        let is_due = copy.missing_since_ms != 0
+            && now.saturating_sub(copy.missing_since_ms) >= ERASED_FROM_MS;
+        if is_due && self.difference.removed > 0 {
+            text = format!(
+                "{rows} rows of the table have changed. This job may get the earlier table, or one without the deleted rows."
+            );
+        } else if self.deleted > 0 {
             text +=
                 &format!(" So the job still counts {} rows that you have deleted.", self.deleted);
         }
