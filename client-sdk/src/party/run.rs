@@ -210,7 +210,8 @@ impl<'a> JobRun<'a> {
                 self.sweep().await?;
                 if outcome == Outcome::Done {
                     if self.manifest.workload.holds_out() {
-                        let why = "for a model of our own rows alone, to compare with".to_owned();
+                        let why =
+                            "training a model on our own rows alone, for comparison".to_owned();
                         self.party.report(&PartyEvent::Waiting { why });
                     }
                     let judged = training.judge(&self.manifest, &self.model).await;

@@ -215,8 +215,8 @@ impl JobRun<'_> {
                       --seen-alone";
         self.party.report(&PartyEvent::DataNote { detail: detail.to_owned() });
         if memory.judges_by_training().await.map_err(PartyError::Training)? {
-            let detail = "this party has trained with that earlier table. If the model comes from there, the evaluation shows it \
-                          better than it is on new rows. Evaluate it again when three parties have new rows";
+            let detail = "this party has trained with that earlier table. If the evaluated model was trained on it, the figures \
+                          are too good. In that case, evaluate the model again when three parties have new rows";
             self.party.report(&PartyEvent::DataNote { detail: detail.to_owned() });
         }
         Ok(())

@@ -98,8 +98,8 @@ impl TableMemory {
         Ok(most.map(|(rows, key, training)| {
             let job = key.rsplit('/').next().unwrap_or_default();
             format!(
-                "{rows} of the {} rows are rows that this party has trained with, in job {} ({:?}) at {}. If the model comes from \
-                 there, the evaluation shows it better than it is on new rows. Evaluate it with rows that it has not seen",
+                "{rows} of the {} rows are rows that this party has trained with, in job {} ({:?}) at {}. If that job trained \
+                 the evaluated model (see its card), the figures are too good. In that case, evaluate the model on new rows",
                 table.rows(),
                 job.get(..12).unwrap_or(job),
                 training.title,

@@ -99,7 +99,7 @@ impl fmt::Display for AlertThreshold {
             ". On new rows of the same kind expect between {low:.0} and {high:.0} % to be right (95 % interval)"
         )?;
         if *is_between {
-            f.write_str(". This is an estimate between the nearest scores that were counted")?;
+            f.write_str(". These figures are interpolated")?;
         }
         Ok(())
     }
@@ -290,7 +290,7 @@ mod tests {
             let found = AlertChoice::Precision(wanted).find_threshold(Some(&old)).unwrap();
             let exact = precision(&truth, found.probability);
             assert!((exact - wanted).abs() <= NEAR, "{wanted}: {exact} {found:?}");
-            assert_eq!(found.to_string().contains("an estimate"), found.is_between);
+            assert_eq!(found.to_string().contains("interpolated"), found.is_between);
         }
         let none = AlertChoice::Precision(0.5).find_threshold(None).unwrap_err().to_string();
         assert!(none.contains("--held-out 0.2"), "{none}");
