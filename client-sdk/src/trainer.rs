@@ -432,7 +432,8 @@ impl CsvTrainer {
         }
         self.origin.read(&options).or_else(|refused| {
             let table = self.origin.read(&by_row(Reading::ByRow)).ok();
-            let has_names = |table: &Table| names.iter().all(|name| table.position(name).is_ok());
+            let has_names =
+                |table: &Table| names.iter().all(|name| table.source_position(name).is_ok());
             table.filter(has_names).ok_or(refused)
         })
     }
@@ -446,7 +447,7 @@ pub(crate) fn find_names(
     columns: &[&str],
 ) -> Vec<String> {
     let names_by = |rules: &OwnColumns| -> Vec<String> {
-        columns.iter().map(|column| rules.name_in_table(column).to_owned()).collect()
+        columns.iter().map(|column| rules.supplied_name(column)).collect()
     };
     if own.rename.is_empty() {
         return names_by(own);
@@ -458,7 +459,7 @@ pub(crate) fn find_names(
             options.clone().expecting(Reading::ByCell, expected.iter().map(String::as_str));
         let header = origin.columns(&options).ok()?;
         let names = names_by(&own.for_table(&header));
-        names.iter().all(|name| header.position(name).is_ok()).then_some(names)
+        names.iter().all(|name| header.source_position(name).is_ok()).then_some(names)
     });
     found.unwrap_or_else(|| names_by(own))
 }

@@ -182,7 +182,7 @@ impl DataSource {
         let mut columns = self.origin.columns(&options)?;
         columns.adapt(&self.own.for_table(&columns))?;
         for name in names {
-            columns.position(name).map_err(|error| {
+            columns.source_position(name).map_err(|error| {
                 NoColumn(format!("{error}. If yours has another name, add to your schema file: rename.NAME = {name:?}"))
             })?;
         }

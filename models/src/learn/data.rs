@@ -12,7 +12,9 @@ pub use super::infer::{
 pub use crate::table::{Table, is_missing, number};
 
 use super::LearnError;
-use crate::table::{Cell, CellValue, ColumnNumbers, Dates, LevelIndex, canonical, range};
+use crate::table::{
+    Cell, CellValue, ColumnNumbers, Dates, DerivedTimes, LevelIndex, canonical, range,
+};
 
 /// Steps from -1 to 0 of a target that is a number.
 const REAL_STEPS: f64 = (1u32 << 20) as f64;
@@ -162,6 +164,12 @@ enum ColumnReading<'a> {
         range: ValueScale,
         missing: Missing,
     },
+    /// The hour or the weekday of a timestamp.
+    Derived {
+        times: DerivedTimes<'a>,
+        range: ValueScale,
+        missing: Missing,
+    },
     /// With `numbers` if levels are ranges of them.
     Levels {
         levels: LevelIndex,
@@ -200,9 +208,32 @@ impl ValueScale {
     }
 }
 
+/// Returns the range of a column that is derived from a timestamp, and its rule for missing values.
+fn derived_range(column: &Column) -> Result<(ValueScale, Missing), LearnError> {
+    match &column.kind {
+        ColumnKind::Numeric { offset, scale_log2 } => {
+            Ok((ValueScale::new(*offset, *scale_log2), Missing::Refused))
+        }
+        ColumnKind::Measure { of: Quantity::Number, offset, scale_log2, missing } => {
+            Ok((ValueScale::new(*offset, *scale_log2), *missing))
+        }
+        _ => Err(LearnError::Data(format!(
+            "the table has no column {:?}, and only numeric columns are derived from timestamps; add the column to \
+             the table",
+            column.name
+        ))),
+    }
+}
+
 impl<'a> ColumnReader<'a> {
     pub(crate) fn new(table: &'a Table, column: &Column) -> Result<Self, LearnError> {
-        let position = table.position(&column.name)?;
+        let (position, part) = table.locate(&column.name)?;
+        if let Some(part) = part {
+            let (range, missing) = derived_range(column)?;
+            let times = DerivedTimes::new(table, position, part)?;
+            let kind = ColumnReading::Derived { times, range, missing };
+            return Ok(Self::with_reading(table, position, column, kind));
+        }
         let kind = match &column.kind {
             ColumnKind::Numeric { offset, scale_log2 } => ColumnReading::Number {
                 numbers: table.numbers(position)?,
@@ -233,9 +264,18 @@ impl<'a> ColumnReader<'a> {
                 other: u32::try_from(levels.len()).unwrap_or(u32::MAX),
             },
         };
+        Ok(Self::with_reading(table, position, column, kind))
+    }
+
+    fn with_reading(
+        table: &'a Table,
+        position: usize,
+        column: &Column,
+        kind: ColumnReading<'a>,
+    ) -> Self {
         let loss = UnusableValues { column: column.name.clone(), ..UnusableValues::default() };
         let gap = nothing(&column.kind);
-        Ok(Self { table, position, kind, gap, loss, last: Lost::Nothing, fills: Fills::None })
+        Self { table, position, kind, gap, loss, last: Lost::Nothing, fills: Fills::None }
     }
 
     /// One that reads a missing number where the column has none.
@@ -289,6 +329,13 @@ impl<'a> ColumnReader<'a> {
                         as f64
                 };
                 (day.map(days), *range, *missing)
+            }
+            ColumnReading::Derived { times, range, missing } => {
+                let value = times.get(row).ok()?;
+                if value.is_none() && *missing == Missing::Refused && self.fills == Fills::None {
+                    return None;
+                }
+                (value, *range, *missing)
             }
             ColumnReading::Levels { levels, other, numbers } => {
                 let cell = match numbers.map(|numbers| numbers.get(row)) {
@@ -363,6 +410,10 @@ impl<'a> ColumnReader<'a> {
             ColumnReading::Days { dates, .. }
             | ColumnReading::Weekday(dates)
             | ColumnReading::Month { dates, .. } => dates.get(row).err(),
+            ColumnReading::Derived { times, .. } => times.get(row).err().or_else(|| {
+                let what = "has no time of day; fill it in or drop the row";
+                Some(self.table.at(row, self.position, what))
+            }),
             ColumnReading::Levels { .. } => None,
         };
         let missing = "is no date; fill it in or drop the row";
@@ -477,7 +528,7 @@ impl Dataset {
         let schema = workload.schema().ok_or(LearnError::State)?;
         let target = schema.has_target().then(|| table.position(&schema.target)).transpose()?;
         for column in &schema.columns {
-            table.position(&column.name)?;
+            table.source_position(&column.name)?;
         }
         let real = workload.real_target().map(|real| Column {
             name: schema.target.clone(),

@@ -192,7 +192,7 @@ fn keys(rows: &Dataset, seed: &[&[u8]]) -> Vec<u64> {
 pub(crate) fn readable_rows(table: &Table, columns: &[Column]) -> Result<Vec<usize>, LearnError> {
     let mut readers = Vec::with_capacity(columns.len());
     for column in columns {
-        table.position(&column.name)?;
+        table.source_position(&column.name)?;
         // One of which nothing tells how it is written has no value that can be read.
         let Ok(reader) = ColumnReader::new(table, column) else { return Ok(Vec::new()) };
         readers.push(reader);

@@ -10,8 +10,8 @@ use super::identifiers::IdentifierKind;
 use super::identifiers::column::{identified_by, reason, without_identifiers};
 use super::positive::choose_positive;
 use crate::table::{
-    Cell, CellValue, ColumnNumbers, Table, canonical, folded, is_missing, name_key, natural_order,
-    one_line,
+    Cell, CellValue, ColumnNumbers, Table, TimePart, canonical, folded, is_missing, name_key,
+    natural_order, one_line,
 };
 
 /// Columns that are never features: the entity key and the cross-validation fold.
@@ -134,7 +134,7 @@ pub fn infer(table: &Table, target: &str, hints: &Hints) -> Result<Inferred, Lea
 /// and levels of fewer than [`SENT_LEVEL_ROWS`] rows are left out. So are classes of fewer than 10 rows, which other parties
 /// may know; but of a target with two values both are told, as that a bank has some fraud is no news. Columns, levels and
 /// classes that look like [identifiers](super::identifiers::IdentifierKind) are left out as well. `gaps` says whether rows may
-/// lack the target.
+/// lack the target. A column with times of day gives the numeric columns `COLUMN.hour` and `COLUMN.weekday`.
 ///
 /// # Errors
 /// As [`infer`], and when no class has rows enough to be told.
@@ -227,7 +227,14 @@ fn features_within(
     let listed = |list: &[String]| {
         list.iter().map(|name| table.position(name)).collect::<Result<Vec<_>, LearnError>>()
     };
-    let (categorical, ignored) = (listed(&hints.categorical)?, listed(&hints.ignored)?);
+    let categorical = listed(&hints.categorical)?;
+    let (mut ignored, mut ignored_parts) = (Vec::new(), Vec::new());
+    for name in &hints.ignored {
+        match table.locate(name)? {
+            (position, Some(part)) => ignored_parts.push((position, part)),
+            (position, None) => ignored.push(position),
+        }
+    }
     let search = RangeSearch { table, range, kept: listed(kept)? };
     let (mut columns, mut left_out, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     for (position, name) in table.header().iter().enumerate() {
@@ -237,6 +244,19 @@ fn features_within(
         }
         if Some(position) == target || reserved || ignored.contains(&position) {
             continue;
+        }
+        if sent && !categorical.contains(&position) {
+            let parts = derivable_parts(table, position, &ignored_parts);
+            if !parts.is_empty() {
+                match derive_columns(table, position, &parts, &mut notes) {
+                    Ok(derived) => columns.extend(derived),
+                    Err(error) => {
+                        let why = format!("its dates give no hour or weekday: {error}");
+                        left_out.push(LeftOut { column: name.clone(), why });
+                    }
+                }
+                continue;
+            }
         }
         match search.kind(position, categorical.contains(&position), &mut notes)? {
             Ok(kind) => columns.push(Column { name: name.clone(), kind }),
@@ -251,6 +271,58 @@ fn features_within(
         return Err(LearnError::Data(format!("no column can serve as a feature{}", why.concat())));
     }
     Ok(InferredColumns { columns, left_out, notes })
+}
+
+/// Returns the parts that inference derives from a column. There are none unless the column has times of day.
+fn derivable_parts(table: &Table, position: usize, ignored: &[(usize, TimePart)]) -> Vec<TimePart> {
+    let source = &table.header()[position];
+    if source.starts_with(HIDDEN_INDEX)
+        || !table.has_dates(position)
+        || !table.has_times_of_day(position)
+        || IdentifierKind::sure(source).is_some()
+    {
+        return Vec::new();
+    }
+    let is_wanted = |part: &TimePart| {
+        let name = part.name(source);
+        !ignored.contains(&(position, *part))
+            && name.len() <= MAX_NAME_BYTES
+            && table.position(&name).is_err()
+    };
+    TimePart::ALL.into_iter().filter(is_wanted).collect()
+}
+
+/// Returns the columns for these parts of a column of timestamps, and adds a note about them.
+fn derive_columns(
+    table: &Table,
+    position: usize,
+    parts: &[TimePart],
+    notes: &mut Vec<String>,
+) -> Result<Vec<Column>, LearnError> {
+    let (source, dates) = (&table.header()[position], table.dates(position)?);
+    let mut gaps = vec![false; parts.len()];
+    for row in 0..table.rows() {
+        let stamp = dates.get(row)?;
+        for (has_gaps, part) in gaps.iter_mut().zip(parts) {
+            *has_gaps |= stamp.and_then(|stamp| part.extract(stamp)).is_none();
+        }
+    }
+    let column = |(part, has_gaps): (&TimePart, bool)| Column {
+        name: part.name(source),
+        kind: part.kind(has_gaps),
+    };
+    let columns: Vec<Column> = parts.iter().zip(gaps).map(column).collect();
+    let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
+    let zone = if table.has_local_times(position) {
+        "Times with no zone are used as written, and others in UTC. Check that all parties write their times in the same way"
+    } else {
+        "Times are converted to UTC"
+    };
+    notes.push(format!(
+        "column {source} holds dates with times of day, from which the schema derives {}. {zone}",
+        names.join(" and ")
+    ));
+    Ok(columns)
 }
 
 fn infer_within(
@@ -396,8 +468,8 @@ impl RangeSearch<'_> {
             return Ok(Err("it is empty".to_owned()));
         }
         if !categorical && table.has_dates(position) {
-            let why = "it holds dates; a schema can use them as `measure` of days or as `weekday`. If the time of day matters, let every \
-                       party add a column with the local hour";
+            let why = "it holds dates; a schema can use them as `measure` of days or as `weekday`. If they have times of day, a \
+                       numeric column named `COLUMN.hour` reads the hour";
             return Ok(Err(why.to_owned()));
         }
         if self.range == RangeRequest::Sent

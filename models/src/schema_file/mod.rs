@@ -25,7 +25,7 @@ use crate::learn::infer::{
 };
 use crate::learn::positive::{PositiveClass, choose_positive};
 use crate::learn::words::{key, swap_line};
-use crate::table::{OwnColumns, Table, folded, meaning, name_key, one_line};
+use crate::table::{OwnColumns, Table, TimePart, folded, meaning, name_key, one_line};
 pub use released::{SchemaFile, agree};
 
 /// Ranges further apart than this power of two are of different units: cents and euros are 6 or 7 apart.
@@ -265,8 +265,18 @@ impl PartySchema {
         let ignored: BTreeSet<String> =
             self.ignore.iter().filter(|(_, out)| **out).map(|(name, _)| name_key(name)).collect();
         let mut columns = Vec::new();
-        for Column { name, kind } in &self.columns {
-            let name = renamed(name);
+        for column in &self.columns {
+            let (mut name, kind) = (renamed(&column.name), &column.kind);
+            // A derived column follows the lines about its source.
+            if let Some((source, part)) = TimePart::split_inferred(column) {
+                let source = renamed(source);
+                if ignored.contains(&name_key(&source)) {
+                    continue;
+                }
+                if !rename.contains_key(&name_key(&column.name)) {
+                    name = part.name(&source);
+                }
+            }
             if ignored.contains(&name_key(&name)) {
                 continue;
             }
@@ -411,6 +421,7 @@ pub fn agree_on(files: &[(String, PartySchema)]) -> Result<AgreedSchema, Vec<Con
             }
         }
     }
+    columns.retain(|column| !join.leave_out_derived(column));
     let mut joined = Vec::new();
     let mut renamed: BTreeSet<&str> = BTreeSet::new();
     // Columns that most parties have set the names; of two halves that with the first party.
@@ -592,6 +603,25 @@ impl SchemaJoin<'_> {
                 ));
             }
         }
+    }
+
+    /// Notes a column that is derived from timestamps and that some parties lack. Returns whether it is such a column.
+    fn leave_out_derived(&mut self, column: &CommonColumn<'_>) -> bool {
+        let Some((source, part)) = TimePart::split(column.name) else { return false };
+        let is_derived = column.own.iter().any(|(_, kind)| part.is_inferred_kind(kind));
+        let lacks = |party: &usize| column.own.iter().all(|(own, _)| own != party);
+        let lacking: Vec<&str> =
+            (0..self.names.len()).filter(lacks).map(|party| self.names[party]).collect();
+        if !is_derived || lacking.is_empty() {
+            return false;
+        }
+        self.notes.push(format!(
+            "column {} is left out, because it is missing from the schema of {}. If such a party has times of day \
+             under another name, add this line to its schema file: rename.NAME = {source:?}",
+            column.name,
+            lacking.join(", ")
+        ));
+        true
     }
 
     /// A column that most parties have, and some lack.

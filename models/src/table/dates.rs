@@ -1,6 +1,6 @@
 //! Dates and times as people and programs write them.
 
-use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime};
+use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime, Timelike as _};
 
 use serde::{Deserialize, Serialize};
 
@@ -146,41 +146,111 @@ fn day_part(text: &str) -> &str {
     before.rfind(['T', ' ', 't']).and_then(|end| before.get(..end)).unwrap_or(before).trim()
 }
 
-/// A date or a time, where `order` decides what the text alone does not.
+/// Abbreviations that name a single offset from UTC, with that offset in hours. `IST`, `CST`, `BST`, `PST` and others are
+/// absent because several zones use them.
+const ZONES: [(i32, &[&str]); 13] = [
+    (-7, &["PDT"]),
+    (-6, &["MDT"]),
+    (-5, &["EST"]),
+    (-4, &["EDT"]),
+    (0, &["Z", "UTC", "GMT", "WET"]),
+    (1, &["CET", "MEZ", "WEST", "WAT"]),
+    (2, &["CEST", "MESZ", "EET", "SAST"]),
+    (3, &["EEST", "EAT"]),
+    (8, &["HKT", "SGT", "AWST"]),
+    (9, &["JST", "KST"]),
+    (10, &["AEST"]),
+    (11, &["AEDT"]),
+    (12, &["NZST"]),
+];
+
+/// The error message for a time whose zone is [ambiguous](has_ambiguous_zone).
+pub(super) const AMBIGUOUS_ZONE: &str = "has an ambiguous or unknown time zone; replace the abbreviation with its offset \
+                                         from UTC, such as +05:30, or export the times in UTC";
+
+/// The zone that follows a time of day.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum WrittenZone {
+    Absent,
+    Offset(FixedOffset),
+    /// An abbreviation that is not in [`ZONES`].
+    Ambiguous,
+}
+
+/// Returns the time of day as written and its zone, or `None` if the text has no valid time.
+fn clock(text: &str) -> Option<(NaiveTime, WrittenZone)> {
+    let text = text.trim();
+    let rest = text.get(day_part(text).len()..)?.trim_start_matches(['T', 't', ' ']).trim();
+    let before = rest.trim_end_matches(|c: char| c.is_ascii_alphabetic());
+    let name = rest.get(before.len()..)?;
+    let is_name = |known: &&str| known.eq_ignore_ascii_case(name);
+    let (rest, zone) = match ZONES.iter().find(|(_, names)| names.iter().any(is_name)) {
+        Some((hours, _)) => (before, WrittenZone::Offset(FixedOffset::east_opt(hours * 3600)?)),
+        None if (2..=5).contains(&name.len())
+            && name.bytes().all(|byte| byte.is_ascii_uppercase())
+            && !matches!(name, "AM" | "PM") =>
+        {
+            (before, WrittenZone::Ambiguous)
+        }
+        None => (rest, WrittenZone::Absent),
+    };
+    // An offset settles an abbreviation that follows it, as in `+0530 IST`.
+    let (rest, zone) = match rest.rfind(['+', '-']) {
+        Some(at) => {
+            let moment = format!("2000-01-01T00:00:00{}", rest.get(at..)?.trim_end());
+            let forms = ["%Y-%m-%dT%H:%M:%S%:z", "%Y-%m-%dT%H:%M:%S%#z"];
+            let found =
+                forms.iter().find_map(|form| DateTime::parse_from_str(&moment, form).ok())?;
+            (rest.get(..at)?, WrittenZone::Offset(*found.offset()))
+        }
+        None => (rest, zone),
+    };
+    let forms = ["%H:%M:%S%.f", "%H:%M", "%I:%M:%S %p", "%I:%M %p"];
+    let time =
+        forms.iter().find_map(|form| NaiveTime::parse_from_str(rest.trim_end(), form).ok())?;
+    Some((time, zone))
+}
+
+/// Returns the hour as written, whatever the zone.
+pub(super) fn written_hour(text: &str) -> Option<u32> {
+    clock(text).map(|(time, _)| time.hour())
+}
+
+/// Checks whether a text has a time of day without a zone.
+pub(super) fn is_local(text: &str) -> bool {
+    matches!(clock(text), Some((_, WrittenZone::Absent)))
+}
+
+/// Checks whether a time ends in an abbreviation that does not determine its offset from UTC.
+pub(super) fn has_ambiguous_zone(text: &str) -> bool {
+    matches!(clock(text), Some((_, WrittenZone::Ambiguous)))
+}
+
+/// A date or a time, where `order` decides what the text alone does not. Returns `None` if the time zone is ambiguous.
 #[must_use]
 pub fn stamp(text: &str, order: Option<DateOrder>) -> Option<Stamp> {
     let text = text.trim();
     let day = day_part(text);
-    let rest = text.get(day.len()..)?.trim_start_matches(['T', 't', ' ']).trim();
     let date = date(day, order)?;
-    if rest.is_empty() {
+    if day.len() == text.len() {
         return Some(Stamp { date, time: None });
     }
-    let (clock, offset) = match rest.strip_suffix(['Z', 'z']) {
-        Some(clock) => (clock.trim_end(), None),
-        None => match rest.rfind(['+', '-']) {
-            Some(at) => (rest.get(..at)?.trim_end(), rest.get(at..)),
-            None => (rest.strip_suffix("UTC").unwrap_or(rest).trim_end(), None),
-        },
+    let (time, zone) = clock(text)?;
+    let written = NaiveDateTime::new(date, time);
+    let moment = match zone {
+        WrittenZone::Absent => written,
+        WrittenZone::Offset(offset) => written.and_local_timezone(offset).single()?.naive_utc(),
+        WrittenZone::Ambiguous => return None,
     };
-    let forms = ["%H:%M:%S%.f", "%H:%M", "%I:%M:%S %p", "%I:%M %p"];
-    let time = forms.iter().find_map(|form| NaiveTime::parse_from_str(clock, form).ok())?;
-    let Some(offset) = offset else {
-        return Some(Stamp { date, time: Some(time) });
-    };
-    let moment = NaiveDateTime::new(date, time).format("%Y-%m-%dT%H:%M:%S%.f");
-    let moment = format!("{moment}{offset}");
-    let forms = ["%Y-%m-%dT%H:%M:%S%.f%:z", "%Y-%m-%dT%H:%M:%S%.f%#z"];
-    let moment = forms.iter().find_map(|form| DateTime::parse_from_str(&moment, form).ok())?;
-    let moment = moment.naive_utc();
     Some(Stamp { date: moment.date(), time: Some(moment.time()) })
 }
 
 /// The day that a date or a time has written, whatever its offset from UTC: a payment at half past midnight belongs to the
-/// new day of its own clock.
+/// new day of its own clock. An ambiguous zone therefore does not matter.
 pub(super) fn day(text: &str, order: Option<DateOrder>) -> Option<NaiveDate> {
-    stamp(text, order)?;
-    date(day_part(text.trim()), order)
+    let text = text.trim();
+    let day = day_part(text);
+    date(day, order).filter(|_| day.len() == text.len() || clock(text).is_some())
 }
 
 /// A time in UTC as its own zone has written it, such as `2026-06-01T00:30:00+02:00`; `zone` is a name such as
@@ -193,7 +263,7 @@ pub fn time_in_zone(ms: i64, zone: Option<&str>) -> Option<String> {
         return Some(time.format(&format!("{FORM}Z")).to_string());
     };
     let form = format!("{FORM}%:z");
-    if let Ok(offset) = zone.parse::<chrono::FixedOffset>() {
+    if let Ok(offset) = zone.parse::<FixedOffset>() {
         return Some(time.with_timezone(&offset).format(&form).to_string());
     }
     let zone = zone.parse::<chrono_tz::Tz>().ok()?;
@@ -251,8 +321,8 @@ impl DateEvidence {
                 }
                 None => {}
             }
-            if stamp(text, Some(DateOrder::DayFirst))
-                .or(stamp(text, Some(DateOrder::MonthFirst)))
+            if day(text, Some(DateOrder::DayFirst))
+                .or_else(|| day(text, Some(DateOrder::MonthFirst)))
                 .is_some()
             {
                 all.dates += 1;
@@ -289,6 +359,11 @@ mod tests {
             "1 Jun. 2026 9:30 AM",
             "2026/06/01 09:30:00 UTC",
             "01JUN2026 09:30:00",
+            "01.06.2026 10:30 CET",
+            "01.06.2026 11:30 MESZ",
+            "2026-06-01 09:30:00GMT",
+            "1 June 2026 6:30 PM JST",
+            "2026-06-01 15:00:00 +0530 IST",
         ] {
             let Stamp { date, time } = stamp(text, None).unwrap_or_else(|| panic!("{text}"));
             assert_eq!(NaiveDateTime::new(date, time.unwrap()).to_string(), moment, "{text}");
@@ -306,6 +381,15 @@ mod tests {
         for text in [berlin.as_str(), "2026-06-01 00:30", "2026-06-01T00:30:00-0400", "2026-06-01"]
         {
             assert_eq!(day(text, None), NaiveDate::from_ymd_opt(2026, 6, 1), "{text}");
+        }
+    }
+
+    #[test]
+    fn an_ambiguous_zone_gives_a_day_but_no_moment() {
+        for zone in ["IST", "CST", "BST", "XYZ"] {
+            let text = format!("01.06.2026 00:30 {zone}");
+            assert!(has_ambiguous_zone(&text) && stamp(&text, None).is_none(), "{text}");
+            assert_eq!(day(&text, None), NaiveDate::from_ymd_opt(2026, 6, 1), "{text}");
         }
     }
 

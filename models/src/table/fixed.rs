@@ -12,6 +12,7 @@
 //! | number | by its own marks: `12,50` is 12.5; `1.234` is a fraction and `1,234` a thousand | `--decimal` |
 //! | number with a unit | the number before it: `5 %` and `€ 5` are 5 | `units` |
 //! | date | by itself; `01/02/2026`, which may be two days, is none | `--dates` |
+//! | `COLUMN.hour`, `COLUMN.weekday` | from the time in `COLUMN`: in UTC if it has a zone, and missing if the zone is ambiguous | |
 //! | missing value, category | by the same words in every column | `values` |
 //!
 //! [`Table::doubt`] tells the owner, and nobody else, where the column as a whole shows another meaning.
@@ -19,9 +20,9 @@
 use quorate_protocols::workload::{Column, ColumnKind, Quantity};
 
 use super::column::{Cell, CellStore};
-use super::dates::is_open;
+use super::dates::{AMBIGUOUS_ZONE, has_ambiguous_zone, is_open};
 use super::numbers::{Decimal, Style};
-use super::{ReadOptions, Table, name_key, one_line};
+use super::{ReadOptions, Table, TimePart, name_key, one_line};
 
 /// How much of a table follows from its rows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -61,11 +62,17 @@ impl ReadOptions {
         if self.expected.is_empty() {
             return 0;
         }
-        let mut found: Vec<usize> = cells
-            .filter_map(|cell| {
-                self.expected.binary_search(&name_key(&one_line(cell.as_ref()))).ok()
-            })
-            .collect();
+        let has_parts = self.expected.iter().any(|key| TimePart::split(key).is_some());
+        let find = |name: &str| self.expected.binary_search(&name_key(name)).ok();
+        let mut found: Vec<usize> = Vec::new();
+        for cell in cells {
+            let name = one_line(cell.as_ref());
+            found.extend(find(&name));
+            // A column also supplies the columns that are derived from it.
+            if has_parts {
+                found.extend(TimePart::ALL.iter().filter_map(|part| find(&part.name(&name))));
+            }
+        }
         found.sort_unstable();
         found.dedup();
         found.len()
@@ -90,7 +97,10 @@ impl Table {
     /// What the owner should declare or correct in a column of a job, because the fixed rules may not read it as it is meant:
     /// a sentence with a line and a remedy.
     pub fn doubt(&self, column: &Column) -> Option<String> {
-        let position = self.position(&column.name).ok()?;
+        let (position, part) = self.locate(&column.name).ok()?;
+        if part.is_some() {
+            return self.doubt_of_dates(position).or_else(|| self.doubt_of_zones(position));
+        }
         match &column.kind {
             ColumnKind::Category { levels } => {
                 let has_ranges = levels.iter().any(|level| super::range(level).is_some());
@@ -115,6 +125,15 @@ impl Table {
             Err(why) => why,
         };
         Some(self.at(row, position, &format!("{why}. {BY_CELL}")).to_string())
+    }
+
+    fn doubt_of_zones(&self, position: usize) -> Option<String> {
+        let is_ambiguous = |row: &usize| match self.cell(*row, position) {
+            Cell::Text(text) => has_ambiguous_zone(text),
+            _ => false,
+        };
+        let row = (0..self.rows).find(is_ambiguous)?;
+        Some(self.at(row, position, AMBIGUOUS_ZONE).to_string())
     }
 
     fn doubt_of_dates(&self, position: usize) -> Option<String> {

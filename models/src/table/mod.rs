@@ -26,6 +26,7 @@ mod records;
 mod rows;
 #[cfg(test)]
 mod tests;
+mod time_parts;
 mod vectors;
 mod words;
 #[cfg(feature = "workbooks")]
@@ -44,6 +45,7 @@ pub use fixed::Reading;
 pub use numbers::{CellValue, Decimal, NumberFormatEvidence};
 pub use origin::TableOrigin;
 pub use own::OwnColumns;
+pub(crate) use time_parts::{DerivedTimes, TimePart};
 pub use vectors::VectorFile;
 pub use words::{LevelIndex, is_missing, number, spreadsheet_text};
 pub(crate) use words::{
@@ -847,7 +849,10 @@ impl Dates<'_> {
             return Ok(None);
         }
         of(&text, self.order).map(Some).ok_or_else(|| {
-            self.table.at(row, self.position, "is not a date such as 2026-06-01; correct it")
+            let is_zone =
+                dates::has_ambiguous_zone(&text) && dates::day(&text, self.order).is_some();
+            let other = "is not a date such as 2026-06-01; correct it";
+            self.table.at(row, self.position, if is_zone { dates::AMBIGUOUS_ZONE } else { other })
         })
     }
 }

@@ -19,6 +19,7 @@ use super::{
     BinnedRows, Booster, contributions, feature_names, features, importance, leanings, split,
     to_xgboost, trees, xgboost_names,
 };
+use crate::table::TimePart;
 
 /// Returns inputs with these names; `about` says of each place what the input holds, and how a missing value is written.
 fn inputs_of(
@@ -26,7 +27,11 @@ fn inputs_of(
     about: impl Fn(usize) -> [&'static str; 2],
 ) -> Vec<ExpectedInput> {
     let input = |(place, name): (usize, String)| {
-        let [holds, missing] = about(place).map(str::to_owned);
+        let [mut holds, missing] = about(place).map(str::to_owned);
+        // A name such as `column=level` belongs to a category.
+        if let Some(how) = TimePart::describe_input(&name).filter(|_| !name.contains('=')) {
+            holds += &format!("; {how}");
+        }
         ExpectedInput { name, holds, missing }
     };
     names.enumerate().map(input).collect()

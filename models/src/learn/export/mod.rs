@@ -13,6 +13,7 @@ use std::str::FromStr;
 use serde::Serialize;
 
 use super::LearnError;
+use crate::table::TimePart;
 pub(super) use columns::{edge_where, find_unexported_spelling, portable_columns};
 
 /// A format that other systems read models in.
@@ -87,6 +88,16 @@ pub struct PortableModel {
 pub struct RawColumn {
     pub(super) name: String,
     pub(super) holds: Holds,
+}
+
+impl RawColumn {
+    /// Returns `holds`, followed by the way to compute the column if it is derived. Exported models derive no columns.
+    fn explain(&self, holds: &str) -> String {
+        match TimePart::describe_input(&self.name) {
+            Some(how) if self.holds == Holds::Number => format!("{holds}; {how}"),
+            _ => holds.to_owned(),
+        }
+    }
 }
 
 /// What a column holds.
@@ -242,7 +253,7 @@ impl PortableModel {
                 (Holds::Date, _) => ("date, 2026-06-01", missing[1]),
                 (Holds::Text(_), _) => ("text", missing[1]),
             };
-            let (holds, missing) = (holds.to_owned(), missing.to_owned());
+            let (holds, missing) = (column.explain(holds), missing.to_owned());
             ExpectedInput { name: column.name.clone(), holds, missing }
         };
         let inputs = self.columns.iter().map(input).collect();

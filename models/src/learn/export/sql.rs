@@ -36,8 +36,11 @@ pub(super) fn write(model: &PortableModel) -> Result<String, LearnError> {
             Holds::Date => "a date",
             Holds::Text(_) => "a text",
         };
-        let name = one_line(&column.name);
+        let (name, holds) = (one_line(&column.name), column.explain(holds));
         out += &format!("-- It reads the column {name:?}, {holds}. A missing value is NULL.\n");
+        if column.holds == Holds::Number && crate::table::TimePart::split(&column.name).is_some() {
+            out += "-- If that column is absent, SQLite reports an integer overflow.\n";
+        }
     }
     let prefix = model.free_prefix();
     let scores: Vec<String> = match (model.classes.as_slice(), sums(model).len()) {
@@ -143,8 +146,9 @@ fn raw(column: &RawColumn) -> String {
         Holds::Number => {
             let gaps = ["", "?", "na", "n/a", "nan", "null", "none"];
             let gaps: Vec<String> = gaps.into_iter().chain(SIGNED_NANS).map(text).collect();
+            let guard = reject_absent_column(&column.name, &as_text);
             format!(
-                "CASE WHEN LOWER({as_text}) IN ({}) THEN NULL ELSE CAST({own} AS DOUBLE PRECISION) END",
+                "CASE{guard} WHEN LOWER({as_text}) IN ({}) THEN NULL ELSE CAST({own} AS DOUBLE PRECISION) END",
                 gaps.join(", ")
             )
         }
@@ -186,6 +190,20 @@ fn raw(column: &RawColumn) -> String {
             }
         }
     }
+}
+
+/// Returns a branch that fails if the query lacks a column that is derived from a timestamp; nothing for other columns.
+///
+/// SQLite reads the quoted name of an absent column as a text, which would count as 0. The overflow depends on the cell,
+/// because PostgreSQL evaluates constant expressions even in branches that it does not take.
+fn reject_absent_column(column: &str, as_text: &str) -> String {
+    if crate::table::TimePart::split(column).is_none() {
+        return String::new();
+    }
+    format!(
+        " WHEN {as_text} = {} THEN ABS(-9223372036854775807 - LENGTH({as_text}) / LENGTH({as_text}))",
+        text(column)
+    )
 }
 
 /// Returns the condition that PostgreSQL has printed a date or timestamp in a `DateStyle` other than ISO.

@@ -63,3 +63,21 @@ fn columns_are_read_as_the_table_reads_them() {
     let (columns, inputs) = read(marked(Quantity::Days)).unwrap();
     assert_eq!((&columns[0].holds, &inputs[1].kind), (&Holds::Date, &InputKind::IsPresent));
 }
+
+#[test]
+fn an_export_asks_for_a_derived_column() {
+    let model = PortableModel {
+        target: "t".into(),
+        classes: Vec::new(),
+        columns: vec![RawColumn { name: "at.hour".into(), holds: Holds::Number }],
+        inputs: vec![ModelInput { column: 0, kind: InputKind::Value }],
+        sums: ModelSums::Trees(vec![(0.0, vec![DecisionTree::Leaf(1.0)])]),
+        link: LinkFunction::None,
+    };
+    for format in [ExportFormat::Onnx, ExportFormat::Pmml, ExportFormat::Sql] {
+        let input = model.write(format).unwrap().inputs.remove(0);
+        assert!(input.name == "at.hour" && input.holds.contains("UTC"), "{input:?}");
+    }
+    let sql = String::from_utf8(model.write(ExportFormat::Sql).unwrap().content).unwrap();
+    assert!(sql.contains("the hour (0 to 23)") && sql.contains("= 'at.hour' THEN ABS("), "{sql}");
+}

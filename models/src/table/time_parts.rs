@@ -1,0 +1,274 @@
+//! Derives the numeric columns `COLUMN.hour` and `COLUMN.weekday` from a column of timestamps.
+//!
+//! A time with a zone or an offset is converted to UTC first, so the same moment always gives the same numbers. A time
+//! without a zone is used as written. A column that the table has under such a name takes precedence.
+
+use chrono::{Datelike as _, Timelike as _};
+use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity};
+
+use super::{Cell, Dates, OwnColumns, Stamp, Table, dates};
+use crate::learn::LearnError;
+
+/// A number that is derived from a timestamp.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TimePart {
+    /// The hour, from 0 to 23.
+    Hour,
+    /// The day of the week, from 0 for Monday to 6.
+    Weekday,
+}
+
+impl TimePart {
+    pub(crate) const ALL: [Self; 2] = [Self::Hour, Self::Weekday];
+
+    const fn suffix(self) -> &'static str {
+        match self {
+            Self::Hour => ".hour",
+            Self::Weekday => ".weekday",
+        }
+    }
+
+    /// Returns the offset and `scale_log2`. They are fixed, so they reveal nothing about a table.
+    const fn range(self) -> (f64, i16) {
+        match self {
+            Self::Hour => (12.0, 4),
+            Self::Weekday => (3.0, 2),
+        }
+    }
+
+    /// Returns the name of this part of the column `source`.
+    pub(crate) fn name(self, source: &str) -> String {
+        format!("{source}{}", self.suffix())
+    }
+
+    /// Splits a name such as `booked.hour` into the source column and the part.
+    pub(crate) fn split(name: &str) -> Option<(&str, Self)> {
+        Self::ALL.into_iter().find_map(|part| {
+            let source = name.strip_suffix(part.suffix())?;
+            (!source.is_empty()).then_some((source, part))
+        })
+    }
+
+    /// Splits the name of a column that inference has derived. Inference gives no other column the same range.
+    pub(crate) fn split_inferred(column: &Column) -> Option<(&str, Self)> {
+        Self::split(&column.name).filter(|(_, part)| part.is_inferred_kind(&column.kind))
+    }
+
+    /// Checks whether inference gives this part such a kind.
+    pub(crate) fn is_inferred_kind(self, kind: &ColumnKind) -> bool {
+        *kind == self.kind(false) || *kind == self.kind(true)
+    }
+
+    /// Returns the kind of this part in an inferred schema.
+    pub(crate) fn kind(self, has_gaps: bool) -> ColumnKind {
+        let (offset, scale_log2) = self.range();
+        if !has_gaps {
+            return ColumnKind::Numeric { offset, scale_log2 };
+        }
+        ColumnKind::Measure { of: Quantity::Number, offset, scale_log2, missing: Missing::Marked }
+    }
+
+    /// Returns this part of a timestamp. A date without a time has no hour.
+    pub(crate) fn extract(self, stamp: Stamp) -> Option<f64> {
+        match self {
+            Self::Hour => stamp.time.map(|time| f64::from(time.hour())),
+            Self::Weekday => Some(f64::from(stamp.date.weekday().num_days_from_monday())),
+        }
+    }
+
+    /// Explains how to compute the input `name` of an exported model, if it is a derived column.
+    pub(crate) fn describe_input(name: &str) -> Option<String> {
+        let (source, part) = Self::split(name)?;
+        let what = match part {
+            Self::Hour => "the hour (0 to 23)",
+            Self::Weekday => "the weekday (0 for Monday to 6)",
+        };
+        Some(format!(
+            "unless your table has this column, compute it as {what} of {source:?}, in UTC if the time has a zone"
+        ))
+    }
+}
+
+/// The values of a derived column.
+#[derive(Clone, Copy)]
+pub(crate) struct DerivedTimes<'a> {
+    dates: Dates<'a>,
+    part: TimePart,
+}
+
+impl<'a> DerivedTimes<'a> {
+    pub(crate) fn new(table: &'a Table, source: usize, part: TimePart) -> Result<Self, LearnError> {
+        Ok(Self { dates: table.dates(source)?, part })
+    }
+
+    /// Returns the value in a row, or `None` if it is missing.
+    pub(crate) fn get(&self, row: usize) -> Result<Option<f64>, LearnError> {
+        Ok(self.dates.get(row)?.and_then(|stamp| self.part.extract(stamp)))
+    }
+}
+
+impl Table {
+    /// Returns the position of the column that a job's column is read from. That is the column `name`, or the column
+    /// `COLUMN` if the table lacks `COLUMN.hour` or `COLUMN.weekday`.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] listing the table's columns.
+    pub fn source_position(&self, name: &str) -> Result<usize, LearnError> {
+        Ok(self.locate(name)?.0)
+    }
+
+    /// Returns the [source position](Table::source_position) of a job's column, and the part if the column is derived.
+    pub(crate) fn locate(&self, name: &str) -> Result<(usize, Option<TimePart>), LearnError> {
+        match (self.position(name), TimePart::split(name)) {
+            (Err(_), Some((source, part))) => Ok((self.position(source)?, Some(part))),
+            (found, _) => Ok((found?, None)),
+        }
+    }
+
+    /// Checks whether the times in a column have different hours as written. Exports often give all dates the same time.
+    pub(crate) fn has_times_of_day(&self, position: usize) -> bool {
+        let mut hours = self.texts_of(position).filter_map(dates::written_hour);
+        hours.next().is_some_and(|first| hours.any(|hour| hour != first))
+    }
+
+    /// Checks whether a column has a time without a zone or an offset.
+    pub(crate) fn has_local_times(&self, position: usize) -> bool {
+        self.texts_of(position).any(dates::is_local)
+    }
+
+    fn texts_of(&self, position: usize) -> impl Iterator<Item = &str> {
+        (0..self.rows).filter_map(move |row| match self.cell(row, position) {
+            Cell::Text(text) => Some(text),
+            _ => None,
+        })
+    }
+}
+
+impl OwnColumns {
+    /// Returns the name under which the party's table supplies a column of the job. A derived column follows the
+    /// renaming of its source.
+    #[must_use]
+    pub fn supplied_name(&self, column: &str) -> String {
+        let own = self.name_in_table(column);
+        match TimePart::split(column) {
+            Some((source, part)) if own == column => part.name(self.name_in_table(source)),
+            _ => own.to_owned(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_protocols::workload::Schema;
+
+    use super::*;
+    use crate::learn::data::Dataset;
+    use crate::learn::infer::Hints;
+    use crate::schema_file::{PartySchema, agree_on};
+    use crate::table::{ReadOptions, Reading};
+
+    fn schema() -> Schema {
+        let column = |part: TimePart| Column { name: part.name("at"), kind: part.kind(false) };
+        let columns = TimePart::ALL.map(column).into();
+        Schema { columns, target: "y".into(), classes: vec!["0".into(), "1".into()] }
+    }
+
+    /// Returns the hour and the weekday of the first row.
+    fn read(table: &Table) -> Result<(f64, f64), LearnError> {
+        let numbers = Dataset::to_score(table, &schema(), &[0])?.0.numeric;
+        Ok((12.0 + 16.0 * numbers[0], 3.0 + 4.0 * numbers[1]))
+    }
+
+    fn parse(text: &str) -> Table {
+        Table::parse(text.as_bytes()).unwrap()
+    }
+
+    fn infer(name: &str, time: fn(usize) -> String, hints: &Hints) -> (PartySchema, String) {
+        let row = |row: usize| format!("{},{}.5,{}\n", time(row), row % 7, row % 2);
+        let rows: String = (0..48).map(row).collect();
+        let table = parse(&format!("{name},amount,y\n{rows}"));
+        let (file, left_out, notes) = PartySchema::infer(&table, Some("y"), &[], hints).unwrap();
+        (file, format!("{left_out:?} {notes:?}"))
+    }
+
+    fn names(columns: &[Column]) -> Vec<&str> {
+        columns.iter().map(|column| column.name.as_str()).collect()
+    }
+
+    fn hourly(row: usize) -> String {
+        format!("01.03.2026 {:02}:02 CET", row % 24)
+    }
+
+    #[test]
+    fn one_moment_gives_the_same_numbers_in_every_zone() {
+        for time in [
+            "01.03.2026 00:02 CET",
+            "2026-03-01 08:02:00 JST",
+            "2026-02-28T18:02:00-05:00",
+            "2026-02-28T23:02:00Z",
+            "2026-02-28 23:02",
+        ] {
+            assert_eq!(read(&parse(&format!("at,y\n{time},1\n"))).unwrap(), (23.0, 5.0), "{time}");
+        }
+    }
+
+    #[test]
+    fn a_date_has_no_hour_and_a_real_column_takes_precedence() {
+        let (hour, weekday) = read(&parse("at,y\n2026-03-01,1\n")).unwrap();
+        assert!(hour.is_nan() && weekday == 6.0);
+        assert_eq!(read(&parse("at,at.hour\n2026-03-01 10:00,7\n")).unwrap(), (7.0, 6.0));
+        assert!(read(&parse("x,y\n1,1\n")).unwrap_err().to_string().contains("no column \"at\""));
+    }
+
+    #[test]
+    fn an_ambiguous_zone_is_reported_with_the_remedy() {
+        let table = parse("at,y\n2026-03-01 10:00 IST,1\n");
+        assert!(read(&table).unwrap_err().to_string().contains("+05:30"));
+        assert!(table.doubt(&schema().columns[0]).unwrap().contains("+05:30"));
+        let (file, told) = infer("at", |row| hourly(row).replace("CET", "CST"), &Hints::default());
+        assert_eq!(names(&file.columns), ["amount"]);
+        assert!(told.contains("dates") && told.contains("+05:30"), "{told}");
+    }
+
+    #[test]
+    fn fixed_rules_find_the_header_by_a_renamed_source() {
+        let rename = [("Buchung".to_owned(), "at".to_owned())].into();
+        let own = OwnColumns { rename, ..OwnColumns::default() };
+        let name = own.supplied_name("at.hour");
+        let options = ReadOptions::default().expecting(Reading::ByCell, [name.as_str()]);
+        let text = b"Export;March\nBuchung;y\n01.03.2026 00:02 CET;1\n";
+        let mut table = Table::parse_with(text, &options).unwrap();
+        table.adapt(&own).unwrap();
+        assert_eq!(read(&table).unwrap(), (23.0, 5.0));
+    }
+
+    #[test]
+    fn inference_offers_both_parts_if_the_hours_differ() {
+        let (file, told) = infer("at", hourly, &Hints::default());
+        assert_eq!(names(&file.columns), ["at.hour", "at.weekday", "amount"]);
+        assert!(!told.contains("no zone"), "{told}");
+        let (_, told) = infer("at", |row| hourly(row).replace(" CET", ""), &Hints::default());
+        assert!(told.contains("no zone"), "{told}");
+        let hints = Hints { ignored: vec!["at.weekday".into()], ..Hints::default() };
+        assert_eq!(names(&infer("at", hourly, &hints).0.columns), ["at.hour", "amount"]);
+        let midnight = |row: usize| format!("2026-03-29 00:00 {}", ["CET", "CEST"][row % 2]);
+        assert_eq!(names(&infer("at", midnight, &Hints::default()).0.columns), ["amount"]);
+    }
+
+    #[test]
+    fn a_joint_schema_has_the_parts_only_if_all_parties_have_them() {
+        let file = |name: &str, time: fn(usize) -> String| infer(name, time, &Hints::default()).0;
+        let join = |other: PartySchema| {
+            agree_on(&[("a".to_owned(), file("at", hourly)), ("b".to_owned(), other)]).unwrap()
+        };
+        let agreed = join(file("at", |_| "2026-03-01".to_owned()));
+        assert_eq!(names(&agreed.schema.columns), ["amount"]);
+        assert!(agreed.notes.iter().any(|note| note.contains("at.hour is left out")));
+        let mut other = file("Buchung", hourly);
+        assert_eq!(names(&join(other.clone()).schema.columns), ["amount"]);
+        other.rename.insert("Buchung".into(), "at".into());
+        assert_eq!(join(other.clone()).schema.columns[..2], schema().columns[..]);
+        other.ignore.insert("at".into(), true);
+        assert_eq!(names(&join(other).schema.columns), ["amount"]);
+    }
+}
