@@ -120,6 +120,20 @@ impl ModelComparison {
         Self::of_counts(spec, &file.state.params)
     }
 
+    /// Returns whether a job compares two models.
+    #[must_use]
+    pub const fn is_comparison(workload: &Workload) -> bool {
+        matches!(workload, Workload::Compare(_))
+    }
+
+    /// Returns whether `model` is the new one of the two models that a job compares, or `None` for another kind of job.
+    #[must_use]
+    pub fn is_new_model(workload: &Workload, model: &ModelFile) -> Option<bool> {
+        let Workload::Compare(spec) = workload else { return None };
+        let only_new = Workload::Compare(CompareSpec { old: spec.new.clone(), ..spec.clone() });
+        Some(only_new.looks_at(&model.workload, &model.state))
+    }
+
     fn of_counts(spec: &CompareSpec, cells: &[i64]) -> Result<Self, LearnError> {
         let size = usize::try_from(spec.score_cells()).map_err(|_| LearnError::State)?;
         if cells.len() as u64 != spec.cells() {

@@ -18,7 +18,8 @@ use quorate_client::payments::civil::format_time;
 use quorate_client::service::Service;
 use quorate_protocols::job::JobPackage;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{Workload, WorkloadKind};
+use quorate_client::learn::evaluate::versus::ModelComparison;
+use quorate_protocols::workload::WorkloadKind;
 
 use super::client::{address, id_in, one_job, short};
 use super::operator_args::{AGGREGATOR, AUTHORITY, Operator, SecretArgument, asked};
@@ -228,7 +229,7 @@ async fn kind_text(client: &Service, job: &JobStatus) -> anyhow::Result<String> 
         let path = format!("/v1/jobs/{}/package", job.job);
         // If the package is unavailable, the list prints the kind from the status.
         let package = client.packed::<JobPackage>(&path).await;
-        if package.is_ok_and(|package| matches!(package.manifest.workload, Workload::Compare(_))) {
+        if package.is_ok_and(|package| ModelComparison::is_comparison(&package.manifest.workload)) {
             return Ok("compare".to_owned());
         }
     }

@@ -1,7 +1,6 @@
 //! The results of jobs that compared the dossier's model with another model.
 
 use quorate_client::learn::evaluate::versus::ModelComparison;
-use quorate_protocols::workload::{CompareSpec, Workload};
 
 use super::quality::name;
 use super::{AGGREGATOR, CheckedJob, ClaimSection, MANIFEST, SUMS, Sources};
@@ -27,9 +26,7 @@ fn add_comparison(
     training: &CheckedJob,
     subject: &str,
 ) -> anyhow::Result<()> {
-    let Workload::Compare(spec) = &check.model.workload else { return Ok(()) };
-    let only_new = Workload::Compare(CompareSpec { old: spec.new.clone(), ..spec.clone() });
-    let is_new = only_new.looks_at(&training.model.workload, &training.model.state);
+    let Some(is_new) = ModelComparison::is_new_model(&check.model.workload, &training.model) else { return Ok(()) };
     let role = if is_new { "new" } else { "old" };
     let title = format!("Models in {}", name(check));
     part.proved(&title, format!("{subject} is the {role} model"), MANIFEST);
