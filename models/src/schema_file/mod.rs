@@ -25,7 +25,7 @@ use crate::learn::infer::{
 };
 use crate::learn::positive::{PositiveClass, choose_positive};
 use crate::learn::words::{key, swap_line};
-use crate::table::{OwnColumns, Table, folded, meaning, name_key, one_line};
+use crate::table::{OwnColumns, Table, TimePart, folded, meaning, name_key, one_line};
 pub use released::{SchemaFile, agree};
 
 /// Ranges further apart than this power of two are of different units: cents and euros are 6 or 7 apart.
@@ -112,6 +112,25 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 /// Characters of a wrong line that a message shows.
 const LONGEST_LINE: usize = 200;
 
+/// Returns the error unchanged if it is short. Otherwise returns its position and both ends of its message, because TOML
+/// errors quote lines, keys and values of any length.
+#[must_use]
+pub fn shorten_toml_error(error: toml::de::Error) -> toml::de::Error {
+    const LONGEST_ERROR: usize = 2000;
+    let whole = error.to_string();
+    if whole.len() <= LONGEST_ERROR {
+        return error;
+    }
+    let message = error.message().trim_end();
+    let omitted = message.chars().count().saturating_sub(2 * LONGEST_LINE);
+    let start: String = message.chars().take(LONGEST_LINE).collect();
+    let end: String = message.chars().skip(LONGEST_LINE + omitted).collect();
+    let gap = if omitted > 0 { "…" } else { "" };
+    let position = whole.lines().next().filter(|line| line.starts_with("TOML parse error at"));
+    let position = position.unwrap_or("TOML parse error");
+    <toml::de::Error as serde::de::Error>::custom(format!("{position}\n{start}{gap}{end}"))
+}
+
 impl PartySchema {
     /// Reads a file.
     ///
@@ -124,7 +143,8 @@ impl PartySchema {
         let file: Self = toml::from_str(&text).map_err(|error| {
             // It shows the line, which can be a whole model.
             let short = |line: &str| line.chars().take(LONGEST_LINE).collect::<String>();
-            let why: Vec<String> = error.to_string().lines().map(short).collect();
+            let why: Vec<String> =
+                shorten_toml_error(error).to_string().lines().map(short).collect();
             LearnError::Data(format!("{shown} is not a schema file: {}", why.join("\n")))
         })?;
         for (column, texts) in &file.values {
@@ -245,8 +265,18 @@ impl PartySchema {
         let ignored: BTreeSet<String> =
             self.ignore.iter().filter(|(_, out)| **out).map(|(name, _)| name_key(name)).collect();
         let mut columns = Vec::new();
-        for Column { name, kind } in &self.columns {
-            let name = renamed(name);
+        for column in &self.columns {
+            let (mut name, kind) = (renamed(&column.name), &column.kind);
+            // A derived column follows the lines about its source.
+            if let Some((source, part)) = TimePart::split_inferred(column) {
+                let source = renamed(source);
+                if ignored.contains(&name_key(&source)) {
+                    continue;
+                }
+                if !rename.contains_key(&name_key(&column.name)) {
+                    name = part.name(&source);
+                }
+            }
             if ignored.contains(&name_key(&name)) {
                 continue;
             }
@@ -391,6 +421,7 @@ pub fn agree_on(files: &[(String, PartySchema)]) -> Result<AgreedSchema, Vec<Con
             }
         }
     }
+    columns.retain(|column| !join.leave_out_derived(column));
     let mut joined = Vec::new();
     let mut renamed: BTreeSet<&str> = BTreeSet::new();
     // Columns that most parties have set the names; of two halves that with the first party.
@@ -572,6 +603,25 @@ impl SchemaJoin<'_> {
                 ));
             }
         }
+    }
+
+    /// Notes a column that is derived from timestamps and that some parties lack. Returns whether it is such a column.
+    fn leave_out_derived(&mut self, column: &CommonColumn<'_>) -> bool {
+        let Some((source, part)) = TimePart::split(column.name) else { return false };
+        let is_derived = column.own.iter().any(|(_, kind)| part.is_inferred_kind(kind));
+        let lacks = |party: &usize| column.own.iter().all(|(own, _)| own != party);
+        let lacking: Vec<&str> =
+            (0..self.names.len()).filter(lacks).map(|party| self.names[party]).collect();
+        if !is_derived || lacking.is_empty() {
+            return false;
+        }
+        self.notes.push(format!(
+            "column {} is left out, because it is missing from the schema of {}. If such a party has times of day \
+             under another name, add this line to its schema file: rename.NAME = {source:?}",
+            column.name,
+            lacking.join(", ")
+        ));
+        true
     }
 
     /// A column that most parties have, and some lack.

@@ -27,7 +27,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write to its store"
           remedy: >-
-            Check its disk, or its database and bucket. Jobs resume by themselves afterwards, and `quorate job list` shows them.
+            Run `quorate doctor --store DIR` on its machine, and check its disk, or its database and bucket. Jobs resume by
+            themselves afterwards.
       - alert: QuorateAuthorityAway
         expr: quorate_authority_up == 0
         for: 5m
@@ -62,7 +63,8 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           remedy: >-
-            Renew the files of --tls-cert and --tls-key. The service reloads them, and `quorate doctor --store DIR` confirms it.
+            Keep the same key if the certificate is self-signed, and otherwise the same root, or all parties must join again and
+            all tokens must be replaced. `quorate doctor --store DIR` prints how to renew the files of --tls-cert and --tls-key.
       - alert: QuorateTokenExpires
         expr: quorate_token_remaining_seconds < 7 * 86400
         labels: {severity: warning}
@@ -76,7 +78,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The authority {{ $labels.instance }} has no backup"
+          summary: "The authority {{ $labels.instance }} has no backup of its current keys"
           remedy: >-
             Run `quorate backup --store DIR --out FILE.age`. For weekly backups, run
             `systemctl enable --now quorate-backup@NAME.timer`.

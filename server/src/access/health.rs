@@ -1,9 +1,12 @@
 //! What a service finds wrong with itself, and the figures that nothing counts on its way.
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
 
 use axum::extract::State;
-use axum::response::Response;
+use axum::http::HeaderMap;
+use axum::http::header::AUTHORIZATION;
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::MethodFilter;
 use axum::{Json, Router};
 use quorate_client::api::{Checkup, Finding};
@@ -11,6 +14,7 @@ use quorate_client::invitations::InvitationLine;
 
 use super::AccessGuard;
 use super::rights::{Right, Routes};
+use super::tokens::CallerRole;
 use crate::http::observe;
 use crate::http::problem::Answer;
 use crate::retention;
@@ -19,6 +23,53 @@ use crate::retention;
 const CERTIFICATE_DAYS: i64 = 7;
 /// Less room than this on the disk is little, in bytes.
 const ROOM: u64 = 1 << 30;
+
+/// How long the health routes wait for a database to confirm a token. Prometheus gives up after 10 s by default.
+pub(super) const DATABASE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The answer of a health route while the database, which holds the tokens, does not respond.
+#[derive(Clone, Copy)]
+pub(super) enum OutageReport {
+    Metrics,
+    Doctor,
+}
+
+impl OutageReport {
+    /// Returns the report that a caller may get at `path`, judged by the tokens that this process read last.
+    ///
+    /// # Security
+    /// Another process may have revoked the token since. So no other route relies on these tokens.
+    pub(super) fn for_caller(
+        guard: &AccessGuard,
+        path: &str,
+        rights: &[Right],
+        headers: &HeaderMap,
+    ) -> Option<Self> {
+        let report = match path {
+            "/metrics" => Self::Metrics,
+            "/v1/doctor" => Self::Doctor,
+            _ => return None,
+        };
+        let has_right = || guard.cached_right(headers).is_some_and(|right| rights.contains(&right));
+        (guard.store.is_shared() && (guard.is_open() || has_right())).then_some(report)
+    }
+
+    pub(super) async fn answer(self, guard: &AccessGuard) -> Response {
+        match self {
+            Self::Metrics => {
+                guard.measure_machine();
+                observe::gauge("quorate_store_up", 0.0);
+                observe::metrics().await
+            }
+            Self::Doctor => {
+                let findings = vec![guard.describe_outage("does not respond")];
+                let address =
+                    InvitationLine::Address(guard.service().clone()).to_text().to_string();
+                Json(Checkup { address, findings }).into_response()
+            }
+        }
+    }
+}
 
 /// The routes of a service's health.
 pub(crate) fn routes(guard: &Arc<AccessGuard>) -> Router {
@@ -31,13 +82,7 @@ pub(crate) fn routes(guard: &Arc<AccessGuard>) -> Router {
 }
 
 async fn metrics(State(guard): State<Arc<AccessGuard>>) -> Answer {
-    if let (Some(days), Some(seconds)) = (guard.tls.days_left(), guard.tls.seconds_left()) {
-        observe::gauge("quorate_certificate_days", days as f64);
-        observe::gauge("quorate_certificate_remaining_seconds", seconds as f64);
-    }
-    if let Some(free) = guard.free_bytes() {
-        observe::gauge("quorate_store_free_bytes", free as f64);
-    }
+    guard.measure_machine();
     let writes = guard.store.probe().await.is_ok();
     observe::gauge("quorate_store_up", f64::from(u8::from(writes)));
     let measured = [guard.measure_tokens().await, guard.people()?.measure().await];
@@ -50,15 +95,54 @@ async fn metrics(State(guard): State<Arc<AccessGuard>>) -> Answer {
 /// `GET /v1/doctor`.
 async fn doctor(State(guard): State<Arc<AccessGuard>>) -> Answer<Json<Checkup>> {
     let mut findings = guard.findings();
-    findings.extend(guard.token_findings().await?);
-    findings.extend(retention::find_pause(&guard.store).await?);
-    findings.extend(guard.people()?.findings().await?);
+    if let Err(error) = guard.store.probe().await {
+        // The other checks need the store, and their failure would hide this finding.
+        findings.push(guard.describe_outage(&format!("does not accept writes: {error}")));
+    } else {
+        findings.extend(guard.token_findings().await?);
+        findings.extend(retention::find_pause(&guard.store).await?);
+        findings.extend(guard.people()?.findings().await?);
+    }
     findings.extend(guard.check_logins().await);
     let address = InvitationLine::Address(guard.describe_service().await).to_text().to_string();
     Ok(Json(Checkup { address, findings }))
 }
 
 impl AccessGuard {
+    /// Updates the metrics that do not need the store.
+    fn measure_machine(&self) {
+        if let (Some(days), Some(seconds)) = (self.tls.days_left(), self.tls.seconds_left()) {
+            observe::gauge("quorate_certificate_days", days as f64);
+            observe::gauge("quorate_certificate_remaining_seconds", seconds as f64);
+        }
+        if let Some(free) = self.free_bytes() {
+            observe::gauge("quorate_store_free_bytes", free as f64);
+        }
+    }
+
+    /// Returns the right of the bearer token in `headers` without reading the store.
+    fn cached_right(&self, headers: &HeaderMap) -> Option<Right> {
+        let (scheme, text) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+        let Ok(InvitationLine::Token(service, token)) = text.parse::<InvitationLine>() else {
+            return None;
+        };
+        if !scheme.eq_ignore_ascii_case("bearer") || !self.own.contains(&service.verify) {
+            return None;
+        }
+        let digest = token.digest();
+        if digest == *self.operator.read().unwrap_or_else(PoisonError::into_inner) {
+            return Some(Right::Operator);
+        }
+        let tokens = self.tokens.read().unwrap_or_else(PoisonError::into_inner);
+        let token = tokens.get(&digest).filter(|token| !token.is_over() && !token.is_suspended)?;
+        Some(match token.role {
+            CallerRole::Operator => Right::Operator,
+            CallerRole::Creator => Right::Creator,
+            CallerRole::Observer => Right::Observer,
+            CallerRole::Metrics => Right::Metrics,
+        })
+    }
+
     /// What both services look at.
     fn findings(&self) -> Vec<Finding> {
         let mut all = Vec::new();
@@ -94,7 +178,14 @@ impl AccessGuard {
             all.push(Finding::problem(
                 "CERTIFICATE_ENDS",
                 &format!("the certificate ends in {days} days"),
-                "renew the files of --tls-cert and --tls-key; the service reads them again by itself",
+                &self.describe_renewal(),
+            ));
+        }
+        if let Some(why) = self.tls.rejection() {
+            all.push(Finding::problem(
+                "CERTIFICATE_REJECTED",
+                &format!("the service keeps its previous certificate: {why}"),
+                "correct the files of --tls-cert and --tls-key before the next start, which has no previous certificate",
             ));
         }
         if self.free_bytes().is_some_and(|free| free < ROOM) {
@@ -105,6 +196,37 @@ impl AccessGuard {
             ));
         }
         all
+    }
+
+    /// Returns how to renew the certificate without locking clients out.
+    fn describe_renewal(&self) -> String {
+        let Some(files) = self.tls.self_signed_files() else {
+            return "keep the same root, or parties must join again and tokens must be replaced; renew the files of \
+                    --tls-cert and --tls-key, which the service then reloads"
+                .to_owned();
+        };
+        let (cert, key) = (files.cert.display(), files.key.display());
+        format!(
+            "keep the same key, or parties must join again and tokens must be replaced; run `openssl x509 -in {cert} \
+             -signkey {key} -days 365 -out {cert}.new && mv {cert}.new {cert}`, and the service reloads the file"
+        )
+    }
+
+    /// Returns the finding for a store that has this `failure`.
+    fn describe_outage(&self, failure: &str) -> Finding {
+        let (store, remedy) = if self.store.is_shared() {
+            (
+                "the PostgreSQL database or the bucket",
+                "check that both run and that this machine reaches them (--database, --vectors); the service's log has \
+                 the cause, and jobs resume by themselves",
+            )
+        } else {
+            (
+                "the store",
+                "check the free space, the quotas and the permissions of the store and of its rollback guard",
+            )
+        };
+        Finding::problem("STORE_UNAVAILABLE", &format!("{store} {failure}"), remedy)
     }
 
     /// Free room where the store lies.

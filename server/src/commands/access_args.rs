@@ -56,9 +56,10 @@ pub(super) struct AccessArgs {
     connections_per_address: u32,
     /// Retention period for ended jobs, such as `400 days`. The default is forever. After this period an aggregator
     /// erases the jobs and their sums. An authority erases their functional keys, after two months at the earliest.
-    /// Prepare votes, privacy budgets and the audit log are never erased.
-    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
-    retain: Option<Duration>,
+    /// Prepare votes, privacy budgets and the audit log are never erased. Write `min` or `months`. A bare `m`, as in
+    /// `3m`, means minutes, and the service warns about it.
+    #[arg(long, value_name = "TIME", value_parser = RetentionPeriod::parse)]
+    retain: Option<RetentionPeriod>,
     /// OpenID Connect issuer of your organisation. Users log in to the console through it, and programs present its
     /// tokens.
     #[arg(long, value_name = "URL", requires_all = ["oidc_client", "oidc_role"])]
@@ -79,6 +80,56 @@ pub(super) struct AccessArgs {
     /// applies.
     #[arg(long, value_name = "ROLE=VALUE", value_parser = role, requires = "oidc_issuer")]
     oidc_role: Vec<(TokenRole, String)>,
+}
+
+/// The value of `--retain`.
+#[derive(Clone, Debug)]
+struct RetentionPeriod {
+    text: String,
+    /// How long ended jobs are kept.
+    period: Duration,
+    /// Whether the text has a unit `m` that its author may have meant as months.
+    is_ambiguous: bool,
+}
+
+impl RetentionPeriod {
+    /// Parses a period. The unit `m` means minutes, as in released versions.
+    fn parse(text: &str) -> Result<Self, humantime::DurationError> {
+        let period = humantime::parse_duration(text)?;
+        let is_separator = |c: char| !c.is_alphabetic();
+        // Next to hours or seconds, as in `1h 30m`, the unit can only mean minutes.
+        let is_ambiguous = text.split(is_separator).any(|unit| unit == "m")
+            && !text.split(is_separator).any(|unit| unit.starts_with(['h', 's']));
+        Ok(Self { text: text.to_owned(), period, is_ambiguous })
+    }
+
+    /// Logs what the period means, and returns it.
+    fn announce(&self) -> Duration {
+        let text = &self.text;
+        if self.is_ambiguous {
+            let (minutes, months) = (replace_minutes(text, "min"), replace_minutes(text, "months"));
+            tracing::warn!(
+                "--retain {text} is ambiguous: `m` means minutes, not months. Ended jobs are erased after \
+                 {minutes}; write either `{minutes}` or `{months}`"
+            );
+        } else {
+            tracing::info!("ended jobs are kept for {text} (--retain)");
+        }
+        self.period
+    }
+}
+
+/// Replaces each unit `m` in a period by `unit`.
+fn replace_minutes(text: &str, unit: &str) -> String {
+    let is_separator = |c: char| !c.is_alphabetic();
+    let replace = |part: &str| {
+        if part.trim_end_matches(is_separator) == "m" {
+            part.replacen('m', unit, 1)
+        } else {
+            part.to_owned()
+        }
+    };
+    text.split_inclusive(is_separator).map(replace).collect()
 }
 
 fn role(text: &str) -> Result<(TokenRole, String), String> {
@@ -135,7 +186,7 @@ impl AccessArgs {
             store: store_args.options()?,
             aggregator: None,
             backup_to: Vec::new(),
-            retain: self.retain,
+            retain: self.retain.as_ref().map(RetentionPeriod::announce),
             earlier: Vec::new(),
             is_tls_passthrough: self.tls_passthrough,
         })
@@ -148,5 +199,18 @@ fn root(file: &Path) -> anyhow::Result<Vec<u8>> {
     match all.as_slice() {
         [one] => Ok(one.to_vec()),
         _ => bail!("--tls-root {} must hold one certificate, not {}", file.display(), all.len()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::RetentionPeriod;
+
+    #[test]
+    fn only_a_bare_m_is_ambiguous() {
+        let is_ambiguous = |text| RetentionPeriod::parse(text).unwrap().is_ambiguous;
+        assert!(["3m", "3 m", "1y6m"].into_iter().all(is_ambiguous));
+        assert!(!["3min", "1h 30m", "1ms", "3M"].into_iter().any(is_ambiguous));
+        assert_eq!(RetentionPeriod::parse("3m").unwrap().period.as_secs(), 180);
     }
 }

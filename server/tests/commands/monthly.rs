@@ -232,7 +232,9 @@ fn a_column_of_by_keeps_its_note_and_drift_ends_with_a_verdict() {
     let drift = world.run("drift m1.json m2.json");
     assert!(drift.contains("channel has changed"), "{drift}");
     assert_eq!(drift.lines().last(), Some("verdict: significant changes were found"));
+    assert!(!world.run("drift model.json m1.json").contains("column channel"));
     let drift = world.run("drift model.json m2.json");
+    assert!(drift.contains("now: column channel: 3"), "{drift}");
     assert!(drift.lines().last().unwrap().starts_with("verdict: no significant change"), "{drift}");
 }
 
@@ -290,4 +292,54 @@ fn a_values_line_turns_na_into_a_level() {
     let result = world.run(&format!("job result {}", job.trim()));
     let is_counted = |line: &str| line.contains("Namibia") && line.contains(&rows.to_string());
     assert!(result.lines().any(is_counted), "{result}");
+}
+
+#[test]
+fn the_card_and_an_evaluation_report_the_same_hash() {
+    let world = deployment(800);
+    train(&world);
+    let (job, result) = evaluate(&world, "--by channel", "m2");
+    let keys: Value =
+        serde_json::from_str(&world.run(&format!("job result {job} --json"))).unwrap();
+    let hash = keys["scoring_hash"].as_str().unwrap();
+    assert!(keys["model_hash"].is_string() && !result.contains("model_hash"), "{result}");
+    assert!(result.contains(hash) && world.run("card model.json").contains(hash), "{result}");
+}
+
+#[test]
+fn alerts_suggest_an_id_column_and_their_reasons_have_values() {
+    let world = deployment(800);
+    train(&world);
+    let done = world.attempt("predict model.json 0-m2.csv --alerts 3");
+    assert!(text(&done.stderr).contains("add --id \"customer_id\""), "{}", text(&done.stderr));
+    assert!(text(&done.stdout).contains("(value M)"), "{}", text(&done.stdout));
+    let done = world.attempt("predict model.json 0-m2.csv --alerts 3 --id customer_id");
+    assert!(text(&done.stdout).contains("CUST20") && !text(&done.stderr).contains("--id"));
+}
+
+#[test]
+fn the_owner_finds_and_erases_the_copies_that_contain_a_customer() {
+    const CUSTOMER: &str = "--store bank-0 --containing customer_id=CUST10000007";
+    let world = deployment(400);
+    for (files, set) in [("m1", "m"), ("m2", "m"), ("m1", "other")] {
+        run_job(&world, STATS, files, set);
+    }
+    let job = world.run(STATS);
+    world.write("shorter.csv", &table(0, 2, 399));
+    let said = check(&world, &job, "--data shorter.csv --data-set m");
+    let command = format!("quorate party --job {} --data-set m --seen-alone", job.trim());
+    for words in [command.as_str(), "stop using deleted or replaced rows at 2", "can then learn"] {
+        assert!(said.contains(words), "{said}");
+    }
+
+    let listed = world.run(&format!("party list-copies {CUSTOMER}"));
+    assert!(listed.contains("matching rows are in 2 of 3 copies"), "{listed}");
+    let said = world.fail("party erase-copies --store bank-0 --containing typo=CUST10000007");
+    assert!(said.contains("no stored copy has a column"), "{said}");
+    let receipt = world.run(&format!("party erase-copies {CUSTOMER} --data-set other"));
+    assert!(receipt.contains("not erased: data set m, version 0"), "{receipt}");
+    let receipt = world.run(&format!("party erase-copies {CUSTOMER}"));
+    assert!(!receipt.contains("not erased") && !receipt.contains("counts as changed"), "{receipt}");
+    assert_eq!(list_copies(&world), json!([["m", 1]]));
+    assert!(!contains_text(&world.path("bank-0"), "CUST10000007"));
 }

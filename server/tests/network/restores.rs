@@ -291,3 +291,74 @@ fn removing_a_party_revokes_its_unused_invitation() {
         assert!(world.fail_with("join --store bank-1", &invitation).contains("INVITATION_EXPIRED"));
     });
 }
+
+#[test]
+fn the_doctor_of_an_authority_fails_if_its_clock_fails_jobs() {
+    alone("restores::the_doctor_of_an_authority_fails_if_its_clock_fails_jobs", |mut world| {
+        world.deploy();
+        world.until("a ready aggregator", |world| {
+            world.attempt("doctor --store agg").status.success()
+        });
+        world.kill("auth-1");
+        world.serve_at(Some("+10m"), "auth-1", &authority("auth-1"));
+        let found = world.fail("doctor --store auth-1");
+        for clocks in ["this authority and of the aggregator", "this machine"] {
+            assert!(
+                found.contains(&format!("problem  CLOCKS_DIFFER: the clocks of {clocks}")),
+                "{found}"
+            );
+        }
+    });
+}
+
+#[test]
+fn a_bank_keeps_its_store_after_a_restore_from_before_a_rotation() {
+    alone(
+        "restores::a_bank_keeps_its_store_after_a_restore_from_before_a_rotation",
+        |mut world| {
+            deploy_single(&mut world);
+            back_up(&world);
+            world.kill("auth-1");
+            world.run(&format!("authority rotate {STORE}"));
+            world.serve("auth-1", &authority("auth-1"));
+            let job = world.create(&sum("rotated", 3, 3, 1));
+            run_sum(&mut world, &job, &BANKS[..3]);
+            recover(&mut world);
+            world.run(&format!("authority review {STORE} --keep-parties"));
+            world.serve("auth-1", &authority("auth-1"));
+            let said = world.fail(&format!("party --store bank-1 --data bank-1.csv --job {job}"));
+            assert!(said.contains("keep this store") && said.contains("`quorate join`"), "{said}");
+            world.run_with("join --store bank-1", &world.run("invite bank-1 --store auth-1"));
+        },
+    );
+}
+
+#[test]
+fn a_gathering_job_survives_a_rotation_but_fails_after_a_restore() {
+    alone(
+        "restores::a_gathering_job_survives_a_rotation_but_fails_after_a_restore",
+        |mut world| {
+            deploy_single(&mut world);
+            let jobs = ["rotated", "restored"].map(|title| world.create(&sum(title, 3, 3, 1)));
+            for job in &jobs {
+                world.until("the approval", |world| {
+                    world.job(&format!("show {job}")).contains("gathering")
+                });
+            }
+            world.kill("auth-1");
+            world.run(&format!("authority rotate {STORE}"));
+            world.serve("auth-1", &authority("auth-1"));
+            // This makes the aggregator read the new keys at once. It checks its jobs every five seconds.
+            world.attempt("doctor --store agg");
+            std::thread::sleep(std::time::Duration::from_secs(7));
+            run_sum(&mut world, &jobs[0], &BANKS[..3]);
+
+            back_up(&world);
+            recover(&mut world);
+            world.serve("auth-1", &authority("auth-1"));
+            world.attempt("doctor --store agg");
+            let outcome = wait_for_outcome(&mut world, &jobs[1]);
+            assert!(outcome.contains("KEYS_RETIRED"), "{outcome}");
+        },
+    );
+}

@@ -8,9 +8,10 @@ strategy = quorate_client.flower.Secure(FedAvg(), aggregator_url)   # flwr.serve
 The `node_config` of each SuperNode identifies its party. `quorate-store` is the folder of the party's store, which is
 enough if the party has run `quorate join`. Otherwise also set `quorate-name`, `quorate-aggregator` and
 `quorate-authorities` (comma-separated addresses). `quorate-weighted-by` names the metric that holds the number of rows;
-the default is `num-examples`. With two banks, each learns the other's mean, so both must set
-`quorate-seen-alone = "true"`. `quorate-banks` lists the names of all banks, separated by commas, so that the server
-cannot leave one out. The server chooses the jobs, but none of these settings.
+the default is `num-examples`, and it must equal the strategy's `weighted_by_key`. With two banks, each learns the
+other's mean, so both must set `quorate-seen-alone = "true"`. `quorate-banks` lists the names of all banks, separated by
+commas, so that the server cannot leave one out. `quorate-clip` is the only `clip` that the bank accepts.
+The server chooses the jobs, but none of these settings.
 
 Flower's simulation needs no `node_config`: each simulated node gets a temporary store. The simulation must run on one
 machine, with one worker per node, and its services must accept parties without invitations, as those of `local()` do.
@@ -28,11 +29,13 @@ same request, even if the server repeats, delays or interrupts its messages. Thi
 from __future__ import annotations
 
 import hashlib
+import inspect
 import logging
 import secrets
 import struct
 import sys
 import tempfile
+import warnings
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass, replace
@@ -44,6 +47,7 @@ import numpy.typing as npt
 from flwr.app import Array, ArrayRecord, ConfigRecord, Context, Message, MetricRecord, RecordDict
 from flwr.serverapp import Grid
 from flwr.serverapp.strategy import Result, Strategy
+from flwr.serverapp.strategy.strategy_utils import aggregate_metricrecords
 
 from . import _core
 from .aggregator import Aggregator
@@ -78,11 +82,31 @@ NEED_REPLIES = (
     "FedXgbCyclic",
     "DifferentialPrivacyServerSideFixedClipping",
     "DifferentialPrivacyServerSideAdaptiveClipping",
+    "DifferentialPrivacyClientSideAdaptiveClipping",
 )
+#: Flower's classes that compute the same result from the mean as from all replies.
+_MEAN_ONLY = (
+    "Strategy",
+    "FedAvg",
+    "FedAvgM",
+    "FedProx",
+    "FedOpt",
+    "FedAdagrad",
+    "FedAdam",
+    "FedYogi",
+    "DifferentialPrivacyFixedClippingBase",
+    "DifferentialPrivacyClientSideFixedClipping",
+)
+#: Methods through which a strategy can read replies.
+_REPLY_METHODS = ("aggregate_train", "aggregate_evaluate", "_check_and_log_replies", "start")
 #: Maximum number of rows in one bank's reply.
 MAX_ROWS = 1 << 26
 
 _log = logging.getLogger("quorate_client.flower")
+
+
+class _WeightKeyError(ValueError):
+    """The server and this bank weight by different metrics. The server may read the message, which has no data."""
 
 
 def secure(message: Message, context: Context, call_next: Callable[..., Message]) -> Message:
@@ -107,8 +131,8 @@ def secure(message: Message, context: Context, call_next: Callable[..., Message]
         # A simulation may hand this node's next message to another process, which must be able to open the store.
         with party if is_simulated else nullcontext():
             content = _answer(party, told, message, context, call_next)
-    except Exception:
-        if is_simulated:
+    except Exception as error:
+        if is_simulated or isinstance(error, _WeightKeyError):
             raise
         # The reason may have values of this bank in it, and errors go to the server.
         _log.exception("no mean")
@@ -126,6 +150,7 @@ def _answer(
 ) -> RecordDict:
     """Runs the app and the three rounds of one request, and returns the mean of all banks' replies."""
     job, check = _open_jobs(party, told)
+    _check_clip(job, context)
     number = job.next_round
     request = _hash([number, _hash_request(message, told), _hash_run(message, context)])
     _, is_equal = _compare(check, 2 * number, request)
@@ -142,7 +167,16 @@ def _answer(
         for record, named in message.content.array_records.items()
         for name, array in named.items()
     }
-    weighted_by = str(context.node_config.get("quorate-weighted-by", "num-examples"))
+    expected = told.get("weighted-by")
+    # A real bank never lets the server choose, because a metric could give one bank almost all the weight.
+    default = expected if expected and _is_simulated(context) else "num-examples"
+    weighted_by = str(context.node_config.get("quorate-weighted-by", default))
+    if expected not in (None, weighted_by):
+        _compare(check, 2 * number + 1, request, has_failed=True)
+        raise _WeightKeyError(
+            f"the strategy weights by {expected!r}, but this bank weights by {weighted_by!r}; set quorate-weighted-by "
+            "in every node_config to the strategy's weighted_by_key"
+        )
     try:
         reply = _read_reply(call_next(message, context), sent, weighted_by, job)
     except (Exception, SystemExit) as error:
@@ -232,6 +266,15 @@ def _open_jobs(party: Party, told: ConfigRecord) -> tuple[Job, Job]:
             "let quorate_client.flower.Secure create the jobs"
         )
     return job, check
+
+
+def _check_clip(job: Job, context: Context) -> None:
+    """Checks `quorate-clip`. The server learns whether a value exceeds `clip`, so it could search for the largest."""
+    required = context.node_config.get("quorate-clip")
+    if required is not None and (clip := job._core.clip(job.id)) != float(required):
+        raise PermissionError(
+            f"the weights job has clip = {clip}, but quorate-clip is {required}; pass that clip to Secure"
+        )
 
 
 def _submit(job: Job, number: int, values: Any, rows: int = 1) -> Any:
@@ -435,11 +478,68 @@ def _average(
     return content
 
 
+def _unwrap(strategy: Any) -> Iterator[Any]:
+    """Yields a strategy and all strategies that it wraps."""
+    while strategy is not None:
+        yield strategy
+        strategy = getattr(strategy, "strategy", None)
+
+
+def _check_strategy(strategy: Any, assume_mean_only: bool) -> None:
+    """Rejects strategies and wrappers that need each bank's reply, and warns about unknown ones."""
+    name, kinds = type(strategy).__name__, type(strategy).__mro__
+    for key in ("fraction_train", "fraction_evaluate"):
+        if 0.0 < getattr(strategy, key, 1.0) < 1.0:
+            raise ValueError(f"{key} must be 1, or 0 for none: a secure mean is of all banks")
+    if any(kind.__name__ in NEED_REPLIES for kind in kinds):
+        raise ValueError(
+            f"{name} needs the reply of each bank, and a secure mean hides them: use a "
+            "strategy that works on the mean, such as FedAvg or FedAdam"
+        )
+    if getattr(strategy, "accountant", None) is not None:
+        raise ValueError(
+            f"the accountant of {name} needs the reply of each bank to compare their weights; remove the accountant"
+        )
+    unknown = [
+        f"{kind.__name__}.{method}"
+        for kind in kinds
+        if not (kind.__module__.startswith("flwr.serverapp.") and kind.__name__ in _MEAN_ONLY)
+        for method in _REPLY_METHODS
+        if method in vars(kind)
+    ]
+    unknown += [
+        f"the {key} of {name}"
+        for key in ("train_metrics_aggr_fn", "evaluate_metrics_aggr_fn")
+        if getattr(strategy, key, aggregate_metricrecords) is not aggregate_metricrecords
+    ]
+    if unknown and not assume_mean_only:
+        warnings.warn(
+            f"{unknown[0]} gets only one reply, with the weighted mean of all banks. If it needs each bank's reply, "
+            "its result is wrong. If the mean is enough, pass assume_mean_only=True to Secure",
+            stacklevel=3,
+        )
+
+
+def _find_wrappers(secure: Strategy) -> Iterator[Strategy]:
+    """Yields the strategies that are calling `secure`. A strategy has no reference to its wrappers."""
+    frame = inspect.currentframe()
+    while frame is not None:
+        if frame.f_code.co_name in ("configure_train", "configure_evaluate"):
+            caller = frame.f_locals.get("self")
+            if isinstance(caller, Strategy) and caller is not secure:
+                yield caller
+        frame = frame.f_back
+
+
 class Secure(Strategy):
     """A strategy that passes the mean over all banks to an inner strategy, as a single reply.
 
     `aggregator` is the address of Quorate's aggregator, or an `Aggregator`. A value beyond `clip` ends the job for
     all banks. All nodes take part in every round at the same time, so a simulation needs one worker per node.
+
+    The strategy, and every wrapper inside or around `Secure`, must need only the mean. `Secure` accepts FedAvg,
+    FedAvgM, FedProx, FedAdagrad, FedAdam, FedYogi and client-side fixed clipping. If your own code aggregates replies
+    or metrics, `Secure` warns. Check that the weighted mean is enough, and pass `assume_mean_only=True`.
     """
 
     def __init__(
@@ -450,18 +550,11 @@ class Secure(Strategy):
         clip: float = 64.0,
         round_timeout_seconds: float = 86_400.0,
         collect_seconds: float | None = None,
+        assume_mean_only: bool = False,
     ) -> None:
-        for name in ("fraction_train", "fraction_evaluate"):
-            if 0.0 < getattr(strategy, name, 1.0) < 1.0:
-                raise ValueError(f"{name} must be 1, or 0 for none: a secure mean is of all banks")
-        inner: Any = strategy
-        while inner is not None:
-            if any(kind.__name__ in NEED_REPLIES for kind in type(inner).__mro__):
-                raise ValueError(
-                    f"{type(inner).__name__} needs the reply of each bank, and a secure mean hides them: use a "
-                    "strategy that works on the mean, such as FedAvg or FedAdam"
-                )
-            inner = getattr(inner, "strategy", None)
+        for inner in _unwrap(strategy):
+            _check_strategy(inner, assume_mean_only)
+        self._assume_mean_only = assume_mean_only
         self.strategy = strategy
         self.aggregator = (
             aggregator if isinstance(aggregator, Aggregator) else Aggregator(aggregator)
@@ -494,6 +587,8 @@ class Secure(Strategy):
 
     def _ask(self, messages: Iterable[Message], arrays: ArrayRecord, grid: Grid) -> list[Message]:
         """Adds the job's id to every message, and creates the jobs on the first call."""
+        for wrapper in _find_wrappers(self):
+            _check_strategy(wrapper, self._assume_mean_only)
         asked = list(messages)
         if not asked:
             return asked
@@ -531,6 +626,9 @@ class Secure(Strategy):
         told = ConfigRecord(
             {"job": self._job, "check": self._check, "round": self._asked, **self._simulation}
         )
+        for inner in _unwrap(self.strategy):
+            if hasattr(inner, "weighted_by_key"):
+                told["weighted-by"] = inner.weighted_by_key
         for message in asked:
             # Messages may share what they hold.
             message.content = RecordDict({**message.content, RECORD: told})

@@ -20,10 +20,11 @@ from typing import TYPE_CHECKING, Any, Self
 import numpy as np
 
 from . import _core
-from .arrays import describe_array, describe_layout, flatten, label_order, unsort
+from .arrays import describe_array, describe_layout, flatten, label_order, to_array, unsort
 from .frames import to_frame
 from .jobs import WORKLOADS
 from .results import Evaluation, Mean, Model, Opened, Part, Scores, Statistics, Tuned
+from .schema import _schema_file
 
 Listener = Callable[[dict[str, Any]], None]
 #: Seconds without a word: before a wait is told, and between two lines about what a call does.
@@ -311,11 +312,11 @@ class Job:
     def sum(self, values: Any) -> Opened:
         """Submits an array of integers, waits for the other parties, and returns the sum in the same order.
 
-        In a job with `match_names`, the labels of a pandas object can be in any order. Without noise, different labels
-        or shapes raise `ValueError`.
+        In a job with `match_names`, the labels of a pandas object and the columns of a polars or pyarrow frame can be
+        in any order. Without noise, different labels or shapes raise `ValueError`.
         """
         self._check("sum")
-        vector = np.asarray(values)
+        vector = to_array(values)
         if vector.dtype == np.uint64:
             # Larger ones would wrap round to small negative numbers. This one is beyond every job's limit, too.
             vector = np.minimum(vector, np.uint64(np.iinfo(np.int64).max))
@@ -352,8 +353,9 @@ class Job:
 
         `values` is an array, a list or dictionary of arrays, or the `state_dict()` of a PyTorch module. The mean has
         the same form. Values that are not real numbers stay unchanged. NaN and infinite values are rejected before
-        anything is sent. A value beyond the job's `clip` ends the job for all parties, and only this party learns why
-        (`JobEnded`). If a mean equals the previous mean, the job ends, and later calls return that mean.
+        anything is sent. Without noise, a value beyond the job's `clip` ends the job for all parties, and only this
+        party learns why (`JobEnded`). With noise, the party shortens a long vector to the norm `privacy.clip` instead.
+        If a mean equals the previous mean, the job ends, and later calls return that mean.
 
         In a job with `match_names`, which is the default of `Average`, names can be in any order. Without noise,
         different names or shapes raise `ValueError`. In other jobs, all parties must use the same order, and a
@@ -414,13 +416,13 @@ class Job:
         return vector
 
     def _take_part(self, data: Any, schema: Any, lose: float | None, score: int | None) -> Any:
-        own = None if schema is None else os.path.expanduser(str(schema))
-        return json.loads(self._core.take_part(self.id, to_frame(data), own, lose, score))
+        with _schema_file(schema) as own:
+            return json.loads(self._core.take_part(self.id, to_frame(data), own, lose, score))
 
     def stats(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Statistics:
         """Takes part in a statistics job with a frame, and returns the statistics over all parties.
 
-        A repeated call returns the stored result. `schema` is this party's own schema file, which maps its data to
+        A repeated call returns the stored result. `schema` is this party's own `Schema` or its file, which maps its data to
         the job's columns. `lose` is the maximum fraction of a column that may be outside the job's range or
         categories. If a column exceeds it, the party warns you and contributes no rows, which the others cannot see.
         In a job with noise, the party only warns you.

@@ -22,7 +22,7 @@ use super::super::LearnError;
 use super::super::data::Dataset;
 use super::super::held_out::{Bins, Evaluation};
 use super::super::learner::{Learner, NewLearner, RoundInput};
-use super::super::model_file::ModelFile;
+use super::super::model_file::{ModelFile, hash_scored_model};
 use super::super::train::shuffle;
 use super::super::words::{figure, printable};
 use super::{Assessment, counts};
@@ -45,7 +45,11 @@ impl Learner for CompareLearner {
     }
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
-        Ok(json!({ "comparison": ModelComparison::new(file)? }))
+        Ok(json!({
+            "comparison": ModelComparison::new(file)?,
+            "old_scoring_hash": hash_scored_model(&self.0.old.0).to_string(),
+            "new_scoring_hash": hash_scored_model(&self.0.new.0).to_string(),
+        }))
     }
 
     fn lines(&self, file: &ModelFile) -> Result<Vec<String>, LearnError> {
@@ -114,6 +118,20 @@ impl ModelComparison {
     pub fn new(file: &ModelFile) -> Result<Self, LearnError> {
         let Workload::Compare(spec) = &file.workload else { return Err(LearnError::State) };
         Self::of_counts(spec, &file.state.params)
+    }
+
+    /// Returns whether a job compares two models.
+    #[must_use]
+    pub const fn is_comparison(workload: &Workload) -> bool {
+        matches!(workload, Workload::Compare(_))
+    }
+
+    /// Returns whether `model` is the new one of the two models that a job compares, or `None` for another kind of job.
+    #[must_use]
+    pub fn is_new_model(workload: &Workload, model: &ModelFile) -> Option<bool> {
+        let Workload::Compare(spec) = workload else { return None };
+        let only_new = Workload::Compare(CompareSpec { old: spec.new.clone(), ..spec.clone() });
+        Some(only_new.looks_at(&model.workload, &model.state))
     }
 
     fn of_counts(spec: &CompareSpec, cells: &[i64]) -> Result<Self, LearnError> {

@@ -18,10 +18,11 @@ use quorate_client::payments::civil::format_time;
 use quorate_client::service::Service;
 use quorate_protocols::job::JobPackage;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{Workload, WorkloadKind};
+use quorate_client::learn::evaluate::versus::ModelComparison;
+use quorate_protocols::workload::WorkloadKind;
 
 use super::client::{address, id_in, one_job, short};
-use super::operator_args::{AGGREGATOR, AUTHORITY, SecretArgument, asked};
+use super::operator_args::{AGGREGATOR, AUTHORITY, Operator, SecretArgument, asked};
 
 /// Arguments of `quorate job`.
 #[derive(Debug, Args)]
@@ -38,6 +39,10 @@ pub(super) struct JobArgs {
     /// File with the access token for the aggregator, or - for standard input.
     #[arg(long, global = true, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
     token: Option<SecretArgument>,
+    /// Store folder of an aggregator that runs on this machine. The command reads the address and the operator's token
+    /// from it, and ignores --aggregator and --token. Operators cannot create jobs or read other people's results.
+    #[arg(long, global = true, value_name = "DIR")]
+    store: Option<PathBuf>,
     /// Output in JSON.
     #[arg(long, global = true)]
     json: bool,
@@ -121,7 +126,10 @@ enum JobAction {
 }
 
 pub(super) async fn run(args: JobArgs) -> anyhow::Result<()> {
-    let client = asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?;
+    let client = match &args.store {
+        Some(store) => Operator::of_store(store).aggregator()?,
+        None => asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?,
+    };
     match args.action {
         JobAction::Create(create) => create::create(&client, args.json, &create).await,
         JobAction::List => list(&client, args.json).await,
@@ -221,7 +229,7 @@ async fn kind_text(client: &Service, job: &JobStatus) -> anyhow::Result<String> 
         let path = format!("/v1/jobs/{}/package", job.job);
         // If the package is unavailable, the list prints the kind from the status.
         let package = client.packed::<JobPackage>(&path).await;
-        if package.is_ok_and(|package| matches!(package.manifest.workload, Workload::Compare(_))) {
+        if package.is_ok_and(|package| ModelComparison::is_comparison(&package.manifest.workload)) {
             return Ok("compare".to_owned());
         }
     }

@@ -1,0 +1,159 @@
+//! Tests what operators see when a setting, a file or a store is wrong.
+
+use quorate_tests::testbed::{Testbed, isolated_command, text, wait_until};
+use quorate_tests::{Bucket, Postgres};
+
+use super::{PROGRAM, ProcessDeployment, fetch};
+
+#[test]
+fn a_service_warns_about_an_ambiguous_retention_period() {
+    let world = ProcessDeployment::start_with(&["--retain", "3m"]);
+    let log = world.log("agg");
+    assert!(log.contains("is ambiguous") && log.contains("`3min` or `3months`"), "{log}");
+}
+
+#[test]
+fn doctor_reports_a_store_that_accepts_no_writes() {
+    let mut world = Testbed::new(PROGRAM);
+    // A limit on file sizes stands in for a full disk. Its signal must not end the service, and the pipe exempts the log.
+    let script = r#"trap '' XFSZ; echo $$ >pid; exec "$0" "$@" > >(cat) 2>&1"#;
+    let mut command = isolated_command("bash");
+    command.args(["-c", script, PROGRAM, "authority", "--name", "a", "--store", "a"]);
+    command.current_dir(world.folder());
+    world.serve_command("a", &mut command);
+    world.run("doctor --store a");
+    let pid = std::fs::read_to_string(world.path("pid")).unwrap();
+    let mut limit = isolated_command("prlimit");
+    assert!(limit.args(["--pid", pid.trim(), "--fsize=1:"]).status().unwrap().success());
+    let found = world.fail("doctor --store a");
+    assert!(found.contains("STORE_UNAVAILABLE"), "{found}");
+}
+
+/// Returns the status and the text of an answer.
+fn get_with_token(url: &str, token: &str) -> (u16, String) {
+    use std::io::{Read as _, Write as _};
+    let (address, path) = url.trim_start_matches("http://").split_once('/').unwrap();
+    let mut stream = std::net::TcpStream::connect(address).unwrap();
+    let request = format!(
+        "GET /{path} HTTP/1.0\r\nhost: localhost\r\nauthorization: Bearer {}\r\n\r\n",
+        token.trim()
+    );
+    stream.write_all(request.as_bytes()).unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).unwrap();
+    (answer.split(' ').nth(1).unwrap().parse().unwrap(), answer)
+}
+
+#[test]
+fn metrics_and_doctor_report_a_database_that_is_down() {
+    let (postgres, bucket, mut world) = (Postgres::start(), Bucket::start(), Testbed::new(PROGRAM));
+    let authority = world.serve("a", "authority --name a --store a");
+    let mut command = world.command(&format!("aggregator --store agg --authority {authority}"));
+    command.args(["--database", &postgres.database(), "--vectors", &bucket.url()]);
+    let url = world.serve_command("agg", command.envs(bucket.settings()));
+    let collector = world.run("token create prometheus --role metrics --store agg");
+    let creator = world.run("token create anna --role creator --store agg");
+    let metrics = format!("{url}/metrics");
+    let shows = |line: &str| get_with_token(&metrics, &collector).1.contains(line);
+    wait_until("a working store", || shows("\nquorate_store_up 1"));
+
+    postgres.stop();
+    assert!(shows("\nquorate_store_up 0"));
+    assert_ne!(get_with_token(&metrics, &creator).0, 200);
+    let found = world.fail("doctor --store agg");
+    assert!(found.contains("STORE_UNAVAILABLE") && found.contains("PostgreSQL"), "{found}");
+    postgres.resume();
+    wait_until("a working store", || shows("\nquorate_store_up 1"));
+}
+
+#[test]
+fn a_backup_from_before_a_rotation_does_not_count() {
+    let mut world = ProcessDeployment::start();
+    let reader = world.run("backup --make-key reader.key");
+    let back_up = format!("backup --store auth-1 --out b.age --to {}", reader.trim());
+    let check = |world: &ProcessDeployment, exists: bool| {
+        let found = text(&world.attempt("doctor --store auth-1").stdout);
+        assert_eq!(found.contains("NO_BACKUP"), !exists, "{found}");
+        let metrics = fetch(&world.authority, "GET", "/metrics", "").unwrap();
+        assert!(
+            metrics.contains(&format!("\nquorate_backup_exists {}", u8::from(exists))),
+            "{metrics}"
+        );
+    };
+    world.run(&back_up);
+    check(&world, true);
+    world.kill("auth-1");
+    world.run("authority rotate --store auth-1");
+    world.resume("auth-1", "--store auth-1");
+    check(&world, false);
+    world.run(&back_up);
+    check(&world, true);
+}
+
+#[test]
+fn the_renewal_that_doctor_prints_keeps_tokens_valid() {
+    let mut world = Testbed::new(PROGRAM);
+    let shell = |world: &Testbed, line: &str| {
+        let done =
+            isolated_command("sh").args(["-c", line]).current_dir(world.folder()).output().unwrap();
+        assert!(done.status.success(), "{line}: {}", text(&done.stderr));
+    };
+    let create = "openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -days 5 -subj /CN=a \
+                  -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE";
+    shell(&world, create);
+    world.serve("a", "authority --name a --store a --tls-cert cert.pem --tls-key key.pem");
+    world.write("token", &world.run("token create ana --role operator --store a"));
+    let found = world.fail("doctor --store a");
+    let remedy = found.lines().find(|line| line.contains("keep the same key")).unwrap();
+    shell(&world, remedy.split('`').nth(1).unwrap());
+    wait_until("the renewal", || world.log("a").contains("is renewed"));
+    world.run("token list --token token");
+    assert!(!world.log("a").contains("another root"));
+    shell(&world, create);
+    wait_until("the warning", || world.log("a").contains("another root"));
+}
+
+#[test]
+fn a_deleted_job_and_the_job_of_another_creator_get_the_same_answer() {
+    let world = ProcessDeployment::start();
+    let job = world.create("deleted", 2, 1);
+    for name in ["anna", "ben"] {
+        world.write(name, &world.run(&format!("token create {name} --role creator --store agg")));
+    }
+    let show = |name: &str| world.fail(&format!("job show {job} --token {name}"));
+    let while_it_exists = show("ben");
+    let operator = "--token agg/operator.token";
+    world.run(&format!("job cancel {job} {operator}"));
+    world.until(|| world.attempt(&format!("job delete {job} --yes {operator}")).status.success());
+    assert_eq!(show("ben"), while_it_exists);
+    assert!(show("anna").contains("the job was deleted"));
+}
+
+#[test]
+fn job_commands_accept_the_store_of_the_aggregator() {
+    let world = ProcessDeployment::start();
+    let job = world.create("listed", 2, 1);
+    world.run("token create anna --role creator --store agg");
+    world.fail("job list");
+    assert!(world.run("job list --store agg").contains("listed"));
+    assert!(world.run(&format!("job show {job} --store agg")).contains("listed"));
+    assert!(world.fail("job list --store auth-1").contains("only an aggregator"));
+}
+
+#[test]
+fn an_error_does_not_repeat_a_long_toml_file() {
+    let world = ProcessDeployment::start();
+    let long = "x".repeat(100_000);
+    let lines = "x\\n".repeat(50_000);
+    for file in [long.clone(), format!("{long} = 1"), format!("\"{lines}\" = 1")] {
+        world.write("long.toml", &file);
+        for command in ["job create long.toml", "aggregator --config long.toml"] {
+            let said = world.fail(command);
+            assert!(
+                said.len() < 5000 && said.contains("long.toml"),
+                "{command}: {} bytes",
+                said.len()
+            );
+        }
+    }
+}
