@@ -14,11 +14,11 @@ use std::path::PathBuf;
 use anyhow::bail;
 use clap::{Args, Subcommand};
 use quorate_client::api::{JobOutcome, JobStatus, listed};
+use quorate_client::learn::evaluate::versus::ModelComparison;
 use quorate_client::payments::civil::format_time;
 use quorate_client::service::Service;
 use quorate_protocols::job::JobPackage;
 use quorate_protocols::wire::Name;
-use quorate_client::learn::evaluate::versus::ModelComparison;
 use quorate_protocols::workload::WorkloadKind;
 
 use super::client::{address, id_in, one_job, short};

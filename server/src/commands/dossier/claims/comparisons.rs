@@ -26,7 +26,9 @@ fn add_comparison(
     training: &CheckedJob,
     subject: &str,
 ) -> anyhow::Result<()> {
-    let Some(is_new) = ModelComparison::is_new_model(&check.model.workload, &training.model) else { return Ok(()) };
+    let Some(is_new) = ModelComparison::is_new_model(&check.model.workload, &training.model) else {
+        return Ok(());
+    };
     let role = if is_new { "new" } else { "old" };
     let title = format!("Models in {}", name(check));
     part.proved(&title, format!("{subject} is the {role} model"), MANIFEST);
