@@ -693,7 +693,8 @@ async fn check_package(
     if !manifest.authorities.iter().all(counts) {
         return Err(Rejection::new(
             Code::BelowMinima,
-            "the manifest names an authority at which this party is not enrolled",
+            "the manifest names an authority at which this party is not enrolled, or a key that the authority has \
+             replaced since; check --authority, or create the job again",
         )
         .into());
     }

@@ -339,25 +339,27 @@ fn a_gathering_job_survives_a_rotation_but_fails_after_a_restore() {
         "restores::a_gathering_job_survives_a_rotation_but_fails_after_a_restore",
         |mut world| {
             deploy_single(&mut world);
-            let jobs = ["rotated", "restored"].map(|title| world.create(&sum(title, 3, 3, 1)));
-            for job in &jobs {
-                world.until("the approval", |world| {
-                    world.job(&format!("show {job}")).contains("gathering")
-                });
-            }
+            let job = world.create(&sum("waiting", 3, 3, 1));
+            world.until("the approval", |world| {
+                world.job(&format!("show {job}")).contains("gathering")
+            });
             world.kill("auth-1");
             world.run(&format!("authority rotate {STORE}"));
             world.serve("auth-1", &authority("auth-1"));
             // This makes the aggregator read the new keys at once. It checks its jobs every five seconds.
             world.attempt("doctor --store agg");
             std::thread::sleep(std::time::Duration::from_secs(7));
-            run_sum(&mut world, &jobs[0], &BANKS[..3]);
+            assert!(world.status(&job)["outcome"].is_null());
+            // The old key may have been stolen, so no party joins a job on its word.
+            world.write("late.csv", "1,2,3\n");
+            let error = world.fail(&format!("party --store bank-1 --data late.csv --job {job}"));
+            assert!(error.contains("create the job again"), "{error}");
 
             back_up(&world);
             recover(&mut world);
             world.serve("auth-1", &authority("auth-1"));
             world.attempt("doctor --store agg");
-            let outcome = wait_for_outcome(&mut world, &jobs[1]);
+            let outcome = wait_for_outcome(&mut world, &job);
             assert!(outcome.contains("KEYS_RETIRED"), "{outcome}");
         },
     );

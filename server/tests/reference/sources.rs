@@ -12,8 +12,16 @@ const EXTENSIONS: [&str; 17] = [
 ];
 
 /// Upper-case literals that are not error codes.
-const NOT_CODES: [&str; 7] =
-    ["CERTIFICATE", "CREDENTIALS_DIRECTORY", "DELETE", "HTTPS_PROXY", "NO_PROXY", "POST", "S256"];
+const NOT_CODES: [&str; 8] = [
+    "CERTIFICATE",
+    "CREDENTIALS_DIRECTORY",
+    "DELETE",
+    "HTTPS_PROXY",
+    "NEXT_JOB",
+    "NO_PROXY",
+    "POST",
+    "S256",
+];
 
 /// Returns the code of all Rust files under `path`, without tests and without the paths in `excluded`.
 fn read_code(path: &Path, excluded: &[&str]) -> String {
