@@ -388,6 +388,7 @@ impl CsvTrainer {
             table.adapt(&self.own.for_table(&table))?;
             let mut told = Vec::new();
             if let Some(memory) = self.memory.as_ref().filter(|_| job.shows_changes()) {
+                table.add_derived_columns(&schema.columns);
                 (table, told) = memory.remember(table)?;
             }
             let fitted = Fitted::of_job(&table, job, self.party.as_str())?;

@@ -288,6 +288,8 @@ impl Table {
 
     /// Adds those columns of a later table that this one lacks. Rows that only this table has take the cells of the rows that
     /// came in their place, or of others: an empty cell could keep them from counting, which would show them.
+    ///
+    /// An hour or a weekday comes from this table's own timestamps, because an earlier job may have derived it from them.
     pub fn complete(&mut self, later: &Self) {
         let missing: Vec<usize> = (0..later.header.len())
             .filter(|at| !self.header.contains(&later.header[*at]))
@@ -307,7 +309,15 @@ impl Table {
             let other = row.checked_rem(later.row_numbers().end);
             sources[row as usize] = added.get(at).copied().or(other).unwrap_or(NO_ROW);
         }
-        for at in missing {
+        // A source column that the loop adds is not one of this table's own, so the parts are read first.
+        let parts: Vec<Option<TableColumn>> =
+            missing.iter().map(|at| self.read_time_part(&later.header[*at])).collect();
+        for (at, part) in missing.into_iter().zip(parts) {
+            self.header.push(later.header[at].clone());
+            if let Some(column) = part {
+                self.columns.push(column);
+                continue;
+            }
             let mut store = later.columns[at].store.emptied();
             sources.iter().for_each(|row| match *row {
                 NO_ROW => store.push(""),
@@ -315,7 +325,6 @@ impl Table {
             });
             self.columns
                 .push(TableColumn { unit: later.columns[at].unit, ..TableColumn::new(store) });
-            self.header.push(later.header[at].clone());
         }
     }
 

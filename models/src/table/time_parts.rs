@@ -6,8 +6,12 @@
 use chrono::{Datelike as _, Timelike as _};
 use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity};
 
-use super::{Cell, Dates, OwnColumns, Stamp, Table, dates};
+use super::column::CellStore;
+use super::{Cell, Dates, OwnColumns, Stamp, Table, TableColumn, dates, name_key};
 use crate::learn::LearnError;
+
+/// The cell that is stored for an unreadable timestamp. It is neither a number nor a missing value.
+const UNREADABLE: &str = "unreadable timestamp";
 
 /// A number that is derived from a timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,6 +127,47 @@ impl Table {
             (Err(_), Some((source, part))) => Ok((self.position(source)?, Some(part))),
             (found, _) => Ok((found?, None)),
         }
+    }
+
+    /// Stores the derived columns among a job's `columns` in the table, so that a copy holds the values that the job used.
+    pub fn add_derived_columns(&mut self, columns: &[Column]) {
+        for Column { name, kind } in columns {
+            let is_numeric = matches!(
+                kind,
+                ColumnKind::Numeric { .. } | ColumnKind::Measure { of: Quantity::Number, .. }
+            );
+            if is_numeric
+                && let Ok((source, Some(part))) = self.locate(name)
+                && let Some(column) = self.derive_column(source, part)
+            {
+                self.columns.push(column);
+                self.header.push(name.clone());
+            }
+        }
+    }
+
+    /// Returns the values that a job reads from this table for `name`, if that is any spelling of a derived column.
+    pub(super) fn read_time_part(&self, name: &str) -> Option<TableColumn> {
+        let key = name_key(name);
+        TimePart::split(&key)?;
+        match self.locate(name).or_else(|_| self.locate(&key)).ok()? {
+            (position, None) => self.columns.get(position).cloned(),
+            (source, Some(_)) if self.date_evidence(source).dates == 0 => None,
+            (source, Some(part)) => self.derive_column(source, part),
+        }
+    }
+
+    /// Returns a part of all timestamps in a column, or `None` if the order of day and month is unknown.
+    fn derive_column(&self, source: usize, part: TimePart) -> Option<TableColumn> {
+        let times = DerivedTimes::new(self, source, part).ok()?;
+        let mut store = CellStore::new(false);
+        for row in 0..self.rows {
+            store.push_cell(match times.get(row) {
+                Ok(value) => value.map_or(Cell::Empty, Cell::Number),
+                Err(_) => Cell::Text(UNREADABLE),
+            });
+        }
+        Some(TableColumn::new(store))
     }
 
     /// Checks whether the times in a column have different hours as written. Exports often give all dates the same time.
@@ -270,5 +315,41 @@ mod tests {
         assert_eq!(join(other.clone()).schema.columns[..2], schema().columns[..]);
         other.ignore.insert("at".into(), true);
         assert_eq!(names(&join(other).schema.columns), ["amount"]);
+    }
+
+    #[test]
+    fn a_change_between_a_derived_and_a_real_column_counts() {
+        let plain = parse("id,at\na,2026-03-01 10:00\nb,2026-03-01 11:00\n");
+        let real = |name: &str| {
+            parse(&format!("id,at,{name}\na,2026-03-01 10:00,10\nb,2026-03-01 11:00,14\n"))
+        };
+        let for_job = |mut table: Table| {
+            table.add_derived_columns(&schema().columns);
+            table
+        };
+        let count_changed = |mut copy: Table, later: Table| {
+            let later = for_job(later);
+            copy.complete(&later);
+            copy.difference(&later).rows
+        };
+        // Copies of earlier jobs can lack the derived columns.
+        for copy in [plain.clone(), for_job(plain.clone())] {
+            assert_eq!(count_changed(copy.clone(), plain.clone()), 0);
+            for name in ["at.hour", "At.Hour"] {
+                assert_eq!(count_changed(copy.clone(), real(name)), 1, "{name}");
+                assert_eq!(count_changed(real(name), plain.clone()), 1, "{name}");
+            }
+        }
+    }
+
+    #[test]
+    fn stored_parts_keep_missing_and_unreadable_cells_apart() {
+        let mut table = parse("at,y\n2026-03-01 10:00,1\n2026-03-01,0\nsoon,1\n");
+        table.add_derived_columns(&schema().columns);
+        assert_eq!(read(&table).unwrap(), (10.0, 6.0));
+        let hour = table.position("at.hour").unwrap();
+        assert_eq!(table.cell(1, hour), Cell::Empty);
+        assert_eq!(table.cell(2, hour), Cell::Text(UNREADABLE));
+        assert!(!table.cell(2, hour).is_missing());
     }
 }
