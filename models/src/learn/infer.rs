@@ -250,10 +250,7 @@ fn features_within(
             if !parts.is_empty() {
                 match derive_columns(table, position, &parts, &mut notes) {
                     Ok(derived) => columns.extend(derived),
-                    Err(error) => {
-                        let why = format!("its dates give no hour or weekday: {error}");
-                        left_out.push(LeftOut { column: name.clone(), why });
-                    }
+                    Err(why) => left_out.push(LeftOut { column: name.clone(), why }),
                 }
                 continue;
             }
@@ -293,16 +290,23 @@ fn derivable_parts(table: &Table, position: usize, ignored: &[(usize, TimePart)]
 }
 
 /// Returns the columns for these parts of a column of timestamps, and adds a note about them.
+///
+/// The error is the reason to leave the column out. It quotes no cell, because it can be sent with the schema.
 fn derive_columns(
     table: &Table,
     position: usize,
     parts: &[TimePart],
     notes: &mut Vec<String>,
-) -> Result<Vec<Column>, LearnError> {
-    let (source, dates) = (&table.header()[position], table.dates(position)?);
+) -> Result<Vec<Column>, String> {
+    const OPEN_ORDER: &str = "its dates give no hour or weekday, because the order of day and month is unknown; pass \
+                              --dates day-first or --dates month-first";
+    const UNREADABLE: &str = "its dates give no hour or weekday, because some are invalid or have an ambiguous time zone; \
+                              correct them, and replace zone abbreviations with offsets from UTC, such as +05:30";
+    let source = &table.header()[position];
+    let dates = table.dates(position).map_err(|_| OPEN_ORDER.to_owned())?;
     let mut gaps = vec![false; parts.len()];
     for row in 0..table.rows() {
-        let stamp = dates.get(row)?;
+        let stamp = dates.get(row).map_err(|_| UNREADABLE.to_owned())?;
         for (has_gaps, part) in gaps.iter_mut().zip(parts) {
             *has_gaps |= stamp.and_then(|stamp| part.extract(stamp)).is_none();
         }

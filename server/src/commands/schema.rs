@@ -89,16 +89,17 @@ pub(super) fn run(args: SchemaArgs) -> anyhow::Result<()> {
             if let Some(positive) = &positive {
                 schema = schema.finding(positive)?;
             }
-            let left_out = left_out
+            let left_out: Vec<String> = left_out
                 .into_iter()
-                .map(|LeftOut { column, why }| format!("column {column} is left out: {why}"));
-            let notes: Vec<String> =
-                table.notes().iter().cloned().chain(notes).chain(left_out).collect();
+                .map(|LeftOut { column, why }| format!("column {column} is left out: {why}"))
+                .collect();
+            // These notes can quote cells, rare classes and line numbers, so only the table's owner may see them.
+            table.notes().iter().chain(&notes).for_each(|note| eprintln!("warning: {note}"));
             if json {
-                say!("{}", json!({ "schema": schema, "notes": notes }));
+                say!("{}", json!({ "schema": schema, "notes": left_out }));
                 return Ok(());
             }
-            notes.iter().for_each(|note| eprintln!("warning: {note}"));
+            left_out.iter().for_each(|note| eprintln!("warning: {note}"));
             if let (Some(class), [other, _]) = (&schema.positive, schema.classes.as_slice()) {
                 eprintln!(
                     "note: {class:?} is the positive class; to use {other:?}, set positive = {other:?} in the \

@@ -133,3 +133,19 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
         assert_eq!(first["state"]["moments"], next["state"]["moments"]);
     }
 }
+
+#[test]
+fn an_inferred_schema_in_json_quotes_no_single_cell() {
+    let folder = tempfile::tempdir().unwrap();
+    let row = |row: usize| {
+        let class = if row == 7 { "rare-class" } else { ["a", "b"][row % 2] };
+        format!("2026-03-01 {:02}:47 IST,{}.5,{class}\n", row % 24, row % 7)
+    };
+    let rows: String = (0..60).map(row).collect();
+    std::fs::write(folder.path().join("rows.csv"), format!("at,amount,y\n{rows}")).unwrap();
+    let (sent, warnings) =
+        run_script("quorate schema infer rows.csv --target y --json", folder.path());
+    assert!(sent.contains("column at is left out"), "{sent}");
+    assert!(!sent.contains(":47") && !sent.contains("rare-class"), "{sent}");
+    assert!(warnings.contains("rare-class"), "{warnings}");
+}
