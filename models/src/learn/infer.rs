@@ -275,7 +275,7 @@ fn derivable_parts(table: &Table, position: usize, ignored: &[(usize, TimePart)]
     let source = &table.header()[position];
     if source.starts_with(HIDDEN_INDEX)
         || !table.has_dates(position)
-        || !table.has_times_of_day(position)
+        || !table.has_times_of_day(position, SENT_LEVEL_ROWS)
         || IdentifierKind::sure(source).is_some()
     {
         return Vec::new();
@@ -304,16 +304,27 @@ fn derive_columns(
                               correct them, and replace zone abbreviations with offsets from UTC, such as +05:30";
     let source = &table.header()[position];
     let dates = table.dates(position).map_err(|_| OPEN_ORDER.to_owned())?;
-    let mut gaps = vec![false; parts.len()];
+    let (mut gaps, mut unreadable) = (vec![0_usize; parts.len()], 0_usize);
     for row in 0..table.rows() {
-        let stamp = dates.get(row).map_err(|_| UNREADABLE.to_owned())?;
-        for (has_gaps, part) in gaps.iter_mut().zip(parts) {
-            *has_gaps |= stamp.and_then(|stamp| part.extract(stamp)).is_none();
+        let stamp = dates.get(row);
+        unreadable += usize::from(stamp.is_err());
+        let stamp = stamp.ok().flatten();
+        for (count, part) in gaps.iter_mut().zip(parts) {
+            *count += usize::from(stamp.and_then(|stamp| part.extract(stamp)).is_none());
         }
     }
-    let column = |(part, has_gaps): (&TimePart, bool)| Column {
+    // Other parties see the schema, so it must not show a few unusual rows.
+    if unreadable >= SENT_LEVEL_ROWS {
+        return Err(UNREADABLE.to_owned());
+    }
+    if unreadable > 0 {
+        notes.push(format!(
+            "column {source}: {unreadable} timestamps are invalid or have an ambiguous time zone; correct them"
+        ));
+    }
+    let column = |(part, gaps): (&TimePart, usize)| Column {
         name: part.name(source),
-        kind: part.kind(has_gaps),
+        kind: part.kind(gaps >= SENT_LEVEL_ROWS),
     };
     let columns: Vec<Column> = parts.iter().zip(gaps).map(column).collect();
     let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();

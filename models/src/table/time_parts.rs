@@ -170,10 +170,15 @@ impl Table {
         Some(TableColumn::new(store))
     }
 
-    /// Checks whether the times in a column have different hours as written. Exports often give all dates the same time.
-    pub(crate) fn has_times_of_day(&self, position: usize) -> bool {
-        let mut hours = self.texts_of(position).filter_map(dates::written_hour);
-        hours.next().is_some_and(|first| hours.any(|hour| hour != first))
+    /// Checks whether at least `min_rows` times in a column differ from its most frequent hour as written. Exports often
+    /// give all dates the same time.
+    pub(crate) fn has_times_of_day(&self, position: usize, min_rows: usize) -> bool {
+        let mut counts = [0_usize; 24];
+        for hour in self.texts_of(position).filter_map(dates::written_hour) {
+            counts[hour as usize] += 1;
+        }
+        counts.sort_unstable();
+        counts.iter().rev().skip(1).sum::<usize>() >= min_rows
     }
 
     /// Checks whether a column has a time without a zone or an offset.
@@ -351,5 +356,18 @@ mod tests {
         assert_eq!(table.cell(1, hour), Cell::Empty);
         assert_eq!(table.cell(2, hour), Cell::Text(UNREADABLE));
         assert!(!table.cell(2, hour).is_missing());
+    }
+
+    #[test]
+    fn fewer_than_twenty_rows_do_not_decide_the_schema() {
+        let columns = |time: fn(usize) -> String| infer("at", time, &Hints::default()).0.columns;
+        let few = columns(|row| hourly(usize::from(row < 19)));
+        assert_eq!(names(&few), ["amount"]);
+        let usual = columns(hourly);
+        assert_eq!(columns(|row| hourly(usize::from(row < 20))), usual);
+        assert_eq!(columns(|row| if row == 7 { "soon".to_owned() } else { hourly(row) }), usual);
+        assert_eq!(columns(|row| if row < 19 { String::new() } else { hourly(row) }), usual);
+        let gaps = columns(|row| if row < 20 { String::new() } else { hourly(row) });
+        assert_eq!(gaps[0].kind, TimePart::Hour.kind(true));
     }
 }
