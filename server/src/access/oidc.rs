@@ -5,7 +5,7 @@
 //! `max-age` (RFC 9111), and for at most six hours if the provider is unreachable.
 
 use std::fmt;
-use std::sync::{PoisonError, RwLock};
+use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
@@ -28,7 +28,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OwnedMutexGuard};
 use zeroize::Zeroizing;
 
 use super::Principal;
@@ -194,11 +194,11 @@ pub(crate) struct LoginProvider {
     /// The text that precedes `sub` in the names of this provider's people.
     prefix: String,
     http: reqwest::Client,
-    known: RwLock<Option<ProviderCache>>,
+    known: Arc<RwLock<Option<ProviderCache>>>,
     /// When the provider was last asked; whoever asks holds it, and nobody whose key is usable waits for that.
-    asked: Mutex<Option<Instant>>,
+    asked: Arc<Mutex<Option<Instant>>>,
     /// The mismatch that the last request to the provider found, if any.
-    mismatch: RwLock<Option<IssuerMismatch>>,
+    mismatch: Arc<RwLock<Option<IssuerMismatch>>>,
     /// What sessions and logins under way are signed with.
     own: Zeroizing<[u8; 32]>,
 }
@@ -408,7 +408,7 @@ impl LoginProvider {
 
     /// Asks the provider now, and returns why nobody can log in, if that is so.
     pub(super) async fn check(&self) -> Option<Finding> {
-        let error = self.fetch().await.err()?;
+        let error = Self::fetch(&self.http, &self.settings.issuer).await.err()?;
         Some(if error.is::<IssuerMismatch>() {
             Finding::problem("OIDC_ISSUER_MISMATCH", &error.to_string(), IssuerMismatch::REMEDY)
         } else {
@@ -536,19 +536,19 @@ impl LoginProvider {
         };
         // A key that the provider has withdrawn is not for ever.
         if self.known(|known| Some(known.at.elapsed() > known.lifetime)) == Some(true)
-            && let Ok(mut asked) = self.asked.try_lock()
-            && let Err(problem) = self.ask(&mut asked).await
+            && let Ok(asked) = Arc::clone(&self.asked).try_lock_owned()
+            && let Err(problem) = self.ask(asked).await
         {
             tracing::debug!(code = problem.code(), "the provider's keys stay those of before");
         }
         if let Some(key) = self.known(find) {
             return Ok(key);
         }
-        let mut asked = self.asked.lock().await;
+        let asked = Arc::clone(&self.asked).lock_owned().await;
         if let Some(key) = self.known(find) {
             return Ok(key);
         }
-        let outcome = self.ask(&mut asked).await;
+        let outcome = self.ask(asked).await;
         if let Some(key) = self.known(find) {
             return Ok(key);
         }
@@ -557,7 +557,7 @@ impl LoginProvider {
     }
 
     /// Asks the provider, but not again and again.
-    async fn ask(&self, asked: &mut Option<Instant>) -> Result<(), Problem> {
+    async fn ask(&self, mut asked: OwnedMutexGuard<Option<Instant>>) -> Result<(), Problem> {
         let has_keys = self.known(|known| Some(known.is_usable(Instant::now()))) == Some(true);
         let rest = if has_keys { AGAIN } else { FIRST };
         if asked.is_some_and(|asked| asked.elapsed() < rest) {
@@ -568,25 +568,28 @@ impl LoginProvider {
             let recent = || anyhow::anyhow!("it was asked just now");
             return Err(away(&mismatch.clone().map_or_else(recent, anyhow::Error::from)));
         }
-        // Without usable keys, a caller that disconnects during the request must not delay the next attempt.
-        if has_keys {
+        let (http, issuer) = (self.http.clone(), self.settings.issuer.clone());
+        let (cache, mismatch) = (Arc::clone(&self.known), Arc::clone(&self.mismatch));
+        // The task holds the lock and stores the result, so a caller that disconnects cannot cancel the request.
+        let refresh = tokio::spawn(async move {
+            let known = Self::fetch(&http, &issuer).await;
             *asked = Some(Instant::now());
-        }
-        let known = self.fetch().await;
-        *asked = Some(Instant::now());
-        *self.mismatch.write().unwrap_or_else(PoisonError::into_inner) =
-            known.as_ref().err().and_then(|error| error.downcast_ref::<IssuerMismatch>()).cloned();
-        let mut cache = self.known.write().unwrap_or_else(PoisonError::into_inner);
-        if let Some(cache) = cache.as_mut() {
-            cache.has_refresh_failed = known.is_err();
-        }
-        *cache = Some(known.map_err(|error| away(&error))?);
-        Ok(())
+            let error = known.as_ref().err();
+            *mismatch.write().unwrap_or_else(PoisonError::into_inner) =
+                error.and_then(|error| error.downcast_ref::<IssuerMismatch>()).cloned();
+            let mut cache = cache.write().unwrap_or_else(PoisonError::into_inner);
+            if let Some(cache) = cache.as_mut() {
+                cache.has_refresh_failed = known.is_err();
+            }
+            *cache = Some(known.map_err(|error| away(&error))?);
+            Ok::<(), Problem>(())
+        });
+        refresh.await.map_err(|error| Problem::internal(&error))?
     }
 
-    async fn fetch(&self) -> anyhow::Result<ProviderCache> {
-        let discovery = discover(&self.http, &self.settings.issuer).await?;
-        let response = self.http.get(&discovery.jwks_uri).send().await;
+    async fn fetch(http: &reqwest::Client, issuer: &str) -> anyhow::Result<ProviderCache> {
+        let discovery = discover(http, issuer).await?;
+        let response = http.get(&discovery.jwks_uri).send().await;
         let response = response.map_err(reqwest::Error::without_url)?;
         ensure!(response.status().is_success(), "status {}", response.status());
         let lifetime = read_key_lifetime(response.headers());
@@ -605,7 +608,7 @@ impl LoginProvider {
         if let Some(discovery) = known() {
             return Ok(discovery);
         }
-        self.ask(&mut *self.asked.lock().await).await?;
+        self.ask(Arc::clone(&self.asked).lock_owned().await).await?;
         known().ok_or_else(|| Problem::internal(&"no discovery"))
     }
 
@@ -859,5 +862,29 @@ mod tests {
             let value = find(claims.as_object().unwrap(), name);
             assert_eq!(value.and_then(Value::as_i64), found, "{name}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_caller_that_disconnects_does_not_cancel_the_request_for_keys() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::open(folder.path()).await.unwrap();
+        let settings = OidcSettings {
+            issuer: format!("http://{}", listener.local_addr().unwrap()),
+            client: "quorate".to_owned(),
+            secret: None,
+            scope: String::new(),
+            claim: "groups".to_owned(),
+            roles: vec![(CallerRole::Operator, "operators".to_owned())],
+        };
+        let provider =
+            LoginProvider::open(&store, settings, Zeroizing::new([0; 32])).await.unwrap();
+        let connection = tokio::select! {
+            _ = provider.discovery() => panic!("the request ended before the provider answered"),
+            accepted = listener.accept() => accepted.unwrap(),
+        };
+        assert!(provider.asked.try_lock().is_err(), "the request must outlive its caller");
+        drop((connection, listener));
+        assert!(provider.asked.lock().await.is_some(), "the attempt must count for the limit");
     }
 }
