@@ -64,6 +64,10 @@ impl Learner for TuneLearner {
             format!("log loss {:.4}, {worst}: {setting}", own.loss)
         };
         let mut lines: Vec<String> = tried.into_iter().map(line).collect();
+        if self.0.own().is_some() && found.is_first_best() {
+            let why = "no candidate is clearly better than the job's own settings, so they are kept";
+            lines.push(why.to_owned());
+        }
         lines.push(format!("best: {}; log loss about {:.4}", text(&found.best), found.expected));
         lines.push("--next FILE.toml writes the job with these settings".to_owned());
         Ok(lines)
@@ -231,6 +235,11 @@ impl Tuning {
         Ok(Self { rows: rows.unsigned_abs(), best: best.clone(), expected, tried })
     }
 
+    /// Checks whether the first setting that was tried is the one to take.
+    fn is_first_best(&self) -> bool {
+        self.tried.first().is_some_and(|first| first.setting == self.best)
+    }
+
     /// Of settings that were tried, the training's own first, the one to take.
     ///
     /// Every party tried them on a part of its rows. What is best there by a little is a matter of chance, and with the rows
@@ -387,5 +396,19 @@ mod tests {
             println!("{name}: {own:.4}, the best of all that were tried {least:.4}");
             assert!(own < 1.02 * least, "{name}: {own} {least} {found:?}");
         }
+    }
+
+    #[test]
+    fn the_own_settings_are_kept_unless_a_candidate_is_clearly_better() {
+        let keeps_own = |loss: f64| {
+            let tried = |depth: f64, loss: f64| Tried {
+                setting: [(TuneKey::Depth, depth)].into(),
+                loss,
+                worst: 1.0,
+            };
+            let all = vec![tried(3.0, 0.5), tried(4.0, loss)];
+            Tuning::beside_own(100, all, |one: &Tried| one.loss).is_first_best()
+        };
+        assert!(keeps_own(0.499) && !keeps_own(0.4));
     }
 }
