@@ -137,3 +137,11 @@ fn a_reader_with_nothing_else_finds_the_answers() {
         assert!(page.contains(how), "{how}");
     }
 }
+
+#[test]
+fn settings_have_their_standard_names() {
+    let workload = serde_json::json!({ "boost": { "column_share": 0.8, "row_share": 0.5 } });
+    let mut rows = Vec::new();
+    super::flat("", &workload, &mut rows);
+    assert_eq!(rows, [["boost.colsample", "0.8"], ["boost.subsample", "0.5"]]);
+}
