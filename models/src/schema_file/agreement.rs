@@ -340,7 +340,15 @@ impl SchemaJoin<'_> {
     /// A column that few parties have.
     fn lonely(&mut self, column: &CommonColumn<'_>) {
         let having: Vec<usize> = column.own.iter().map(|(own, _)| *own).collect();
-        let what = "the others have no such column".to_owned();
+        let mut what = "the others have no such column".to_owned();
+        let open_rename = format!("rename.{} =", key(OPEN));
+        let offers_rename = |conflict: &Conflict| {
+            conflict.line.starts_with(&open_rename)
+                && matches!(having.as_slice(), [party] if conflict.parties == [self.names[*party]])
+        };
+        if self.conflicts.iter().any(offers_rename) {
+            what += ". Either rename it with the line above or ignore it, but not both";
+        }
         self.conflict(column.name, &having, what, ignore_line(column.name));
     }
 

@@ -326,3 +326,20 @@ fn a_column_that_one_party_has_alone_is_left_out_by_a_line() {
         ("b", "ignore.rank = true")
     );
 }
+
+#[test]
+fn a_rename_line_and_an_ignore_line_are_shown_as_alternatives() {
+    let file = |party: &str, header: &str| {
+        let numbers = |row: usize| format!("{}.5,", row % 7).repeat(header.split(',').count());
+        let row = |row: usize| format!("{}{}\n", numbers(row), row % 2);
+        let rows: String = (0..48).map(row).collect();
+        let table = Table::parse(format!("{header},y\n{rows}").as_bytes()).unwrap();
+        (party.to_owned(), PartySchema::infer(&table, Some("y"), &[], &Hints::default()).unwrap().0)
+    };
+    let is_alternative = |header: &str| {
+        let files = [file("a", "amount"), file("b", "amount"), file("c", header)];
+        let conflicts = agree_on(&files).err().unwrap();
+        conflicts.iter().any(|one| one.column == "fee" && one.what.contains("not both"))
+    };
+    assert!(is_alternative("betrag,fee") && !is_alternative("amount,fee"));
+}
