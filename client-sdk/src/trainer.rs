@@ -386,13 +386,14 @@ impl CsvTrainer {
             let mut table = self.read(schema, has_noise)?;
             let units = self.own.warn_of_units(&table);
             table.adapt(&self.own.for_table(&table))?;
+            // Stored derived columns would hide the doubts about their timestamps.
+            let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
             let mut told = Vec::new();
             if let Some(memory) = self.memory.as_ref().filter(|_| job.shows_changes()) {
                 table.add_derived_columns(&schema.columns);
                 (table, told) = memory.remember(table)?;
             }
             let fitted = Fitted::of_job(&table, job, self.party.as_str())?;
-            let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
             self.notes = [table.notes(), &units, &doubts, &fitted.notes].concat();
             self.notes.extend(told);
             self.losses = fitted.losses;
