@@ -250,10 +250,7 @@ fn features_within(
             if !parts.is_empty() {
                 match derive_columns(table, position, &parts, &mut notes) {
                     Ok(derived) => columns.extend(derived),
-                    Err(error) => {
-                        let why = format!("its dates give no hour or weekday: {error}");
-                        left_out.push(LeftOut { column: name.clone(), why });
-                    }
+                    Err(why) => left_out.push(LeftOut { column: name.clone(), why }),
                 }
                 continue;
             }
@@ -278,7 +275,7 @@ fn derivable_parts(table: &Table, position: usize, ignored: &[(usize, TimePart)]
     let source = &table.header()[position];
     if source.starts_with(HIDDEN_INDEX)
         || !table.has_dates(position)
-        || !table.has_times_of_day(position)
+        || !table.has_times_of_day(position, SENT_LEVEL_ROWS)
         || IdentifierKind::sure(source).is_some()
     {
         return Vec::new();
@@ -293,23 +290,41 @@ fn derivable_parts(table: &Table, position: usize, ignored: &[(usize, TimePart)]
 }
 
 /// Returns the columns for these parts of a column of timestamps, and adds a note about them.
+///
+/// The error is the reason to leave the column out. It quotes no cell, because it can be sent with the schema.
 fn derive_columns(
     table: &Table,
     position: usize,
     parts: &[TimePart],
     notes: &mut Vec<String>,
-) -> Result<Vec<Column>, LearnError> {
-    let (source, dates) = (&table.header()[position], table.dates(position)?);
-    let mut gaps = vec![false; parts.len()];
+) -> Result<Vec<Column>, String> {
+    const OPEN_ORDER: &str = "its dates give no hour or weekday, because the order of day and month is unknown; pass \
+                              --dates day-first or --dates month-first";
+    const UNREADABLE: &str = "its dates give no hour or weekday, because some are invalid or have an ambiguous time zone; \
+                              correct them, and replace zone abbreviations with offsets from UTC, such as +05:30";
+    let source = &table.header()[position];
+    let dates = table.dates(position).map_err(|_| OPEN_ORDER.to_owned())?;
+    let (mut gaps, mut unreadable) = (vec![0_usize; parts.len()], 0_usize);
     for row in 0..table.rows() {
-        let stamp = dates.get(row)?;
-        for (has_gaps, part) in gaps.iter_mut().zip(parts) {
-            *has_gaps |= stamp.and_then(|stamp| part.extract(stamp)).is_none();
+        let stamp = dates.get(row);
+        unreadable += usize::from(stamp.is_err());
+        let stamp = stamp.ok().flatten();
+        for (count, part) in gaps.iter_mut().zip(parts) {
+            *count += usize::from(stamp.and_then(|stamp| part.extract(stamp)).is_none());
         }
     }
-    let column = |(part, has_gaps): (&TimePart, bool)| Column {
+    // Other parties see the schema, so it must not show a few unusual rows.
+    if unreadable >= SENT_LEVEL_ROWS {
+        return Err(UNREADABLE.to_owned());
+    }
+    if unreadable > 0 {
+        notes.push(format!(
+            "column {source}: {unreadable} timestamps are invalid or have an ambiguous time zone; correct them"
+        ));
+    }
+    let column = |(part, gaps): (&TimePart, usize)| Column {
         name: part.name(source),
-        kind: part.kind(has_gaps),
+        kind: part.kind(gaps >= SENT_LEVEL_ROWS),
     };
     let columns: Vec<Column> = parts.iter().zip(gaps).map(column).collect();
     let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
