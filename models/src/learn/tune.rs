@@ -65,7 +65,8 @@ impl Learner for TuneLearner {
         };
         let mut lines: Vec<String> = tried.into_iter().map(line).collect();
         if self.0.own().is_some() && found.is_first_best() {
-            let why = "no candidate is clearly better than the job's own settings, so they are kept";
+            let why =
+                "no candidate is clearly better than the job's own settings, so they are kept";
             lines.push(why.to_owned());
         }
         lines.push(format!("best: {}; log loss about {:.4}", text(&found.best), found.expected));
