@@ -422,8 +422,8 @@ class Job:
     def stats(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Statistics:
         """Takes part in a statistics job with a frame, and returns the statistics over all parties.
 
-        A repeated call returns the stored result. `schema` is this party's own `Schema` or its file, which maps its data to
-        the job's columns. `lose` is the maximum fraction of a column that may be outside the job's range or
+        A repeated call returns the stored result. `schema` is this party's own `Schema` or its file. It maps the
+        data to the job's columns. `lose` is the maximum fraction of a column that may be outside the job's range or
         categories. If a column exceeds it, the party warns you and contributes no rows, which the others cannot see.
         In a job with noise, the party only warns you.
         """
