@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::routing::MethodFilter;
 use axum::{Extension, Json, Router};
 use quorate_client::api::{Finding, ListedToken, TokenDetails, TokenRequest, TokenRole, from_json};
@@ -297,6 +297,7 @@ async fn create(
     State(guard): State<Arc<AccessGuard>>,
     Extension(principal): Extension<Principal>,
     Extension(Asker(shown)): Extension<Asker>,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Answer<(StatusCode, Json<serde_json::Value>)> {
     let TokenRequest { name, role, days, earlier_jobs, .. } = from_json(&body)?;
@@ -313,7 +314,9 @@ async fn create(
     let turn = guard.store.turn("tokens").await?;
     guard.renew_tokens().await?;
     // The caller's token may have been revoked while this request waited for the lock.
-    if !guard.still_knows(&principal).await {
+    let is_replaced =
+        principal.name() == OPERATOR && !matches!(guard.who(&headers).await, Ok(Some(_)));
+    if is_replaced || !guard.still_knows(&principal).await {
         let why = "the caller no longer has the right to create tokens";
         return Err(Problem::new(StatusCode::FORBIDDEN, "FORBIDDEN", why));
     }
@@ -351,18 +354,24 @@ async fn create(
     Ok((StatusCode::CREATED, Json(json!({ "line": line.as_str(), "expires_s": expires_s }))))
 }
 
-/// Gives the operator of a shared store another token: its processes write it into their folders.
-async fn renew_operator(guard: &AccessGuard, principal: &Principal) -> Answer<StatusCode> {
-    if !guard.store.is_shared() {
-        let why = "the operator's token is a new one at every start: restart the service";
-        return Err(Problem::new(StatusCode::CONFLICT, "CONFLICT", why));
-    }
+/// Commits `batch` with `event`, and returns the next `operator.token`. A shared store keeps it for the other processes.
+async fn commit_operator(guard: &AccessGuard, batch: Batch, event: AuditRecord) -> Answer<Token> {
     let mut secret = Zeroizing::new([0; 32]);
     os_rng().fill_bytes(&mut *secret);
-    let audit_event = act(guard, principal, "token.revoked", json!({ "name": OPERATOR }));
-    let batch = Batch::new().put_record(SECRET, OPERATOR, secret.to_vec());
-    guard.store.commit(batch.fact(audit_event)).await?;
-    guard.renew_tokens().await?;
+    let mut batch = batch.fact(event);
+    if guard.store.is_shared() {
+        batch = batch.put_record(SECRET, OPERATOR, secret.to_vec());
+    }
+    guard.store.commit(batch).await?;
+    Ok(Token::new(*secret))
+}
+
+/// Revokes `operator.token`, and writes a new one.
+async fn renew_operator(guard: &AccessGuard, principal: &Principal) -> Answer<StatusCode> {
+    let _one_at_a_time = guard.naming.lock().await;
+    let event = act(guard, principal, "token.revoked", json!({ "name": OPERATOR }));
+    let token = commit_operator(guard, Batch::new(), event).await?;
+    guard.take_operator(token).map_err(|error| Problem::internal(&error))?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -418,7 +427,7 @@ pub(crate) struct PersonQuery {
 }
 
 /// Revokes a person's token and all tokens that stem from that person in one commit, and returns them. Their unused
-/// invitations and the current logins of the person end, too.
+/// invitations and the current logins of the person end, too, and `operator.token` is replaced.
 async fn revoke_person(
     State(guard): State<Arc<AccessGuard>>,
     Extension(principal): Extension<Principal>,
@@ -453,9 +462,10 @@ async fn revoke_person(
         let event = act(&guard, &principal, "login.revoked", json!({ "name": person }));
         batch = batch.and(oidc::revoke_logins(&person)).fact(event);
     }
-    if !batch.is_empty() {
-        guard.store.commit(batch).await?;
-    }
+    // The service cannot know who has copied `operator.token`.
+    let about = json!({ "name": OPERATOR, "person": person });
+    let event = act(&guard, &principal, "token.revoked", about);
+    let operator = commit_operator(&guard, batch, event).await?;
     turn.end().await;
     let is_revoked = |digest: &[u8; 32]| revoked.iter().any(|(own, _)| own == digest);
     guard
@@ -463,5 +473,6 @@ async fn revoke_person(
         .write()
         .unwrap_or_else(PoisonError::into_inner)
         .retain(|digest, _| !is_revoked(digest));
+    guard.take_operator(operator).map_err(|error| Problem::internal(&error))?;
     Ok(Json(revoked.into_iter().map(|(_, token)| token).collect()))
 }

@@ -151,8 +151,12 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             let person = person.context("give the name of a token, or --person")?;
             let path =
                 format!("/v1/tokens?person={}", utf8_percent_encode(&person, NON_ALPHANUMERIC));
+            let (service, _) = operator.service()?;
+            // Callers that revoke their own token cannot read anything afterwards.
+            let tokens: Vec<TokenDetails> = service.json("/v1/tokens").await?;
             let revoked: Vec<TokenDetails> =
-                operator.service()?.0.delete(&path).await.map_err(explain_revocation)?;
+                service.delete(&path).await.map_err(explain_revocation)?;
+            report_remaining_access(&person, &tokens);
             if is_person(&person) {
                 eprintln!(
                     "note: the current logins of {person} are revoked; also remove the person's role at the login provider"
@@ -160,12 +164,35 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             }
             ensure!(
                 !revoked.is_empty() || is_person(&person),
-                "no token stems from {person}, so at most invitations have ended; `quorate token list` shows all creators"
+                "no token stems from {person}, so only operator.token and any invitations were revoked; `quorate token list` shows all creators"
             );
             revoked.iter().for_each(|own| say!("token {} is revoked", own.token.name));
         }
     }
     Ok(())
+}
+
+/// Prints the credentials that a person may still hold, because the service cannot attribute them to anyone.
+fn report_remaining_access(person: &str, tokens: &[TokenDetails]) {
+    eprintln!("note: operator.token in the store was replaced, so its copies no longer work");
+    let is_unattributed = |own: &&TokenDetails| {
+        let is_anonymous = |by: &String| by == "operator" || by == "anyone";
+        own.created_by.first().is_none_or(is_anonymous)
+            && !own.stems_from(person)
+            && !is_expired(&own.token)
+    };
+    let unattributed: Vec<&TokenDetails> = tokens.iter().filter(is_unattributed).collect();
+    if !unattributed.is_empty() {
+        eprintln!(
+            "warning: anyone with operator.token may have created these tokens; if {person} may hold one, run `quorate \
+             token revoke --person NAME` with its name"
+        );
+        unattributed.iter().for_each(|token| eprintln!("  {}", describe(token)));
+    }
+    eprintln!(
+        "note: if {person} could read the store or a backup key, also review `quorate log --person operator` and replace \
+         the keys; see \"Remove a person who leaves\" in docs/operations.md"
+    );
 }
 
 /// Distinguishes a service that cannot store a revocation from one that does not answer.

@@ -183,3 +183,16 @@ fn invitations_end_with_the_person_behind_a_revoked_token() {
     world.run("token revoke --person anna --store auth-1");
     assert!(world.run("log --store auth-1 --kind invitation --person anna").contains("bank"));
 }
+
+#[test]
+fn a_copy_of_the_operator_token_ends_when_a_person_leaves() {
+    let world = ProcessDeployment::start();
+    create(&world, "anna", "--store auth-1");
+    for revoke in ["--person anna", "operator"] {
+        std::fs::copy(world.path("auth-1/operator.token"), world.path("kept")).unwrap();
+        world.run("token list --token kept");
+        world.run(&format!("token revoke {revoke} --store auth-1"));
+        world.fail("token create back --role operator --token kept");
+        world.run("token list --store auth-1");
+    }
+}
