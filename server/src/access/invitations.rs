@@ -3,6 +3,8 @@
 //! The secret of an invitation never travels with a request. Using one up and storing the keys is one
 //! commit; the same keys may ask again, so that a lost answer does not burn the line.
 
+use std::collections::BTreeSet;
+
 use axum::http::{HeaderMap, StatusCode};
 use quorate_client::clock::{now_ms, os_rng};
 use quorate_client::invitations::{
@@ -115,14 +117,16 @@ impl Invitations {
     }
 
     /// Returns the writes that end the unused invitations of some `creators`, and the names that were invited. Invitations
-    /// whose creator is unknown end, too.
+    /// whose creator is unknown end, too, and so do those for the names in `invited`.
     pub(super) async fn end_created_by(
         store: &Store,
         creators: &[&str],
+        invited: &BTreeSet<String>,
     ) -> Result<(Batch, Vec<Name>), Problem> {
         let is_meant = |_: &str, stored: &StoredInvitation| {
             stored.expires_s > now_ms() / 1000
-                && stored.by.as_deref().is_none_or(|by| creators.contains(&by))
+                && (stored.by.as_deref().is_none_or(|by| creators.contains(&by))
+                    || invited.contains(stored.name.as_str()))
         };
         Self::end_unused(store, is_meant).await
     }

@@ -13,6 +13,7 @@ mod restore;
 pub(crate) mod rights;
 pub(crate) mod session;
 mod tokens;
+pub(crate) mod trail;
 
 use std::collections::BTreeMap;
 use std::fs;

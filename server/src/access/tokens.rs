@@ -23,6 +23,7 @@ use utoipa::IntoParams;
 use zeroize::Zeroizing;
 
 use super::rights::{Right, Routes};
+use super::trail::PersonTrail;
 use super::{AccessGuard, OPERATOR, Principal, SECRET, oidc, restore};
 use crate::http::Problem;
 use crate::http::observe::Asker;
@@ -236,6 +237,19 @@ async fn load_origins(store: &Store) -> Result<BTreeMap<String, TokenOrigin>, St
     }
 }
 
+/// Follows a person through the events that belong to no job.
+async fn load_trail(store: &Store, person: &str) -> Result<PersonTrail, StoreError> {
+    let (mut trail, mut after) = (PersonTrail::new(person), 0);
+    loop {
+        let page = store.job_facts_since("", after, 1000).await?;
+        let Some(last) = page.last() else { return Ok(trail) };
+        after = last.seq;
+        for event in &page {
+            trail.follow(&event.fact);
+        }
+    }
+}
+
 pub(super) async fn load(store: &Store) -> anyhow::Result<BTreeMap<[u8; 32], ApiToken>> {
     let mut tokens = BTreeMap::new();
     for (key, record) in store.list_records(TOKEN, "").await? {
@@ -443,7 +457,10 @@ async fn revoke_person(
     origins.retain(|_, (_, chain)| chain.contains(&person));
     let creators = origins.keys().map(String::as_str);
     let creators: Vec<&str> = creators.chain([person.as_str()]).collect();
-    let (mut batch, invited) = super::Invitations::end_created_by(&guard.store, &creators).await?;
+    // The name of such a token may belong to somebody else by now.
+    let trail = load_trail(&guard.store, &person).await?;
+    let (mut batch, invited) =
+        super::Invitations::end_created_by(&guard.store, &creators, &trail.invited).await?;
     for name in invited {
         batch = batch.fact(act(
             &guard,

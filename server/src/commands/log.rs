@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::client::{address, id_in};
 use super::operator_args::{Operator, SecretArgument, either_service};
+use crate::access::trail::PersonTrail;
 use crate::audit_log::redaction;
 
 /// Events that are read from a store at once.
@@ -163,14 +164,15 @@ impl EventFilter {
         Ok("no event matches".to_owned())
     }
 
-    fn admits(&self, event: &AuditRecord) -> bool {
+    /// Returns whether to print an event. `is_on_trail` is true if the event stems from the person.
+    fn admits(&self, event: &AuditRecord, is_on_trail: bool) -> bool {
         let second = event.at_ms / 1000;
         let is_kind = |kind: &String| is_of_kind(&event.predicate, kind);
         self.job.as_ref().is_none_or(|job| event.job.starts_with(job))
             && self.since.is_none_or(|since| since <= second)
             && self.until.is_none_or(|until| second <= until)
             && (self.kind.is_empty() || self.kind.iter().any(is_kind))
-            && self.person.as_deref().is_none_or(|person| involves(event, person))
+            && self.person.as_deref().is_none_or(|person| is_on_trail || involves(event, person))
     }
 }
 
@@ -222,12 +224,19 @@ impl<'a> LogSource<'a> {
 pub(super) async fn run(args: LogArgs) -> anyhow::Result<()> {
     let (source, job) = (LogSource::open(&args)?, args.filter.job.as_deref());
     args.filter.check(&source).await?;
-    let (mut page, mut is_empty) = (source.page(args.after, job).await?, true);
+    let mut trail = args.filter.person.as_deref().map(PersonTrail::new);
+    // A trail depends on all earlier events.
+    let (first, job) = if trail.is_some() { (0, None) } else { (args.after, job) };
+    let (mut page, mut is_empty) = (source.page(first, job).await?, true);
     if args.csv {
         say!("{}", COLUMNS.join(","));
     }
     while let Some(last) = page.last().map(|event| event.seq) {
-        for event in page.iter().filter(|event| args.filter.admits(&event.fact)) {
+        for event in &page {
+            let is_on_trail = trail.as_mut().is_some_and(|trail| trail.follow(&event.fact));
+            if event.seq <= args.after || !args.filter.admits(&event.fact, is_on_trail) {
+                continue;
+            }
             is_empty = false;
             if args.json {
                 say!("{}", serde_json::to_value(event)?);
@@ -248,6 +257,19 @@ pub(super) async fn run(args: LogArgs) -> anyhow::Result<()> {
         eprintln!("note: {}", args.filter.explain_empty(&source).await?);
     }
     Ok(())
+}
+
+/// Follows a person through the whole log of a service.
+pub(super) async fn fetch_trail(service: &Service, person: &str) -> anyhow::Result<PersonTrail> {
+    let (mut trail, mut after) = (PersonTrail::new(person), 0);
+    loop {
+        let page: Vec<AuditEntry> = service.json(&format!("/v1/facts?after={after}")).await?;
+        let Some(last) = page.last() else { return Ok(trail) };
+        after = last.seq;
+        for event in &page {
+            trail.follow(&event.fact);
+        }
+    }
 }
 
 /// Returns the token or login that caused an event, or else the service or party that recorded it.

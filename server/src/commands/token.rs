@@ -8,6 +8,7 @@ use clap::{Args, Subcommand};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_client::api::{ListedToken, NewToken, TokenDetails, TokenRequest, TokenRole};
 use quorate_client::clock::now_ms;
+use quorate_client::invitations::ServiceKind;
 use quorate_client::payments::civil::format_time;
 use quorate_client::transport::CallError;
 use quorate_protocols::rejection::Code;
@@ -15,9 +16,11 @@ use quorate_protocols::text::Clean;
 use quorate_protocols::wire::Name;
 use serde_json::Value;
 
+use super::log::fetch_trail;
 use super::operator_args::Operator;
 use super::serve::parse_name;
 use super::switched::{is_open, say_switched};
+use crate::access::trail::PersonTrail;
 use crate::access::{is_person, role_name};
 
 /// Arguments of `quorate token`.
@@ -151,11 +154,21 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             let person = person.context("give the name of a token, or --person")?;
             let path =
                 format!("/v1/tokens?person={}", utf8_percent_encode(&person, NON_ALPHANUMERIC));
-            let (service, _) = operator.service()?;
+            let (service, known) = operator.service()?;
             // Callers that revoke their own token cannot read anything afterwards.
             let tokens: Vec<TokenDetails> = service.json("/v1/tokens").await?;
+            let earlier = match known.kind {
+                ServiceKind::Authority => Some(fetch_trail(&service, &person).await),
+                ServiceKind::Aggregator => None,
+            };
             let revoked: Vec<TokenDetails> =
                 service.delete(&path).await.map_err(explain_revocation)?;
+            if let Some(earlier) = earlier {
+                // A party may have enrolled in the meantime. The store now has a new token.
+                let renewed = operator.folder().and_then(|_| operator.service().ok());
+                let service = renewed.map_or(service, |(service, _)| service);
+                report_enrolled(&person, fetch_trail(&service, &person).await.or(earlier));
+            }
             report_remaining_access(&person, &tokens);
             if is_person(&person) {
                 eprintln!(
@@ -170,6 +183,31 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Prints the parties that enrolled with the invitations of a person.
+fn report_enrolled(person: &str, trail: anyhow::Result<PersonTrail>) {
+    let trail = match trail {
+        Ok(trail) => trail,
+        Err(error) => {
+            eprintln!(
+                "warning: cannot list the invited parties: {error:#}; run `quorate log --person {person}`"
+            );
+            return;
+        }
+    };
+    for party in &trail.enrolled {
+        let party = Clean(party.as_str());
+        eprintln!(
+            "warning: party {party} stays enrolled, and its invitation stems from {person}; to remove it, run `quorate \
+             party remove {party}`"
+        );
+    }
+    if trail.has_enrolled_aggregator {
+        eprintln!(
+            "warning: the aggregator's invitation stems from {person}; to replace it, run `quorate invite --aggregator`"
+        );
+    }
 }
 
 /// Prints the credentials that a person may still hold, because the service cannot attribute them to anyone.

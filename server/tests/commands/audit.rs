@@ -196,3 +196,23 @@ fn a_copy_of_the_operator_token_ends_when_a_person_leaves() {
         world.run("token list --store auth-1");
     }
 }
+
+#[test]
+fn parties_that_were_invited_through_the_tokens_of_a_person_are_named() {
+    let world = ProcessDeployment::start();
+    create(&world, "anna", "--store auth-1");
+    create(&world, "ci", "--token anna");
+    world.run_with("join --store ghost", &world.run("invite ghost --token ci"));
+    let unused = world.run("invite late --token ci");
+    // The name now belongs to somebody else.
+    world.run("token revoke ci --store auth-1");
+    create(&world, "ci", "--store auth-1");
+    world.run_with("join --store honest", &world.run("invite honest --token ci"));
+
+    let warned = text(&world.attempt("token revoke --person anna --store auth-1").stderr);
+    let logged = world.run("log --person anna --kind party.enrolled --store auth-1");
+    for shown in [warned, logged] {
+        assert!(shown.contains("ghost") && !shown.contains("honest"), "{shown}");
+    }
+    assert!(world.fail_with("join --store late", &unused).contains("INVITATION_EXPIRED"));
+}
