@@ -18,6 +18,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::aggregator::JobEvent;
 use quorate_protocols::rejection::{Code, Rejection};
 use rand_core::Rng;
+use serde::Serialize;
 use serde_json::json;
 
 use super::PageQuery;
@@ -86,16 +87,36 @@ pub(super) struct JobSelection<'a> {
 /// The states by which jobs are counted and selected.
 pub(super) const STATES: [&str; 4] = ["running", "done", "failed", "cancelled"];
 
+/// The status of a job, and whether the job is suspended. Released clients know no phase for a suspension.
+#[derive(Debug, Serialize)]
+pub(crate) struct ReportedJob {
+    #[serde(flatten)]
+    status: JobStatus,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    suspended: bool,
+}
+
+async fn report(aggregator: &Aggregator, status: JobStatus) -> Result<ReportedJob, Failure> {
+    let job = Hash::from(status.job);
+    let suspended = status.outcome.is_none() && aggregator.is_suspended(&job).await?;
+    Ok(ReportedJob { status, suspended })
+}
+
 /// Returns the jobs, oldest first. A creator gets only its own.
 pub(crate) async fn list(
     State(aggregator): State<SharedAggregator>,
     Extension(principal): Extension<Principal>,
     Query(JobsQuery { running }): Query<JobsQuery>,
     Query(page): Query<PageQuery>,
-) -> Answer<Json<Vec<JobStatus>>> {
+) -> Answer<Json<Vec<ReportedJob>>> {
     let selection =
         JobSelection { state: running.then_some("running"), page, ..JobSelection::default() };
-    Ok(Json(select(&aggregator, &principal, selection).await?))
+    let selected = select(&aggregator, &principal, selection).await?;
+    let mut jobs = Vec::with_capacity(selected.len());
+    for status in selected {
+        jobs.push(report(&aggregator, status).await?);
+    }
+    Ok(Json(jobs))
 }
 
 /// Returns the selected jobs that the caller may see. Stops reading their states when the page is full.
@@ -219,8 +240,9 @@ pub(crate) async fn show(
     State(aggregator): State<SharedAggregator>,
     Extension(principal): Extension<Principal>,
     Path(job): Path<String>,
-) -> Answer<Json<JobStatus>> {
-    Ok(Json(whole(&aggregator, &routes::job_id(&job)?, &principal).await?))
+) -> Answer<Json<ReportedJob>> {
+    let status = whole(&aggregator, &routes::job_id(&job)?, &principal).await?;
+    Ok(Json(report(&aggregator, status).await?))
 }
 
 /// The write that notes who changes a job, where that has a name.

@@ -137,3 +137,25 @@ fn a_database_from_a_dump_loses_its_credentials_but_a_moved_store_does_not() {
     world.run("token keep anna --store agg");
     assert!(!is_suspended(&world, "anna"));
 }
+
+#[test]
+fn a_suspended_job_is_shown_as_suspended() {
+    let mut world = ProcessDeployment::start();
+    let job = world.create("waiting", 2, 1);
+    create(&world, "anna", "--store agg");
+    world.run("store backup --store agg --out copy");
+    world.kill("agg");
+    world.resume("agg", "--store copy");
+    let commands = ["list".to_owned(), format!("show {job}")];
+    let check = |is_expected: bool| {
+        for command in &commands {
+            for format in ["", "--json"] {
+                let shown = world.run(&format!("job {command} --store copy {format}"));
+                assert_eq!(shown.contains("suspended"), is_expected, "{shown}");
+            }
+        }
+    };
+    check(true);
+    world.run(&format!("store resume {job} --store copy"));
+    check(false);
+}

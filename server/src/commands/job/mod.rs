@@ -20,6 +20,7 @@ use quorate_client::service::Service;
 use quorate_protocols::job::JobPackage;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::WorkloadKind;
+use serde_json::Value;
 
 use super::client::{address, id_in, one_job, short};
 use super::operator_args::{AGGREGATOR, AUTHORITY, Operator, SecretArgument, asked};
@@ -189,7 +190,7 @@ async fn delete(client: &Service, job: &JobStatus, yes: bool, json: bool) -> any
 }
 
 async fn list(client: &Service, json: bool) -> anyhow::Result<()> {
-    let jobs: Vec<JobStatus> = client.json("/v1/jobs").await?;
+    let jobs: Vec<Value> = client.json("/v1/jobs").await?;
     if json {
         say!("{}", serde_json::to_string(&jobs)?);
         return Ok(());
@@ -205,6 +206,8 @@ async fn list(client: &Service, json: bool) -> anyhow::Result<()> {
         "rounds"
     );
     for job in jobs {
+        let is_suspended = job["suspended"].as_bool() == Some(true);
+        let job: JobStatus = serde_json::from_value(job)?;
         let kind = kind_text(client, &job).await?;
         say!(
             "{:12}  {:20}  {:20}  {:8} {:10} {:12} {:>4}/{:<4}  {}",
@@ -213,7 +216,7 @@ async fn list(client: &Service, json: bool) -> anyhow::Result<()> {
             time(job.ended_ms),
             kind,
             job.scheme,
-            state(&job),
+            if is_suspended { "suspended".to_owned() } else { state(&job) },
             job.opened,
             job.rounds,
             job.title
@@ -264,12 +267,36 @@ pub(super) async fn find(client: &Service, text: &str) -> anyhow::Result<JobStat
 
 /// Prints a job, with whose changed tables it has not taken up.
 async fn show(client: &Service, job: &JobStatus, json: bool) -> anyhow::Result<()> {
-    print(job, &opened::companions(client, job).await.waiting_changes, json)
+    let suspension = fetch_suspension(client, job).await?;
+    print(job, &opened::companions(client, job).await.waiting_changes, suspension, json)
 }
 
-fn print(job: &JobStatus, waiting: &[Name], json: bool) -> anyhow::Result<()> {
+/// Returns the reason and the remedy if a job is suspended.
+async fn fetch_suspension(client: &Service, job: &JobStatus) -> anyhow::Result<Option<String>> {
+    if job.outcome.is_some() {
+        return Ok(None);
+    }
+    let status: Value = client.json(&format!("/v1/jobs/{}", job.job)).await?;
+    Ok((status["suspended"].as_bool() == Some(true)).then(|| {
+        format!(
+            "the job is suspended because the aggregator was restored from a copy; ask the operator to run `quorate store \
+             resume {}`",
+            job.job
+        )
+    }))
+}
+
+fn print(
+    job: &JobStatus,
+    waiting: &[Name],
+    suspension: Option<String>,
+    json: bool,
+) -> anyhow::Result<()> {
     if json {
         let mut shown = serde_json::to_value(job)?;
+        if suspension.is_some() {
+            shown["suspended"] = Value::Bool(true);
+        }
         if !waiting.is_empty() {
             shown["waiting_changes"] = serde_json::to_value(waiting)?;
         }
@@ -280,7 +307,8 @@ fn print(job: &JobStatus, waiting: &[Name], json: bool) -> anyhow::Result<()> {
     say!("job        {}", job.job);
     say!("title      {}", job.title);
     say!("scheme     {}", job.scheme);
-    say!("phase      {}, round {} attempt {}", job.phase_text(), job.round, job.attempt);
+    let phase = if suspension.is_some() { "suspended".to_owned() } else { job.phase_text() };
+    say!("phase      {}, round {} attempt {}", phase, job.round, job.attempt);
     say!("opened     {}", opened_text(job));
     say!("created    {}", time(job.created_ms));
     if job.ended_ms.is_some() {
@@ -309,7 +337,7 @@ fn print(job: &JobStatus, waiting: &[Name], json: bool) -> anyhow::Result<()> {
     if !job.ready.is_empty() {
         say!("ready      {}", names(&job.ready));
     }
-    if let Some(why) = job.waits_for() {
+    if let Some(why) = suspension.or_else(|| job.waits_for()) {
         say!("waits      {why}");
     }
     for evaluation in &job.held_out {

@@ -10,7 +10,7 @@ use quorate_client::clock::now_ms;
 use quorate_client::pace::Pace;
 use quorate_client::party::ThrottledMessage;
 
-use super::{calibration_lines, opened_text, outcome_text};
+use super::{calibration_lines, fetch_suspension, opened_text, outcome_text};
 use quorate_client::service::Service;
 
 /// Time between looks.
@@ -49,8 +49,17 @@ pub(super) async fn watch(client: &Service, mut job: JobStatus, json: bool) -> a
     bar.set_style(ProgressStyle::with_template("{bar:30} {pos}/{len} rounds  {elapsed}  {msg}")?);
     let path = format!("/v1/jobs/{}", job.job);
     let (mut shown, mut rest) = (None, String::new());
-    let (mut waits, mut away) = (WaitReporter::default(), None);
+    let (mut waits, mut away) = (WaitReporter::default(), None::<String>);
+    let mut may_be_suspended = true;
     loop {
+        // Only a restart of the aggregator can suspend a job.
+        if may_be_suspended
+            && away.is_none()
+            && let Ok(suspension) = fetch_suspension(client, &job).await
+        {
+            may_be_suspended = suspension.is_some();
+            away = suspension;
+        }
         if json && shown.as_ref() != Some(&job) {
             say!("{}", serde_json::to_string(&job)?);
             shown = Some(job.clone());
@@ -111,7 +120,10 @@ pub(super) async fn watch(client: &Service, mut job: JobStatus, json: bool) -> a
         match client.json(&path).await {
             Ok(next) => job = next,
             // The aggregator may be restarting; its job goes on when it is back.
-            Err(error) => away = Some(format!("waiting: {error:#}")),
+            Err(error) => {
+                away = Some(format!("waiting: {error:#}"));
+                may_be_suspended = true;
+            }
         }
     }
 }
