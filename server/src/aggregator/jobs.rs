@@ -216,7 +216,8 @@ pub(super) async fn measure(aggregator: &Aggregator) -> Result<(), Failure> {
                     // One that waits for its parties has not begun. The times of others may tell how many rows one has.
                     if status.outcome.is_none() && !status.gathers() && !kind.tells_rows() {
                         let last = aggregator.store().last_step_ms(&job.to_string()).await?;
-                        idle_ms = idle_ms.max(last.map_or(0, |last| now_ms().saturating_sub(last)));
+                        // A step that is dated in the future must not hide a stalled job.
+                        idle_ms = idle_ms.max(last.map_or(0, |last| now_ms().abs_diff(last)));
                     }
                     state
                 }

@@ -17,6 +17,8 @@ use crate::routes::MESSAGE_BYTES;
 
 /// A backup that is older is old, in days.
 const BACKUP_DAYS: u64 = 30;
+/// The age of a backup that is dated in the future.
+const UNKNOWN_AGE: u64 = u64::MAX;
 /// How long `doctor` waits for the time of the aggregator.
 const CLOCK_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -62,6 +64,11 @@ pub(super) async fn findings(authority: &Authority) -> Result<Vec<Finding>, Stor
             "this authority has no backup of its current keys",
             remedy,
         )),
+        Some(UNKNOWN_AGE) => all.push(Finding::advice(
+            "NO_BACKUP",
+            "the last backup is dated in the future, so its age is unknown",
+            "check the clock of this machine, and run `quorate backup`",
+        )),
         Some(age) if age > BACKUP_DAYS * 86_400 => {
             let what = format!("the last backup is {} days old", age / 86_400);
             all.push(Finding::advice("OLD_BACKUP", &what, remedy));
@@ -92,14 +99,36 @@ async fn compare_clocks(authority: &Authority) -> Option<Finding> {
 /// Age of the last backup, in seconds.
 async fn age_s(authority: &Authority) -> Result<Option<u64>, StoreError> {
     let last = backup::last_ms(authority.driver.store()).await?;
-    Ok(last.map(|last| now_ms().saturating_sub(last) / 1000))
+    Ok(last.map(|last| compute_age_s(last, now_ms())))
+}
+
+/// Returns the seconds since `then_ms`, or [`UNKNOWN_AGE`] if that time is clearly in the future.
+fn compute_age_s(then_ms: u64, current_ms: u64) -> u64 {
+    if then_ms.saturating_sub(current_ms) > CLOCK_SKEW_MS {
+        return UNKNOWN_AGE;
+    }
+    current_ms.saturating_sub(then_ms) / 1000
 }
 
 pub(super) async fn measure(authority: &Authority) -> Result<(), StoreError> {
     let age = age_s(authority).await?;
-    observe::gauge("quorate_backup_exists", f64::from(u8::from(age.is_some())));
+    let exists = age.is_some_and(|age| age != UNKNOWN_AGE);
+    observe::gauge("quorate_backup_exists", f64::from(u8::from(exists)));
     if let Some(age) = age {
-        observe::gauge("quorate_backup_age_seconds", age as f64);
+        let seconds = if exists { age as f64 } else { f64::INFINITY };
+        observe::gauge("quorate_backup_age_seconds", seconds);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{UNKNOWN_AGE, compute_age_s};
+
+    #[test]
+    fn a_backup_from_the_future_is_not_fresh() {
+        assert_eq!(compute_age_s(1_000, 6_000), 5);
+        assert_eq!(compute_age_s(1_001, 1_000), 0);
+        assert_eq!(compute_age_s(400 * 86_400_000, 1_000), UNKNOWN_AGE);
+    }
 }
