@@ -130,7 +130,8 @@ impl ProcessDeployment {
         self.until(|| {
             let done = self.job(&["create", file.to_str().unwrap()]);
             id = text(&done.stdout);
-            done.status.success()
+            // A job that fails at once has an id, too.
+            !id.is_empty()
         });
         assert_eq!(id.len(), 65, "the id alone: {id:?}");
         id.trim().to_owned()

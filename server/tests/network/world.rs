@@ -174,7 +174,8 @@ impl HostWorld {
             if !done.status.success() {
                 eprintln!("{}", text(&done.stderr));
             }
-            done.status.success()
+            // A job that fails at once has an id, too.
+            !id.is_empty()
         });
         id
     }
