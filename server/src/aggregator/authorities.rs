@@ -311,6 +311,20 @@ impl AuthorityClients {
         Some(self.http.ahead_ms(url)).filter(|ahead| ahead.unsigned_abs() > CLOCK_SKEW_MS)
     }
 
+    /// Returns a finding if an authority reports that its recovery is incomplete.
+    async fn find_unreviewed(&self, url: &str) -> Option<Finding> {
+        let body = self.get(&format!("{url}/v1/authority")).await.ok()?;
+        let about: serde_json::Value = serde_json::from_slice(&body).ok()?;
+        about["needs_review"].as_bool()?.then(|| {
+            Finding::problem(
+                "AUTHORITY_UNREVIEWED",
+                &format!("the authority at {url} was recovered, and rejects some or all jobs"),
+                "ask its operator to run `quorate doctor`, which names the missing step: `quorate authority review` or \
+                 `quorate authority accounts`",
+            )
+        })
+    }
+
     /// What is wrong between this aggregator and its authorities.
     pub(super) async fn findings(&self) -> Vec<Finding> {
         let mut all = Vec::new();
@@ -331,6 +345,7 @@ impl AuthorityClients {
                             "set the wrong clock right: jobs are refused until then",
                         )
                     }));
+                    all.extend(self.find_unreviewed(url).await);
                     // Only services that an authority has admitted may read its parties, and have jobs signed off.
                     if let Err(error) = self.get(&format!("{url}/v1/parties")).await {
                         all.push(Finding::problem(

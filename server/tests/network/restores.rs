@@ -385,3 +385,18 @@ fn creating_a_job_that_fails_at_once_is_an_error() {
         });
     });
 }
+
+#[test]
+fn the_aggregator_reports_an_unreviewed_authority() {
+    alone("restores::the_aggregator_reports_an_unreviewed_authority", |mut world| {
+        deploy_single(&mut world);
+        back_up(&world);
+        assert!(!text(&world.attempt("doctor --store agg").stdout).contains("UNREVIEWED"));
+        recover(&mut world);
+        world.serve("auth-1", &authority("auth-1"));
+        world.until("the finding", |world| {
+            let done = world.attempt("doctor --store agg");
+            !done.status.success() && text(&done.stdout).contains("AUTHORITY_UNREVIEWED")
+        });
+    });
+}
