@@ -16,6 +16,7 @@ mod openapi;
 mod rejection_throttle;
 mod retention;
 mod routes;
+mod tls_dates;
 #[cfg(feature = "otlp")]
 mod traces;
 #[cfg(not(feature = "otlp"))]

@@ -18,6 +18,7 @@ use super::tokens::CallerRole;
 use crate::http::observe;
 use crate::http::problem::Answer;
 use crate::retention;
+use crate::tls_dates::describe_expiry;
 
 /// A certificate with fewer days left should have been renewed.
 const CERTIFICATE_DAYS: i64 = 7;
@@ -177,7 +178,7 @@ impl AccessGuard {
         if let Some(days) = self.tls.days_left().filter(|days| *days < CERTIFICATE_DAYS) {
             all.push(Finding::problem(
                 "CERTIFICATE_ENDS",
-                &format!("the certificate ends in {days} days"),
+                &describe_expiry(days),
                 &self.describe_renewal(),
             ));
         }

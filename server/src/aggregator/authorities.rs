@@ -31,6 +31,7 @@ use crate::access::AccessGuard;
 use crate::aggregator::records::{AUTHORITY, AUTHORITY_LINE, REMOVED_PARTY};
 use crate::http::limits::bounded;
 use crate::routes::MESSAGE_BYTES;
+use crate::tls_dates::choose_remedy;
 
 /// Longest time for a request; a functional key of a long vector, or a threshold key, is computed
 /// within it, or asked for again.
@@ -333,8 +334,11 @@ impl AuthorityClients {
                 Err(error) => all.push(Finding::problem(
                     "AUTHORITY_AWAY",
                     &format!("the authority at {url} cannot be asked: {error:#}"),
-                    "look whether it runs, whether this machine reaches it, and whether its operator says that its \
-                     keys are right; then join it by a new line",
+                    choose_remedy(
+                        &format!("{error:#}"),
+                        "look whether it runs, whether this machine reaches it, and whether its operator says that its \
+                         keys are right; then join it by a new line",
+                    ),
                 )),
                 Ok(()) => {
                     all.extend(self.wrong_clock(url).map(|ahead| {

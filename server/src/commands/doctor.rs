@@ -21,6 +21,7 @@ use super::operator_args::Operator;
 use super::party::consent;
 use super::store_args::StoreArgs;
 use crate::access::OPERATOR_TOKEN;
+use crate::tls_dates::choose_remedy;
 
 /// How far a clock may be off without a word.
 const CLOCK: Duration = Duration::from_secs(30);
@@ -77,7 +78,10 @@ async fn of_service(args: &DoctorArgs) -> anyhow::Result<Vec<Finding>> {
             let mut findings = vec![Finding::problem(
                 "NOT_RUNNING",
                 &what,
-                "start the service; if it stops again, read the end of its log",
+                choose_remedy(
+                    &why,
+                    "start the service; if it stops again, read the end of its log",
+                ),
             )];
             if let Some(store) = args.whose.folder() {
                 findings.extend(of_store(store, &args.store_args).await?.err());
@@ -209,8 +213,10 @@ async fn reached(known: &KnownService, is_local: bool) -> anyhow::Result<Option<
     let about = match about(&asked, path).await {
         Ok(about) => about,
         Err(error) => {
-            let remedy =
-                "check the host name, the port, the firewall and any proxy in front of the service";
+            let remedy = choose_remedy(
+                &error.to_string(),
+                "check the host name, the port, the firewall and any proxy in front of the service",
+            );
             return Ok(Some(Finding::problem("UNREACHABLE", &format!("{whom}: {error}"), remedy)));
         }
     };
