@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorate_client::learn::evaluate::drift::{Drift, compare};
+use quorate_client::learn::evaluate::drift::{Drift, compare, describe_unlisted};
 use quorate_client::learn::evaluate::versus::better_evaluated;
 use quorate_client::learn::model_document::ModelDocument;
 use serde_json::json;
@@ -48,6 +48,10 @@ pub(super) fn run(args: &DriftArgs) -> anyhow::Result<()> {
     }
     changes.iter().for_each(|change| say!("{change}"));
     doubts.iter().for_each(|doubt| say!("not certain: {doubt}"));
+    if let Some(unlisted) = describe_unlisted(&after).filter(|_| changes.is_empty()) {
+        say!("verdict: {unlisted}");
+        return Ok(());
+    }
     match (changes.is_empty(), doubts.is_empty()) {
         (true, true) => say!("nothing has changed significantly"),
         (true, false) => say!("verdict: {NO_CHANGE_FOUND}"),

@@ -235,7 +235,7 @@ fn a_column_of_by_keeps_its_note_and_drift_ends_with_a_verdict() {
     assert!(!world.run("drift model.json m1.json").contains("column channel"));
     let drift = world.run("drift model.json m2.json");
     assert!(drift.contains("now: column channel: 3"), "{drift}");
-    assert!(drift.lines().last().unwrap().starts_with("verdict: no significant change"), "{drift}");
+    assert!(drift.lines().last().unwrap().starts_with("verdict: drift is possible"), "{drift}");
 }
 
 #[test]

@@ -8,7 +8,7 @@ mod shapley;
 mod xgboost;
 
 use quorate_protocols::model::{Boost, BoostNode, BoostTree, ModelState, SCORE_BITS};
-use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, ColumnPart, Missing};
+use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, ColumnPart, Missing, Workload};
 
 pub use booster::{Booster, split};
 pub use foreign::XgboostFile;
@@ -18,6 +18,7 @@ pub use xgboost::{feature_names, features, to_xgboost, xgboost_names};
 
 use super::LearnError;
 use super::data::Dataset;
+use super::model_file::ModelFile;
 
 /// 2^-[`SCORE_BITS`]: the unit of scores.
 const SCORE_UNIT: f64 = 1.0 / (1u64 << SCORE_BITS) as f64;
@@ -232,6 +233,25 @@ pub fn importance(spec: &BoostSpec, state: &ModelState) -> Result<Vec<(String, f
     gains.iter_mut().for_each(|(_, gain)| *gain /= all.max(f64::MIN_POSITIVE));
     gains.sort_by(|a, b| b.1.total_cmp(&a.1));
     Ok(gains)
+}
+
+/// Returns the share of cases among a model's training rows, and the number of training rows per validation row.
+///
+/// Only boosted trees for two classes store this share, as their initial score. A continued training keeps the initial
+/// score of the earlier model, so its share is unknown.
+pub(super) fn find_training_share(model: &ModelFile) -> Option<(f64, f64)> {
+    let Workload::Boost(spec) = &model.workload else { return None };
+    let base = trees(&model.state).ok()?.base;
+    let held_out = f64::from(spec.held_out_permille);
+    let is_known = base != 0
+        && held_out > 0.0
+        && spec.real.is_none()
+        && spec.outputs() == 1
+        && model.workload.continued().is_none();
+    if !is_known {
+        return None;
+    }
+    Some((*leanings(spec, &[base]).last()?, (1000.0 - held_out) / held_out))
 }
 
 #[cfg(test)]

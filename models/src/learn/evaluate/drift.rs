@@ -11,6 +11,7 @@ use quorate_protocols::workload::{
 use serde::{Deserialize, Serialize};
 
 use super::super::LearnError;
+use super::super::boost::find_training_share;
 use super::super::held_out::{Bins, Evaluation, LEAST_ROWS as CASES};
 use super::super::model_document::ModelDocument;
 use super::super::model_file::ModelFile;
@@ -43,6 +44,9 @@ const TOLD: f64 = 0.01;
 
 /// Share of values at the ends of a range from which changes among them may matter.
 const MANY_CLIPPED: f64 = 0.05;
+
+/// Share of empty or unlisted values in a category column from which a comparison cannot rule out drift.
+const MANY_UNLISTED: f64 = 0.05;
 
 /// Description of the rows in the last cell of a category.
 const EMPTY_OR_UNLISTED: &str = "empty or in a category that the schema does not list";
@@ -116,7 +120,8 @@ fn compare_with_training(
         let why = format!("{:?} is not an evaluation of the model {:?}", after.title, model.title);
         return Err(LearnError::Data(why));
     }
-    let (before, now) = (PeriodRows::held_out(model.schema()?, held_out), opened(after)?.all()?);
+    let before = PeriodRows::held_out(model.schema()?, held_out, find_training_share(model));
+    let now = opened(after)?.all()?;
     let mut doubts = before.doubts(&now);
     if before.own == 0 {
         doubts.push("the held-out rows cannot tell whether the model got worse".to_owned());
@@ -159,6 +164,23 @@ fn compare_figures(before: &ModelFile, after: &ModelFile) -> Result<Drift, Learn
 /// As [`compare`].
 pub fn between(before: &ModelFile, after: &ModelFile) -> Result<Vec<DriftChange>, LearnError> {
     Ok(compare_figures(before, after)?.changes)
+}
+
+/// Returns a sentence that names the category columns of an evaluation in which many values are empty or unlisted.
+#[must_use]
+pub fn describe_unlisted(evaluation: &ModelFile) -> Option<String> {
+    let all = opened(evaluation).ok()?.all().ok()?;
+    let mut columns = Vec::new();
+    for own in all.seen.iter().filter(|own| own.is_of_column) {
+        for (what, share) in own.lost() {
+            if what == EMPTY_OR_UNLISTED && share >= MANY_UNLISTED {
+                columns.push(format!("{} ({})", printable(&own.what), percent(share)));
+            }
+        }
+    }
+    (!columns.is_empty()).then(|| {
+        format!("drift is possible, because many values are empty or new in {}", columns.join(", "))
+    })
 }
 
 /// Whether the values of a column are times, such as 2026-05, which follow each other.
@@ -300,12 +322,18 @@ impl PeriodRows {
     }
 
     /// The rows that were held out of a training, of which only the classes are known.
-    fn held_out(schema: &Schema, evaluation: &Evaluation) -> Self {
+    ///
+    /// The classes also count the training rows if `training` holds the result of [`find_training_share`].
+    fn held_out(schema: &Schema, evaluation: &Evaluation, training: Option<(f64, f64)>) -> Self {
         let own = evaluation.cases().unwrap_or(0).cast_signed();
+        let (share, ratio) = training.unwrap_or((0.0, 0.0));
+        #[expect(clippy::cast_possible_truncation, reason = "a number of rows")]
+        let trained = |share: f64| (share * ratio * evaluation.rows as f64).round() as i64;
+        let others = evaluation.rows.cast_signed() - own;
         let classes = (own > 0).then(|| Distribution {
             what: schema.target.clone(),
             scale: Scale::Classes(schema.classes.clone()),
-            cells: vec![evaluation.rows.cast_signed() - own, own],
+            cells: vec![others + trained(1.0 - share), own + trained(share)],
             is_of_column: false,
         });
         let (column, value, evaluation) = (String::new(), String::new(), evaluation.clone());
@@ -405,9 +433,13 @@ impl PeriodRows {
     fn doubt_share(&self, now: &Self) -> Option<String> {
         let classes = self.seen.iter().find(|own| matches!(own.scale, Scale::Classes(_)))?;
         let (later, noise) = (classes.find_same(now)?, self.noise + now.noise);
-        let (n, m) = (self.rows() as f64, now.rows() as f64);
-        let (p, q, pooled) =
-            (self.own as f64 / n, now.own as f64 / m, (self.own + now.own) as f64 / (n + m));
+        let (&[_, earlier_cases], &[_, cases]) = (classes.cells.as_slice(), later.cells.as_slice())
+        else {
+            return None;
+        };
+        let (n, m) = (classes.rows(), later.rows());
+        let (p, q) = (earlier_cases as f64 / n, cases as f64 / m);
+        let pooled = (earlier_cases + cases) as f64 / (n + m);
         let deviation = (pooled * (1.0 - pooled) * (1.0 / n + 1.0 / m)
             + noise * (1.0 / (n * n) + 1.0 / (m * m)))
             .sqrt();
@@ -687,6 +719,28 @@ fn chance(freedom: f64) -> f64 {
     }
     let spread = 2.0 / (9.0 * freedom);
     freedom * (1.0 - spread + ACCIDENT * spread.sqrt()).powi(3)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::learn::held_out::AlertBin;
+
+    #[test]
+    fn training_rows_count_towards_the_share_of_cases() {
+        let classes = vec!["genuine".to_owned(), "fraud".to_owned()];
+        let schema = Schema { columns: Vec::new(), target: "outcome".into(), classes };
+        let side = |rows: u64, cases: f64, training: Option<(f64, f64)>| {
+            let precision = cases / rows as f64;
+            let alert = AlertBin { probability: 0.0, rows, precision, recall: 1.0 };
+            let empty = Evaluation::of_rows(Bins::wide(64), &[0; 128], false);
+            let evaluation = Evaluation { rows, alerts: vec![alert], ..empty };
+            PeriodRows::held_out(&schema, &evaluation, training)
+        };
+        let now = side(12_000, 259.0, None);
+        assert!(side(4899, 63.0, None).changes(&now).is_empty());
+        assert_eq!(side(4899, 63.0, Some((0.0107, 4.0))).changes(&now).len(), 1);
+    }
 }
 
 // The names in released versions.

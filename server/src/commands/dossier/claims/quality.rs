@@ -1,7 +1,7 @@
 //! How good a model is, for whom, and how that has changed.
 
 use quorate_client::api::{Evaluation, Hex32};
-use quorate_client::learn::evaluate::drift::{Drift, DriftChange, compare};
+use quorate_client::learn::evaluate::drift::{Drift, DriftChange, compare, describe_unlisted};
 use quorate_client::learn::evaluate::{
     Findings, GroupStanding, ImpactVerdict, alert_score, list_impact_intervals,
 };
@@ -65,7 +65,8 @@ pub(super) fn parts(
                 slices.any(|own| doubt.starts_with(&format!("{} {}:", own.column, own.value)))
             };
             let doubts = found.doubts.iter().filter(of_slice).cloned().collect();
-            add_drift(&mut changes, &title, &Drift { changes: found.changes.clone(), doubts });
+            let drift = Drift { changes: found.changes.clone(), doubts };
+            add_drift(&mut changes, &title, &drift, check);
         }
         match first {
             None => first = Some(check),
@@ -76,7 +77,7 @@ pub(super) fn parts(
                     name(check)
                 );
                 match compare(&first.model, &check.model) {
-                    Ok(drift) => add_drift(&mut changes, &title, &drift),
+                    Ok(drift) => add_drift(&mut changes, &title, &drift, check),
                     Err(error) => changes.unknown(&title, &error.to_string()),
                 }
             }
@@ -138,10 +139,11 @@ fn add_assessment(
 }
 
 /// What has changed, and what cannot be told.
-fn add_drift(part: &mut ClaimSection, title: &str, Drift { changes, doubts }: &Drift) {
+fn add_drift(part: &mut ClaimSection, title: &str, drift: &Drift, later: &CheckedJob) {
+    let Drift { changes, doubts } = drift;
     if changes.is_empty() {
         let verdict = if doubts.is_empty() { "nothing that matters" } else { NO_CHANGE_FOUND };
-        part.proved(title, verdict, SUMS);
+        part.proved(title, describe_unlisted(&later.model).as_deref().unwrap_or(verdict), SUMS);
     } else {
         let row = |change: &DriftChange| {
             let when = format!("{} {}", change.column, change.value);
