@@ -388,13 +388,14 @@ impl CsvTrainer {
             table.adapt(&self.own.for_table(&table))?;
             // Stored derived columns would hide the doubts about their timestamps.
             let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
+            let zones = table.warn_of_local_times(&schema.columns);
             let mut told = Vec::new();
             if let Some(memory) = self.memory.as_ref().filter(|_| job.shows_changes()) {
                 table.add_derived_columns(&schema.columns);
                 (table, told) = memory.remember(table)?;
             }
             let fitted = Fitted::of_job(&table, job, self.party.as_str())?;
-            self.notes = [table.notes(), &units, &doubts, &fitted.notes].concat();
+            self.notes = [table.notes(), &units, &doubts, &fitted.notes, &zones].concat();
             self.notes.extend(told);
             self.losses = fitted.losses;
             let lost = self.judge_losses(unknown_classes(&table, workload), has_noise);

@@ -42,6 +42,7 @@ impl RowsToScore {
         let lost = losses.iter().filter(|loss| loss.share() > MOST_LOST && loss.rows > 1);
         warnings.extend(lost.map(|loss| format!("column {}: {OTHERWISE}", loss.column)));
         warnings.extend(doubt_units(schema, &data));
+        warnings.extend(table.warn_of_local_times(&schema.columns));
         Ok(Self { data, losses, warnings })
     }
 }

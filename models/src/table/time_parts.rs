@@ -146,6 +146,28 @@ impl Table {
         }
     }
 
+    /// Returns a warning for each column of times without a zone from which one of a job's `columns` is derived.
+    #[must_use]
+    pub fn warn_of_local_times(&self, columns: &[Column]) -> Vec<String> {
+        let (mut sources, mut warnings) = (Vec::new(), Vec::new());
+        for column in columns {
+            let Ok((source, Some(_))) = self.locate(&column.name) else { continue };
+            if sources.contains(&source) {
+                continue;
+            }
+            sources.push(source);
+            if self.has_local_times(source) {
+                warnings.push(format!(
+                    "column {}: times without a zone give their hour and weekday as written, but times with a zone \
+                     are converted to UTC. If the training rows have zones, add the offset to these times, as in \
+                     2026-03-01 10:30+01:00",
+                    self.header[source]
+                ));
+            }
+        }
+        warnings
+    }
+
     /// Returns the values that a job reads from this table for `name`, if that is any spelling of a derived column.
     pub(super) fn read_time_part(&self, name: &str) -> Option<TableColumn> {
         let key = name_key(name);
@@ -215,6 +237,7 @@ mod tests {
     use crate::learn::data::Dataset;
     use crate::learn::infer::Hints;
     use crate::schema_file::{PartySchema, agree_on};
+    use crate::scoring::RowsToScore;
     use crate::table::{ReadOptions, Reading};
 
     fn schema() -> Schema {
@@ -260,6 +283,17 @@ mod tests {
         ] {
             assert_eq!(read(&parse(&format!("at,y\n{time},1\n"))).unwrap(), (23.0, 5.0), "{time}");
         }
+    }
+
+    #[test]
+    fn scoring_warns_once_of_times_without_a_zone() {
+        let count = |time: &str| {
+            let mut table = parse(&format!("at,y\n{time},1\n"));
+            let read = RowsToScore::read(&mut table, &schema(), &OwnColumns::default()).unwrap();
+            read.warnings.iter().filter(|warning| warning.contains("without a zone")).count()
+        };
+        assert_eq!(count("2026-03-01 10:30"), 1);
+        assert_eq!(count("2026-03-01 10:30+01:00"), 0);
     }
 
     #[test]
