@@ -41,12 +41,10 @@ impl Reasons {
         table: &Table,
         table_row: usize,
     ) -> String {
-        self.describe(row, count, |column| {
-            match table.position(column).map(|at| table.text(table_row, at)) {
-                Ok("") => " (no value)".to_owned(),
-                Ok(value) => format!(" (value {value})"),
-                Err(_) => String::new(),
-            }
+        self.describe(row, count, |column| match table.describe_value(column, table_row) {
+            Some(value) if value.is_empty() => " (no value)".to_owned(),
+            Some(value) => format!(" (value {value})"),
+            None => String::new(),
         })
     }
 
@@ -70,6 +68,13 @@ impl Reasons {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_reason_shows_a_derived_value() {
+        let table = Table::parse(b"at,y\n2026-03-01 10:30 CET,1\n").unwrap();
+        let reasons = Reasons { features: vec!["at.hour".to_owned()], rows: vec![vec![1.5, 0.0]] };
+        assert_eq!(reasons.describe_with_values(0, 1, &table, 0), "at.hour +1.50 (value 9)");
+    }
 
     #[test]
     fn a_reason_shows_the_value_in_its_own_row() {

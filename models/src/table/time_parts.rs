@@ -179,6 +179,14 @@ impl Table {
         }
     }
 
+    /// Returns the value of a job's column in a row, which is empty if it is missing. The column can be derived.
+    pub(crate) fn describe_value(&self, name: &str, row: usize) -> Option<String> {
+        let (position, part) = self.locate(name).ok()?;
+        let Some(part) = part else { return Some(self.text(row, position).to_owned()) };
+        let value = DerivedTimes::new(self, position, part).ok()?.get(row).ok()?;
+        Some(value.map_or_else(String::new, |value| value.to_string()))
+    }
+
     /// Returns a part of all timestamps in a column, or `None` if the order of day and month is unknown.
     fn derive_column(&self, source: usize, part: TimePart) -> Option<TableColumn> {
         let times = DerivedTimes::new(self, source, part).ok()?;
