@@ -82,11 +82,13 @@ pub(super) fn parts(
                 }
             }
         }
-        add_groups(&mut groups, check, &found.groups);
+        add_groups(&mut groups, check, &found.groups, None);
     }
+    let has_own_groups = !groups.tables.is_empty();
     for (earlier, check) in earlier_checks {
         if let Ok(found) = Findings::new(&check.model) {
             add_assessment(&mut quality, check, &found, Some(*earlier));
+            add_groups(&mut groups, check, &found.groups, Some(*earlier));
         }
     }
     if quality.tables.is_empty() {
@@ -102,7 +104,7 @@ pub(super) fn parts(
         let how = "evaluate the model again later, or by month (quorate job create --evaluate --by date=…)";
         changes.unknown("Changes over time", how);
     }
-    if groups.tables.is_empty() {
+    if !has_own_groups {
         let how = "to compare groups, run quorate job create --evaluate --group COLUMN";
         groups.unknown("Groups of people", how);
     }
@@ -162,8 +164,14 @@ fn add_drift(part: &mut ClaimSection, title: &str, drift: &Drift, later: &Checke
     }
 }
 
-/// What is decided for groups of people.
-fn add_groups(part: &mut ClaimSection, check: &CheckedJob, groups: &[GroupStanding]) {
+/// What is decided for groups of people. The figures can be those of the model that the `earlier` job trained.
+fn add_groups(
+    part: &mut ClaimSection,
+    check: &CheckedJob,
+    groups: &[GroupStanding],
+    earlier: Option<Hex32>,
+) {
+    let of = earlier.map(|job| format!("The earlier model of job {job}: ")).unwrap_or_default();
     let told = groups.iter().filter(|group| group.rows > 0).map(|group| {
         let shares = [group.decided, group.found, group.false_alarms, group.parity];
         let shares =
@@ -176,7 +184,7 @@ fn add_groups(part: &mut ClaimSection, check: &CheckedJob, groups: &[GroupStandi
         return;
     }
     if let Some(score) = alert_score(&check.model) {
-        part.proved("Score threshold for alerts", format!("{score:.4}"), MANIFEST);
+        part.proved(&format!("{of}Score threshold for alerts"), format!("{score:.4}"), MANIFEST);
     }
     // The groups come from the same counts, so this cannot fail.
     let intervals = list_impact_intervals(&check.model).unwrap_or_default();
@@ -184,7 +192,7 @@ fn add_groups(part: &mut ClaimSection, check: &CheckedJob, groups: &[GroupStandi
         let Some(interval) = intervals.iter().find(|interval| interval.is_of(group)) else {
             continue;
         };
-        let title = format!("Group {} {}, in {}", group.column, group.value, name(check));
+        let title = format!("{of}Group {} {}, in {}", group.column, group.value, name(check));
         let impact = figure(group.disparate_impact(), 3);
         let impact = format!("the disparate impact is {impact} ({interval})");
         if interval.verdict == ImpactVerdict::Unequal {
@@ -197,6 +205,6 @@ fn add_groups(part: &mut ClaimSection, check: &CheckedJob, groups: &[GroupStandi
         }
     }
     let header = [["group", "rows"].as_slice(), &SHARES].concat();
-    let title = "Decisions by group, compared with the largest group";
-    part.table(title, ClaimSupport::Proved, &header, told);
+    let title = format!("{of}Decisions by group, compared with the largest group");
+    part.table(&title, ClaimSupport::Proved, &header, told);
 }
