@@ -147,7 +147,8 @@ impl SchemaJoin<'_> {
                             file.classes.join(", "),
                             classes.join(", ")
                         );
-                        let line = values_line(&target, &more, &classes);
+                        let line = classes_line(&target, file, files, &classes)
+                            .unwrap_or_else(|| values_line(&target, &more, &classes));
                         self.conflict(&target, &[party], what, line);
                     } else {
                         classes.extend(more);
@@ -548,6 +549,32 @@ pub(super) fn values_line(column: &str, own: &[String], job: &[String]) -> Strin
     };
     let pairs: Vec<String> = own.iter().map(pair).collect();
     format!("values.{} = {{ {} }}", key(column), pairs.join(", "))
+}
+
+/// Returns the line that maps the two classes of `file` to the job's `classes`, if both sides name their positive class.
+fn classes_line(
+    target: &str,
+    file: &PartySchema,
+    files: &[PartySchema],
+    classes: &[String],
+) -> Option<String> {
+    let split = |classes: &[String], positive: &str| match classes {
+        [a, b] if meaning(b) == meaning(positive) => Some([a.clone(), b.clone()]),
+        [a, b] if meaning(a) == meaning(positive) => Some([b.clone(), a.clone()]),
+        _ => None,
+    };
+    let own = split(&file.classes, file.positive.as_deref()?)?;
+    let others = files.iter().filter(|other| !core::ptr::eq(*other, file));
+    let mut named = others.filter_map(|other| split(classes, other.positive.as_deref()?));
+    let job = named.next()?;
+    // A wrong suggestion would swap the labels of a party.
+    let is_crossed = meaning(&own[0]) == meaning(&job[1]) || meaning(&own[1]) == meaning(&job[0]);
+    if is_crossed || named.any(|other| other != job) {
+        return None;
+    }
+    let pairs = own.iter().zip(&job).filter(|(own, job)| meaning(own) != meaning(job));
+    let pairs: Vec<String> = pairs.map(|(own, job)| format!("{} = {job:?}", key(own))).collect();
+    Some(format!("values.{} = {{ {} }}", key(target), pairs.join(", ")))
 }
 
 /// Few of the texts.

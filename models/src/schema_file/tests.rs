@@ -343,3 +343,18 @@ fn a_rename_line_and_an_ignore_line_are_shown_as_alternatives() {
     };
     assert!(is_alternative("betrag,fee") && !is_alternative("amount,fee"));
 }
+
+#[test]
+fn classes_are_paired_by_the_positive_class_of_each_file() {
+    let file = |classes: [&str; 2]| {
+        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 8 };
+        let columns = vec![Column { name: "amount".to_owned(), kind }];
+        let schema =
+            Schema { columns, target: "y".to_owned(), classes: classes.map(str::to_owned).into() };
+        let mut file: PartySchema = schema.into();
+        file.positive = Some(classes[1].to_owned());
+        (classes[1].to_owned(), file)
+    };
+    let conflicts = agree_on(&[file(["genuine", "fraud"]), file(["echt", "Betrug"])]).unwrap_err();
+    assert_eq!(conflicts[0].line, "values.y = { echt = \"genuine\", Betrug = \"fraud\" }");
+}
