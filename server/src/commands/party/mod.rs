@@ -402,8 +402,14 @@ async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<
     party.may_join(&manifest).await?;
     let notes = party.preview(&manifest, source).await?;
     notes.iter().for_each(|note| party.report(note));
-    let warnings = if notes.is_empty() { "" } else { ", but read the warnings above" };
-    say!("the data fit the job {:?}{warnings}", manifest.title);
+    if notes.is_empty() {
+        say!("the data fit the job {:?}", manifest.title);
+    } else {
+        say!(
+            "your columns fit the job {:?}, but the job may still fail or use an earlier table; read the warnings above",
+            manifest.title
+        );
+    }
     Ok(())
 }
 
