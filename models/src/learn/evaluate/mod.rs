@@ -127,8 +127,8 @@ fn doubt_share(all: &Evaluation) -> Option<String> {
         rows >= drift::LEAST_ROWS as f64 && odds(observed) > MOST_TIMES_EXPECTED * odds(expected);
     is_doubtful.then(|| {
         format!(
-            "{} % of the rows are cases, but the model expects {} %. A party may have swapped its labels. Only \
-             that party's log would show this, so ask every party to check its log",
+            "{} % of the rows are cases, but the model expects {} %. Cases may have become more frequent, \
+             or a party's labels may be wrong. To rule out swapped labels, ask every party to check its log",
             figure(100.0 * observed),
             figure(100.0 * expected)
         )
