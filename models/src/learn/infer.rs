@@ -520,7 +520,7 @@ impl RangeSearch<'_> {
         };
         let (missing, counts) = match self.range {
             RangeRequest::Close => (Missing::Centre, "counts as the centre of the range"),
-            RangeRequest::Sent => (Missing::Marked, "the model is told"),
+            RangeRequest::Sent => (Missing::Marked, "the model handles as a missing value"),
         };
         notes.push(format!(
             "column {}: {} of {rows} rows have no number (the first: line {}), which {counts}",

@@ -46,7 +46,7 @@ fn changes(all: &[DriftChange]) -> Vec<String> {
             let (column, value) = (printable(&first.column), printable(&first.value));
             let what: Vec<_> = slice.iter().map(|change| printable(&change.what)).collect();
             vec![format!(
-                "{column} {value}: compared with the first {column} above that has at least {LEAST_ROWS} rows, these differ: {} (see --json)",
+                "{column} {value}: differs in {} from the first {column} above with at least {LEAST_ROWS} rows (see --json)",
                 what.join(", ")
             )]
         }
