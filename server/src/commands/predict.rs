@@ -143,6 +143,10 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
             );
         }
     }
+    if count > 0 {
+        // Otherwise each reason would scan its column of timestamps again.
+        table.add_derived_columns(&schema.columns);
+    }
     let reasons = (count > 0 || args.contributions.is_some())
         .then(|| Reasons::new(&model, &data.select(&rows)))
         .transpose()?;
