@@ -72,8 +72,10 @@ pub(crate) fn reasons(
     own: Option<PathBuf>,
 ) -> PyResult<String> {
     let file: ModelFile = serde_json::from_str(model).map_err(|error| misused(py, error))?;
-    let (table, data) =
-        read_frame(py, file.schema().map_err(|error| misused(py, error))?, frame, own)?;
+    let schema = file.schema().map_err(|error| misused(py, error))?;
+    let (mut table, data) = read_frame(py, schema, frame, own)?;
+    // Otherwise each reason would scan its column of timestamps again.
+    table.add_derived_columns(&schema.columns);
     let found = py.detach(|| Reasons::new(&file, &data)).map_err(|error| misused(py, error))?;
     let texts: Vec<String> = (0..found.rows.len())
         .map(|row| found.describe_with_values(row, count, &table, row))
