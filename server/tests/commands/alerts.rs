@@ -104,8 +104,7 @@ fn alerts_about_a_missing_authority_and_a_failed_job_fire_and_end() {
     prometheus.expect(&world, &[]);
     let job = "title = 'alone'\nmax_parties = 3\nquorum = 3\ncollect_seconds = 1\nmax_attempts = 1\n[sum]\ndim = 1\nmax_abs = 9\n";
     world.write("job.toml", job);
-    // The job may fail before the command ends.
-    assert!(!world.attempt("job create job.toml --token anna").stdout.is_empty());
+    world.run("job create job.toml --token anna");
     prometheus.expect(&world, &["JobFailed"]);
     prometheus.expect(&world, &[]);
 }
