@@ -130,8 +130,7 @@ impl ProcessDeployment {
         self.until(|| {
             let done = self.job(&["create", file.to_str().unwrap()]);
             id = text(&done.stdout);
-            // A job that fails at once has an id, too.
-            !id.is_empty()
+            done.status.success()
         });
         assert_eq!(id.len(), 65, "the id alone: {id:?}");
         id.trim().to_owned()

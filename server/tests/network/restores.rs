@@ -366,27 +366,6 @@ fn a_gathering_job_survives_a_rotation_but_fails_after_a_restore() {
 }
 
 #[test]
-fn creating_a_job_that_fails_at_once_is_an_error() {
-    alone("restores::creating_a_job_that_fails_at_once_is_an_error", |mut world| {
-        deploy_single(&mut world);
-        back_up(&world);
-        recover(&mut world);
-        world.serve("auth-1", &authority("auth-1"));
-        world.write("job.toml", &sum("early", 3, 3, 1));
-        // On a busy machine, the rejection can arrive after the command has ended.
-        world.until("a rejected job", |world| {
-            let done = world.attempt("job --token analyst.token create job.toml");
-            let has_failed = text(&done.stderr).contains("the job failed");
-            if has_failed {
-                assert!(!done.status.success());
-                assert_eq!(text(&done.stdout).trim().len(), 64);
-            }
-            has_failed
-        });
-    });
-}
-
-#[test]
 fn the_aggregator_reports_an_unreviewed_authority() {
     alone("restores::the_aggregator_reports_an_unreviewed_authority", |mut world| {
         deploy_single(&mut world);

@@ -174,8 +174,7 @@ impl HostWorld {
             if !done.status.success() {
                 eprintln!("{}", text(&done.stderr));
             }
-            // A job that fails at once has an id, too.
-            !id.is_empty()
+            done.status.success()
         });
         id
     }

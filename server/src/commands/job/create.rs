@@ -239,7 +239,7 @@ pub(in crate::commands) async fn submit(
     } else {
         say!("{}", created.job);
     }
-    follow(client, created.job).await?;
+    follow(client, created.job).await;
     Ok(created.job)
 }
 
@@ -369,10 +369,7 @@ fn skew(authority: &str, authority_ms: i64, aggregator_ms: i64) -> Option<String
 }
 
 /// Says what a new job waits for, if the authorities do not approve it at once.
-///
-/// # Errors
-/// If the job has already failed.
-async fn follow(client: &Service, job: Hex32) -> anyhow::Result<()> {
+async fn follow(client: &Service, job: Hex32) {
     let path = format!("/v1/jobs/{job}");
     let approved = async {
         loop {
@@ -386,14 +383,12 @@ async fn follow(client: &Service, job: Hex32) -> anyhow::Result<()> {
         Ok(status) => status,
         Err(_) => client.json(&path).await.ok(),
     };
-    let Some(status) = status else { return Ok(()) };
+    let Some(status) = status else { return };
     if let Some(outcome @ JobOutcome::Failed { .. }) = &status.outcome {
-        bail!("the job {}", outcome_text(outcome));
-    }
-    if let Some(why) = status.waits_for().filter(|_| status.registers()) {
+        eprintln!("warning: the job {}", outcome_text(outcome));
+    } else if let Some(why) = status.waits_for().filter(|_| status.registers()) {
         eprintln!("{why}; `quorate job watch {job}` follows the job");
     }
-    Ok(())
 }
 
 #[cfg(test)]
