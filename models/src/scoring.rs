@@ -35,9 +35,10 @@ impl RowsToScore {
     pub fn read(table: &mut Table, schema: &Schema, own: &OwnColumns) -> Result<Self, LearnError> {
         let units = own.warn_of_units(table);
         table.adapt(&own.for_table(table).of_rows(table, &schema.target))?;
+        let absent = table.fill_absent_times(&schema.columns);
         let rows: Vec<usize> = (0..table.rows()).collect();
         let (data, losses) = Dataset::to_score(table, schema, &rows)?;
-        let mut warnings = [table.notes(), &units].concat();
+        let mut warnings = [table.notes(), &units, &absent].concat();
         warnings.extend(losses.iter().map(ToString::to_string));
         let lost = losses.iter().filter(|loss| loss.share() > MOST_LOST && loss.rows > 1);
         warnings.extend(lost.map(|loss| format!("column {}: {OTHERWISE}", loss.column)));

@@ -146,6 +146,29 @@ impl Table {
         }
     }
 
+    /// Adds an empty column for each inferred hour or weekday whose timestamp the table lacks, and returns a warning for each.
+    ///
+    /// Inference adds these columns unasked, so their absence must not stop a table from being scored.
+    pub(crate) fn fill_absent_times(&mut self, columns: &[Column]) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for column in columns {
+            let Some((source, _)) = TimePart::split_inferred(column) else { continue };
+            if self.locate(&column.name).is_ok() {
+                continue;
+            }
+            let mut store = CellStore::new(false);
+            (0..self.rows).for_each(|_| store.push_cell(Cell::Empty));
+            self.columns.push(TableColumn::new(store));
+            self.header.push(column.name.clone());
+            warnings.push(format!(
+                "the table has no column {source:?}, so {} counts as missing and the scores are less accurate; add \
+                 the column, or map its name with --schema",
+                column.name
+            ));
+        }
+        warnings
+    }
+
     /// Returns a warning for each column of times without a zone from which one of a job's `columns` is derived.
     #[must_use]
     pub fn warn_of_local_times(&self, columns: &[Column]) -> Vec<String> {
@@ -252,6 +275,14 @@ mod tests {
         let column = |part: TimePart| Column { name: part.name("at"), kind: part.kind(false) };
         let columns = TimePart::ALL.map(column).into();
         Schema { columns, target: "y".into(), classes: vec!["0".into(), "1".into()] }
+    }
+
+    #[test]
+    fn a_table_without_the_timestamp_is_scored_with_a_warning() {
+        let mut table = Table::parse(b"id,x\n1,2\n").unwrap();
+        let rows = RowsToScore::read(&mut table, &schema(), &OwnColumns::default()).unwrap();
+        assert_eq!(rows.data.rows, 1);
+        assert!(rows.warnings.iter().any(|warning| warning.contains("no column \"at\"")));
     }
 
     /// Returns the hour and the weekday of the first row.
