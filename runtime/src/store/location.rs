@@ -1,8 +1,8 @@
 //! Detects that a store was restored from a copy, by comparing where its rows are with where they were at the last start.
 //!
 //! # Security
-//! A snapshot of a volume, a physical backup of PostgreSQL and a file that is overwritten in place keep the location. After
-//! such a restore, the operator must [mark](Batch::mark_restored) the store.
+//! A snapshot of a volume, a physical backup of PostgreSQL that starts no new timeline, and a file that is overwritten in place
+//! keep the location. After such a restore, the operator must [mark](Batch::mark_restored) the store.
 
 use std::fs;
 use std::time::UNIX_EPOCH;
@@ -11,7 +11,10 @@ use super::{Batch, DATABASE, Store, StoreError};
 
 /// Kind of the record with the location at the last start.
 pub(super) const KIND: &str = "store-location";
-/// A value of that record that matches no location.
+/// Key of the record with the timeline of PostgreSQL. It is separate because a server can hide its cluster or its timeline.
+#[cfg(feature = "shared")]
+const TIMELINE: &str = "timeline";
+/// A value of the location record that matches no location.
 pub(super) const RESTORED: &[u8] = b"restored";
 
 /// A location of a store that is not recorded yet.
@@ -30,13 +33,53 @@ impl Store {
     pub async fn check_location(&self) -> Result<Option<NewStoreLocation>, StoreError> {
         let (recorded, actual) =
             (self.get_record(KIND, "").await?, self.locate().await?.into_bytes());
-        if recorded.as_ref().is_some_and(|recorded| starts_with_parts(recorded, &actual)) {
+        let is_recorded = recorded.as_ref().is_some_and(|old| starts_with_parts(old, &actual));
+        let moved = (!is_recorded).then(|| NewStoreLocation {
+            is_restored: recorded.as_ref().is_some_and(|old| !starts_with_parts(&actual, old)),
+            record: Batch::new().swap_record(KIND, "", recorded, actual),
+        });
+        #[cfg(feature = "shared")]
+        if let Some(mut changed) = self.check_timeline().await? {
+            if let Some(moved) = moved {
+                changed.is_restored |= moved.is_restored;
+                changed.record = moved.record.and(changed.record);
+            }
+            return Ok(Some(changed));
+        }
+        Ok(moved)
+    }
+
+    /// Returns `None` if PostgreSQL is on its recorded timeline or hides its timeline, or if the store is embedded.
+    #[cfg(feature = "shared")]
+    async fn check_timeline(&self) -> Result<Option<NewStoreLocation>, StoreError> {
+        let Some(shared) = self.shared() else { return Ok(None) };
+        let recorded = self.get_record(KIND, TIMELINE).await?;
+        let mut db = shared.rows.acquire().await?;
+        let actual = super::shared::within(super::timeline::fetch_timeline(&mut db)).await?;
+        let Some(actual) = actual.map(String::into_bytes) else {
+            tracing::warn!(
+                "a failover of PostgreSQL may go undetected; grant EXECUTE on pg_current_wal_lsn() and pg_walfile_name(), or \
+                 run `quorate store restored` after every failover"
+            );
+            return Ok(None);
+        };
+        if recorded.as_ref() == Some(&actual) {
             return Ok(None);
         }
         Ok(Some(NewStoreLocation {
-            is_restored: recorded.as_ref().is_some_and(|old| !starts_with_parts(&actual, old)),
-            record: Batch::new().swap_record(KIND, "", recorded, actual),
+            is_restored: recorded.is_some() && !shared.timeline.is_synchronous,
+            record: Batch::new().swap_record(KIND, TIMELINE, recorded, actual),
         }))
+    }
+
+    /// Waits until PostgreSQL is found on another timeline. The store rejects connections to that timeline, so the caller must
+    /// open the store again and [check its location](Store::check_location). Never returns for an embedded store.
+    pub async fn wait_for_failover(&self) {
+        #[cfg(feature = "shared")]
+        if let Some(shared) = self.shared() {
+            return shared.timeline.wait_for_change().await;
+        }
+        std::future::pending::<()>().await;
     }
 
     /// Returns an identifier of the database file or table, which a copy does not inherit. It does not depend on the path.

@@ -40,6 +40,8 @@ mod seal;
 #[cfg(feature = "shared")]
 mod shared;
 mod states;
+#[cfg(feature = "shared")]
+mod timeline;
 
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io;

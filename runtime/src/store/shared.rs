@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 use std::error::Error;
 use std::str::FromStr as _;
+use std::sync::Arc;
 use std::time::Duration;
 
 use object_store::ObjectStore;
@@ -25,6 +26,7 @@ use super::blobs::BucketClients;
 use super::database_tls::apply_tls_settings;
 use super::db::{Conn, Db, FACTS};
 use super::s3_client::NoRedirectConnector;
+use super::timeline::{TimelineGuard, split_replication_setting};
 use super::{Batch, Store, StoreError};
 use crate::clock::os_rng;
 
@@ -70,6 +72,7 @@ pub(super) struct SharedDatabase {
     turns: PgPool,
     /// The second key of this process's [`PRESENCE_LOCK`].
     process: i32,
+    pub(super) timeline: Arc<TimelineGuard>,
 }
 
 fn migrations() -> Migrator {
@@ -81,19 +84,24 @@ fn migrations() -> Migrator {
 impl SharedDatabase {
     pub(super) async fn open(url: &str) -> Result<Self, StoreError> {
         let (url, limit) = split_connection_limit(url);
+        let (url, is_synchronous) = split_replication_setting(&url);
         // Floats are stored nowhere, and PgBouncer refuses whoever says how they are to be written.
         let options = PgConnectOptions::from_str(&url)?
             .application_name("quorate")
             .extra_float_digits(None::<i8>);
         let place = format!("{}:{}", options.get_host(), options.get_port());
         let limit = limit.map_err(|why| StoreError::NoDatabase(place.clone(), why))?;
+        let is_synchronous =
+            is_synchronous.map_err(|why| StoreError::NoDatabase(place.clone(), why))?;
         let options = apply_tls_settings(options, &url)
             .map_err(|why| StoreError::NoDatabase(place.clone(), why))?;
         let is_pooled = detect_pgbouncer(&options).await;
         let limit = limit.unwrap_or(if is_pooled { POOLED_CONNECTIONS } else { CONNECTIONS });
         check_sessions(&options, &place, limit).await?;
         let process = (os_rng().next_u32() >> 1).cast_signed();
+        let timeline = Arc::new(TimelineGuard::new(is_synchronous));
         let pool = |connections| {
+            let timeline = Arc::clone(&timeline);
             PgPoolOptions::new()
                 .max_connections(connections)
                 // A pooler would give a closed connection's place to another process.
@@ -107,6 +115,7 @@ impl SharedDatabase {
                     })
                 })
                 .after_connect(move |db, _| {
+                    let timeline = Arc::clone(&timeline);
                     Box::pin(async move {
                         // What a process that died has held is free soon, whatever became of its machine.
                         let settings = "SET tcp_keepalives_idle = 3; SET tcp_keepalives_interval = 1; \
@@ -122,13 +131,17 @@ impl SharedDatabase {
                             let code = error.as_database_error().and_then(|error| error.code());
                             code.as_deref() == Some("42P01")
                         };
-                        settled.or_else(|error| if is_new(&error) { Ok(()) } else { Err(error) })
+                        settled
+                            .or_else(|error| if is_new(&error) { Ok(()) } else { Err(error) })?;
+                        // A standby hides its timeline, so this check must follow the write that a standby rejects.
+                        timeline.check(&mut *db).await
                     })
                 })
         };
         let turns = limit / 5 * 2;
         let rows = pool(limit - turns).connect_lazy_with(options.clone());
-        let shared = Self { rows, turns: pool(turns).connect_lazy_with(options), process };
+        let turns = pool(turns).connect_lazy_with(options);
+        let shared = Self { rows, turns, process, timeline };
         if is_pooled {
             shared.open_all_connections().await.map_err(|error| match error {
                 sqlx::Error::PoolTimedOut => StoreError::PoolerFull(place, limit),

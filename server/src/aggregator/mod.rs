@@ -325,6 +325,11 @@ pub async fn serve(
         () = retention::keep(&aggregator, retention) => {}
         () = service_access.tls.keep() => {}
         () = store.superseded() => bail!(superseded(&store)),
+        // The tokens, secrets and jobs in memory belong to the old timeline.
+        () = store.wait_for_failover() => bail!(
+            "PostgreSQL was promoted or recovered, so it may lack recent revocations and cancellations; start the aggregator \
+             again, and review the suspended tokens and jobs with `quorate doctor --store DIR`"
+        ),
     }
     // Others go on with its jobs at once.
     if let Err(error) = store.end_lease(&aggregator.lease_owner, None).await {

@@ -4,6 +4,7 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
 use std::process::Command;
 use std::sync::Arc;
+use std::time::Duration;
 
 use quorate_client::store::Batch;
 use quorate_tests::{Bucket, Postgres};
@@ -60,6 +61,51 @@ async fn neither_an_upgrade_nor_a_hidden_cluster_identifier_is_a_restore() {
         run_sql(&owner, statement);
         assert!(!detect_restore(&database, &bucket).await, "{statement}");
     }
+}
+
+/// Restarts the server of `database` as a standby.
+fn restart_as_standby(server: &Postgres, database: &str) {
+    let (_, folder) = database.split_once("host=").unwrap();
+    server.stop();
+    std::fs::write(format!("{folder}/data/standby.signal"), "").unwrap();
+    server.resume();
+}
+
+fn fail_over(server: &Postgres, database: &str) {
+    restart_as_standby(server, database);
+    assert_eq!(run_sql(database, "SELECT pg_promote()").trim(), "t");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failover_is_a_restore_and_stops_an_open_store() {
+    let (dir, server, bucket) = (tempfile::tempdir().unwrap(), Postgres::start(), Bucket::start());
+    let owner = server.database();
+    run_sql(&owner, "CREATE ROLE limited LOGIN; GRANT ALL ON SCHEMA public TO limited");
+    let database = owner.replace("postgres@", "limited@");
+    assert!(!detect_restore(&database, &bucket).await);
+    // Earlier versions recorded no timeline.
+    run_sql(&owner, "DELETE FROM records WHERE key = 'timeline'");
+    assert!(!detect_restore(&database, &bucket).await);
+    let store = open(dir.path(), locate(database.clone(), &bucket)).await.unwrap();
+    fail_over(&server, &owner);
+    assert!(store.get_record("kind", "key").await.is_err());
+    tokio::time::timeout(Duration::from_secs(30), store.wait_for_failover()).await.unwrap();
+    assert!(detect_restore(&database, &bucket).await);
+    run_sql(&owner, "REVOKE EXECUTE ON FUNCTION pg_current_wal_lsn() FROM PUBLIC");
+    assert!(!detect_restore(&database, &bucket).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_synchronous_failover_is_not_a_restore() {
+    let (dir, server, bucket) = (tempfile::tempdir().unwrap(), Postgres::start(), Bucket::start());
+    let database = server.database();
+    let synchronous = format!("{database}&synchronous_replication=true");
+    assert!(!detect_restore(&synchronous, &bucket).await);
+    let store = open(dir.path(), locate(synchronous.clone(), &bucket)).await.unwrap();
+    fail_over(&server, &database);
+    assert_eq!(store.get_record("kind", "key").await.unwrap(), None);
+    assert!(!detect_restore(&synchronous, &bucket).await);
+    assert!(!detect_restore(&database, &bucket).await);
 }
 
 /// Starts a server that rejects every login after the TLS handshake. Returns its port and its certificate.
