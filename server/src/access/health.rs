@@ -168,7 +168,7 @@ impl AccessGuard {
                 "start the service with --store-key FILE or --key-command; `openssl rand -hex 32` makes a key",
             ));
         }
-        if !self.store.has_witness() {
+        if !self.store.has_witness() && !self.store.is_shared() {
             all.push(Finding::advice(
                 "NO_WITNESS",
                 "an older copy of the store would start without being noticed",

@@ -382,3 +382,12 @@ async fn a_copy_names_a_slow_or_unavailable_bucket_and_can_be_repeated() {
     bucket.unrouted.lock().unwrap().clear();
     copy(dir.path(), &places).unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn doctor_recommends_no_rollback_guard_for_a_shared_store() {
+    let (dir, bucket) = (tempfile::tempdir().unwrap(), Bucket::start());
+    let _aggregator = start_aggregator(dir.path(), &locate(Postgres::common(), &bucket)).unwrap();
+    let done = quorate().args(["doctor", "--store", "store"]).current_dir(&dir).output().unwrap();
+    let report = format!("{}{}", text(&done.stdout), text(&done.stderr));
+    assert!(report.contains("STORE_NOT_SEALED") && !report.contains("NO_WITNESS"), "{report}");
+}
