@@ -180,3 +180,11 @@ def test_a_plain_estimator_rejects_reordered_columns():
     np.testing.assert_array_equal(plain(model).predict(X), model.predict(X))
     with pytest.raises(ValueError, match="same order"):
         plain(model).predict(X[["b", "a"]])
+
+
+def test_the_scaler_warns_about_a_single_clipped_value():
+    table = pd.DataFrame({"amount": np.arange(200) / 2, "fraud": [0, 1] * 100})
+    schema = quorate.Schema.infer(table, "fraud")
+    table.loc[0, "amount"] = 1e9
+    with pytest.warns(UserWarning, match="column amount: 1 of 200 values"):
+        StandardScaler(None, schema).fit(table[["amount"]])

@@ -216,6 +216,13 @@ class StandardScaler(OneToOneFeatureMixin, TransformerMixin, BaseEstimator):
                 "range. Does this table have another unit than the others?",
                 stacklevel=2,
             )
+        for place in np.flatnonzero((beyond > 0) & (beyond <= MOST_BEYOND)):
+            warnings.warn(
+                f"column {names[place] if names else place}: {round(beyond[place] * len(X))} of {len(X)} values are "
+                "outside the schema's range and were clipped to compute the mean and the scale; widen the range to "
+                "include them",
+                stacklevel=2,
+            )
         moments = np.array([inside.mean(0), (inside**2).mean(0)])
         if self.job is not None:
             assert self.schema is not None
