@@ -317,6 +317,11 @@ fn check_purpose(header: &Header, claims: &Map<String, Value>) -> Result<(), Pro
     Err(refuse(format!("{why}; use an ID token or a bearer access token")))
 }
 
+/// Returns a token's `iat` in whole seconds, or 0 if it is missing. RFC 7519 allows fractions.
+fn read_issue_time(claims: &Map<String, Value>) -> u64 {
+    claims.get("iat").and_then(Value::as_f64).map_or(0, |seconds| seconds as u64)
+}
+
 /// Rejects a token whose `iat` is further ahead than the leeway, because a revocation would miss that token.
 fn check_issue_time(claims: &Map<String, Value>) -> Result<(), Problem> {
     let issued_s = claims.get("iat").and_then(Value::as_f64).unwrap_or(0.0);
@@ -445,8 +450,7 @@ impl LoginProvider {
     pub(super) async fn token_owner(&self, token: &str) -> Result<Principal, Problem> {
         let claims = self.claims(token).await?;
         let (name, role) = self.person(&claims)?;
-        self.check_revocation(&name, claims.get("iat").and_then(Value::as_u64).unwrap_or(0))
-            .await?;
+        self.check_revocation(&name, read_issue_time(&claims)).await?;
         Ok(Principal::Holder { name, role })
     }
 
@@ -886,5 +890,13 @@ mod tests {
         assert!(provider.asked.try_lock().is_err(), "the request must outlive its caller");
         drop((connection, listener));
         assert!(provider.asked.lock().await.is_some(), "the attempt must count for the limit");
+    }
+
+    #[test]
+    fn a_fractional_issue_time_is_rounded_down() {
+        for (claims, expected) in [(r#"{"iat":17.9}"#, 17), (r#"{"iat":17}"#, 17), ("{}", 0)] {
+            let claims = serde_json::from_str(claims).unwrap();
+            assert_eq!(super::read_issue_time(&claims), expected);
+        }
     }
 }

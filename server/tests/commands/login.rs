@@ -443,7 +443,8 @@ fn the_current_logins_of_a_person_who_leaves_are_revoked() {
         // The provider's clock is ahead, within the leeway and beyond it.
         bearer(json!({ "iat": now_s + 55 })),
         bearer(json!({ "iat": now_s + 3600 })),
-        bearer(json!({ "iat": now_s, "sub": "bert" })),
+        // RFC 7519 allows fractional times.
+        bearer(json!({ "iat": now_s, "nbf": 1.5, "exp": now_s as f64 + 300.5, "sub": "bert" })),
     ];
     let tokens = format!("{}/v1/tokens", world.aggregator);
     let statuses =
