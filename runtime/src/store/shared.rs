@@ -83,6 +83,7 @@ fn migrations() -> Migrator {
 
 impl SharedDatabase {
     pub(super) async fn open(url: &str) -> Result<Self, StoreError> {
+        check_single_host(url)?;
         let (url, limit) = split_connection_limit(url);
         let (url, is_synchronous) = split_replication_setting(&url);
         // Floats are stored nowhere, and PgBouncer refuses whoever says how they are to be written.
@@ -195,6 +196,20 @@ impl SharedDatabase {
     }
 }
 
+/// Rejects an address with a list of hosts, which the driver does not support.
+fn check_single_host(url: &str) -> Result<(), StoreError> {
+    let (base, query) = url.split_once('?').unwrap_or((url, ""));
+    let rest = base.split_once("://").map_or(base, |(_, rest)| rest);
+    let hosts = rest.rsplit('@').next().and_then(|rest| rest.split('/').next());
+    let parameters = query.split('&').filter_map(|pair| pair.strip_prefix("host="));
+    if hosts.into_iter().chain(parameters).any(|hosts| hosts.contains(',')) {
+        let why = "the address must name one host, such as a proxy or DNS name that leads to the primary";
+        // The list is not printed, because a malformed address could put a password there.
+        return Err(StoreError::NoDatabase("several hosts".to_owned(), why.to_owned()));
+    }
+    Ok(())
+}
+
 /// Removes the connection limit from a database address, because the driver does not know that parameter.
 fn split_connection_limit(url: &str) -> (String, Result<Option<u32>, String>) {
     let Some((base, query)) = url.split_once('?') else { return (url.to_owned(), Ok(None)) };
@@ -259,8 +274,29 @@ async fn check_sessions(
     let answer = tokio::time::timeout(CONNECTS, ask).await;
     let answer = answer.map_err(|_| failed(explain_queue(limit)))?;
     let are_separate = answer.map_err(|error| failed(error.to_string()))?;
+    let obstacle = within(find_obstacle(&mut one)).await?;
     drop((one.close().await, other.close().await));
+    if let Some(why) = obstacle {
+        return Err(failed(why));
+    }
     if are_separate { Ok(()) } else { Err(StoreError::SharedSessions(place.to_owned())) }
+}
+
+/// Returns why the database cannot hold a store, if it is a standby or has an unsuitable encoding.
+async fn find_obstacle(db: &mut PgConnection) -> Result<Option<String>, sqlx::Error> {
+    let query = "SELECT pg_is_in_recovery(), current_setting('server_encoding')";
+    let rows = sqlx::raw_sql(query).fetch_all(db).await?;
+    let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
+    let (is_standby, encoding): (bool, String) = (row.try_get(0)?, row.try_get(1)?);
+    if is_standby {
+        return Ok(Some("it is a read-only standby, but the store needs the primary".to_owned()));
+    }
+    // SQL_ASCII stores bytes without converting them, so it works too.
+    Ok((!matches!(encoding.as_str(), "UTF8" | "SQL_ASCII")).then(|| {
+        format!(
+            "its encoding is {encoding}, but must be UTF8; create a database with `createdb -E UTF8 -T template0`"
+        )
+    }))
 }
 
 /// Returns the id of the server process behind a connection, without preparing a statement.

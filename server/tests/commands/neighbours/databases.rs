@@ -108,6 +108,22 @@ async fn a_synchronous_failover_is_not_a_restore() {
     assert!(!detect_restore(&database, &bucket).await);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unsuitable_database_is_rejected_with_the_reason() {
+    let (server, bucket) = (Postgres::start(), Bucket::start());
+    let database = server.database();
+    let check = async |address: String, expected: &str| {
+        let dir = tempfile::tempdir().unwrap();
+        let error = open(dir.path(), locate(address, &bucket)).await.err().unwrap().to_string();
+        assert!(error.contains(expected), "{error}");
+    };
+    check("postgres://user@a.invalid:1,b.invalid:2/db".to_owned(), "must name one host").await;
+    run_sql(&database, "CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0");
+    check(database.replace("/test_0?", "/latin?"), "encoding is LATIN1").await;
+    restart_as_standby(&server, &database);
+    check(database, "read-only standby").await;
+}
+
 /// Starts a server that rejects every login after the TLS handshake. Returns its port and its certificate.
 fn start_tls_database() -> (u16, String) {
     let key = KeyPair::generate().unwrap();
