@@ -203,7 +203,8 @@ fn check_single_host(url: &str) -> Result<(), StoreError> {
     let hosts = rest.rsplit('@').next().and_then(|rest| rest.split('/').next());
     let parameters = query.split('&').filter_map(|pair| pair.strip_prefix("host="));
     if hosts.into_iter().chain(parameters).any(|hosts| hosts.contains(',')) {
-        let why = "the address must name one host, such as a proxy or DNS name that leads to the primary";
+        let why =
+            "the address must name one host, such as a proxy or DNS name that leads to the primary";
         // The list is not printed, because a malformed address could put a password there.
         return Err(StoreError::NoDatabase("several hosts".to_owned(), why.to_owned()));
     }
