@@ -211,7 +211,11 @@ pub(super) fn holds(kind: &ColumnKind, model: &ModelDocument) -> String {
     let has_splits = model.state.count_scoring_trees(&model.workload).is_some();
     let range = |offset: f64, scale_log2: i16| {
         let half = 2f64.powi(scale_log2.into());
-        format!("{} to {} (encoding range, not the range of the data)", offset - half, offset + half)
+        format!(
+            "{} to {} (encoding range, not the range of the data)",
+            offset - half,
+            offset + half
+        )
     };
     match kind {
         ColumnKind::Numeric { offset, scale_log2 } => {
