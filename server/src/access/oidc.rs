@@ -318,6 +318,11 @@ fn check_purpose(header: &Header, claims: &Map<String, Value>) -> Result<(), Pro
 }
 
 /// Returns a token's `iat` in whole seconds, or 0 if it is missing. RFC 7519 allows fractions.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "the cast rounds down and saturates"
+)]
 fn read_issue_time(claims: &Map<String, Value>) -> u64 {
     claims.get("iat").and_then(Value::as_f64).map_or(0, |seconds| seconds as u64)
 }

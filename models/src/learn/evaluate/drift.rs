@@ -721,6 +721,10 @@ fn chance(freedom: f64) -> f64 {
     freedom * (1.0 - spread + ACCIDENT * spread.sqrt()).powi(3)
 }
 
+// The names in released versions.
+#[doc(hidden)]
+pub use self::DriftChange as Change;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -742,7 +746,3 @@ mod tests {
         assert_eq!(side(4899, 63.0, Some((0.0107, 4.0))).changes(&now).len(), 1);
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::DriftChange as Change;

@@ -132,7 +132,11 @@ fn a_reader_with_nothing_else_finds_the_answers() {
     from.earlier_checks.push((status.job, from.checks.swap_remove(0)));
     from.checks.clear();
     let page = html(&Dossier::new(&from, &StatedClaims::default()).unwrap());
-    assert!(page.contains("The earlier model of job") && !page.contains("disparate impact"));
+    assert!(page.contains("The earlier model of job"));
+    // The earlier model's fairness figures are shown, but never as those of this model.
+    let title = "Decisions by group, compared with the largest group";
+    let is_attributed = |(at, _): (usize, &str)| page[..at].ends_with(": ");
+    assert!(page.contains(title) && page.match_indices(title).all(is_attributed));
     for how in ["add it with --purpose", "--evaluate --group", "create --audit", "again later"] {
         assert!(page.contains(how), "{how}");
     }
