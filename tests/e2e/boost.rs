@@ -43,13 +43,13 @@ async fn every_role_restarts_in_the_middle_of_a_tree() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let files = tables(dir.path())?;
     let schema = training(1, 1.0)?.train.context("the example trains")?.schema;
-    let shape = BoostSpec { trees: 2, depth: 4, bins: 16, ..BoostSpec::default_for(schema) };
+    let shape = BoostSpec { trees: 18, depth: 4, bins: 16, ..BoostSpec::default_for(schema) };
     // What three parties have room for.
     let spec = BoostSpec { pair_bits: 9, ..shape };
     let workload = Workload::Boost(spec.clone());
     let job = world.create(&JobSpec::of_workload("trees", 3, workload.clone())).await?;
-    // Rounds 0 and 1 are the sketches; before 4 and 9 two levels of a tree are open.
-    let gates = [(4, TrainingGate::default()), (9, TrainingGate::default())];
+    // Rounds 0 and 1 are the sketches; the last state that is stored before round 20 is that of round 16.
+    let gates = [(7, TrainingGate::default()), (20, TrainingGate::default())];
     let mut running = Vec::new();
     for (party, file) in PARTIES.iter().zip(&files) {
         let gates = if *party == "p2" { gates.to_vec() } else { Vec::new() };
@@ -58,22 +58,26 @@ async fn every_role_restarts_in_the_middle_of_a_tree() -> Result<()> {
         running.push(tokio::spawn(async move { party.run(job, trainer).await }));
     }
     let url = format!("{}/v1/jobs/{job}", world.aggregator.url());
-    until(async || submitted(&url, 2, 4).await).await?;
+    until(async || submitted(&url, 2, 7).await).await?;
     world.aggregator.restart().await?;
-    let first = running.remove(0);
-    first.abort();
-    let _ = first.await;
-    let (party, trainer) = (world.party("p0").await?, CsvTrainer::new(name("p0"), &files[0]));
-    running.push(tokio::spawn(async move { party.run(job, trainer).await }));
-    gates[0].1.open();
-    until(async || submitted(&url, 2, 9).await).await?;
+    for place in [0, 1] {
+        running[place].abort();
+        let _ = (&mut running[place]).await;
+        let trainer = CsvTrainer::new(name(PARTIES[place]), &files[place]);
+        let party = world.party(PARTIES[place]).await?;
+        running[place] = tokio::spawn(async move { party.run(job, trainer).await });
+        if place == 0 {
+            gates[0].1.open();
+            until(async || submitted(&url, 2, 20).await).await?;
+        }
+    }
     world.authorities[0].restart().await?;
     gates[1].1.open();
-    until(async || submitted(&url, 3, 9).await).await?;
+    until(async || submitted(&url, 3, 20).await).await?;
     world.aggregator.restart().await?;
     let (outcome, rounds, model) = ended(running).await?;
-    ensure!((outcome, rounds) == (Outcome::Done, 10), "{rounds} rounds");
-    ensure!(world.count("round.result").await? == 10, "a round was opened again");
+    ensure!((outcome, rounds) == (Outcome::Done, 23), "{rounds} rounds");
+    ensure!(world.count("round.result").await? == 23, "a round was opened again");
 
     let (mut state, mut kept) =
         (ModelState::initial(&workload, &DEFAULT_CODE, &job), [(); 3].map(|()| None));

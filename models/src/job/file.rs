@@ -9,7 +9,7 @@ use quorate_protocols::json::JobRequest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
-    ByName, NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload, WorkloadTable,
+    BOOST_EDITION, ByName, NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload, WorkloadTable,
 };
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeSeed, Error as _, IntoDeserializer as _, MapAccess, Visitor};
@@ -17,9 +17,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::openapi::{Deprecated, Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::JobSpec;
 use super::keys::{RENAMED_KEYS, released_key, standard_key};
 use super::spec::{SPEC_FIELDS, has_newer_table, newer_tables, one_workload_required, packed};
+use super::{JobSpec, defaults};
 use crate::learn::positive::{PositiveClass, choose_positive};
 use crate::schema_file::shorten_toml_error;
 
@@ -96,6 +96,14 @@ impl JobFile {
         if job.newer.positive.is_none() {
             let table = toml::from_str(text).map_err(shorten_toml_error)?;
             job.newer.positive = text_within(&table, "positive");
+        }
+        // The reader of a job file chooses the order of growth. So a client of an earlier version, whose parties cannot grow
+        // staggered trees, still creates jobs that they can run. Other schemes limit the length of a round more tightly.
+        if let Some(boost) = &mut job.spec.boost
+            && boost.edition == 1
+            && job.spec.scheme == defaults::scheme()
+        {
+            boost.edition = BOOST_EDITION;
         }
         Ok(job)
     }

@@ -15,6 +15,19 @@ const PART_BITS: u32 = 16;
 static EDGES: LazyLock<Vec<f64>> =
     LazyLock::new(|| (0..=2 * SIDE_BUCKETS as usize + 1).map(Buckets::edge).collect());
 
+/// Low bits of a float that do not matter for a guess of its bucket: the rest gives its magnitude to within 1/64.
+const GUESS_SHIFT: u32 = 46;
+/// The leading bits of 2^-21, which counts as 0.
+const LEAST_GUESS: u64 = (1023 - 21) << (52 - GUESS_SHIFT);
+
+/// For the leading bits of each magnitude up to 1, the distance of its bucket from the middle one. Spares a logarithm per value.
+static GUESSES: LazyLock<Vec<usize>> = LazyLock::new(|| {
+    let magnitudes = LEAST_GUESS..=1f64.to_bits() >> GUESS_SHIFT;
+    magnitudes
+        .map(|bits| Buckets::of(f64::from_bits(bits << GUESS_SHIFT)) - SIDE_BUCKETS as usize)
+        .collect()
+});
+
 /// The buckets of u in [-1, 1], and finer places in them.
 #[derive(Clone, Copy, Debug)]
 pub struct Buckets;
@@ -54,14 +67,16 @@ impl Buckets {
     /// equal width, its number stands above them.
     #[must_use]
     pub fn place(u: f64) -> u32 {
-        let edge = |bucket: usize| EDGES.get(bucket).copied().unwrap_or(1.0);
-        let mut bucket = Self::of(u);
-        // Logarithms are rounded: next to an edge the bucket may be the neighbour.
-        if u < edge(bucket) {
-            bucket = bucket.saturating_sub(1);
-        } else if u >= edge(bucket + 1) && bucket < 2 * SIDE_BUCKETS as usize {
-            bucket += 1;
-        }
+        let (edges, side) = (EDGES.as_slice(), SIDE_BUCKETS as usize);
+        let edge = |bucket: usize| edges.get(bucket).copied().unwrap_or(1.0);
+        let magnitude = (u.abs().to_bits() >> GUESS_SHIFT).saturating_sub(LEAST_GUESS);
+        let guess = usize::try_from(magnitude).ok().and_then(|bits| GUESSES.get(bits));
+        let distance = guess.copied().unwrap_or(if u.is_nan() { 0 } else { side });
+        let guess = if u < 0.0 { side - distance } else { side + distance };
+        // The guess is the bucket or its neighbour.
+        let bucket = (guess + usize::from(u >= edge(guess + 1)))
+            .saturating_sub(usize::from(u < edge(guess)))
+            .min(2 * side);
         let share = (u - edge(bucket)) / (edge(bucket + 1) - edge(bucket));
         #[expect(
             clippy::cast_possible_truncation,
@@ -110,5 +125,26 @@ impl Buckets {
         let inwards = f64::from(SIDE_BUCKETS) - from_middle.abs();
         let outer = libm::pow(BUCKET_RATIO, -inwards);
         (2.0 * outer / (BUCKET_RATIO + 1.0)).copysign(from_middle)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_place_lies_between_the_edges_of_its_bucket() {
+        let guessed = (LEAST_GUESS..=1f64.to_bits() >> GUESS_SHIFT)
+            .map(|bits| f64::from_bits(bits << GUESS_SHIFT));
+        let borders = guessed
+            .flat_map(|u| [u, -u])
+            .chain(EDGES.iter().copied())
+            .chain([0.0, 1e-300, 7.0, -7.0]);
+        for u in borders.flat_map(|u| [u.next_down(), u, u.next_up()]) {
+            let below = EDGES.partition_point(|edge| *edge <= u);
+            let expected = below.saturating_sub(1).min(2 * SIDE_BUCKETS as usize);
+            assert_eq!(Buckets::bucket_of(Buckets::place(u)), expected, "{u}");
+        }
+        assert_eq!(Buckets::place(f64::NAN), Buckets::first_place(SIDE_BUCKETS as usize));
     }
 }

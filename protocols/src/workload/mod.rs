@@ -49,7 +49,7 @@ pub use average::AverageSpec;
 pub use bayes::{BayesSpec, BayesTable};
 pub use boost::{
     BOOST_EDITION, BestTrees, Boost, BoostNode, BoostSpec, BoostSplit, BoostStep, BoostTree,
-    Forest, SCORE_BITS, Splits, tree_columns,
+    ColumnCells, Forest, HistogramLayout, SCORE_BITS, Splits, tree_columns,
 };
 pub use bounds::{
     DEFAULT_CODE, MAX_COLUMNS, MAX_DIM, MAX_HIDDEN, MAX_LEVELS, MAX_NAME_BYTES, MAX_ROUNDS,

@@ -7,8 +7,8 @@ use utoipa::ToSchema;
 
 use super::summed::{Detail, Facts, JobTerms, Summed};
 use super::{
-    BOOST_EDITION, BoostSpec, ModelSpec, Schema, TrainSpec, Workload, WorkloadDefinition,
-    WorkloadError, real, within,
+    BoostSpec, ModelSpec, Schema, TrainSpec, Workload, WorkloadDefinition, WorkloadError, real,
+    within,
 };
 use crate::payload::PayloadKind;
 use crate::policy::NoiseSpec;
@@ -333,7 +333,7 @@ impl Summed for TuneSpec {
 
     fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         let mut spec = self.clone();
-        let trees = |boost| BoostSpec { edition: BOOST_EDITION, pair_bits: 0, ..boost };
+        let trees = |boost| BoostSpec { pair_bits: 0, ..boost }.with_current_edition(false);
         spec.boost = spec.boost.map(trees);
         spec.train = spec.train.map(|train| train.completed(terms.allows_newton));
         Some(Workload::Tune(spec))

@@ -2,9 +2,11 @@
 
 mod booster;
 mod foreign;
+mod growing;
 mod learner;
 mod portable;
 mod shapley;
+mod slopes;
 mod xgboost;
 
 use quorate_protocols::model::{Boost, BoostNode, BoostTree, ModelState, SCORE_BITS};
@@ -45,8 +47,13 @@ fn place(spec: &BoostSpec, u: f64) -> u32 {
     }
 }
 
-/// Of each row where each number lies: its [place], beyond the last for a missing one.
-fn places(spec: &BoostSpec, data: &Dataset) -> Result<Vec<Vec<u32>>, LearnError> {
+/// Returns the [`places`] of each row.
+fn rows_of<'a>(spec: &BoostSpec, places: &'a [u32]) -> core::slice::ChunksExact<'a, u32> {
+    places.chunks_exact(spec.features().count().max(1))
+}
+
+/// Returns where each value lies, row by row: the [place] of a number, beyond the last for a missing one.
+fn places(spec: &BoostSpec, data: &Dataset) -> Result<Vec<u32>, LearnError> {
     let missing = missing_place(spec);
     let place = |u: f64| if u.is_nan() { missing } else { place(spec, u) };
     let kinds: Vec<_> =
@@ -58,8 +65,8 @@ fn places(spec: &BoostSpec, data: &Dataset) -> Result<Vec<Vec<u32>>, LearnError>
         return Err(LearnError::State);
     }
     let (mut numeric, mut level) = (data.numeric.iter(), data.levels.iter());
-    let row = |_| {
-        let mut found = Vec::with_capacity(kinds.len());
+    let mut found = Vec::with_capacity(kinds.len() * data.rows);
+    for _ in 0..data.rows {
         for (column, parts) in spec.schema.columns.iter().zip(&kinds) {
             let marked =
                 matches!(column.kind, ColumnKind::Measure { missing: Missing::Marked, .. });
@@ -80,9 +87,8 @@ fn places(spec: &BoostSpec, data: &Dataset) -> Result<Vec<Vec<u32>>, LearnError>
                 }
             }
         }
-        found
-    };
-    Ok((0..data.rows).map(row).collect())
+    }
+    Ok(found)
 }
 
 /// Rows as the trees see them.
@@ -101,18 +107,18 @@ impl BinnedRows {
     /// # Errors
     /// [`LearnError::State`] when they are of another schema.
     pub fn new(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Result<Self, LearnError> {
-        Self::of(spec, boost, places(spec, data)?)
+        Self::of(spec, boost, &places(spec, data)?)
     }
 
     /// The same, of rows by where their numbers lie.
-    fn of(spec: &BoostSpec, boost: &Boost, rows: Vec<Vec<u32>>) -> Result<Self, LearnError> {
+    fn of(spec: &BoostSpec, boost: &Boost, places: &[u32]) -> Result<Self, LearnError> {
         let missing = missing_place(spec);
         let bins: Vec<Option<u32>> =
             spec.features().map(|levels| levels.is_none().then_some(spec.bins)).collect();
-        let mut values = Vec::with_capacity(bins.len() * rows.len());
-        for row in rows {
+        let mut values = Vec::with_capacity(places.len());
+        for row in rows_of(spec, places) {
             let mut cuts = boost.cuts.iter();
-            for (value, bins) in row.into_iter().zip(&bins) {
+            for (value, bins) in row.iter().copied().zip(&bins) {
                 let value = match bins {
                     None => value,
                     Some(bins) => {
@@ -141,22 +147,21 @@ impl BinnedRows {
     /// Of each row a score for each output, in units of 2^-[`SCORE_BITS`].
     #[must_use]
     pub fn scores(&self, spec: &BoostSpec, boost: &Boost) -> Vec<Vec<i64>> {
-        let mut scores = vec![boost.base; spec.outputs() * self.rows().count()];
-        self.add(boost.chosen(spec), &[], (&mut scores, spec.outputs()));
-        scores.chunks(spec.outputs()).map(<[i64]>::to_vec).collect()
+        let trees = boost.chosen(spec);
+        let of_row = |row| {
+            let mut scores = vec![boost.base; spec.outputs()];
+            self.add(trees, row, &mut scores);
+            scores
+        };
+        self.rows().map(of_row).collect()
     }
 
-    /// Adds what trees say of each row to its scores, of which there are `outputs`; trees of all outputs follow one another.
-    /// `known` are the nodes, by row and output, from which a row goes on in the only tree of an output; none for the root.
-    fn add(&self, trees: &[BoostTree], known: &[u32], (scores, outputs): (&mut [i64], usize)) {
-        let mut known = known.iter().copied();
-        for (row, scores) in self.rows().zip(scores.chunks_exact_mut(outputs)) {
-            for trees in trees.chunks_exact(outputs) {
-                for (score, tree) in scores.iter_mut().zip(trees) {
-                    let from = known.next().unwrap_or(0);
-                    let leaf = tree.nodes.get(tree.leaf_from(from, row, &self.bins) as usize);
-                    *score += leaf.map_or(0, |leaf| leaf.leaf);
-                }
+    /// Adds what trees say of a row to its scores. The trees of all outputs follow one another.
+    fn add(&self, trees: &[BoostTree], row: &[u16], scores: &mut [i64]) {
+        for trees in trees.chunks_exact(scores.len()) {
+            for (score, tree) in scores.iter_mut().zip(trees) {
+                let leaf = tree.nodes.get(tree.leaf(row, &self.bins) as usize);
+                *score += leaf.map_or(0, |leaf| leaf.leaf);
             }
         }
     }

@@ -3,9 +3,11 @@ use std::path::Path;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Ring;
 use quorate_protocols::model::Progress;
-use quorate_protocols::payload::OpenedSum;
+use quorate_protocols::payload::{OpenedSum, pair};
 use quorate_protocols::policy::Mechanism;
-use quorate_protocols::workload::{DEFAULT_CODE, JobTerms, NextSpec, RealTarget, Splits, Workload};
+use quorate_protocols::workload::{
+    DEFAULT_CODE, HistogramLayout, JobTerms, NextSpec, RealTarget, Splits, Workload,
+};
 
 use super::*;
 use crate::learn::data::{Hints, infer_schema};
@@ -31,7 +33,7 @@ fn course(
             }
             let own = Booster::contribution(kept, spec, &state, data).unwrap();
             // A party that was restarted computes the same.
-            if round % 7 == 3 {
+            if round % 3 == 0 {
                 assert_eq!(own, Booster::contribution(&mut None, spec, &state, data).unwrap());
             }
             rows += data.rows as u64;
@@ -53,6 +55,19 @@ fn course(
 
 fn trained(spec: &BoostSpec, parties: &[Dataset]) -> ModelState {
     course(spec, parties, None).0
+}
+
+/// Returns the state before each round and after the last.
+fn all_states(spec: &BoostSpec, data: &Dataset) -> Vec<ModelState> {
+    let (workload, mut kept) = (Workload::Boost(spec.clone()), None);
+    let mut states = vec![ModelState::initial(&workload, &DEFAULT_CODE, &Hash([0; 32]))];
+    for round in 0..spec.rounds() {
+        let state = states.last().unwrap();
+        let body = Booster::contribution(&mut kept, spec, state, data).unwrap();
+        let sum = OpenedSum { rows: data.rows as u64, body };
+        states.push(state.advance(&workload, round, &sum).unwrap());
+    }
+    states
 }
 
 fn credit_table() -> Table {
@@ -153,6 +168,7 @@ fn a_party_that_is_away_for_a_round_spoils_no_tree() {
     let (spec, data) = credit(&credit_table(), 3000);
     let rows: Vec<usize> = (0..data.rows).collect();
     let parties = cut(&data, &rows, &[1000, 2000, 3000]);
+    let spec = BoostSpec { edition: 2, ..spec };
     let (state, _) = course(&spec, &parties, Some((1, 3)));
     let whole = trained(&spec, &parties);
     let (hurt, whole) = (trees(&state).unwrap(), trees(&whole).unwrap());
@@ -179,7 +195,9 @@ fn held_out_rows_end_the_training_and_choose_the_trees() {
     assert!((losses[0] / guess - 1.0).abs() < 0.05, "{losses:?} {guess}");
     let least = losses.iter().copied().fold(f64::INFINITY, f64::min);
     assert_eq!(losses[best.trees as usize], least);
-    assert_eq!(losses.len(), best.trees as usize + 4);
+    // Three trees that are no better, and the round that drops the half-grown trees.
+    assert_eq!(losses.len(), best.trees as usize + 5);
+    assert!(!state.is_passing() && boost.trees.len() == best.trees as usize + 3);
     assert_eq!(boost.chosen(&spec).len(), best.trees as usize);
     assert!((800..1000).contains(&best.rows) && told[0].rows == best.rows.unsigned_abs());
     assert!(told[best.trees as usize].auc.unwrap() > 0.7);
@@ -206,6 +224,7 @@ fn a_row_moves_the_sums_by_no_more_than_their_sensitivity() {
         for splits in [Splits::Best, Splits::Random] {
             let spec = BoostSpec {
                 splits,
+                edition: 2,
                 sketch: false,
                 min_rows: 1,
                 learning_rate: 5.0,
@@ -272,7 +291,7 @@ fn reasons_add_up_to_scores_and_a_training_goes_on() {
         let workload = Workload::Boost(longer.clone());
         let next = NextSpec { workload: workload.clone(), first, state: state.clone() };
         let next = Workload::Next(Box::new(next));
-        assert_eq!((next.check(), next.rounds()), (Ok(()), 2 * spec.depth));
+        assert_eq!((next.check(), next.rounds()), (Ok(()), spec.depth + 1));
         // With more parties than before there is less room for each.
         let paired = Workload::Boost(BoostSpec { pair_bits: 9, ..longer.clone() });
         let paired = NextSpec { workload: paired, first, state: state.clone() };
@@ -304,27 +323,152 @@ fn reasons_add_up_to_scores_and_a_training_goes_on() {
 fn chances_that_are_worked_out_together_are_those_of_one() {
     for number in -4000i64..4000 {
         let score = number * (1 << SCORE_BITS) / 50 + number % 7;
-        let (fast, exact) = (booster::chance(score), positive(score));
+        let (fast, exact) = (slopes::chance(score), positive(score));
         assert!((fast - exact).abs() <= 1e-11 * exact, "{score}: {fast} {exact}");
     }
-    assert!(booster::chance(i64::MIN) >= 0.0 && booster::chance(i64::MAX) <= 1.0);
+    assert!(slopes::chance(i64::MIN) >= 0.0 && slopes::chance(i64::MAX) <= 1.0);
 }
 
 /// Of a party that was away, the trees that grew up meanwhile are stored although the next one is half grown.
 #[test]
 fn a_state_is_stored_between_trees_and_whenever_one_has_grown_up() {
     let (spec, data) = credit(&credit_table(), 500);
-    let workload = Workload::Boost(spec.clone());
-    let mut states = vec![ModelState::initial(&workload, &DEFAULT_CODE, &Hash([0; 32]))];
-    for round in 0..spec.rounds() {
-        let state = states.last().unwrap();
-        let body = Booster::contribution(&mut None, &spec, state, &data).unwrap();
-        let sum = OpenedSum { rows: data.rows as u64, body };
-        states.push(state.advance(&workload, round, &sum).unwrap());
-    }
+    let states = all_states(&BoostSpec { edition: 2, ..spec }, &data);
     // Two sketches, then three levels for each tree.
     let due = |from: usize, to: usize| states[to].is_due(&states[from]);
     assert!(due(0, 1) && due(1, 2) && due(4, 5) && due(5, 8));
     assert!(!due(2, 3) && !due(3, 4) && !due(5, 7));
     assert!(due(4, 6) && due(2, 7));
+}
+
+#[test]
+fn staggered_trees_are_stored_every_sixteen_rounds_and_at_the_end() {
+    let (spec, data) = credit(&credit_table(), 500);
+    let spec = BoostSpec { trees: 36, ..spec };
+    let states = all_states(&spec, &data);
+    let stored = (0..states.len()).filter(|round| !states[*round].is_passing());
+    assert_eq!(stored.collect::<Vec<_>>(), [0, 1, 2, 16, 32, 40]);
+    let due = |from: usize, to: usize| states[to].is_due(&states[from]);
+    assert!(due(15, 16) && due(14, 19) && due(39, 40));
+    assert!(!due(16, 17) && !due(17, 31) && !due(33, 39));
+    let workload = Workload::Boost(spec);
+    assert!(states.iter().all(|state| state.clone().unnamed().hash_in(&workload) == state.hash()));
+}
+
+/// Returns the sums that a round must open, row by row from the definition of the schedule.
+fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<i64> {
+    let (binned, outputs) = (BinnedRows::new(spec, boost, data).unwrap(), spec.outputs());
+    let keys = if spec.pair_bits == 0 { Vec::new() } else { slopes::keys(&binned, data) };
+    let descend = |tree: &BoostTree, row: &[u16], levels: u32| {
+        (0..levels).fold(0, |at, _| match tree.nodes[at as usize].split {
+            Some(split) => {
+                split.child(row[split.column as usize].into(), binned.bins[split.column as usize])
+            }
+            None => at,
+        })
+    };
+    let mut body = Vec::new();
+    for (number, node) in boost.open_nodes(spec) {
+        let iteration = u32::try_from(number / outputs).unwrap();
+        let began = spec.first_round(iteration);
+        let mut scores = vec![boost.base; outputs * data.rows];
+        for (row, scores) in binned.rows().zip(scores.chunks_mut(outputs)) {
+            for (earlier, trees) in (0..iteration).zip(boost.trees.chunks(outputs)) {
+                for (score, tree) in scores.iter_mut().zip(trees) {
+                    *score += tree.nodes
+                        [descend(tree, row, began - spec.first_round(earlier)) as usize]
+                        .leaf;
+                }
+            }
+        }
+        let all = slopes::compute_slopes(spec, iteration, data, (&scores, &keys));
+        let layout = HistogramLayout::new(spec, &boost.cuts, iteration);
+        let mut cells = vec![[0i64; 2]; layout.cells];
+        for ((row, own), label) in binned.rows().zip(&all[number % outputs]).zip(&data.labels) {
+            let is_here = descend(&boost.trees[number], row, boost.round - began) == node;
+            if !is_here || !slopes::is_seen(spec, iteration, row, *label) {
+                continue;
+            }
+            for column in &layout.columns {
+                let cell = &mut cells
+                    [column.start + usize::from(row[column.column]).min(column.width - 1)];
+                *cell = [cell[0] + i64::from(own[0]), cell[1] + i64::from(own[1])];
+            }
+        }
+        match spec.pair_bits {
+            0 => body.extend(cells.into_flattened()),
+            _ => body.extend(cells.into_iter().map(pair)),
+        }
+    }
+    body.resize(usize::try_from(spec.count_histogram_words(boost.round)).unwrap(), 0);
+    body
+}
+
+/// A party computes the same sums whether it took part in every round, missed some, or has just restarted.
+#[test]
+fn histograms_follow_the_schedule_whichever_rounds_a_party_has_seen() {
+    let (plain, mut data) = credit(&credit_table(), 300);
+    data.numeric.iter_mut().step_by(17).for_each(|value| *value = f64::NAN);
+    let plain = BoostSpec { trees: 9, min_rows: 3, learning_rate: 0.5, ..plain };
+    let mut three = data.clone();
+    three.labels.iter_mut().step_by(4).for_each(|label| *label = 2);
+    let mut of_three = BoostSpec { trees: 6, pair_bits: 8, ..plain.clone() };
+    of_three.schema.classes.push("2".into());
+    for (spec, data) in [
+        (BoostSpec { edition: 2, trees: 3, column_share: 0.5, ..plain.clone() }, &data),
+        (BoostSpec { pair_bits: 9, column_share: 0.5, row_share: 0.8, ..plain.clone() }, &data),
+        // Trees stop early, and the columns are counted in several groups.
+        (BoostSpec { gamma: 12.0, bins: 400, depth: 4, ..plain.clone() }, &data),
+        (BoostSpec { depth: 1, ..plain }, &data),
+        (of_three, &three),
+    ] {
+        let states = all_states(&spec, data);
+        let mut kept: [Option<Booster>; 7] = Default::default();
+        for round in spec.first_round(0)..spec.rounds() {
+            let state = &states[round as usize];
+            let expected = reference_histograms(&spec, trees(state).unwrap(), data);
+            kept[0] = None;
+            for (every, kept) in
+                (0u32..).zip(&mut kept).filter(|(every, _)| round % every.max(&1) == 0)
+            {
+                let found = Booster::contribution(kept, &spec, state, data).unwrap();
+                assert!(found == expected, "round {round}, seen every {every}: {spec:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn staggered_trees_are_as_good_as_sequential_trees() {
+    let table = credit_table();
+    let (plain, all) = credit(&table, 8000);
+    let rows: Vec<usize> = (0..all.rows).collect();
+    let [seen, unseen] = <[Dataset; 2]>::try_from(cut(&all, &rows, &[4000, 8000])).ok().unwrap();
+    let [sequential, staggered] = [2, 3].map(|edition| {
+        let spec = BoostSpec { edition, trees: 40, depth: 5, ..plain.clone() };
+        let state = all_states(&spec, &seen).pop().unwrap();
+        let boost = trees(&state).unwrap();
+        let scores = BinnedRows::new(&spec, boost, &unseen).unwrap().scores(&spec, boost);
+        let of =
+            |(scores, label): (&Vec<i64>, &u32)| -libm::log(probabilities(scores)[*label as usize]);
+        scores.iter().zip(&unseen.labels).map(of).sum::<f64>() / unseen.rows as f64
+    });
+    assert!(sequential < 0.47 && staggered < sequential + 0.003, "{sequential} {staggered}");
+}
+
+/// With noise, a round of several levels is sized for all of them. New jobs avoid that.
+#[test]
+fn jobs_with_noise_or_of_earlier_clients_grow_trees_one_after_another() {
+    let (spec, _) = credit(&credit_table(), 100);
+    let edition = |edition: u8, has_noise: bool| {
+        let terms = JobTerms { parties: 3, has_noise, ..JobTerms::default() };
+        match Workload::Boost(BoostSpec { edition, ..spec.clone() }).settled(&terms) {
+            Workload::Boost(settled) => settled.edition,
+            _ => 0,
+        }
+    };
+    assert_eq!(
+        [edition(1, false), edition(2, false), edition(3, true), edition(3, false)],
+        [2, 2, 2, 3]
+    );
 }

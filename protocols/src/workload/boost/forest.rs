@@ -7,6 +7,9 @@ use super::{Boost, BoostSpec, BoostTree, ModelError, ModelState, Progress, Workl
 use crate::payload::OpenedSum;
 use crate::wire::encode;
 
+/// Rounds between two stored states of staggered trees. A role that restarts computes the later states again from their sums.
+const CHECKPOINT_ROUNDS: u32 = 16;
+
 /// Boosted trees, those that grow no more named by a chain of hashes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Forest {
@@ -41,6 +44,12 @@ impl Forest {
             self.chain = hash_parts("quorate/model/tree/1", &[&self.chain.0, &encode(tree)]);
             self.sealed += 1;
         }
+    }
+
+    /// Returns whether staggered trees are growing. Only they name an open node by a tree that follows the sealed trees.
+    const fn is_staggered(&self) -> bool {
+        self.sealed > 0
+            && matches!(self.boost.open.as_slice(), [(tree, _), ..] if *tree >= self.sealed)
     }
 
     /// The trees that grow no more.
@@ -117,20 +126,30 @@ impl ModelState {
     }
 
     /// Whether it is in the middle of a tree: it then holds all sums of a level, and soon gives way to the next. It is computed
-    /// again from the sums that were opened since the last state that is not.
+    /// again from the sums that were opened since the last state that is not. Staggered trees are always in the middle of some
+    /// tree, so every 16th of their states does not count as passing.
     #[must_use]
     pub const fn is_passing(&self) -> bool {
         match &self.progress {
-            Progress::Forest(forest) => !forest.boost.parents.is_empty(),
+            Progress::Forest(forest) => {
+                let is_checkpoint =
+                    forest.is_staggered() && forest.boost.round.is_multiple_of(CHECKPOINT_ROUNDS);
+                !forest.boost.parents.is_empty() && !is_checkpoint
+            }
             _ => false,
         }
     }
 
-    /// Whether it is to be stored, where `before` was the state until now: unless it is [passing](Self::is_passing), or a tree has
-    /// grown up since, which only this step adds to the store.
+    /// Whether it is to be stored, where `before` was the state until now: if it is not [passing](Self::is_passing), or if such a
+    /// state lay between the two.
     #[must_use]
     pub fn is_due(&self, before: &Self) -> bool {
-        !self.is_passing() || self.sealed_trees().len() > before.sealed_trees().len()
+        let period = |state: &Self| state.boost().map(|boost| boost.round / CHECKPOINT_ROUNDS);
+        let has_passed_one = match &self.progress {
+            Progress::Forest(forest) if forest.is_staggered() => period(self) > period(before),
+            _ => self.sealed_trees().len() > before.sealed_trees().len(),
+        };
+        !self.is_passing() || has_passed_one
     }
 
     /// The trees that grow no more and are named one by one, so that they need be stored once only.

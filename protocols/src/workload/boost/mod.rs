@@ -3,6 +3,9 @@
 mod bins;
 mod encoding;
 mod forest;
+mod layout;
+mod schedule;
+mod splits;
 mod trees;
 
 use quorate_crypto::fixed::FixedPoint;
@@ -11,6 +14,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 pub use forest::Forest;
+pub use layout::{ColumnCells, HistogramLayout};
+pub use schedule::BoostStep;
 pub use trees::{BestTrees, Boost, BoostNode, BoostSplit, BoostTree, SCORE_BITS, tree_columns};
 
 use super::summed::{Detail, Facts, JobTerms, Summed};
@@ -30,8 +35,13 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     documentation: r#"
 The trees are the same as on the pooled rows, however the rows are spread over the parties. The first two rounds sum
 sketches of every column, from which all parties derive the same bins. Each further round sums the gradients and second
-derivatives for one level of a tree. Without noise, both share one word. The model file also holds the trees in
-XGBoost's format, under the key `xgboost`.
+derivatives for one level of every growing tree. Without noise, both share one word. The model file also holds the trees
+in XGBoost's format, under the key `xgboost`.
+
+A new tree begins in every round, so `depth` trees grow at the same time, one level apart. The gradients of a new tree
+use the levels that the earlier trees have reached. 100 trees of depth 6 take 107 rounds. With `edition = 2`, each tree
+waits until the previous one is complete, as in XGBoost, and the same training takes 602 rounds. Jobs with `[privacy]`
+always use that order.
 
 Every class has the same influence on the bins. With two classes, 32 of 64 bins lie where the rare class lies. A value
 that many rows share gets its own bin.
@@ -63,8 +73,10 @@ const MOST_PAIR_BITS: u8 = 14;
 /// a thousand is of the rare class.
 const LEAST_PAIR_BITS: u8 = 8;
 
-/// The rules that new jobs follow; see [`BoostSpec::edition`].
-pub const BOOST_EDITION: u8 = 2;
+/// The latest rules; see [`BoostSpec::edition`].
+pub const BOOST_EDITION: u8 = 3;
+/// The latest rules under which trees grow one after another.
+const SEQUENTIAL_EDITION: u8 = 2;
 
 /// Gradient boosting as XGBoost's histograms do it.
 ///
@@ -131,8 +143,9 @@ pub struct BoostSpec {
     /// Seed of all random choices. Default: `0`.
     #[serde(default)]
     pub seed: u64,
-    /// Version of the rules for bins and leaves. The aggregator sets the latest version in every new job. Existing jobs
-    /// and models keep their version. Default: set by the aggregator.
+    /// Version of the rules for bins, leaves and the order of growth. With 3, `depth` trees grow at the same time. With 2,
+    /// trees grow one after another, which parties of earlier versions can do too. Existing jobs and models keep their version.
+    /// Default: `3` in a job file with the default scheme, otherwise `2`.
     #[serde(default = "defaults::first_edition")]
     pub edition: u8,
     /// Maximum value of a leaf before the learning rate, in log-odds (`max_delta_step` in XGBoost). It keeps the first
@@ -159,19 +172,6 @@ pub enum Splits {
     /// By lot, from the seed: a round for each tree, which opens the sums of its leaves alone. The same noise harms
     /// such trees least.
     Random,
-}
-
-/// What a round of boosting opens.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BoostStep {
-    /// Rows by bucket of each number, and by class or bucket of the target.
-    Sketch,
-    /// Rows by the cells into which the sketch has cut each number.
-    Cells,
-    /// Sums for one level of the growing trees, from 0.
-    Level(u32),
-    /// Held-out rows alone.
-    Last,
 }
 
 mod defaults {
@@ -263,55 +263,6 @@ impl BoostSpec {
     #[must_use]
     pub fn score_unit(&self) -> f64 {
         self.real.map_or(1.0, |target| 2.0 * target.scale())
-    }
-
-    /// Rounds that a tree takes.
-    const fn tree_rounds(&self) -> u32 {
-        match self.splits {
-            Splits::Best => self.depth,
-            Splits::Random => 1,
-        }
-    }
-
-    /// Rounds before the first tree.
-    const fn sketches(&self) -> u32 {
-        match (self.sketch, self.edition) {
-            (false, _) => 0,
-            (true, 1) => 1,
-            (true, _) => 2,
-        }
-    }
-
-    /// The first round of a tree of each output.
-    #[must_use]
-    pub const fn first_round(&self, tree: u32) -> u32 {
-        tree.saturating_mul(self.tree_rounds()).saturating_add(self.sketches())
-    }
-
-    /// Rounds until all trees are grown.
-    #[must_use]
-    pub const fn growing_rounds(&self) -> u32 {
-        self.first_round(self.trees)
-    }
-
-    /// Rounds: the sketches, those of the trees, and one for held-out rows.
-    #[must_use]
-    pub const fn rounds(&self) -> u32 {
-        self.growing_rounds().saturating_add((self.held_out_permille > 0) as u32)
-    }
-
-    /// What a round opens, and how many trees of each output were grown before it.
-    #[must_use]
-    pub const fn step(&self, round: u32) -> (BoostStep, u32) {
-        let Some(of_trees) = round.checked_sub(self.sketches()) else {
-            return (if round == 0 { BoostStep::Sketch } else { BoostStep::Cells }, 0);
-        };
-        if round >= self.growing_rounds() {
-            return (BoostStep::Last, self.trees);
-        }
-        // Checked: a tree has a level.
-        let rounds = if self.tree_rounds() == 0 { 1 } else { self.tree_rounds() };
-        (BoostStep::Level(of_trees % rounds), of_trees / rounds)
     }
 
     /// Values of each column as trees see it: bins of a number and one for a missing value; levels and "other".
@@ -412,13 +363,6 @@ impl BoostSpec {
         if self.pair_bits > 0 { 1 } else { 2 }
     }
 
-    /// Words of a level's sums.
-    fn sums(&self, level: u32) -> u64 {
-        self.opened_nodes(level)
-            .saturating_mul(self.cells())
-            .saturating_mul(self.pair_words() as u64)
-    }
-
     /// Cells of held-out rows: for each output those of other classes by bin of their score, and those of its own; of a
     /// number the rows.
     #[must_use]
@@ -440,7 +384,7 @@ impl BoostSpec {
         }
     }
 
-    /// What a row adds to the sums of a round, at most: L2 norm for Gaussian noise, L1 norm for Laplace noise.
+    /// What a row adds to the sums of one level, at most: L2 norm for Gaussian noise, L1 norm for Laplace noise.
     ///
     /// Of two classes |g| = q and h = q (1 - q), so g^2 + h^2 and |g| + h are at most 1, in the limit of a row that is
     /// wholly misjudged. Of more, the g of all outputs have norms of at most sqrt 2 and 2, and the h of at most 1 and
@@ -519,8 +463,19 @@ impl BoostSpec {
             .iter()
             .try_for_each(|weight| real("class_weights", *weight, 1e-3, 1e6))?;
         within("sketch", self.sketch_cells().max(self.fine_cells()), 1, MAX_DIM)?;
-        let widest = self.sums(self.depth - 1).saturating_add(self.held_out_cells());
-        within("values of a round", widest, 1, MAX_DIM)
+        within("values of a round", self.count_widest_round(), 1, MAX_DIM)
+    }
+
+    /// Returns the settings with the edition that a new job follows.
+    ///
+    /// Trees grow one after another if the job asks for it, if a round would otherwise be too long, or with noise. A round
+    /// with several levels needs more noise than the same levels in rounds of their own.
+    pub(super) fn with_current_edition(self, has_noise: bool) -> Self {
+        let is_staggered = self.is_staggered()
+            && !has_noise
+            && self.depth <= MAX_BOOST_DEPTH
+            && self.count_widest_round() <= MAX_DIM;
+        Self { edition: if is_staggered { BOOST_EDITION } else { SEQUENTIAL_EDITION }, ..self }
     }
 
     pub(super) const fn facts(&self) -> Facts<'_> {
@@ -545,13 +500,12 @@ fn pair_bits(rows: u64) -> u8 {
 
 impl Summed for BoostSpec {
     fn payload(&self, round: u32) -> PayloadKind {
-        let (sums, held_out) = match self.step(round).0 {
+        let sums = match self.step(round).0 {
             BoostStep::Sketch => return PayloadKind::Counts { cells: self.sketch_cells() },
             BoostStep::Cells => return PayloadKind::Counts { cells: self.fine_cells() },
-            BoostStep::Level(0) => (self.sums(0), self.held_out_cells()),
-            BoostStep::Level(level) => (self.sums(level), 0),
-            BoostStep::Last => (0, self.held_out_cells()),
+            BoostStep::Level(_) | BoostStep::Last => self.count_histogram_words(round),
         };
+        let held_out = if self.validates_in(round) { self.held_out_cells() } else { 0 };
         match self.pair_bits {
             0 => PayloadKind::Slopes { sums, held_out },
             bits => PayloadKind::Pairs { sums, held_out, bits },
@@ -559,8 +513,11 @@ impl Summed for BoostSpec {
     }
 
     fn distinct_rounds(&self) -> Vec<u32> {
-        let first_tree = 0..self.sketches() + self.tree_rounds();
-        first_tree.chain([self.growing_rounds()]).collect()
+        let end = self.growing_rounds();
+        let first =
+            (self.first_round(0) + self.tree_rounds() + u32::from(self.is_staggered())).min(end);
+        let last = (end + 1).saturating_sub(self.trees_at_a_time()).max(first);
+        (0..first).chain(last..=end).collect()
     }
 
     fn initial(&self, _: &FixedPoint, _: &Hash) -> ModelState {
@@ -597,8 +554,14 @@ impl Summed for BoostSpec {
         own && *state == self.finished(state)
     }
 
-    fn moved_by(&self, noise: &NoiseSpec, _: u32) -> f64 {
-        Self::sensitivity(self, noise.mechanism)
+    fn moved_by(&self, noise: &NoiseSpec, round: u32) -> f64 {
+        // A row is in one node of each growing tree.
+        let trees = self.growing(round).len().max(1) as f64;
+        let factor = match noise.mechanism {
+            Mechanism::Gaussian => trees.sqrt(),
+            Mechanism::Laplace => trees,
+        };
+        factor * Self::sensitivity(self, noise.mechanism)
     }
 
     fn noise_fault(&self, noise: &NoiseSpec) -> Option<&'static str> {
@@ -644,9 +607,8 @@ impl Summed for BoostSpec {
         let held_out_permille = terms.held_out_permille.unwrap_or(self.held_out_permille);
         // A sketch with noise would tell nothing.
         let sketch = self.sketch && !terms.has_noise;
-        let edition = BOOST_EDITION;
-        let settled = Self { held_out_permille, sketch, edition, ..self.clone() };
-        Some(Workload::Boost(settled.with_room(terms)))
+        let settled = Self { held_out_permille, sketch, ..self.clone() }.with_room(terms);
+        Some(Workload::Boost(settled.with_current_edition(terms.has_noise)))
     }
 }
 

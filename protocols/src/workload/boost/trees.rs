@@ -1,25 +1,23 @@
-//! Boosted trees from opened sums. Scores are sums of whole numbers; the choice of splits uses only +, -, x and /,
-//! in an order fixed by the sums, so everybody grows the same trees.
+//! Boosted trees from opened sums. Scores are sums of whole numbers, so everybody grows the same trees.
 
 use quorate_crypto::merkle::hash_parts;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 use serde::{Deserialize, Serialize};
 
+use super::splits::{GradientSums, SplitRule};
 use super::{BoostSpec, BoostStep, Buckets, ModelError, Splits};
-use crate::payload::{OpenedSum, SLOPE_BITS, pair, unpair};
+use crate::payload::OpenedSum;
 
 /// Fractional bits of leaves and scores.
 pub const SCORE_BITS: u32 = 32;
 
-/// Rows that stand behind a leaf for sure.
-const LEAST_ROWS: f64 = 4.0;
-
 /// Most that a leaf of a model that comes from outside may add: 1024.
 const MOST_LEAF: u64 = 1 << (SCORE_BITS + 10);
 
-/// 2^[`SLOPE_BITS`]: the unit of the sums.
-const UNIT: f64 = (1u64 << SLOPE_BITS) as f64;
+/// The node in [`Boost::open`] of a staggered tree that has nothing left to split. Such a tree counts as growing until its last
+/// round has passed, so that trees are completed in a fixed order.
+const NO_NODE: u32 = u32::MAX;
 
 /// Trees, and what the next round opens.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,7 +32,8 @@ pub struct Boost {
     pub base: i64,
     /// For each class in turn, the trees; the last ones may still grow.
     pub trees: Vec<BoostTree>,
-    /// Nodes whose sums the next round opens: the output, and the node in its tree.
+    /// Nodes whose sums the next round opens: the output or, if trees are staggered, the tree; and the node in its tree. See
+    /// [`Self::open_nodes`].
     pub open: Vec<(u32, u32)>,
     /// Sums of their parents, node by node, from which those of their siblings follow; empty for roots.
     pub parents: Vec<i64>,
@@ -117,234 +116,6 @@ impl BoostTree {
     }
 }
 
-/// Sums of gradients and second derivatives.
-#[derive(Clone, Copy, Default)]
-struct GradientSums(i64, i64);
-
-impl GradientSums {
-    const fn less(self, other: Self) -> Self {
-        Self(self.0.wrapping_sub(other.0), self.1.wrapping_sub(other.1))
-    }
-
-    const fn and(self, other: Self) -> Self {
-        Self(self.0.wrapping_add(other.0), self.1.wrapping_add(other.1))
-    }
-}
-
-/// The words of sums, in the units of [`SLOPE_BITS`] whatever those of the words are.
-fn pairs(spec: &BoostSpec, words: &[i64]) -> Vec<GradientSums> {
-    if spec.pair_bits == 0 {
-        return words.as_chunks::<2>().0.iter().map(|[g, h]| GradientSums(*g, *h)).collect();
-    }
-    let shift = SLOPE_BITS - u32::from(spec.pair_bits);
-    let of_word = |word: &i64| {
-        let [g, h] = unpair(*word);
-        GradientSums(g << shift, h << shift)
-    };
-    words.iter().map(of_word).collect()
-}
-
-/// The opposite.
-fn words(spec: &BoostSpec, pairs: &[GradientSums]) -> Vec<i64> {
-    if spec.pair_bits == 0 {
-        return pairs.iter().flat_map(|GradientSums(g, h)| [*g, *h]).collect();
-    }
-    let shift = SLOPE_BITS - u32::from(spec.pair_bits);
-    pairs.iter().map(|GradientSums(g, h)| pair([g >> shift, h >> shift])).collect()
-}
-
-/// What goes left by the splits of a column, and what each gains. Gradients and second derivatives lie apart, and all are worked
-/// out before one is chosen: so processors do several at a time.
-#[derive(Default)]
-struct Sides {
-    first: Vec<i64>,
-    second: Vec<i64>,
-    gains: Vec<f64>,
-}
-
-impl Sides {
-    fn set(&mut self, left: impl Iterator<Item = GradientSums>) {
-        self.first.clear();
-        self.second.clear();
-        for GradientSums(g, h) in left {
-            self.first.push(g);
-            self.second.push(h);
-        }
-    }
-
-    /// Of each bin the sums of those below it.
-    fn set_below(&mut self, bins: &[GradientSums]) {
-        let sum = |sums: &mut Vec<i64>, of: fn(&GradientSums) -> i64| {
-            sums.clear();
-            sums.extend(bins.iter().scan(0i64, |below, bin| {
-                let own = *below;
-                *below = below.wrapping_add(of(bin));
-                Some(own)
-            }));
-        };
-        sum(&mut self.first, |pair| pair.0);
-        sum(&mut self.second, |pair| pair.1);
-    }
-
-    fn at(&self, split: usize) -> Option<(GradientSums, f64)> {
-        let (g, h) = (self.first.get(split)?, self.second.get(split)?);
-        Some((GradientSums(*g, *h), *self.gains.get(split)?))
-    }
-
-    fn iter(&self) -> impl Iterator<Item = (GradientSums, f64)> {
-        let sums = self.first.iter().zip(&self.second);
-        sums.zip(&self.gains).map(|((g, h), gain)| (GradientSums(*g, *h), *gain))
-    }
-}
-
-/// How nodes are judged.
-struct SplitRule<'a> {
-    spec: &'a BoostSpec,
-    /// Least sum of second derivatives that so many rows stand behind for sure.
-    least: i64,
-    /// Whether the tree may split each column.
-    columns: Vec<bool>,
-}
-
-impl<'a> SplitRule<'a> {
-    fn new(spec: &'a BoostSpec, tree: u32) -> Self {
-        let least = match spec.edition {
-            1 => f64::from(spec.min_rows) * spec.most_curvature(),
-            // Fewer rows would drown in noise.
-            _ if !spec.sketch => f64::from(spec.min_rows) * spec.most_curvature(),
-            // As XGBoost's `min_child_weight`: of a rare class few rows weigh little, and are told from the rest all the
-            // same.
-            _ => LEAST_ROWS * spec.most_curvature(),
-        };
-        #[expect(clippy::cast_possible_truncation, reason = "bounded by `check`")]
-        let least = (least * UNIT) as i64;
-        Self { spec, least, columns: tree_columns(spec, tree) }
-    }
-
-    /// The step of a leaf before the learning rate, in sums as they are: -G / (H + l2), within its bound.
-    fn step(&self, g: f64, h: f64) -> f64 {
-        let free = -g / (h + self.spec.l2).max(1e-9);
-        match self.spec.max_step {
-            bound if bound > 0.0 && self.spec.edition > 1 => free.clamp(-bound, bound),
-            _ => free,
-        }
-    }
-
-    /// By how much twice the loss falls with the step of a leaf: G^2 / (H + l2), if it is not bounded.
-    fn worth(&self, GradientSums(g, h): GradientSums) -> f64 {
-        let (g, h) = (g as f64 / UNIT, h as f64 / UNIT);
-        let all = (h + self.spec.l2).max(1e-9);
-        if self.spec.edition == 1 || self.spec.max_step == 0.0 {
-            return g * g / all;
-        }
-        let step = self.step(g, h);
-        -(2.0 * g * step + all * step * step)
-    }
-
-    fn node(&self, GradientSums(g, h): GradientSums) -> BoostNode {
-        let (first, second) = (g as f64 / UNIT, h as f64 / UNIT);
-        // As XGBoost: few rows have no weight. Noise can leave less than none.
-        let weight = if h < self.least || h <= 0 {
-            0.0
-        } else {
-            self.step(first, second) * self.spec.learning_rate
-        };
-        // XGBoost keeps leaves in single precision.
-        #[expect(
-            clippy::cast_possible_truncation,
-            reason = "meant to be rounded, and a float cast saturates"
-        )]
-        let leaf = (f64::from(weight as f32) * 2f64.powi(SCORE_BITS.cast_signed())) as i64;
-        BoostNode { leaf, hessian: h, split: None }
-    }
-
-    /// The sums of a node. Every column has all its rows once; noise is less in their mean.
-    fn all(&self, cells: &[GradientSums]) -> GradientSums {
-        let (mut rest, mut sums, mut columns) = (cells, GradientSums::default(), 0);
-        for (width, used) in self.spec.widths().zip(&self.columns) {
-            let width = usize::try_from(width).unwrap_or(usize::MAX).min(rest.len());
-            let (own, after) = rest.split_at(width);
-            rest = after;
-            if *used {
-                columns += 1;
-                sums = own.iter().fold(sums, |sums, one| sums.and(*one));
-            }
-        }
-        let mean = |sum: i64| sum / columns.max(1);
-        GradientSums(mean(sums.0), mean(sums.1))
-    }
-
-    /// By how much the loss falls with each of some splits of a node.
-    fn judge(&self, left: &mut Sides, all: GradientSums, before: f64) {
-        let Sides { first, second, gains } = left;
-        gains.clear();
-        gains.extend(first.iter().zip(second).map(|(g, h)| {
-            let left = GradientSums(*g, *h);
-            self.worth(left) + self.worth(all.less(left)) - before
-        }));
-    }
-
-    /// The best split of a node, with the sums of both sides; of equal ones the first.
-    fn best(
-        &self,
-        cuts: &[Vec<u32>],
-        cells: &[GradientSums],
-        all: GradientSums,
-    ) -> Option<(BoostSplit, [GradientSums; 2])> {
-        let before = self.worth(all);
-        let (mut best, mut most) = (None, self.spec.gamma / self.spec.score_unit().powi(2));
-        let mut consider =
-            |column: usize, value: usize, missing_left: bool, left: GradientSums, gain: f64| {
-                let right = all.less(left);
-                if gain > most && left.1 >= self.least && right.1 >= self.least {
-                    let number = |place: usize| u32::try_from(place).unwrap_or(u32::MAX);
-                    let (column, value) = (number(column), number(value));
-                    let split = BoostSplit { column, value, missing_left, first: 0 };
-                    (best, most) = (Some((split, [left, right])), gain);
-                }
-            };
-        // What goes left by each split of a column.
-        let mut left = Sides::default();
-        let mut with_missing = Sides::default();
-        let (mut rest, mut cuts) = (cells, cuts.iter());
-        for ((column, levels), used) in self.spec.features().enumerate().zip(&self.columns) {
-            let width = levels.unwrap_or(u64::from(self.spec.bins) + 1);
-            let (own, after) = rest.split_at_checked(usize::try_from(width).ok()?)?;
-            rest = after;
-            let cuts = if levels.is_none() { cuts.next().map_or(0, Vec::len) } else { 0 };
-            if !used {
-                continue;
-            }
-            if levels.is_some() {
-                left.set(own.iter().map(|sums| all.less(*sums)));
-                self.judge(&mut left, all, before);
-                let splits = left.iter().enumerate();
-                splits.for_each(|(value, (left, gain))| consider(column, value, false, left, gain));
-                continue;
-            }
-            let Some((missing, bins)) = own.split_last() else { continue };
-            // The last split tells missing values from all others; bins beyond it are empty.
-            left.set_below(bins.get(..cuts + 2).unwrap_or(bins));
-            self.judge(&mut left, all, before);
-            if missing.1 != 0 {
-                with_missing.set(left.iter().map(|(left, _)| left.and(*missing)));
-                self.judge(&mut with_missing, all, before);
-            }
-            // Where no value was missing so far, a later one goes the way of most rows.
-            let is_full = self.spec.edition > 1 && missing.1 == 0;
-            for (value, (left, gain)) in left.iter().enumerate().skip(1) {
-                consider(column, value, is_full && left.1 > all.1 / 2, left, gain);
-                if missing.1 != 0
-                    && let Some((left, gain)) = with_missing.at(value)
-                {
-                    consider(column, value, true, left, gain);
-                }
-            }
-        }
-        best
-    }
-}
-
 impl Boost {
     /// The state before the first round.
     pub(super) fn new(spec: &BoostSpec) -> Self {
@@ -373,7 +144,7 @@ impl Boost {
             ..*self
         };
         let held_out = usize::try_from(spec.held_out_cells()).map_err(|_| ModelError::NotASum)?;
-        let (step, grown) = spec.step(self.round);
+        let step = spec.step(self.round).0;
         let slopes = match step {
             BoostStep::Sketch if spec.edition > 1 => {
                 next.cuts = super::bins::cells(spec, &sum.body)?;
@@ -391,24 +162,48 @@ impl Boost {
                 next.begin(spec);
                 return Ok(next);
             }
-            BoostStep::Level(0) | BoostStep::Last if held_out > 0 => {
+            _ if spec.validates_in(self.round) => {
                 let slopes = sum.body.len().checked_sub(held_out + 1).ok_or(ModelError::NotASum)?;
                 let (slopes, told) = sum.body.split_at(slopes);
-                if !next.judge(spec, grown, told) {
-                    return Ok(self.clone());
+                if !next.judge(spec, count_iterations(spec, self.grown(spec).0), told) {
+                    return Ok(self.stopped(spec));
                 }
                 slopes
             }
             _ => &sum.body,
         };
         match (step, spec.splits) {
-            (BoostStep::Level(level), Splits::Best) => {
-                next.split(spec, (grown, level), slopes, &self.parents)?;
-            }
+            (BoostStep::Level(_), Splits::Best) => next.split(spec, self, slopes)?,
             (BoostStep::Level(_), Splits::Random) => next.fill(spec, slopes)?,
             _ => {}
         }
+        if next.round == spec.first_round(count_iterations(spec, &next.trees)) {
+            next.begin(spec);
+        }
         Ok(next)
+    }
+
+    /// Returns the state that ends a training early. Staggered trees that are half grown are dropped first, which takes one
+    /// more round. So the last state holds no histograms, and every role stores it.
+    fn stopped(&self, spec: &BoostSpec) -> Self {
+        if !spec.is_staggered() || self.open.is_empty() {
+            return self.clone();
+        }
+        let (cuts, trees) = (self.cuts.clone(), self.grown(spec).0.to_vec());
+        let (open, parents) = (Vec::new(), Vec::new());
+        Self { round: self.round.saturating_add(1), cuts, trees, open, parents, ..*self }
+    }
+
+    /// Returns the nodes whose sums the next round opens, in the order of the sums: the tree, and the node in that tree.
+    pub fn open_nodes(&self, spec: &BoostSpec) -> impl Iterator<Item = (usize, u32)> + use<'_> {
+        let first = self.first_open_tree(spec);
+        let nodes = self.open.iter().filter(|(_, node)| *node != NO_NODE);
+        nodes.map(move |(tree, node)| (first + *tree as usize, *node))
+    }
+
+    /// Returns the tree that has number 0 in [`Self::open`].
+    fn first_open_tree(&self, spec: &BoostSpec) -> usize {
+        if spec.is_staggered() { 0 } else { self.trees.len().saturating_sub(spec.outputs()) }
     }
 
     /// Notes what held-out rows tell of the first `trees` of each output, and says whether training goes on.
@@ -431,69 +226,78 @@ impl Boost {
         }
     }
 
-    /// Splits the nodes of a level where the loss falls most.
+    /// Splits the open nodes of `before`, and their siblings, where the loss falls most.
     fn split(
         &mut self,
         spec: &BoostSpec,
-        (grown, level): (u32, u32),
-        body: &[i64],
-        parents: &[i64],
+        before: &Self,
+        mut body: &[i64],
     ) -> Result<(), ModelError> {
-        let cells = usize::try_from(spec.cells()).map_err(|_| ModelError::NotASum)?;
-        let rule = SplitRule::new(spec, grown);
-        let first_tree = self.trees.len().saturating_sub(spec.outputs());
-        let width = spec.pair_words() * cells;
-        let opened = core::mem::take(&mut self.open);
-        let mut above = parents.chunks_exact(width);
-        for ((output, node), own) in opened.iter().zip(body.chunks_exact(width)) {
-            let own = pairs(spec, own);
-            let tree =
-                self.trees.get_mut(first_tree + *output as usize).ok_or(ModelError::NotASum)?;
-            let sibling = above.next().and_then(|parent| {
-                let mut rest = pairs(spec, parent);
-                rest.iter_mut().zip(&own).for_each(|(all, own)| *all = all.less(*own));
-                // In jobs with noise a party may come or go between two levels, and these are then not the sums of the
-                // sibling's rows: it stays a leaf.
-                let other = if node % 2 == 1 { node + 1 } else { node - 1 };
-                let known = tree.nodes.get(other as usize)?.hessian;
-                let close = (rule.all(&rest).1 - known).abs() <= known / 4;
-                close.then_some((other, rest))
-            });
-            let mut both: Vec<_> = [(*node, own)].into_iter().chain(sibling).collect();
-            both.sort_by_key(|(node, _)| *node);
-            for (node, sums) in both {
-                let all = rule.all(&sums);
-                let number = u32::try_from(tree.nodes.len()).map_err(|_| ModelError::NotASum)?;
-                let found = tree.nodes.get_mut(node as usize).ok_or(ModelError::NotASum)?;
-                if node == 0 {
-                    *found = rule.node(all);
+        let (first, outputs) = (before.first_open_tree(spec), spec.outputs());
+        let iteration_of = |(tree, _): &(u32, u32)| (first + *tree as usize) / outputs;
+        let (mut parents, mut rest) = (before.parents.as_slice(), Vec::new());
+        self.open.clear();
+        self.parents.reserve(before.parents.len());
+        for opened in before.open.chunk_by(|a, b| iteration_of(a) == iteration_of(b)) {
+            let iteration =
+                u32::try_from(iteration_of(&opened[0])).map_err(|_| ModelError::NotASum)?;
+            let rule = SplitRule::new(spec, &self.cuts, iteration);
+            let is_last = self.round >= spec.first_round(iteration).saturating_add(spec.depth);
+            let known = self.open.len();
+            for (number, node) in opened.iter().copied().filter(|(_, node)| *node != NO_NODE) {
+                let own = body.split_off(..rule.words()).ok_or(ModelError::NotASum)?;
+                let tree =
+                    self.trees.get_mut(first + number as usize).ok_or(ModelError::NotASum)?;
+                let mut both = vec![(node, own, rule.all(own))];
+                if node > 0 {
+                    let parent = parents.split_off(..rule.words()).ok_or(ModelError::NotASum)?;
+                    rest.clear();
+                    rest.extend(parent.iter().zip(own).map(|(all, own)| all.wrapping_sub(*own)));
+                    // In jobs with noise a party may come or go between two levels, and these are then not the sums of the
+                    // sibling's rows: it stays a leaf.
+                    let (other, all) =
+                        (if node % 2 == 1 { node + 1 } else { node - 1 }, rule.all(&rest));
+                    let expected =
+                        tree.nodes.get(other as usize).ok_or(ModelError::NotASum)?.hessian;
+                    if all.1.wrapping_sub(expected).wrapping_abs() <= expected / 4 {
+                        both.insert(usize::from(other > node), (other, &rest, all));
+                    }
                 }
-                let Some((split, sides)) = rule.best(&self.cuts, &sums, all) else { continue };
-                found.split = Some(BoostSplit { first: number, ..split });
-                // Of the child with less behind it the sums cost the parties less.
-                let right = spec.edition > 1 && sides[1].1 < sides[0].1;
-                tree.nodes.extend(sides.map(|side| rule.node(side)));
-                if level + 1 < spec.depth {
-                    self.open.push((*output, number + u32::from(right)));
-                    self.parents.extend(words(spec, &sums));
+                for (node, histogram, all) in both {
+                    let child = u32::try_from(tree.nodes.len()).map_err(|_| ModelError::NotASum)?;
+                    let found = tree.nodes.get_mut(node as usize).ok_or(ModelError::NotASum)?;
+                    if node == 0 {
+                        *found = rule.node(all);
+                    }
+                    let Some((split, sides)) = rule.best(histogram, all) else { continue };
+                    found.split = Some(BoostSplit { first: child, ..split });
+                    // Of the child with less behind it the sums cost the parties less.
+                    let right = spec.edition > 1 && sides[1].1 < sides[0].1;
+                    tree.nodes.extend(sides.map(|side| rule.node(side)));
+                    if !is_last {
+                        self.open.push((number, child + u32::from(right)));
+                        self.parents.extend_from_slice(histogram);
+                    }
                 }
             }
-        }
-        if level + 1 == spec.depth {
-            self.begin(spec);
+            if spec.is_staggered() && !is_last && self.open.len() == known {
+                self.open.push((opened[0].0, NO_NODE));
+            }
         }
         Ok(())
     }
 
     /// Gives the nodes of drawn trees their values, from the sums of their leaves.
     fn fill(&mut self, spec: &BoostSpec, body: &[i64]) -> Result<(), ModelError> {
-        let rule = SplitRule::new(spec, 0);
+        let rule = SplitRule::new(spec, &self.cuts, 0);
         let first_tree = self.trees.len().saturating_sub(spec.outputs());
         let growing = self.trees.get_mut(first_tree..).ok_or(ModelError::NotASum)?;
         let leaves = body.chunks_exact(spec.pair_words() << spec.depth);
         for (tree, leaves) in growing.iter_mut().zip(leaves) {
             // From the lowest level up.
-            let mut levels = vec![pairs(spec, leaves)];
+            let cells = leaves.chunks_exact(spec.pair_words());
+            let mut levels: Vec<Vec<_>> =
+                vec![cells.map(|cell| GradientSums::read(spec, cell)).collect()];
             while let Some(last) = levels.last().filter(|last| last.len() > 1) {
                 let next = last.as_chunks::<2>().0.iter().map(|[left, right]| left.and(*right));
                 levels.push(next.collect());
@@ -502,14 +306,13 @@ impl Boost {
                 *node = BoostNode { split: node.split, ..rule.node(*sums) };
             }
         }
-        self.begin(spec);
+        self.open.clear();
         Ok(())
     }
 
     /// Begins the next trees, unless all are grown.
     fn begin(&mut self, spec: &BoostSpec) {
-        (self.open, self.parents) = (Vec::new(), Vec::new());
-        let grown = u32::try_from(self.trees.len() / spec.outputs()).unwrap_or(u32::MAX);
+        let grown = count_iterations(spec, &self.trees);
         if grown >= spec.trees {
             return;
         }
@@ -518,15 +321,20 @@ impl Boost {
                 Splits::Best => (BoostTree { nodes: vec![BoostNode::default()] }, 0..1),
                 Splits::Random => drawn(spec, &self.cuts, grown, output),
             };
+            let number = if spec.is_staggered() {
+                u32::try_from(self.trees.len()).unwrap_or(u32::MAX)
+            } else {
+                output
+            };
             self.trees.push(tree);
-            self.open.extend(open.map(|node| (output, node)));
+            self.open.extend(open.map(|node| (number, node)));
         }
     }
 
     /// The first trees as the beginning of a longer training, whose settings are `spec`.
     #[must_use]
     pub fn going_on(&self, spec: &BoostSpec, trees: &[BoostTree]) -> Self {
-        let grown = u32::try_from(trees.len() / spec.outputs()).unwrap_or(u32::MAX);
+        let grown = count_iterations(spec, trees);
         let (cuts, base, trees) = (self.cuts.clone(), self.base, trees.to_vec());
         let mut next =
             Self { round: spec.first_round(grown), cuts, base, trees, ..Self::default() };
@@ -586,6 +394,11 @@ impl Boost {
     /// Trees that grow no more, and those that do.
     #[must_use]
     pub fn grown(&self, spec: &BoostSpec) -> (&[BoostTree], &[BoostTree]) {
+        if spec.is_staggered() {
+            let oldest =
+                self.open.first().map(|(tree, _)| *tree as usize / spec.outputs() * spec.outputs());
+            return self.trees.split_at(oldest.unwrap_or(usize::MAX).min(self.trees.len()));
+        }
         let growing = if self.round < spec.growing_rounds() { spec.outputs() } else { 0 };
         self.trees.split_at(self.trees.len().saturating_sub(growing))
     }
@@ -599,6 +412,11 @@ impl Boost {
         let count = best.map_or(grown.len(), |best| best.trees as usize * spec.outputs());
         grown.get(..count).unwrap_or(grown)
     }
+}
+
+/// Returns the number of trees of each output.
+fn count_iterations(spec: &BoostSpec, trees: &[BoostTree]) -> u32 {
+    u32::try_from(trees.len() / spec.outputs()).unwrap_or(u32::MAX)
 }
 
 /// A tree whose splits are drawn, and its leaves.
@@ -650,10 +468,13 @@ fn below(rng: &mut ChaCha20Rng, end: u64) -> u64 {
     u64::try_from(product >> 64).unwrap_or(0)
 }
 
-/// Which columns a tree may split; the sums of others are 0.
+/// Which columns a tree may split.
 pub fn tree_columns(spec: &BoostSpec, tree: u32) -> Vec<bool> {
     let count = spec.features().count();
     let mut chosen = vec![true; spec.columns_of_tree().min(count)];
+    if chosen.len() == count {
+        return chosen;
+    }
     chosen.resize(count, false);
     let mut rng = seeded("quorate/boost-columns/1", spec, &tree.to_le_bytes());
     for last in (1..count).rev() {

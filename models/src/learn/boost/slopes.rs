@@ -1,0 +1,150 @@
+//! Implements the gradients and second derivatives of rows, in the whole numbers that parties add up.
+
+use std::collections::HashMap;
+
+use quorate_crypto::merkle::hash_parts;
+use quorate_protocols::payload::SLOPE_BITS;
+use quorate_protocols::workload::BoostSpec;
+
+use super::super::data::{Dataset, real_value};
+use super::{BinnedRows, SCORE_UNIT, probabilities};
+
+/// The gradient and the second derivative of one row.
+pub(super) type RowSlopes = [i32; 2];
+
+/// Returns the slopes of all rows for each output, given their scores by row and output. `keys` are those of [`keys`].
+pub(super) fn compute_slopes(
+    spec: &BoostSpec,
+    iteration: u32,
+    data: &Dataset,
+    (scores, keys): (&[i64], &[u64]),
+) -> Vec<Vec<RowSlopes>> {
+    let rule = Rounding::new(spec, iteration);
+    let weights: Vec<f64> =
+        (0..spec.schema.classes.len()).map(|class| spec.weight(class)).collect();
+    let of_class = |label: u32, class: usize, chance: f64, factor: f64| {
+        let weight = weights.get(label as usize).copied().unwrap_or(1.0);
+        let truth = f64::from(u8::from(label as usize == class));
+        [chance - truth, factor * chance * (1.0 - chance)].map(|slope| weight * slope)
+    };
+    let key = |row: usize| keys.get(row).copied().unwrap_or(0);
+    let rows = data.weighted_labels().map(|(label, _)| label).enumerate();
+    if spec.real.is_some() {
+        let of_row = |((row, label), score): (_, &i64)| {
+            let slope = *score as f64 * SCORE_UNIT - real_value(label) / 2.0;
+            rule.round([slope.clamp(-1.0, 1.0), 1.0], key(row))
+        };
+        return vec![rows.zip(scores).map(of_row).collect()];
+    }
+    if spec.outputs() == 1 {
+        let chances: Vec<f64> = scores.iter().map(|score| chance(*score)).collect();
+        let of_row = |((row, label), chance)| rule.round(of_class(label, 1, chance, 1.0), key(row));
+        return vec![rows.zip(chances).map(of_row).collect()];
+    }
+    let mut slopes = vec![Vec::new(); spec.outputs()];
+    for ((row, label), scores) in rows.zip(scores.chunks_exact(spec.outputs())) {
+        for (class, (slopes, chance)) in slopes.iter_mut().zip(probabilities(scores)).enumerate() {
+            slopes.push(rule.round(of_class(label, class, chance, 2.0), key(row)));
+        }
+    }
+    slopes
+}
+
+/// 1 / n!: the series of e^x, of which so many terms are enough where |x| <= ln 2 / 2.
+const SERIES: [f64; 11] = {
+    let (mut factors, mut n) = ([1.0; 11], 1);
+    while n < factors.len() {
+        factors[n] = factors[n - 1] / n as f64;
+        n += 1;
+    }
+    factors
+};
+
+/// The probability of the second of two classes, as [`positive`](super::positive) to eleven digits: without a call or a
+/// branch, so that processors work out several at a time. Every party finds the same to the bit.
+pub(super) fn chance(score: i64) -> f64 {
+    // Adding it leaves a whole number in the lowest bits.
+    const WHOLE: f64 = 6_755_399_441_055_744.0;
+    const LN_2: [f64; 2] = [0.693_147_180_369_123_8, 1.908_214_929_270_587_7e-10];
+    let power = (-(score as f64) * SCORE_UNIT).clamp(-700.0, 700.0);
+    let shifted = power * core::f64::consts::LOG2_E + WHOLE;
+    let whole = shifted - WHOLE;
+    let rest = power - whole * LN_2[0] - whole * LN_2[1];
+    let series = SERIES.iter().rev().fold(0.0, |sum, factor| sum * rest + factor);
+    let scale = f64::from_bits((shifted.to_bits().wrapping_add(1023)) << 52);
+    1.0 / (1.0 + series * scale)
+}
+
+/// How slopes become whole numbers: to the nearest one, or where they [share a word](quorate_protocols::payload::pair) up or down by lot. Their units are
+/// then so large that the nearest one would be 0 for most rows of a common class; by lot nothing is lost on average.
+///
+/// The lot is a matter of the tree and of a row's values, not of its place, so that it makes no difference which party has the
+/// row; of equal rows of a party each has its own.
+struct Rounding {
+    /// Of slopes that share a word.
+    bits: u8,
+    unit: f64,
+    tree: u64,
+}
+
+impl Rounding {
+    fn new(spec: &BoostSpec, iteration: u32) -> Self {
+        let bits = if spec.pair_bits > 0 { u32::from(spec.pair_bits) } else { SLOPE_BITS };
+        let (unit, tree) = (f64::from(1u32 << bits), mixed(u64::from(iteration) ^ spec.seed));
+        Self { bits: spec.pair_bits, unit, tree }
+    }
+
+    /// Rounds the slopes of a row, each at most 1.
+    #[inline]
+    #[expect(clippy::cast_possible_truncation, reason = "derivatives are at most 1")]
+    fn round(&self, slopes: [f64; 2], key: u64) -> RowSlopes {
+        let scaled = slopes.map(|slope| slope * self.unit);
+        if self.bits == 0 {
+            return scaled.map(|slope| slope.round_ties_even() as i32);
+        }
+        let drawn = mixed(key ^ self.tree);
+        let lot = |bits: u64| f64::from(bits as u32) / (1u64 << 32) as f64;
+        // Above 0 a cast rounds down, without a call for every row.
+        let above = f64::from(1 << SLOPE_BITS);
+        let down = |sum: f64| (sum + above) as i32 - (1 << SLOPE_BITS);
+        [down(scaled[0] + lot(drawn >> 32)), down(scaled[1] + lot(drawn))]
+    }
+}
+
+/// What the lots of rows are drawn from.
+pub(super) fn keys(binned: &BinnedRows, data: &Dataset) -> Vec<u64> {
+    let mut alike: HashMap<u64, u64> = HashMap::new();
+    let key = |(row, label): (&[u16], &u32)| {
+        let first = mixed(u64::from(*label));
+        let values = row.iter().fold(first, |key, value| mixed(key ^ u64::from(*value)));
+        let before = alike.entry(values).or_default();
+        *before += 1;
+        values.wrapping_mul(*before)
+    };
+    binned.rows().zip(&data.labels).map(key).collect()
+}
+
+/// The mixing function of SplitMix64 (Steele, Lea, Flood, OOPSLA 2014).
+const fn mixed(mut number: u64) -> u64 {
+    number = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    number = (number ^ (number >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    number = (number ^ (number >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    number ^ (number >> 31)
+}
+
+/// A number from 0 to 1 that is drawn for a row: a matter of its values, not of its party.
+pub(super) fn draw(what: &str, seed: &[u8], values: &[u8], label: u32) -> f64 {
+    let drawn = hash_parts(what, &[seed, values, &label.to_le_bytes()]);
+    let number = drawn.0.first_chunk::<4>().map_or(0, |bytes| u32::from_le_bytes(*bytes));
+    f64::from(number) * 2f64.powi(-32)
+}
+
+/// Whether a tree sees a row.
+pub(super) fn is_seen(spec: &BoostSpec, iteration: u32, row: &[u16], label: u32) -> bool {
+    if spec.row_share >= 1.0 {
+        return true;
+    }
+    let values: Vec<u8> = row.iter().flat_map(|value| value.to_le_bytes()).collect();
+    let seed = [spec.seed.to_le_bytes(), u64::from(iteration).to_le_bytes()].concat();
+    draw("quorate/boost-rows/1", &seed, &values, label) < spec.row_share
+}

@@ -1,0 +1,186 @@
+//! Implements the order in which boosted trees grow: which levels of which trees each round opens.
+//!
+//! In the staggered order a tree begins in every round, and uses gradients that know the earlier trees only as far as they have
+//! grown. Asynch-SGBDT (Cheng et al., arXiv 1804.04659) also grows trees on such late gradients.
+
+use core::ops::Range;
+
+use super::{BoostSpec, SEQUENTIAL_EDITION, Splits};
+
+/// What a round of boosting opens.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BoostStep {
+    /// Rows by bucket of each number, and by class or bucket of the target.
+    Sketch,
+    /// Rows by the cells into which the sketch has cut each number.
+    Cells,
+    /// Sums for one level of each growing tree. The number is the level of the oldest tree, from 0.
+    Level(u32),
+    /// Held-out rows alone.
+    Last,
+}
+
+impl BoostSpec {
+    /// Returns whether several trees grow at the same time, one level apart.
+    #[must_use]
+    pub const fn is_staggered(&self) -> bool {
+        self.edition > SEQUENTIAL_EDITION && matches!(self.splits, Splits::Best)
+    }
+
+    /// Returns the number of rounds that one tree takes.
+    pub(super) const fn tree_rounds(&self) -> u32 {
+        match self.splits {
+            Splits::Best if self.depth > 0 => self.depth,
+            _ => 1,
+        }
+    }
+
+    /// Returns the maximum number of trees of each output that grow at the same time.
+    #[must_use]
+    pub const fn trees_at_a_time(&self) -> u32 {
+        if self.is_staggered() { self.tree_rounds() } else { 1 }
+    }
+
+    /// Returns the number of rounds from the beginning of one tree to the beginning of the next.
+    const fn stride(&self) -> u32 {
+        self.tree_rounds() / self.trees_at_a_time()
+    }
+
+    /// Returns the number of rounds before the first tree.
+    const fn sketches(&self) -> u32 {
+        match (self.sketch, self.edition) {
+            (false, _) => 0,
+            (true, 1) => 1,
+            (true, _) => 2,
+        }
+    }
+
+    /// The first round of a tree of each output.
+    #[must_use]
+    pub const fn first_round(&self, tree: u32) -> u32 {
+        tree.saturating_mul(self.stride()).saturating_add(self.sketches())
+    }
+
+    /// Rounds until all trees are grown.
+    #[must_use]
+    pub const fn growing_rounds(&self) -> u32 {
+        self.first_round(self.trees).saturating_add(self.trees_at_a_time() - 1)
+    }
+
+    /// Rounds: the sketches, those of the trees, and one for held-out rows.
+    #[must_use]
+    pub const fn rounds(&self) -> u32 {
+        self.growing_rounds().saturating_add((self.held_out_permille > 0) as u32)
+    }
+
+    /// Returns the trees of each output that grow in a round. All earlier trees are complete.
+    #[must_use]
+    pub const fn growing(&self, round: u32) -> Range<u32> {
+        let Some(time) = round.checked_sub(self.sketches()) else { return 0..0 };
+        let begun = (time / self.stride()).saturating_add(1);
+        let complete = begun.saturating_sub(self.trees_at_a_time());
+        let trees = self.trees;
+        (if complete < trees { complete } else { trees })..(if begun < trees {
+            begun
+        } else {
+            trees
+        })
+    }
+
+    /// What a round opens, and how many trees of each output were grown before it.
+    #[must_use]
+    pub const fn step(&self, round: u32) -> (BoostStep, u32) {
+        if round < self.sketches() {
+            return (if round == 0 { BoostStep::Sketch } else { BoostStep::Cells }, 0);
+        }
+        if round >= self.growing_rounds() {
+            return (BoostStep::Last, self.trees);
+        }
+        let oldest = self.growing(round).start;
+        (BoostStep::Level(round - self.first_round(oldest)), oldest)
+    }
+
+    /// Returns whether a round counts the validation rows: before the first tree, and whenever another tree is complete.
+    #[must_use]
+    pub const fn validates_in(&self, round: u32) -> bool {
+        let has_new_tree = self.growing(round).start > self.growing(round.saturating_sub(1)).start;
+        self.held_out_permille > 0 && (round == self.sketches() || has_new_tree)
+    }
+
+    /// Returns the number of words that the histograms of a round can take.
+    #[must_use]
+    pub fn count_histogram_words(&self, round: u32) -> u64 {
+        let nodes =
+            self.growing(round).map(|tree| self.opened_nodes(round - self.first_round(tree)));
+        let words = self.count_node_cells().saturating_mul(self.pair_words() as u64);
+        nodes.sum::<u64>().saturating_mul(words)
+    }
+
+    /// Returns the number of words of the longest round after the sketches.
+    pub(super) fn count_widest_round(&self) -> u64 {
+        let deepest = self.first_round(0).saturating_add(self.tree_rounds() - 1);
+        self.count_histogram_words(deepest).saturating_add(self.held_out_cells())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::summed::Summed as _;
+    use crate::workload::{Column, ColumnKind, Schema};
+
+    fn all_shapes() -> Vec<BoostSpec> {
+        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+        let columns = vec![Column { name: "x".into(), kind }];
+        let classes = vec!["0".into(), "1".into()];
+        let plain = BoostSpec::default_for(Schema { columns, target: "t".into(), classes });
+        let mut shapes = Vec::new();
+        for (edition, splits) in
+            [(1, Splits::Best), (2, Splits::Best), (3, Splits::Best), (3, Splits::Random)]
+        {
+            for (trees, depth) in [(1, 1), (1, 6), (3, 6), (6, 6), (7, 6), (20, 1), (100, 6)] {
+                shapes.push(BoostSpec {
+                    edition,
+                    splits,
+                    trees,
+                    depth,
+                    held_out_permille: 100,
+                    ..plain.clone()
+                });
+            }
+        }
+        shapes
+    }
+
+    #[test]
+    fn every_level_and_every_validation_is_opened_once() {
+        for spec in all_shapes() {
+            let (mut levels, mut validated) = (Vec::new(), Vec::new());
+            for round in 0..spec.rounds() {
+                levels
+                    .extend(spec.growing(round).map(|tree| (tree, round - spec.first_round(tree))));
+                validated.extend(spec.validates_in(round).then(|| spec.step(round).1));
+            }
+            levels.sort_unstable();
+            let all = (0..spec.trees)
+                .flat_map(|tree| (0..spec.tree_rounds()).map(move |level| (tree, level)));
+            assert!(levels.into_iter().eq(all), "{spec:?}");
+            assert!(validated.into_iter().eq(0..=spec.trees), "{spec:?}");
+            if (spec.trees, spec.edition, spec.splits) == (100, 3, Splits::Best) {
+                assert_eq!(spec.growing_rounds(), 107);
+            }
+        }
+    }
+
+    #[test]
+    fn the_rounds_that_are_checked_have_every_payload() {
+        for spec in all_shapes() {
+            let checked: Vec<_> =
+                spec.distinct_rounds().into_iter().map(|round| spec.payload(round)).collect();
+            for round in 0..spec.rounds() {
+                assert!(checked.contains(&spec.payload(round)), "{round} of {spec:?}");
+                assert!(spec.count_histogram_words(round) <= spec.count_widest_round());
+            }
+        }
+    }
+}
