@@ -117,6 +117,35 @@ impl FixedPoint {
         Ok(out)
     }
 
+    /// Appends what [`FixedPoint::encode_within`] returns to `out`, in a loop without branches that takes several values at a time.
+    /// Returns false if a value has no code or the codes are too large for this loop. The caller then discards `out`.
+    #[must_use]
+    pub fn try_encode_into(
+        self,
+        values: impl Iterator<Item = f64>,
+        factor: i64,
+        out: &mut Vec<i64>,
+    ) -> bool {
+        let (clip, scale, factor) = (self.clip, self.scale(), factor as f64);
+        let most = (clip * scale).floor();
+        if self.check().is_err() || most * factor.abs().max(1.0) >= SMALL {
+            return false;
+        }
+        let mut is_within = true;
+        out.extend(values.map(|value| {
+            // NaN is within nothing.
+            is_within &= value.abs() <= clip;
+            // The bounds are whole, so clamping before the rounding equals clamping after it.
+            let scaled = value * scale;
+            let scaled = if scaled < most { scaled } else { most };
+            let scaled = if scaled > -most { scaled } else { -most };
+            // The product is exact. Beside LARGE, the low bits of a real are those of the whole number.
+            let product = ((scaled + LARGE) - LARGE) * factor;
+            (product + LARGE).to_bits().wrapping_sub(LARGE.to_bits()).cast_signed()
+        }));
+        is_within
+    }
+
     /// Encodes one value, clipped to +-clip.
     ///
     /// # Errors
@@ -168,11 +197,14 @@ impl FixedPoint {
     }
 }
 
+/// Beside a number so large no fraction has room: processors round it away without a call.
+const LARGE: f64 = 1.5 * (1u64 << 52) as f64;
+/// Exclusive bound on the magnitudes that [`LARGE`] rounds.
+const SMALL: f64 = (1u64 << 51) as f64;
+
 /// The nearest whole number, ties to even.
 fn nearest(x: f64) -> f64 {
-    /// Beside a number so large no fraction has room: processors round it away without a call.
-    const LARGE: f64 = 1.5 * (1u64 << 52) as f64;
-    if x.abs() < (1u64 << 51) as f64 { (x + LARGE) - LARGE } else { x.round_ties_even() }
+    if x.abs() < SMALL { (x + LARGE) - LARGE } else { x.round_ties_even() }
 }
 
 /// Bits, sign included, of a ring in which `terms` values of magnitude at most `max` can be summed.
@@ -223,6 +255,21 @@ pub fn from_ring(bytes: &[u8], ring: Ring, out: &mut Vec<i64>) -> Result<(), Cod
         }
     }
     Ok(())
+}
+
+/// Returns the largest magnitude among the signed integers of little-endian ring words.
+#[must_use]
+pub fn find_largest(bytes: &[u8], ring: Ring) -> u64 {
+    match ring {
+        Ring::Z32 => {
+            let words = bytes.as_chunks().0.iter().map(|word| i32::from_le_bytes(*word));
+            u64::from(words.map(i32::unsigned_abs).fold(0, u32::max))
+        }
+        Ring::Z64 => {
+            let words = bytes.as_chunks().0.iter().map(|word| i64::from_le_bytes(*word));
+            words.map(i64::unsigned_abs).fold(0, u64::max)
+        }
+    }
 }
 
 /// `num / den` rounded to the nearest integer, ties to even; `None` when `den` is 0 or the result
@@ -402,6 +449,33 @@ mod tests {
             let twice = 2 * (num - q * den);
             prop_assert!(twice.abs() <= den);
             prop_assert!(twice.abs() < den || q % 2 == 0);
+        }
+    }
+
+    #[test]
+    fn the_loop_without_branches_gives_the_same_codes() {
+        let code = FixedPoint { frac_bits: 4, clip: 3.3 };
+        // Steps of 1/64 include every tie; the clip itself rounds beyond the largest code.
+        let steps = (-211..=211).map(|step: i32| f64::from(step) / 64.0);
+        let values: Vec<f64> = steps.chain([3.3, -3.3, -0.0]).collect();
+        for factor in [1, 7, 1 << 40] {
+            let mut codes = Vec::new();
+            assert!(code.try_encode_into(values.iter().copied(), factor, &mut codes));
+            assert_eq!(Ok(codes), code.encode_within(values.iter().copied(), factor));
+        }
+        for (value, factor) in [(3.31, 1), (f64::NAN, 1), (f64::NEG_INFINITY, 1), (1.0, 1 << 50)] {
+            assert!(!code.try_encode_into([0.0, value, 0.0].into_iter(), factor, &mut Vec::new()));
+        }
+    }
+
+    #[test]
+    fn the_largest_magnitude_is_found_in_both_rings() {
+        for (ring, least) in [(Ring::Z32, i64::from(i32::MIN)), (Ring::Z64, i64::MIN)] {
+            for (values, largest) in [([3, -9, 8], 9), ([0, least, 1], least.unsigned_abs())] {
+                let mut bytes = Vec::new();
+                to_ring(&values, ring, &mut bytes);
+                assert_eq!(find_largest(&bytes, ring), largest);
+            }
         }
     }
 }

@@ -100,10 +100,8 @@ fn real(value: f64) -> u64 {
 /// A whole number by the bits of the same real, if there is one; else by the nearest and what is missing to it.
 fn whole(value: i64) -> u64 {
     let nearest = value as f64;
-    #[expect(clippy::cast_possible_truncation, reason = "at most 2^63")]
-    let missing = i128::from(value) - nearest as i128;
-    #[expect(clippy::cast_possible_truncation, reason = "a few bits")]
-    let missing = missing as i64;
+    #[expect(clippy::cast_possible_truncation, reason = "whole; 2^63 saturates, and is corrected")]
+    let missing = value - nearest as i64 - i64::from(nearest >= i64::MAX as f64);
     real(nearest) ^ missing.cast_unsigned()
 }
 

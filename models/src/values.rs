@@ -372,33 +372,24 @@ impl VectorValues<'_> {
             let given = self.contribution(job, rows).map_err(|error| Unfit::new(error, self))?;
             return Ok(EncodedVector::Values(given, VectorDigest::of(self)));
         }
-        let expected = job.workload.vector_len().unwrap_or(0);
-        let mut fault = (self.len() as u64 != expected)
-            .then_some(ValueError::Length { expected, got: self.len() });
-        let counted = if job.workload.max_abs().is_some() { 1 } else { rows };
-        let mut out = plaintext_head(job, counted, self.len());
-        let (mut naming, mut has_root) = (Naming::default(), true);
-        for (index, part) in self.blocks().enumerate() {
-            let given = part.body(job, rows).unwrap_or_else(|error| {
-                fault.get_or_insert(error.after(index * BLOCK));
-                let body = part.unlimited_body(job, rows);
-                has_root &= fit_ring(&body, job.ring);
-                Contribution { rows, body }
-            });
-            to_ring(&given.body, job.ring, &mut out);
-            naming.add(&part);
+        let mut encoder = VectorEncoder::new(job, rows, self.len());
+        self.blocks().for_each(|block| encoder.add(&block));
+        encoder.finish(layout)
+    }
+
+    /// Puts what [`VectorValues::body`] returns for the reals of an exact mean into `codes`. Returns false for any other values.
+    fn try_encode_reals(&self, job: &Manifest, rows: u64, codes: &mut Vec<i64>) -> bool {
+        if job.workload.max_abs().is_some() || !(1..=job.workload.max_rows()).contains(&rows) {
+            return false;
         }
-        let weight = i64::try_from(counted).unwrap_or(i64::MAX);
-        let bits =
-            (0..job.workload.layout_words()).map(|bit| i64::from(layout >> bit & 1) * weight);
-        to_ring(&bits.collect::<Vec<_>>(), job.ring, &mut out);
-        let numbers = naming.finish();
-        match fault {
-            None => Ok(EncodedVector::Plaintext(out, numbers)),
-            Some(error) => {
-                let root = has_root.then(|| plaintext_root(&out));
-                Err(Unfit { why: error.into(), numbers, root })
+        let (code, factor) = (job.code, i64::try_from(rows).unwrap_or(i64::MAX));
+        codes.clear();
+        match self {
+            Self::Integers(_) => false,
+            Self::Singles(values) => {
+                code.try_encode_into(values.iter().map(|value| f64::from(*value)), factor, codes)
             }
+            Self::Doubles(values) => code.try_encode_into(values.iter().copied(), factor, codes),
         }
     }
 
@@ -445,6 +436,71 @@ impl VectorValues<'_> {
             })
         };
         (0..self.len()).map(one).collect()
+    }
+}
+
+/// Makes the plaintext of an exact job from a vector that comes in blocks of [`BLOCK`] numbers, of which the last may be shorter.
+pub(crate) struct VectorEncoder<'a> {
+    job: &'a Manifest,
+    rows: u64,
+    /// Rows that the plaintext counts.
+    counted: u64,
+    /// Values so far.
+    len: usize,
+    out: Zeroizing<Vec<u8>>,
+    /// The codes of the last block.
+    codes: Zeroizing<Vec<i64>>,
+    naming: Naming,
+    /// The first reason why the vector does not fit.
+    fault: Option<ValueError>,
+    has_root: bool,
+}
+
+impl<'a> VectorEncoder<'a> {
+    /// Returns an encoder for `len` values with `rows` behind them.
+    pub(crate) fn new(job: &'a Manifest, rows: u64, len: usize) -> Self {
+        let expected = job.workload.vector_len().unwrap_or(0);
+        let fault = (len as u64 != expected).then_some(ValueError::Length { expected, got: len });
+        let counted = if job.workload.max_abs().is_some() { 1 } else { rows };
+        let out = plaintext_head(job, counted, len);
+        let (codes, naming) =
+            (Zeroizing::new(Vec::with_capacity(len.min(BLOCK))), Naming::default());
+        Self { job, rows, counted, len: 0, out, codes, naming, fault, has_root: true }
+    }
+
+    /// Takes the next block.
+    pub(crate) fn add(&mut self, block: &VectorValues<'_>) {
+        let (job, rows) = (self.job, self.rows);
+        if block.try_encode_reals(job, rows, &mut self.codes) {
+            to_ring(&self.codes, job.ring, &mut self.out);
+        } else {
+            let given = block.body(job, rows).unwrap_or_else(|error| {
+                self.fault.get_or_insert(error.after(self.len));
+                let body = block.unlimited_body(job, rows);
+                self.has_root &= fit_ring(&body, job.ring);
+                Contribution { rows, body }
+            });
+            to_ring(&given.body, job.ring, &mut self.out);
+        }
+        self.naming.add(block);
+        self.len += block.len();
+    }
+
+    /// Returns the plaintext, which ends with the hash of the vector's `layout` if the job matches names.
+    pub(crate) fn finish(self, layout: u32) -> Result<EncodedVector, Unfit> {
+        let Self { job, counted, mut out, naming, fault, has_root, .. } = self;
+        let weight = i64::try_from(counted).unwrap_or(i64::MAX);
+        let bits =
+            (0..job.workload.layout_words()).map(|bit| i64::from(layout >> bit & 1) * weight);
+        to_ring(&bits.collect::<Vec<_>>(), job.ring, &mut out);
+        let numbers = naming.finish();
+        match fault {
+            None => Ok(EncodedVector::Plaintext(out, numbers)),
+            Some(error) => {
+                let root = has_root.then(|| plaintext_root(&out));
+                Err(Unfit { why: error.into(), numbers, root })
+            }
+        }
     }
 }
 

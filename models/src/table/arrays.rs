@@ -4,13 +4,16 @@ use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
+use quorate_protocols::job::Manifest;
+
 use super::FileFault;
-use super::vectors::FileVector;
+use super::vectors::{EncodedLine, FileVector};
+use crate::values::VectorEncoder;
 
 /// How a NumPy file begins.
 const NUMPY: &[u8] = b"\x93NUMPY";
-/// Bytes read at a time: a multiple of the size of every number.
-const BLOCK: usize = 1 << 20;
+/// Bytes read at a time. They stay in the processor's cache, and hold whole blocks of the encoder for every size of number.
+const BLOCK: usize = 4 * size_of::<f64>() * crate::numbers::BLOCK;
 /// Most bytes of a NumPy file's header; those of plain arrays have about a hundred.
 const MAX_HEADER: usize = 64 << 10;
 
@@ -100,21 +103,55 @@ impl Array {
         if self.left == 0 {
             return Ok(None);
         }
-        // The file was measured, so no more is asked for than it has.
-        let too_long = || FileFault::new("a vector does not fit into memory");
-        let len = usize::try_from(self.len).map_err(|_| too_long())?;
-        let mut numbers = match (self.number.kind, self.number.bytes) {
-            (ArrayType::Real, 4) => FileVector::Singles(Vec::with_capacity(len)),
-            (ArrayType::Real, _) => FileVector::Doubles(Vec::with_capacity(len)),
-            _ => FileVector::Integers(Vec::with_capacity(len)),
-        };
-        let mut rest = len.checked_mul(self.number.bytes).ok_or_else(too_long)?;
+        let mut numbers = self.number.allocate(self.count()?);
+        let place = self.read_row(&mut numbers, |_| {})?;
+        Ok(Some((place, numbers)))
+    }
+
+    /// Encodes the next vector for an exact job while it is read, so that its numbers are never in memory together.
+    pub(super) fn encode_next(
+        &mut self,
+        job: &Manifest,
+        rows: u64,
+    ) -> Result<Option<EncodedLine>, FileFault> {
+        if self.left == 0 {
+            return Ok(None);
+        }
+        let len = self.count()?;
+        let mut encoder = VectorEncoder::new(job, rows, len);
+        let mut numbers = self.number.allocate(len.min(BLOCK / self.number.bytes));
+        let line = self.read_row(&mut numbers, |numbers| {
+            numbers.values().blocks().for_each(|block| encoder.add(&block));
+            match numbers {
+                FileVector::Integers(values) => values.clear(),
+                FileVector::Singles(values) => values.clear(),
+                FileVector::Doubles(values) => values.clear(),
+            }
+        })?;
+        Ok(Some(EncodedLine { line, len, given: encoder.finish(0) }))
+    }
+
+    /// Returns the numbers of a vector. The file was measured, so no more is asked for than it has.
+    fn count(&self) -> Result<usize, FileFault> {
+        let len = usize::try_from(self.len).ok();
+        len.filter(|len| len.checked_mul(self.number.bytes).is_some())
+            .ok_or_else(|| FileFault::new("a vector does not fit into memory"))
+    }
+
+    /// Appends the next vector to `numbers`, calls `each` after every block of the file, and returns the row.
+    fn read_row(
+        &mut self,
+        numbers: &mut FileVector,
+        mut each: impl FnMut(&mut FileVector),
+    ) -> Result<u64, FileFault> {
+        let mut rest = self.count()? * self.number.bytes;
         let mut block = vec![0; rest.min(BLOCK)];
         let mut fits = true;
         while rest > 0 {
             let (now, _) = block.split_at_mut(rest.min(BLOCK));
             self.file.read_exact(now)?;
-            fits &= self.number.read(now, &mut numbers);
+            fits &= self.number.read(now, numbers);
+            each(numbers);
             rest -= now.len();
         }
         let place = self.next;
@@ -122,11 +159,20 @@ impl Array {
         if !fits {
             return Err(FileFault::new(format!("row {place} has a number beyond 2^63")));
         }
-        Ok(Some((place, numbers)))
+        Ok(place)
     }
 }
 
 impl Number {
+    /// Returns an empty vector with room for `len` such numbers.
+    fn allocate(self, len: usize) -> FileVector {
+        match (self.kind, self.bytes) {
+            (ArrayType::Real, 4) => FileVector::Singles(Vec::with_capacity(len)),
+            (ArrayType::Real, _) => FileVector::Doubles(Vec::with_capacity(len)),
+            _ => FileVector::Integers(Vec::with_capacity(len)),
+        }
+    }
+
     /// Appends the numbers in `bytes`; false when one is too large.
     fn read(self, bytes: &[u8], to: &mut FileVector) -> bool {
         let little = !self.big_endian;

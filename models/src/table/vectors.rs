@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use quorate_protocols::job::Manifest;
+
 use super::arrays::Array;
 use super::column::{Cell, CellStore};
 use super::input::{ByteInput, FileKind, TableSource};
@@ -10,7 +12,7 @@ use super::records::{self, CsvRecord, RecordCells, Records};
 use super::{FileFault, ReadOptions, column, file_name, name_key, number, place_of};
 use crate::learn::LearnError;
 use crate::numbers::VectorDigest;
-use crate::values::{Unfit, VectorValues};
+use crate::values::{EncodedVector, Unfit, VectorValues};
 
 /// The numbers of one vector, as their file has them.
 pub enum FileVector {
@@ -27,6 +29,16 @@ impl FileVector {
             Self::Doubles(values) => VectorValues::Doubles(values),
         }
     }
+}
+
+/// One vector of a file, encoded for a job.
+pub struct EncodedLine {
+    /// Its line or row, from 1.
+    pub line: u64,
+    /// The number of its values.
+    pub len: usize,
+    /// What [`VectorValues::give`] returns for it.
+    pub given: Result<EncodedVector, Unfit>,
 }
 
 /// Vectors, read one after the other.
@@ -183,14 +195,38 @@ impl VectorFile {
                 .next(first, &WHOLE)
                 .map(|next| next.map(|(line, values)| (line, FileVector::Integers(values)))),
         };
-        next.map_err(|fault| {
-            let unread = match &mut self.source {
-                VectorReader::Lines(lines) => lines.unread.take(),
-                VectorReader::Array(_) => None,
-            };
-            let numbers = unread.unwrap_or_else(|| VectorDigest::of_texts(std::iter::empty()));
-            Unfit { why: fault.within(&self.name).into(), numbers, root: None }
-        })
+        next.map_err(|fault| self.explain(fault))
+    }
+
+    /// As [`VectorFile::next`], and encodes the vector for a job, with `rows` behind it.
+    ///
+    /// # Errors
+    /// As [`VectorFile::next`].
+    pub fn encode_next(
+        &mut self,
+        first: bool,
+        job: &Manifest,
+        rows: u64,
+    ) -> Result<Option<EncodedLine>, Unfit> {
+        let is_exact = job.privacy.noise().is_none() && job.workload.vector_len().is_some();
+        if is_exact && let VectorReader::Array(array) = &mut self.source {
+            let next = array.encode_next(job, rows);
+            return next.map_err(|fault| self.explain(fault));
+        }
+        Ok(self.next(first, job.workload.has_reals())?.map(|(line, numbers)| {
+            let values = numbers.values();
+            EncodedLine { line, len: values.len(), given: values.give(job, rows) }
+        }))
+    }
+
+    /// Returns the error for a vector that cannot be read.
+    fn explain(&mut self, fault: FileFault) -> Unfit {
+        let unread = match &mut self.source {
+            VectorReader::Lines(lines) => lines.unread.take(),
+            VectorReader::Array(_) => None,
+        };
+        let numbers = unread.unwrap_or_else(|| VectorDigest::of_texts(std::iter::empty()));
+        Unfit { why: fault.within(&self.name).into(), numbers, root: None }
     }
 }
 
