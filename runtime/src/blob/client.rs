@@ -1,21 +1,27 @@
 //! Moving bulk objects over HTTP.
 //!
-//! An upload to `BASE` is: `POST BASE` with an [`UploadStart`], answered by [`MissingChunks`]; `PUT
-//! BASE/chunks/I` for each missing chunk, raw; `GET BASE/missing` to see that none is left; `POST
-//! BASE/complete`, whose answer is the receiver's receipt. An object of at most [`WHOLE_BYTES`] goes in one
-//! request, `PUT BASE` with the header and all bytes. A download is `GET BASE/leaves`, for more than one chunk,
-//! and `GET BASE/chunks/I`. Every step may be repeated.
+//! An upload is one request, `PUT BASE` with a [streamed message](super::BlobStream), whose answer is the receiver's receipt.
+//! If that request breaks, or if a proxy or an earlier version rejects its length, the upload continues in chunks: `POST BASE`
+//! with an [`UploadStart`], answered by [`MissingChunks`]; `PUT BASE/chunks/I` for each missing chunk, raw; `GET BASE/missing`
+//! to see that none is left; `POST BASE/complete` for the receipt.
+//!
+//! A download is one request, too: `GET BASE/leaves?chunks=true`, or `GET BASE/chunks/0` for a single chunk. Chunks that the
+//! answer lacks are fetched with `GET BASE/chunks/I`. Every step may be repeated.
 
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use quorate_crypto::merkle::chunk_count;
-use reqwest::{Method, RequestBuilder, Response};
+use reqwest::header::CONTENT_LENGTH;
+use reqwest::{Body, Method, RequestBuilder, Response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{BRIEF_BYTES, Blob, BlobError, BlobInfo, BlobReader, PartialUpload, WHOLE_BYTES};
+use super::{
+    BRIEF_BYTES, Blob, BlobError, BlobInfo, BlobReader, BlobStream, PartialUpload, StreamedBody,
+    WHOLE_BYTES,
+};
 use crate::connections::Requests;
 use crate::store::Blobs;
 use crate::transport::{asked_wait, is_later, is_unrouted};
@@ -116,18 +122,22 @@ pub async fn upload(
     how: &Transfer,
 ) -> Result<Bytes, BlobError> {
     let blob = reader.bulk();
-    if blob.info().is_short() {
-        let whole =
-            UploadStart { header: header.to_vec(), leaves: reader.chunk(0).await?.to_vec() };
-        let whole = Bytes::from(whole.encode()?);
-        let put = || client.request(Method::PUT, base_url).body(whole.clone());
-        match send(how, put, MAX_ANSWER_BYTES).await {
-            // A receiver of an earlier version takes chunks only, or only less at once.
-            Err(BlobError::Refused { status: 405 | 413, .. }) => {}
-            // Its rejection may be lost with the connection.
-            Err(BlobError::Transport(_)) if blob.info().len > BRIEF_BYTES as u64 => {}
+    let info = blob.info();
+    if info.len > 0 && client.takes_whole(base_url, info.len) {
+        match upload_whole(client, base_url, header, reader, how).await {
+            // A proxy limits bodies, or a receiver of an earlier version takes less at once.
+            Err(BlobError::Refused { status: 405 | 411 | 413, .. }) => {
+                client.note_too_long(base_url, info.len);
+            }
+            // The body was cut, or another request is storing the same chunks.
+            Err(BlobError::Refused { status: 400 | 409, .. }) if !info.is_short() => {}
+            // A rejection of the length may be lost with the connection.
+            Err(BlobError::Transport(_)) if info.len > BRIEF_BYTES as u64 => {}
             done => return done,
         }
+    }
+    if !info.is_short() {
+        client.note_begun(base_url);
     }
     let opening = UploadStart { header: header.to_vec(), leaves: blob.leaf_bytes() };
     let opening = Bytes::from(opening.encode()?);
@@ -142,6 +152,30 @@ pub async fn upload(
             done => return done,
         }
     }
+}
+
+/// Sends an object in one request. A long object gets one attempt, because the next attempt sends only the missing chunks.
+async fn upload_whole(
+    client: &impl Requests,
+    base_url: &str,
+    header: &[u8],
+    reader: &BlobReader,
+    how: &Transfer,
+) -> Result<Bytes, BlobError> {
+    let start = UploadStart { header: header.to_vec(), leaves: Vec::new() }.encode()?;
+    if reader.bulk().info().is_short() {
+        let chunk = reader.chunk(0).await?;
+        let whole = Bytes::from([&start[..], &chunk[..]].concat());
+        let put = || client.request(Method::PUT, base_url).body(whole.clone());
+        return send(how, put, MAX_ANSWER_BYTES).await;
+    }
+    let put = || {
+        let StreamedBody { len, parts } = StreamedBody::after(start.clone(), reader);
+        let request = client.request(Method::PUT, base_url).header(CONTENT_LENGTH, len);
+        request.body(Body::wrap_stream(parts))
+    };
+    let once = Transfer { attempts: 1, ..how.clone() };
+    send(&once, put, MAX_ANSWER_BYTES).await
 }
 
 async fn upload_once(
@@ -209,18 +243,16 @@ pub async fn download(
         let whole = Blob::parse_whole(*expected, &send(how, ask, most).await?)?;
         return Ok(BlobReader::new(blobs, namespace, whole));
     }
-    let leaves = match chunk_count(expected.len) {
-        // The only leaf is the root.
-        1 => Bytes::copy_from_slice(&expected.root.0),
-        count => {
-            let len =
-                usize::try_from(count.saturating_mul(32)).map_err(|_| BlobError::LeafCount)?;
+    let spool = match download_whole(client, base_url, expected, (blobs, namespace), how).await? {
+        Some(spool) => spool,
+        None => {
+            let len = chunk_count(expected.len).saturating_mul(32);
+            let len = usize::try_from(len).map_err(|_| BlobError::LeafCount)?;
             let ask = || client.request(Method::GET, &format!("{base_url}/leaves"));
-            send(how, ask, len).await?
+            let blob = Blob::parse(*expected, expected.len, &send(how, ask, len).await?)?;
+            PartialUpload::open(blobs, namespace, blob).await?
         }
     };
-    let blob = Blob::parse(*expected, expected.len, &leaves)?;
-    let spool = PartialUpload::open(blobs, namespace, blob).await?;
     let indices = spool.missing(usize::MAX).into_iter().flat_map(|(from, to)| from..to);
     // As above.
     let fetch = (client.clone(), base_url.to_owned(), spool.clone(), how.clone());
@@ -242,6 +274,36 @@ pub async fn download(
         .try_collect::<()>()
         .await?;
     spool.complete().ok_or(BlobError::BadAnswer)
+}
+
+/// Asks once for the leaves and all chunks of a long object, and returns what has arrived; `None` if not even the leaves have.
+async fn download_whole(
+    client: &impl Requests,
+    base_url: &str,
+    expected: &BlobInfo,
+    (blobs, namespace): (&Blobs, &str),
+    how: &Transfer,
+) -> Result<Option<PartialUpload>, BlobError> {
+    let ask = client.request(Method::GET, &format!("{base_url}/leaves?chunks=true"));
+    let mut stream = match crate::ports::send(ask.timeout(how.timeout)).await {
+        Ok(response) if response.status().is_success() => BlobStream::of_response(response),
+        // The plain request that follows reports the failure, or outlasts it.
+        _ => return Ok(None),
+    };
+    let blob = match stream.read_leaves(*expected).await {
+        Err(BlobError::Transport(_)) => return Ok(None),
+        blob => blob?,
+    };
+    let spool = PartialUpload::open(blobs, namespace, blob).await?;
+    // A download that resumes fetches only the missing chunks.
+    if spool.has(0) {
+        return Ok(Some(spool));
+    }
+    match stream.store(&spool).await {
+        // An earlier version ends its answer after the leaves.
+        Ok(()) | Err(BlobError::Transport(_)) => Ok(Some(spool)),
+        Err(error) => Err(error),
+    }
 }
 
 /// Sends a request until it is answered for good, and reads at most `max` bytes of the answer.

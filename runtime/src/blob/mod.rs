@@ -12,18 +12,19 @@
 mod client;
 mod partial_upload;
 mod reader;
+mod stream;
 mod writer;
 
 use bytes::Bytes;
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, chunk_count, leaf_hash, root};
 use serde::{Deserialize, Serialize};
-use zeroize::Zeroizing;
 
 use crate::store::StoreError;
 
 pub use client::{MAX_ANSWER_BYTES, MissingChunks, Transfer, UploadStart, download, upload};
 pub use partial_upload::PartialUpload;
 pub use reader::BlobReader;
+pub use stream::{BlobStream, MESSAGE_BYTES_HEADER, StreamedBody, WithChunks};
 pub use writer::BlobWriter;
 
 /// Most bytes of an object that lies in the record that names it: one chunk. Beside a file of its own, with two syncs more,
@@ -136,6 +137,22 @@ impl BlobError {
     }
 }
 
+/// Bytes that are wiped when they are dropped, with one fill instead of a write for each byte. The vector's spare capacity must
+/// hold no secret.
+pub struct WipedBytes(pub Vec<u8>);
+
+impl AsRef<[u8]> for WipedBytes {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl Drop for WipedBytes {
+    fn drop(&mut self) {
+        zeroize::zeroize_bytes(&mut self.0);
+    }
+}
+
 /// The name of a bulk object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct BlobInfo {
@@ -198,13 +215,20 @@ impl Blob {
     ///
     /// [`BlobError::OutOfRange`] for none or more than [`WHOLE_BYTES`].
     pub fn of_whole(bytes: &[u8]) -> Result<Self, BlobError> {
+        if bytes.len() > WHOLE_BYTES {
+            return Err(BlobError::OutOfRange);
+        }
+        // Some are plaintexts of a party.
+        Self::of_shared(Bytes::from_owner(WipedBytes(bytes.to_vec())))
+    }
+
+    /// As [`Blob::of_whole`], without a copy. If the bytes are secret, their owner wipes them.
+    fn of_shared(bytes: Bytes) -> Result<Self, BlobError> {
         if !(1..=WHOLE_BYTES).contains(&bytes.len()) {
             return Err(BlobError::OutOfRange);
         }
-        let (len, leaf) = (bytes.len() as u64, leaf_hash(bytes));
-        // Some are plaintexts of a party.
-        let whole = Some(Bytes::from_owner(Zeroizing::new(bytes.to_vec())));
-        Ok(Self { info: BlobInfo { len, root: leaf }, leaves: vec![leaf], whole })
+        let (len, leaf) = (bytes.len() as u64, leaf_hash(&bytes));
+        Ok(Self { info: BlobInfo { len, root: leaf }, leaves: vec![leaf], whole: Some(bytes) })
     }
 
     /// The short object of this name, from bytes that a peer sent.

@@ -4,10 +4,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_crypto::merkle::CHUNK_BYTES;
+use quorate_crypto::merkle::{CHUNK_BYTES, Hash, leaf_hash, root};
 use tokio::sync::OnceCell;
 
-use super::{Blob, BlobError};
+use super::{Blob, BlobError, BlobInfo, WHOLE_BYTES};
 use crate::store::{Blobs, LongFile, StoreError};
 
 /// Reads a bulk object; every chunk is checked each time.
@@ -18,6 +18,8 @@ pub struct BlobReader {
     bulk: Arc<Blob>,
     /// The file of a long object; none in stores of versions that kept its chunks apart.
     file: Arc<OnceCell<Option<LongFile>>>,
+    /// All bytes of a long object that is in no store.
+    memory: Option<Bytes>,
 }
 
 impl BlobReader {
@@ -25,7 +27,33 @@ impl BlobReader {
     #[must_use]
     pub fn new(blobs: &Blobs, namespace: &str, blob: impl Into<Arc<Blob>>) -> Self {
         let (blobs, namespace, blob) = (blobs.clone(), namespace.to_owned(), blob.into());
-        Self { blobs, namespace, bulk: blob, file: Arc::default() }
+        Self { blobs, namespace, bulk: blob, file: Arc::default(), memory: None }
+    }
+
+    /// Returns a reader of bytes that stay in memory. Only a short object can be read again from its record.
+    ///
+    /// # Errors
+    ///
+    /// [`BlobError::OutOfRange`] if there are no bytes.
+    pub async fn in_memory(
+        blobs: &Blobs,
+        namespace: &str,
+        bytes: Bytes,
+    ) -> Result<Self, BlobError> {
+        if bytes.len() <= WHOLE_BYTES {
+            return Ok(Self::new(blobs, namespace, Blob::of_shared(bytes)?));
+        }
+        let shared = bytes.clone();
+        let hash = move || shared.chunks(CHUNK_BYTES).map(leaf_hash).collect::<Vec<Hash>>();
+        let leaves = crate::ports::compute(hash).await.map_err(|_| StoreError::Interrupted)?;
+        let info = BlobInfo { len: bytes.len() as u64, root: root(&leaves) };
+        let blob = Blob { info, leaves, whole: None };
+        Ok(Self { memory: Some(bytes), ..Self::new(blobs, namespace, blob) })
+    }
+
+    /// Returns this reader with the file of its object, which need not have a name.
+    pub(super) fn with_file(self, file: LongFile) -> Self {
+        Self { file: Arc::new(OnceCell::new_with(Some(Some(file)))), ..self }
     }
 
     /// Name and leaves of the object.
@@ -43,6 +71,10 @@ impl BlobReader {
         let (leaf, len) = (self.bulk.leaf(index)?, self.bulk.chunk_len(index)?);
         if let Some(whole) = self.bulk.whole() {
             return Ok(whole.clone());
+        }
+        if let Some(memory) = &self.memory {
+            let start = usize::try_from(index).map_err(|_| BlobError::OutOfRange)? * CHUNK_BYTES;
+            return Ok(memory.slice(start..start + len));
         }
         if let Some(file) = self.file().await? {
             let read = crate::ports::compute(move || file.read(index, len));
@@ -85,6 +117,9 @@ impl BlobReader {
         }
         let size = CHUNK_BYTES as u64;
         let to_usize = |n: u64| usize::try_from(n).map_err(|_| BlobError::OutOfRange);
+        if let Some(memory) = &self.memory {
+            return Ok(memory.slice(to_usize(range.start)?..to_usize(range.end)?));
+        }
         let mut out = Vec::new();
         let mut at = range.start;
         while at < range.end {

@@ -185,3 +185,76 @@ proptest! {
         }
     }
 }
+
+/// Returns a blob as a streamed body, after the header `head`.
+async fn streamed(store: &Store, bytes: &[u8]) -> (BlobInfo, Vec<u8>) {
+    use futures_util::TryStreamExt as _;
+    let reader = BlobReader::new(store.blobs(), "own", written(store, bytes, CHUNK_BYTES).await);
+    let start = UploadStart { header: b"head".to_vec(), leaves: Vec::new() }.encode().unwrap();
+    let StreamedBody { len, parts } = StreamedBody::after(start, &reader);
+    let parts: Vec<Bytes> = parts.try_collect().await.unwrap();
+    let body = parts.concat();
+    assert_eq!(body.len() as u64, len);
+    (reader.bulk().info(), body)
+}
+
+/// Returns a body that arrives in parts of `step` bytes, after its header.
+async fn arriving(body: &[u8], step: usize) -> BlobStream {
+    let parts = body.chunks(step).map(|part| Ok::<_, BlobError>(Bytes::copy_from_slice(part)));
+    let mut stream = BlobStream::new(futures_util::stream::iter(parts.collect::<Vec<_>>()));
+    assert_eq!(stream.read_header(4).await.unwrap(), &b"head"[..]);
+    stream
+}
+
+#[tokio::test]
+async fn a_streamed_blob_is_read_whatever_its_parts_are_and_checked() {
+    let (_dir, store) = open().await;
+    let place = (store.blobs(), "job/key");
+    for (len, step) in [
+        (1, 1),
+        (CHUNK_BYTES, 70_001),
+        (CHUNK_BYTES + 1, 3 * CHUNK_BYTES),
+        (2 * CHUNK_BYTES + 9, 4099),
+    ] {
+        let bytes = sample(len, step as u64);
+        let (info, mut body) = streamed(&store, &bytes).await;
+        let held = arriving(&body, step).await.into_memory(info, place).await.unwrap();
+        let transient = arriving(&body, step).await.into_transient(info, place).await.unwrap();
+        for reader in [held, transient] {
+            assert_eq!(reader.bulk().info(), info);
+            assert!(reader.read_range(0..info.len).await.unwrap() == bytes);
+        }
+        let cut = arriving(&body[..body.len() - 1], step).await.into_memory(info, place).await;
+        assert!(matches!(cut, Err(BlobError::Transport(_))));
+        body.push(0);
+        let long = arriving(&body, step).await.into_memory(info, place).await;
+        assert!(matches!(long, Err(BlobError::BadOpening)));
+        body.pop();
+        *body.last_mut().unwrap() ^= 1;
+        let wrong = arriving(&body, step).await.into_transient(info, place).await;
+        let last = chunk_count(info.len) - 1;
+        assert!(matches!(wrong, Err(BlobError::WrongChunk { index }) if index == last));
+    }
+    let left = std::fs::read_dir(store.blobs().root().unwrap().join("job")).unwrap().count();
+    assert_eq!(left, 0, "a transient blob has a name");
+    let long_header = BlobStream::of_bytes(Bytes::from_static(&[5, 0, 0, 0])).read_header(4).await;
+    assert!(matches!(long_header, Err(BlobError::BadOpening)));
+}
+
+#[tokio::test]
+async fn a_broken_stream_keeps_its_complete_chunks() {
+    let (_dir, store) = open().await;
+    let bytes = sample(4 * CHUNK_BYTES + 5, 9);
+    let (info, body) = streamed(&store, &bytes).await;
+    let mut stream = arriving(&body[..5 * CHUNK_BYTES / 2], 50_000).await;
+    let blob = stream.read_leaves(info).await.unwrap();
+    let upload = PartialUpload::open(store.blobs(), "in", blob.clone()).await.unwrap();
+    assert!(matches!(stream.store(&upload).await, Err(BlobError::Transport(_))));
+
+    let resumed = PartialUpload::open(store.blobs(), "in", blob).await.unwrap();
+    assert_eq!(resumed.missing(9), [(2, 5)]);
+    let mut stream = arriving(&body, 50_000).await;
+    stream.read_leaves(info).await.unwrap();
+    stream.store(&resumed).await.unwrap();
+    assert!(resumed.complete().unwrap().read_range(0..info.len).await.unwrap() == bytes);
+}

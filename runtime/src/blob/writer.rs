@@ -4,7 +4,7 @@ use bytes::{Bytes, BytesMut};
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, leaf_hash, root};
 use tokio::task::JoinSet;
 
-use super::{Blob, BlobError, BlobInfo, WHOLE_BYTES};
+use super::{Blob, BlobError, BlobInfo, BlobReader, WHOLE_BYTES};
 use crate::store::{Blobs, LongFile, StoreError};
 
 /// Cuts a stream of bytes into chunks and stores each; holds one chunk in memory, or a few on their way into a bucket.
@@ -13,6 +13,8 @@ pub struct BlobWriter {
     namespace: String,
     /// Whether a short object goes into the record that will name it.
     in_record: bool,
+    /// Whether the object need not survive a crash.
+    is_transient: bool,
     buffer: BytesMut,
     /// A chunk that waits for what follows it.
     last: Bytes,
@@ -35,6 +37,7 @@ impl BlobWriter {
             blobs: blobs.clone(),
             namespace: namespace.to_owned(),
             in_record: false,
+            is_transient: false,
             buffer: BytesMut::new(),
             last: Bytes::new(),
             leaves: Vec::new(),
@@ -49,6 +52,13 @@ impl BlobWriter {
     #[must_use]
     pub fn for_record(blobs: &Blobs, namespace: &str) -> Self {
         Self { in_record: true, ..Self::new(blobs, namespace) }
+    }
+
+    /// Returns a writer of an object that lives as long as [its reader](BlobWriter::into_reader). In a folder, the object is a file
+    /// without a name, which costs no sync and which a crash erases. In a bucket, the caller erases the namespace.
+    #[must_use]
+    pub fn transient(blobs: &Blobs, namespace: &str) -> Self {
+        Self { is_transient: true, ..Self::for_record(blobs, namespace) }
     }
 
     /// Appends bytes.
@@ -107,6 +117,24 @@ impl BlobWriter {
     ///
     /// Failures of the store.
     pub async fn finish(mut self) -> Result<Blob, BlobError> {
+        self.complete().await
+    }
+
+    /// As [`BlobWriter::finish`], and returns a reader of the object.
+    ///
+    /// # Errors
+    ///
+    /// Failures of the store.
+    pub async fn into_reader(mut self) -> Result<BlobReader, BlobError> {
+        let blob = self.complete().await?;
+        let reader = BlobReader::new(&self.blobs, &self.namespace, blob);
+        Ok(match self.file {
+            Some(file) => reader.with_file(file),
+            None => reader,
+        })
+    }
+
+    async fn complete(&mut self) -> Result<Blob, BlobError> {
         if self.last.is_empty() {
             self.last = self.buffer.split().freeze();
         }
@@ -116,20 +144,20 @@ impl BlobWriter {
         }
         self.append(last).await?;
         let info = BlobInfo { len: self.len, root: root(&self.leaves) };
-        if let Some(file) = self.file {
+        if let Some(file) = self.file.take_if(|_| !self.is_transient) {
             file.finish(info.root).await?;
         }
         while let Some(stored) = self.underway.join_next().await {
             stored.map_err(|_| StoreError::Interrupted)??;
         }
-        Ok(Blob { info, leaves: self.leaves, whole: None })
+        Ok(Blob { info, leaves: std::mem::take(&mut self.leaves), whole: None })
     }
 
     /// An object of at most one chunk.
-    async fn one(self, chunk: Bytes) -> Result<Blob, BlobError> {
+    async fn one(&self, chunk: Bytes) -> Result<Blob, BlobError> {
         let len = chunk.len() as u64;
         if self.in_record && (1..=WHOLE_BYTES).contains(&chunk.len()) {
-            return Blob::of_whole(&chunk);
+            return Blob::of_shared(chunk);
         }
         let mut leaves = Vec::new();
         if len > 0 {
@@ -147,6 +175,11 @@ impl BlobWriter {
         }
         let file = match &self.file {
             Some(file) => file.clone(),
+            None if self.is_transient => {
+                // The folder of the job exists already, so no further folder has to be created and synced.
+                let top = self.namespace.split('/').next().unwrap_or_default();
+                self.blobs.begin_long(top).await?.unlink().await?
+            }
             None => self.blobs.begin_long(&self.namespace).await?,
         };
         self.file = Some(file.clone());

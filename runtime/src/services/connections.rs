@@ -36,6 +36,17 @@ pub trait Requests: Clone + Send + Sync + 'static {
 
     /// Learns from the headers of an answer.
     fn heard(&self, _url: &str, _headers: &HeaderMap) {}
+
+    /// Returns whether an upload of `len` bytes to this address should be tried in one request.
+    fn takes_whole(&self, _url: &str, _len: u64) -> bool {
+        true
+    }
+
+    /// Notes that the service at this address, or its proxy, rejected an upload of `len` bytes in one request.
+    fn note_too_long(&self, _url: &str, _len: u64) {}
+
+    /// Notes that the service may have some chunks of the upload to this address.
+    fn note_begun(&self, _url: &str) {}
 }
 
 impl Requests for Client {
@@ -64,12 +75,22 @@ struct ServiceConnection {
     token: Option<(Zeroizing<String>, u64)>,
 }
 
+/// What keeps uploads to one service from going in one request.
+#[derive(Default)]
+struct UploadHistory {
+    /// The length of the shortest upload that was rejected as too long.
+    too_long: Option<u64>,
+    /// The address of the last upload that continued in chunks.
+    begun: String,
+}
+
 struct ConnectionPools {
     plain: Client,
     /// For certificates that this system trusts.
     public: OnceLock<Client>,
     peers: RwLock<HashMap<String, ServiceConnection>>,
     caller: RwLock<Option<Requester>>,
+    uploads: RwLock<HashMap<String, UploadHistory>>,
 }
 
 /// Clients of services, and what is known of them; clones share it.
@@ -83,8 +104,8 @@ impl Connections {
     /// [`CallError::Unreachable`] when the system gives no client.
     pub fn new() -> Result<Self, CallError> {
         let plain = client_builder().build().map_err(|error| no_client(&error))?;
-        let (public, peers, caller) = Default::default();
-        Ok(Self(Arc::new(ConnectionPools { plain, public, peers, caller })))
+        let (public, peers, caller, uploads) = Default::default();
+        Ok(Self(Arc::new(ConnectionPools { plain, public, peers, caller, uploads })))
     }
 
     /// The client for plain HTTP.
@@ -238,6 +259,21 @@ impl Requests for Connections {
         if let Some(theirs) = date.and_then(|date| u64::try_from(date.timestamp_millis()).ok()) {
             self.set_clock(url, theirs);
         }
+    }
+
+    fn takes_whole(&self, url: &str, len: u64) -> bool {
+        read(&self.0.uploads).get(service(url)).is_none_or(|history| {
+            history.begun != url && history.too_long.is_none_or(|too_long| len < too_long)
+        })
+    }
+
+    fn note_too_long(&self, url: &str, len: u64) {
+        write(&self.0.uploads).entry(service(url).to_owned()).or_default().too_long = Some(len);
+    }
+
+    fn note_begun(&self, url: &str) {
+        let mut uploads = write(&self.0.uploads);
+        url.clone_into(&mut uploads.entry(service(url).to_owned()).or_default().begun);
     }
 }
 

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use crate::api::{JobCreated, ProblemBody, ViewQuery};
 use crate::backoff::{Backoff, chance};
-use crate::blob::BlobError;
+use crate::blob::{BlobError, BlobStream, MESSAGE_BYTES_HEADER};
 use crate::connections::{Connections, Requests as _, advice};
 
 /// The longest wait that a peer can ask for.
@@ -278,6 +278,13 @@ impl Ask {
         ask
     }
 
+    /// Returns this request with permission to append a long vector: see [`Transport::insist_streamed`].
+    #[must_use]
+    pub fn with_chunks(mut self) -> Self {
+        self.query.push(("chunks".to_owned(), true.to_string()));
+        self
+    }
+
     /// `GET` of what the peer may hold back for `wait_ms`, until there is news of what `query` knows.
     pub(crate) fn waiting(url: String, wait_ms: u64, query: &impl Serialize) -> Self {
         let fields = match serde_json::to_value(query) {
@@ -319,6 +326,9 @@ impl Ask {
 const SILENCE: Duration = Duration::from_secs(2);
 /// Longer than a failed attempt and the wait after it: what failed before that may have been mended.
 const FRESH: Duration = Duration::from_secs(8);
+
+/// The message in an answer, and the streamed blob after it, if there is one.
+type StreamedAnswer = (Bytes, Option<BlobStream>);
 
 /// Hears of the peers that are waited for.
 type WaitListener = Arc<dyn Fn(&CallError) + Send + Sync>;
@@ -382,6 +392,15 @@ impl Transport {
     /// # Errors
     /// [`CallError`].
     pub async fn once(&self, peer: &str, ask: &Ask, max: usize) -> Result<Bytes, CallError> {
+        Ok(self.once_streamed(peer, ask, max).await?.0)
+    }
+
+    async fn once_streamed(
+        &self,
+        peer: &str,
+        ask: &Ask,
+        max: usize,
+    ) -> Result<StreamedAnswer, CallError> {
         match self.attempt(peer, ask, max).await {
             // Stamped by a clock that was off: the answer told the service's.
             Err(CallError::Refused { problem, .. }) if problem.code == TOKEN_EXPIRED => {
@@ -391,7 +410,12 @@ impl Transport {
         }
     }
 
-    async fn attempt(&self, peer: &str, ask: &Ask, max: usize) -> Result<Bytes, CallError> {
+    async fn attempt(
+        &self,
+        peer: &str,
+        ask: &Ask,
+        max: usize,
+    ) -> Result<StreamedAnswer, CallError> {
         let unreachable = |error: reqwest::Error| {
             let error = error.without_url();
             let why = match advice(&error) {
@@ -424,6 +448,16 @@ impl Transport {
             let wait = asked_wait(response.headers()).min(self.patience);
             self.rest(service, wait);
         }
+        let message_len = response.headers().get(MESSAGE_BYTES_HEADER);
+        let message_len = message_len.and_then(|len| len.to_str().ok()?.parse::<usize>().ok());
+        if let Some(len) = message_len.filter(|len| status.is_success() && *len <= max) {
+            let mut stream = BlobStream::of_response(response);
+            let message = stream.read(len).await.map_err(|error| CallError::Unreachable {
+                peer: peer.to_owned(),
+                why: error.to_string(),
+            })?;
+            return Ok((message, Some(stream)));
+        }
         let limit = if status.is_success() { max } else { MAX_PROBLEM_BYTES };
         let body = read(response, limit).await.map_err(unreachable)?;
         let base = find_base(&ask.url);
@@ -431,7 +465,7 @@ impl Transport {
             self.lock_reached().insert(base.to_owned());
         }
         if status.is_success() {
-            return body.ok_or_else(|| CallError::BadAnswer {
+            return body.map(|body| (body, None)).ok_or_else(|| CallError::BadAnswer {
                 peer: peer.to_owned(),
                 why: format!("over {max} bytes"),
             });
@@ -495,11 +529,24 @@ impl Transport {
     /// # Errors
     /// [`CallError`].
     pub async fn insist(&self, peer: &str, ask: &Ask, max: usize) -> Result<Bytes, CallError> {
+        Ok(self.insist_streamed(peer, ask, max).await?.0)
+    }
+
+    /// As [`Transport::insist`], and also returns the streamed blob that follows the answer, if there is one.
+    ///
+    /// # Errors
+    /// [`CallError`].
+    pub async fn insist_streamed(
+        &self,
+        peer: &str,
+        ask: &Ask,
+        max: usize,
+    ) -> Result<(Bytes, Option<BlobStream>), CallError> {
         let (start, mut backoff) = (Instant::now(), Backoff::new());
         let last: Mutex<(Instant, Option<CallError>)> = Mutex::new((start, None));
         let answer = async {
             loop {
-                match self.once(peer, ask, max).await {
+                match self.once_streamed(peer, ask, max).await {
                     Err(error) if error.is_transient() && start.elapsed() < self.patience => {
                         tracing::debug!(%error, "trying again");
                         *last.lock().unwrap_or_else(PoisonError::into_inner) =
@@ -547,7 +594,8 @@ fn find_base(url: &str) -> &str {
 
 /// The body, or `None` when it is longer than `max`.
 async fn read(mut response: Response, max: usize) -> Result<Option<Bytes>, reqwest::Error> {
-    let mut body = BytesMut::new();
+    let declared = response.content_length().and_then(|len| usize::try_from(len).ok());
+    let mut body = BytesMut::with_capacity(declared.unwrap_or(0).min(max));
     while let Some(part) = response.chunk().await? {
         if body.len() + part.len() > max {
             return Ok(None);
