@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use quorate_client::api::{AuthorityInfo, Finding, ListedParty, ProblemBody, from_json};
-use quorate_client::blob::{Blob, UploadStart, WHOLE_BYTES};
+use quorate_client::blob::{BlobReader, BlobStream, WHOLE_BYTES};
 use quorate_client::caller::Subject;
 use quorate_client::connections::{Connections, Requests as _};
 use quorate_client::invitations::KnownService;
@@ -514,30 +514,39 @@ impl AuthorityClients {
 
 impl AuthorityClients {
     /// Asks a job's only authority for its promise of a frozen set and the functional key at once: both messages, and the
-    /// key's bytes.
+    /// key of `len` bytes, which does not outlive its reader.
     pub(super) async fn release(
         &self,
         to: &Name,
         job: &Hash,
         request: &Message,
-    ) -> anyhow::Result<([Message; 2], Blob)> {
+        (len, namespace): (u64, &str),
+    ) -> anyhow::Result<([Message; 2], BlobReader)> {
         let url = self.url(to).context("its address is not known")?;
-        let path = format!("{url}/v1/jobs/{job}/releases");
+        // An earlier version would compute a long key before it fails, but it rejects an unknown route at once.
+        let route = if len > WHOLE_BYTES as u64 { "releases/long" } else { "releases" };
+        let path = format!("{url}/v1/jobs/{job}/{route}");
         let asked = self.http.request(Method::POST, &path).timeout(TIMEOUT);
         let answer = quorate_client::ports::send(asked.body(request.to_wire())).await;
         let answer = answer.map_err(reqwest::Error::without_url)?;
         self.http.heard(&path, answer.headers());
         let status = answer.status();
-        let body = bounded(answer, WHOLE_BYTES + MESSAGE_BYTES).await?;
         if !status.is_success() {
+            // The connection stays open for the next request once the body is read.
+            bounded(answer, MESSAGE_BYTES).await?;
             bail!("status {status}");
         }
-        let UploadStart { header, leaves: bytes } = UploadStart::decode(&body)?;
+        let mut stream = BlobStream::of_response(answer);
+        let header = stream.read_header(MESSAGE_BYTES).await?;
         let (promise, key): (Vec<u8>, Vec<u8>) = decode(&header)?;
         let (promise, key) = (Message::from_wire(&promise)?, Message::from_wire(&key)?);
         let Message::FuncKey(signed) = &key else { bail!("no functional key") };
-        let blob = Blob::parse_whole(bulk_info(&signed.peek()?.key), &bytes)?;
-        Ok(([promise, key], blob))
+        let info = bulk_info(&signed.peek()?.key);
+        if info.len != len {
+            bail!("the functional key has {} bytes; the job requires {len}", info.len);
+        }
+        let reader = stream.into_transient(info, (self.store.blobs(), namespace)).await?;
+        Ok(([promise, key], reader))
     }
 }
 

@@ -85,6 +85,11 @@ pub(super) trait ServedMachine:
         ready(Ok(()))
     }
 
+    /// Stores what an ended job keeps, before its states are erased. Every start calls this again.
+    fn keep_outcome(_aggregator: &Aggregator, _job: &Hash) -> impl Future<Output = ()> + Send {
+        ready(())
+    }
+
     /// What goes on beside the machine until the job ends.
     fn beside(
         _aggregator: &Aggregator,
@@ -212,6 +217,7 @@ async fn drive<M: ServedMachine>(aggregator: &SharedAggregator, job: Hash) -> Re
             }
         }
         if finished && !erased {
+            M::keep_outcome(aggregator, &job).await;
             erase(aggregator, &job).await?;
             erased = true;
         }

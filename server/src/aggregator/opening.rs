@@ -15,7 +15,6 @@ use quorate_crypto::merkle::{Hash, chunk_count};
 use quorate_crypto::sum::SchemeError;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::{Bug, Output};
-use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, OpenSum, OpenedSumRef};
 use quorate_protocols::round::keying::JobKey;
@@ -55,7 +54,7 @@ pub(super) async fn open_with(
     aggregator: &Aggregator,
     job: Hash,
     answers: [AggregatorEvent; 2],
-    key: Blob,
+    key: BlobReader,
 ) -> anyhow::Result<()> {
     let preview = |machine: &AggregatorJob| {
         let (mut next, manifest) = (machine.clone(), machine.manifest().clone());
@@ -82,16 +81,15 @@ async fn outcome(
     job: &Hash,
     (manifest, key): (&Arc<Manifest>, Option<&JobKey>),
     work: &OpenSum,
-    at_hand: Option<Blob>,
+    at_hand: Option<BlobReader>,
 ) -> anyhow::Result<Made> {
     let (store, label) = (aggregator.driver.store(), work.label);
     let (outcome, rows) = match compute(aggregator, job, (manifest, key), work, at_hand).await {
-        Ok((sum, before, next, evaluation)) => {
+        Ok((sum, next, evaluation)) => {
             let opened = OpenedSumRef { sum: bulk_ref(&sum), state: next.hash };
             let name = result_key(job, work.round);
             let rows = Batch::new().put_record(RESULT, &name, sum.to_record());
-            let states = (before.as_ref(), &next.state);
-            let state = states::keep(aggregator, job, manifest, work.round, states).await?;
+            let state = states::keep(aggregator, job, manifest, work.round, &next.state).await?;
             // Every party asks for it as soon as it is told.
             aggregator.at_hand.forget(&format!("{job}/results"));
             aggregator.at_hand.keep(store, &result_space(job, work.round), &sum);
@@ -205,14 +203,14 @@ fn contributor(work: &OpenSum, index: usize) -> Option<Culprit> {
     parties(&work.ciphertexts).into_iter().chain(keys).chain(parties(&work.partials)).nth(index)
 }
 
-/// The sum's object, the model states before and after it, and the write that keeps what it tells of the one before.
+/// The sum's object, the model state after it, and the write that keeps what it tells of the one before.
 async fn compute(
     aggregator: &Aggregator,
     job: &Hash,
     (manifest, key): (&Arc<Manifest>, Option<&JobKey>),
     work: &OpenSum,
-    at_hand: Option<Blob>,
-) -> anyhow::Result<(Blob, Arc<ModelState>, Advanced, Batch)> {
+    at_hand: Option<BlobReader>,
+) -> anyhow::Result<(Blob, Advanced, Batch)> {
     let store = aggregator.driver.store();
     let (sum, members) = match &work.earlier {
         Some(earlier) => copy(store, job, work.round, &earlier.peek()?).await?,
@@ -225,7 +223,7 @@ async fn compute(
     let reader = BlobReader::new(store.blobs(), &result_space(job, work.round), sum.clone());
     let next = advance(manifest, &state, work.round, members, &reader).await?;
     let evaluation = evaluations::keep(store, job, manifest, &state, &next).await?;
-    Ok((sum, state, next, evaluation))
+    Ok((sum, next, evaluation))
 }
 
 /// The sum of an earlier job as this one's, and how many parties are behind it.
@@ -253,7 +251,7 @@ async fn decrypt(
     job: &Hash,
     (manifest, key): (&Arc<Manifest>, Option<&JobKey>),
     work: &OpenSum,
-    mut at_hand: Option<Blob>,
+    mut at_hand: Option<BlobReader>,
 ) -> anyhow::Result<Blob> {
     let store = aggregator.driver.store();
     let mut ciphertexts = Vec::with_capacity(work.ciphertexts.len());
@@ -272,17 +270,16 @@ async fn decrypt(
     }
     let mut keys = Vec::with_capacity(work.keys.len());
     for (authority, reference) in &work.keys {
+        if let Some(key) = at_hand.take() {
+            anyhow::ensure!(key.bulk().info() == bulk_info(reference), "another key was received");
+            keys.push(key);
+            continue;
+        }
+        let key = record_key(job, &work.label, authority);
+        let record = store.get_record(FUNCTIONAL_KEY, &key).await?;
+        let record = record.with_context(|| format!("no key of {authority} is stored"))?;
         let space = key_space(job, &work.label);
-        let blob = match at_hand.take() {
-            Some(key) => key,
-            None => {
-                let key = record_key(job, &work.label, authority);
-                let record = store.get_record(FUNCTIONAL_KEY, &key).await?;
-                let record = record.with_context(|| format!("no key of {authority} is stored"))?;
-                Blob::from_record(&record)?
-            }
-        };
-        keys.push(stored(store, &space, blob, reference)?);
+        keys.push(stored(store, &space, Blob::from_record(&record)?, reference)?);
     }
     let mut partials = Vec::with_capacity(work.partials.len());
     for (holder, reference) in &work.partials {

@@ -25,6 +25,10 @@ pub(crate) const FUNCTIONAL_KEY: &str = "func-key";
 pub(crate) const PARTIAL: &str = "partial";
 /// Kind of the records with the leaves of opened sums, by job and round.
 pub(crate) const RESULT: &str = "result";
+/// Kind of the records with the signed model of an ended job, by job.
+pub(crate) const FINAL_MODEL: &str = "final-model";
+/// Kind of the records with the bytes of an ended job's sums that wait for their erasure, by job.
+pub(crate) const ERASABLE_SUMS: &str = "erasable-sums";
 /// Kind of the records with the leaves of model states, by job and round.
 pub(crate) const MODEL_STATE: &str = "model-state";
 /// Kind of the records with a job's newest evaluations, by job.

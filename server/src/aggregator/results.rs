@@ -1,8 +1,9 @@
 //! `GET /v1/jobs/{job}/results/{round}/leaves` and `/chunks/{index}`: opened sums. The signed record of
 //! each, of which the machine holds the newest and the store the others.
 
-use axum::extract::{Path, State};
-use quorate_client::blob::{Blob, BlobReader};
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use quorate_client::blob::{Blob, BlobReader, WithChunks};
 use quorate_client::store::StoreError;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -12,10 +13,10 @@ use quorate_protocols::stored::{self, Record};
 use quorate_protocols::wire::{Signed, decode};
 
 use super::{Aggregator, SharedAggregator, result_space};
-use crate::aggregator::records::RESULT;
+use crate::aggregator::records::{FINAL_MODEL, RESULT};
 use crate::driver::{Driver, Failure};
 use crate::http::Problem;
-use crate::http::blob::{chunk_response, leaves_response};
+use crate::http::blob::{chunk_response, download_response};
 use crate::http::problem::Answer;
 use crate::routes;
 
@@ -66,7 +67,16 @@ pub(super) async fn reader(aggregator: &Aggregator, job: &Hash, round: u32) -> A
         return Ok(known);
     }
     let record = store.get_record(RESULT, &result_key(job, round)).await?;
-    let record = record.ok_or_else(none)?;
+    let Some(record) = record else {
+        if store.list_keys(FINAL_MODEL, &job.to_string()).await?.is_empty() {
+            return Err(none().into());
+        }
+        let why = format!(
+            "the sum of round {round} was erased after the job ended; `quorate job result` returns the final model"
+        );
+        return Err(Problem::new(StatusCode::GONE, "SUM_ERASED", why));
+    };
+    aggregator.sum_readers.note_read(job);
     let blob = Blob::from_record(&record).map_err(|error| Problem::internal(&error))?;
     Ok(BlobReader::new(store.blobs(), &space, blob))
 }
@@ -74,9 +84,10 @@ pub(super) async fn reader(aggregator: &Aggregator, job: &Hash, round: u32) -> A
 pub(crate) async fn leaves(
     State(aggregator): State<SharedAggregator>,
     Path((job, round)): Path<(String, u32)>,
+    Query(with): Query<WithChunks>,
 ) -> Answer {
     let reader = reader(&aggregator, &routes::job_id(&job)?, round).await?;
-    Ok(leaves_response(reader.bulk()))
+    Ok(download_response(&reader, with))
 }
 
 pub(crate) async fn chunk(

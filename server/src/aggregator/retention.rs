@@ -6,12 +6,16 @@ use quorate_crypto::merkle::Hash;
 use serde_json::json;
 
 use super::kinds::MachineKind;
-use super::{Aggregator, jobs};
+use super::{Aggregator, jobs, sum_erasure};
 use crate::http::Problem;
 use crate::retention::{RetentionClock, told};
 
-/// Erases old jobs, for as long as this future lives.
-pub(super) async fn keep(aggregator: &Aggregator, mut clock: RetentionClock) {
+/// Erases old jobs and the sums of long trainings, for as long as this future lives.
+pub(super) async fn keep(aggregator: &Aggregator, clock: RetentionClock) {
+    tokio::join!(erase_old(aggregator, clock), sum_erasure::run(aggregator));
+}
+
+async fn erase_old(aggregator: &Aggregator, mut clock: RetentionClock) {
     loop {
         let old_ms = clock.next().await;
         told(erase(aggregator, old_ms).await);

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use quorate_client::api::JobStatus;
-use quorate_client::blob::{BlobReader, Transfer, WHOLE_BYTES, download};
+use quorate_client::blob::{BlobReader, Transfer, download};
 use quorate_client::store::Batch;
 use quorate_client::vectors::bulk_info;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
-use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Peer;
 use quorate_protocols::round::STEP_KEY;
 use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, OpenSum};
@@ -19,7 +18,7 @@ use quorate_protocols::wire::{Name, Signed};
 
 use super::frame::ServedMachine;
 use super::submissions::{SubmissionPlace, check_reply};
-use super::{Aggregator, key_space, opening, payments};
+use super::{Aggregator, key_space, opening, payments, sum_erasure};
 use crate::aggregator::records::FUNCTIONAL_KEY;
 use crate::driver::{Driver, Failure};
 use crate::http::Problem;
@@ -55,17 +54,17 @@ impl ServedMachine for AggregatorJob {
 
     async fn at_once(aggregator: &Aggregator, job: Hash, to: &Name, request: &Message) -> bool {
         let look = |machine: &Self| {
-            let (manifest, attempt) = (machine.manifest(), machine.live_attempt());
-            manifest.has_one_key()
-                && attempt.is_some_and(|(open, _)| has_short_key(manifest, open.fields.round))
+            let (manifest, (open, label)) = (machine.manifest(), machine.live_attempt()?);
+            let len = manifest.step_bytes(open.fields.round, STEP_KEY).ok()?;
+            (manifest.has_one_key() && len > 0).then_some((label, len))
         };
-        if !matches!(request, Message::PromiseRequest(_))
-            || !aggregator.driver.read(&job, look).await.unwrap_or(false)
-        {
+        if !matches!(request, Message::PromiseRequest(_)) {
             return false;
         }
+        let Ok(Some((label, len))) = aggregator.driver.read(&job, look).await else { return false };
         let opened = async {
-            let (answers, key) = aggregator.authorities.release(to, &job, request).await?;
+            let (authorities, space) = (&aggregator.authorities, key_space(&job, &label));
+            let (answers, key) = authorities.release(to, &job, request, (len, &space)).await?;
             let from = || Peer::Authority(to.clone());
             let answers = answers
                 .map(|answer| AggregatorEvent::Message { from: from(), message: answer.into() });
@@ -102,14 +101,15 @@ impl ServedMachine for AggregatorJob {
         check_reply(aggregator, header, submission, at).await
     }
 
+    async fn keep_outcome(aggregator: &Aggregator, job: &Hash) {
+        if let Err(error) = sum_erasure::sign_model(aggregator, job).await {
+            tracing::warn!(%job, error = format!("{error:#}"), "the model is not signed, so the sums stay");
+        }
+    }
+
     async fn beside(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
         payments::forward(aggregator, job).await
     }
-}
-
-/// Whether the functional key of a round travels with the message that signs it.
-fn has_short_key(manifest: &Manifest, round: u32) -> bool {
-    manifest.step_bytes(round, STEP_KEY).is_ok_and(|len| (1..=WHOLE_BYTES as u64).contains(&len))
 }
 
 /// Downloads a functional key whose signature and length are right; of any other the machine says

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use anyhow::Context as _;
 use quorate_client::blob::{Blob, BlobReader};
 use quorate_client::store::{Batch, Store, StoreError};
-use quorate_client::vectors::{advance, forget_trees, load_state, store_state};
+use quorate_client::vectors::{advance, forget_trees, load_state, store_job_state};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
@@ -64,7 +64,7 @@ pub(super) async fn keep(
     job: &Hash,
     manifest: &Manifest,
     round: u32,
-    (before, state): (&ModelState, &Arc<ModelState>),
+    state: &Arc<ModelState>,
 ) -> anyhow::Result<Batch> {
     if !has_states(manifest) {
         return Ok(Batch::new());
@@ -75,7 +75,7 @@ pub(super) async fn keep(
     }
     let store = aggregator.driver.store();
     let spaces = (job.to_string(), state_space(job, round));
-    let (blob, trees) = store_state(store, (&spaces.0, &spaces.1), state, before).await?;
+    let (blob, trees) = store_job_state(store, (&spaces.0, &spaces.1), manifest, state).await?;
     let mut batch = trees.put_record(MODEL_STATE, &record_key(job, round), blob.to_record());
     let mut old = rounds(store, job).await?;
     old.retain(|of| *of < round);
@@ -93,7 +93,7 @@ async fn rounds(store: &Store, job: &Hash) -> Result<Vec<u32>, StoreError> {
     Ok(keys.iter().filter_map(|key| key.rsplit('/').next()?.parse().ok()).collect())
 }
 
-/// Erases the states of a job that is over: its model follows from its sums.
+/// Erases the states of a job that is over: its model follows from its sums, or is signed.
 pub(super) async fn forget(aggregator: &Aggregator, job: &Hash) -> Result<(), StoreError> {
     lock(&aggregator.passing).remove(job);
     let store = aggregator.store();

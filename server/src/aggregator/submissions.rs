@@ -1,18 +1,18 @@
-//! `/v1/jobs/{job}/submissions/{label}/{party}`: a party's ciphertext, uploaded in chunks, and in
+//! `/v1/jobs/{job}/submissions/{label}/{party}`: a party's ciphertext, uploaded at once or in chunks, and in
 //! threshold jobs read by the participants of the key once its set is frozen.
 
 use std::sync::PoisonError;
 
 use axum::Extension;
-use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::body::{Body, HttpBody as _};
+use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use quorate_client::blob::{Blob, BlobReader, PartialUpload, UploadStart};
+use quorate_client::blob::{Blob, BlobReader, PartialUpload, WithChunks};
 use quorate_client::clock::now_ms;
 use quorate_client::store::{Batch, StoreError};
 use quorate_client::vectors::{EngineError, bulk_info, verify_reply};
-use quorate_crypto::merkle::Hash;
+use quorate_crypto::merkle::{Hash, chunk_count};
 use quorate_crypto::sum::Label;
 use quorate_protocols::aggregator::{AggregatorMachine, JobEvent};
 use quorate_protocols::machine::Peer;
@@ -30,8 +30,8 @@ use crate::aggregator::records::UPLOAD;
 use crate::driver::Failure;
 use crate::http::Problem;
 use crate::http::blob::{
-    chunk_response, leaves_response, missing_response, receive_chunk, receive_opening,
-    receive_whole,
+    chunk_response, download_response, missing_response, receive_chunk, receive_opening,
+    receive_stream, stream_problem,
 };
 use crate::http::problem::Answer;
 use crate::routes;
@@ -80,36 +80,81 @@ pub(crate) async fn open(
     let reference = header.peek()?.ciphertext;
     // The machine has admitted the header's length.
     let blob = Blob::parse(bulk_info(&reference), reference.len, &opening.leaves)?;
-    let record = record(&header, &blob);
-    let (store, key) = (aggregator.store(), upload_key(&job, &label, &party));
-    let at = (job, label, party);
-    // One header per label and party: an honest party seals to the same bytes each time, and a
-    // second header could replace the object that the machine is about to take.
-    match store.commit(Batch::new().insert_new_record(UPLOAD, &key, record)).await {
-        Ok(_) => {}
-        Err(StoreError::Exists { .. }) => alone(&aggregator, &at, &header).await?,
-        Err(error) => return Err(error.into()),
-    }
-    Ok(missing_response(&spool(&aggregator, &at, blob).await?))
+    Ok(missing_response(&begin(&aggregator, &(job, label, party), &header, blob).await?))
 }
 
-/// Takes a short submission that came with its header, and answers with the receipt.
+/// Records an upload whose header was admitted, and returns what has arrived of it.
+async fn begin(
+    aggregator: &Aggregator,
+    at: &SubmissionPlace,
+    header: &Signed<SubmitHeader>,
+    blob: Blob,
+) -> Result<PartialUpload, Problem> {
+    let key = upload_key(&at.0, &at.1, &at.2);
+    // One header per label and party: an honest party seals to the same bytes each time, and a
+    // second header could replace the object that the machine is about to take.
+    let batch = Batch::new().insert_new_record(UPLOAD, &key, record(header, &blob));
+    match aggregator.store().commit(batch).await {
+        Ok(()) => {}
+        Err(StoreError::Exists { .. }) => alone(aggregator, at, header).await?,
+        Err(error) => return Err(error.into()),
+    }
+    spool(aggregator, at, blob).await
+}
+
+/// Takes a submission of any length that comes with its header, and answers with the receipt. If a long body breaks off,
+/// its complete chunks remain for the requests that resume the upload.
 pub(crate) async fn whole(
     State(aggregator): State<SharedAggregator>,
     Path(path): Path<Path3>,
     body: Body,
 ) -> Answer {
     let at = place(&path)?;
-    let UploadStart { header, leaves: bytes } = receive_whole(body, EXTENDED_BYTES).await?;
+    let declared = body.size_hint().lower();
+    check_declared(&aggregator, &at.0, declared).await?;
+    let mut stream = receive_stream(body, EXTENDED_BYTES).await?;
+    let header = stream.read_header(EXTENDED_BYTES).await.map_err(stream_problem)?;
     let header = Signed::<SubmitHeader>::from_wire(&header)?;
     admit(&aggregator, at.0, (&at.1, &at.2), &header).await?;
-    let blob = Blob::parse_whole(bulk_info(&header.peek()?.ciphertext), &bytes)?;
-    // The machine takes one header of a party, and its record with it.
-    let space = upload_space(&at.0, &at.1, &at.2);
-    let rows =
-        Batch::new().put_record(UPLOAD, &upload_key(&at.0, &at.1, &at.2), record(&header, &blob));
-    let reply = BlobReader::new(aggregator.store().blobs(), &space, blob);
-    receive(aggregator, header, reply, at, rows).await
+    // The machine has admitted the header's length.
+    let info = bulk_info(&header.peek()?.ciphertext);
+    if info.is_short() {
+        let space = upload_space(&at.0, &at.1, &at.2);
+        let reply = stream.into_memory(info, (aggregator.store().blobs(), &space)).await;
+        let reply = reply.map_err(stream_problem)?;
+        // The machine takes one header of a party, and its record with it.
+        let key = upload_key(&at.0, &at.1, &at.2);
+        let rows = Batch::new().put_record(UPLOAD, &key, record(&header, reply.bulk()));
+        return receive(aggregator, header, reply, at, rows).await;
+    }
+    let blob = stream.read_leaves(info).await.map_err(stream_problem)?;
+    let spool = begin(&aggregator, &at, &header, blob).await?;
+    stream.store(&spool).await.map_err(stream_problem)?;
+    let reply = spool.complete().ok_or_else(incomplete)?;
+    receive(aggregator, header, reply, at, Batch::new()).await
+}
+
+/// Rejects a body that is declared longer than any message and any submission to this job, before a byte of it is read.
+async fn check_declared(aggregator: &Aggregator, job: &Hash, declared: u64) -> Result<(), Problem> {
+    if declared <= routes::MESSAGE_BYTES as u64 {
+        return Ok(());
+    }
+    let most = with_machine!(aggregator.of(job).await?, M => {
+        M::driver(aggregator).read(job, AggregatorMachine::most_bytes).await?
+    });
+    // If no round is open, the check of the header gives the reason.
+    let Ok(most) = most else { return Ok(()) };
+    let most = most.saturating_add(32 * chunk_count(most) + 4 + EXTENDED_BYTES as u64);
+    if declared <= most {
+        return Ok(());
+    }
+    let why = format!("the body has {declared} bytes; a submission to this job has at most {most}");
+    Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "BODY_TOO_LARGE", why))
+}
+
+fn incomplete() -> Problem {
+    let why = "chunks of this upload are missing; ask which";
+    Problem::new(StatusCode::CONFLICT, "BULK_INCOMPLETE", why)
 }
 
 /// The record of an upload.
@@ -267,10 +312,7 @@ pub(crate) async fn complete(
     Path(path): Path<Path3>,
 ) -> Answer {
     let (header, spool, at) = resume(&aggregator, &path).await?;
-    let Some(reply) = spool.complete() else {
-        let why = "chunks of this upload are missing; ask which";
-        return Err(Problem::new(StatusCode::CONFLICT, "BULK_INCOMPLETE", why));
-    };
+    let reply = spool.complete().ok_or_else(incomplete)?;
     receive(aggregator, header, reply, at, Batch::new()).await
 }
 
@@ -360,8 +402,9 @@ async fn frozen(aggregator: &Aggregator, path: &Path3) -> Result<BlobReader, Pro
 pub(crate) async fn leaves(
     State(aggregator): State<SharedAggregator>,
     Path(path): Path<Path3>,
+    Query(with): Query<WithChunks>,
 ) -> Answer {
-    Ok(leaves_response(frozen(&aggregator, &path).await?.bulk()))
+    Ok(download_response(&frozen(&aggregator, &path).await?, with))
 }
 
 pub(crate) async fn read_chunk(

@@ -11,15 +11,17 @@ use futures_util::stream;
 use quorate_client::api::{
     Hex32, MAX_VIEW_RESULTS, PartyView, ViewQuery, WithSum, encoded_key_mark,
 };
+use quorate_client::blob::{MESSAGE_BYTES_HEADER, WithChunks};
 use quorate_client::clock::now_ms;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, encode};
 
 use super::frame::poll;
-use super::results::records;
+use super::results::{self, records};
 use super::{SharedAggregator, result_space};
 use crate::audit_log::redaction;
+use crate::http::blob::stream_response;
 use crate::http::problem::Answer;
 use crate::routes;
 
@@ -66,6 +68,7 @@ pub(crate) async fn view(
     Path(job): Path<String>,
     Query(query): Query<ViewQuery>,
     Query(with): Query<WithSum>,
+    Query(long): Query<WithChunks>,
 ) -> Answer {
     let job = routes::job_id(&job)?;
     let wait = Duration::from_millis(query.wait_ms);
@@ -73,6 +76,11 @@ pub(crate) async fn view(
     let look = |machine: &AggregatorJob| {
         if machine.outcome().is_some() {
             aggregator.forgotten.forget(&job);
+            if machine.manifest().workload.erases_sums()
+                && let Some(party) = query.holder.as_ref().filter(|name| machine.has_joined(name))
+            {
+                aggregator.sum_readers.note_finished(&job, party);
+            }
         } else if !aggregator.store().is_shared() {
             // On a shared store, a party can hear of a round before this process does.
             aggregator.forgotten.compare(&job, query.results, machine.result_count() as usize);
@@ -93,11 +101,21 @@ pub(crate) async fn view(
     let Some(key) = key else {
         let mut answer = encode(&view);
         if let Some(last) = view.results.last().filter(|_| with.sum) {
-            let space = result_space(&job, last.peek()?.round);
-            let sum = aggregator.at_hand.find(aggregator.store(), &space);
-            answer.extend_from_slice(
-                sum.as_ref().and_then(|sum| sum.bulk().whole()).map_or(&[], |sum| sum),
-            );
+            let round = last.peek()?.round;
+            let mut sum = aggregator.at_hand.find(aggregator.store(), &result_space(&job, round));
+            // A party that is further behind reads earlier sums first, and would leave this sum waiting.
+            if sum.is_none() && long.chunks && view.results.len() == 1 {
+                sum = results::reader(&aggregator, &job, round).await.ok();
+            }
+            if let Some(whole) = sum.as_ref().and_then(|sum| sum.bulk().whole()) {
+                answer.extend_from_slice(whole);
+            }
+            if let Some(sum) = sum.filter(|sum| !sum.bulk().info().is_short()) {
+                let len = answer.len();
+                let mut response = stream_response(answer, &sum);
+                response.headers_mut().insert(MESSAGE_BYTES_HEADER, len.into());
+                return Ok(response);
+            }
         }
         return Ok(routes::octets(answer));
     };

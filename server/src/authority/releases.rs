@@ -1,12 +1,13 @@
 //! `POST /v1/jobs/{job}/releases`: a frozen set is promised, and its functional key released, in one answer. Only where this
-//! is the job's only authority, so that nobody else has to be bound before, and the key is short.
+//! is the job's only authority, so that nobody else has to be bound before. `releases/long` is the same route for keys of
+//! more than one chunk.
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
-use quorate_client::blob::{Blob, UploadStart};
+use quorate_client::blob::{Blob, BlobReader, UploadStart};
 use quorate_client::machine::{in_context, rejected};
 use quorate_client::store::Batch;
-use quorate_client::vectors::bulk_ref;
+use quorate_client::vectors::{bulk_ref, key_to_reader, sum_context};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::{Context, Output};
@@ -22,6 +23,7 @@ use super::companions::{EnrolledMembers, SetStage};
 use super::{Authority, SharedAuthority, keys, prepare_votes};
 use crate::driver::Failure;
 use crate::http::Problem;
+use crate::http::blob::stream_response;
 use crate::http::problem::Answer;
 use crate::routes;
 
@@ -39,9 +41,7 @@ pub(crate) async fn release(
     // The key is computed while its release is stored, and leaves after.
     let (bound, key) = tokio::join!(bind(&authority, job, request, computing), async {
         match members.await {
-            Ok((manifest, work)) => {
-                Some((keys::functional(&authority, &job, &manifest, &work).await, work))
-            }
+            Ok((manifest, work)) => Some((compute(&authority, &job, &manifest, &work).await, work)),
             Err(_) => None,
         }
     });
@@ -50,19 +50,39 @@ pub(crate) async fn release(
     let (answer, key) = match (key, answers.next()) {
         (Some((key, work)), _) => {
             let key = key?;
-            (signed(&authority, &job, &work, &key).await?, key)
+            (signed(&authority, &job, &work, key.bulk()).await?, key)
         }
         // It was asked for step by step before, and is stored.
         (None, Some(Message::FuncKey(known))) => {
-            let key = keys::stored(&authority, &job, &known.peek()?.label).await?;
+            let label = known.peek()?.label;
+            let key = keys::stored(&authority, &job, &label).await?;
+            let blobs = authority.driver.store().blobs();
+            let key = BlobReader::new(blobs, &keys::namespace(&job, &label), key);
             (Message::FuncKey(known), key)
         }
         _ => return Err(Problem::internal(&"the machine gave no answer")),
     };
     let promise = promise.ok_or_else(|| Problem::internal(&"the machine gave no prepare vote"))?;
     let header = encode(&(promise.to_wire(), answer.to_wire()));
-    let bytes = key.whole().ok_or_else(|| Problem::internal(&"a long key"))?;
-    Ok(routes::octets(UploadStart { header, leaves: bytes.to_vec() }.encode()?))
+    let mut start = UploadStart { header, leaves: Vec::new() }.encode()?;
+    let Some(whole) = key.bulk().whole() else { return Ok(stream_response(start, &key)) };
+    start.extend_from_slice(whole);
+    Ok(routes::octets(start))
+}
+
+/// Computes the functional key of a released set. The key is erased with its reader.
+async fn compute(
+    authority: &Authority,
+    job: &Hash,
+    manifest: &Manifest,
+    work: &ComputeKey,
+) -> Result<BlobReader, Problem> {
+    let members = keys::shared_keys(authority, manifest, work)?;
+    let context = sum_context(manifest, None, work.round, work.label)?;
+    let space = keys::namespace(job, &work.label);
+    let output = (authority.driver.store().blobs(), space.as_str());
+    let made = key_to_reader(manifest.sum_scheme()?, context, members, output).await;
+    made.map_err(|error| Problem::internal(&error))
 }
 
 /// Promises and releases in one step: what the machine says, and to `computing` of what the key is computed.

@@ -5,17 +5,18 @@
 use std::time::Duration;
 
 use axum::Json;
-use axum::body::Body;
+use axum::body::{Body, HttpBody as _};
 use axum::http::StatusCode;
-use axum::http::header::{CONTENT_TYPE, HeaderValue};
+use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use quorate_client::blob::{
-    Blob, BlobReader, MissingChunks, PartialUpload, UploadStart, WHOLE_BYTES,
+    Blob, BlobError, BlobReader, BlobStream, MissingChunks, PartialUpload, StreamedBody,
+    UploadStart, WHOLE_BYTES, WithChunks,
 };
 use quorate_crypto::merkle::chunk_count;
 
 use super::limits::collect;
-use super::problem::Answer;
+use super::problem::{Answer, Problem};
 
 /// Longest silence in the body of an upload.
 const STALL: Duration = Duration::from_secs(15);
@@ -47,6 +48,40 @@ pub async fn receive_opening(
 /// As [`receive_opening`].
 pub async fn receive_whole(body: Body, max_header: usize) -> Answer<UploadStart> {
     Ok(UploadStart::decode(&collect(body, WHOLE_BYTES + max_header + 4, STALL).await?)?)
+}
+
+/// Returns the body of a streamed message. A short body is read at once, so that a rejection leaves the connection open.
+pub(crate) async fn receive_stream(body: Body, max_header: usize) -> Answer<BlobStream> {
+    let short = WHOLE_BYTES + max_header + 4;
+    if body.size_hint().exact().is_some_and(|len| len <= short as u64) {
+        return Ok(BlobStream::of_bytes(collect(body, short, STALL).await?));
+    }
+    Ok(BlobStream::new(body.into_data_stream()))
+}
+
+/// Returns the problem for a failure while a streamed message is read.
+pub(crate) fn stream_problem(error: BlobError) -> Problem {
+    match error {
+        BlobError::Transport(why) => Problem::new(StatusCode::BAD_REQUEST, "BODY_CUT", why),
+        other => other.into(),
+    }
+}
+
+/// Returns `start`, followed by a streamed blob.
+pub(crate) fn stream_response(start: Vec<u8>, reader: &BlobReader) -> Response {
+    let StreamedBody { len, parts } = StreamedBody::after(start, reader);
+    let mut response = binary(Body::from_stream(parts));
+    response.headers_mut().insert(CONTENT_LENGTH, len.into());
+    response
+}
+
+/// Returns the leaf list of an object, followed by its chunks if it is long and the caller asks for them.
+pub(crate) fn download_response(reader: &BlobReader, with: WithChunks) -> Response {
+    if with.chunks && reader.bulk().leaves().len() > 1 {
+        stream_response(Vec::new(), reader)
+    } else {
+        leaves_response(reader.bulk())
+    }
 }
 
 /// Reads chunk `index` of an upload and stores it. With the last one the object is on the disk when this

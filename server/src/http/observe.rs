@@ -361,7 +361,10 @@ pub(super) async fn observe(mut request: Request, next: Next) -> Response {
     let mut response = next.run(request).instrument(span.clone()).await;
     let seconds = start.elapsed().as_secs_f64();
     let status = response.status().as_u16();
-    let bytes_out = response.body().size_hint().exact().unwrap_or(0);
+    // A streamed body has its length in the header alone.
+    let declared = response.headers().get(axum::http::header::CONTENT_LENGTH);
+    let declared = declared.and_then(|len| len.to_str().ok()?.parse::<u64>().ok());
+    let bytes_out = response.body().size_hint().exact().or(declared).unwrap_or(0);
     let of_rows = response.extensions().get::<Unmeasured>().is_some()
         || OF_ROWS.iter().any(|of| route.starts_with(of));
     let labels = [

@@ -1,23 +1,27 @@
 //! What a job opened, checked: its manifest by the signatures of its authorities, each sum by the chain of the aggregator's
-//! signed records, and the model by computing it anew.
+//! signed records, and the model by computing it anew or by the aggregator's signature.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::api::{Evaluation, JobCompanions, JobStatus, PartyView};
+use quorate_client::api::{
+    Evaluation, FinalModel, JobCompanions, JobStatus, MAX_FINAL_MODEL_BYTES, PartyView,
+};
 use quorate_client::blob::{BlobReader, Transfer, download};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::{ModelFile, OpenedRound};
 use quorate_client::service::Service;
 use quorate_client::store::Blobs;
+use quorate_client::transport::CallError;
 use quorate_client::vectors::{bulk_info, read_sum};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{JobPackage, Manifest};
 use quorate_protocols::model::{ModelState, model_after};
 use quorate_protocols::payload::OpenedSum;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::ResultRecord;
-use quorate_protocols::wire::Verified;
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Verified};
 
 /// Most earlier trainings that are followed.
 pub(in crate::commands) const MOST_EARLIER: usize = 100;
@@ -41,6 +45,10 @@ pub(in crate::commands) struct OpenedJob<'a> {
     pub(in crate::commands) manifest: Arc<Manifest>,
     /// The record of each opened sum, signed by the aggregator and linked to the one before.
     pub(in crate::commands) chain: Vec<Verified<ResultRecord>>,
+    /// The model after the last round, if the aggregator has signed it.
+    signed: Option<(FinalModel, ModelState)>,
+    /// Whether the aggregator has erased the sums, so that nothing can be computed anew.
+    pub(in crate::commands) is_erased: bool,
     blobs: Blobs,
     _scratch: DownloadFolder,
 }
@@ -81,7 +89,12 @@ impl<'a> OpenedJob<'a> {
             bail!("no round was opened: the job {}", super::outcome_text(outcome));
         }
         ensure!(!chain.is_empty(), "no round was opened yet; `quorate job watch` follows the job");
-        Ok(Self { client, status, manifest, chain, blobs, _scratch: scratch })
+        let (mut signed, mut is_erased) = (None, false);
+        if manifest.workload.erases_sums() && status.outcome.is_some() {
+            signed = fetch_signed_model(client, &manifest, &chain).await?;
+            is_erased = signed.is_some() && are_sums_erased(client, &manifest).await?;
+        }
+        Ok(Self { client, status, manifest, chain, signed, is_erased, blobs, _scratch: scratch })
     }
 
     /// The last opened round.
@@ -99,6 +112,12 @@ impl<'a> OpenedJob<'a> {
     /// Downloads the opened sum of a round.
     pub(super) async fn sum(&self, round: u32) -> anyhow::Result<BlobReader> {
         let record = self.record(round)?;
+        ensure!(
+            !self.is_erased,
+            "the sum of round {round} was erased after the job ended; only the model after round {} remains, which \
+             `quorate job result` returns without --round",
+            self.last()
+        );
         let base = self.client.url(&format!("/v1/jobs/{}/results/{round}", self.manifest.hash()));
         let (info, space) = (bulk_info(&record.sum), format!("round{round}"));
         let (connections, transfer) = (self.client.connections(), Transfer::default());
@@ -119,7 +138,7 @@ impl<'a> OpenedJob<'a> {
     ) -> anyhow::Result<Option<(Evaluation, bool)>> {
         let Some(known) = model.evaluation() else { return Ok(None) };
         let (round, manifest) = (known.round.saturating_add(1), &self.manifest);
-        if round <= self.last() {
+        if round <= self.last() && !self.is_erased {
             let sum = self.fetch(round).await?;
             let found = Evaluation::of_sum(&manifest.workload, &manifest.code, round, &sum);
             if let Some(found) = found {
@@ -129,11 +148,31 @@ impl<'a> OpenedJob<'a> {
         Ok(Some((known.clone(), false)))
     }
 
-    /// The model after a round, computed anew from the opened sums, and the sum of that round.
+    /// Returns the number of rows behind the first sum.
+    pub(in crate::commands) async fn count_first_rows(&self) -> anyhow::Result<u64> {
+        match &self.signed {
+            Some((signed, _)) if self.is_erased => Ok(signed.first_rows),
+            _ => Ok(self.fetch(0).await?.rows),
+        }
+    }
+
+    /// Returns the model after a round if the aggregator has signed it, with the signed record.
+    pub(super) async fn signed_model(&self, round: u32) -> Option<(ModelDocument, FinalModel)> {
+        let (signed, state) = self.signed.as_ref().filter(|_| round == self.last())?;
+        Some((self.describe(round, state.clone()).await, *signed))
+    }
+
+    /// The model after a round, computed anew from the opened sums, and the sum of that round. If the sums are erased, returns
+    /// the signed model and a sum without values.
     pub(in crate::commands) async fn model(
         &self,
         round: u32,
     ) -> anyhow::Result<(ModelDocument, OpenedSum)> {
+        if self.is_erased
+            && let Some((model, signed)) = self.signed_model(round).await
+        {
+            return Ok((model, OpenedSum { rows: signed.last_rows, body: Vec::new() }));
+        }
         let (manifest, workload) = (&self.manifest, &self.manifest.workload);
         let sum = self.fetch(round).await?;
         let state = if workload.needs_every_sum() {
@@ -150,11 +189,44 @@ impl<'a> OpenedJob<'a> {
             let (moments, last) = (other(0).await?, other(workload.model_round(round)).await?);
             model_after(workload, &manifest.code, &manifest.hash(), round, &moments, &last)?
         };
+        Ok((self.describe(round, state).await, sum))
+    }
+
+    async fn describe(&self, round: u32, state: ModelState) -> ModelDocument {
+        let manifest = &self.manifest;
         let history = self.chain.iter().map(|record| OpenedRound::from(&**record));
         let history = history.take_while(|opened| opened.round <= round).collect();
         let mut model = ModelDocument::new(ModelFile::new(manifest, state, history), manifest);
         model.add_status(self.status, companions(self.client, self.status).await);
-        Ok((model, sum))
+        model
+    }
+}
+
+/// Returns the signed model of an ended job, or `None` if the aggregator has signed none yet.
+async fn fetch_signed_model(
+    client: &Service,
+    manifest: &Manifest,
+    chain: &[Verified<ResultRecord>],
+) -> anyhow::Result<Option<(FinalModel, ModelState)>> {
+    let path = format!("/v1/jobs/{}/model", manifest.hash());
+    let bytes = match client.bytes(&path, MAX_FINAL_MODEL_BYTES).await {
+        Err(error) if error.is(Code::UnknownRound) => return Ok(None),
+        bytes => bytes?,
+    };
+    let (signed, state) = FinalModel::verify(&bytes, manifest)?;
+    ensure!(
+        chain.last().map(Verified::hash) == Some(signed.result),
+        "the signed model does not follow the last result of this job"
+    );
+    Ok(Some((signed, state)))
+}
+
+async fn are_sums_erased(client: &Service, manifest: &Manifest) -> anyhow::Result<bool> {
+    let path = format!("/v1/jobs/{}/results/0/leaves", manifest.hash());
+    match client.bytes(&path, MAX_MESSAGE_BYTES).await {
+        Ok(_) => Ok(false),
+        Err(CallError::Refused { status: 410, .. }) => Ok(true),
+        Err(error) => Err(error.into()),
     }
 }
 

@@ -50,11 +50,18 @@ pub(super) async fn result(
             })
         }
         None => {
-            let (model, sum) = opened.model(round.unwrap_or(last)).await?;
+            let round = round.unwrap_or(last);
+            let (model, sum, first_rows) = match opened.signed_model(round).await {
+                Some((model, signed)) => (model, None, signed.first_rows),
+                None => {
+                    let (model, sum) = opened.model(round).await?;
+                    let rows =
+                        if round == 0 { sum.rows } else { opened.count_first_rows().await? };
+                    (model, Some(sum), rows)
+                }
+            };
             lines = model.lines()?;
-            let is_first = round.unwrap_or(last) == 0;
-            let first_rows = if is_first { sum.rows } else { opened.fetch(0).await?.rows };
-            let mut document = model.document(Some(&sum))?;
+            let mut document = model.document(sum.as_ref())?;
             if let Some(limit) = RowLimit::of_result(&model, first_rows) {
                 lines.extend(limit.notice());
                 document.insert("row_limit".to_owned(), serde_json::to_value(limit)?);

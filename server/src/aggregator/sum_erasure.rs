@@ -1,0 +1,198 @@
+//! Erases the opened sums of a long training after its end, and serves its signed model at `GET /v1/jobs/{job}/model`.
+//!
+//! The sums stay while the job runs. A party that restarts or joins late must compute the model from them, because it must not
+//! contribute under a model that only the aggregator vouches for.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use axum::extract::{Path, State};
+use quorate_client::api::{FinalModel, MAX_FINAL_MODEL_BYTES};
+use quorate_client::clock::now_ms;
+use quorate_client::store::{AuditRecord, Batch};
+use quorate_client::vectors::read_sum;
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::aggregator::AggregatorJob;
+use quorate_protocols::wire::{Name, decode, encode};
+use serde_json::json;
+use tokio::sync::Notify;
+use tokio::time::Instant;
+
+use super::records::{ERASABLE_SUMS, FINAL_MODEL, RESULT};
+use super::{Aggregator, SharedAggregator, results, states};
+use crate::driver::parse_hash;
+use crate::http::problem::Answer;
+use crate::routes;
+
+/// Sums of at most this many bytes in total stay, so that anybody can replay a small training.
+const KEPT_BYTES: u64 = 8 << 20;
+/// Time without a read after which nobody is replaying the sums.
+const QUIET: Duration = Duration::from_secs(10);
+/// Longest wait for a party that has not seen the end of the job. That party gets the signed model.
+const PATIENCE: Duration = Duration::from_secs(600);
+/// Time between two looks at the jobs whose sums wait.
+const TICK: Duration = Duration::from_secs(1);
+
+/// Who reads the sums of ended jobs. A restart forgets the readers, which only delays the erasure.
+#[derive(Default)]
+pub(super) struct SumReaders {
+    jobs: Mutex<HashMap<Hash, JobReaders>>,
+    /// Notified when a model is signed.
+    signed: Notify,
+}
+
+struct JobReaders {
+    since: Instant,
+    last_read: Instant,
+    /// Parties that were sent the end of the job.
+    finished: BTreeSet<Name>,
+}
+
+impl Default for JobReaders {
+    fn default() -> Self {
+        Self { since: Instant::now(), last_read: Instant::now(), finished: BTreeSet::new() }
+    }
+}
+
+impl SumReaders {
+    fn lock(&self) -> MutexGuard<'_, HashMap<Hash, JobReaders>> {
+        self.jobs.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes that somebody reads a sum of a job.
+    pub(super) fn note_read(&self, job: &Hash) {
+        if let Some(readers) = self.lock().get_mut(job) {
+            readers.last_read = Instant::now();
+        }
+    }
+
+    /// Notes that a party was sent the end of a job.
+    pub(super) fn note_finished(&self, job: &Hash, party: &Name) {
+        let mut jobs = self.lock();
+        // A party can ask again after the erasure.
+        jobs.retain(|_, readers| readers.last_read.elapsed() < 2 * PATIENCE);
+        let readers = jobs.entry(*job).or_default();
+        readers.finished.insert(party.clone());
+        readers.last_read = Instant::now();
+    }
+
+    /// Returns whether nobody reads the sums of a job, and all `members` have read them or have had enough time.
+    fn are_done(&self, job: &Hash, members: &[Name]) -> bool {
+        let mut jobs = self.lock();
+        let readers = jobs.entry(*job).or_default();
+        let have_all_read = members.iter().all(|member| readers.finished.contains(member));
+        readers.last_read.elapsed() >= QUIET
+            && (have_all_read || readers.since.elapsed() >= PATIENCE)
+    }
+}
+
+/// Signs and stores the model of an ended job, if the job's sums may be erased and the model is not stored yet.
+pub(super) async fn sign_model(aggregator: &Aggregator, job: &Hash) -> anyhow::Result<()> {
+    let look = |machine: &AggregatorJob| {
+        let manifest = machine.manifest();
+        let has_model = manifest.workload.erases_sums() && machine.result_count() > 0;
+        has_model.then(|| (Arc::new(manifest.clone()), machine.result_count()))
+    };
+    let Some((manifest, rounds)) = aggregator.driver.read(job, look).await? else { return Ok(()) };
+    let (store, id) = (aggregator.store(), job.to_string());
+    if !store.list_keys(FINAL_MODEL, &id).await?.is_empty() {
+        return Ok(());
+    }
+    let chain = results::records(&aggregator.driver, job, 0, usize::MAX).await?;
+    let (first, last) = chain.first().zip(chain.last()).context("no result is stored")?;
+    let mut rows = [0; 2];
+    for (rows, record) in rows.iter_mut().zip([first.peek()?, last.peek()?]) {
+        let sum = results::reader(aggregator, job, record.round).await;
+        let sum = sum.map_err(|problem| anyhow::anyhow!("{}", problem.code()))?;
+        *rows = read_sum(&manifest, record.round, record.members.len(), &sum).await?.rows;
+    }
+    let state = states::before(aggregator, job, &manifest, rounds).await?;
+    let result = last.verify(&manifest.aggregator)?.hash();
+    let signed = FinalModel::sign(result, rows, &state, aggregator.driver.identity());
+    if signed.len() > MAX_FINAL_MODEL_BYTES {
+        return Ok(());
+    }
+    let bytes: u64 = chain.iter().filter_map(|one| one.peek().ok()).map(|one| one.sum.len).sum();
+    let batch = Batch::new().put_record(FINAL_MODEL, &id, signed);
+    store.commit(batch.put_record(ERASABLE_SUMS, &id, encode(&bytes))).await?;
+    aggregator.sum_readers.signed.notify_one();
+    Ok(())
+}
+
+/// Erases the sums that all parties have read, for as long as this future lives.
+pub(super) async fn run(aggregator: &Aggregator) {
+    loop {
+        match erase_due(aggregator).await {
+            Ok(0) => aggregator.sum_readers.signed.notified().await,
+            Ok(_) => {}
+            Err(error) => {
+                tracing::warn!(error = format!("{error:#}"), "opened sums are not erased yet");
+                tokio::time::sleep(QUIET).await;
+            }
+        }
+        tokio::time::sleep(TICK).await;
+    }
+}
+
+/// Erases the sums that are due, and returns the number of jobs whose sums still wait.
+async fn erase_due(aggregator: &Aggregator) -> anyhow::Result<usize> {
+    let (store, mut waiting) = (aggregator.store(), 0);
+    for (id, bytes) in store.list_records(ERASABLE_SUMS, "").await? {
+        let job = parse_hash(&id).context("a record names no job")?;
+        let done = Batch::new().del_record(ERASABLE_SUMS, &id);
+        let last = match aggregator.driver.read(&job, find_last_members).await {
+            // The job was deleted while its model was being signed.
+            Err(error) if error.is_unknown_job() => {
+                store.commit(done.del_record(FINAL_MODEL, &id)).await?;
+                continue;
+            }
+            last => last?,
+        };
+        let bytes: u64 = decode(&bytes)?;
+        if bytes <= KEPT_BYTES {
+            store.commit(done).await?;
+        } else if aggregator.sum_readers.are_done(&job, &last) {
+            erase(aggregator, &job, bytes, done).await?;
+        } else {
+            waiting += 1;
+        }
+    }
+    Ok(waiting)
+}
+
+fn find_last_members(machine: &AggregatorJob) -> Vec<Name> {
+    machine.results().last().map(|last| last.members.clone()).unwrap_or_default()
+}
+
+/// Erases the sums of a job. `done` is committed last, so that a restart completes an interrupted erasure.
+async fn erase(aggregator: &Aggregator, job: &Hash, bytes: u64, done: Batch) -> anyhow::Result<()> {
+    let store = aggregator.store();
+    store.commit(Batch::new().del_records(RESULT, &format!("{job}/"))).await?;
+    store.blobs().delete_namespace(&format!("{job}/results")).await?;
+    let erased = AuditRecord {
+        at_ms: now_ms(),
+        job: job.to_string(),
+        actor: aggregator.guard.service().name.to_string(),
+        predicate: "sums.erased".to_owned(),
+        body: json!({ "bytes": bytes }),
+    };
+    if let Err(error) = store.compact().await {
+        tracing::warn!(%job, %error, "the database keeps the space of erased sums for later jobs");
+    }
+    store.commit(done.fact(erased)).await?;
+    aggregator.sum_readers.lock().remove(job);
+    Ok(())
+}
+
+pub(crate) async fn model(
+    State(aggregator): State<SharedAggregator>,
+    Path(job): Path<String>,
+) -> Answer {
+    let job = routes::job_id(&job)?;
+    let signed = aggregator.store().get_record(FINAL_MODEL, &job.to_string()).await?;
+    let why = "this job has no signed model; compute the model from its opened sums";
+    Ok(routes::octets(signed.ok_or_else(|| Rejection::new(Code::UnknownRound, why))?))
+}
