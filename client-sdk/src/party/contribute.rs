@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use quorate_crypto::keys::{KeyBinding, SharedKey};
 use quorate_crypto::merkle::Hash;
+use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Label, Nonce};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Output;
@@ -34,7 +35,10 @@ use crate::store::{Batch, StoreError};
 use crate::table_memory::TableMemory;
 use crate::trainer::LocalTraining;
 use crate::values::{Unfit, ValueError, VectorValues, unlimited_root};
-use crate::vectors::{Cover, bulk_ref, make_void, submission_to_bulk, sum_context, wiped_to_bulk};
+use crate::vectors::{
+    Cover, bulk_ref, can_encrypt_in_place, encrypt_in_place, make_void, store_plaintext,
+    submission_to_bulk, sum_context,
+};
 
 /// The trainer: at rest, or at work on a thread of its own.
 pub(super) struct TrainerSlot {
@@ -291,7 +295,7 @@ impl JobRun<'_> {
         let empty = self.is_empty(round, &plaintext)?;
         let known_as = plaintext.unlimited_root();
         let Plaintext { bytes, numbers, void } = plaintext;
-        let blob = wiped_to_bulk(bytes, (self.party.store.blobs(), &space)).await?;
+        let (blob, bytes) = store_plaintext(bytes, (self.party.store.blobs(), &space)).await?;
         let event = RoundPartyEvent::Trained { round, plaintext: bulk_ref(&blob) };
         let known_as = known_as.unwrap_or(blob.info().root).to_string();
         let mut records = match self.may_submit(round, (&known_as, numbers), empty).await? {
@@ -315,6 +319,8 @@ impl JobRun<'_> {
             self.machine.recall(&self.party.store, &self.id, &[submitted]).await?;
         }
         self.have_at_hand(&blob);
+        let bytes = bytes.filter(|_| !self.manifest.makes_keys());
+        self.plaintext = bytes.map(|bytes| (bulk_ref(&blob), bytes));
         let rows = keep(&space, &blob).and(records);
         let applied = match self.take_trained(event, &blob, (rows, start)).await {
             Err(PartyError::Store(StoreError::Exists { .. })) => {
@@ -413,20 +419,57 @@ impl JobRun<'_> {
     ) -> Result<(RoundPartyEvent, Batch, PartyEvent), PartyError> {
         let start = Instant::now();
         let extension = self.extension().await?;
-        let blob = self.encrypt(round, label, nonce, plaintext, extension.is_some()).await?;
-        let ciphertext = bulk_ref(&blob);
+        let is_extended = extension.is_some();
+        self.ciphertext = self.encrypt_held(round, (label, nonce), plaintext, is_extended).await?;
+        // Where no key of a single attempt is needed for it, a ciphertext in memory is made again after a restart instead of
+        // being stored: see [`JobRun::load_ciphertext`].
+        let (ciphertext, rows) = match self.ciphertext.as_ref().map(|held| bulk_ref(held.bulk())) {
+            Some(held) => (held, Batch::new()),
+            None => {
+                let blob = self.encrypt(round, label, nonce, plaintext, is_extended).await?;
+                self.have_at_hand(&blob);
+                let rows = match blob.whole() {
+                    Some(_) if !self.manifest.makes_keys() => Batch::new(),
+                    _ => keep(&self.round_space(round), &blob),
+                };
+                (bulk_ref(&blob), rows)
+            }
+        };
         let event = match extension {
             Some(extension) => RoundPartyEvent::SealedWith { label, ciphertext, extension },
             None => RoundPartyEvent::Sealed { label, ciphertext },
         };
-        self.have_at_hand(&blob);
-        // Where no key of a single attempt is needed for it, a short one is made again instead: see [`JobRun::ciphertext`].
-        let rows = match blob.whole() {
-            Some(_) if !self.manifest.makes_keys() => Batch::new(),
-            _ => keep(&self.round_space(round), &blob),
-        };
-        let (bytes, ms) = (blob.info().len, elapsed_ms(start));
+        let (bytes, ms) = (ciphertext.len, elapsed_ms(start));
         Ok((event, rows, PartyEvent::Sealed { round, bytes, ms }))
+    }
+
+    /// Encrypts a long plaintext that is still in memory, in place. Returns `None` if the stored plaintext has to be read.
+    async fn encrypt_held(
+        &mut self,
+        round: u32,
+        (label, nonce): (Label, Nonce),
+        plaintext: &BlobRef,
+        is_extended: bool,
+    ) -> Result<Option<BlobReader>, PartyError> {
+        let held = self.plaintext.take().filter(|(known, _)| known == plaintext);
+        let Some((_, bytes)) = held else { return Ok(None) };
+        let (scheme, space) = (self.manifest.sum_scheme()?, self.round_space(round));
+        let context = sum_context(&self.manifest, None, round, label)?;
+        if !can_encrypt_in_place(scheme, &context, &bytes.0) {
+            return Ok(None);
+        }
+        self.note_counted().await?;
+        let (pads, blind) = ((self.shared_keys()?, nonce), self.blind(label, nonce, is_extended));
+        let output = (self.party.store.blobs(), space.as_str());
+        Ok(Some(encrypt_in_place(scheme, context, pads, bytes, blind, output).await?))
+    }
+
+    /// Returns the secret that follows a ciphertext. Authorities know the pads and see the hash of what is sent, so the hash must
+    /// not follow from the values.
+    fn blind(&self, label: Label, nonce: Nonce, is_extended: bool) -> Option<Secret<[u8; 32]>> {
+        let identity = &self.party.keys.identity;
+        (is_extended && self.manifest.has_blinds())
+            .then(|| identity.derive_seed("quorate/blind/1", &[&label.0[..], &nonce.0].concat()))
     }
 
     async fn encrypt(
@@ -451,14 +494,12 @@ impl JobRun<'_> {
         } else {
             Cover::Pads(self.shared_keys()?, nonce)
         };
-        // Authorities know the pads and see the hash of what is sent: it must not follow from the values.
-        let blind = (is_extended && self.manifest.has_blinds())
-            .then(|| identity.derive_seed("quorate/blind/1", &[&label.0[..], &nonce.0].concat()));
+        let blind = self.blind(label, nonce, is_extended);
         Ok(submission_to_bulk(scheme, context, cover, &plain, blind, output).await?)
     }
 
-    /// The ciphertext behind a header: stored, or made again from the same plaintext, label and nonce.
-    async fn ciphertext(
+    /// The ciphertext behind a header: in memory, stored, or made again from the same plaintext, label and nonce.
+    async fn load_ciphertext(
         &self,
         round: u32,
         header: &SubmitHeader,
@@ -466,6 +507,10 @@ impl JobRun<'_> {
     ) -> Result<BlobReader, PartyError> {
         let (space, SubmitHeader { label, nonce, ciphertext, .. }) =
             (self.round_space(round), header);
+        let held = self.ciphertext.as_ref();
+        if let Some(held) = held.filter(|held| bulk_ref(held.bulk()) == *ciphertext) {
+            return Ok(held.clone());
+        }
         if let Some(known) = self.find(&space, ciphertext).await? {
             return Ok(known);
         }
@@ -505,7 +550,8 @@ impl JobRun<'_> {
         let start = Instant::now();
         let fields = header.peek()?;
         let round = self.machine.next_round();
-        let reader = self.ciphertext(round, &fields, header.is_extended()).await?;
+        let reader = self.load_ciphertext(round, &fields, header.is_extended()).await?;
+        self.ciphertext = Some(reader.clone());
         let receipt = match self.party.upload(&self.job, header, &reader).await? {
             CallReply::Taken(receipt) => receipt,
             CallReply::Later => {
@@ -520,6 +566,7 @@ impl JobRun<'_> {
             }
         };
         self.backoff.reset();
+        self.ciphertext = None;
         // By it a result without this party is known to be a lie.
         if let Some(rejection) = self.apply(RoundPartyEvent::Receipt(receipt), Batch::new()).await?
         {

@@ -24,11 +24,12 @@ use tokio::time::timeout;
 
 use super::calls::CallReply;
 use super::contribute::TrainerSlot;
+use super::sums::{ArrivingSum, SIGNED_MODEL};
 use super::tables;
 use super::{Finished, PartyCore, PartyError, PartyEvent, SumResult, fetch_package};
 use crate::api::{Hex32, JobStatus, MAX_VIEW_RESULTS, MAX_WAIT_MS, PartyView, ViewQuery, key_mark};
 use crate::backoff::Backoff;
-use crate::blob::{Blob, BlobReader, Transfer, download};
+use crate::blob::{Blob, BlobReader, Transfer, WipedBytes};
 use crate::clock::now_ms;
 use crate::host::{Host, RoleStep};
 use crate::machine::{in_context, rejected};
@@ -37,11 +38,11 @@ use crate::store::{Batch, StoreError};
 use crate::table_memory::GivenTable;
 use crate::trainer::LocalTraining;
 use crate::transport::{Ask, CallError};
-use crate::vectors::{self, bulk_info, load_state, store_state};
+use crate::vectors::{self, bulk_info, load_state, store_job_state};
 
 pub(super) const MACHINE: &str = "party";
 /// Leaf lists of stored vectors, by namespace and root.
-const BULK: &str = "bulk";
+pub(super) const BULK: &str = "bulk";
 /// Accepted result records, by job and round.
 pub(super) const RESULT: &str = "result";
 /// Namespaces to erase, written in the commit that makes them garbage.
@@ -68,7 +69,9 @@ pub(super) struct JobRun<'a> {
     pub(super) machine: Host<PartyJob>,
     pub(super) model: Arc<ModelState>,
     /// The round whose model is the last that is stored; see [`ModelState::is_due`].
-    stored_model: u32,
+    pub(super) stored_model: u32,
+    /// Whether the model is the aggregator's signed one, which closes the job for this party.
+    pub(super) has_signed_model: bool,
     /// The open attempt as last handled: its label, and whether it was entered.
     pub(super) open: Option<(Label, bool)>,
     /// The threshold key's posts as last handled.
@@ -79,7 +82,12 @@ pub(super) struct JobRun<'a> {
     pub(super) no_post: Option<(Hash, u16)>,
     pub(super) backoff: Backoff,
     /// The last vectors that were stored.
-    recent: Vec<Blob>,
+    pub(super) recent: Vec<Blob>,
+    /// The stored plaintext of this round, if it is long and was not encrypted yet.
+    pub(super) plaintext: Option<(BlobRef, WipedBytes)>,
+    /// The ciphertext that waits for its receipt.
+    pub(super) ciphertext: Option<BlobReader>,
+    pub(super) arriving: ArrivingSum,
     /// The table that a job gets whose sums the authorities compare with earlier ones.
     pub(super) given: Option<GivenTable>,
     /// Hears how many rounds' results are stored.
@@ -121,7 +129,10 @@ impl<'a> JobRun<'a> {
             }
         };
         run.given = party.given_table(&run.id).await?;
-        run.load_model().await?;
+        run.has_signed_model = party.store.get_record(SIGNED_MODEL, &run.id).await?.is_some();
+        if let Err(error) = run.load_model().await {
+            Box::pin(run.take_signed_model(error)).await?;
+        }
         run.erase_garbage().await?;
         if *run.machine.me() != party.entry {
             let forgotten = run.forget_key(Batch::new()).await?;
@@ -151,12 +162,16 @@ impl<'a> JobRun<'a> {
             machine,
             model,
             stored_model: 0,
+            has_signed_model: false,
             open: None,
             key,
             refused_ask: None,
             no_post: None,
             backoff: Backoff::new(),
             recent: Vec::new(),
+            plaintext: None,
+            ciphertext: None,
+            arriving: ArrivingSum::default(),
             given: None,
             told: None,
             pace: Pace::default(),
@@ -196,7 +211,14 @@ impl<'a> JobRun<'a> {
                 Err(error) => return Err(self.explain(error).await),
             };
             seen = Instant::now();
-            let view = self.take_results(view).await?;
+            let view = match self.take_results(view).await {
+                Ok(view) => view,
+                Err(error) => {
+                    Box::pin(self.take_signed_model(error)).await?;
+                    busy = true;
+                    continue;
+                }
+            };
             if let Some(outcome) = view.outcome {
                 // A job can fail because this party's owner has not agreed to be seen alone.
                 if outcome != Outcome::Cancelled {
@@ -223,6 +245,10 @@ impl<'a> JobRun<'a> {
                     state: self.machine.state().into(),
                 });
                 return Ok(Finished { outcome, rounds, model: Arc::clone(&self.model) });
+            }
+            if self.has_signed_model {
+                let why = "the aggregator continues a job whose final model it has signed";
+                return Err(Rejection::new(Code::WrongState, why).into());
             }
             if let Some(transcript) = view.key {
                 self.take_key(transcript).await?;
@@ -285,17 +311,24 @@ impl<'a> JobRun<'a> {
     ) -> Result<PartyView, PartyError> {
         let results = usize::try_from(results).unwrap_or(usize::MAX);
         let me = self.machine.name();
-        let holder = self.manifest.makes_keys().then(|| me.clone());
+        // By this name the aggregator also learns that the party has read the last sum.
+        let is_named = self.manifest.makes_keys() || self.manifest.workload.erases_sums();
+        let holder = is_named.then(|| me.clone());
         let query = ViewQuery { results, open, key: self.key, holder, wait_ms };
         let ask = Ask::view_with_sum(format!("{}/view", self.party.job_url(&self.job)), query);
-        let sent = now_ms();
-        let answer = self.party.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await?;
+        let (ask, sent) = (ask.with_chunks(), now_ms());
+        self.arriving = ArrivingSum::default();
+        let (answer, long_sum) =
+            self.party.http.insist_streamed(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await?;
         let bad = |error: &Rejection| CallError::bad_answer(AGGREGATOR, error);
         let (view, sum) = decode_first::<PartyView>(&answer).map_err(|e| bad(&e))?;
         self.party.check_clock(AGGREGATOR, sent, view.now_ms);
         if let Some(last) = view.results.last().filter(|_| !sum.is_empty()) {
             let of = last.peek().map_err(|e| bad(&e))?.sum;
             self.have_at_hand(&Blob::parse_whole(bulk_info(&of), sum)?);
+        }
+        if let Some((last, stream)) = view.results.last().zip(long_sum) {
+            self.arriving = ArrivingSum::new(last.peek().map_err(|e| bad(&e))?.sum, stream);
         }
         Ok(view)
     }
@@ -364,10 +397,12 @@ impl<'a> JobRun<'a> {
             }
         }
         let mut stored_model = self.stored_model;
-        if ahead.model.is_due(&self.model) {
+        // The sums after the last stored model may be erased once the job has ended.
+        if ahead.model.is_due(&self.model) || view.outcome.is_some() {
             let space = self.model_space(next);
             let (store, spaces) = (&self.party.store, (self.id.as_str(), space.as_str()));
-            let (blob, trees) = store_state(store, spaces, &ahead.model, &self.model).await?;
+            let (blob, trees) =
+                store_job_state(store, spaces, &self.manifest, &ahead.model).await?;
             batch = self.discard(batch, &self.model_space(stored_model))?;
             batch = batch.and(trees).put_record(BULK, &space, blob.to_record());
             stored_model = next;
@@ -387,6 +422,7 @@ impl<'a> JobRun<'a> {
         self.machine.apply(self.party.recorder(&self.id), step).await?;
         (self.model, self.stored_model) = (ahead.model, stored_model);
         self.recent.clear();
+        (self.plaintext, self.ciphertext) = (None, None);
         if let Some(told) = &self.told {
             told.send_replace(self.machine.next_round());
         }
@@ -477,35 +513,6 @@ impl<'a> JobRun<'a> {
         let evaluation = advanced.and_then(|step| step.evaluation);
         ahead.events.extend(evaluation.map(PartyEvent::Evaluated));
         Ok(ahead)
-    }
-
-    /// Downloads a round's sum, resuming an earlier try.
-    async fn fetch_sum(&self, round: u32, sum: &BlobRef) -> Result<BlobReader, PartyError> {
-        let width = self.manifest.ring.word_bytes() as u64;
-        if Some(sum.len) != self.manifest.payload(round)?.dim().checked_mul(width) {
-            let why = "the result's sum has another length than the job fixes";
-            return Err(Rejection::new(Code::WrongLength, why).into());
-        }
-        let url = format!("{}/results/{round}", self.party.job_url(&self.job));
-        let (client, blobs) = (self.party.http.connections(), self.party.store.blobs());
-        let space = self.sum_space(round);
-        if let Some(known) = self.recent.iter().find(|blob| blob.info() == bulk_info(sum)) {
-            return Ok(BlobReader::new(blobs, &space, known.clone()));
-        }
-        let start = Instant::now();
-        loop {
-            let how = Transfer::default();
-            match download(client, &url, &bulk_info(sum), blobs, &space, &how).await {
-                Ok(reader) => return Ok(reader),
-                Err(error) => {
-                    let error = CallError::of_bulk(AGGREGATOR, error)?;
-                    if !error.is_transient() || start.elapsed() > self.party.http.patience() {
-                        return Err(error.into());
-                    }
-                    self.party.report(&PartyEvent::Waiting { why: error.to_string() });
-                }
-            }
-        }
     }
 
     /// Looks at an opening and returns its label. Each is handled once: an attempt that does not
@@ -640,7 +647,7 @@ impl<'a> JobRun<'a> {
     }
 
     /// Key of the record of a round's result.
-    fn result_key(&self, round: u32) -> String {
+    pub(super) fn result_key(&self, round: u32) -> String {
         format!("{}/{round:010}", self.id)
     }
 
@@ -691,7 +698,7 @@ impl<'a> JobRun<'a> {
     }
 
     /// The model before it.
-    fn model_space(&self, round: u32) -> String {
+    pub(super) fn model_space(&self, round: u32) -> String {
         format!("{}/model-{round}", self.id)
     }
 

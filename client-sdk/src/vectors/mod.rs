@@ -30,12 +30,14 @@ use crate::store::StoreError;
 pub use keying::{key_post, key_share, reply_fault, verify_reply};
 pub use opening::open_to_bulk;
 pub use results::{Advanced, Real, advance, read_means, read_sum, state_from_bulk, state_to_bulk};
-pub(crate) use sealing::{Cover, make_void, submission_to_bulk, wiped_to_bulk};
-pub use sealing::{
-    answer_to_bulk, encrypt_to_bulk, key_to_bulk, mask_to_bulk, partial_to_bulk, reply_to_bulk,
-    secret_to_bulk,
+pub(crate) use sealing::{
+    Cover, can_encrypt_in_place, encrypt_in_place, make_void, store_plaintext, submission_to_bulk,
 };
-pub use states::{forget_trees, load_state, store_state};
+pub use sealing::{
+    answer_to_bulk, encrypt_to_bulk, key_to_bulk, key_to_reader, mask_to_bulk, partial_to_bulk,
+    reply_to_bulk, secret_to_bulk,
+};
+pub use states::{forget_trees, load_state, store_job_state, store_state};
 
 /// Why work on vectors failed.
 #[derive(Debug, thiserror::Error)]

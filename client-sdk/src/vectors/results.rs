@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use quorate_crypto::fixed::{CodecError, from_ring, mean};
+use quorate_crypto::fixed::{CodecError, find_largest, from_ring, mean};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
@@ -162,19 +162,24 @@ async fn check_vector(
     };
     let head = read_coordinates(sum, &(0..whole.head_words()), word).await?;
     let rows = checked(manifest, &part_of(0), members, &head)?.rows;
-    let mut words = Vec::new();
     for part in parts(whole, word) {
         let bytes = read_coordinates(sum, &part, word).await?;
-        let (manifest, spec) = (Arc::clone(manifest), part_of(part.end - part.start));
-        let brief = bytes.len() <= BRIEF_BYTES;
-        words = working(brief, move || {
-            words.clear();
+        let (manifest, one) = (Arc::clone(manifest), part_of(1));
+        let spec = part_of(part.end - part.start);
+        working(bytes.len() <= BRIEF_BYTES, move || {
+            let (behind, max_rows) = ((members as u64, rows), manifest.workload.max_rows());
+            // All values have the same bound, so the largest magnitude decides.
+            let largest = i64::try_from(find_largest(&bytes, manifest.ring));
+            let check = |spec: &PayloadSpec, words: &[i64]| {
+                check_part(spec, &manifest.code, max_rows, behind, words)
+            };
+            if largest.is_ok_and(|largest| check(&one, &[largest]).is_ok()) {
+                return Ok(());
+            }
+            let mut words = Vec::new();
             let parsed = from_ring(&bytes, manifest.ring, &mut words).map_err(PayloadError::from);
-            let behind = (members as u64, rows);
-            let max_rows = manifest.workload.max_rows();
             parsed
-                .and_then(|()| check_part(&spec, &manifest.code, max_rows, behind, &words))
-                .map(|()| words)
+                .and_then(|()| check(&spec, &words))
                 .map_err(|error| Rejection::new(Code::CheckSlot, error.to_string()))
         })
         .await??;

@@ -1,6 +1,7 @@
 //! What one contributor makes for a round: a ciphertext, a functional key, a partial decryption.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use quorate_crypto::keys::{Identity, SharedKey};
@@ -13,10 +14,10 @@ use quorate_protocols::round::messages::reply_binding;
 use quorate_protocols::round::{STEP_KEY, STEP_PARTIAL, STEP_SUBMIT};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{CryptoRng, Rng as _, SeedableRng as _};
-use zeroize::{Zeroize as _, Zeroizing};
+use zeroize::{Zeroize as _, Zeroizing, zeroize_bytes};
 
 use super::{EngineError, blocking, encoded_len, is_brief, ranges, working};
-use crate::blob::{Blob, BlobError, BlobReader, BlobWriter};
+use crate::blob::{Blob, BlobError, BlobReader, BlobWriter, WipedBytes};
 use crate::store::Blobs;
 
 /// Bytes of a plaintext that [voids the sum](make_void): no plaintext of whole words is as long.
@@ -96,6 +97,55 @@ pub(crate) async fn submission_to_bulk(
         output,
     )
     .await
+}
+
+/// Returns whether a ciphertext under pads has the same length as this plaintext.
+pub(crate) fn can_encrypt_in_place(
+    scheme: &dyn SumScheme,
+    context: &SumContext,
+    plaintext: &[u8],
+) -> bool {
+    let word = context.shape.ring.word_bytes();
+    let len = scheme.encoded_len(&context.shape, STEP_SUBMIT);
+    matches!(len, Some(EncodedLen::PerCoordinate(each)) if each == word)
+        && context.shape.dim.checked_mul(word as u64) == Some(plaintext.len() as u64)
+}
+
+/// Overwrites a plaintext with the ciphertext that [`submission_to_bulk`] makes under pads, and stores nothing.
+///
+/// # Errors
+/// As [`encrypt_to_bulk`].
+///
+/// # Security
+/// As [`encrypt_to_bulk`].
+pub(crate) async fn encrypt_in_place(
+    scheme: &'static dyn SumScheme,
+    context: SumContext,
+    (keys, nonce): (Vec<SharedKey>, Nonce),
+    mut plaintext: WipedBytes,
+    blind: Option<Secret<[u8; 32]>>,
+    (blobs, namespace): (&Blobs, &str),
+) -> Result<BlobReader, EngineError> {
+    let encrypt = move || {
+        let keyed: Vec<_> = keys.iter().map(|key| KeyedNonce { key, nonce }).collect();
+        let input = StepInput { keys: &keyed, ..StepInput::default() };
+        let mut contributor = scheme.contributor(STEP_SUBMIT, &context, &input)?;
+        let ranges = ranges(context.shape.dim, context.shape.ring.word_bytes());
+        let mut out = Vec::new();
+        for (range, words) in ranges.zip(plaintext.0.chunks_mut(CHUNK_BYTES)) {
+            out.resize(words.len(), 0);
+            contributor.write(range, words, &mut out)?;
+            words.copy_from_slice(&out);
+        }
+        let mut ciphertext = std::mem::take(&mut plaintext.0);
+        if let Some(blind) = blind {
+            ciphertext.reserve_exact(blind.expose().len());
+            ciphertext.extend_from_slice(blind.expose());
+        }
+        Ok::<_, EngineError>(Bytes::from(ciphertext))
+    };
+    let ciphertext = blocking(encrypt).await??;
+    Ok(BlobReader::in_memory(blobs, namespace, ciphertext).await?)
 }
 
 /// The randomness of a void plaintext.
@@ -195,6 +245,23 @@ pub async fn key_to_bulk(
     contribute(scheme, context, STEP_KEY, input, &[], output).await
 }
 
+/// As [`key_to_bulk`], for a key that need not survive a crash: see [`BlobWriter::transient`].
+///
+/// # Errors
+/// As [`key_to_bulk`].
+pub async fn key_to_reader(
+    scheme: &'static dyn SumScheme,
+    context: SumContext,
+    members: Vec<(SharedKey, Nonce)>,
+    (blobs, namespace): (&Blobs, &str),
+) -> Result<BlobReader, EngineError> {
+    let input =
+        ContributorInput { keys: members, ..ContributorInput::of_state(Secret::new(Vec::new())) };
+    let mut writer = BlobWriter::transient(blobs, namespace);
+    write_step(scheme, context, STEP_KEY, input, &[], &mut writer).await?;
+    Ok(writer.into_reader().await?)
+}
+
 /// Checks every reply of a frozen set, adds them up and stores this participant's partial decryption
 /// of the sum: in [`STEP_KEY`] the authority's, in `STEP_PARTIAL` a holder's.
 ///
@@ -275,6 +342,20 @@ async fn contribute(
     inbox: &[BlobReader],
     (blobs, namespace): (&Blobs, &str),
 ) -> Result<Blob, EngineError> {
+    let mut writer = BlobWriter::for_record(blobs, namespace);
+    write_step(scheme, context, step, input, inbox, &mut writer).await?;
+    Ok(writer.finish().await?)
+}
+
+/// As [`contribute`], into a writer that the caller finishes.
+async fn write_step(
+    scheme: &'static dyn SumScheme,
+    context: SumContext,
+    step: usize,
+    input: ContributorInput<'_>,
+    inbox: &[BlobReader],
+    writer: &mut BlobWriter,
+) -> Result<(), EngineError> {
     let ContributorInput { keys, state, mut plain, blind } = input;
     let len = encoded_len(scheme, &context, step)?;
     let (brief, shared) = (is_brief(&context, len), context.clone());
@@ -292,7 +373,6 @@ async fn contribute(
             .await?
             .map_err(|error| EngineError::Message { index, error })?;
     }
-    let mut writer = BlobWriter::for_record(blobs, namespace);
     let word = context.shape.ring.word_bytes();
     let parts: Box<dyn Iterator<Item = Range<u64>> + Send> = match len {
         EncodedLen::PerCoordinate(each) => Box::new(ranges(dim, each.max(word))),
@@ -320,7 +400,7 @@ async fn contribute(
     if let Some(blind) = blind {
         writer.push(blind.expose().to_vec()).await?;
     }
-    Ok(writer.finish().await?)
+    Ok(())
 }
 
 /// Bytes of coordinates `range` of a plaintext, in buffers that are wiped.
@@ -342,13 +422,13 @@ async fn read_secret(
     {
         return reader.chunk(first).await;
     }
-    let mut out = Zeroizing::new(Vec::with_capacity(to_usize(to - from)?));
+    let mut out = WipedBytes(Vec::with_capacity(to_usize(to - from)?));
     while from < to {
         let chunk = reader.chunk(from / size).await?;
         let start = from - from % size;
         let end = to.min(start + chunk.len() as u64);
         let part = to_usize(from - start)?..to_usize(end - start)?;
-        out.extend_from_slice(chunk.get(part).ok_or(BlobError::OutOfRange)?);
+        out.0.extend_from_slice(chunk.get(part).ok_or(BlobError::OutOfRange)?);
         wipe(chunk);
         from = end;
     }
@@ -358,7 +438,7 @@ async fn read_secret(
 /// Wipes a part of a plaintext, where this is the only handle to it.
 fn wipe(plain: Bytes) {
     if let Ok(mut plain) = plain.try_into_mut() {
-        plain.as_mut().zeroize();
+        zeroize_bytes(&mut plain);
     }
 }
 
@@ -374,18 +454,32 @@ pub async fn secret_to_bulk(
     bytes: &Zeroizing<Vec<u8>>,
     (blobs, namespace): (&Blobs, &str),
 ) -> Result<Blob, EngineError> {
-    wiped_to_bulk(Zeroizing::new(bytes.to_vec()), (blobs, namespace)).await
+    Ok(store_plaintext(Zeroizing::new(bytes.to_vec()), (blobs, namespace)).await?.0)
 }
 
-/// As [`secret_to_bulk`], of bytes that are wiped as soon as they are stored.
-pub(crate) async fn wiped_to_bulk(
-    bytes: Zeroizing<Vec<u8>>,
+/// A plaintext that a writer reads and then gives back.
+struct LentPlaintext(Arc<WipedBytes>);
+
+impl AsRef<[u8]> for LentPlaintext {
+    fn as_ref(&self) -> &[u8] {
+        &self.0.0
+    }
+}
+
+/// As [`secret_to_bulk`], without a copy. Also returns the bytes, unless the object or the store still holds them.
+pub(crate) async fn store_plaintext(
+    mut bytes: Zeroizing<Vec<u8>>,
     (blobs, namespace): (&Blobs, &str),
-) -> Result<Blob, EngineError> {
+) -> Result<(Blob, Option<WipedBytes>), EngineError> {
+    // A trainer may have left values beyond the length.
+    bytes.spare_capacity_mut().zeroize();
+    let bytes = Arc::new(WipedBytes(std::mem::take(&mut *bytes)));
     let mut writer = BlobWriter::for_record(blobs, namespace);
-    let mut rest = Bytes::from_owner(bytes);
+    let mut rest = Bytes::from_owner(LentPlaintext(Arc::clone(&bytes)));
     while !rest.is_empty() {
         writer.push(rest.split_to(rest.len().min(CHUNK_BYTES))).await?;
     }
-    Ok(writer.finish().await?)
+    drop(rest);
+    let blob = writer.finish().await?;
+    Ok((blob, Arc::into_inner(bytes)))
 }

@@ -49,7 +49,38 @@ pub async fn store_state(
     state: &Arc<ModelState>,
     before: &ModelState,
 ) -> Result<(Blob, Batch), EngineError> {
-    let trees = state.sealed_trees().iter().enumerate().skip(before.sealed_trees().len());
+    store_from(store, (job, namespace), state, before.sealed_trees().len()).await
+}
+
+/// As [`store_state`], with every tree that the store lacks, however many states before this one were not stored.
+///
+/// # Errors
+/// Failures of the store.
+pub async fn store_job_state(
+    store: &Store,
+    (job, namespace): (&str, &str),
+    manifest: &Manifest,
+    state: &Arc<ModelState>,
+) -> Result<(Blob, Batch), EngineError> {
+    let mut stored = state.sealed_trees().len();
+    // Trees are stored in order. The trees that a training starts from are in its manifest.
+    while stored > 0 && store.get_record(TREE, &key(job, stored - 1)).await?.is_none() {
+        stored -= 1;
+    }
+    if stored == 0 && !state.sealed_trees().is_empty() {
+        stored = ModelState::of_job(manifest).sealed_trees().len();
+    }
+    store_from(store, (job, namespace), state, stored).await
+}
+
+/// Stores a state whose first `stored` trees need no record.
+async fn store_from(
+    store: &Store,
+    (job, namespace): (&str, &str),
+    state: &Arc<ModelState>,
+    stored: usize,
+) -> Result<(Blob, Batch), EngineError> {
+    let trees = state.sealed_trees().iter().enumerate().skip(stored);
     let batch = trees.fold(Batch::new(), |batch, (number, tree)| {
         batch.put_record(TREE, &key(job, number), encode(tree))
     });

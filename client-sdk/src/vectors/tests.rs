@@ -446,3 +446,25 @@ fn seeded_noise_differs_by_job_round_and_party() {
     assert!(!others.contains(&first));
     assert_ne!(draw(None, 1, 0, "a"), draw(None, 1, 0, "a"));
 }
+
+/// A party that restarts encrypts its stored plaintext again, and must get the bytes that it has signed.
+#[tokio::test]
+async fn a_plaintext_in_memory_gives_the_ciphertext_of_the_stored_one() {
+    let (_dir, store) = store().await;
+    let (blobs, scheme, dim) = (store.blobs(), &quorate_crypto::fe::pad::Pad, 300_001);
+    let shape = SumShape { ring: Ring::Z32, dim, parties: 3, authorities: 1, bits: 32 };
+    let (label, suite) = (Label([3; 32]), PadSuite::Aes256Ctr);
+    let context = SumContext { label, shape, suite, public: Default::default() };
+    let mut plain = Zeroizing::new(Vec::new());
+    to_ring(&(0..300_001).collect::<Vec<i64>>(), shape.ring, &mut plain);
+    let (blob, held) = store_plaintext(plain, (blobs, "plain")).await.unwrap();
+    let (held, reader) = (held.unwrap(), BlobReader::new(blobs, "plain", blob));
+    assert!(can_encrypt_in_place(scheme, &context, &held.0));
+    let (keys, nonce) = (|| vec![SharedKey::from_bytes([1; 32])], Nonce([2; 16]));
+    let (blind, output) = (|| Some(Secret::new([7; 32])), (blobs, "c"));
+    let cover = Cover::Pads(keys(), nonce);
+    let stored = submission_to_bulk(scheme, context.clone(), cover, &reader, blind(), output);
+    let stored = stored.await.unwrap();
+    let in_place = encrypt_in_place(scheme, context, (keys(), nonce), held, blind(), output);
+    assert_eq!(in_place.await.unwrap().bulk().info(), stored.info());
+}

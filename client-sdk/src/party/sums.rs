@@ -1,0 +1,183 @@
+//! How a party receives opened sums, and the signed model that replaces them once the aggregator has erased them.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Instant;
+
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::messages::{BlobRef, ResultRecord};
+use quorate_protocols::round::party::{PartyJob, RoundPartyEvent};
+use quorate_protocols::wire::{Signed, decode, encode};
+
+use super::run::{AGGREGATOR, BULK, JobRun, RESULT, sum_space};
+use super::{PartyError, PartyEvent};
+use crate::api::{FinalModel, MAX_FINAL_MODEL_BYTES};
+use crate::blob::{BlobError, BlobReader, BlobStream, PartialUpload, Transfer, download};
+use crate::host::RoleStep;
+use crate::machine::rejected;
+use crate::store::Batch;
+use crate::transport::{Ask, CallError};
+use crate::vectors::{bulk_info, store_job_state};
+
+/// Kind of the records of jobs whose model this party took from the aggregator, by job.
+pub(super) const SIGNED_MODEL: &str = "signed-model";
+
+/// A long sum that follows a view in the same response and was not read yet.
+#[derive(Default)]
+pub(super) struct ArrivingSum(Mutex<Option<(BlobRef, BlobStream)>>);
+
+impl ArrivingSum {
+    pub(super) const fn new(sum: BlobRef, stream: BlobStream) -> Self {
+        Self(Mutex::new(Some((sum, stream))))
+    }
+
+    fn take(&self, sum: &BlobRef) -> Option<BlobStream> {
+        let mut arriving = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        arriving.take_if(|(known, _)| *known == *sum).map(|(_, stream)| stream)
+    }
+}
+
+impl JobRun<'_> {
+    /// Returns a round's sum. An interrupted download resumes.
+    pub(super) async fn fetch_sum(
+        &self,
+        round: u32,
+        sum: &BlobRef,
+    ) -> Result<BlobReader, PartyError> {
+        let width = self.manifest.ring.word_bytes() as u64;
+        if Some(sum.len) != self.manifest.payload(round)?.dim().checked_mul(width) {
+            let why = "the result's sum has another length than the job fixes";
+            return Err(Rejection::new(Code::WrongLength, why).into());
+        }
+        let url = format!("{}/results/{round}", self.party.job_url(&self.job));
+        let (client, blobs) = (self.party.http.connections(), self.party.store.blobs());
+        let space = sum_space(&self.id, round);
+        if let Some(known) = self.recent.iter().find(|blob| blob.info() == bulk_info(sum)) {
+            return Ok(BlobReader::new(blobs, &space, known.clone()));
+        }
+        if let Some(stream) = self.arriving.take(sum) {
+            match self.receive_sum(stream, sum, &space).await {
+                Err(BlobError::Transport(why)) => tracing::debug!(round, why, "resuming a sum"),
+                received => return Ok(received?),
+            }
+        }
+        let start = Instant::now();
+        loop {
+            let how = Transfer::default();
+            match download(client, &url, &bulk_info(sum), blobs, &space, &how).await {
+                Ok(reader) => return Ok(reader),
+                Err(error) => {
+                    let error = CallError::of_bulk(AGGREGATOR, error)?;
+                    if !error.is_transient() || start.elapsed() > self.party.http.patience() {
+                        return Err(error.into());
+                    }
+                    self.party.report(&PartyEvent::Waiting { why: error.to_string() });
+                }
+            }
+        }
+    }
+
+    /// Reads the sum that follows a view. Only sums of vectors are stored: any other sum lives on in the model.
+    async fn receive_sum(
+        &self,
+        mut stream: BlobStream,
+        sum: &BlobRef,
+        space: &str,
+    ) -> Result<BlobReader, BlobError> {
+        let blobs = self.party.store.blobs();
+        if self.manifest.workload.vector_len().is_none() {
+            return stream.into_memory(bulk_info(sum), (blobs, space)).await;
+        }
+        let blob = stream.read_leaves(bulk_info(sum)).await?;
+        let upload = PartialUpload::open(blobs, space, blob).await?;
+        stream.store(&upload).await?;
+        upload.complete().ok_or(BlobError::BadAnswer)
+    }
+
+    /// Recovers from `error` if the job has ended and its sums are erased: checks the remaining result records, and stores the
+    /// model that the aggregator has signed. Otherwise returns `error`.
+    ///
+    /// # Security
+    /// The same commit closes the job for good, so this party never computes anything from its rows and that model for others.
+    pub(super) async fn take_signed_model(&mut self, error: PartyError) -> Result<(), PartyError> {
+        // A download that the erasure interrupts finds a chunk missing.
+        let is_gone =
+            matches!(&error, PartyError::Call(CallError::Refused { status: 404 | 410, .. }));
+        if !is_gone || !self.manifest.workload.erases_sums() || self.has_signed_model {
+            return Err(error);
+        }
+        let ask = Ask::get(format!("{}/model", self.party.job_url(&self.job)));
+        let bytes = match self.party.http.insist(AGGREGATOR, &ask, MAX_FINAL_MODEL_BYTES).await {
+            Err(CallError::Refused { .. }) => return Err(error),
+            bytes => bytes?,
+        };
+        let (signed, model) = FinalModel::verify(&bytes, &self.manifest)?;
+        let (step, head) = self.link_remaining(signed.result, model.hash()).await?;
+        if head != signed.result || !model.sealed_trees().starts_with(self.model.sealed_trees()) {
+            let why = "the signed model does not continue the results that this party has checked";
+            return Err(Rejection::new(Code::OutOfOrder, why).into());
+        }
+        let (model, next) = (Arc::new(model), step.next.next_round());
+        let space = self.model_space(next);
+        let spaces = (self.id.as_str(), space.as_str());
+        let (blob, mut batch) =
+            store_job_state(&self.party.store, spaces, &self.manifest, &model).await?;
+        batch = self.discard(batch, &self.model_space(self.stored_model))?;
+        for round in self.stored_model..next {
+            batch = self.discard(batch, &self.round_space(round))?;
+            batch = self.discard(batch, &sum_space(&self.id, round))?;
+            if self.manifest.makes_keys() {
+                batch = self.discard(batch, &self.share_space(round))?;
+            }
+        }
+        batch = batch.put_record(BULK, &space, blob.to_record());
+        let step = step.with_rows(batch.put_record(SIGNED_MODEL, &self.id, Vec::new()));
+        self.machine.apply(self.party.recorder(&self.id), step.urgent()).await?;
+        (self.model, self.stored_model, self.has_signed_model) = (model, next, true);
+        let detail = "the job has ended and its sums are erased, so this party took the model that the aggregator signed \
+                      instead of recomputing it";
+        self.party.report(&PartyEvent::DataNote { detail: detail.to_owned() });
+        self.erase_garbage().await
+    }
+
+    /// Checks all result records that this party lacks, without their sums. `state` is the hash of the model after the record
+    /// `last`. Returns the step and the hash of the newest record.
+    async fn link_remaining(
+        &mut self,
+        last: Hash,
+        state: Hash,
+    ) -> Result<(RoleStep<PartyJob>, Hash), PartyError> {
+        let mut step = RoleStep::empty(PartyJob::clone(&self.machine));
+        let mut head = Hash([0; 32]);
+        // A record that is not written yet is not the last one, because the sum of a later round was missed.
+        if let Some(round) = self.machine.next_round().checked_sub(1)
+            && let Some(record) =
+                self.party.store.get_record(RESULT, &self.result_key(round)).await?
+        {
+            let record: Signed<ResultRecord> = decode(&record)?;
+            head = record.verify(&self.manifest.aggregator)?.hash();
+        }
+        while head != last {
+            let round = step.next.next_round();
+            let view = self.view(round, None, 0).await?;
+            for record in view.results {
+                let fields = record.verify(&self.manifest.aggregator)?;
+                head = fields.hash();
+                let row = encode(&record);
+                let row = Batch::new().put_record(RESULT, &self.result_key(fields.round), row);
+                let state = if head == last { state } else { Hash([0; 32]) };
+                let event = RoundPartyEvent::Result { record, state };
+                let linked = self.ahead(PartyJob::clone(&step.next), event)?;
+                if let Some(rejection) = rejected(&linked.outputs) {
+                    self.party.recorder(&self.id).log(&linked.outputs).await?;
+                    return Err(rejection.clone().into());
+                }
+                step = step.then(linked.with_rows(row));
+            }
+            if step.next.next_round() == round {
+                break;
+            }
+        }
+        Ok((step, head))
+    }
+}
