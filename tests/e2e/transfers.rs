@@ -1,0 +1,133 @@
+//! Long messages travel in one request each, and in chunks where a proxy or an earlier version requires it. A long training
+//! erases its sums and keeps a signed model.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use quorate_client::api::{FinalModel, JobSpec};
+use quorate_client::store::Batch;
+use quorate_client::trainer::CsvTrainer;
+use quorate_protocols::job::JobPackage;
+use quorate_protocols::round::aggregator::Outcome;
+use quorate_protocols::wire::{decode, encode};
+use quorate_protocols::workload::{BoostSpec, Workload};
+
+use crate::boost::PausedTrainer;
+use crate::endings::{PARTIES, ended, tables, training};
+use crate::harness::{
+    Deployment, HttpAnswer, TrainingGate, all_equal, check_exact, name, spec, until,
+};
+use crate::restart::submitted;
+use crate::sight::{altered, holds};
+
+/// Values of a vector of two chunks.
+const DIM: u64 = 140_000;
+
+/// Overwrites the first `from` in `bytes` with `to`, which has the same length.
+fn replace(bytes: &mut [u8], from: &[u8], to: &[u8]) {
+    if let Some(at) = bytes.windows(from.len()).position(|window| window == from) {
+        bytes[at..at + to.len()].copy_from_slice(to);
+    }
+}
+
+/// Makes services answer as those of an earlier version, which know neither the long routes nor the query.
+fn hide_streams(bytes: &mut [u8]) {
+    let end = bytes.len().min(400);
+    let line = &mut bytes[..end];
+    replace(line, b"/releases/long ", b"/releases/xxxx ");
+    replace(line, b"chunks=true", b"xxxxxx=true");
+    let is_upload = line.starts_with(b"PUT ") && !holds(line, b"/chunks/");
+    if is_upload {
+        // The route has no such method.
+        line[..3].copy_from_slice(b"XXX");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn long_messages_take_one_request_each_or_travel_in_chunks() -> Result<()> {
+    for (alter, is_streamed) in [((|_| {}) as fn(&mut [u8]), true), (hide_streams, false)] {
+        let (world, authority) = Deployment::one_behind(alter).await?;
+        let (via, aggregator) = altered(world.aggregator.addr(), alter).await?;
+        let job = world.create(&spec(3, 3, DIM, 2)).await?;
+        let mut running = Vec::new();
+        for party in PARTIES {
+            let mut config = world.config(party)?;
+            via.clone_into(&mut config.aggregator);
+            running.push(Deployment::spawn_sum(world.connect(config).await?, job, DIM, |_| Ok(())));
+        }
+        check_exact(&all_equal(running).await?, 2, DIM, 3)?;
+        for (tape, request) in [
+            (&aggregator, "/complete "),
+            (&aggregator, "/results/1/chunks/1 "),
+            (&authority, "/promises "),
+            (&authority, "/chunks/1 "),
+        ] {
+            let was_sent = holds(&tape.lock().unwrap(), request.as_bytes());
+            ensure!(was_sent != is_streamed, "{request}: sent {was_sent}, streamed {is_streamed}");
+        }
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<()> {
+    let mut world = Deployment::one(None).await?;
+    let dir = tempfile::tempdir()?;
+    let files = tables(dir.path())?;
+    let schema = training(1, 1.0)?.train.context("the example trains")?.schema;
+    let shape = BoostSpec { trees: 3, depth: 3, bins: 16, ..BoostSpec::default_for(schema) };
+    let trees = BoostSpec { pair_bits: 9, ..shape };
+    let (last, workload) = (trees.rounds() - 1, Workload::Boost(trees));
+    ensure!(workload.erases_sums(), "new jobs keep their sums");
+    let job = world.create(&JobSpec::of_workload("trees", 3, workload)).await?;
+    let (gate, mut running) = (TrainingGate::default(), Vec::new());
+    for (party, file) in PARTIES.iter().zip(&files) {
+        let gates = if *party == "p2" { vec![(last, gate.clone())] } else { Vec::new() };
+        let trainer = PausedTrainer { trainer: CsvTrainer::new(name(party), file), gates };
+        let party = world.party(party).await?;
+        running.push(tokio::spawn(async move { party.run(job, trainer).await }));
+    }
+    let url = format!("{}/v1/jobs/{job}", world.aggregator.url());
+    let get = async |path: &str| {
+        HttpAnswer::of(reqwest::Client::new().get(format!("{url}/{path}"))).await
+    };
+    until(async || submitted(&url, 2, last).await).await?;
+    ensure!(get("model").await?.status == 404, "a running job has a signed model");
+    let away = running.remove(0);
+    away.abort();
+    let _ = away.await;
+    gate.open();
+    let computed = ended(running).await?;
+    ensure!(computed.0 == Outcome::Done, "{computed:?}");
+    until(async || get("model").await.is_ok_and(|answer| answer.status == 200)).await?;
+
+    let package = reqwest::get(format!("{url}/package")).await?.bytes().await?;
+    let manifest = decode::<JobPackage>(&package)?.manifest;
+    let mut signed = reqwest::get(format!("{url}/model")).await?.bytes().await?.to_vec();
+    assert_eq!(FinalModel::verify(&signed, &manifest)?.1.hash(), computed.2);
+    *signed.last_mut().context("no bytes")? ^= 1;
+    ensure!(FinalModel::verify(&signed, &manifest).is_err(), "a changed model was accepted");
+
+    // The sums of so small a job would stay, so the test declares them large, and reports all parties as finished.
+    let large = Batch::new().put_record("erasable-sums", &job.to_string(), encode(&u64::MAX));
+    world.aggregator.restart_after(large).await?;
+    ensure!(
+        get("results/0/leaves").await?.status == 200,
+        "a sum was erased before all had read it"
+    );
+    for party in PARTIES {
+        get(&format!("view?results={}&holder={party}", last + 1)).await?;
+    }
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    until(async || world.count("sums.erased").await.is_ok_and(|count| count == 1)).await?;
+    for round in [0, last] {
+        assert_eq!(get(&format!("results/{round}/chunks/0")).await?.code(), "SUM_ERASED");
+    }
+    // The second start finds the model in the party's own store.
+    for _ in 0..2 {
+        let (party, trainer) = (world.party("p0").await?, CsvTrainer::new(name("p0"), &files[0]));
+        let returned = tokio::spawn(async move { party.run(job, trainer).await });
+        assert_eq!(ended(vec![returned]).await?, computed);
+    }
+    Ok(())
+}
