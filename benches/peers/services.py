@@ -9,6 +9,7 @@ import subprocess
 import threading
 import time
 import urllib.request
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -50,14 +51,18 @@ class Services:
     folder: Path
     running: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
     urls: dict[str, str] = field(default_factory=dict)
+    #: Maps the address of a service to the address at which the other roles reach it.
+    route: Callable[[str], str] = str
+    routes: dict[str, str] = field(default_factory=dict)
 
     def __enter__(self) -> Self:
         self.urls = {
             role: f"http://127.0.0.1:{free_port()}" for role in ("authority", "aggregator")
         }
+        self.routes = {role: self.route(url) for role, url in self.urls.items()}
         # With threshold schemes the authority decrypts what the aggregator has.
-        self.start("authority", ["--name", "auth", "--aggregator", self.urls["aggregator"]])
-        self.start("aggregator", ["--authority", self.urls["authority"]])
+        self.start("authority", ["--name", "auth", "--aggregator", self.routes["aggregator"]])
+        self.start("aggregator", ["--authority", self.routes["authority"]])
         self.command(["job", "list"])
         return self
 
@@ -110,10 +115,10 @@ class Services:
         for number, file in enumerate(files):
             store = self.folder / f"bank-{number}"
             line = [str(self.binary), "party", "--name", f"bank-{number}", "--store", str(store)]
-            line += ["--data", str(file), "--job", ident, "--authority", self.urls["authority"]]
+            line += ["--data", str(file), "--job", ident, "--authority", self.routes["authority"]]
             line += [
                 "--aggregator",
-                self.urls["aggregator"],
+                self.routes["aggregator"],
                 *((first or []) if number == 0 else []),
             ]
             log = (self.folder / f"bank-{number}.log").open("wb")

@@ -1,0 +1,127 @@
+"""Measures how much longer 100 boosted trees take over delayed lines than over lines without delay.
+
+All traffic between the roles passes a relay on loopback, also in the run without delay. The relay does not limit bandwidth.
+
+    delays.py target/release/quorate [--delay-ms 50] [--json]
+"""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import contextlib
+import json
+import tempfile
+import threading
+from pathlib import Path
+from typing import Self
+from urllib.parse import urlsplit
+
+from services import Services
+from versions import Workload, prepare_trees
+
+#: Most bytes that the relay reads at a time.
+READ_BYTES = 1 << 20
+
+
+class Relay:
+    """Forwards connections on loopback, and delays every byte in both directions."""
+
+    def __init__(self, delay: float) -> None:
+        self.delay = delay
+        self.loop = asyncio.new_event_loop()
+        self.thread = threading.Thread(target=self.loop.run_forever)
+        self.servers: list[asyncio.Server] = []
+
+    def __enter__(self) -> Self:
+        self.thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        asyncio.run_coroutine_threadsafe(self.close(), self.loop).result()
+        self.loop.call_soon_threadsafe(self.loop.stop)
+        self.thread.join()
+        self.loop.close()
+
+    async def close(self) -> None:
+        """Stops listening, and waits for the connections, which end with the services."""
+        for server in self.servers:
+            server.close()
+        await asyncio.gather(*(asyncio.all_tasks() - {asyncio.current_task()}))
+
+    def route(self, url: str) -> str:
+        """Returns an address that leads to `url` through this relay."""
+        port = urlsplit(url).port
+
+        async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            with contextlib.closing(writer), contextlib.suppress(OSError):
+                # The handshake of TCP takes one round trip.
+                await asyncio.sleep(2 * self.delay)
+                answers, requests = await asyncio.open_connection("127.0.0.1", port)
+                await asyncio.gather(self.forward(reader, requests), self.forward(answers, writer))
+
+        listening = asyncio.start_server(accept, "127.0.0.1", 0, limit=READ_BYTES)
+        self.servers.append(asyncio.run_coroutine_threadsafe(listening, self.loop).result())
+        return f"http://127.0.0.1:{self.servers[-1].sockets[0].getsockname()[1]}"
+
+    async def forward(self, source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
+        """Copies one direction of a connection until it ends."""
+        underway: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue()
+
+        async def receive() -> None:
+            with contextlib.suppress(OSError):
+                while part := await source.read(READ_BYTES):
+                    underway.put_nowait((self.loop.time() + self.delay, part))
+            underway.put_nowait((self.loop.time() + self.delay, b""))
+
+        async def deliver() -> None:
+            with contextlib.closing(sink), contextlib.suppress(OSError):
+                while True:
+                    due, part = await underway.get()
+                    await asyncio.sleep(due - self.loop.time())
+                    if not part:
+                        return
+                    sink.write(part)
+                    await sink.drain()
+
+        await asyncio.gather(receive(), deliver())
+
+
+def measure(binary: Path, workload: Workload, delay_ms: float) -> tuple[float, int]:
+    """Returns the seconds and the rounds of one job."""
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        Relay(delay_ms / 1000) as relay,
+        Services(binary, Path(folder), route=relay.route) as services,
+    ):
+        run = workload(services)
+        return run.wall, services.read(f"/v1/jobs/{run.job}")["opened"]
+
+
+def main() -> None:
+    """Prints both times, their ratio, and the number of delays that a round waits for."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binary", type=Path)
+    parser.add_argument("--delay-ms", type=float, default=50)
+    parser.add_argument("--json", action="store_true")
+    args = parser.parse_args()
+    with tempfile.TemporaryDirectory() as folder:
+        workload = prepare_trees(Path(folder))
+        direct, _ = measure(args.binary.resolve(), workload, 0)
+        delayed, rounds = measure(args.binary.resolve(), workload, args.delay_ms)
+    found = {
+        "rounds": rounds,
+        "seconds_without_delay": round(direct, 2),
+        "seconds_with_delay": round(delayed, 2),
+        "ratio": round(delayed / direct, 2),
+        "delays_per_round": round(1000 * (delayed - direct) / rounds / args.delay_ms, 2),
+    }
+    if args.json:
+        print(json.dumps(found))
+    else:
+        for name, value in found.items():
+            print(f"{name:22} {value:8}")
+
+
+if __name__ == "__main__":
+    main()
