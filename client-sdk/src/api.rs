@@ -24,6 +24,7 @@
 //! | both | `POST /v1/jobs/{job}/payments` | `Message::Payments` -> `Message::Payments` or 204 |
 //! | aggregator | `POST /v1/jobs/{job}/shares` | `Message::Partial` or `Message::ShareRefused` -> 204 |
 //! | aggregator | `GET /v1/jobs/{job}/results/{round}/leaves`, `/chunks/{i}` | raw |
+//! | aggregator | `GET /v1/jobs/{job}/model` | a signed [`FinalModel`], then the model |
 //! | aggregator | `GET /v1/jobs/{job}/frozen`, `/report` | [`FrozenRound`] and [`RoundReport`] lists, JSON |
 //!
 //! A rejection is a [`ProblemBody`]. Job ids, labels and keys are lower-case hex of 32 bytes.

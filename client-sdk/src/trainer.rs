@@ -290,20 +290,20 @@ impl CsvTrainer {
             _ => (0, self.open(job)?),
         };
         loop {
-            let numbers = vectors.next(next == 0, job.workload.has_reals());
+            let is_first = next == 0;
             next += 1;
             if next <= round {
-                if !bends && matches!(numbers, Ok(None)) {
+                let skipped = vectors.next(is_first, job.workload.has_reals());
+                if !bends && matches!(skipped, Ok(None)) {
                     anyhow::bail!(self.no_line(round));
                 }
                 continue;
             }
+            let numbers = vectors.encode_next(is_first, job, self.weight);
             self.vectors = Some((next, vectors));
             let zeros = |unfit| EncodedVector::zeros(job.workload.vector_len().unwrap_or(0), unfit);
             let given = match numbers {
-                Ok(Some((line, numbers))) => numbers
-                    .values()
-                    .give(job, self.weight)
+                Ok(Some(table::EncodedLine { line, given, .. })) => given
                     .map_err(|unfit| unfit.within(&format!("{}: line {line}", self.origin))),
                 Ok(None) if bends => Ok(zeros(None)),
                 Ok(None) => anyhow::bail!(self.no_line(round)),
@@ -331,7 +331,8 @@ impl CsvTrainer {
         let (mut seen, mut unread, mut beyond) = (HashMap::new(), None, None);
         // Whether the file is refused must not depend on the limits: they count only once all lines were read.
         for round in 0..rounds {
-            let (line, numbers) = match vectors.next(round == 0, reals) {
+            let next = vectors.encode_next(round == 0, job, self.weight);
+            let table::EncodedLine { line, len, given } = match next {
                 Ok(Some(next)) => next,
                 Ok(None) if unread.is_some() => break,
                 Ok(None) => anyhow::bail!(
@@ -342,14 +343,9 @@ impl CsvTrainer {
                     continue;
                 }
             };
-            let values = numbers.values();
-            if values.len() as u64 != dim {
-                anyhow::bail!(
-                    "{name}: line {line} has {} values, but the job requires {dim}",
-                    values.len()
-                );
+            if len as u64 != dim {
+                anyhow::bail!("{name}: line {line} has {len} values, but the job requires {dim}");
             }
-            let given = values.give(job, self.weight);
             let numbers = given.as_ref().map_or_else(|unfit| unfit.numbers, EncodedVector::numbers);
             if exact && let Some(before) = seen.insert(numbers.to_string(), line) {
                 anyhow::bail!(

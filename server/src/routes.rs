@@ -25,7 +25,11 @@ pub(crate) const MESSAGE_BYTES: usize = quorate_protocols::wire::MAX_MESSAGE_BYT
 pub(crate) async fn refuse_long(request: Request, next: Next) -> Response {
     let declared = request.headers().get(CONTENT_LENGTH);
     let declared = declared.and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
-    if declared.is_some_and(|bytes| bytes > MESSAGE_BYTES as u64) {
+    // A submission is as long as its job requires, and its route checks that.
+    let rest = split_job_path(request.uri().path()).map(|(_, rest)| rest);
+    let is_submission = request.method() == axum::http::Method::PUT
+        && rest.is_some_and(|rest| rest.starts_with("submissions/") && rest.split('/').count() == 3);
+    if !is_submission && declared.is_some_and(|bytes| bytes > MESSAGE_BYTES as u64) {
         let detail = format!("no body here is longer than {MESSAGE_BYTES} bytes");
         return Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "BODY_TOO_LARGE", detail)
             .into_response();

@@ -19,9 +19,9 @@ use crate::restart::submitted;
 use crate::sight::{bytes_under, holds, tapped};
 
 /// A bank's trainer that waits before some rounds until the test lets it go on.
-struct PausedTrainer {
-    trainer: CsvTrainer,
-    gates: Vec<(u32, TrainingGate)>,
+pub(crate) struct PausedTrainer {
+    pub(crate) trainer: CsvTrainer,
+    pub(crate) gates: Vec<(u32, TrainingGate)>,
 }
 
 impl LocalTraining for PausedTrainer {

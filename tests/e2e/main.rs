@@ -25,6 +25,7 @@ mod threshold;
 mod threshold_lies;
 mod threshold_noise;
 mod threshold_shares;
+mod transfers;
 mod uploads;
 mod vertical;
 mod worlds;

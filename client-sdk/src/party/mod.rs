@@ -45,6 +45,7 @@ mod payments;
 mod reuse_guard;
 mod rounds;
 mod run;
+mod sums;
 mod tables;
 mod trusted;
 mod vertical;

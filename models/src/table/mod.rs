@@ -46,7 +46,7 @@ pub use numbers::{CellValue, Decimal, NumberFormatEvidence};
 pub use origin::TableOrigin;
 pub use own::OwnColumns;
 pub(crate) use time_parts::{DerivedTimes, TimePart};
-pub use vectors::VectorFile;
+pub use vectors::{EncodedLine, VectorFile};
 pub use words::{LevelIndex, is_missing, number, spreadsheet_text};
 pub(crate) use words::{
     canonical, code_key, folded, meaning, name_key, natural_order, one_line, range,

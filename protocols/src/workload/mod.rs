@@ -376,6 +376,12 @@ impl Workload {
         matches!(self.facts(), Some(Facts { needs_every_sum: true, .. }))
     }
 
+    /// Returns whether the aggregator signs the final model, and may then erase the opened sums.
+    #[must_use]
+    pub const fn erases_sums(&self) -> bool {
+        matches!(self.facts(), Some(Facts { erases_sums: true, .. }))
+    }
+
     /// The round whose sum made the model that stands after `round`: held-out counts alone change none.
     #[must_use]
     pub const fn model_round(&self, round: u32) -> u32 {

@@ -54,6 +54,8 @@ pub(super) struct Facts<'a> {
     pub counts_party: bool,
     /// Whether a state follows from all sums before it.
     pub needs_every_sum: bool,
+    /// Whether the aggregator may erase the sums after the job. Released versions replay them, so only for jobs that they reject.
+    pub erases_sums: bool,
     /// How much exact sums tell.
     pub detail: Detail,
     /// Whether a job without a quorum waits for all of its parties.
@@ -80,6 +82,7 @@ impl<'a> Facts<'a> {
         fills_gaps: false,
         counts_party: false,
         needs_every_sum: false,
+        erases_sums: false,
         detail: Detail::Sums,
         is_of_all: false,
         clip: None,

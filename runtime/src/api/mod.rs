@@ -1,12 +1,14 @@
 //! What the services answer, apart from the status of a job.
 
 mod access;
+mod final_model;
 mod reports;
 mod services;
 mod vertical;
 mod view;
 
 pub use access::*;
+pub use final_model::*;
 use quorate_protocols::json::Hex32;
 pub use reports::*;
 pub use services::*;

@@ -126,6 +126,13 @@ impl LongFile {
         Ok(Some(chunk.into()))
     }
 
+    /// Removes the file's name, so that the file is erased when its last clone is dropped.
+    pub(crate) async fn unlink(self) -> Result<Self, StoreError> {
+        let path = self.0.path.clone();
+        blocking(move || fs::remove_file(&path).map_err(StoreError::io(&path))).await?;
+        Ok(self)
+    }
+
     /// Makes durable what was written, and the file's name.
     pub(crate) async fn sync(&self) -> Result<(), StoreError> {
         let this = self.clone();

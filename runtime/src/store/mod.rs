@@ -423,6 +423,32 @@ impl Store {
         }
     }
 
+    /// As [`Store::scrub`], and returns free pages to the file system if they are most of a small database. In a large database,
+    /// copying the rows would hold up other jobs, so later rows reuse the pages instead.
+    ///
+    /// # Errors
+    ///
+    /// As [`Store::scrub`].
+    pub async fn compact(&self) -> Result<(), StoreError> {
+        /// Most bytes of rows that are copied.
+        const COPIED_BYTES: i64 = 64 << 20;
+        if self.is_shared() {
+            return Ok(());
+        }
+        self.write_waiting().await;
+        let sizes = "SELECT (page_count - freelist_count) * page_size, freelist_count * page_size \
+                     FROM pragma_page_count(), pragma_freelist_count(), pragma_page_size()";
+        let (used, free): (i64, i64) =
+            db::on!(self.db().await?.conn(), |db| sqlx::query_as(sizes).fetch_one(db).await?);
+        if used <= free.min(COPIED_BYTES) {
+            // The copy holds keys, so it must not go to a temporary file.
+            for sql in ["PRAGMA temp_store = MEMORY", "VACUUM", "PRAGMA temp_store = DEFAULT"] {
+                db::on!(self.db().await?.conn(), |db| sqlx::query(sql).execute(db).await.map(drop)?);
+            }
+        }
+        self.scrub().await
+    }
+
     /// Writes a few bytes, as every commit has to: fails while the disk is full or broken.
     ///
     /// # Errors

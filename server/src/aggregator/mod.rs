@@ -32,6 +32,7 @@ mod shares;
 mod states;
 mod submission_queue;
 mod submissions;
+mod sum_erasure;
 pub(crate) mod suspension;
 mod tasks;
 mod vertical;
@@ -131,6 +132,7 @@ pub(crate) struct Aggregator {
     at_hand: at_hand::AtHand,
     /// Models in the middle of a tree.
     passing: states::Passing,
+    sum_readers: sum_erasure::SumReaders,
     /// Jobs that are to be run.
     starting: mpsc::UnboundedSender<Hash>,
     guard: Arc<AccessGuard>,
@@ -281,6 +283,7 @@ pub async fn serve(
         arriving: SubmissionQueues::default(),
         at_hand: at_hand::AtHand::default(),
         passing: states::Passing::default(),
+        sum_readers: sum_erasure::SumReaders::default(),
         starting,
         guard: Arc::clone(&guard),
         stopping: watch::Sender::new(false),
@@ -381,6 +384,7 @@ fn router(aggregator: &SharedAggregator) -> Router {
         .on(M::POST, &upload("/complete"), party, submissions::complete)
         .on(M::GET, &job("results/{round}/leaves"), sums, results::leaves)
         .on(M::GET, &job("results/{round}/chunks/{index}"), sums, results::chunk)
+        .on(M::GET, &job("model"), sums, sum_erasure::model)
         .on(M::GET, &job("frozen"), about_jobs, outcomes::frozen)
         .on(M::GET, &job("report"), about_jobs, outcomes::report);
     payments::routes(vertical::routes(routes))

@@ -5,8 +5,8 @@
 use std::sync::Arc;
 
 use axum::body::Bytes;
-use axum::extract::{Path, State};
-use quorate_client::blob::{Blob, BlobReader};
+use axum::extract::{Path, Query, State};
+use quorate_client::blob::{Blob, BlobReader, WithChunks};
 use quorate_client::clock::now_ms;
 use quorate_client::store::{Batch, Store};
 use quorate_client::vectors::{bulk_ref, key_to_bulk, sum_context};
@@ -27,7 +27,7 @@ use super::{Authority, SharedAuthority, key_posts, partial};
 use crate::authority::records::RELEASED_KEY;
 use crate::driver::{Done, Failure};
 use crate::http::Problem;
-use crate::http::blob::{chunk_response, leaves_response};
+use crate::http::blob::{chunk_response, download_response};
 use crate::http::problem::Answer;
 use crate::retention::{RetentionClock, told};
 use crate::routes;
@@ -162,7 +162,7 @@ pub(super) async fn stored(authority: &Authority, job: &Hash, label: &Label) -> 
 }
 
 /// The keys this authority shares with the members, each with its submission's nonce.
-fn shared_keys(
+pub(super) fn shared_keys(
     authority: &Authority,
     manifest: &Manifest,
     work: &ComputeKey,
@@ -232,7 +232,7 @@ fn record_key(job: &Hash, label: &Label) -> String {
 }
 
 /// Chunks of the key of one label.
-fn namespace(job: &Hash, label: &Label) -> String {
+pub(super) fn namespace(job: &Hash, label: &Label) -> String {
     let label = format!("{label:?}");
     format!("{job}/{}", label.get(..32).unwrap_or(&label))
 }
@@ -246,8 +246,9 @@ async fn reader(authority: &Authority, job: &str, label: &str) -> Answer<BlobRea
 pub(crate) async fn leaves(
     State(authority): State<SharedAuthority>,
     Path((job, label)): Path<(String, String)>,
+    Query(with): Query<WithChunks>,
 ) -> Answer {
-    Ok(leaves_response(reader(&authority, &job, &label).await?.bulk()))
+    Ok(download_response(&reader(&authority, &job, &label).await?, with))
 }
 
 pub(crate) async fn chunk(

@@ -364,6 +364,7 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>) -> Router {
         .long(M::POST, &job("key-posts"), service, key_posts::post)
         .long(M::POST, &job("keys"), service, keys::release)
         .long(M::POST, &job("releases"), service, releases::release)
+        .long(M::POST, &job("releases/long"), service, releases::release)
         .on(M::GET, &job("keys/{label}/leaves"), service, keys::leaves)
         .on(M::GET, &job("keys/{label}/chunks/{index}"), service, keys::chunk)
         // Parties have their identifiers evaluated here.

@@ -6,7 +6,7 @@ use quorate_client::api::{
     NewInvitation, NewLine, Offer, Offered, PackagesRequest, RoundReport, TokenDetails,
     TokenRequest, VerticalQuery, ViewQuery, WithSum, job_examples,
 };
-use quorate_client::blob::MissingChunks;
+use quorate_client::blob::{MissingChunks, WithChunks};
 use quorate_client::store::AuditEntry;
 use quorate_protocols::policy::Spent;
 use serde_json::json;
@@ -142,7 +142,8 @@ pub(super) fn aggregator() -> Vec<Operation> {
             octets(),
         )
         .query::<ViewQuery>()
-        .query::<WithSum>(),
+        .query::<WithSum>()
+        .query::<WithChunks>(),
         send(
             "POST /v1/offers",
             "Offers a party to jobs, and returns the job to join",
@@ -175,7 +176,7 @@ pub(super) fn aggregator() -> Vec<Operation> {
         ),
         send(
             "PUT /v1/jobs/{job}/submissions/{label}/{party}",
-            "Uploads a short submission with its header, and returns the receipt",
+            "Uploads a submission with its header, and returns the receipt",
             octets(),
             octets(),
         ),
@@ -199,7 +200,8 @@ pub(super) fn aggregator() -> Vec<Operation> {
             "GET /v1/jobs/{job}/submissions/{label}/{party}/leaves",
             "Returns the chunk hashes of a frozen submission",
             octets(),
-        ),
+        )
+        .query::<WithChunks>(),
         get(
             "POST /v1/jobs/{job}/submissions/{label}/{party}/complete",
             "Completes an upload, and returns the receipt",
@@ -209,10 +211,16 @@ pub(super) fn aggregator() -> Vec<Operation> {
             "GET /v1/jobs/{job}/results/{round}/leaves",
             "Returns the chunk hashes of an opened sum",
             octets(),
-        ),
+        )
+        .query::<WithChunks>(),
         get(
             "GET /v1/jobs/{job}/results/{round}/chunks/{index}",
             "Returns one chunk of an opened sum",
+            octets(),
+        ),
+        get(
+            "GET /v1/jobs/{job}/model",
+            "Returns the signed model of an ended training whose sums may be erased",
             octets(),
         ),
         send(
@@ -377,6 +385,12 @@ pub(super) fn authority() -> Vec<Operation> {
             octets(),
         ),
         send(
+            "POST /v1/jobs/{job}/releases/long",
+            "Votes for a frozen set and streams its long key at once, as a job's only authority",
+            octets(),
+            octets(),
+        ),
+        send(
             "POST /v1/jobs/{job}/releases",
             "Votes for a frozen set and releases its key at once, as a job's only authority",
             octets(),
@@ -386,7 +400,8 @@ pub(super) fn authority() -> Vec<Operation> {
             "GET /v1/jobs/{job}/keys/{label}/leaves",
             "Returns the chunk hashes of a functional key",
             octets(),
-        ),
+        )
+        .query::<WithChunks>(),
         get(
             "GET /v1/jobs/{job}/keys/{label}/chunks/{index}",
             "Returns one chunk of a functional key",

@@ -484,6 +484,7 @@ impl BoostSpec {
             real: self.real.as_ref(),
             holds_out: self.held_out_permille > 0,
             needs_every_sum: true,
+            erases_sums: self.is_staggered(),
             detail: Detail::SameRows,
             is_of_all: true,
             clip: Some(1.0),

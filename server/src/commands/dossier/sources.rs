@@ -21,6 +21,8 @@ pub(super) struct CheckedJob {
     pub(super) held_out: Option<(Evaluation, bool)>,
     /// Rows behind the first sum, if it tells them.
     pub(super) rows: Option<u64>,
+    /// Whether the sums are erased, so that only the aggregator's signature supports the model and the rows.
+    pub(super) is_erased: bool,
 }
 
 /// The jobs behind a dossier.
@@ -42,15 +44,16 @@ impl CheckedJob {
         let status = find(client, name).await?;
         let opened = OpenedJob::ask(client, &status).await;
         let opened = opened.with_context(|| format!("job {name} ({:?})", status.title))?;
-        eprintln!("recomputing job {name} from {} opened sums …", opened.chain.len());
+        eprintln!("checking job {name} and its {} opened sums …", opened.chain.len());
         let (model, _) = opened.model(opened.last()).await?;
         let held_out = opened.evaluation(&model).await?;
         let manifest = Arc::clone(&opened.manifest);
         // With noise the number of rows is hidden, and a party may count as one row.
         let tells = manifest.privacy.noise().is_none() && manifest.workload.max_rows() > 1;
-        let rows = if tells { Some(opened.fetch(0).await?.rows) } else { None };
+        let rows = if tells { Some(opened.count_first_rows().await?) } else { None };
+        let is_erased = opened.is_erased;
         drop(opened);
-        Ok(Self { status, manifest, model, held_out, rows })
+        Ok(Self { status, manifest, model, held_out, rows, is_erased })
     }
 
     fn trains(&self) -> bool {

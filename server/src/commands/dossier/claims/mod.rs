@@ -97,6 +97,15 @@ impl ClaimSection {
         self.claim(name, value, ClaimSupport::Proved, by);
     }
 
+    /// Adds a claim that is proved by the sums of a job, or stated by the aggregator if they are erased.
+    fn recomputed(&mut self, is_erased: bool, name: &str, value: impl ToString, by: &str) {
+        if is_erased {
+            self.stated(name, value, "the aggregator, which signed the model and then erased the opened sums");
+        } else {
+            self.proved(name, value, by);
+        }
+    }
+
     fn stated(&mut self, name: &str, value: impl ToString, by: &str) {
         self.claim(name, value, ClaimSupport::Stated, by);
     }
@@ -154,7 +163,7 @@ fn time(ms: Option<u64>) -> String {
 }
 
 fn identity(
-    CheckedJob { status, manifest, model, .. }: &CheckedJob,
+    CheckedJob { status, manifest, model, is_erased, .. }: &CheckedJob,
     said: &StatedClaims,
 ) -> anyhow::Result<ClaimSection> {
     let mut part = ClaimSection::new("Model overview");
@@ -170,9 +179,9 @@ fn identity(
     part.proved("Kind of model", model.workload.name(), MANIFEST);
     part.said("Purpose", said.purpose.as_deref(), "--purpose");
     part.said("Owner", said.owner.as_deref(), "--owner");
-    part.proved("Model", model.hash(), SUMS);
+    part.recomputed(*is_erased, "Model", model.hash(), SUMS);
     if model.workload.trains_on_tables() {
-        part.proved("Scoring hash", model.scoring_hash(), SUMS);
+        part.recomputed(*is_erased, "Scoring hash", model.scoring_hash(), SUMS);
     }
     part.proved("Job", manifest.hash(), "the hash of its manifest");
     for (name, ms) in [("Started", status.created_ms), ("Ended", status.ended_ms)] {
@@ -192,7 +201,8 @@ fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<ClaimSect
     match (earlier.first(), origin.model) {
         (Some(first), _) => {
             let value = format!("model {} of job {}{trees}", first.model.hash(), first.status.job);
-            part.proved(
+            part.recomputed(
+                first.is_erased,
                 "Earlier model",
                 value,
                 "the earlier job's model was recomputed and matches the starting point of this training",
@@ -239,13 +249,14 @@ fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<ClaimSect
 }
 
 fn data(
-    CheckedJob { manifest, model, rows, held_out, .. }: &CheckedJob,
+    CheckedJob { manifest, model, rows, held_out, is_erased, .. }: &CheckedJob,
     said: &StatedClaims,
 ) -> anyhow::Result<ClaimSection> {
     let mut part = ClaimSection::new("Training data");
     part.said("Source and period of the data", said.data.as_deref(), "--data");
     match rows {
-        Some(rows) => part.proved(
+        Some(rows) => part.recomputed(
+            *is_erased,
             "Rows supplied by the parties",
             rows,
             "the first opened sum, to which each party adds its row count",
@@ -285,11 +296,11 @@ fn data(
     Ok(part)
 }
 
-fn people(CheckedJob { status, manifest, model, .. }: &CheckedJob) -> ClaimSection {
+fn people(CheckedJob { status, manifest, model, is_erased, .. }: &CheckedJob) -> ClaimSection {
     let mut part = ClaimSection::new("Participants");
     let sums = model.history.len();
     let least = model.history.iter().map(|opened| opened.members.len()).min().unwrap_or(0);
-    part.proved("Opened sums", sums, "the model was recomputed from these sums");
+    part.recomputed(*is_erased, "Opened sums", sums, "the model was recomputed from these sums");
     part.stated("Fewest contributors to any opened sum", least, RECORDS);
     let floor = format!("{}, of whom {} may collude", manifest.floor(), manifest.colluders);
     part.proved("Minimum number of contributors required to open a sum", floor, MANIFEST);

@@ -115,6 +115,7 @@ fn a_reader_with_nothing_else_finds_the_answers() {
         model: model.into(),
         held_out,
         rows: Some(900),
+        is_erased: false,
     };
     let mut from = Sources {
         training: job(model, Some((held_out, true))),
