@@ -1,12 +1,13 @@
 //! Tuning in one message: how good each setting is on a party's rows, and what the sum of all parties tells.
 
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
 use quorate_crypto::fixed::FixedPoint;
 use quorate_protocols::model::{factor, solve};
 use quorate_protocols::payload::{MOMENT_BITS, OpenedSum};
 use quorate_protocols::workload::{LOSS_STEPS, MOST_LOSS, TuneKey, TuneSpec};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::LearnError;
@@ -116,8 +117,19 @@ pub struct Tried {
     pub setting: BTreeMap<TuneKey, f64>,
     /// Mean log loss over the rows of all parties.
     pub loss: f64,
-    /// An upper bound on the mean log loss of the party that it suits least.
+    /// An upper bound on the mean log loss of the party that it suits least. If that loss exceeds the measured range, the
+    /// bound is unknown: this field is then [`MOST_LOSS`], and `null` in JSON.
+    #[serde(serialize_with = "write_bound", deserialize_with = "read_bound")]
     pub worst: f64,
+}
+
+fn write_bound<S: Serializer>(worst: &impl Borrow<f64>, serializer: S) -> Result<S::Ok, S::Error> {
+    let worst: f64 = *worst.borrow();
+    (worst < MOST_LOSS).then_some(worst).serialize(serializer)
+}
+
+fn read_bound<'de, D: Deserializer<'de>>(deserializer: D) -> Result<f64, D::Error> {
+    Ok(Option::<f64>::deserialize(deserializer)?.unwrap_or(MOST_LOSS))
 }
 
 /// The upper end of a step of the losses that are counted by party: twice that of guessing has the last.
@@ -350,6 +362,16 @@ mod tests {
         let spec = TuneSpec::of(&training).unwrap();
         assert_eq!(worst_text(&spec, 0.5), "at most 0.5000 at any party");
         assert_eq!(worst_text(&spec, MOST_LOSS), "above 1.3863 at one or more parties");
+    }
+
+    #[test]
+    fn an_unknown_bound_is_null_in_json() {
+        for (worst, written) in [(0.5, json!(0.5)), (MOST_LOSS, Value::Null)] {
+            let tried = Tried { setting: BTreeMap::new(), loss: 0.25, worst };
+            let value = serde_json::to_value(&tried).unwrap();
+            assert_eq!(value.get("worst"), Some(&written));
+            assert_eq!(serde_json::from_value::<Tried>(value).unwrap(), tried);
+        }
     }
 
     /// Three parties find a setting that is as good for the rows of all as the best that was tried.
