@@ -1,7 +1,8 @@
 //! What one party taught an averaged model is taken out again: Halimi et al., "Federated Unlearning: How to Efficiently Erase
 //! a Client in FL?" (arXiv 2207.05521), algorithm 1.
 //!
-//! The party alone does this, from the joint model and its own rows. The others then train a few rounds without it.
+//! The party alone does this, from the joint model and its own rows. The others then train a few rounds without it. Other
+//! models are trained anew; [`NoisyRetraining`] does that without the party's consent.
 //!
 //! # Security
 //! The result is one party's own: whoever has it and the joint model learns that party's last weights, as closely as the two
@@ -9,7 +10,11 @@
 
 use quorate_crypto::fixed::FixedPoint;
 use quorate_protocols::model::ModelState;
-use quorate_protocols::workload::{TrainSpec, Workload};
+use quorate_protocols::policy::{Mechanism, Unit};
+use quorate_protocols::wire::Name;
+use quorate_protocols::workload::{
+    LocalSpec, MAX_STEP_ROWS, ModelSpec, StepSpec, TrainSpec, Workload,
+};
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
 
@@ -20,6 +25,7 @@ use super::features::Design;
 use super::local::{mean_loss, shuffle};
 use super::model::{Net, clipped, decode};
 use crate::draw::RandomDraws;
+use crate::job::{JobSpec, PrivacyTable};
 
 /// Rows of a step.
 const BATCH: usize = 32;
@@ -147,6 +153,65 @@ pub fn unlearned(
     let hidden = distance(&taken.collect::<Vec<_>>(), &last) / distance(&last, &joint).max(1e-12);
     let losses = [first, mean_loss(&net, &design, &w)];
     Ok(Unlearned { state: ModelState { params, ..taught.after.clone() }, losses, hidden })
+}
+
+/// A logistic regression that the remaining parties can train on their old tables without the consent of the party that left.
+///
+/// Each party fits the model to its own rows, and one sum averages the clipped weights. One sum needs the least noise.
+///
+/// # Security
+/// An exact sum without the party could be subtracted from the earlier sums. This sum carries noise that hides a whole party,
+/// so its tables need no [companions](quorate_protocols::policy::companions).
+#[derive(Clone, Debug)]
+pub struct NoisyRetraining(TrainSpec);
+
+impl NoisyRetraining {
+    /// The privacy budget that the job spends.
+    pub const EPSILON: f64 = 8.0;
+
+    /// Returns the retraining of `workload`, or `None` unless it is a logistic regression without `fair` and `robust`.
+    #[must_use]
+    pub fn new(workload: &Workload) -> Option<Self> {
+        let spec = workload.train().filter(|_| !workload.is_fair() && !workload.is_robust())?;
+        let ModelSpec::Logistic { l2 } = spec.model else { return None };
+        Some(Self(TrainSpec {
+            // Without a penalty, the weights of a small table can grow without bound.
+            model: ModelSpec::Logistic { l2: l2.max(1e-3) },
+            rounds: 1,
+            local: LocalSpec { epochs: 30, batch: 0, learning_rate: 1.0, prox_mu: 0.0 },
+            steps: Some(StepSpec {
+                unit: Unit::Party,
+                clip: 4.0,
+                learning_rate: 1.0,
+                momentum: 0.0,
+            }),
+            max_rows: spec.max_rows.min(MAX_STEP_ROWS),
+            ..spec.clone()
+        }))
+    }
+
+    /// Returns whether the weights of `parties` parties can outweigh the noise. Their sum grows with the number of parties,
+    /// and the norm of the noise grows with the root of the number of parameters.
+    #[must_use]
+    pub fn outweighs_noise(&self, parties: u32) -> bool {
+        parties >= 3 && u64::from(parties).pow(2) >= self.0.params()
+    }
+
+    /// Returns the job, which charges the privacy budget of `data_set`. It waits for all parties, which minimises the noise.
+    #[must_use]
+    pub fn into_job(self, title: &str, parties: u32, data_set: Name) -> JobSpec {
+        let privacy = PrivacyTable {
+            unit: Unit::Party,
+            mechanism: Mechanism::Gaussian,
+            noise_multiplier: None,
+            epsilon: Self::EPSILON,
+            delta: 1e-6,
+            clip: None,
+            data_set,
+        };
+        let job = JobSpec::of_training(title, parties, self.0);
+        JobSpec { quorum: parties, privacy: Some(privacy), ..job }
+    }
 }
 
 fn norm(vector: &[f64]) -> f64 {

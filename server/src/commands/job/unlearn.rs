@@ -1,16 +1,24 @@
 //! Implements `quorate job unlearn`, which removes the influence of one party from a model.
+//!
+//! Exact sums without the party could be subtracted from the earlier ones, so the authorities decrypt them only with its
+//! consent. The command looks up that consent to write a job that can finish. The authorities alone enforce the rule.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use anyhow::{Context as _, ensure};
-use clap::Args;
-use quorate_client::api::{JobFile, JobSpec, JobStatus};
+use anyhow::{Context as _, bail, ensure};
+use clap::{Args, ValueEnum};
+use futures_util::future::join_all;
+use quorate_client::api::{
+    AggregatorInfo, GivenDataSet, JobFile, JobSpec, JobStatus, ListedAuthority,
+};
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_document::ModelDocument;
-use quorate_client::learn::train::unlearn::{Taught, Unlearned, unlearned};
+use quorate_client::learn::train::unlearn::{NoisyRetraining, Taught, Unlearned, unlearned};
 use quorate_client::result_file::replace_file;
 use quorate_client::service::Service;
 use quorate_client::table::args::TableArgs;
+use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Purpose;
@@ -18,7 +26,22 @@ use serde_json::json;
 
 use super::find;
 use super::opened::{MOST_EARLIER, OpenedJob, companions};
+use crate::commands::client::service;
 use crate::commands::serve::parse_name;
+
+/// Maximum time to wait for an authority, which this machine may not be allowed to reach.
+const AUTHORITY_TIMEOUT: Duration = Duration::from_secs(2);
+/// The name under which retraining with noise is charged. It is fixed, so that a second job gets no fresh budget.
+const BUDGET_NAME: &str = "unlearning";
+
+/// The kind of sums in a job that retrains from scratch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum RetrainMode {
+    /// The same training as before. It requires the leaving party's consent, or new rows.
+    Exact,
+    /// Logistic regression with noise that hides a whole party. It requires no consent.
+    Noisy,
+}
 
 /// Arguments of `quorate job unlearn`.
 #[derive(Debug, Args)]
@@ -34,6 +57,11 @@ pub(super) struct UnlearnArgs {
     /// Standard deviation of the noise that is added to each unlearned weight.
     #[arg(long, requires = "data")]
     noise: Option<f64>,
+    /// Kind of job to write, if the model must be trained from scratch.
+    ///
+    /// The default is exact if the leaving party has consented. Otherwise it is noisy, if the model is small enough for that.
+    #[arg(long, value_enum, value_name = "KIND", conflicts_with = "data")]
+    retrain: Option<RetrainMode>,
     /// Output file for the model or the job.
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
@@ -56,10 +84,106 @@ async fn has_taught_before(client: &Service, status: &JobStatus, party: &Name) -
     true
 }
 
+/// Returns whether every authority has the party's consent for all its data sets, or `None` if that cannot be determined.
+async fn fetch_consent(client: &Service, party: &Name) -> Option<bool> {
+    let info: AggregatorInfo = client.json("/v1/aggregator").await.ok()?;
+    let asked = info.authorities.iter().map(|authority| fetch_consent_at(authority, party));
+    let answers = join_all(asked).await;
+    if answers.contains(&Some(false)) {
+        return Some(false);
+    }
+    answers.iter().all(Option::is_some).then_some(true)
+}
+
+async fn fetch_consent_at(authority: &ListedAuthority, party: &Name) -> Option<bool> {
+    let (client, path) = (service(&authority.url).ok()?, format!("/v1/parties/{party}/data-sets"));
+    let asked = client.json::<Vec<GivenDataSet>>(&path);
+    let given = tokio::time::timeout(AUTHORITY_TIMEOUT, asked).await.ok()?.ok()?;
+    Some(given.iter().all(|data_set| data_set.seen_alone))
+}
+
+/// Explains why exact sums need the party's consent.
+fn explain_consent(party: &Name, consent: Option<bool>) -> String {
+    let state = match consent {
+        None => format!("this command could not ask every authority whether {party} has consented"),
+        Some(_) => format!("{party} has not consented"),
+    };
+    format!(
+        "the others could subtract an exact result without {party} from the earlier one and learn its figures. So the \
+         authorities decrypt no exact sum over the same tables without its consent, and {state}"
+    )
+}
+
+/// Lists the ways to an exact model without the party.
+fn list_exact_ways(status: &JobStatus, args: &UnlearnArgs) -> String {
+    let (job, party) = (&status.job, &args.party);
+    format!(
+        "For an exact model, write the job with\n  \
+         quorate job unlearn {job} --party {party} --retrain exact --out FILE.toml\n\
+         That job finishes if the owner of {party} consents with\n  \
+         quorate party agree --store STORE\n\
+         or if every remaining party takes part with rows that no job has used:\n  \
+         quorate party --store STORE --job NEW_JOB --data NEW_ROWS.csv --data-set NEW_NAME"
+    )
+}
+
+/// Returns the job that repeats the training with `parties` parties.
+fn build_exact_job(manifest: &Manifest, title: &str, parties: u32) -> anyhow::Result<JobSpec> {
+    let job = JobSpec::of_workload(title, parties, manifest.workload.whole().clone());
+    let mut job = JobSpec { quorum: manifest.quorum.min(parties), ..job };
+    if let Some(robust) = job.robust.as_mut().filter(|robust| robust.groups > 1) {
+        robust.groups = robust.groups.min(parties / manifest.floor());
+        ensure!(
+            robust.groups > 2,
+            "{parties} parties are too few for groups; create a job without robust.groups"
+        );
+    }
+    Ok(job)
+}
+
+/// Returns the job that trains from scratch without the party.
+///
+/// # Errors
+/// When the authorities would reject exact sums, and noise cannot take their place.
+fn plan_retraining(
+    manifest: &Manifest,
+    status: &JobStatus,
+    args: &UnlearnArgs,
+    consent: Option<bool>,
+) -> anyhow::Result<JobSpec> {
+    let (party, parties) = (&args.party, manifest.max_parties.saturating_sub(1));
+    let title: String = format!("{} without {party}", status.title).chars().take(100).collect();
+    let (why, ways) = (explain_consent(party, consent), list_exact_ways(status, args));
+    let is_allowed = consent == Some(true) || !manifest.needs_companions();
+    let job = match (args.retrain, NoisyRetraining::new(manifest.workload.whole())) {
+        (Some(RetrainMode::Exact), _) => build_exact_job(manifest, &title, parties)?,
+        (None, _) if is_allowed => build_exact_job(manifest, &title, parties)?,
+        (Some(RetrainMode::Noisy), None) => {
+            bail!("--retrain noisy requires a logistic regression without fair and robust. {ways}")
+        }
+        (None, None) => bail!("{why}. Noise cannot hide a whole party in this model. {ways}"),
+        (None, Some(noisy)) if !noisy.outweighs_noise(parties) => bail!(
+            "{why}. With {parties} parties, noise that hides a whole party would outweigh this model; \
+             `--retrain noisy` writes such a job anyway. {ways}"
+        ),
+        (_, Some(noisy)) => {
+            let why = if is_allowed { String::new() } else { format!("{why}. ") };
+            eprintln!(
+                "note: {why}This job adds noise that hides a whole party, so it needs no consent. It spends epsilon {} of \
+                 each party's privacy budget. With few parties its model is much less accurate, so evaluate it before you use \
+                 it. {ways}",
+                NoisyRetraining::EPSILON
+            );
+            noisy.into_job(&title, parties, Name::new(BUDGET_NAME)?)
+        }
+    };
+    Ok(JobSpec { k_min: manifest.k_min, colluders: manifest.colluders, ..job })
+}
+
 /// Runs the command.
 ///
 /// # Errors
-/// When the party has no part in the model, or the rows are not those that it trained with.
+/// When the party has no part in the model, the rows are not those that it trained with, or no job without it could finish.
 pub(super) async fn unlearn(
     client: &Service,
     status: &JobStatus,
@@ -90,6 +214,8 @@ pub(super) async fn unlearn(
     let parties = opened.manifest.max_parties.saturating_sub(1);
     // Of groups a step is over when all had their round.
     let groups = manifest.workload.groups().max(1);
+    let consent = fetch_consent(client, party).await;
+    let mut is_noisy = false;
     let next = match (&args.data, (first / groups * groups).checked_sub(1)) {
         (Some(data), _) => {
             let (model, found) = forgotten(&opened, &rounds, args, data).await?;
@@ -126,30 +252,22 @@ pub(super) async fn unlearn(
             format!("quorate job create --from {} --parties {parties}", args.out.display())
         }
         (None, None) => {
-            let title = format!("{} without {party}", status.title);
-            let title: String = title.chars().take(100).collect();
-            let workload = opened.manifest.workload.whole().clone();
-            let (k_min, colluders) = (manifest.k_min, manifest.colluders);
-            let quorum = manifest.quorum.min(parties);
-            let job = JobSpec::of_workload(&title, parties, workload);
-            let mut job = JobSpec { quorum, k_min, colluders, ..job };
-            if let Some(robust) = job.robust.as_mut().filter(|robust| robust.groups > 1) {
-                robust.groups = robust.groups.min(parties / manifest.floor());
-                ensure!(
-                    robust.groups > 2,
-                    "{parties} parties are too few for groups; create a job without robust.groups"
-                );
-            }
+            let job = plan_retraining(manifest, status, args, consent)?;
+            is_noisy = job.privacy.is_some();
+            told["retrain"] = json!(if is_noisy { "noisy" } else { "exact" });
             write(&args.out, &JobFile::from(job).naming_positive().to_toml()?)?;
             format!("quorate job create {}", args.out.display())
         }
     };
     told["next"] = json!(next);
-    if manifest.needs_companions() {
+    let needs_consent = manifest.needs_companions() && !is_noisy && consent != Some(true);
+    told["consent"] = json!(consent);
+    told["needs_consent"] = json!(needs_consent);
+    if needs_consent {
         eprintln!(
-            "note: the others could subtract a result without {party} from this one and learn its figures. So the authorities \
-             decrypt no sum over the same tables until its owner agrees (quorate party agree). Alternatively, all remaining \
-             parties can take part with new rows (--data-set NAME)"
+            "note: {}. Its owner consents with `quorate party agree --store STORE`. Alternatively, all remaining parties can \
+             take part with new rows (--data-set NAME)",
+            explain_consent(party, consent)
         );
     }
     if json {
@@ -159,6 +277,9 @@ pub(super) async fn unlearn(
             "{} no longer depends on {party}. To revoke its keys and continue without it:",
             args.out.display()
         );
+        if needs_consent {
+            say!("  quorate party agree --store STORE    # run by the owner of {party}");
+        }
         say!("  quorate party remove {party}");
         say!("  {next}");
     }
