@@ -622,6 +622,9 @@ impl Party {
             // An aggregator of an earlier version compares no tables.
             model.add_status(&status, self.inner.companions(&id).await.unwrap_or_default());
         }
+        if let Some(detail) = model.describe_absent_parties() {
+            self.inner.report(&PartyEvent::DataNote { detail });
+        }
         Ok(model)
     }
 

@@ -99,6 +99,9 @@ pub struct GivenDataSet {
 pub struct JobCompanions {
     /// Parties whose tables have changed with too few others: they give the tables of before.
     pub waiting_changes: Vec<Name>,
+    /// Parties that joined the job but are not in its latest sum.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub absent_parties: Vec<Name>,
     /// The model that the training continues from, if its creator named it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub continues: Option<EarlierModel>,

@@ -6,6 +6,7 @@
 //! seed and round give the same update on every machine and at every optimisation level, which is
 //! what lets [`cleartext::replay`] check a whole training run without reading an update.
 
+pub mod absence;
 pub mod audit;
 pub mod boost;
 pub mod compare;

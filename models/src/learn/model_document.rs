@@ -11,6 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 use super::LearnError;
+use super::absence::{describe_absent, find_absent};
 use super::held_out::Evaluation;
 use super::model_file::ModelFile;
 use crate::job::{EarlierModel, JobCompanions, JobStatus};
@@ -36,6 +37,9 @@ pub struct Provenance {
     /// Parties whose tables had changed, and that gave those of an earlier job because too few other tables had changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_tables: Vec<Name>,
+    /// Parties that took part in the job, but whose rows the last sum lacks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub absent_parties: Vec<Name>,
 }
 
 /// The model that a training continued from.
@@ -91,7 +95,10 @@ impl ModelDocument {
             trees: next.state.sealed_trees().len(),
             model: None,
         });
-        Self { file, provenance: Provenance { origin, earlier_tables: Vec::new() } }
+        // Each sum of a job with groups covers one group by design.
+        let is_grouped = manifest.workload.is_grouped();
+        let absent_parties = if is_grouped { Vec::new() } else { find_absent(&file.history, &[]) };
+        Self { file, provenance: Provenance { origin, earlier_tables: Vec::new(), absent_parties } }
     }
 
     /// Reads a file.
@@ -108,6 +115,10 @@ impl ModelDocument {
         let last = self.history.last().map_or(0, |opened| opened.round);
         let known = status.held_out.iter().filter(|evaluation| evaluation.round <= last);
         self.file.held_out = known.cloned().collect();
+        if last.saturating_add(1) == status.opened && !companions.absent_parties.is_empty() {
+            self.provenance.absent_parties =
+                find_absent(&self.file.history, &companions.absent_parties);
+        }
         self.provenance.earlier_tables = companions.waiting_changes;
         if let Some(origin) = &mut self.provenance.origin {
             origin.model = companions.continues;
@@ -127,19 +138,25 @@ impl ModelDocument {
         })
     }
 
+    /// Returns a sentence that names the parties whose rows the last sum lacks, if there are any.
+    #[must_use]
+    pub fn describe_absent_parties(&self) -> Option<String> {
+        describe_absent(&self.provenance.absent_parties)
+    }
+
     /// As [`ModelFile::evaluation`], also for a model that continued from another.
     #[must_use]
     pub fn evaluation(&self) -> Option<&Evaluation> {
         self.file.evaluation_after(self.provenance.origin.map_or(0, |origin| origin.rounds))
     }
 
-    /// As [`ModelFile::lines`], after a note on earlier tables.
+    /// As [`ModelFile::lines`], after notes on earlier tables and absent parties.
     ///
     /// # Errors
     /// As [`ModelFile::lines`].
     pub fn lines(&self) -> Result<Vec<String>, LearnError> {
-        let note = self.describe_earlier_tables().map(|note| format!("note: {note}"));
-        Ok(note.into_iter().chain(self.file.lines()?).collect())
+        let notes = self.describe_earlier_tables().into_iter().chain(self.describe_absent_parties());
+        Ok(notes.map(|note| format!("note: {note}")).chain(self.file.lines()?).collect())
     }
 
     /// As [`ModelFile::document`], with the keys of the provenance.

@@ -1,4 +1,4 @@
-//! `GET /v1/jobs/{job}/companions`: whose changed tables wait until more tables have changed.
+//! `GET /v1/jobs/{job}/companions`: whose changed tables wait until more tables have changed, and whom the latest sum lacks.
 
 use axum::Json;
 use axum::extract::{Path, State};
@@ -15,13 +15,14 @@ pub(crate) async fn companions(
     Path(job): Path<String>,
 ) -> Answer<Json<JobCompanions>> {
     let job = routes::job_id(&job)?;
-    let waiting = |machine: &AggregatorJob| machine.waiting_changes().to_vec();
-    let waiting_changes = match aggregator.driver.read(&job, waiting).await {
+    let waiting =
+        |machine: &AggregatorJob| (machine.waiting_changes().to_vec(), machine.absent_parties());
+    let (waiting_changes, absent_parties) = match aggregator.driver.read(&job, waiting).await {
         // Jobs of other kinds compare no tables.
-        Err(failure) if failure.is_unknown_job() => Vec::new(),
+        Err(failure) if failure.is_unknown_job() => (Vec::new(), Vec::new()),
         waiting => waiting?,
     };
     let earlier = aggregator.store().get_record(EARLIER_MODEL, &job.to_string()).await?;
     let continues = earlier.and_then(|record| serde_json::from_slice(&record).ok());
-    Ok(Json(JobCompanions { waiting_changes, continues }))
+    Ok(Json(JobCompanions { waiting_changes, absent_parties, continues }))
 }

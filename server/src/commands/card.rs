@@ -87,7 +87,7 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     if let Some(origin) = &model.provenance.origin {
         writeln!(out, "- Continues from: {}", continues(model, origin))?;
     }
-    if let Some(note) = model.describe_earlier_tables() {
+    for note in model.describe_earlier_tables().into_iter().chain(model.describe_absent_parties()) {
         writeln!(out, "- Note: {}", plain(&note))?;
     }
     writeln!(out)?;

@@ -25,6 +25,7 @@ mod services;
 mod stores;
 mod tables;
 mod traces;
+mod unlearning;
 mod vertical;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");

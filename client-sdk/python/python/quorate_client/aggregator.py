@@ -158,6 +158,7 @@ class Aggregator:
         out: str | PathLike[str],
         data: str | PathLike[str] | None = None,
         noise: float | None = None,
+        retrain: str | None = None,
     ) -> dict[str, Any]:
         """Removes the influence of one party from a model, as `quorate job unlearn` does.
 
@@ -170,9 +171,11 @@ class Aggregator:
             out: Output file, which must not exist.
             data: File with the rows that the party trained on. It requires a model of federated averaging.
             noise: Standard deviation of the noise that is added to each weight. It requires `data`.
+            retrain: Kind of job that trains from scratch. `"exact"` needs the party's consent or new rows. `"noisy"`
+                needs neither, but requires a logistic regression. By default, the party's consent decides.
         """
         files = {"out": _expand(out), "data": _expand(data)}
-        return self._run(["job", "unlearn"], [job], party=party, noise=noise, **files)
+        return self._run(["job", "unlearn"], [job], party=party, noise=noise, retrain=retrain, **files)
 
     def cancel(self, job: str) -> dict[str, Any]:
         """Cancels a job permanently."""

@@ -249,6 +249,11 @@ class Model:
         )
         return _summary(title, [f"job {self.document.get('job')}", *last])
 
+    @property
+    def absent_parties(self) -> list[str]:
+        """The parties that took part in the job, but whose rows the last sum lacks."""
+        return list(self.document.get("absent_parties", []))
+
     def save(self, path: str | PathLike[str]) -> None:
         """Writes the file atomically.
 
@@ -414,7 +419,7 @@ class Tuned:
     #: Expected log loss with these settings.
     loss: float
     #: The settings that were tried, each with its mean log loss over all rows, and a bound on that of the bank that it
-    #: suits least.
+    #: suits least. The bound is `math.inf` if it is unknown, because that bank's loss exceeds the measured range.
     tried: list[tuple[dict[str, float], float, float]]
     #: The job with the best settings, ready to be created.
     job: dict[str, Any]
@@ -423,7 +428,10 @@ class Tuned:
     def of(cls, document: Mapping[str, Any]) -> Tuned:
         """Builds the settings from a job's result."""
         found = document["tuning"]
-        tried = [(one["setting"], one["loss"], one["worst"]) for one in found["tried"]]
+        tried = [
+            (one["setting"], one["loss"], float("inf") if one["worst"] is None else one["worst"])
+            for one in found["tried"]
+        ]
         return cls(found["best"], found["expected"], tried, document["next_job"])
 
 

@@ -39,8 +39,9 @@ impl AggregatorJob {
         };
         self.closing = self.under_way(cx);
         self.summed.clear();
+        let absent = self.log_absent().filter(|_| matches!(outcome, Outcome::Done));
         self.phase = AggregatorPhase::Finished(outcome);
-        let mut outputs = vec![Output::Log(audit_event)];
+        let mut outputs: Vec<_> = absent.into_iter().chain([Output::Log(audit_event)]).collect();
         outputs.extend(self.requests());
         outputs
     }

@@ -116,6 +116,7 @@ impl AggregatorJob {
         let active: Vec<Name> = active.map(|joined| joined.entry.party.clone()).collect();
         // An attempt that was given up needed them.
         let resting = if attempt == 0 { self.resting(round, &active) } else { Vec::new() };
+        let is_recalling = self.recall_ends_ms().is_some_and(|end_ms| cx.now_ms < end_ms);
         let companions = self.with_companions(&active);
         let is_grouped = self.charter.manifest.workload.is_grouped();
         let is_masked = self.charter.manifest.is_masked();
@@ -159,6 +160,9 @@ impl AggregatorJob {
             return self.call_key(cx, roster);
         }
         let ready = *gathering.ready_ms.get_or_insert(cx.now_ms);
+        if is_recalling {
+            return Vec::new();
+        }
         let wait_until = ready.saturating_add(self.charter.manifest.deadlines.grace_ms);
         let first = gathering.round == 0 && gathering.attempt == 0;
         let is_all = is_grouped || size >= self.charter.manifest.max_parties;
@@ -348,7 +352,7 @@ impl AggregatorJob {
             let invited = attempt.open.roster.contains(&joined.entry);
             if invited && !attempt.headers.contains_key(name) {
                 if trains {
-                    self.paces.missed(name, open_for);
+                    self.paces.missed_round(name, attempt.open.fields.round, open_for);
                 }
                 joined.active = false;
             }

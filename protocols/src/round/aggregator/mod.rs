@@ -587,7 +587,9 @@ impl AggregatorJob {
         let limits = &self.charter.manifest.deadlines;
         match &self.phase {
             AggregatorPhase::Gathering(gathering) => Some(match gathering.ready_ms {
-                Some(ready) => ready.saturating_add(limits.grace_ms),
+                Some(ready) => {
+                    self.recall_ends_ms().unwrap_or_else(|| ready.saturating_add(limits.grace_ms))
+                }
                 None => self.patience_ends_ms(gathering.attempt),
             }),
             AggregatorPhase::Collecting(attempt) => Some(attempt.freeze_ms),

@@ -92,6 +92,7 @@ impl AggregatorJob {
     }
 
     /// While nothing is open: the parties behind the exact counts of before that are away. The next counts wait for them.
+    /// A round of a training that is for all parties also waits for those that missed an earlier round.
     #[must_use]
     pub fn awaited(&self) -> Vec<Name> {
         let set = self.set().filter(|_| matches!(self.phase, AggregatorPhase::Gathering(_)));
@@ -100,7 +101,8 @@ impl AggregatorJob {
             .missed_companions()
             .filter(|_| matches!(self.phase, AggregatorPhase::Gathering(_)));
         let needed = needed.into_iter().flat_map(|rejection| rejection.concerns);
-        let all: BTreeSet<Name> = set.into_iter().flatten().chain(needed).collect();
+        let all: BTreeSet<Name> =
+            set.into_iter().flatten().chain(needed).chain(self.recalled()).collect();
         all.into_iter().filter(|name| !is_here(name)).collect()
     }
 

@@ -268,7 +268,8 @@ pub(super) async fn find(client: &Service, text: &str) -> anyhow::Result<JobStat
 /// Prints a job, with whose changed tables it has not taken up.
 async fn show(client: &Service, job: &JobStatus, json: bool) -> anyhow::Result<()> {
     let suspension = fetch_suspension(client, job).await?;
-    print(job, &opened::companions(client, job).await.waiting_changes, suspension, json)
+    let known = opened::companions(client, job).await;
+    print(job, (&known.waiting_changes, &known.absent_parties), suspension, json)
 }
 
 /// Returns the reason and the remedy if a job is suspended.
@@ -288,7 +289,7 @@ async fn fetch_suspension(client: &Service, job: &JobStatus) -> anyhow::Result<O
 
 fn print(
     job: &JobStatus,
-    waiting: &[Name],
+    (waiting, absent): (&[Name], &[Name]),
     suspension: Option<String>,
     json: bool,
 ) -> anyhow::Result<()> {
@@ -299,6 +300,9 @@ fn print(
         }
         if !waiting.is_empty() {
             shown["waiting_changes"] = serde_json::to_value(waiting)?;
+        }
+        if !absent.is_empty() {
+            shown["absent_parties"] = serde_json::to_value(absent)?;
         }
         say!("{shown}");
         return Ok(());
@@ -333,6 +337,9 @@ fn print(
     }
     for left in &job.left {
         say!("left       {}: {}", left.party, left.why);
+    }
+    if !absent.is_empty() {
+        say!("absent     the last sum lacks the rows of {}", listed(absent));
     }
     if !job.ready.is_empty() {
         say!("ready      {}", names(&job.ready));
