@@ -303,8 +303,9 @@ impl CsvTrainer {
             self.vectors = Some((next, vectors));
             let zeros = |unfit| EncodedVector::zeros(job.workload.vector_len().unwrap_or(0), unfit);
             let given = match numbers {
-                Ok(Some(table::EncodedLine { line, given, .. })) => given
-                    .map_err(|unfit| unfit.within(&format!("{}: line {line}", self.origin))),
+                Ok(Some(table::EncodedLine { line, given, .. })) => {
+                    given.map_err(|unfit| unfit.within(&format!("{}: line {line}", self.origin)))
+                }
                 Ok(None) if bends => Ok(zeros(None)),
                 Ok(None) => anyhow::bail!(self.no_line(round)),
                 Err(unfit) => Err(unfit),

@@ -28,7 +28,8 @@ pub(crate) async fn refuse_long(request: Request, next: Next) -> Response {
     // A submission is as long as its job requires, and its route checks that.
     let rest = split_job_path(request.uri().path()).map(|(_, rest)| rest);
     let is_submission = request.method() == axum::http::Method::PUT
-        && rest.is_some_and(|rest| rest.starts_with("submissions/") && rest.split('/').count() == 3);
+        && rest
+            .is_some_and(|rest| rest.starts_with("submissions/") && rest.split('/').count() == 3);
     if !is_submission && declared.is_some_and(|bytes| bytes > MESSAGE_BYTES as u64) {
         let detail = format!("no body here is longer than {MESSAGE_BYTES} bytes");
         return Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "BODY_TOO_LARGE", detail)

@@ -1,8 +1,6 @@
 //! Long messages travel in one request each, and in chunks where a proxy or an earlier version requires it. A long training
 //! erases its sums and keeps a signed model.
 
-use std::time::Duration;
-
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{FinalModel, JobSpec};
 use quorate_client::store::Batch;
@@ -111,15 +109,14 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
     // The sums of so small a job would stay, so the test declares them large, and reports all parties as finished.
     let large = Batch::new().put_record("erasable-sums", &job.to_string(), encode(&u64::MAX));
     world.aggregator.restart_after(large).await?;
-    ensure!(
-        get("results/0/leaves").await?.status == 200,
-        "a sum was erased before all had read it"
-    );
     for party in PARTIES {
+        ensure!(
+            world.count("sums.erased").await? == 0,
+            "sums were erased before all had read them"
+        );
         get(&format!("view?results={}&holder={party}", last + 1)).await?;
     }
-    tokio::time::sleep(Duration::from_secs(10)).await;
-    until(async || world.count("sums.erased").await.is_ok_and(|count| count == 1)).await?;
+    ensure!(world.count("sums.erased").await? == 1, "the sums were not erased");
     for round in [0, last] {
         assert_eq!(get(&format!("results/{round}/chunks/0")).await?.code(), "SUM_ERASED");
     }

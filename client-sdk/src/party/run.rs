@@ -230,6 +230,7 @@ impl<'a> JobRun<'a> {
                     memory.end_job(has_shown).await.map_err(PartyError::Training)?;
                 }
                 self.sweep().await?;
+                self.confirm_results().await;
                 if outcome == Outcome::Done {
                     if self.manifest.workload.holds_out() {
                         let why =
@@ -311,9 +312,7 @@ impl<'a> JobRun<'a> {
     ) -> Result<PartyView, PartyError> {
         let results = usize::try_from(results).unwrap_or(usize::MAX);
         let me = self.machine.name();
-        // By this name the aggregator also learns that the party has read the last sum.
-        let is_named = self.manifest.makes_keys() || self.manifest.workload.erases_sums();
-        let holder = is_named.then(|| me.clone());
+        let holder = self.manifest.makes_keys().then(|| me.clone());
         let query = ViewQuery { results, open, key: self.key, holder, wait_ms };
         let ask = Ask::view_with_sum(format!("{}/view", self.party.job_url(&self.job)), query);
         let (ask, sent) = (ask.with_chunks(), now_ms());

@@ -7,11 +7,11 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::{BlobRef, ResultRecord};
 use quorate_protocols::round::party::{PartyJob, RoundPartyEvent};
-use quorate_protocols::wire::{Signed, decode, encode};
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, encode};
 
 use super::run::{AGGREGATOR, BULK, JobRun, RESULT, sum_space};
 use super::{PartyError, PartyEvent};
-use crate::api::{FinalModel, MAX_FINAL_MODEL_BYTES};
+use crate::api::{FinalModel, MAX_FINAL_MODEL_BYTES, ViewQuery};
 use crate::blob::{BlobError, BlobReader, BlobStream, PartialUpload, Transfer, download};
 use crate::host::RoleStep;
 use crate::machine::rejected;
@@ -74,6 +74,20 @@ impl JobRun<'_> {
                     self.party.report(&PartyEvent::Waiting { why: error.to_string() });
                 }
             }
+        }
+    }
+
+    /// Tells the aggregator that this party has stored the last result, so that the aggregator can erase the sums.
+    pub(super) async fn confirm_results(&self) {
+        if !self.manifest.workload.erases_sums() {
+            return;
+        }
+        let (results, holder) = (self.machine.next_round() as usize, Some(self.party.name.clone()));
+        let query = ViewQuery { results, open: None, key: self.key, holder, wait_ms: 0 };
+        let ask = Ask::view_with_sum(format!("{}/view", self.party.job_url(&self.job)), query);
+        // Without this confirmation the aggregator erases the sums a few minutes later.
+        if let Err(error) = self.party.http.once(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
+            tracing::debug!(%error, "the end of the job was not confirmed");
         }
     }
 

@@ -155,7 +155,8 @@ impl ModelDocument {
     /// # Errors
     /// As [`ModelFile::lines`].
     pub fn lines(&self) -> Result<Vec<String>, LearnError> {
-        let notes = self.describe_earlier_tables().into_iter().chain(self.describe_absent_parties());
+        let notes =
+            self.describe_earlier_tables().into_iter().chain(self.describe_absent_parties());
         Ok(notes.map(|note| format!("note: {note}")).chain(self.file.lines()?).collect())
     }
 

@@ -443,7 +443,10 @@ impl Store {
         if used <= free.min(COPIED_BYTES) {
             // The copy holds keys, so it must not go to a temporary file.
             for sql in ["PRAGMA temp_store = MEMORY", "VACUUM", "PRAGMA temp_store = DEFAULT"] {
-                db::on!(self.db().await?.conn(), |db| sqlx::query(sql).execute(db).await.map(drop)?);
+                db::on!(self.db().await?.conn(), |db| sqlx::query(sql)
+                    .execute(db)
+                    .await
+                    .map(drop)?);
             }
         }
         self.scrub().await

@@ -76,9 +76,16 @@ pub(super) async fn reader(aggregator: &Aggregator, job: &Hash, round: u32) -> A
         );
         return Err(Problem::new(StatusCode::GONE, "SUM_ERASED", why));
     };
-    aggregator.sum_readers.note_read(job);
     let blob = Blob::from_record(&record).map_err(|error| Problem::internal(&error))?;
     Ok(BlobReader::new(store.blobs(), &space, blob))
+}
+
+/// Returns a sum that a caller asks for, which delays the erasure of the job's sums.
+async fn requested(aggregator: &Aggregator, job: &str, round: u32) -> Answer<BlobReader> {
+    let job = routes::job_id(job)?;
+    let sum = reader(aggregator, &job, round).await?;
+    aggregator.sum_readers.note_read(&job);
+    Ok(sum)
 }
 
 pub(crate) async fn leaves(
@@ -86,7 +93,7 @@ pub(crate) async fn leaves(
     Path((job, round)): Path<(String, u32)>,
     Query(with): Query<WithChunks>,
 ) -> Answer {
-    let reader = reader(&aggregator, &routes::job_id(&job)?, round).await?;
+    let reader = requested(&aggregator, &job, round).await?;
     Ok(download_response(&reader, with))
 }
 
@@ -94,6 +101,6 @@ pub(crate) async fn chunk(
     State(aggregator): State<SharedAggregator>,
     Path((job, round, index)): Path<(String, u32, u64)>,
 ) -> Answer {
-    let reader = reader(&aggregator, &routes::job_id(&job)?, round).await?;
+    let reader = requested(&aggregator, &job, round).await?;
     chunk_response(&reader, index).await
 }

@@ -42,19 +42,18 @@ pub(super) struct SumReaders {
     jobs: Mutex<HashMap<Hash, JobReaders>>,
     /// Notified when a model is signed.
     signed: Notify,
+    /// Held while a model is signed or sums are erased.
+    working: tokio::sync::Mutex<()>,
 }
 
+#[derive(Default)]
 struct JobReaders {
-    since: Instant,
-    last_read: Instant,
-    /// Parties that were sent the end of the job.
+    /// When the erasure began to wait for the parties.
+    waits_since: Option<Instant>,
+    /// When somebody last asked for a single sum. Parties that keep up receive their sums with their views.
+    last_read: Option<Instant>,
+    /// Parties that have stored the last result.
     finished: BTreeSet<Name>,
-}
-
-impl Default for JobReaders {
-    fn default() -> Self {
-        Self { since: Instant::now(), last_read: Instant::now(), finished: BTreeSet::new() }
-    }
 }
 
 impl SumReaders {
@@ -64,28 +63,38 @@ impl SumReaders {
 
     /// Notes that somebody reads a sum of a job.
     pub(super) fn note_read(&self, job: &Hash) {
-        if let Some(readers) = self.lock().get_mut(job) {
-            readers.last_read = Instant::now();
+        let mut jobs = self.lock();
+        if !jobs.contains_key(job) {
+            jobs.retain(|_, readers| readers.waits_since.is_some() || readers.is_replaying());
         }
+        jobs.entry(*job).or_default().last_read = Some(Instant::now());
     }
 
-    /// Notes that a party was sent the end of a job.
-    pub(super) fn note_finished(&self, job: &Hash, party: &Name) {
+    /// Notes a party that has `finished`. Returns whether nobody replays the sums of a job, and all `members` have read them or
+    /// have had enough time.
+    fn are_done(&self, job: &Hash, finished: Option<&Name>, members: &[Name]) -> bool {
         let mut jobs = self.lock();
-        // A party can ask again after the erasure.
-        jobs.retain(|_, readers| readers.last_read.elapsed() < 2 * PATIENCE);
         let readers = jobs.entry(*job).or_default();
-        readers.finished.insert(party.clone());
-        readers.last_read = Instant::now();
+        readers.finished.extend(finished.filter(|party| members.contains(party)).cloned());
+        let waited = readers.waits_since.get_or_insert_with(Instant::now).elapsed();
+        !readers.is_replaying() && (readers.finished.len() == members.len() || waited >= PATIENCE)
     }
+}
 
-    /// Returns whether nobody reads the sums of a job, and all `members` have read them or have had enough time.
-    fn are_done(&self, job: &Hash, members: &[Name]) -> bool {
-        let mut jobs = self.lock();
-        let readers = jobs.entry(*job).or_default();
-        let have_all_read = members.iter().all(|member| readers.finished.contains(member));
-        readers.last_read.elapsed() >= QUIET
-            && (have_all_read || readers.since.elapsed() >= PATIENCE)
+impl JobReaders {
+    fn is_replaying(&self) -> bool {
+        self.last_read.is_some_and(|read| read.elapsed() < QUIET)
+    }
+}
+
+/// Notes that a party has stored the last result of an ended job. If it is the last party, erases the sums before it returns.
+pub(super) async fn finish_party(aggregator: &Aggregator, job: &Hash, party: &Name) {
+    let erased = async {
+        sign_model(aggregator, job).await?;
+        erase_if_read(aggregator, job, Some(party)).await
+    };
+    if let Err(error) = erased.await {
+        tracing::warn!(%job, error = format!("{error:#}"), "opened sums are not erased yet");
     }
 }
 
@@ -98,6 +107,7 @@ pub(super) async fn sign_model(aggregator: &Aggregator, job: &Hash) -> anyhow::R
     };
     let Some((manifest, rounds)) = aggregator.driver.read(job, look).await? else { return Ok(()) };
     let (store, id) = (aggregator.store(), job.to_string());
+    let _working = aggregator.sum_readers.working.lock().await;
     if !store.list_keys(FINAL_MODEL, &id).await?.is_empty() {
         return Ok(());
     }
@@ -116,8 +126,11 @@ pub(super) async fn sign_model(aggregator: &Aggregator, job: &Hash) -> anyhow::R
         return Ok(());
     }
     let bytes: u64 = chain.iter().filter_map(|one| one.peek().ok()).map(|one| one.sum.len).sum();
-    let batch = Batch::new().put_record(FINAL_MODEL, &id, signed);
-    store.commit(batch.put_record(ERASABLE_SUMS, &id, encode(&bytes))).await?;
+    let mut batch = Batch::new().put_record(FINAL_MODEL, &id, signed);
+    if bytes > KEPT_BYTES {
+        batch = batch.put_record(ERASABLE_SUMS, &id, encode(&bytes));
+    }
+    store.commit(batch).await?;
     aggregator.sum_readers.signed.notify_one();
     Ok(())
 }
@@ -139,28 +152,37 @@ pub(super) async fn run(aggregator: &Aggregator) {
 
 /// Erases the sums that are due, and returns the number of jobs whose sums still wait.
 async fn erase_due(aggregator: &Aggregator) -> anyhow::Result<usize> {
-    let (store, mut waiting) = (aggregator.store(), 0);
-    for (id, bytes) in store.list_records(ERASABLE_SUMS, "").await? {
+    let mut waiting = 0;
+    for id in aggregator.store().list_keys(ERASABLE_SUMS, "").await? {
         let job = parse_hash(&id).context("a record names no job")?;
-        let done = Batch::new().del_record(ERASABLE_SUMS, &id);
-        let last = match aggregator.driver.read(&job, find_last_members).await {
-            // The job was deleted while its model was being signed.
-            Err(error) if error.is_unknown_job() => {
-                store.commit(done.del_record(FINAL_MODEL, &id)).await?;
-                continue;
-            }
-            last => last?,
-        };
-        let bytes: u64 = decode(&bytes)?;
-        if bytes <= KEPT_BYTES {
-            store.commit(done).await?;
-        } else if aggregator.sum_readers.are_done(&job, &last) {
-            erase(aggregator, &job, bytes, done).await?;
-        } else {
-            waiting += 1;
-        }
+        waiting += usize::from(!erase_if_read(aggregator, &job, None).await?);
     }
     Ok(waiting)
+}
+
+/// Erases the sums of a job if all parties have read them, and returns whether nothing is left to erase.
+async fn erase_if_read(
+    aggregator: &Aggregator,
+    job: &Hash,
+    finished: Option<&Name>,
+) -> anyhow::Result<bool> {
+    let (store, id, readers) = (aggregator.store(), job.to_string(), &aggregator.sum_readers);
+    let _working = readers.working.lock().await;
+    let Some(bytes) = store.get_record(ERASABLE_SUMS, &id).await? else { return Ok(true) };
+    let (bytes, done) = (decode::<u64>(&bytes)?, Batch::new().del_record(ERASABLE_SUMS, &id));
+    match aggregator.driver.read(job, find_last_members).await {
+        // The job was deleted while its model was being signed.
+        Err(error) if error.is_unknown_job() => {
+            drop(store.commit(done.del_record(FINAL_MODEL, &id)).await?)
+        }
+        Err(error) => return Err(error.into()),
+        Ok(last) if readers.are_done(job, finished, &last) => {
+            erase(aggregator, job, bytes, done).await?
+        }
+        Ok(_) => return Ok(false),
+    }
+    readers.lock().remove(job);
+    Ok(true)
 }
 
 fn find_last_members(machine: &AggregatorJob) -> Vec<Name> {
@@ -183,7 +205,6 @@ async fn erase(aggregator: &Aggregator, job: &Hash, bytes: u64, done: Batch) -> 
         tracing::warn!(%job, %error, "the database keeps the space of erased sums for later jobs");
     }
     store.commit(done.fact(erased)).await?;
-    aggregator.sum_readers.lock().remove(job);
     Ok(())
 }
 
@@ -195,4 +216,24 @@ pub(crate) async fn model(
     let signed = aggregator.store().get_record(FINAL_MODEL, &job.to_string()).await?;
     let why = "this job has no signed model; compute the model from its opened sums";
     Ok(routes::octets(signed.ok_or_else(|| Rejection::new(Code::UnknownRound, why))?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sums_wait_for_every_member_and_for_whoever_replays_them() {
+        let [a, b, stranger] = ["a", "b", "c"].map(|name| Name::new(name).unwrap());
+        let (readers, members) = (SumReaders::default(), [a.clone(), b.clone()]);
+        for (job, is_replayed) in [(Hash([1; 32]), false), (Hash([2; 32]), true)] {
+            if is_replayed {
+                readers.note_read(&job);
+            }
+            for finished in [None, Some(&a), Some(&a), Some(&stranger)] {
+                assert!(!readers.are_done(&job, finished, &members));
+            }
+            assert_eq!(readers.are_done(&job, Some(&b), &members), !is_replayed);
+        }
+    }
 }

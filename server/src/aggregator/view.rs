@@ -19,7 +19,7 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, encode};
 
 use super::frame::poll;
 use super::results::{self, records};
-use super::{SharedAggregator, result_space};
+use super::{SharedAggregator, result_space, sum_erasure};
 use crate::audit_log::redaction;
 use crate::http::blob::stream_response;
 use crate::http::problem::Answer;
@@ -76,11 +76,6 @@ pub(crate) async fn view(
     let look = |machine: &AggregatorJob| {
         if machine.outcome().is_some() {
             aggregator.forgotten.forget(&job);
-            if machine.manifest().workload.erases_sums()
-                && let Some(party) = query.holder.as_ref().filter(|name| machine.has_joined(name))
-            {
-                aggregator.sum_readers.note_finished(&job, party);
-            }
         } else if !aggregator.store().is_shared() {
             // On a shared store, a party can hear of a round before this process does.
             aggregator.forgotten.compare(&job, query.results, machine.result_count() as usize);
@@ -88,9 +83,15 @@ pub(crate) async fn view(
         let key = keys.of(&job, machine).filter(|key| query.key != Some(key.mark));
         let (view, news) = look(machine, &query);
         let news = news || key.is_some();
-        ((view, key), news)
+        let has_finished = machine.outcome().is_some()
+            && query.results >= machine.result_count() as usize
+            && machine.manifest().workload.erases_sums();
+        ((view, key, has_finished), news)
     };
-    let ((mut view, key), news) = poll(&aggregator, &job, wait, look).await?;
+    let ((mut view, key, has_finished), news) = poll(&aggregator, &job, wait, look).await?;
+    if let Some(party) = query.holder.as_ref().filter(|_| has_finished) {
+        sum_erasure::finish_party(&aggregator, &job, party).await;
+    }
     if news {
         let first = u32::try_from(query.results).unwrap_or(u32::MAX);
         view.results = records(&aggregator.driver, &job, first, MAX_VIEW_RESULTS).await?;

@@ -39,7 +39,9 @@ fn flags_set_the_standard_keys_and_written_files_use_them() {
     let trees = &result["workload"]["boost"];
     assert_eq!((&trees["row_share"], &trees["held_out_permille"]), (&json!(0.5), &json!(200)));
     for command in ["unlearn", "erase"] {
-        world.run(&format!("job {command} {job} --party bank-0 --retrain exact --out {command}.toml"));
+        world.run(&format!(
+            "job {command} {job} --party bank-0 --retrain exact --out {command}.toml"
+        ));
         let written = std::fs::read_to_string(world.path(&format!("{command}.toml"))).unwrap();
         assert!(written.contains("\nsubsample = 0.5\n"), "{written}");
     }

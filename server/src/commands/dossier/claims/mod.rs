@@ -100,7 +100,11 @@ impl ClaimSection {
     /// Adds a claim that is proved by the sums of a job, or stated by the aggregator if they are erased.
     fn recomputed(&mut self, is_erased: bool, name: &str, value: impl ToString, by: &str) {
         if is_erased {
-            self.stated(name, value, "the aggregator, which signed the model and then erased the opened sums");
+            self.stated(
+                name,
+                value,
+                "the aggregator, which signed the model and then erased the opened sums",
+            );
         } else {
             self.proved(name, value, by);
         }
