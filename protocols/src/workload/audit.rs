@@ -27,6 +27,9 @@ packed models, so you do not write it by hand. `[privacy]` is rejected. To creat
 ```text
 quorate job create --audit model.json --parties 3
 ```
+
+This command creates an audit that tries all thresholds, and stores it in the key `next`. A job with the table `[audit]`
+tries nine thresholds on a third of the unused rows, so it finds less.
 ",
 };
 
@@ -169,5 +172,79 @@ impl Summed for AuditSpec {
 
     fn name(&self) -> &'static str {
         "audit"
+    }
+}
+
+/// An audit whose sum holds the attacks' scores as histograms, so that every threshold can be tried afterwards.
+///
+/// For each model and each of the [attacks](ATTACKS), the sum holds [`FullAuditSpec::BINS`] counts of training rows, and then
+/// as many counts of other rows. All parties use the same bins, so the bins reveal nothing about one party's table.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FullAuditSpec {
+    /// The models, and which rows were in their training.
+    pub workload: AuditSpec,
+}
+
+impl FullAuditSpec {
+    /// Number of bins of one histogram.
+    pub const BINS: usize = 256;
+
+    /// Returns the number of values of the sum.
+    #[must_use]
+    pub const fn cells(&self) -> u64 {
+        (self.workload.training.0.models.len() * ATTACKS.len() * 2 * Self::BINS) as u64
+    }
+
+    /// Returns how many training rows every party attacks for each other row.
+    ///
+    /// The ratio must be the same at all parties. Otherwise differences between their tables would look like a leak.
+    #[must_use]
+    pub fn members_per_other(&self) -> u16 {
+        let permille = match &self.workload.training.0.workload {
+            Workload::Evaluated(spec) => spec.held_out_permille,
+            Workload::Boost(spec) => spec.held_out_permille,
+            _ => 0,
+        };
+        // The bound for a claimed delta assumes equal numbers.
+        let is_known = self.workload.member.is_none() && self.workload.training.0.claimed.is_none();
+        let ratio = 1000u16.saturating_sub(permille).checked_div(permille);
+        ratio.filter(|_| is_known).unwrap_or(1).max(1)
+    }
+
+    pub(super) const fn facts(&self) -> Facts<'_> {
+        self.workload.facts()
+    }
+
+    pub(super) fn check(&self) -> Result<(), WorkloadError> {
+        self.workload.check()?;
+        within("values", self.cells(), 1, MAX_DIM)
+    }
+}
+
+impl Summed for FullAuditSpec {
+    fn payload(&self, _: u32) -> PayloadKind {
+        PayloadKind::Counts { cells: self.cells() }
+    }
+
+    fn looks_at(&self, training: &Workload, model: &ModelState) -> bool {
+        self.workload.looks_at(training, model)
+    }
+
+    fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
+        Some(
+            "an audit requires exact counts, because one row moves the scores of other rows; remove [privacy]",
+        )
+    }
+
+    fn tells(&self) -> String {
+        "how many training rows and other rows the parties use for the audit; for each kind of row, histograms of how \
+         well the models fit the rows, alone and compared with earlier models and with models that each party trains. A \
+         bin can hold a single row, but does not name the row or its party"
+            .to_owned()
+    }
+
+    fn name(&self) -> &'static str {
+        self.workload.name()
     }
 }

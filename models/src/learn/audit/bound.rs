@@ -14,17 +14,22 @@ pub(super) fn epsilon(found: (u64, u64), rows: u64, delta: f64, doubt: f64) -> f
     let left = Guesses { right: rows.saturating_sub(found.1), wrong: rows.saturating_sub(found.0) };
     // Twice for each of all rows.
     let lost = 4.0 * delta * rows as f64;
-    taken.epsilon(lost, doubt).max(left.epsilon(lost, doubt))
+    taken.epsilon(0.0, lost, doubt).max(left.epsilon(0.0, lost, doubt))
 }
 
-struct Guesses {
-    right: u64,
-    wrong: u64,
+/// The guesses of one test.
+pub(super) struct Guesses {
+    pub(super) right: u64,
+    pub(super) wrong: u64,
 }
 
 impl Guesses {
-    fn epsilon(&self, lost: f64, doubt: f64) -> f64 {
-        let is_explained = |epsilon: f64| self.chance(epsilon, lost) > doubt;
+    /// Returns a lower bound on epsilon that is too high with a chance of `doubt`.
+    ///
+    /// `prior` is the logarithm of the odds that a blind guess is right, to which privacy adds at most epsilon. `lost` is twice
+    /// delta for each attacked row.
+    pub(super) fn epsilon(&self, prior: f64, lost: f64, doubt: f64) -> f64 {
+        let is_explained = |epsilon: f64| self.chance(prior + epsilon, lost) > doubt;
         if is_explained(0.0) {
             return 0.0;
         }
@@ -48,6 +53,10 @@ impl Guesses {
             libm::lgamma(all + 1.0) - libm::lgamma(right + 1.0) - libm::lgamma(all - right + 1.0);
         let log_wrong = (all - right) * -libm::log1p(odds);
         let at = libm::exp(log_choose + right * libm::log(share) + log_wrong);
+        if at < f64::MIN_POSITIVE {
+            // The sums below would vanish. Lost rows must cover at least half of the distance from the mean.
+            return 2.0 * lost / (right - all * share);
+        }
         // Each further right guess is less likely than the one before.
         let (mut tail, mut term, mut k) = (at, at, right);
         while k < all && term > tail * 1e-12 {
@@ -109,5 +118,6 @@ mod tests {
         assert_eq!(epsilon((0, 0), 0, 1e-5, 0.025), 0.0);
         // A delta that explains everything leaves nothing to find.
         assert_eq!(epsilon((990, 10), 1000, 0.5, 0.025), 0.0);
+        assert_eq!(epsilon((99_000, 1000), 100_000, 0.5, 0.025), 0.0);
     }
 }

@@ -7,6 +7,9 @@
 //! or all of them, then attacks, by any.
 
 mod bound;
+mod exposed;
+mod full;
+mod report;
 
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::hash_parts;
@@ -14,11 +17,11 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::wire::encode;
 use quorate_protocols::workload::{
-    ATTACKS, AuditSpec, AuditedTraining, Column, ColumnKind, FALSE_ALARMS, Packed, Workload,
+    ATTACKS, AuditSpec, AuditedTraining, Column, ColumnKind, FALSE_ALARMS, FullAuditSpec, Packed,
+    Workload,
 };
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::LearnError;
@@ -29,14 +32,16 @@ use super::plaintext_reference::alone;
 use super::progress::report_step;
 use super::train::shuffle;
 
+pub use exposed::{ExposedRow, ExposedRows, ExposureRequest, find_exposed_rows};
+pub use report::{AuditedModel, MembershipAttack, PrivacyAudit};
+
+use report::AuditReport;
+
 /// Models that a party trains on rows that were in no training, to know how hard a row is.
 const REFERENCES: usize = 6;
 
 /// With fewer rows none is trained.
 const LEAST_TRAINED: usize = 20;
-
-/// Chance that a bound is above the truth.
-const DOUBT: f64 = 0.05;
 
 /// A party that attacks the models of a training with its own rows.
 struct AuditLearner(AuditSpec);
@@ -53,125 +58,11 @@ impl Learner for AuditLearner {
     }
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
-        Ok(json!({ "audit": PrivacyAudit::new(&self.0, &file.state.params)? }))
+        Ok(json!({ "audit": AuditReport::of_fixed_thresholds(&self.0, &file.state.params)? }))
     }
 
     fn lines(&self, file: &ModelFile) -> Result<Vec<String>, LearnError> {
-        Ok(PrivacyAudit::new(&self.0, &file.state.params)?.lines())
-    }
-}
-
-/// What attacks on the models of a training found. It is no proof that others would find no more.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct PrivacyAudit {
-    /// Rows of the training that were attacked, and as many others.
-    pub rows: u64,
-    /// Whoever trains with a smaller epsilon would hardly ever (once in 20 audits) have been found out so well; 0 where nothing
-    /// was found. It holds if it was drawn by lot which rows were in the training.
-    pub epsilon: f64,
-    /// The epsilon that the training claims.
-    pub claimed: Option<f64>,
-    /// Whether the training gives away more than it claims: its noise is not what it should be.
-    pub alarm: bool,
-    /// By model.
-    pub models: Vec<AuditedModel>,
-}
-
-/// What attacks on one model found.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct AuditedModel {
-    /// The round that made it.
-    pub round: u32,
-    /// As [`PrivacyAudit::epsilon`], for this model.
-    pub epsilon: f64,
-    /// By attack.
-    pub attacks: Vec<MembershipAttack>,
-}
-
-/// How well an attack tells members from others.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct MembershipAttack {
-    /// Its name.
-    pub attack: String,
-    /// As [`PrivacyAudit::epsilon`], for this attack.
-    pub epsilon: f64,
-    /// Share of the others that it took for members, and share of the members that it found.
-    pub points: Vec<(f64, f64)>,
-}
-
-impl PrivacyAudit {
-    /// What an audit has opened; `None` for the file of another job.
-    #[must_use]
-    pub fn of(file: &ModelFile) -> Option<Self> {
-        let Workload::Audit(spec) = &file.workload else { return None };
-        Self::new(spec, &file.state.params).ok()
-    }
-
-    /// What the opened sum tells.
-    ///
-    /// # Errors
-    /// [`LearnError::State`] when it is of another job.
-    pub fn new(spec: &AuditSpec, sum: &[i64]) -> Result<Self, LearnError> {
-        let AuditedTraining { models, claimed, .. } = &*spec.training.0;
-        let counts: Vec<u64> = sum.iter().map(|count| count.max(&0).unsigned_abs()).collect();
-        let [rows, tests @ ..] = counts.as_slice() else { return Err(LearnError::State) };
-        if counts.len() as u64 != spec.cells() {
-            return Err(LearnError::State);
-        }
-        // Each test has two sides, and all share the doubt.
-        let doubt = DOUBT / tests.len() as f64;
-        let delta = claimed.map_or(0.0, |(_, delta)| delta);
-        let mut found = tests.as_chunks::<2>().0.chunks_exact(FALSE_ALARMS.len());
-        let mut audited = Vec::new();
-        for (round, _) in models {
-            let mut attacks = Vec::new();
-            for (attack, counts) in ATTACKS.iter().zip(&mut found) {
-                let bounds = counts
-                    .iter()
-                    .map(|[right, wrong]| bound::epsilon((*right, *wrong), *rows, delta, doubt));
-                let share = |part: u64| part as f64 / (*rows).max(1) as f64;
-                let points = counts.iter().map(|[right, wrong]| (share(*wrong), share(*right)));
-                let (epsilon, points) = (bounds.fold(0.0, f64::max), points.collect());
-                attacks.push(MembershipAttack { attack: (*attack).to_owned(), epsilon, points });
-            }
-            let epsilon = attacks.iter().map(|attack| attack.epsilon).fold(0.0, f64::max);
-            audited.push(AuditedModel { round: *round, epsilon, attacks });
-        }
-        let epsilon = audited.iter().map(|model| model.epsilon).fold(0.0, f64::max);
-        let claimed = claimed.map(|(epsilon, _)| epsilon);
-        let alarm = claimed.is_some_and(|claimed| epsilon > claimed);
-        Ok(Self { rows: *rows, epsilon, claimed, alarm, models: audited })
-    }
-
-    fn lines(&self) -> Vec<String> {
-        let Self { rows, epsilon, claimed, .. } = self;
-        let mut lines = vec![format!(
-            "attacks with {rows} training rows and as many other rows: epsilon is at least {epsilon:.2}"
-        )];
-        lines.push(match claimed {
-            Some(claimed) if self.alarm => format!(
-                "ALARM: the training claims epsilon {claimed:.2}, but it reveals more than that. Check how its \
-                 noise is generated"
-            ),
-            Some(claimed) => {
-                format!("the training claims epsilon {claimed:.2}, which these attacks do not contradict")
-            }
-            None => "the training adds no noise and has no privacy guarantee".to_owned(),
-        });
-        for model in &self.models {
-            for MembershipAttack { attack, epsilon, points } in &model.attacks {
-                // Of a hundred others one.
-                let near = points.iter().rfind(|(wrong, _)| *wrong <= 0.015).or(points.first());
-                let (wrong, right) = near.copied().unwrap_or_default();
-                lines.push(format!(
-                    "round {}, {attack}: flags {:.2} % of the training rows and {:.2} % of the other rows; \
-                     epsilon at least {epsilon:.2}",
-                    model.round, 100.0 * right, 100.0 * wrong
-                ));
-            }
-        }
-        lines.push("other attacks may reveal more, so this is no proof of privacy".to_owned());
-        lines
+        Ok(AuditReport::of_fixed_thresholds(&self.0, &file.state.params)?.lines())
     }
 }
 
@@ -180,6 +71,18 @@ impl PrivacyAudit {
 /// # Errors
 /// [`LearnError::Data`] when the models are not of one training, or nothing says which rows were in it.
 pub fn wanted(files: &[ModelFile], member: Option<&str>) -> Result<Workload, LearnError> {
+    plan(files, member).map(Workload::Audit)
+}
+
+/// Returns an audit like [`wanted`] that attacks all unused rows and tries all thresholds.
+///
+/// # Errors
+/// As [`wanted`].
+pub fn wanted_in_full(files: &[ModelFile], member: Option<&str>) -> Result<Workload, LearnError> {
+    plan(files, member).map(|workload| FullAuditSpec { workload }.into())
+}
+
+fn plan(files: &[ModelFile], member: Option<&str>) -> Result<AuditSpec, LearnError> {
     let last = files.last().ok_or(LearnError::State)?;
     if files.iter().any(|file| file.job != last.job) {
         return Err(LearnError::Data("the earlier models are of another training".to_owned()));
@@ -210,9 +113,15 @@ pub fn wanted(files: &[ModelFile], member: Option<&str>) -> Result<Workload, Lea
     };
     let max_rows = last.workload.max_table_rows();
     let training = Packed(Box::new(training));
-    let workload = Workload::Audit(AuditSpec { schema, training, member, max_rows });
-    workload.check()?;
-    Ok(workload)
+    let spec = AuditSpec { schema, training, member, max_rows };
+    Workload::Audit(spec.clone()).check()?;
+    Ok(spec)
+}
+
+/// Returns whether the column `member`, which is the last category, marks a row as a training row.
+fn is_marked(data: &Dataset, row: usize) -> bool {
+    let categories = data.levels.len() / data.rows.max(1);
+    data.levels.get((row + 1) * categories - 1) == Some(&0)
 }
 
 /// Rows that were in a training, and others, for a training of the same kind.
@@ -224,8 +133,8 @@ fn apart(spec: &AuditSpec, data: &Dataset, party: &str) -> Result<HeldOutParts, 
         return learner.apart(state, data, party)?.ok_or(LearnError::State);
     };
     let categories = data.levels.len() / data.rows.max(1);
-    let is_member = |row: &usize| data.levels.get((row + 1) * categories - 1) == Some(&0);
-    let (seen, others): (Vec<usize>, Vec<usize>) = (0..data.rows).partition(is_member);
+    let (seen, others): (Vec<usize>, Vec<usize>) =
+        (0..data.rows).partition(|row| is_marked(data, *row));
     let numbers = data.numeric.len() / data.rows.max(1);
     let rows = data.first_columns(numbers, categories.saturating_sub(1));
     Ok(HeldOutParts {
@@ -274,19 +183,9 @@ fn attack(spec: &AuditSpec, data: &Dataset, party: &str) -> Result<Vec<i64>, Lea
             sides.iter().map(|rows| losses(workload, code, state, rows)).collect()
         };
 
-    let mut references = Vec::new();
-    if trained.len() >= LEAST_TRAINED {
-        for number in 0..REFERENCES {
-            let mut own_rows = trained.to_vec();
-            shuffle(&mut own_rows, &mut rng);
-            own_rows.truncate(trained.len().div_ceil(2));
-            // Few rows may not do for a training: then this instance knows nothing.
-            if let Ok(state) = alone(&own, code, &held_out.select(&own_rows)) {
-                references.push(losses((&own, &state))?);
-            }
-            report_step(number + 1, REFERENCES);
-        }
-    }
+    let references = train_references((&own, code), &held_out, trained, &mut rng);
+    let references: Vec<_> =
+        references.iter().map(|state| losses((&own, state))).collect::<Result<_, _>>()?;
     let of_models: Vec<_> =
         models.iter().map(|(_, state)| losses((workload, state))).collect::<Result<_, _>>()?;
 
@@ -311,6 +210,27 @@ fn attack(spec: &AuditSpec, data: &Dataset, party: &str) -> Result<Vec<i64>, Lea
         }
     }
     Ok(sum)
+}
+
+/// Trains the reference models, each on half of the rows `trained` of `held_out`.
+fn train_references(
+    (workload, code): (&Workload, &FixedPoint),
+    held_out: &Dataset,
+    trained: &[usize],
+    rng: &mut ChaCha20Rng,
+) -> Vec<ModelState> {
+    let mut references = Vec::new();
+    if trained.len() >= LEAST_TRAINED {
+        for number in 0..REFERENCES {
+            let mut own_rows = trained.to_vec();
+            shuffle(&mut own_rows, rng);
+            own_rows.truncate(trained.len().div_ceil(2));
+            // Few rows may not do for a training: then this instance knows nothing.
+            references.extend(alone(workload, code, &held_out.select(&own_rows)).ok());
+            report_step(number + 1, REFERENCES);
+        }
+    }
+    references
 }
 
 /// An attack with one choice of what losses are measured against.

@@ -5,6 +5,7 @@ use rand_core::Rng as _;
 
 use super::super::sweep::{Draws, NoiseRegime, Setting};
 use super::*;
+use crate::draw::RandomDraws;
 
 /// Rows of many columns whose class is drawn: there is nothing to learn but the rows themselves. The second half is in no
 /// training.
@@ -32,7 +33,7 @@ fn audited(
     workload: &Workload,
     states: &[(u32, &ModelState)],
     claimed: Option<(f64, f64)>,
-) -> PrivacyAudit {
+) -> AuditReport {
     audited_by(&[(ROWS / 2, ROWS / 2); 3], workload, states, claimed)
 }
 
@@ -42,7 +43,25 @@ fn audited_by(
     workload: &Workload,
     states: &[(u32, &ModelState)],
     claimed: Option<(f64, f64)>,
-) -> PrivacyAudit {
+) -> AuditReport {
+    let spec = audit_spec(workload, states, claimed);
+    let sum = sum_parties(parties, spec.cells(), |data, party| counts(&spec, data, party).unwrap());
+    AuditReport::of_fixed_thresholds(&spec, &sum).unwrap()
+}
+
+/// The same with all thresholds.
+fn audited_in_full(parties: &[(usize, usize)], workload: AuditSpec) -> AuditReport {
+    let spec = FullAuditSpec { workload };
+    Workload::from(spec.clone()).check().unwrap();
+    let count = |data: &Dataset, party: &str| full::count_scores(&spec, data, party).unwrap();
+    AuditReport::of_histograms(&spec, &sum_parties(parties, spec.cells(), count)).unwrap()
+}
+
+fn audit_spec(
+    workload: &Workload,
+    states: &[(u32, &ModelState)],
+    claimed: Option<(f64, f64)>,
+) -> AuditSpec {
     let mut schema = workload.schema().unwrap().clone();
     let kind = ColumnKind::Category { levels: vec!["yes".into()] };
     schema.columns.push(Column { name: "trained".into(), kind });
@@ -51,15 +70,23 @@ fn audited_by(
     let training = Packed(Box::new(training));
     let spec = AuditSpec { schema, training, member: Some("trained".into()), max_rows: 1 << 20 };
     Workload::Audit(spec.clone()).check().unwrap();
-    let mut sum = vec![0; usize::try_from(spec.cells()).unwrap()];
+    spec
+}
+
+fn sum_parties(
+    parties: &[(usize, usize)],
+    cells: u64,
+    count: impl Fn(&Dataset, &str) -> Vec<i64>,
+) -> Vec<i64> {
+    let mut sum = vec![0; usize::try_from(cells).unwrap()];
     for (party, (members, others)) in (0..).zip(parties) {
         let all = members + others;
         let mut data = rows(party, all, COLUMNS);
         data.levels = (0..all).map(|row| u32::from(row >= *members)).collect();
-        let own = counts(&spec, &data, &party.to_string()).unwrap();
+        let own = count(&data, &party.to_string());
         sum.iter_mut().zip(&own).for_each(|(sum, count)| *sum += count);
     }
-    PrivacyAudit::new(&spec, &sum).unwrap()
+    sum
 }
 
 fn parties() -> Vec<(Name, Dataset)> {
@@ -101,7 +128,8 @@ fn a_network_that_knows_its_rows_by_heart_is_found_out() {
     assert_eq!(states.last().unwrap().1, last);
     let some: Vec<(u32, &ModelState)> =
         [5, 30, 90].map(|round: usize| (states[round].0, &states[round].1)).into();
-    let found = audited(&workload, &some, None);
+    let report = audited(&workload, &some, None);
+    let found = &report.audit;
     assert_eq!(found.rows, 201);
     assert!(found.epsilon > 1.0 && !found.alarm, "{found:#?}");
     // What is joined finds more than any single attack, and the last model gives away more than the first.
@@ -114,7 +142,20 @@ fn a_network_that_knows_its_rows_by_heart_is_found_out() {
     let most = single.into_iter().fold(0.0, f64::max);
     assert!(of(last, "any") > most && of(last, "most") >= most, "{found:#?}");
     assert!(last.epsilon > found.models[0].epsilon);
-    assert!(found.lines().iter().any(|line| line.contains("no proof of privacy")));
+    assert!(report.lines().iter().any(|line| line.contains("no proof of privacy")));
+
+    // All thresholds on all rows prove more, and the rates explain each bound.
+    let full = audited_in_full(&[(ROWS / 2, ROWS / 2); 3], audit_spec(&workload, &some, None));
+    assert_eq!((full.audit.rows, full.rates.len()), (594, 3 * ATTACKS.len() - 1));
+    assert!(full.audit.epsilon > found.epsilon, "{} {}", full.audit.epsilon, found.epsilon);
+    for rates in full.rates.iter().filter(|rates| rates.epsilon > 0.0) {
+        let rows = if matches!(rates.attack, "loss" | "early model") { 594 } else { 396 };
+        assert_eq!((rates.training_rows, rates.other_rows), (rows, rows));
+        let (members, others) = (rates.flagged_training_rows, rates.flagged_other_rows);
+        let above = members as f64 / others as f64;
+        let below = (rows - others) as f64 / (rows - members) as f64;
+        assert!(libm::log(above.max(below)) > rates.epsilon, "{rates:?}");
+    }
 }
 
 #[test]
@@ -127,8 +168,11 @@ fn noise_withstands_the_attacks_and_a_broken_sampler_raises_the_alarm() {
     for (regime, alarm) in [(NoiseRegime::Hybrid, false), (NoiseRegime::NoPrivacy, true)] {
         let state = setting.train(regime, Draws::Aggregate(1), |_, _| {}).unwrap();
         let found = audited(&workload, &[(119, &state)], Some((0.5, 1e-6)));
-        assert_eq!(found.alarm, alarm, "{found:#?}");
+        assert_eq!(found.audit.alarm, alarm, "{found:#?}");
         assert_eq!(found.lines().iter().any(|line| line.starts_with("ALARM")), alarm);
+        let spec = audit_spec(&workload, &[(119, &state)], Some((0.5, 1e-6)));
+        let full = audited_in_full(&[(ROWS / 2, ROWS / 2); 3], spec);
+        assert_eq!(full.audit.alarm, alarm, "{:#?}", full.rates);
     }
 }
 
@@ -141,5 +185,48 @@ fn banks_that_hold_out_other_shares_raise_no_alarm() {
     let untrained = ModelState::initial(&workload, &DEFAULT_CODE, &Hash([3; 32]));
     let parties = [(4000, 9), (4000, 12_000)];
     let found = audited_by(&parties, &workload, &[(1, &untrained)], Some((0.1, 1e-6)));
-    assert_eq!((found.rows, found.alarm), (3 + 4000, false), "{found:#?}");
+    assert_eq!((found.audit.rows, found.audit.alarm), (3 + 4000, false), "{found:#?}");
+    let spec = audit_spec(&workload, &[(1, &untrained)], Some((0.1, 1e-6)));
+    let full = audited_in_full(&[(1000, 10), (1000, 3000)], spec);
+    assert_eq!((full.audit.rows, full.audit.alarm), (9 + 999, false), "{:#?}", full.rates);
+}
+
+/// Returns the epsilon that one histogram of losses proves. `bin` draws the bin of a training row or of another row.
+fn prove(rows: [usize; 2], mut bin: impl FnMut(bool) -> usize) -> f64 {
+    let workload = Workload::Train(TrainSpec::steps_for(schema(1), ModelSpec::LOGISTIC));
+    let state = ModelState::initial(&workload, &DEFAULT_CODE, &Hash([3; 32]));
+    let spec = FullAuditSpec { workload: audit_spec(&workload, &[(1, &state)], None) };
+    let mut sum = vec![0; usize::try_from(spec.cells()).unwrap()];
+    for (side, rows) in rows.into_iter().enumerate() {
+        (0..rows).for_each(|_| sum[side * FullAuditSpec::BINS + bin(side == 0)] += 1);
+    }
+    AuditReport::of_histograms(&spec, &sum).unwrap().audit.epsilon
+}
+
+#[test]
+fn trying_all_thresholds_rarely_proves_more_than_the_truth() {
+    let mut draw = RandomDraws::new(1, "scores", 0);
+    for rows in [[500, 500], [2000, 500]] {
+        let wrong = (0..100).filter(|_| prove(rows, |_| draw.below(256)) > 0.0).count();
+        assert!(wrong <= 5, "{wrong} of 100 audits found a leak that does not exist");
+        // Randomised response with epsilon 1 reports the right half for 73.1 % of the rows.
+        let mut respond =
+            |is_member: bool| 128 * usize::from(is_member == draw.chance(0.731)) + draw.below(128);
+        let found: Vec<f64> = (0..40).map(|_| prove(rows, &mut respond)).collect();
+        assert!(found.iter().filter(|epsilon| **epsilon > 1.0).count() <= 2, "{found:?}");
+        assert!(found.iter().sum::<f64>() / 40.0 > 0.6, "{found:?}");
+    }
+}
+
+/// A model that has learned its rows by heart fits many other rows just as well. Only the rows that it gets wrong stand out.
+#[test]
+fn a_leak_among_the_worst_fits_is_found() {
+    let mut row = 0;
+    let epsilon = prove([1000, 1000], |is_member| {
+        row += 1;
+        if !is_member && row % 10 == 0 { 50 } else { 200 }
+    });
+    // The only tests are 100 right guesses of 100, and 1,000 of 1,900. They share three quarters of the doubt.
+    let share = (0.05 * 0.75 / 2.0f64).powf(0.01);
+    assert!((epsilon - libm::log(share / (1.0 - share))).abs() < 1e-6, "{epsilon}");
 }
