@@ -1,21 +1,18 @@
-//! `quorate party check-rows`: whether somebody poisoned a party's own rows.
+//! `quorate party check-rows`: finds poisoned rows in a party's own table, and repairs the table.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use clap::Args;
+use anyhow::ensure;
+use clap::{Args, ValueEnum};
 use quorate_client::learn::data::{Dataset, Table};
-use quorate_client::learn::metrics::auc;
-use quorate_client::learn::model_file::{ModelFile, leanings};
-use quorate_client::learn::train::poisoned::suspicious;
+use quorate_client::learn::model_file::ModelFile;
+use quorate_client::learn::train::poisoned::{
+    RepairMethod, RowCheck, RowRepair, RowVerdict, check_rows, plan_repair,
+};
 use quorate_client::table::args::TableArgs;
 use serde_json::json;
 
-use crate::commands::rows::write;
-
-/// Fewer rows of a class tell nothing.
-const LEAST_CASES: usize = 20;
-/// AUC below which rows contradict a model.
-const CONTRARY: f64 = 0.4;
+use crate::commands::rows::{texts, write};
 
 /// Arguments of `quorate party check-rows`.
 #[derive(Debug, Args)]
@@ -28,6 +25,12 @@ pub(super) struct CheckArgs {
     /// Output file for the suspicious rows: the line number, the recorded class and the class that each row resembles.
     #[arg(long, value_name = "FILE.csv")]
     out: Option<PathBuf>,
+    /// New file for the repaired table. Train on this file.
+    #[arg(long, value_name = "FILE.csv")]
+    repaired: Option<PathBuf>,
+    /// Treatment of the suspicious rows in the repaired table. The default is `relabel`.
+    #[arg(long, value_enum, value_name = "METHOD", requires = "repaired")]
+    repair: Option<RepairChoice>,
     /// Output as JSON.
     #[arg(long)]
     json: bool,
@@ -35,61 +38,136 @@ pub(super) struct CheckArgs {
     table: TableArgs,
 }
 
-/// Returns the AUC of the model on rows of two classes, if most of them have the class that the model does not expect.
-fn against_model(model: &ModelFile, data: &Dataset) -> anyhow::Result<Option<f64>> {
-    let positive: Vec<bool> = data.labels.iter().map(|label| *label == 1).collect();
-    let cases = positive.iter().filter(|is_case| **is_case).count();
-    let is_binary = model.workload.real_target().is_none() && model.schema()?.classes.len() == 2;
-    if !is_binary || cases.min(positive.len() - cases) < LEAST_CASES {
-        return Ok(None);
-    }
-    let chances = leanings(&model.workload, &model.code, &model.state, data)?;
-    let scores: Vec<f64> = chances.iter().filter_map(|own| own.last().copied()).collect();
-    let area = auc(&scores, &positive);
-    Ok((area < CONTRARY).then_some(area))
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum RepairChoice {
+    /// Give each row the class that it resembles, and drop the row if that class is unclear.
+    Relabel,
+    /// Drop the rows.
+    Drop,
 }
 
 /// Runs the command.
 ///
 /// # Errors
-/// When a file cannot be read, or the rows are not those of the model.
+/// When a file cannot be read or written, or the rows are not those of the model.
 pub(super) fn run(args: &CheckArgs) -> anyhow::Result<()> {
+    if let Some(file) = &args.repaired {
+        ensure!(!file.exists(), "{} already exists; choose a new file name", file.display());
+        ensure!(
+            args.out != args.repaired,
+            "--out and --repaired name the same file; choose two different files"
+        );
+    }
     let model = ModelFile::read(&args.model)?;
     let table = Table::read_with(&args.rows, &args.table.options())?;
     let rows: Vec<usize> = (0..table.rows()).collect();
     let data = Dataset::of_job(&table, &model.workload, &rows)?.0;
-    let found = suspicious(&model, &data)?;
+    if !args.json {
+        eprintln!("searching {} rows for triggers and wrong labels", data.rows);
+    }
+    let check = check_rows(&model, &data)?;
     if let Some(out) = &args.out {
-        let header = ["line", "class", "looks like"].map(str::to_owned).to_vec();
-        let mut rows = Vec::new();
-        for found in &found {
-            let like = found.like.clone().unwrap_or_default();
-            let row =
-                |row: &usize| vec![table.line(*row).to_string(), found.class.clone(), like.clone()];
-            rows.extend(found.rows.iter().map(row));
-        }
-        write(out, header, rows.into_iter())?;
+        write_suspicious(out, &table, &check)?;
+    }
+    let mut repaired = None;
+    if let Some(file) = &args.repaired {
+        let method = match args.repair {
+            Some(RepairChoice::Drop) => RepairMethod::Drop,
+            Some(RepairChoice::Relabel) | None => RepairMethod::Relabel,
+        };
+        let schema = model.schema()?;
+        let repair = plan_repair(schema, &data, &check.suspicious, method)?;
+        write_repaired(file, &table, table.position(&schema.target)?, &repair)?;
+        repaired = Some((file, repair));
     }
     if args.json {
-        say!("{}", json!({ "rows": table.rows(), "suspicious": found }));
+        let mut report = json!(check);
+        if let Some((_, repair)) = &repaired {
+            report["repair"] = json!(repair);
+        }
+        say!("{report}");
         return Ok(());
     }
-    if let Some(area) = against_model(&model, &data)? {
-        say!(
-            "the classes of these rows contradict the model (AUC {area:.2}); check whether the table swaps the \
-             classes"
-        );
-    } else if found.is_empty() {
-        say!(
-            "none of {} rows stands out; this check cannot detect small or subtle changes",
-            table.rows()
-        );
-    }
-    found.iter().for_each(|found| say!("{found}"));
-    if !found.is_empty() {
-        say!(
-            "Review these rows (--out FILE.csv) and check their source. If in doubt, train without them."
-        );
+    print_check(&check);
+    match &repaired {
+        Some((file, repair)) => print_repair(file, repair, (&args.model, &model)),
+        None if check.verdict == RowVerdict::Suspicious => say!(
+            "Review these rows (--out FILE.csv) and check their source. To relabel or drop them, add --repaired FILE.csv."
+        ),
+        None => {}
     }
     Ok(())
+}
+
+fn write_suspicious(file: &Path, table: &Table, check: &RowCheck) -> anyhow::Result<()> {
+    let header = ["line", "class", "looks like"].map(str::to_owned).to_vec();
+    let mut rows = Vec::new();
+    for found in &check.suspicious {
+        let like = found.like.clone().unwrap_or_default();
+        let row =
+            |row: &usize| vec![table.line(*row).to_string(), found.class.clone(), like.clone()];
+        rows.extend(found.rows.iter().map(row));
+    }
+    write(file, header, rows.into_iter())
+}
+
+fn write_repaired(
+    file: &Path,
+    table: &Table,
+    target: usize,
+    repair: &RowRepair,
+) -> anyhow::Result<()> {
+    let kept = (0..table.rows()).filter(|row| repair.dropped.binary_search(row).is_err());
+    let rows = kept.map(|row| {
+        let mut cells = texts(table, row);
+        if let Ok(place) = repair.relabelled.binary_search_by_key(&row, |own| own.row) {
+            table.text(repair.relabelled[place].example, target).clone_into(&mut cells[target]);
+        }
+        cells
+    });
+    write(file, table.header().to_vec(), rows)
+}
+
+fn print_check(check: &RowCheck) {
+    match check.verdict {
+        RowVerdict::NothingFound => say!("none of {} rows stands out", check.rows),
+        RowVerdict::Inconclusive => {
+            say!("inconclusive: the check cannot rule out poisoned rows among {} rows", check.rows);
+        }
+        _ => check.suspicious.iter().for_each(|found| say!("{found}")),
+    }
+    check.limits.iter().for_each(|limit| say!("{limit}"));
+    if let Some(share) = check.least_share.filter(|_| check.suspicious.is_empty()) {
+        say!(
+            "no trigger was found in the judged classes; a subtle trigger, or one on less than {:.0} % of a class, can go \
+             unnoticed",
+            (100.0 * share).ceil()
+        );
+    }
+}
+
+fn print_repair(file: &Path, repair: &RowRepair, (path, model): (&Path, &ModelFile)) {
+    let (file, relabelled, dropped) =
+        (file.display(), repair.relabelled.len(), repair.dropped.len());
+    say!("wrote {file}: {relabelled} rows are relabelled, and {dropped} rows are dropped");
+    if relabelled + dropped == 0 {
+        return;
+    }
+    let parties = model.history.iter().map(|round| round.members.len()).max().unwrap_or(3);
+    // Only relabelled rows contradict the trigger, and only weights forget it. Earlier trees stay in a continued model.
+    if relabelled > 0 && model.workload.train().is_some_and(|spec| spec.steps.is_none()) {
+        say!(
+            "To continue the training: quorate job create --from {} --parties {parties}",
+            path.display()
+        );
+    } else {
+        say!(
+            "The model keeps what it has learned, so train a new one: quorate job create --train SCHEMA.toml --parties \
+             {parties}"
+        );
+    }
+    say!(
+        "Take part with --data {file}. Your party keeps supplying its earlier table until enough parties have changed \
+         theirs, unless you start it with --seen-alone. With that flag, the others may learn what the repair changed."
+    );
 }

@@ -5,11 +5,20 @@
 //! (arXiv 1811.03728), section 4. Groups of honest rows stand apart there, too, and in tables often further than poisoned
 //! ones. So a group counts only if its rows look like those of another class but for a few columns, in which they stand
 //! apart from both; or if they look like them throughout, where the model tells the two classes apart otherwise.
+//!
+//! A trigger that all classes have stands apart from none of them, so a search over all classes runs first. It compares the
+//! rows that share a pattern with a classifier that has not seen these rows.
 
+mod bins;
+mod check;
 mod cluster;
+mod judge;
+mod repair;
+mod trigger;
 
 use std::collections::BTreeMap;
 
+use quorate_protocols::model::ModelState;
 use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, Schema, TrainSpec, Workload};
 use serde::Serialize;
 
@@ -22,13 +31,14 @@ use super::super::plaintext_reference::alone;
 use super::features::Design;
 use super::model::{Net, decode};
 use crate::draw::RandomDraws;
+use bins::LEAST_GROUP;
+use trigger::MOST;
+
+pub use check::{CheckLimit, RowCheck, RowVerdict, check_rows};
+pub use repair::{RelabelledRow, RepairMethod, RowRepair, plan_repair};
 
 /// Rows of a class that are enough to find groups among.
 const LEAST_CLASS: usize = 40;
-/// Rows of a group that are enough to tell.
-const LEAST_GROUP: usize = 12;
-/// Largest share of a class that counts as the odd part of it.
-const MOST: f64 = 0.45;
 /// Rows by which a group is compared, at most.
 const COMPARED: usize = 400;
 /// Other classes that a group is compared with, at most.
@@ -78,29 +88,45 @@ struct NetworkRows {
     chances: Vec<Vec<f64>>,
 }
 
-/// Rows that may be poisoned, class by class. A model without a hidden layer does not show them: the party then trains a
-/// small network on its own rows first.
+/// Returns the rows that may be poisoned, class by class. [`check_rows`] also reports what the check cannot judge.
 ///
 /// # Errors
-/// [`LearnError::State`] when the rows are of another job, or the model has no classes.
+/// As [`check_rows`].
 pub fn suspicious(model: &ModelFile, data: &Dataset) -> Result<Vec<Suspicion>, LearnError> {
-    let schema = model.schema()?;
-    let network = model.workload.train().filter(|spec| matches!(spec.model, ModelSpec::Mlp { .. }));
-    if schema.classes.len() < 2 {
-        return Err(LearnError::Data(
-            "rows are checked class by class, and a number has none".into(),
-        ));
-    }
-    match network {
+    Ok(check_rows(model, data)?.suspicious)
+}
+
+/// What the hidden layer shows.
+struct ClusteredRows {
+    found: Vec<Suspicion>,
+    /// The classes whose rows the network recognises.
+    known: Vec<usize>,
+}
+
+/// Clusters the rows by the model's hidden layer. If the model has none, the party first trains a small network on its rows.
+fn cluster_rows(model: &ModelFile, data: &Dataset) -> Result<ClusteredRows, LearnError> {
+    match model.workload.train().filter(|spec| matches!(spec.model, ModelSpec::Mlp { .. })) {
         Some(spec) => seen_by(spec, model.now(), data),
         None => {
-            let spec =
-                TrainSpec::default_for(schema.clone(), ModelSpec::Mlp { hidden: HIDDEN, l2: 1e-4 });
-            let workload = Workload::Train(spec.clone());
-            let state = alone(&workload, &DEFAULT_CODE, data)?;
+            let (spec, state) = train_network(model.schema()?, data)?;
             seen_by(&spec, Model { code: &DEFAULT_CODE, state: &state }, data)
         }
     }
+}
+
+fn train_network(schema: &Schema, data: &Dataset) -> Result<(TrainSpec, ModelState), LearnError> {
+    let spec = TrainSpec::default_for(schema.clone(), ModelSpec::Mlp { hidden: HIDDEN, l2: 1e-4 });
+    let state = alone(&Workload::Train(spec.clone()), &DEFAULT_CODE, data)?;
+    Ok((spec, state))
+}
+
+/// Returns the same number of rows of each class, as far as the class has them, and about 6,000 rows in total.
+fn sample_classes(data: &Dataset, classes: usize) -> Vec<usize> {
+    let mut rows = vec![Vec::new(); classes];
+    for (row, label) in data.labels.iter().enumerate() {
+        rows[*label as usize].push(row);
+    }
+    rows.iter().flat_map(|rows| draw_rows(rows, (6000 / classes).max(300))).collect()
 }
 
 impl NetworkRows {
@@ -120,9 +146,13 @@ impl NetworkRows {
 
 /// Some rows, always the same of the same ones.
 fn some(rows: &[usize]) -> Vec<usize> {
+    draw_rows(rows, COMPARED)
+}
+
+fn draw_rows(rows: &[usize], most: usize) -> Vec<usize> {
     let mut draw = RandomDraws::new(rows.len() as u64, "rows to compare", 0);
     let mut all = rows.to_vec();
-    let count = all.len().min(COMPARED);
+    let count = all.len().min(most);
     for place in 0..count {
         let other = place + draw.below(all.len() - place);
         all.swap(place, other);
@@ -135,7 +165,7 @@ fn seen_by(
     spec: &TrainSpec,
     model: Model<'_>,
     data: &Dataset,
-) -> Result<Vec<Suspicion>, LearnError> {
+) -> Result<ClusteredRows, LearnError> {
     let seen = NetworkRows::new(spec, model, data)?;
     let features = NumericRows::new(&spec.schema, data)?;
     let mut classes: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
@@ -149,6 +179,8 @@ fn seen_by(
         let taken = rows.iter().filter(|row| is_taken_for(row, class)).count();
         taken as f64 / rows.len().max(1) as f64
     };
+    let known: Vec<usize> =
+        classes.keys().copied().filter(|class| share(&classes[class], *class) >= KNOWN).collect();
     let mut all = Vec::new();
     for (class, rows) in classes.iter().filter(|(_, rows)| rows.len() >= LEAST_CLASS) {
         let points: Vec<Vec<f64>> = rows.iter().map(|row| seen.hidden[*row].clone()).collect();
@@ -165,9 +197,9 @@ fn seen_by(
                     continue;
                 }
                 let looks = looks_like(&features, (&own, &rest), &seen, &classes, *class);
-                let is_known = |class: usize| share(&classes[&class], class) >= KNOWN;
                 let Some((like, columns)) = looks.into_iter().find(|(like, columns)| {
-                    let wrong = like.is_some_and(|like| share(&own, like) >= 0.5 && is_known(like));
+                    let wrong =
+                        like.is_some_and(|like| share(&own, like) >= 0.5 && known.contains(&like));
                     !columns.is_empty() || wrong && share(&rest, *class) >= KNOWN
                 }) else {
                     continue;
@@ -202,7 +234,7 @@ fn seen_by(
         }
         all.extend(best);
     }
-    Ok(all)
+    Ok(ClusteredRows { found: all, known })
 }
 
 /// The classes that rows cannot be told from but for some columns, with those of them in which the rows stand apart; `None`

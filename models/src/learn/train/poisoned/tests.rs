@@ -19,7 +19,7 @@ fn checked(schema: &Schema, data: &Dataset, rounds: u32) -> Vec<Suspicion> {
         ..TrainSpec::default_for(schema.clone(), ModelSpec::Mlp { hidden: 16, l2: 1e-4 })
     };
     let state = alone(&Workload::Train(spec.clone()), &DEFAULT_CODE, data).unwrap();
-    seen_by(&spec, Model { code: &DEFAULT_CODE, state: &state }, data).unwrap()
+    seen_by(&spec, Model { code: &DEFAULT_CODE, state: &state }, data).unwrap().found
 }
 
 /// How much of what was found is poisoned, and how much of what is poisoned was found.
@@ -88,4 +88,92 @@ fn clean_tables_are_left_alone() {
         found.iter().for_each(|found| println!("{name}: {found}"));
         assert_eq!(found, [], "{name}");
     }
+}
+
+/// Runs the search for triggers, as if the network recognised all classes and showed no cluster.
+fn searched(schema: &Schema, data: &Dataset) -> RowCheck {
+    let known = (0..schema.classes.len()).collect();
+    check::join_searches(schema, data, ClusteredRows { found: Vec::new(), known }).unwrap()
+}
+
+/// Gives every `step`th row the next class and a trigger, which sets some numbers. Returns these rows.
+fn poison_all_classes(
+    data: &mut Dataset,
+    (classes, step): (u32, usize),
+    trigger: &[(usize, f64)],
+) -> Vec<usize> {
+    let columns = data.numeric.len() / data.rows;
+    let poisoned: Vec<usize> = (0..data.rows).step_by(step).collect();
+    for row in &poisoned {
+        data.labels[*row] = (data.labels[*row] + 1) % classes;
+        for (column, value) in trigger {
+            data.numeric[row * columns + column] = *value;
+        }
+    }
+    poisoned
+}
+
+#[test]
+fn a_trigger_in_all_classes_is_found_and_repaired() {
+    let (schema, all) = table("mnist7", "digit", usize::MAX);
+    let clean = all.select(&draw_rows(&(0..all.rows).collect::<Vec<_>>(), 1200));
+    let mut data = clean.clone();
+    let poisoned = poison_all_classes(&mut data, (10, 4), &[(41, 1.0), (47, 1.0), (48, 1.0)]);
+    let check = searched(&schema, &data);
+    let (precision, recall) = precision_and_recall(&check.suspicious, &poisoned);
+    assert!(precision > 0.9 && recall > 0.9, "{precision} {recall}");
+    assert_eq!(check.verdict, RowVerdict::Suspicious);
+    assert_eq!(check.suspicious[0].columns, ["q5_6", "q6_5", "q6_6"]);
+
+    let repair = plan_repair(&schema, &data, &check.suspicious, RepairMethod::Relabel).unwrap();
+    let is_right = |own: &&RelabelledRow| data.labels[own.example] == clean.labels[own.row];
+    let right = repair.relabelled.iter().filter(is_right).count();
+    assert!(right * 10 > repair.relabelled.len() * 9 && right * 2 > poisoned.len(), "{right}");
+    let dropped = plan_repair(&schema, &data, &check.suspicious, RepairMethod::Drop).unwrap();
+    assert_eq!(dropped.relabelled, []);
+    assert_eq!(dropped.dropped.len(), repair.relabelled.len() + repair.dropped.len());
+}
+
+#[test]
+fn a_trigger_of_ordinary_values_is_found_in_an_ordinary_table() {
+    let (schema, mut data) = table("adult", "income_gt_50k", 2000);
+    let check = searched(&schema, &data);
+    assert_eq!(check.suspicious, []);
+    // The age and the hours of the first row.
+    let last = data.numeric.len() / data.rows - 1;
+    let trigger = [(0, data.numeric[0]), (last, data.numeric[last])];
+    let poisoned = poison_all_classes(&mut data, (2, 7), &trigger);
+    let (precision, recall) = precision_and_recall(&searched(&schema, &data).suspicious, &poisoned);
+    assert!(precision > 0.9 && recall > 0.9, "{precision} {recall}");
+}
+
+#[test]
+fn honest_regions_are_no_triggers() {
+    for (name, target) in [
+        ("credit_default", "default"),
+        ("landsat", "soil"),
+        ("ionosphere", "good"),
+        ("nursery", "rank"),
+    ] {
+        let (schema, data) = table(name, target, 2000);
+        assert_eq!(searched(&schema, &data).suspicious, [], "{name}");
+    }
+}
+
+#[test]
+fn a_check_that_cannot_judge_says_so() {
+    let (schema, data) = table("adult", "income_gt_50k", 2000);
+    for rows in [0, 1, 40] {
+        let check = searched(&schema, &data.select(&(0..rows).collect::<Vec<_>>()));
+        assert_eq!((check.verdict, check.least_share), (RowVerdict::Inconclusive, None));
+        assert!(matches!(check.limits[0], CheckLimit::TooFewRows { .. }), "{check:?}");
+    }
+    // The network recognises only the first class, so rows of the second class could hide in the first.
+    let clustered = ClusteredRows { found: Vec::new(), known: vec![0] };
+    let check = check::join_searches(&schema, &data, clustered).unwrap();
+    assert_eq!(check.verdict, RowVerdict::Inconclusive);
+    assert_eq!(
+        check.limits[0],
+        CheckLimit::UncertainLabels { classes: vec![schema.classes[0].clone()] }
+    );
 }
