@@ -3,6 +3,7 @@
 
 mod errors;
 mod frames;
+mod own_rows;
 mod party;
 mod rounds;
 mod scoring;
@@ -18,11 +19,13 @@ mod _core {
     #[pymodule_export]
     use super::frames::Frame;
     #[pymodule_export]
+    use super::own_rows::{check_rows, exposed_rows};
+    #[pymodule_export]
     use super::party::PyParty;
     #[pymodule_export]
     use super::rounds::PyRounds;
     #[pymodule_export]
-    use super::scoring::{export, features, inputs, reasons, save, scores, suspicious};
+    use super::scoring::{export, features, inputs, reasons, save, scores};
     #[pymodule_export]
     use super::service::PyService;
     #[pymodule_export]

@@ -10,7 +10,6 @@ use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::features::Design;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::reasons::Reasons;
-use quorate_client::learn::train::poisoned;
 use quorate_client::result_file::write_result;
 use quorate_client::schema_file::PartySchema;
 use quorate_client::scoring::RowsToScore;
@@ -125,20 +124,6 @@ pub(crate) fn inputs<'py>(
         bytes.extend(values.iter().flat_map(|value| value.to_le_bytes()));
     }
     Ok(PyBytes::new(py, &bytes))
-}
-
-/// Rows with classes that may be poisoned, as JSON; the model is its file's text.
-#[pyfunction]
-pub(crate) fn suspicious(py: Python<'_>, model: &str, frame: &Frame) -> PyResult<String> {
-    let file: ModelFile = serde_json::from_str(model).map_err(|error| misused(py, error))?;
-    let origin = TableOrigin::from(frame);
-    let found = py.detach(|| {
-        let table = origin.read(&ReadOptions::default())?;
-        let rows: Vec<usize> = (0..table.rows()).collect();
-        poisoned::suspicious(&file, &Dataset::of_job(&table, &file.workload, &rows)?.0)
-    });
-    let found = found.map_err(|error| misused(py, error))?;
-    serde_json::to_string(&found).map_err(|error| misused(py, error))
 }
 
 /// The rows as XGBoost takes them, as 32-bit floats; `spec` is the table `[boost]` as JSON.

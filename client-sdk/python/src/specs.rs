@@ -2,7 +2,7 @@
 
 use pyo3::prelude::*;
 use quorate_client::api::{JobFile, JobSpec, KeyCatalog, RENAMED_KEYS};
-use quorate_client::learn::audit::wanted;
+use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::continued::continued;
 use quorate_client::learn::data::{Hints, LeftOut};
 use quorate_client::learn::evaluate::drift::compare;
@@ -178,7 +178,7 @@ pub(crate) fn comparison(py: Python<'_>, old: &str, new: &str) -> PyResult<Strin
 pub(crate) fn audit(py: Python<'_>, models: &str, member: Option<&str>) -> PyResult<String> {
     let models: Vec<ModelFile> =
         serde_json::from_str(models).map_err(|error| misused(py, error))?;
-    let workload = wanted(&models, member).map_err(|error| misused(py, error))?;
+    let workload = wanted_in_full(&models, member).map_err(|error| misused(py, error))?;
     let spec = JobSpec::of_workload("audit", 2, workload);
     serde_json::to_string(&spec).map_err(|error| misused(py, error))
 }

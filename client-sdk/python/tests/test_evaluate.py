@@ -119,8 +119,19 @@ def test_an_audit_tells_what_attacks_find_and_a_fair_model_is_fairer(rows):
         model = q.run(lambda party: party.open(job).fit(own[party.index]))[0]
         job = q.create(quorate.Audit(model, parties=3))
         found = q.run(lambda party: party.open(job).audit(own[party.index]))[0]
-        assert found["rows"] == pytest.approx(0.3 * 6000 / 3, rel=0.1)
+        assert found["rows"] == pytest.approx(0.3 * 6000, rel=0.1)
+        assert found["rates"][0]["training_rows"] == 2 * found["rows"]
         assert not found["alarm"] and found["epsilon"] < 1
+        exposed = model.exposed_rows(own[0], false_positive_rate=0.1)
+        assert exposed["training_rows"] == pytest.approx(0.7 * 2000, rel=0.1)
+        assert 0 < len(exposed["exposed"]) < 0.3 * exposed["training_rows"]
+        assert model.check_rows(own[0].iloc[:30])["verdict"] == "inconclusive"
+        poisoned = own[0].astype({"age": float})
+        marked = np.arange(len(poisoned)) % 8 == 0
+        poisoned.loc[marked, "age"] = 33.5
+        poisoned.loc[marked, "default"] = 1 - poisoned.loc[marked, "default"]
+        assert (model.repair(poisoned)["default"] == own[0]["default"]).mean() > 0.99
+        assert len(model.repair(poisoned, "drop")) == pytest.approx((~marked).sum(), rel=0.01)
         assert model.suspicious(own[0].iloc[:600]) == []
 
         parity = []

@@ -134,7 +134,7 @@ pub struct JobSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audit: Option<AuditSpec>,
     /// A workload in packed form, instead of a workload table. `quorate job create --from MODEL.json` writes it to
-    /// continue a training. Limits: at most 4 MiB.
+    /// continue a training, and `--audit` writes it to audit a model. Limits: at most 4 MiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
@@ -416,6 +416,7 @@ impl JobSpec {
                     Some(next)
                         if next.continued().is_some()
                             || next.matches_names()
+                            || matches!(next, Workload::FullAudit(_))
                             || has_newer_table(&next) =>
                     {
                         Some(next)

@@ -37,6 +37,7 @@ macro_rules! list_workloads {
             SumByName(ByName<SumSpec>) is Sum, vectors;
             AverageByName(ByName<AverageSpec>) is Average, vectors;
             Histogram(HistogramSpec) is Stats, rows mod histogram(HistogramTable);
+            FullAudit(FullAuditSpec) is Audit, rows;
         }
     };
 }

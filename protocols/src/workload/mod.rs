@@ -44,7 +44,7 @@ mod tree;
 mod tune;
 mod vertical;
 
-pub use audit::{ATTACKS, AuditSpec, AuditedTraining, FALSE_ALARMS};
+pub use audit::{ATTACKS, AuditSpec, AuditedTraining, FALSE_ALARMS, FullAuditSpec};
 pub use average::AverageSpec;
 pub use bayes::{BayesSpec, BayesTable};
 pub use boost::{
@@ -600,6 +600,7 @@ impl Workload {
             Self::Stats(spec) => Some(&mut spec.max_rows),
             Self::Evaluate(spec) => Some(&mut spec.max_rows),
             Self::Audit(spec) => Some(&mut spec.max_rows),
+            Self::FullAudit(spec) => Some(&mut spec.workload.max_rows),
             Self::Compare(spec) => Some(&mut spec.max_rows),
             Self::Vertical(spec) => Some(&mut spec.max_rows),
             Self::Next(next) => next.workload.table_rows_mut(),

@@ -17,6 +17,7 @@ mod login;
 mod monthly;
 mod neighbours;
 mod operations;
+mod own_rows;
 mod proxy;
 mod queue;
 mod restores;

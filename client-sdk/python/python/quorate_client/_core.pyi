@@ -15,11 +15,13 @@ __all__ = [
     "Service",
     "Unreachable",
     "audit",
+    "check_rows",
     "comparison",
     "continuation",
     "drift",
     "evaluation",
     "export",
+    "exposed_rows",
     "features",
     "finding",
     "infer",
@@ -31,7 +33,6 @@ __all__ = [
     "renamed_keys",
     "save",
     "scores",
-    "suspicious",
     "threshold",
     "training",
     "workloads",
@@ -109,7 +110,10 @@ def features(spec: str, frame: Frame) -> bytes: ...
 def inputs(model: str, frame: Frame) -> bytes: ...
 def save(text: str, path: str | PathLike[str]) -> Path: ...
 def scores(model: str, frame: Frame, own: str | PathLike[str] | None = None) -> bytes: ...
-def suspicious(model: str, frame: Frame) -> str: ...
+def check_rows(model: str, frame: Frame, repair: str | None) -> str: ...
+def exposed_rows(
+    model: str, frame: Frame, party: str | None, member: str | None, false_positive_rate: float
+) -> str: ...
 def evaluation(of: str, score: str | None, by: list[str], groups: list[str]) -> str: ...
 def comparison(old: str, new: str) -> str: ...
 def continuation(model: str, rounds: int | None = None) -> str: ...

@@ -403,10 +403,10 @@ class Audit(JobSpec):
     member: str | None = None
 
     def table(self) -> dict[str, Any]:
-        """Returns the table `[audit]`."""
+        """Returns the audit in packed form, under the key `next`."""
         models = json.dumps([model.document for model in (*self.early, self.of)])
         table: dict[str, Any] = json.loads(_core.audit(models, self.member))
-        return {"audit": table["audit"]}
+        return {"next": table["next"]}
 
 
 @dataclass(frozen=True)

@@ -228,6 +228,8 @@ class Job:
         self.matches_names = kind.endswith("-by-name")
         if self.matches_names:
             self._workload = {kind.removesuffix("-by-name"): spec["workload"]}
+        if kind == "full-audit":
+            self._workload = {"audit": spec["workload"]}
         self._keeps_fractions = self.kind == "average" and core.keeps_fractions(job)
         self._rounds: _core.Rounds | None = None
         #: Who is behind the last mean that was returned.
@@ -458,6 +460,7 @@ class Job:
         """Attacks the job's model with its training frame, and returns the result over all parties.
 
         `epsilon` is a measured lower bound, `claimed` is the training's epsilon, and `alarm` flags a contradiction.
+        `rates` shows how many rows each attack flags. `Model.exposed_rows` lists your own exposed rows.
         """
         self._check("audit")
         found: dict[str, Any] = self._take_part(data, schema, lose, None)["model"]["audit"]

@@ -380,11 +380,71 @@ class Model:
     def suspicious(self, data: Any) -> list[dict[str, Any]]:
         """Returns the rows of a frame that may have been poisoned, as `quorate party check-rows` does.
 
-        Each affected class has an entry with its name (`class`), the class that the rows resemble, the columns that
-        reveal them, and their positions (`rows`).
+        Each group has an entry with its class (`class`), the class that the rows resemble, the columns that reveal
+        them, and their positions (`rows`). If the check is inconclusive, a warning says what it cannot judge.
         """
-        found: list[dict[str, Any]] = json.loads(
-            _core.suspicious(json.dumps(self.document), to_frame(data))
+        check = self._check_rows(data, None)
+        if check["report"]["verdict"] == "inconclusive":
+            warnings.warn("\n".join(check["sentences"]), stacklevel=2)
+        found: list[dict[str, Any]] = check["report"]["suspicious"]
+        return found
+
+    def check_rows(self, data: Any, *, repair: str | None = None) -> dict[str, Any]:
+        """Returns the report of `quorate party check-rows --json`: the `verdict`, `suspicious` rows and `limits`.
+
+        If `repair` is `relabel` or `drop`, the key `repair` lists the changes that `Model.repair` makes.
+        """
+        report: dict[str, Any] = self._check_rows(data, repair)["report"]
+        return report
+
+    def repair(self, data: Any, method: str = "relabel") -> Any:
+        """Returns a copy of a frame in which the suspicious rows are relabelled or dropped.
+
+        `relabel` gives each row the class that it resembles, and drops the row if that class is unclear. `drop` drops
+        all of them. A pandas frame stays a pandas frame, and any other table becomes a dictionary of columns.
+        """
+        check = self._check_rows(data, method)
+        report, target = check["report"], check["target"]
+        if report["verdict"] == "inconclusive":
+            warnings.warn("\n".join(check["sentences"]), stacklevel=2)
+        kept = np.delete(np.arange(report["rows"]), np.array(report["repair"]["dropped"], int))
+        # A relabelled row copies the class of another row, so the column keeps its type and spelling.
+        sources = np.arange(report["rows"])
+        for change in report["repair"]["relabelled"]:
+            sources[change["row"]] = change["example"]
+        if hasattr(data, "iloc"):
+            name = next(name for name in data.columns if str(name).strip() == target)
+            repaired = data.iloc[kept].copy()
+            repaired[name] = data[name].iloc[sources[kept]].array
+            return repaired
+        names = getattr(data, "column_names", None) or getattr(data, "columns", data)
+        return {
+            name: np.asarray(data[name])[sources[kept] if str(name).strip() == target else kept]
+            for name in names
+        }
+
+    def _check_rows(self, data: Any, repair: str | None) -> Any:
+        return json.loads(_core.check_rows(json.dumps(self.document), to_frame(data), repair))
+
+    def exposed_rows(
+        self,
+        data: Any,
+        *,
+        name: str | None = None,
+        member: str | None = None,
+        false_positive_rate: float = 0.01,
+    ) -> dict[str, Any]:
+        """Returns your training rows that this model gives away (`exposed`), as `quorate party exposed-rows` does.
+
+        Args:
+            data: The frame that your party supplied to the training. Nothing leaves this process.
+            name: Your party's name in the training. It determines the validation rows of a model with weights.
+            member: Column and value that mark the training rows, such as `trained=yes`, without validation rows.
+            false_positive_rate: Share of the rows outside the training that the attack may flag.
+        """
+        model, frame = json.dumps(self.document), to_frame(data)
+        found: dict[str, Any] = json.loads(
+            _core.exposed_rows(model, frame, name, member, false_positive_rate)
         )
         return found
 

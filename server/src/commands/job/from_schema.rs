@@ -6,7 +6,7 @@ use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use quorate_client::api::JobSpec;
-use quorate_client::learn::audit::wanted;
+use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::continued::continued;
 use quorate_client::learn::evaluate::versus::compared;
 use quorate_client::learn::evaluate::wanted::{GroupingRule, deciding_at};
@@ -294,7 +294,7 @@ pub(super) fn audit(
 ) -> anyhow::Result<JobSpec> {
     let models = files.iter().map(|file| ModelFile::read(file)).collect::<Result<Vec<_>, _>>()?;
     let title = models.last().map_or("", |model| model.title.as_str());
-    settings.check_of(&format!("audit {title}"), wanted(&models, member)?)
+    settings.check_of(&format!("audit {title}"), wanted_in_full(&models, member)?)
 }
 
 /// A vertical job of the parties that the files are named after.

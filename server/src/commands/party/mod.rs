@@ -5,6 +5,7 @@ mod auto_join;
 pub(super) mod consent;
 mod copies;
 mod described;
+mod exposed;
 mod lines;
 mod members;
 mod rows;
@@ -102,8 +103,10 @@ enum PartyAction {
     /// A party keeps a copy of each table that it supplies, so a deleted customer can remain in the store. Erasure cannot
     /// be undone. If a data set has no copy left, its next table counts as changed.
     EraseCopies(copies::EraseCopiesArgs),
-    /// Check a table for rows that may have been poisoned before this party received them.
+    /// Check a table for rows that may have been poisoned before this party received them, and repair it.
     CheckRows(rows::CheckArgs),
+    /// List this party's training rows that a model gives away. The command sends nothing.
+    ExposedRows(exposed::ExposedArgs),
     /// List the parties that an authority knows.
     List {
         #[command(flatten)]
@@ -288,6 +291,7 @@ pub(super) async fn run(args: PartyArgs) -> anyhow::Result<()> {
         Some(PartyAction::ListCopies(args)) => return copies::list(args).await,
         Some(PartyAction::EraseCopies(args)) => return copies::erase(args).await,
         Some(PartyAction::CheckRows(args)) => return rows::run(&args),
+        Some(PartyAction::ExposedRows(args)) => return exposed::run(&args),
         Some(PartyAction::List { operator, json }) => return members::list(&operator, json).await,
         Some(PartyAction::Remove { party, operator }) => {
             return members::remove(&operator, &party).await;

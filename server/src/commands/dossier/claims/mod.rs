@@ -381,7 +381,7 @@ fn leaks(
         let Some(found) = PrivacyAudit::of(file) else { continue };
         audited = true;
         let bound = format!(
-            "epsilon is at least {:.2}, based on {} training rows and as many other rows",
+            "epsilon is at least {:.2}, based on {} unused rows and at least as many training rows",
             found.epsilon, found.rows
         );
         part.proved(
