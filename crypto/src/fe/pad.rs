@@ -19,11 +19,16 @@
 
 use core::ops::Range;
 
+use hkdf::Hkdf;
+use sha2::Sha256;
+
 use super::keystream::{Keystream, KeystreamBlock, add, sub};
 use super::{KEY, STEPS, SUBMIT, check_keys, check_len, check_members, check_shape, count, derive};
+use crate::merkle::Hash;
+use crate::secret::Secret;
 use crate::sum::{
-    Contributor, EncodedLen, Family, Opener, SchemeError, SchemeInfo, StepInput, SumContext,
-    SumScheme, SumShape,
+    Contributor, EncodedLen, Family, KeyedNonce, Opener, SchemeError, SchemeInfo, StepInput,
+    SumContext, SumScheme, SumShape,
 };
 
 /// The scheme `pad`.
@@ -43,6 +48,37 @@ static INFO: SchemeInfo = SchemeInfo {
 
 /// ChaCha20's 32-bit block counter ends after 2^38 bytes.
 const MAX_STREAM_BYTES: u64 = 1 << 38;
+
+/// Returns the pad R_ia of one party and one authority.
+#[must_use]
+pub fn pad_stream(context: &SumContext, keyed: &KeyedNonce<'_>) -> Keystream {
+    Keystream::new(context.suite, derive::<32>(b"quorate/pad/1", context, keyed).expose())
+}
+
+/// Returns an authority's contribution to the seed of a [sketch](crate::bound). The party reveals it to the aggregator.
+#[must_use]
+pub fn derive_bound_tag(context: &SumContext, keyed: &KeyedNonce<'_>, statement: &Hash) -> Hash {
+    Hash(*expand(&derive(b"quorate/bound-tag/1", context, keyed), statement).expose())
+}
+
+/// Returns the seed of an authority's shares of the [proof](crate::bound) that belongs to the sketch with this `seed`.
+#[must_use]
+pub fn derive_bound_masks(
+    context: &SumContext,
+    keyed: &KeyedNonce<'_>,
+    seed: &Hash,
+) -> Secret<[u8; 32]> {
+    expand(&derive(b"quorate/bound-masks/1", context, keyed), seed)
+}
+
+fn expand(key: &Secret<[u8; 32]>, info: &Hash) -> Secret<[u8; 32]> {
+    let mut out = Secret::new([0u8; 32]);
+    Hkdf::<Sha256>::from_prk(key.expose())
+        .unwrap_or_else(|_| unreachable!("32 bytes is a legal HKDF key"))
+        .expand(&info.0, out.expose_mut())
+        .unwrap_or_else(|_| unreachable!("a legal HKDF length"));
+    out
+}
 
 impl SumScheme for Pad {
     fn info(&self) -> &'static SchemeInfo {
@@ -69,14 +105,7 @@ impl SumScheme for Pad {
     ) -> Result<Box<dyn Contributor + Send>, SchemeError> {
         self.check(&context.shape)?;
         check_keys(step, &context.shape, input.keys)?;
-        let streams = input
-            .keys
-            .iter()
-            .map(|keyed| {
-                let key = derive::<32>(b"quorate/pad/1", context, keyed);
-                Keystream::new(context.suite, key.expose())
-            })
-            .collect();
+        let streams = input.keys.iter().map(|keyed| pad_stream(context, keyed)).collect();
         Ok(Box::new(PadWriter {
             shape: context.shape,
             plaintext: step == SUBMIT,
