@@ -60,11 +60,19 @@ pub enum Check {
     MembersOnly = 26,
     /// No combination of opened sums singles out a party whose owner has not agreed.
     Companions = 27,
+    /// A party whose proof of the bound fails is excluded.
+    Bound = 28,
+    /// The seed of a sketch contains the aggregator's coin and every authority's tag.
+    BoundSeed = 29,
+    /// A proof of the bound counts only for the header that it was made for.
+    BoundHeader = 30,
+    /// A party uploads only after every authority has answered its proof correctly.
+    BoundAnswers = 31,
 }
 
 impl Check {
     /// All checks.
-    pub const ALL: [Self; 27] = [
+    pub const ALL: [Self; 31] = [
         Self::Signature,
         Self::Label,
         Self::Floor,
@@ -92,6 +100,10 @@ impl Check {
         Self::SameValues,
         Self::MembersOnly,
         Self::Companions,
+        Self::Bound,
+        Self::BoundSeed,
+        Self::BoundHeader,
+        Self::BoundAnswers,
     ];
 }
 

@@ -157,7 +157,7 @@ impl Manifest {
                 return bad("a partial decryption would pass 4 MiB: sum fewer values".into());
             }
         }
-        Ok(())
+        self.check_bound()
     }
 
     /// Checks the manifest of a job that is about to begin: beside [`Manifest::check`] the rules that running jobs of

@@ -13,7 +13,7 @@
 //! learns who takes part. No party learns another's input beyond what the sums show. All of this
 //! fails if the aggregator and **all** authorities collude; parties up to `c` may collude with the
 //! aggregator, leaving it the sum of at least `k_min` honest ones. A party can submit false
-//! values: nothing here detects that.
+//! values. A job with a [proved bound](bound) limits their norm, and nothing else detects them.
 //!
 //! # The numbered checks
 //! Authority, before a promise: A1 signatures of aggregator on freeze and round opening; A2 manifest
@@ -33,6 +33,7 @@
 
 pub mod aggregator;
 pub mod authority;
+pub mod bound;
 pub mod keying;
 pub mod messages;
 pub mod party;

@@ -33,6 +33,7 @@ impl AggregatorJob {
         }
         join.check(&self.charter.manifest)?;
         self.check_named(&entry.party)?;
+        self.check_not_excluded(&entry.party)?;
         match self.parties.get(&entry.party) {
             Some(known) if known.entry.epoch > entry.epoch => {
                 return Err(Rejection::new(Code::LabelReuse, "these keys were rotated away"));

@@ -11,6 +11,7 @@
 //! is CREATED, Keying leads to KEYED, Collecting is OPEN, Promising is FROZEN, Releasing and Opening
 //! are DECRYPTING; FROZEN never goes back to OPEN for one query but against the authority's abort certificate.
 
+mod bound;
 mod closing;
 mod collecting;
 mod companions;

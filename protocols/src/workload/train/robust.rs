@@ -17,7 +17,7 @@ use super::{
 };
 use crate::payload::{OpenedSum, PayloadKind};
 use crate::policy::NoiseSpec;
-use crate::workload::DEFAULT_CODE;
+use crate::workload::{DEFAULT_CODE, Workload};
 
 /// Most groups.
 const MAX_GROUPS: u32 = 64;
@@ -114,6 +114,28 @@ impl RobustSpec {
         });
         let change = change.collect::<Result<Vec<i64>, ModelError>>()?;
         Ok(bounded(&change, self.robust.clip))
+    }
+}
+
+/// The limit on what a party sends in a round of robust training.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct ClippedChange {
+    /// Maximum L2 norm of the change of the weights.
+    pub clip: f64,
+    /// Number of weights.
+    pub weights: u64,
+    /// Number of words after the weights that hold the norms of the layers.
+    pub norms: u64,
+}
+
+impl Workload {
+    /// Returns the limit on a party's change of the weights, or `None` unless the training is robust.
+    #[must_use]
+    pub fn clipped_change(&self) -> Option<ClippedChange> {
+        let Self::Robust(spec) = self else { return None };
+        let (clip, weights) = (spec.robust.clip, spec.train.params());
+        Some(ClippedChange { clip, weights, norms: spec.norms() })
     }
 }
 

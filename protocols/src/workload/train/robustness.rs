@@ -7,7 +7,8 @@ use utoipa::ToSchema;
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Robust {
-    /// Maximum L2 norm of the change that one party makes in a round. Default: `3.0`. Limits: 0.001 to 64.
+    /// Maximum L2 norm of the change that one party makes in a round. The services enforce it only with `prove_bound`.
+    /// Default: `3.0`. Limits: 0.001 to 64.
     #[serde(default = "usual_clip")]
     pub clip: f64,
     /// Number of groups of parties that are summed separately. With 1, there are no groups. Default: `1`. Limits: 1, or

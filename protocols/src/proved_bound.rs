@@ -1,0 +1,298 @@
+//! Implements the job-level rules of HybridAlpha with a proved bound: which jobs have one, and what it is in each round.
+//!
+//! The rounds are those of [`round`](crate::round). Before each upload, the party proves that its plaintext is within the
+//! bound, as [`round::bound`](crate::round::bound) describes. The bound follows from settings that the job has anyway, and an
+//! unmodified party never exceeds it.
+
+use quorate_crypto::bound::{BoundSegment, BoundShape};
+use quorate_crypto::fe::pad::Pad;
+use quorate_crypto::sum::SumScheme as _;
+
+use crate::job::Manifest;
+use crate::model::ModelState;
+use crate::payload::{CHECK_SLOTS, PayloadKind};
+use crate::policy::noise::{round_scale, sensitivity};
+use crate::policy::{Mechanism, NoiseSpec, Unit};
+use crate::rejection::{Code, Rejection};
+use crate::security_properties::{Guarantee, SecurityProperties};
+use crate::workload::Purpose;
+
+/// Number of this protocol in manifests.
+pub const PROTOCOL_ID: u16 = 6;
+
+/// The security properties of a job with `prove_bound`.
+pub const CARD: SecurityProperties = SecurityProperties {
+    protocol: "the first protocol with the scheme pad, where each party also proves that its vector is short \
+               (count sketch; fully linear proof of Boneh et al., CRYPTO 2019)",
+    phase: "training with robust, sums with Gaussian noise that hides parties, and exact counts",
+    guarantees: &[
+        Guarantee {
+            role: "aggregator",
+            learns: "one sum per round, who is in it, and whether each party's vector is within the bound",
+        },
+        Guarantee {
+            role: "authority",
+            learns: "who takes part, and when; no ciphertext, plaintext or sum",
+        },
+        Guarantee {
+            role: "party",
+            learns: "the opened sums, and which parties were excluded; no other party's vector",
+        },
+    ],
+    utility: "a party whose vector is longer than twice the bound is excluded and named, except with \
+              probability 2^-33 per attempt; two more requests per party and round",
+    leakage: "each opened sum. The proof adds one bit per party, which is always the same for an \
+              unmodified party",
+    assumptions: &[
+        "for privacy, the aggregator and at least one authority do not collude",
+        "for the bound, the aggregator and every authority follow the protocol",
+        "parties may lie within the bound: wrong labels and backdoors are not detected",
+        "the round of means and variances before a training has no bound",
+    ],
+};
+
+/// Gaussian noise of D coordinates is longer than (√D + this) standard deviations with probability below 2^-128.
+const NOISE_REACH: f64 = 14.0;
+
+/// Rounds a limit up, with room for the error of the floating-point operations behind it.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a cast saturates, and the shape then rejects the limit"
+)]
+fn round_up(limit: f64) -> u64 {
+    (limit * 1.0001).ceil() as u64
+}
+
+fn unproved(why: impl core::fmt::Display) -> Rejection {
+    Rejection::new(
+        Code::BadManifest,
+        format!("the bound is not proved {why}, or remove prove_bound"),
+    )
+}
+
+impl Manifest {
+    /// Returns whether parties prove that their vectors are within a bound.
+    #[must_use]
+    pub const fn proves_bound(&self) -> bool {
+        self.protocol == PROTOCOL_ID
+    }
+
+    /// Returns what a party must prove in a round, or `None` if the round has no proof.
+    ///
+    /// # Errors
+    /// [`Code::BadManifest`] if the job asks for a proof that this round cannot have, [`Code::OutOfOrder`] past the last round.
+    pub fn bound_shape(&self, round: u32) -> Result<Option<BoundShape>, Rejection> {
+        let has_moments = self.workload.purpose(round) == Some(Purpose::Moments);
+        if !self.proves_bound() || (has_moments && self.workload.is_robust()) {
+            return Ok(None);
+        }
+        let authorities = u32::try_from(self.authorities.len()).unwrap_or(u32::MAX);
+        let shape = BoundShape::new(self.ring, self.suite, authorities, self.segments(round)?);
+        shape.map(Some).map_err(|error| {
+            unproved(format_args!("because {error}; set modulus_bits = 64, lower the bound"))
+        })
+    }
+
+    /// Returns the public words that are subtracted from a plaintext before the bound applies. `model` is the state before the
+    /// round.
+    #[must_use]
+    pub fn bound_centre(&self, model: &ModelState) -> Vec<i64> {
+        if !self.workload.is_robust() {
+            return Vec::new();
+        }
+        // A party counts as one row. It sends its loss and its new weights, whereas the clip applies to their change.
+        let head = (0..CHECK_SLOTS).map(|_| 0).chain([1, 0]);
+        head.chain(model.params.iter().copied()).collect()
+    }
+
+    fn segments(&self, round: u32) -> Result<Vec<BoundSegment>, Rejection> {
+        let payload = self.payload(round)?;
+        let fixed = |words| BoundSegment::Norm { words, most: 0 };
+        let norm = |words, most| BoundSegment::Norm { words, most: round_up(most) };
+        let words = payload.body_len();
+        if let Some(change) = self.workload.clipped_change() {
+            let one = 2f64.powi(self.code.frac_bits.into());
+            // Rounding moves each word by at most 1/2.
+            let real = |words: u64, most: f64| norm(words, most * one + (words as f64).sqrt());
+            let mut segments = vec![
+                fixed(payload.head_words()),
+                BoundSegment::Norm { words: 1, most: self.code.max_int().unsigned_abs() },
+                real(change.weights, change.clip),
+            ];
+            // The norms of the layers, as shares of the clip, have a norm of at most 1. So have their squares.
+            segments.extend((change.norms > 0).then(|| real(change.norms, 2f64.sqrt())));
+            return Ok(segments);
+        }
+        match self.privacy.noise() {
+            Some(noise) if noise.unit == Unit::Party && noise.mechanism == Mechanism::Gaussian => {
+                let parts = self.noise_divisor().max(1);
+                let sigma =
+                    round_scale(&self.workload, noise, round, parts) / f64::from(parts).sqrt();
+                let longest_noise = sigma * ((words as f64).sqrt() + NOISE_REACH);
+                let most = sensitivity(&self.workload, noise, round) + longest_noise;
+                return Ok(vec![fixed(payload.head_words()), norm(words, most)]);
+            }
+            None if matches!(payload.kind, PayloadKind::Counts { .. }) => {
+                let (rows, of_row) = (self.workload.max_rows(), self.row_norm(round));
+                if of_row.is_finite() {
+                    let counts = norm(words, rows as f64 * of_row.max(1.0));
+                    return Ok(vec![
+                        fixed(CHECK_SLOTS),
+                        BoundSegment::Count { most: rows },
+                        counts,
+                    ]);
+                }
+            }
+            _ => {}
+        }
+        // Here an honest party's own data could exceed any useful bound, and the proof would reveal that.
+        Err(unproved(
+            "for this kind of job; use robust, or Gaussian noise with unit = \"party\", or exact counts such as [tree]",
+        ))
+    }
+
+    /// Returns the largest L2 norm that one row adds to the counts of a round.
+    fn row_norm(&self, round: u32) -> f64 {
+        let of_record = NoiseSpec {
+            unit: Unit::Record,
+            mechanism: Mechanism::Gaussian,
+            multiplier: 1.0,
+            clip: 1.0,
+            epsilon: 1.0,
+            delta: 0.0,
+            data_set: self.tenant.clone(),
+        };
+        sensitivity(&self.workload, &of_record, round)
+    }
+
+    /// Checks that every round can have the proof that the job asks for. The workload must have passed its own check.
+    pub(crate) fn check_bound(&self) -> Result<(), Rejection> {
+        if !self.proves_bound() {
+            return Ok(());
+        }
+        if self.scheme != Pad.info().id {
+            let name = self.sum_scheme()?.info().name;
+            return Err(unproved(format_args!("with scheme {name}; set scheme = \"pad\"")));
+        }
+        let rounds = self.workload.distinct_rounds();
+        if rounds.is_empty() {
+            return Err(unproved("for a job without rounds; choose another workload"));
+        }
+        rounds.into_iter().try_for_each(|round| self.bound_shape(round).map(drop))
+    }
+
+    /// Returns a warning if the job relies on a bound that only the parties' own programs apply.
+    #[must_use]
+    pub fn warn_of_unproved_bound(&self) -> Option<&'static str> {
+        if self.proves_bound() || !self.workload.is_robust() {
+            return None;
+        }
+        Some(if self.scheme == Pad.info().id {
+            "the bound robust.clip is not proved, so a party with a modified program can ignore it; set \
+             prove_bound = true, or pass --prove-bound"
+        } else {
+            "the bound robust.clip is not proved, so a party with a modified program can ignore it; only the \
+             scheme pad supports prove_bound"
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_crypto::keys::Identity;
+    use quorate_crypto::schemes;
+    use quorate_crypto::sum::Ring;
+
+    use super::*;
+    use crate::job::{AuthorityKey, Privacy};
+    use crate::wire::Name;
+    use crate::workload::{
+        BayesSpec, Column, ColumnKind, ModelSpec, Robust, RobustBy, RobustSpec, Schema, TrainSpec,
+        Workload,
+    };
+
+    fn job(workload: impl Into<Workload>) -> Manifest {
+        let (name, keys) = (Name::new("a").unwrap(), Identity::from_bytes(&[1; 64]));
+        let authorities = vec![AuthorityKey::of(&name, 0, &keys)];
+        let job =
+            Manifest::plain(name, keys.verify_key(), authorities, PROTOCOL_ID, workload.into());
+        Manifest { max_parties: 5, quorum: 5, ..job }
+    }
+
+    fn schema() -> Schema {
+        let kind = ColumnKind::Category { levels: vec!["x".into(), "y".into()] };
+        let columns =
+            ["a", "b", "c", "d"].map(|name| Column { name: name.into(), kind: kind.clone() });
+        Schema {
+            columns: columns.into(),
+            target: "t".into(),
+            classes: vec!["0".into(), "1".into()],
+        }
+    }
+
+    fn legato() -> Manifest {
+        let train = TrainSpec::default_for(schema(), ModelSpec::LOGISTIC);
+        job(RobustSpec { train, robust: Robust { clip: 0.5, groups: 1, by: RobustBy::Legato } })
+    }
+
+    /// Returns the limit of each segment, and checks that the segments cover the whole plaintext.
+    fn limits(job: &Manifest, round: u32) -> Vec<u64> {
+        assert_eq!(job.check(), Ok(()));
+        let shape = job.bound_shape(round).unwrap().unwrap();
+        assert_eq!(shape.vector_bytes(), job.step_bytes(round, 0).unwrap());
+        let limit = |segment: &BoundSegment| match *segment {
+            BoundSegment::Norm { most, .. } | BoundSegment::Count { most } => most,
+        };
+        shape.segments().iter().map(limit).collect()
+    }
+
+    #[test]
+    fn robust_training_bounds_the_change_and_fixes_the_row_count() {
+        let job = legato();
+        assert_eq!(job.bound_shape(0), Ok(None));
+        let [head, loss, change, norms] = limits(&job, 1)[..] else { panic!("four segments") };
+        assert_eq!((head, loss, change >> 12, norms >> 23), (0, 1 << 30, 1 << 11, 2));
+        let model = ModelState { params: vec![7, -8], ..ModelState::default() };
+        assert_eq!(job.bound_centre(&model), [0, 0, 0, 0, 1, 0, 7, -8]);
+        assert_eq!(job.warn_of_unproved_bound(), None);
+        let unproved = Manifest { protocol: 1, ..job };
+        assert_eq!(unproved.bound_shape(1), Ok(None));
+        assert!(unproved.warn_of_unproved_bound().is_some());
+    }
+
+    #[test]
+    fn counts_are_bounded_by_the_rows_and_the_columns() {
+        let mut spec = BayesSpec::default_for(schema());
+        spec.table.max_rows = 1000;
+        assert_eq!(limits(&job(spec), 0), [0, 1000, 2001]);
+    }
+
+    #[test]
+    fn noise_widens_the_clip() {
+        let mut job = job(Workload::Sum { dim: 10_000, rounds: 1, max_abs: 1000 });
+        assert!(job.check().unwrap_err().detail.contains("not proved for this kind of job"));
+        let noise = |clip| {
+            Privacy::Noise(NoiseSpec {
+                unit: Unit::Party,
+                mechanism: Mechanism::Gaussian,
+                multiplier: 2.0,
+                clip,
+                epsilon: 9.0,
+                delta: 1e-6,
+                data_set: Name::new("d").unwrap(),
+            })
+        };
+        // Four shares make up noise of 2 * 1000, so each has a deviation of 1000.
+        job.privacy = noise(1000.0);
+        assert_eq!(limits(&job, 0), [0, 115_012]);
+        job.ring = Ring::Z32;
+        assert!(job.check().unwrap_err().detail.contains("at most 32768"));
+    }
+
+    #[test]
+    fn other_schemes_have_no_proof() {
+        let job = Manifest { scheme: schemes::by_name("rlwe").unwrap().info().id, ..legato() };
+        assert!(job.check_bound().unwrap_err().detail.contains("not proved with scheme rlwe"));
+    }
+}
