@@ -50,12 +50,66 @@ impl fmt::Display for AttackReport {
             "{attack} by {liars} of {parties} parties, {data}, {groups} groups, {:.0} % of the rows by class",
             100.0 * unlike
         )?;
-        writeln!(f, "{:18} {:>9} {:>15}", "defence", "accuracy", "attack succeeds")?;
+        writeln!(f, "{:34} {:>9} {:>15}", "defence", "accuracy", "attack succeeds")?;
         for row in &self.rows {
             let success = row.success.map_or_else(|| "-".to_owned(), |share| format!("{share:.3}"));
-            writeln!(f, "{:18} {:>9.3} {success:>15}", row.defence, row.accuracy)?;
+            writeln!(f, "{:34} {:>9.3} {success:>15}", row.defence, row.accuracy)?;
         }
-        Ok(())
+        writeln!(f, "\n{LEGEND}")
+    }
+}
+
+/// Explains the rows of a defence with a bound.
+const LEGEND: &str = "\
+The liars run their own programs. If the job proves its bound (prove_bound), they send the longest
+vector that passes. Unbounded liars fail the proof and are excluded; a job with groups then ends,
+and the figure is for a training without them. If the bound is not proved, they ignore it.";
+
+/// The accuracy of every defence, with alike and with different parties, with and without liars.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct DefenceTable {
+    pub(crate) attack: String,
+    pub(crate) data: String,
+    pub(crate) parties: usize,
+    pub(crate) liars: usize,
+    pub(crate) rows: Vec<DefenceRow>,
+}
+
+/// The accuracies of one defence on one division of the rows.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct DefenceRow {
+    pub(crate) defence: String,
+    /// Share of the rows that were dealt by class.
+    pub(crate) unlike: f64,
+    pub(crate) without_liars: f64,
+    /// With liars, in a job that proves no bound.
+    pub(crate) not_proved: f64,
+    /// With liars that ignore a proved bound.
+    pub(crate) unbounded: Option<f64>,
+    /// With liars that send the longest vector that passes.
+    pub(crate) longest: Option<f64>,
+}
+
+/// Writes a table in Markdown.
+impl fmt::Display for DefenceTable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { attack, data, parties, liars, rows } = self;
+        writeln!(f, "{attack} by {liars} of {parties} parties, {data}: accuracy\n")?;
+        writeln!(
+            f,
+            "| rows dealt by class | defence | no liars | liars, no proof | proof, unbounded liars | proof, longest vector |\n\
+             |---|---|---|---|---|---|"
+        )?;
+        for DefenceRow { defence, unlike, without_liars, not_proved, unbounded, longest } in rows {
+            let [unbounded, longest] = [unbounded, longest]
+                .map(|share| share.map_or_else(|| "-".to_owned(), |share| format!("{share:.3}")));
+            writeln!(
+                f,
+                "| {:.0} % | {defence} | {without_liars:.3} | {not_proved:.3} | {unbounded} | {longest} |",
+                100.0 * unlike
+            )?;
+        }
+        writeln!(f, "\n{LEGEND}")
     }
 }
 
@@ -101,9 +155,10 @@ impl fmt::Display for AttackPage<'_> {
                 row.accuracy
             )?;
         }
-        f.write_str(
-            "</tbody></table></div><p class=\"note\">Simulated with plain sums. No defence here is sure to find a quiet \
-             backdoor.</p></section>",
+        write!(
+            f,
+            "</tbody></table></div><p class=\"note\">Simulated with plain sums. {LEGEND} No defence here is sure to find a \
+             quiet backdoor.</p></section>",
         )?;
         f.write_str(CLOSE)
     }
