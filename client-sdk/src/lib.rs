@@ -11,6 +11,7 @@ pub mod joining;
 pub mod keys;
 pub mod party;
 pub mod services;
+pub mod sketching;
 pub mod table_memory;
 pub mod trainer;
 pub mod vectors;

@@ -142,6 +142,9 @@ pub struct DemoArgs {
     /// Fraction of the rows that are assigned to parties by class, so that the parties' data differs (--attack).
     #[arg(long, value_name = "SHARE", default_value_t = 0.0, requires = "attack")]
     unlike: f64,
+    /// Table of every defence with alike and with different parties, with and without attackers (--attack).
+    #[arg(long, requires = "attack")]
+    all_defences: bool,
     /// Output file for a copy of the summary.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
@@ -159,7 +162,8 @@ pub struct DemoArgs {
 /// When anything the demo promises did not hold, or options do not go together.
 pub async fn run(args: DemoArgs) -> anyhow::Result<()> {
     if let Some(attack) = args.attack {
-        return attacks::run(&under_attack(args, attack)?);
+        let run = if args.all_defences { attacks::compare } else { attacks::run };
+        return run(&under_attack(args, attack)?);
     }
     let protocol = if args.vertical { Protocol::Fedv } else { args.protocol };
     match protocol {

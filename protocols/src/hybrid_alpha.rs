@@ -41,6 +41,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
               noise of at least the job's sigma, even to c colluders and one curious party together. \
               c colluding parties subtract their own vectors and see the sum of at least k_min others",
     assumptions: &[
+        "parties keep to the job's clip: the bound is not proved, except with the scheme pad and prove_bound",
         "the aggregator and at least one authority do not collude",
         "at most c of the invited parties collude with the aggregator",
         "keys enrolled at first sight are the right ones: enrolment is trusted on first use",

@@ -17,6 +17,7 @@ pub mod masking;
 pub mod model;
 pub mod payload;
 pub mod policy;
+pub mod proved_bound;
 pub mod pv4fad;
 pub mod registry;
 pub mod rejection;

@@ -74,6 +74,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
               noise of at least the job's sigma, even to c colluders and one curious party together. \
               c colluding parties subtract their own vectors and see the sum of at least k_min others",
     assumptions: &[
+        "parties keep to the job's clip: the bound is not proved, except with the scheme pad and prove_bound",
         "at most c of the invited parties collude with the aggregator; in jobs of over 128 parties, at \
          most a tenth of them (27 of over 290) if c is less",
         "authorities enrol organisations that exist, and give no attempt up that they released: an \

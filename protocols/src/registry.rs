@@ -5,7 +5,7 @@ use quorate_crypto::sum::Family;
 use crate::job::Manifest;
 use crate::rejection::Rejection;
 use crate::security_properties::SecurityProperties;
-use crate::{fedv, hybrid_alpha, masking, pv4fad, threshold};
+use crate::{fedv, hybrid_alpha, masking, proved_bound, pv4fad, threshold};
 
 /// A protocol this build speaks.
 #[derive(Clone, Copy, Debug)]
@@ -25,12 +25,15 @@ pub static PROTOCOLS: &[ProtocolInfo] = &[
     ProtocolInfo { id: fedv::PROTOCOL_ID, name: "fedv", card: &fedv::CARD },
     ProtocolInfo { id: pv4fad::PROTOCOL_ID, name: "pv4fad", card: &pv4fad::CARD },
     ProtocolInfo { id: masking::PROTOCOL_ID, name: "secagg-plus", card: &masking::CARD },
+    ProtocolInfo { id: proved_bound::PROTOCOL_ID, name: "proved-bound", card: &proved_bound::CARD },
 ];
 
 /// The kind of schemes that a protocol takes; `None` if this build does not speak it.
 pub(crate) const fn family(protocol: u16) -> Option<Family> {
     match protocol {
-        hybrid_alpha::PROTOCOL_ID | fedv::PROTOCOL_ID => Some(Family::FunctionalEncryption),
+        hybrid_alpha::PROTOCOL_ID | fedv::PROTOCOL_ID | proved_bound::PROTOCOL_ID => {
+            Some(Family::FunctionalEncryption)
+        }
         threshold::PROTOCOL_ID | pv4fad::PROTOCOL_ID => Some(Family::Threshold),
         masking::PROTOCOL_ID => Some(Family::PairwiseMasking),
         _ => None,

@@ -219,6 +219,10 @@ codes! {
     ///
     /// Wait until more parties join or change their tables, or ask those owners to run `quorate party agree`.
     NoCompanions = "NO_COMPANIONS", 409;
+    /// A party's proof that its vector is within the job's bound has failed. The party is excluded from the job.
+    ///
+    /// Report the named party to its operator. If the job has ended, create it again without that party.
+    OutOfBound = "OUT_OF_BOUND", 422;
 }
 
 impl Code {
@@ -236,6 +240,7 @@ impl Code {
                 "the others could subtract this result from earlier ones and learn its figures; its owner has been asked"
             }
             Self::StateUnreadable => "it cannot read what it stored about the job",
+            Self::OutOfBound => "it sent a vector beyond the job's bound",
             Self::PartyLeft => "it takes no part",
             _ => "it cannot take part",
         }
@@ -245,7 +250,8 @@ impl Code {
     ///
     /// # Security
     /// Only reasons that follow from a party's settings and earlier jobs are public. Any other reason can follow from the
-    /// values in its table, and the creator of a job could ask for it again and again.
+    /// values in its table, and the creator of a job could ask for it again and again. An unmodified party never exceeds a
+    /// proved bound, so that reason is public too.
     #[must_use]
     pub const fn redacted(self) -> Self {
         match self {
@@ -253,6 +259,7 @@ impl Code {
             | Self::BelowMinima
             | Self::LabelReuse
             | Self::StateUnreadable
+            | Self::OutOfBound
             | Self::NoCompanions => self,
             _ => Self::PartyLeft,
         }

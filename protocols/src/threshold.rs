@@ -58,6 +58,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
               together; without a privacy table the exact sum. While a set is opened, whoever reaches \
               the aggregator can fetch its ciphertexts, too",
     assumptions: &[
+        "parties keep to the job's clip: the bound is not proved, except with the scheme pad and prove_bound",
         "the aggregator, the authority and T holders do not all collude",
         "at most c of the invited parties collude with the aggregator",
         "paillier: the authority deals the key honestly and forgets the primes",

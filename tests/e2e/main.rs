@@ -2,6 +2,7 @@
 
 mod average;
 mod boost;
+mod bound;
 mod budget;
 mod by_name;
 mod companions;

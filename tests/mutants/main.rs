@@ -5,16 +5,17 @@
 use std::panic::catch_unwind;
 
 use quorate_protocols::checks::{Check, disable};
-use quorate_tests::sim::{masked, scenario, sweep};
+use quorate_tests::sim::{bound, masked, scenario, sweep};
 
 #[test]
 fn no_check_can_be_removed_unnoticed() {
     disable(None);
     assert_eq!(sweep(0..20, 2).failures.len(), 0, "the simulation fails with all checks on");
     let mut survivors = Vec::new();
-    let named = |check: &Check| scenario::SCENARIOS.iter().any(|(stopped, _)| stopped == check);
+    let attacks = || scenario::SCENARIOS.iter().chain(&bound::CHECKS);
+    let named = |check: &Check| attacks().any(|(stopped, _)| stopped == check);
     assert!(Check::ALL.iter().all(named), "an attack per check");
-    for &(check, attack) in scenario::SCENARIOS.iter().chain(&masked::CHECKS) {
+    for &(check, attack) in attacks().chain(&masked::CHECKS) {
         disable(None);
         assert_eq!(attack(), Ok(()), "{check:?}: the attack succeeds with all checks on");
         disable(Some(check));

@@ -552,6 +552,9 @@ impl JobRun<'_> {
         let round = self.machine.next_round();
         let reader = self.load_ciphertext(round, &fields, header.is_extended()).await?;
         self.ciphertext = Some(reader.clone());
+        if let Some(again) = self.prove_bound(round, header, &reader).await? {
+            return Ok(again);
+        }
         let receipt = match self.party.upload(&self.job, header, &reader).await? {
             CallReply::Taken(receipt) => receipt,
             CallReply::Later => {

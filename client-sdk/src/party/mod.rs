@@ -31,6 +31,7 @@
 //! A party keeps account of the privacy budget of its data in its store, whatever the jobs say about
 //! theirs: see [`PartyConfig::max_epsilon`].
 
+mod bound;
 mod calls;
 mod config;
 mod contribute;

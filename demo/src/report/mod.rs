@@ -22,6 +22,7 @@ pub use quorate_lab::html::Escaped;
 use quorate_lab::html::{Clean, bytes, millis};
 
 pub use attacks::{AttackReport, AttackRow, render_attack_html};
+pub(crate) use attacks::{DefenceRow, DefenceTable};
 pub use payments::{
     AreaRow, HandledRow, PaymentsPhaseRow, PaymentsReport, WireRow, render_payments_html,
 };

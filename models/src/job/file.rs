@@ -49,6 +49,11 @@ pub struct NewerKeys {
     /// `[sum]` and `[average]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub match_names: Option<bool>,
+    /// Whether each party must prove that its vector is within the job's bound, such as `robust.clip`. A party that sends more
+    /// than twice the bound is excluded and named. Parties and services from before this key reject such a job. Default:
+    /// `false`. Limits: only with the scheme `pad`, and with `robust`, Gaussian noise for the unit `party`, or exact counts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub prove_bound: Option<bool>,
     /// The workload, if [`JobSpec`] has no field for its table.
     #[serde(skip)]
     pub workload: Option<Workload>,
@@ -127,6 +132,9 @@ impl JobFile {
     pub fn into_spec(mut self) -> Result<JobSpec, Rejection> {
         if self.newer.positive.is_some() {
             self.settle_positive()?;
+        }
+        if self.newer.prove_bound == Some(true) {
+            self.spec = self.spec.with_proved_bound()?;
         }
         if self.newer.match_names == Some(true) {
             let by_name =
@@ -293,6 +301,7 @@ impl<'de, M: MapAccess<'de>> MapAccess<'de> for NewerKeysFilter<'_, M> {
                 None => return Ok(None),
                 Some(Key::Older(key)) => return Ok(Some(key)),
                 Some(Key::Positive) => self.newer.positive = self.map.next_value()?,
+                Some(Key::ProveBound) => self.newer.prove_bound = self.map.next_value()?,
                 Some(Key::MatchNames) => self.newer.match_names = self.map.next_value()?,
                 Some(Key::Table(table)) => {
                     if self.newer.workload.replace(self.map.next_value_seed(table)?).is_some() {
@@ -311,6 +320,7 @@ impl<'de, M: MapAccess<'de>> MapAccess<'de> for NewerKeysFilter<'_, M> {
 /// A key of a job file.
 enum Key<K> {
     Positive,
+    ProveBound,
     MatchNames,
     /// A workload table that has no field in [`JobSpec`].
     Table(&'static WorkloadTable),
@@ -327,6 +337,7 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeySeed<'_, K> {
         let key = String::deserialize(deserializer)?;
         match key.as_str() {
             "positive" => return Ok(Key::Positive),
+            "prove_bound" => return Ok(Key::ProveBound),
             "match_names" => return Ok(Key::MatchNames),
             _ => {}
         }
@@ -337,7 +348,7 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeySeed<'_, K> {
         if !SPEC_FIELDS.iter().any(|known| known == field) {
             let known = SPEC_FIELDS.iter().map(|field| standard_key(field));
             let known = known
-                .chain(["positive", "match_names"])
+                .chain(["positive", "prove_bound", "match_names"])
                 .chain(newer_tables().map(|table| table.key));
             let known = known.collect::<Vec<_>>().join("`, `");
             return Err(D::Error::custom(format!(

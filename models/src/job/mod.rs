@@ -1,5 +1,6 @@
 //! Jobs as people write them and read about them: job files, and the status of a job.
 
+mod bound;
 mod defaults;
 mod file;
 mod keys;

@@ -289,7 +289,9 @@ impl JobSpec {
             return Err(bad(why.to_owned()));
         }
         let served = || schemes::all().iter().filter(|scheme| scheme.info().served);
-        let named = schemes::by_name(&self.scheme).filter(|scheme| {
+        let proves_bound = self.scheme == BOUNDED_SCHEME;
+        let name = if proves_bound { "pad" } else { self.scheme.as_str() };
+        let named = schemes::by_name(name).filter(|scheme| {
             let info = scheme.info();
             info.served || (cfg!(feature = "testkit") && info.family == Family::Threshold)
         });
@@ -350,6 +352,7 @@ impl JobSpec {
                     names.join(", ")
                 )));
             }
+            (_, None) if proves_bound => (quorate_protocols::proved_bound::PROTOCOL_ID, None),
             (_, None) if matches!(workload, Workload::Vertical(_)) => {
                 (quorate_protocols::fedv::PROTOCOL_ID, None)
             }
@@ -471,6 +474,9 @@ impl JobSpec {
         Err(Rejection::new(Code::BadManifest, format!("{why}; {cure}")))
     }
 }
+
+/// The value of `scheme` that stands for `pad` with `prove_bound`. Aggregators from before that key reject it.
+pub(super) const BOUNDED_SCHEME: &str = "pad-bounded";
 
 /// Names of the fields of [`JobSpec`].
 pub(super) static SPEC_FIELDS: LazyLock<Vec<String>> = LazyLock::new(|| match JobSpec::schema() {

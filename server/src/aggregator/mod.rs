@@ -7,6 +7,7 @@ mod about;
 pub(crate) mod accounts;
 mod at_hand;
 mod authorities;
+mod bounds;
 mod companions;
 mod console;
 mod directory;
@@ -374,6 +375,7 @@ fn router(aggregator: &SharedAggregator) -> Router {
         .on(M::GET, &job("tombstones"), about_jobs, abort_certificates::tombstones)
         .on(M::GET, &job("companions"), about_jobs, companions::companions)
         .long(M::POST, &job("key-posts"), party, key_posts::post)
+        .long(M::POST, &job("bounds"), party, bounds::receive)
         .long(M::POST, &job("shares"), party, shares::share)
         .on(M::POST, &upload(""), party, submissions::open)
         .on(M::PUT, &upload(""), party, submissions::whole)

@@ -19,6 +19,8 @@ pub(crate) const EARLIER_MODEL: &str = "earlier-model";
 pub(crate) const SEEKERS: &str = "seekers";
 /// Kind of the records of uploads under way or complete: header, then leaves.
 pub(crate) const UPLOAD: &str = "upload";
+/// Kind of the records with the header and the proof behind a proved bound, by job, label and party.
+pub(crate) const BOUND: &str = "bound";
 /// Kind of the records with the leaves of fetched functional keys, by job, label and authority.
 pub(crate) const FUNCTIONAL_KEY: &str = "func-key";
 /// Kind of the records with the leaves of partial decryptions, by job, label and holder.

@@ -16,6 +16,7 @@ use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::SubmitHeader;
 use quorate_protocols::wire::{Name, Signed};
 
+use super::bounds::check_upload;
 use super::frame::ServedMachine;
 use super::submissions::{SubmissionPlace, check_reply};
 use super::{Aggregator, key_space, opening, payments, sum_erasure};
@@ -98,7 +99,13 @@ impl ServedMachine for AggregatorJob {
         header: &Signed<SubmitHeader>,
         submission: &BlobReader,
     ) -> Result<(), Problem> {
-        check_reply(aggregator, header, submission, at).await
+        let look =
+            |machine: &Self| (machine.manifest().proves_bound(), machine.manifest().is_threshold());
+        match aggregator.driver.read(&at.0, look).await? {
+            (true, _) => check_upload(aggregator, &at.0, header, submission).await,
+            (_, true) => check_reply(aggregator, header, submission, at).await,
+            _ => Ok(()),
+        }
     }
 
     async fn keep_outcome(aggregator: &Aggregator, job: &Hash) {

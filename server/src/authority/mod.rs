@@ -6,6 +6,7 @@
 mod abort_certificates;
 mod about;
 mod backup;
+mod bounds;
 mod budget;
 mod companions;
 mod computation_lock;
@@ -360,6 +361,7 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>) -> Router {
         .on(M::POST, "/v1/consents", all, companions::consent)
         .on(M::POST, "/v1/services", operator, services::join)
         .long(M::POST, "/v1/jobs", service, jobs::register)
+        .on(M::POST, &job("bounds"), service, bounds::answer)
         .long(M::POST, &job("promises"), service, prepare_votes::promise)
         .long(M::POST, &job("key-posts"), service, key_posts::post)
         .long(M::POST, &job("keys"), service, keys::release)

@@ -101,7 +101,7 @@ mod tests {
         };
         assert_eq!(
             names(&cards["protocols"]),
-            ["hybrid-alpha", "threshold", "fedv", "pv4fad", "secagg-plus"]
+            ["hybrid-alpha", "threshold", "fedv", "pv4fad", "secagg-plus", "proved-bound"]
         );
         assert!(names(&cards["schemes"]).contains(&"pad".to_owned()));
         let text = as_text();

@@ -163,6 +163,12 @@ pub(super) fn aggregator() -> Vec<Operation> {
             nothing(),
         ),
         send(
+            "POST /v1/jobs/{job}/bounds",
+            "Commits a party to its header, or submits the proof of its bound",
+            octets(),
+            octets(),
+        ),
+        send(
             "POST /v1/jobs/{job}/shares",
             "Submits a holder's partial decryption",
             octets(),
@@ -387,6 +393,12 @@ pub(super) fn authority() -> Vec<Operation> {
         send(
             "POST /v1/jobs/{job}/releases/long",
             "Votes for a frozen set and streams its long key at once, as a job's only authority",
+            octets(),
+            octets(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/bounds",
+            "Answers a party's proof of its bound",
             octets(),
             octets(),
         ),

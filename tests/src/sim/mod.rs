@@ -12,6 +12,7 @@
 //! its own process; only the stores of all authorities are put back to an older copy now and then.
 
 pub mod audit;
+pub mod bound;
 pub mod coverage;
 pub mod drivers;
 mod exact;

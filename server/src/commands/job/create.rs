@@ -138,6 +138,9 @@ struct JobKeyArgs {
     /// Size of a word of the sum, in bits: 32 or 64 (the default).
     #[arg(long, value_name = "BITS")]
     modulus_bits: Option<u32>,
+    /// Proof by each party that its vector is within the job's bound, such as the clip of robust training.
+    #[arg(long)]
+    prove_bound: bool,
     /// Fraction of the rows that each boosted tree uses, from 0.01 to 1.
     #[arg(long, value_name = "FRACTION")]
     subsample: Option<f64>,
@@ -152,6 +155,9 @@ impl JobKeyArgs {
         spec.grace_seconds = self.straggler_grace_seconds.unwrap_or(spec.grace_seconds);
         spec.suite = self.pad_cipher.clone().unwrap_or(spec.suite);
         spec.ring = self.modulus_bits.unwrap_or(spec.ring);
+        if self.prove_bound {
+            spec = spec.with_proved_bound()?;
+        }
         if self.subsample.or(self.colsample).is_some() {
             let tuned = spec.tune.as_mut().and_then(|tune| tune.boost.as_mut());
             let trees = spec.boost.as_mut().or(tuned).context(
@@ -264,6 +270,9 @@ async fn preflight(client: &Service, spec: JobSpec) -> anyhow::Result<()> {
     let Ok(manifest) = spec.into_manifest(info.tenant, info.verify.into(), keys, [0; 16]) else {
         return Ok(());
     };
+    if let Some(warning) = manifest.warn_of_unproved_bound() {
+        eprintln!("warning: {warning}");
+    }
     asked::foretell(client, &manifest).await;
     let looks = info.authorities.iter().map(|listed| async {
         let found =
