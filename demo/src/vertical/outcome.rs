@@ -145,6 +145,7 @@ impl<'a> VerticalDemoOutcome<'a> {
             VerticalModel::Logistic { taylor: true } => "taylor",
             VerticalModel::Softmax => "softmax",
             VerticalModel::Svm => "svm",
+            VerticalModel::Additive(_) => "additive",
         }
     }
 

@@ -21,11 +21,33 @@ pub fn features(
     rows: &[usize],
     trained: &[bool],
 ) -> Result<PartyFeatures, LearnError> {
+    read_features(table, block, (rows, trained), None)
+}
+
+/// Returns the features of `rows` as the model of `spec` takes them: standardised over these rows, or in bins.
+///
+/// # Errors
+/// As [`features`].
+pub fn model_features(
+    table: &Table,
+    spec: &VerticalSpec,
+    block: &Block,
+    rows: &[usize],
+) -> Result<PartyFeatures, LearnError> {
+    read_features(table, block, (rows, &vec![true; rows.len()]), spec.bins())
+}
+
+fn read_features(
+    table: &Table,
+    block: &Block,
+    (rows, trained): (&[usize], &[bool]),
+    bins: Option<u32>,
+) -> Result<PartyFeatures, LearnError> {
     let mut parts = Vec::new();
     for column in &block.columns {
-        parts.extend(one_column(table, column, rows, trained)?);
+        parts.extend(one_column(table, column, (rows, trained), bins)?);
     }
-    let count = usize::try_from(block.features()).unwrap_or(usize::MAX);
+    let count = parts.iter().map(|part| part.width).sum();
     let values = (0..rows.len()).flat_map(|row| {
         parts.iter().flat_map(move |part| {
             let (first, one) = part.at(row);
@@ -66,8 +88,8 @@ impl OnePart {
 fn one_column(
     table: &Table,
     column: &Column,
-    rows: &[usize],
-    trained: &[bool],
+    (rows, trained): (&[usize], &[bool]),
+    bins: Option<u32>,
 ) -> Result<Vec<OnePart>, LearnError> {
     let mut reader = ColumnReader::new(table, column)?;
     let (mut numbers, mut levels) = (Vec::new(), Vec::new());
@@ -77,6 +99,11 @@ fn one_column(
         levels.extend(level.map(|level| (level as usize, 1.0)));
     }
     let parts = column.kind.parts().map(|part| {
+        if let (ColumnPart::Number { .. }, Some(bins)) = (&part, bins) {
+            let cuts = quantile_cuts(&numbers, bins);
+            let bin = |x: &f64| (cuts.partition_point(|cut| cut < x), 1.0);
+            return OnePart { width: bins as usize, values: numbers.iter().map(bin).collect() };
+        }
         let width = usize::try_from(part.features()).unwrap_or(usize::MAX);
         let values = match part {
             ColumnPart::Number { .. } => {
@@ -89,6 +116,34 @@ fn one_column(
         OnePart { width, values }
     });
     Ok(parts.collect())
+}
+
+/// Returns the upper ends of all bins but the last. A bin includes its upper end, so equal ends leave a bin empty.
+fn quantile_cuts(values: &[f64], bins: u32) -> Vec<f64> {
+    let mut sorted = values.to_vec();
+    sorted.sort_unstable_by(f64::total_cmp);
+    let bins = bins as usize;
+    let place = |bin: usize| (bin * sorted.len()).saturating_sub(1) / bins;
+    (1..bins).filter_map(|bin| sorted.get(place(bin)).copied()).collect()
+}
+
+/// Returns the upper ends of a number's bins in the column's own unit, or nothing for a column that is no number.
+pub(super) fn bin_ends(
+    table: &Table,
+    column: &Column,
+    rows: &[usize],
+    bins: u32,
+) -> Result<Vec<f64>, LearnError> {
+    let Some(ColumnPart::Number { offset, scale_log2 }) = column.kind.parts().next() else {
+        return Ok(Vec::new());
+    };
+    let mut reader = ColumnReader::new(table, column)?;
+    let mut values = Vec::with_capacity(rows.len());
+    for row in rows {
+        values.extend(reader.read(*row)?.0);
+    }
+    let scale = 2f64.powi(scale_log2.into());
+    Ok(quantile_cuts(&values, bins).iter().map(|cut| offset + cut * scale).collect())
 }
 
 /// By which mean and deviation, in the column's own unit, a number of `rows` is standardised; `None` for a

@@ -3,7 +3,7 @@
 use quorate_protocols::fedv::linear::{self, Targets};
 use quorate_protocols::workload::{Block, VerticalModel, VerticalSpec};
 
-use super::block::{features, targets};
+use super::block::{model_features, targets};
 use super::plaintext_reference::JoinedRows;
 use crate::learn::LearnError;
 use crate::learn::data::Table;
@@ -35,7 +35,7 @@ pub fn classified(model: VerticalModel, by_output: &[Vec<f64>], labels: &[usize]
     let value = |output: usize, row: usize| {
         by_output.get(output).and_then(|own| own.get(row)).copied().unwrap_or(f64::NAN)
     };
-    let middle = if matches!(model, VerticalModel::Logistic { .. }) { 0.5 } else { 0.0 };
+    let middle = if matches!(model.loss(), VerticalModel::Logistic { .. }) { 0.5 } else { 0.0 };
     let named = |row: usize| match by_output.len() {
         0 | 1 => usize::from(value(0, row) > middle),
         outputs => (1..outputs)
@@ -75,8 +75,7 @@ pub fn held_out(
     let data = |error: &dyn core::fmt::Display| LearnError::Data(error.to_string());
     let (train, test) = hold_out(table, fold)?;
     let rows: Vec<usize> = train.iter().chain(&test).copied().collect();
-    let all = vec![true; rows.len()];
-    let of_block = |block: &Block| features(table, block, &rows, &all);
+    let of_block = |block: &Block| model_features(table, spec, block, &rows);
     let blocks = spec.blocks.iter().map(of_block).collect::<Result<Vec<_>, _>>()?;
     let (targets, _) = targets(table, spec, &rows)?;
     let split = u32::try_from(train.len()).map_err(|e| data(&e))?;

@@ -7,7 +7,7 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{ColumnPart, TargetKind, VerticalSpec};
 use serde_json::{Value, json};
 
-use super::block::standards;
+use super::block::{bin_ends, standards};
 use crate::learn::LearnError;
 use crate::learn::data::Table;
 use crate::learn::features::names_of;
@@ -51,6 +51,21 @@ pub fn document(
             let count = usize::try_from(part.features()).unwrap_or(0);
             std::iter::repeat_n(part, count).zip(0..)
         })) {
+            if let (ColumnPart::Number { .. }, Some(bins)) = (&part, spec.bins()) {
+                let ends = bin_ends(table, column, &rows, bins)?;
+                for bin in 0..bins as usize {
+                    let weights: Vec<f64> =
+                        own.next().unwrap_or_default().iter().map(number).collect();
+                    let above = bin.checked_sub(1).and_then(|before| ends.get(before));
+                    features.push(json!({
+                        "name": format!("{name} bin {bin}"), "weights": weights,
+                        "above": above, "up_to": ends.get(bin),
+                    }));
+                    used |= kept.contains(&index);
+                    index += 1;
+                }
+                continue;
+            }
             let weights: Vec<f64> = own.next().unwrap_or_default().iter().map(number).collect();
             let mut feature = json!({ "name": name, "weights": weights });
             if let (ColumnPart::Number { .. }, Some((mean, deviation))) = (part, standard) {

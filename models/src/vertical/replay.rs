@@ -12,7 +12,7 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::VerticalSpec;
 use serde::{Deserialize, Serialize};
 
-use super::block::{features, targets};
+use super::block::{model_features, targets};
 use super::identify::IdentifierRule;
 use super::plaintext_reference::{JoinedRows, Seeds};
 use crate::learn::LearnError;
@@ -138,7 +138,7 @@ pub fn repeat(
         if !rows.iter().copied().eq(replay.rows.iter().map(|row| *row as usize)) {
             return Err(wrong("a party aligned other rows than the label holder"));
         }
-        blocks.push(features(table, block, &rows, &vec![true; rows.len()])?);
+        blocks.push(model_features(table, spec, block, &rows)?);
     }
     let rows: Vec<usize> = holder.rows.iter().map(|row| *row as usize).collect();
     let (targets, with_label) = targets(holder_table, spec, &rows)?;

@@ -347,8 +347,8 @@ impl Targets {
 
 /// Turns a row's scores, one per output, into the probabilities that the model has.
 fn link(model: VerticalModel, scores: &mut [f64]) {
-    match model {
-        VerticalModel::Linear | VerticalModel::Svm => {}
+    match model.loss() {
+        VerticalModel::Linear | VerticalModel::Svm | VerticalModel::Additive(_) => {}
         VerticalModel::Logistic { .. } => {
             scores.iter_mut().for_each(|score| *score = 1.0 / (1.0 + libm::exp(-*score)));
         }
@@ -375,7 +375,7 @@ pub fn decisions(model: VerticalModel, scores: &[i64]) -> Vec<f64> {
 fn row_residuals(spec: &VerticalSpec, targets: &Targets, row: u32, scores: &mut [f64]) {
     let outputs = scores.len();
     let signed = matches!(
-        (spec.model, &spec.target_kind),
+        (spec.model.loss(), &spec.target_kind),
         (VerticalModel::Linear | VerticalModel::Svm, TargetKind::Classes(_))
     );
     let taylor = matches!(spec.model, VerticalModel::Logistic { taylor: true });
@@ -385,7 +385,7 @@ fn row_residuals(spec: &VerticalSpec, targets: &Targets, row: u32, scores: &mut 
     for (output, value) in scores.iter_mut().enumerate() {
         let target = targets.of(row, output, outputs).unwrap_or(0.0);
         let target = if signed { 2.0 * target - 1.0 } else { target };
-        *value = match spec.model {
+        *value = match spec.model.loss() {
             VerticalModel::Svm if target * *value < 1.0 => -target,
             VerticalModel::Svm => 0.0,
             _ if taylor => *value / 4.0 + 0.5 - target,
@@ -397,7 +397,7 @@ fn row_residuals(spec: &VerticalSpec, targets: &Targets, row: u32, scores: &mut 
 /// How far the residuals of one batch move, in L2 norm at scale 2^16, when one label changes.
 #[must_use]
 pub fn label_sensitivity(spec: &VerticalSpec) -> f64 {
-    let one = match (&spec.target_kind, spec.model) {
+    let one = match (&spec.target_kind, spec.model.loss()) {
         (TargetKind::Real { .. }, _) => 2.0 * TARGET_CLIP,
         (_, VerticalModel::Svm | VerticalModel::Linear) => 2.0,
         _ => 1.0,

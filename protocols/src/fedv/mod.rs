@@ -80,7 +80,7 @@ use crate::round::authority::{Directory, organisations};
 use crate::security_properties::{Guarantee, SecurityProperties};
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, Verified};
-use crate::workload::{Block, LabelPrivacy, VerticalSpec, Workload};
+use crate::workload::{LabelPrivacy, VerticalSpec, Workload};
 use messages::{BatchFields, BatchFreeze, BatchOpen, BatchPurpose, EpochOpen};
 
 /// Number of this protocol in manifests.
@@ -199,7 +199,7 @@ pub(crate) fn features_label(manifest: &Hash, order: &Hash) -> Label {
 
 /// The length of a passive party's stored features of `rows` rows.
 pub(crate) fn features_bytes(spec: &VerticalSpec, party: &Name, rows: u32) -> u64 {
-    let features = spec.block(party).map_or(0, Block::features);
+    let features = spec.block(party).map_or(0, |block| spec.count_features(block));
     features.saturating_mul(u64::from(rows)).saturating_mul(WORD as u64)
 }
 
@@ -274,7 +274,7 @@ pub fn shape_of(
     bytes: u64,
 ) -> Result<ProductShape, Rejection> {
     let wrong = || Rejection::new(Code::WrongLength, "not the length of a batch of this party");
-    let features = spec.block(party).ok_or_else(wrong)?.features();
+    let features = spec.count_features(spec.block(party).ok_or_else(wrong)?);
     let mut shape =
         ProductShape { rows: fields.rows as usize, columns: 0, outputs: spec.outputs() };
     let bytes = usize::try_from(bytes).map_err(|_| wrong())?;

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Column, MAX_NAME_BYTES, Schema, WorkloadDefinition, WorkloadError, distinct, real, within,
+    Column, ColumnPart, MAX_NAME_BYTES, Schema, WorkloadDefinition, WorkloadError, distinct, real,
+    within,
 };
 use crate::wire::{MAX_MESSAGE_BYTES, Name};
 
@@ -107,6 +108,48 @@ pub enum VerticalModel {
     Softmax,
     /// Linear support vector machine with the hinge loss, one against the rest for more than two classes.
     Svm,
+    /// A linear model that can cut numbers into bins.
+    Additive(AdditiveModel),
+}
+
+/// The loss of an [`AdditiveModel`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum AdditiveLoss {
+    /// Least squares.
+    Linear,
+    /// Logistic regression.
+    #[default]
+    Logistic,
+    /// Multinomial logistic regression.
+    Softmax,
+    /// The hinge loss.
+    Svm,
+}
+
+/// A linear model whose parties prepare their own columns.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct AdditiveModel {
+    /// Loss, as in the model of the same name. Default: `"logistic"`.
+    pub loss: AdditiveLoss,
+    /// Number of bins of each number. A party cuts at its own quantiles, and each bin gets a weight. With 0, numbers stay
+    /// numbers. Begin with 10. Default: `0`. Limits: 0, or 2 to 64.
+    pub bins: u32,
+}
+
+impl VerticalModel {
+    /// Returns the model that has the same loss and no further settings.
+    #[must_use]
+    pub const fn loss(self) -> Self {
+        let Self::Additive(additive) = self else { return self };
+        match additive.loss {
+            AdditiveLoss::Linear => Self::Linear,
+            AdditiveLoss::Logistic => Self::Logistic { taylor: false },
+            AdditiveLoss::Softmax => Self::Softmax,
+            AdditiveLoss::Svm => Self::Svm,
+        }
+    }
 }
 
 /// A vertical training job.
@@ -188,7 +231,32 @@ impl VerticalSpec {
     /// Features of all blocks.
     #[must_use]
     pub fn features(&self) -> u64 {
-        self.blocks.iter().map(Block::features).sum()
+        self.blocks.iter().map(|block| self.count_features(block)).sum()
+    }
+
+    /// Returns the number of bins of each number, if the model cuts numbers into bins.
+    #[must_use]
+    pub const fn bins(&self) -> Option<u32> {
+        match self.model {
+            VerticalModel::Additive(AdditiveModel { bins, .. }) if bins > 0 => Some(bins),
+            _ => None,
+        }
+    }
+
+    /// Returns the number of a block's features in this model. Each bin is one feature.
+    #[must_use]
+    pub fn count_features(&self, block: &Block) -> u64 {
+        let width = |part: ColumnPart<'_>| match (&part, self.bins()) {
+            (ColumnPart::Number { .. }, Some(bins)) => u64::from(bins),
+            _ => part.features(),
+        };
+        block.columns.iter().flat_map(|column| column.kind.parts()).map(width).sum()
+    }
+
+    /// Returns the largest number of features at a party without labels.
+    #[must_use]
+    pub fn widest(&self) -> u64 {
+        self.passive().map(|block| self.count_features(block)).max().unwrap_or(0)
     }
 
     /// Whether what is sealed for a batch, all parts of which one look may show, and one bit per row fit
@@ -242,13 +310,13 @@ impl VerticalSpec {
             within("classes", classes.len() as u64, 2, MAX_OUTPUTS as u64)?;
             distinct("class", classes.iter())?;
         }
-        if matches!(self.model, VerticalModel::Softmax) && self.outputs() < 3 {
+        if matches!(self.model.loss(), VerticalModel::Softmax) && self.outputs() < 3 {
             return Err(WorkloadError::Real("softmax takes more than two classes:"));
         }
         if let TargetKind::Real { offset, scale } = self.target_kind {
             real("target_kind.offset", offset, -1e15, 1e15)?;
             real("target_kind.scale", scale, 1e-15, 1e15)?;
-            if !matches!(self.model, VerticalModel::Linear) {
+            if !matches!(self.model.loss(), VerticalModel::Linear) {
                 return Err(WorkloadError::Real(
                     "a real target takes a linear model, the others classes:",
                 ));
@@ -263,11 +331,13 @@ impl VerticalSpec {
         }
         within("epochs", u64::from(self.epochs), 1, 10_000)?;
         within("batch", u64::from(self.batch), 1, u64::from(MAX_BATCH))?;
-        let widest = self.passive().map(Block::features).max().unwrap_or(0);
+        if let Some(bins) = self.bins() {
+            within("bins", u64::from(bins), 2, 64)?;
+        }
         within(
             "batch (at least 4 rows per feature of a passive party)",
             u64::from(self.batch),
-            BATCH_PER_FEATURE * widest,
+            BATCH_PER_FEATURE * self.widest(),
             u64::from(MAX_BATCH),
         )?;
         real("learning_rate", self.learning_rate, 1e-6, 1e3)?;

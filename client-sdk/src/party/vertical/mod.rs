@@ -213,8 +213,7 @@ impl<'a> VerticalRun<'a> {
             Rejection::new(Code::UnknownParty, "the job names no columns of mine")
         })?;
         // Standardised over all aligned rows: a party does not know which have a label.
-        let all = vec![true; own.len()];
-        let features = block::features(table, block, &own, &all).map_err(learn)?;
+        let features = block::model_features(table, spec, block, &own).map_err(learn)?;
         let holder = spec.holder == party.name;
         let targets = match holder {
             true => Some(block::targets(table, spec, &own).map_err(learn)?.0),

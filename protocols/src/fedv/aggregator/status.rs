@@ -63,7 +63,7 @@ impl VerticalAggregatorJob {
         let Ok(spec) = spec(&self.charter.manifest) else {
             return 0;
         };
-        let widest = spec.passive().map(crate::workload::Block::features).max().unwrap_or(0);
+        let widest = spec.widest();
         let shape = ProductShape {
             rows: spec.batch as usize,
             columns: usize::try_from(widest).unwrap_or(usize::MAX),
