@@ -50,6 +50,7 @@ impl JoinedRows<'_> {
             .map(|((block, features), seed)| {
                 let holder = block.party == spec.holder;
                 PartyWeights::initial(seed, features.columns(), spec.outputs(), holder)
+                    .with_selection(spec, features)
             })
             .collect();
         for epoch in 0..spec.epochs {

@@ -16,6 +16,7 @@ use rand_core::{Rng, SeedableRng};
 use serde::{Deserialize, Serialize};
 use zeroize::{Zeroize, Zeroizing};
 
+use super::selection;
 use crate::workload::{LabelPrivacy, TargetKind, VerticalModel, VerticalSpec};
 
 /// Fractional bits of features.
@@ -119,6 +120,8 @@ impl PartyFeatures {
 pub struct PartyWeights {
     outputs: usize,
     fixed: Vec<i64>,
+    /// One value per weight. If the job selects features once, the [tally](super::selection) follows, so that stored
+    /// weights keep their encoding.
     velocity: Vec<f64>,
     bias: Vec<i64>,
     bias_velocity: Vec<f64>,
@@ -163,6 +166,23 @@ impl PartyWeights {
         }
     }
 
+    /// Prepares initial weights for a job that selects features once. In other jobs they stay as they are.
+    #[must_use]
+    pub fn with_selection(mut self, spec: &VerticalSpec, features: &PartyFeatures) -> Self {
+        if spec.select_after().is_some() {
+            let mut squares = vec![0.0; features.columns];
+            let unit = FEATURE_ONE * FEATURE_ONE * features.rows().max(1) as f64;
+            for row in features.values.chunks(features.columns.max(1)) {
+                for (sum, x) in squares.iter_mut().zip(row) {
+                    *sum += f64::from(*x) * f64::from(*x) / unit;
+                }
+            }
+            self.velocity.truncate(self.fixed.len());
+            self.velocity.extend(selection::new_tally(spec, &squares));
+        }
+        self
+    }
+
     /// The weights at scale 2^20, feature after feature.
     #[must_use]
     pub fn fixed(&self) -> &[i64] {
@@ -184,6 +204,11 @@ impl PartyWeights {
     /// The features that still take part: with feature selection, those that have a weight.
     #[must_use]
     pub fn kept(&self, spec: &VerticalSpec) -> Vec<usize> {
+        if spec.select_after().is_some() {
+            let tally = self.velocity.get(self.fixed.len()..).unwrap_or_default();
+            let features = 0..self.fixed.len() / self.outputs.max(1);
+            return features.filter(|feature| selection::is_kept(spec, tally, *feature)).collect();
+        }
         let features = self.fixed.chunks(self.outputs.max(1)).enumerate();
         features
             .filter(|(_, own)| spec.selection == 0.0 || own.iter().any(|weight| *weight != 0))
@@ -249,21 +274,30 @@ impl PartyWeights {
     ) {
         let scale = 1.0 / (rows.max(1) as f64);
         let outputs = self.outputs.max(1);
+        let Some((velocity, tally)) = self.velocity.split_at_mut_checked(self.fixed.len()) else {
+            return;
+        };
         for (column, products) in columns.iter().zip(products.chunks(outputs)) {
             let own =
                 column.saturating_mul(outputs)..column.saturating_add(1).saturating_mul(outputs);
-            let (Some(w), Some(v)) = (self.fixed.get_mut(own.clone()), self.velocity.get_mut(own))
+            let (Some(w), Some(v)) = (self.fixed.get_mut(own.clone()), velocity.get_mut(own))
             else {
                 continue;
             };
+            let weights = w.iter().map(|w| *w as f64 / WEIGHT_ONE);
+            let gradients = products.iter().map(|product| *product as f64 / PRODUCT_ONE * scale);
+            selection::record(spec, tally, *column, weights.zip(gradients));
             for ((w, v), product) in w.iter_mut().zip(v.iter_mut()).zip(products) {
                 let weight = *w as f64 / WEIGHT_ONE;
                 *v = spec.momentum * *v + *product as f64 / PRODUCT_ONE * scale + spec.l2 * weight;
                 *w = fixed(weight - spec.learning_rate * *v, WEIGHT_ONE, WEIGHT_CLIP);
             }
-            if spec.selection > 0.0 {
+            if spec.selection > 0.0 && spec.select_after().is_none() {
                 shrink(w, v, spec.learning_rate * spec.selection);
             }
+        }
+        for dropped in selection::end_batch(spec, tally) {
+            self.fixed.chunks_mut(outputs).nth(dropped).unwrap_or_default().fill(0);
         }
     }
 }

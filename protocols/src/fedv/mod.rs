@@ -56,6 +56,7 @@ pub mod linear;
 pub(crate) mod manifest;
 pub mod messages;
 pub mod party;
+mod selection;
 pub mod work;
 
 use std::collections::BTreeSet;

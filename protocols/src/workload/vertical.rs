@@ -108,7 +108,7 @@ pub enum VerticalModel {
     Softmax,
     /// Linear support vector machine with the hinge loss, one against the rest for more than two classes.
     Svm,
-    /// A linear model that can cut numbers into bins.
+    /// A linear model that can cut numbers into bins, and select its features once.
     Additive(AdditiveModel),
 }
 
@@ -136,6 +136,9 @@ pub struct AdditiveModel {
     /// Number of bins of each number. A party cuts at its own quantiles, and each bin gets a weight. With 0, numbers stay
     /// numbers. Begin with 10. Default: `0`. Limits: 0, or 2 to 64.
     pub bins: u32,
+    /// Number of batches after which each party selects its features, once. The key `selection` then counts standard
+    /// errors: begin with `selection = 2`, and with the batches of one epoch. Default: `0`. Limits: 0, or at least 8.
+    pub select_after: u32,
 }
 
 impl VerticalModel {
@@ -175,8 +178,8 @@ pub struct VerticalSpec {
     /// Default: `0.0`. Limits: 0 to 10^6.
     #[serde(default)]
     pub l2: f64,
-    /// Strength of the column selection. Above 0, columns that explain nothing are dropped and no longer sent. Default:
-    /// `0.0`. Limits: 0 to 10^6; must be 0 with `static_features`.
+    /// Strength of the column selection. Above 0, columns that explain nothing are dropped and no longer sent. With label
+    /// noise, use it together with `model.additive.select_after`. Default: `0.0`. Limits: 0 to 10^6; must be 0 with `static_features`.
     #[serde(default)]
     pub selection: f64,
     /// Number of passes over the rows. Limits: 1 to 10,000.
@@ -239,6 +242,17 @@ impl VerticalSpec {
     pub const fn bins(&self) -> Option<u32> {
         match self.model {
             VerticalModel::Additive(AdditiveModel { bins, .. }) if bins > 0 => Some(bins),
+            _ => None,
+        }
+    }
+
+    /// Returns the number of batches after which parties select their features, if they do so only once.
+    #[must_use]
+    pub const fn select_after(&self) -> Option<u32> {
+        match self.model {
+            VerticalModel::Additive(AdditiveModel { select_after, .. }) if select_after > 0 => {
+                Some(select_after)
+            }
             _ => None,
         }
     }
@@ -324,6 +338,14 @@ impl VerticalSpec {
         }
         real("l2", self.l2, 0.0, 1e6)?;
         real("selection", self.selection, 0.0, 1e6)?;
+        if let Some(batches) = self.select_after() {
+            within("select_after", u64::from(batches), 8, u64::from(u32::MAX))?;
+            if self.selection == 0.0 {
+                return Err(WorkloadError::Missing(
+                    "select_after requires selection; set selection = 2",
+                ));
+            }
+        }
         if self.static_features && self.selection > 0.0 {
             return Err(WorkloadError::Real(
                 "static_features sends all columns, so set selection to 0:",

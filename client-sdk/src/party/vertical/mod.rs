@@ -230,6 +230,7 @@ impl<'a> VerticalRun<'a> {
                 };
                 let columns = features.columns();
                 PartyWeights::initial(&own.weights_seed(), columns, spec.outputs(), holder)
+                    .with_selection(spec, &features)
             }
         };
         party.report(&PartyEvent::Joined {
