@@ -146,6 +146,7 @@ impl<'a> VerticalDemoOutcome<'a> {
             VerticalModel::Softmax => "softmax",
             VerticalModel::Svm => "svm",
             VerticalModel::Additive(_) => "additive",
+            VerticalModel::Boost(_) => "boost",
         }
     }
 

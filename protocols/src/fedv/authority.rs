@@ -1,5 +1,7 @@
 //! The authority's side of a vertical job: one score key and one product key per batch.
 
+mod trees;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::fe::product::{ProductContext, StoredFeatures};
@@ -15,7 +17,7 @@ use super::messages::{
 };
 use super::{
     ScoreExposure, authority_pair, check_batch, check_epoch, check_members, check_stored,
-    epoch_charge, open_words, passive, seal, seal_info, shape_of, spec, word_bytes,
+    epoch_charge, open_words, passive, seal, seal_info, shape_of, spec, tree_spec, word_bytes,
 };
 use crate::checks::{Check, holds};
 use crate::continuity::check_own_keys;
@@ -87,9 +89,10 @@ pub struct VerticalAuthorityJob {
     approval: Verified<Approval>,
     issued: Option<Issued>,
     shown: ScoreExposure,
-    /// Passive parties that had columns in the last batch they were in.
+    /// Passive parties that had columns in the last batch they were in. In a job of trees, the parties that own a tree.
     with_columns: BTreeSet<Name>,
-    /// The features that each party stored: one upload for the whole job.
+    /// The features that each party stored: one upload for the whole job. In a job of trees, the hash of the last request
+    /// that was answered for each party.
     stored: BTreeMap<Name, Hash>,
     evaluations: BTreeMap<Name, Evaluations>,
 }
@@ -154,15 +157,24 @@ impl VerticalAuthorityJob {
         if let Err(retired) = check_own_keys(directory.first_epoch(), &self.manifest, &self.me) {
             return Ok(settled(self, next, Err(retired)));
         }
+        let has_trees = tree_spec(&self.manifest).is_ok();
         let outcome = match message {
             Message::Register(manifest) if *manifest == self.manifest => {
                 Ok(vec![reply(Message::Approval(self.approval.signed().clone()))])
             }
             Message::Vertical(VerticalMessage::Evaluate(ask)) => next.evaluate(directory, &ask),
+            Message::Vertical(VerticalMessage::Leaves(request)) => {
+                next.tree_key(cx, directory, &request.freeze, Some(&request))
+            }
+            Message::Vertical(VerticalMessage::ScoreAsk(freeze)) if has_trees => {
+                next.tree_key(cx, directory, &freeze, None)
+            }
             Message::Vertical(VerticalMessage::ScoreAsk(freeze)) => {
                 next.score_key(cx, directory, &freeze)
             }
-            Message::Vertical(VerticalMessage::ProductAsk(ask)) => next.product_key(cx, &ask),
+            Message::Vertical(VerticalMessage::ProductAsk(ask)) if !has_trees => {
+                next.product_key(cx, &ask)
+            }
             _ => Err(Rejection::new(
                 Code::WrongState,
                 "an authority of a vertical job takes score and product requests",
@@ -226,17 +238,12 @@ impl VerticalAuthorityJob {
         Ok(vec![Output::Work(EvaluateBatch { batch, blinded })])
     }
 
-    fn score_key(
-        &mut self,
-        cx: &Context<'_>,
+    /// Checks a frozen batch: V1 and V3 to V5.
+    fn check_freeze(
+        &self,
         directory: &dyn Directory,
         freeze: &Signed<BatchFreeze>,
-    ) -> Result<Vec<VerticalAuthorityOutput>, Rejection> {
-        if let Some(issued) = self.issued.as_ref().filter(|i| i.freeze.signed() == freeze) {
-            return Ok(vec![reply(Message::Vertical(VerticalMessage::ScoreKey(
-                self.make_score_key(cx, issued)?,
-            )))]);
-        }
+    ) -> Result<Issued, Rejection> {
         // V1, V3, V4
         let freeze = freeze.verify(&self.manifest.aggregator).map_err(|rejection| {
             Rejection::new(Code::NotFrozen, format!("not a frozen batch: {}", rejection.detail))
@@ -256,6 +263,22 @@ impl VerticalAuthorityJob {
         // V5
         let members = check_members(&self.manifest, &epoch, (&open.fields, &label), &freeze)?;
         let features = check_stored(&self.manifest, &epoch, &freeze)?;
+        Ok(Issued { freeze, epoch, open, label, members, features, ask: None })
+    }
+
+    fn score_key(
+        &mut self,
+        cx: &Context<'_>,
+        directory: &dyn Directory,
+        freeze: &Signed<BatchFreeze>,
+    ) -> Result<Vec<VerticalAuthorityOutput>, Rejection> {
+        if let Some(issued) = self.issued.as_ref().filter(|i| i.freeze.signed() == freeze) {
+            return Ok(vec![reply(Message::Vertical(VerticalMessage::ScoreKey(
+                self.make_score_key(cx, issued)?,
+            )))]);
+        }
+        let Issued { freeze, epoch, open, label, members, features, .. } =
+            self.check_freeze(directory, freeze)?;
         for header in &features {
             if self.stored.get(&header.party).is_some_and(|known| *known != header.hash()) {
                 return Err(Rejection::new(Code::LabelUsed, "other features were used before")

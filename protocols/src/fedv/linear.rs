@@ -382,7 +382,10 @@ impl Targets {
 /// Turns a row's scores, one per output, into the probabilities that the model has.
 fn link(model: VerticalModel, scores: &mut [f64]) {
     match model.loss() {
-        VerticalModel::Linear | VerticalModel::Svm | VerticalModel::Additive(_) => {}
+        VerticalModel::Linear
+        | VerticalModel::Svm
+        | VerticalModel::Additive(_)
+        | VerticalModel::Boost(_) => {}
         VerticalModel::Logistic { .. } => {
             scores.iter_mut().for_each(|score| *score = 1.0 / (1.0 + libm::exp(-*score)));
         }

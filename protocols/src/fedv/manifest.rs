@@ -3,6 +3,7 @@
 use quorate_crypto::sum::Ring;
 
 use super::linear::label_sampler;
+use super::trees::residual_bits;
 use super::{PROTOCOL_ID, label_account};
 use crate::job::Manifest;
 use crate::rejection::{Code, Rejection};
@@ -37,7 +38,9 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
     if !vertical {
         return bad("only the protocol fedv trains over columns of different parties");
     }
-    if manifest.sum_scheme()?.info().name != "pad" || manifest.ring != Ring::Z64 {
+    // Trees always use 32-bit words, so either size may stand in their job file.
+    let has_words = manifest.ring == Ring::Z64 || spec.trees().is_some();
+    if manifest.sum_scheme()?.info().name != "pad" || !has_words {
         return bad("vertical jobs are served with scheme pad and 64-bit words");
     }
     if manifest.max_parties as usize != spec.blocks.len() {
@@ -49,13 +52,21 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
              classes or max_rows",
         );
     }
-    if manifest.floor() >= manifest.max_parties {
+    if spec.blocks.len() > 2 && manifest.floor() >= manifest.max_parties {
         return bad(
             "max(quorum, k_min + c) passive parties must stand behind every opened score: name \
              that many blocks besides the label holder's",
         );
     }
     manifest.workload.check().map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))?;
+    if spec.trees().is_some() {
+        if manifest.authorities.len() > 2 {
+            return bad(
+                "model.boost works with one or two authorities; create the job at an aggregator with two",
+            );
+        }
+        return residual_bits(spec, 0).map(drop);
+    }
     if label_sampler(spec).is_err() {
         return bad(&format!(
             "labels: noise that hides a label within this epsilon over {} epochs is too wide to be \

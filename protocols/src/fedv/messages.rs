@@ -5,6 +5,9 @@
 //! (all passive parties) -> `BatchFreeze` -> `ScoreKey` (all authorities, to the label holder) -> `ProductAsk` ->
 //! `ProductKey` -> `Gradient` (to each passive party) -> the next `BatchOpen`. A batch that is only scored ends with `Scored`
 //! after the score keys.
+//!
+//! A tree: `BatchOpen` -> `SubmitHeader` (all but the owner) -> `BatchFreeze` -> `ProductAsk` (the owner, for each authority) ->
+//! `LeafRequest` and `ScoreKey` (each authority in turn) -> `Scored`.
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::Label;
@@ -286,6 +289,17 @@ pub struct BatchScored {
 }
 postcard_body!(BatchScored, "quorate/scored/1");
 
+/// The aggregator asks an authority for its part in opening the leaves of a tree.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeafRequest {
+    /// The tree's batch.
+    pub freeze: Signed<BatchFreeze>,
+    /// The owner's request. It holds a seed for the first of two authorities, and each row's leaf for the last one.
+    pub ask: Signed<ProductAsk>,
+    /// The first authority's answer, which is sealed to the second one.
+    pub relay: Option<Signed<ScoreKey>>,
+}
+
 /// Every control message that only vertical jobs have.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum VerticalMessage {
@@ -316,6 +330,8 @@ pub enum VerticalMessage {
     Gradient(Signed<Gradient>),
     /// Label holder to aggregator.
     Scored(Signed<BatchScored>),
+    /// Aggregator to authority, in jobs of trees.
+    Leaves(Box<LeafRequest>),
 }
 
 /// What the aggregator shows one party.

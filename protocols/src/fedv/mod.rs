@@ -24,6 +24,8 @@
 //! (`static_features`); a batch then brings scores and fresh masks alone, and the label holder names its
 //! rows to the authorities.
 //!
+//! Boosted trees use the same alignment, rosters and epochs: see [`trees`].
+//!
 //! # Security
 //! The aggregator sees ciphertexts, sealed messages and who takes part. An authority sees uniform
 //! vectors v_p. L sees the summed scores of every batch, and so over the epochs the Gram matrix of the
@@ -57,6 +59,7 @@ pub(crate) mod manifest;
 pub mod messages;
 pub mod party;
 mod selection;
+pub mod trees;
 pub mod work;
 
 use std::collections::BTreeSet;
@@ -81,7 +84,7 @@ use crate::round::authority::{Directory, organisations};
 use crate::security_properties::{Guarantee, SecurityProperties};
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, Verified};
-use crate::workload::{LabelPrivacy, VerticalSpec, Workload};
+use crate::workload::{LabelPrivacy, VerticalSpec, VerticalTrees, Workload};
 use messages::{BatchFields, BatchFreeze, BatchOpen, BatchPurpose, EpochOpen};
 
 /// Number of this protocol in manifests.
@@ -94,7 +97,7 @@ const WORD: usize = 8;
 pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "FedV (Xu et al., arXiv 2103.03918), with own weights at every party, masked products, \
                keys bound to one batch and label noise",
-    phase: "training and scoring of a linear model over columns that different parties hold",
+    phase: "training and scoring of a linear model or of boosted trees over columns that different parties hold",
     guarantees: &[
         Guarantee {
             role: "aggregator",
@@ -118,6 +121,17 @@ pub const CARD: SecurityProperties = SecurityProperties {
             learns: "its own gradients, which tell of labels no more than the label noise lets \
                      through; which aligned rows have a label",
         },
+        Guarantee {
+            role: "tree owner",
+            learns: "with boosted trees, each party learns one sum with label noise for each leaf of its own trees, and \
+                     which rows have a label; the label holder also learns the other parties' summed score of every row \
+                     once, which in a job of two parties is the other party's own",
+        },
+        Guarantee {
+            role: "leaf summer",
+            learns: "with boosted trees, the last authority learns the sizes of unnamed leaves, over rows in an order \
+                     that it cannot link; the first of two authorities learns only sizes",
+        },
     ],
     utility: "exact: training equals training on the joined rows in fixed point to the bit; one upload \
               per party and batch, no traffic between parties",
@@ -131,6 +145,9 @@ pub const CARD: SecurityProperties = SecurityProperties {
         "the label holder and at least one authority do not collude",
         "at least one authority certifies no false keys of a party",
         "no passive party colludes with an authority: together they read the residuals",
+        "with boosted trees and one authority, no party colludes with it: together they read every row's leaf, and so \
+         the other parties' columns; with two authorities that takes both, but a party and the first one read the sum \
+         of the other parties' scores of every row during training",
         "at least k_min passive parties behind every opened score are honest",
         "parties follow the protocol: a false feature, score or gradient is not detected",
         "every store is durable and is not rolled back behind its process",
@@ -146,6 +163,26 @@ pub fn spec(manifest: &Manifest) -> Result<&VerticalSpec, Rejection> {
         Workload::Vertical(spec) => Ok(spec),
         _ => Err(Rejection::new(Code::BadManifest, "not a vertical job")),
     }
+}
+
+/// Returns the settings of a job of trees.
+///
+/// # Errors
+/// [`Code::BadManifest`] for any other job.
+pub fn tree_spec(manifest: &Manifest) -> Result<&VerticalTrees, Rejection> {
+    spec(manifest)?
+        .trees()
+        .ok_or_else(|| Rejection::new(Code::BadManifest, "the job's model is not boost"))
+}
+
+/// Returns the minimum number of passive parties in an epoch.
+pub(crate) fn passive_floor(manifest: &Manifest) -> u32 {
+    if spec(manifest).is_ok_and(VerticalSpec::has_lone_scores) { 1 } else { manifest.floor() }
+}
+
+/// Returns whether opened scores may reveal those of fewer than k_min + c parties.
+fn allows_lone(spec: &VerticalSpec) -> bool {
+    spec.lone_changes || spec.has_lone_scores()
 }
 
 /// The data set under which authorities keep account of the labels of a party. It is a function of the
@@ -164,6 +201,9 @@ pub fn label_account(holder: &Name) -> Name {
 pub fn label_charge(manifest: &Manifest) -> Option<Charge> {
     let Workload::Vertical(spec) = &manifest.workload else { return None };
     let LabelPrivacy::Noise { epsilon, delta } = spec.labels else { return None };
+    if !spec.needs_target() {
+        return None;
+    }
     let noise = NoiseSpec {
         unit: Unit::Record,
         mechanism: Mechanism::Gaussian,
@@ -191,6 +231,16 @@ pub(crate) fn passive<'a>(
     roster: &'a [RosterEntry],
 ) -> impl Iterator<Item = &'a RosterEntry> {
     roster.iter().filter(|entry| entry.party != spec.holder)
+}
+
+/// Returns the parties that upload in a batch, in order: all but its receiver.
+pub(crate) fn uploaders<'a>(
+    spec: &'a VerticalSpec,
+    roster: &'a [RosterEntry],
+    fields: &BatchFields,
+) -> impl Iterator<Item = &'a RosterEntry> + use<'a> {
+    let receiver = trees::receiver(spec, roster, fields);
+    roster.iter().filter(move |entry| entry.party != *receiver)
 }
 
 /// The label under which parties store their features, where a job has them sent once.
@@ -318,11 +368,10 @@ impl ScoreExposure {
     }
 
     /// As [`ScoreExposure::with`], for the passive parties of a roster.
-    pub(crate) fn over(
-        &self,
-        manifest: &Manifest,
-        mut rest: BTreeSet<Name>,
-    ) -> Result<Self, Rejection> {
+    ///
+    /// # Errors
+    /// As [`ScoreExposure::with`].
+    pub fn over(&self, manifest: &Manifest, mut rest: BTreeSet<Name>) -> Result<Self, Rejection> {
         let spec = spec(manifest)?;
         let mut groups = Vec::with_capacity(self.groups.len().saturating_add(1));
         for group in &self.groups {
@@ -336,7 +385,7 @@ impl ScoreExposure {
         groups.retain(|group| !group.is_empty());
         let least = manifest.k_min.saturating_add(manifest.colluders) as usize;
         let shown = Self { groups };
-        if !spec.lone_changes && shown.groups.iter().any(|group| group.len() < least) {
+        if !allows_lone(spec) && shown.groups.iter().any(|group| group.len() < least) {
             return Err(Rejection::new(
                 Code::BelowFloor,
                 format!(
@@ -362,7 +411,7 @@ impl ScoreExposure {
         let least = manifest.k_min.saturating_add(manifest.colluders) as usize;
         let lone =
             |group: &BTreeSet<Name>| (1..least).contains(&group.intersection(with_columns).count());
-        if spec(manifest)?.lone_changes || !self.groups.iter().any(lone) {
+        if allows_lone(spec(manifest)?) || !self.groups.iter().any(lone) {
             return Ok(());
         }
         Err(Rejection::new(
@@ -402,8 +451,8 @@ impl ScoreExposure {
             behind(&mut group.iter()) < least || (1..least).contains(&columns)
         };
         let few = behind(&mut passive(spec, roster).map(|entry| &entry.party))
-            < u64::from(manifest.floor());
-        if !holds(Check::Floor, !few && (spec.lone_changes || !self.groups.iter().any(lone))) {
+            < u64::from(passive_floor(manifest));
+        if !holds(Check::Floor, !few && (allows_lone(spec) || !self.groups.iter().any(lone))) {
             let why = "too few organisations besides the label holder's are behind these scores: parties of \
                        one organisation count once";
             return Err(Rejection::new(Code::BelowFloor, why));
@@ -426,7 +475,9 @@ pub fn check_epoch(
     }
     let blame = |code, why: &str| Rejection::new(code, why).blaming(Culprit::Aggregator);
     let spec = spec(manifest)?;
-    if open.epoch > spec.epochs || open.mix >= manifest.deadlines.max_attempts {
+    if open.epoch > spec.trees().map_or(spec.epochs, VerticalTrees::count)
+        || open.mix >= manifest.deadlines.max_attempts
+    {
         return Err(blame(Code::UnknownRound, "the job has no such epoch"));
     }
     let known = open.roster.iter().all(|entry| spec.block(&entry.party).is_some());
@@ -440,7 +491,7 @@ pub fn check_epoch(
         return Err(blame(Code::BadRoster, "the label holder is not in the roster"));
     }
     let members = u32::try_from(passive(spec, &open.roster).count()).unwrap_or(u32::MAX);
-    if !holds(Check::Floor, members >= manifest.floor()) {
+    if !holds(Check::Floor, members >= passive_floor(manifest)) {
         return Err(blame(
             Code::BelowFloor,
             "fewer passive parties than the minimum of max(quorum, k_min + colluders)",
@@ -453,6 +504,7 @@ pub fn check_epoch(
     if u64::from(open.rows) > spec.max_rows || trained.checked_add(scored) != Some(open.rows) {
         return Err(blame(Code::WrongLength, "more rows than the job allows, or a wrong split"));
     }
+    trees::check_rows(spec, &open)?;
     if trained < spec.batch {
         return Err(Rejection::new(
             Code::BelowFloor,
@@ -485,6 +537,9 @@ pub(crate) fn check_certificates(
 
 /// Rows of a batch of an epoch, or `None` when the epoch has no such batch.
 pub(crate) fn batch_rows(spec: &VerticalSpec, epoch: &EpochOpen, counter: u32) -> Option<u32> {
+    if let Some(trees) = spec.trees() {
+        return trees::step_rows(trees, epoch, counter);
+    }
     let (trained, scored) = epoch.split;
     let start = counter.checked_mul(spec.batch)?;
     if epoch.epoch < spec.epochs {
@@ -492,6 +547,15 @@ pub(crate) fn batch_rows(spec: &VerticalSpec, epoch: &EpochOpen, counter: u32) -
         return (end <= trained).then_some(spec.batch);
     }
     scored.checked_sub(start).filter(|left| *left > 0).map(|left| left.min(spec.batch))
+}
+
+/// Returns what a batch of an epoch is for.
+pub(crate) fn batch_purpose(spec: &VerticalSpec, epoch: &EpochOpen, counter: u32) -> BatchPurpose {
+    let trains = match spec.trees() {
+        Some(trees) => epoch.epoch.saturating_add(counter) < trees.count(),
+        None => epoch.epoch < spec.epochs,
+    };
+    if trains { BatchPurpose::Train } else { BatchPurpose::Score }
 }
 
 /// A batch opening of an epoch: V1, V3.
@@ -503,7 +567,7 @@ pub(crate) fn check_batch(
     let open = open.verify(&manifest.aggregator)?;
     let spec = spec(manifest)?;
     let fields = &open.fields;
-    let purpose = if epoch.epoch < spec.epochs { BatchPurpose::Train } else { BatchPurpose::Score };
+    let purpose = batch_purpose(spec, epoch, fields.counter);
     let right = !epoch.align
         && fields.manifest == epoch.manifest
         && fields.epoch == epoch.epoch
@@ -528,9 +592,10 @@ pub(crate) fn check_header(
 ) -> Result<Verified<SubmitHeader>, Rejection> {
     let claimed = header.peek()?;
     let spec = spec(manifest)?;
-    let entry = passive(spec, &epoch.roster)
-        .find(|entry| entry.party == claimed.party)
-        .ok_or_else(|| Rejection::new(Code::UnknownParty, "the sender is not in this epoch"))?;
+    let entry =
+        uploaders(spec, &epoch.roster, fields)
+            .find(|entry| entry.party == claimed.party)
+            .ok_or_else(|| Rejection::new(Code::UnknownParty, "the sender is not in this epoch"))?;
     let header = header.verify(&entry.verify)?;
     if !holds(Check::Label, header.label == *label) {
         return Err(Rejection::new(Code::WrongLabel, "the submission is for another label"));
@@ -543,7 +608,14 @@ pub(crate) fn check_header(
         let why = "the submission is of another job, epoch or scheme";
         return Err(blame(Rejection::new(Code::WrongLabel, why)));
     }
-    shape_of(spec, fields, &header.party, header.ciphertext.len).map_err(blame)?;
+    if spec.trees().is_none() {
+        shape_of(spec, fields, &header.party, header.ciphertext.len).map_err(blame)?;
+    } else if header.ciphertext.len != trees::pads::batch_bytes(fields.rows) as u64 {
+        return Err(blame(Rejection::new(
+            Code::WrongLength,
+            "not one word for each row of the batch",
+        )));
+    }
     Ok(header)
 }
 
@@ -560,7 +632,7 @@ pub(crate) fn check_members(
         .map(|header| check_header(manifest, epoch, expected, header))
         .collect::<Result<Vec<_>, _>>()
         .map_err(|rejection| rejection.blaming(Culprit::Aggregator))?;
-    let all = passive(spec(manifest)?, &epoch.roster).map(|entry| &entry.party);
+    let all = uploaders(spec(manifest)?, &epoch.roster, expected.0).map(|entry| &entry.party);
     if !holds(Check::Indicator, all.eq(members.iter().map(|header| &header.party))) {
         return Err(Rejection::new(
             Code::BadY,

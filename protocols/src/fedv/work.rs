@@ -38,7 +38,7 @@ pub struct Participant<'a> {
 }
 
 impl Participant<'_> {
-    fn seed(&self, domain: &str, parts: &[&[u8]]) -> Secret<[u8; 32]> {
+    pub(super) fn seed(&self, domain: &str, parts: &[&[u8]]) -> Secret<[u8; 32]> {
         let mut message = self.manifest.hash().0.to_vec();
         parts.iter().for_each(|part| message.extend_from_slice(part));
         self.identity.derive_seed(domain, &message)
@@ -48,6 +48,12 @@ impl Participant<'_> {
     #[must_use]
     pub fn weights_seed(&self) -> Secret<[u8; 32]> {
         self.seed("quorate/vertical-weights-seed/1", &[])
+    }
+
+    /// Returns the seed from which this party draws the job's tree `number`, whatever its attempt.
+    #[must_use]
+    pub fn tree_seed(&self, number: u32) -> Secret<[u8; 32]> {
+        self.seed("quorate/tree-seed/1", &[&number.to_le_bytes()])
     }
 
     /// The seed of the label noise of one batch, whatever its attempt.
@@ -91,7 +97,11 @@ impl Participant<'_> {
         self.pair(entry(roster, &spec(self.manifest)?.holder)?, entry(roster, passive)?)
     }
 
-    fn pair(&self, holder: &RosterEntry, other: &RosterEntry) -> Result<SharedKey, Rejection> {
+    pub(super) fn pair(
+        &self,
+        holder: &RosterEntry,
+        other: &RosterEntry,
+    ) -> Result<SharedKey, Rejection> {
         let peer = if *self.me == holder.party { other } else { holder };
         authority_pair(
             self.identity,
@@ -103,7 +113,7 @@ impl Participant<'_> {
         .map_err(|e| Rejection::new(Code::BadRoster, e.to_string()))
     }
 
-    const fn context(&self, label: Label) -> ProductContext {
+    pub(super) const fn context(&self, label: Label) -> ProductContext {
         ProductContext { label, suite: self.manifest.suite }
     }
 
@@ -611,7 +621,7 @@ pub struct PartyBatch<'a> {
     pub rows: &'a [u32],
 }
 
-/// The rows of an epoch, in batches.
+/// The rows of an epoch, in batches. A job of trees has two: the rows with a label, and those without.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Order {
     batches: Vec<Vec<u32>>,
@@ -637,6 +647,9 @@ impl Order {
                 Code::WrongLength,
                 "the rows to train on are not those announced",
             ));
+        }
+        if spec.trees().is_some() {
+            return Ok(Self { batches: vec![with, without] });
         }
         let size = spec.batch as usize;
         if open.epoch >= spec.epochs {
@@ -677,7 +690,10 @@ fn mixed(contributions: &[(Name, Hash, GroupKeyPart)]) -> Secret<[u8; 32]> {
     Secret::new(hash_parts("quorate/vertical-order/1", &[&parts]).0)
 }
 
-fn entry<'a>(roster: &'a [RosterEntry], party: &Name) -> Result<&'a RosterEntry, Rejection> {
+pub(super) fn entry<'a>(
+    roster: &'a [RosterEntry],
+    party: &Name,
+) -> Result<&'a RosterEntry, Rejection> {
     roster
         .iter()
         .find(|entry| entry.party == *party)

@@ -9,10 +9,11 @@ use super::{
     Column, ColumnPart, MAX_NAME_BYTES, Schema, WorkloadDefinition, WorkloadError, distinct, real,
     within,
 };
+use crate::json::Hex32;
 use crate::wire::{MAX_MESSAGE_BYTES, Name};
 
 pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
-    summary: "A linear model over columns that different parties hold",
+    summary: "A linear model or boosted trees over columns that different parties hold",
     python_class: "Vertical",
     python_method: "vertical",
     examples: &[example!("vertical")],
@@ -22,6 +23,9 @@ blocks. The minimum number of contributors does not count the label holder, so i
 
 `round_timeout_seconds` applies to each batch and to the alignment of rows. `straggler_grace_seconds` is the time to
 wait for missing parties before an epoch begins without them.
+
+With `model = { boost = {} }`, the parties train [boosted trees](vertical-trees.md). Such a job has one or two authorities,
+and none of the keys that are marked as keys of linear models.
 
 `[privacy]` is rejected, because the key `labels` sets the noise.
 ",
@@ -65,7 +69,7 @@ impl Block {
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum TargetKind {
     /// A number y, used as (y - `offset`) / `scale`. Both values are public, so do not compute them from the labels.
-    /// Limits: requires the model `"linear"`.
+    /// Limits: requires the model `"linear"` or `boost`.
     Real {
         /// Approximate mean. Limits: -10^15 to 10^15.
         offset: f64,
@@ -110,6 +114,86 @@ pub enum VerticalModel {
     Svm,
     /// A linear model that can cut numbers into bins, and select its features once.
     Additive(AdditiveModel),
+    /// Boosted trees, for two classes or a number. Each party draws trees on its own columns.
+    Boost(VerticalTrees),
+}
+
+/// Boosted trees over the columns of different parties.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct VerticalTrees {
+    /// Number of trees of all parties together. For a rare class, take 300. Default: `100`. Limits: the number of blocks
+    /// plus 1, to 10,000.
+    pub trees: u32,
+    /// Number of levels of splits. Default: `6`. Limits: 1 to 8.
+    pub depth: u32,
+    /// Factor by which each tree is scaled. Default: `0.1`. Limits: 10^-6 to 1.
+    pub learning_rate: f64,
+    /// Number of rows that is added to each leaf, which shrinks small leaves. Default: `1.0`. Limits: 0 to 10^6.
+    pub l2: f64,
+    /// Minimum number of labelled rows in a leaf. Default: `20`. Limits: 4 to 100,000.
+    pub min_rows: u32,
+    /// Fraction of the labelled rows that each tree uses. A tree uses at most 750,000 rows. Default: `1.0`. Limits: 0.01
+    /// to 1.
+    #[serde(alias = "subsample")]
+    pub row_share: f64,
+    /// Whether the label holder may see the only other party's score of each row. That party must also agree with
+    /// `--seen-alone`. Default: `false`. Limits: must be `true` exactly if there are two blocks.
+    pub lone_scores: bool,
+    /// Id of an earlier job. This job then trains nothing, and scores all common rows with that job's trees. Limits: the
+    /// same blocks, label holder and target as in that job.
+    #[schema(value_type = Option<String>)]
+    pub trees_of: Option<Hex32>,
+}
+
+impl Default for VerticalTrees {
+    fn default() -> Self {
+        Self {
+            trees: 100,
+            depth: 6,
+            learning_rate: 0.1,
+            l2: 1.0,
+            min_rows: 20,
+            row_share: 1.0,
+            lone_scores: false,
+            trees_of: None,
+        }
+    }
+}
+
+impl VerticalTrees {
+    /// Returns the number of trees that this job grows.
+    #[must_use]
+    pub const fn count(&self) -> u32 {
+        if self.trees_of.is_some() { 0 } else { self.trees }
+    }
+
+    fn check(&self, spec: &VerticalSpec) -> Result<(), WorkloadError> {
+        let reals = [spec.l2, spec.selection, spec.learning_rate, spec.momentum];
+        if reals != [0.0; 4] || spec.epochs != 0 || spec.batch != 0 || spec.static_features {
+            return Err(WorkloadError::Missing(
+                "epochs, batch, momentum, selection and static_features belong to linear models; remove them, and set \
+                 learning_rate and l2 inside model.boost",
+            ));
+        }
+        if spec.outputs() > 1 {
+            return Err(WorkloadError::Missing(
+                "model.boost requires two classes or a number; for more classes, use the model \"softmax\"",
+            ));
+        }
+        if self.lone_scores != (spec.blocks.len() == 2) {
+            return Err(WorkloadError::Parties(
+                "with two parties, the label holder sees the other party's score of each row; set \
+                 model.boost.lone_scores = true exactly if there are two blocks",
+            ));
+        }
+        within("trees", u64::from(self.trees), spec.blocks.len() as u64 + 1, 10_000)?;
+        within("depth", u64::from(self.depth), 1, 8)?;
+        within("min_rows", u64::from(self.min_rows), 4, 100_000)?;
+        real("learning_rate", self.learning_rate, 1e-6, 1.0)?;
+        real("l2", self.l2, 0.0, 1e6)?;
+        real("subsample", self.row_share, 0.01, 1.0)
+    }
 }
 
 /// The loss of an [`AdditiveModel`].
@@ -159,7 +243,7 @@ impl VerticalModel {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct VerticalSpec {
-    /// The columns of each party. Limits: 3 to 64 blocks, sorted by party; at most 16,384 features in total.
+    /// The columns of each party. Limits: 3 to 64 blocks, or 2 with `lone_scores`, sorted by party; at most 16,384 features in total.
     pub blocks: Vec<Block>,
     /// Name of the party that holds the labels. Limits: the party of one block.
     #[serde(alias = "label_holder")]
@@ -182,13 +266,18 @@ pub struct VerticalSpec {
     /// noise, use it together with `model.additive.select_after`. Default: `0.0`. Limits: 0 to 10^6; must be 0 with `static_features`.
     #[serde(default)]
     pub selection: f64,
-    /// Number of passes over the rows. Limits: 1 to 10,000.
+    /// Number of passes over the rows. Linear models require it. Limits: 1 to 10,000.
+    #[serde(default)]
     pub epochs: u32,
-    /// Number of rows in a batch. Limits: at least 4 per feature of the widest party without labels; at most 16,384.
+    /// Number of rows in a batch. Linear models require it. Limits: at least 4 per feature of the widest party without
+    /// labels; at most 16,384.
+    #[serde(default)]
     pub batch: u32,
-    /// Step size. Limits: 10^-6 to 1,000.
+    /// Step size. Linear models require it. Limits: 10^-6 to 1,000.
+    #[serde(default)]
     pub learning_rate: f64,
-    /// Fraction of the previous step that the next step keeps. Limits: 0 to 0.999.
+    /// Fraction of the previous step that the next step keeps, in linear models. Default: `0.0`. Limits: 0 to 0.999.
+    #[serde(default)]
     pub momentum: f64,
     /// How the labels are hidden from the other parties. Default: `{ noise = { epsilon = 4.0, delta = 1e-5 } }`.
     #[serde(default = "default_labels")]
@@ -235,6 +324,27 @@ impl VerticalSpec {
     #[must_use]
     pub fn features(&self) -> u64 {
         self.blocks.iter().map(|block| self.count_features(block)).sum()
+    }
+
+    /// Returns the settings of the trees, if the model is boosted trees.
+    #[must_use]
+    pub const fn trees(&self) -> Option<&VerticalTrees> {
+        match &self.model {
+            VerticalModel::Boost(trees) => Some(trees),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the label holder's table must have the target. A job that only scores rows needs none.
+    #[must_use]
+    pub fn needs_target(&self) -> bool {
+        self.trees().is_none_or(|trees| trees.trees_of.is_none())
+    }
+
+    /// Returns whether the label holder may see the scores of the only other party.
+    #[must_use]
+    pub fn has_lone_scores(&self) -> bool {
+        self.trees().is_some_and(|trees| trees.lone_scores)
     }
 
     /// Returns the number of bins of each number, if the model cuts numbers into bins.
@@ -289,6 +399,24 @@ impl VerticalSpec {
     }
 
     pub(super) fn tells(&self) -> String {
+        if let Some(trees) = self.trees() {
+            let training = match trees.trees_of {
+                Some(job) => format!("with the trees of job {job}"),
+                None => format!(
+                    "to each party, sums over the leaves of its own trees for {:?}; then",
+                    self.target
+                ),
+            };
+            let whose = if trees.lone_scores {
+                "the other party's own"
+            } else {
+                "the other parties' summed"
+            };
+            return format!(
+                "which rows all parties have in common; {training} {whose} score of every such row, to {}",
+                self.holder
+            );
+        }
         format!(
             "which rows all parties have in common; then a model of {:?} over all parties' columns, held by {}",
             self.target, self.holder
@@ -296,7 +424,8 @@ impl VerticalSpec {
     }
 
     pub(super) fn check(&self) -> Result<(), WorkloadError> {
-        within("blocks", self.blocks.len() as u64, 3, MAX_BLOCKS as u64)?;
+        let least = if self.trees().is_some() { 2 } else { 3 };
+        within("blocks", self.blocks.len() as u64, least, MAX_BLOCKS as u64)?;
         if !self.blocks.is_sorted_by(|a, b| a.party < b.party) {
             return Err(WorkloadError::Name("a block out of order"));
         }
@@ -330,12 +459,21 @@ impl VerticalSpec {
         if let TargetKind::Real { offset, scale } = self.target_kind {
             real("target_kind.offset", offset, -1e15, 1e15)?;
             real("target_kind.scale", scale, 1e-15, 1e15)?;
-            if !matches!(self.model.loss(), VerticalModel::Linear) {
+            if !matches!(self.model.loss(), VerticalModel::Linear | VerticalModel::Boost(_)) {
                 return Err(WorkloadError::Real(
                     "a real target takes a linear model, the others classes:",
                 ));
             }
         }
+        if let LabelPrivacy::Noise { epsilon, delta } = self.labels {
+            real("labels.epsilon", epsilon, 1e-3, 1e3)?;
+            real("labels.delta", delta, 1e-12, 1e-3)?;
+        }
+        within("max_rows", self.max_rows, 1, MAX_VERTICAL_ROWS)?;
+        self.trees().map_or_else(|| self.check_linear(), |trees| trees.check(self))
+    }
+
+    fn check_linear(&self) -> Result<(), WorkloadError> {
         real("l2", self.l2, 0.0, 1e6)?;
         real("selection", self.selection, 0.0, 1e6)?;
         if let Some(batches) = self.select_after() {
@@ -363,11 +501,6 @@ impl VerticalSpec {
             u64::from(MAX_BATCH),
         )?;
         real("learning_rate", self.learning_rate, 1e-6, 1e3)?;
-        real("momentum", self.momentum, 0.0, 0.999)?;
-        if let LabelPrivacy::Noise { epsilon, delta } = self.labels {
-            real("labels.epsilon", epsilon, 1e-3, 1e3)?;
-            real("labels.delta", delta, 1e-12, 1e-3)?;
-        }
-        within("max_rows", self.max_rows, 1, MAX_VERTICAL_ROWS)
+        real("momentum", self.momentum, 0.0, 0.999)
     }
 }

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::fedv::align::align_label;
 use crate::fedv::messages::{Commit, EpochOpen, Ready, SeedShare};
-use crate::fedv::{batch_rows, passive, spec};
+use crate::fedv::{batch_rows, passive, passive_floor, spec, trees};
 use crate::job::{Outcome, RosterEntry};
 use crate::machine::{AuditEvent, Context, Output};
 use crate::rejection::{Code, Culprit, Rejection};
@@ -94,7 +94,7 @@ impl VerticalAggregatorJob {
             roster.retain(|entry| entry.party == spec.holder || self.shown.has(&entry.party));
         }
         let passives = u32::try_from(passive(spec, &roster).count()).unwrap_or(u32::MAX);
-        if passives < self.charter.manifest.floor()
+        if passives < passive_floor(&self.charter.manifest)
             || self.shown.with(&self.charter.manifest, &roster).is_err()
         {
             return Vec::new();
@@ -119,6 +119,11 @@ impl VerticalAggregatorJob {
             split,
             trained: rows.map_or(Hash([0; 32]), |rows| rows.trained),
         };
+        if !open.align
+            && let Err(rejection) = trees::check_rows(spec, &open)
+        {
+            return self.finish(Outcome::Failed(rejection));
+        }
         if !open.align && split.0 < spec.batch {
             let why = format!(
                 "{} common rows have a label, and one batch takes {}: lower batch, or add rows",
@@ -185,7 +190,7 @@ impl VerticalAggregatorJob {
     /// Why the parties' common rows are not enough to train on, if they are not.
     pub(super) fn too_few_rows(&self, epoch: &Epoch, rows: u64) -> Option<Rejection> {
         let batch = spec(&self.charter.manifest).map_or(0, |spec| spec.batch);
-        if rows >= u64::from(batch) {
+        if rows >= u64::from(batch.max(1)) {
             return None;
         }
         let names: Vec<&str> = epoch.open.roster.iter().map(|entry| entry.party.as_str()).collect();

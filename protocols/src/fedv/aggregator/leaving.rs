@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{
     Aligning, Epoch, FrozenBatch, VerticalAggregatorJob, VerticalAggregatorOutput, VerticalPhase,
 };
-use crate::fedv::spec;
+use crate::fedv::{passive_floor, spec};
 use crate::job::Outcome;
 use crate::machine::{AuditEvent, Context, Output};
 use crate::rejection::{Code, Rejection};
@@ -97,7 +97,8 @@ impl VerticalAggregatorJob {
     fn can_open_over(&self, parties: BTreeSet<Name>) -> bool {
         let known = parties.iter().filter(|party| self.shown.has(party)).cloned().collect();
         [parties, known].into_iter().any(|parties: BTreeSet<Name>| {
-            u32::try_from(parties.len()).unwrap_or(u32::MAX) >= self.charter.manifest.floor()
+            u32::try_from(parties.len()).unwrap_or(u32::MAX)
+                >= passive_floor(&self.charter.manifest)
                 && self.shown.over(&self.charter.manifest, parties).is_ok()
         })
     }
@@ -106,7 +107,7 @@ impl VerticalAggregatorJob {
         format!(
             "the job needs its label holder {} and {} others",
             spec.holder,
-            self.charter.manifest.floor()
+            passive_floor(&self.charter.manifest)
         )
     }
 
@@ -125,9 +126,12 @@ impl VerticalAggregatorJob {
         self.waiting_since_ms.saturating_add(limits.collect_ms.saturating_mul(times))
     }
 
-    /// Whether a frozen batch waits for the label holder, not for an authority.
+    /// Whether a frozen batch waits for its receiver, not for an authority.
     pub(super) fn waits_for_holder(&self, bound: &FrozenBatch) -> bool {
         let authorities = self.charter.manifest.authorities.len();
+        if self.is_tree(&bound.batch) {
+            return bound.asks.len() < authorities || bound.score_keys.len() == authorities;
+        }
         bound.score_keys.len() == authorities && bound.product_keys.len() == bound.asks.len()
     }
 

@@ -20,6 +20,7 @@ mod leaving;
 mod opening;
 mod status;
 mod submissions;
+mod trees;
 
 use std::collections::BTreeMap;
 
@@ -312,7 +313,7 @@ impl VerticalAggregatorJob {
             }
             VerticalPhase::Gathering(None) => Some(self.patience_ends_ms()),
             VerticalPhase::Bound(bound) if self.waits_for_holder(bound) => {
-                Some(self.patience_ends_ms())
+                Some(self.receiver_deadline_ms(bound))
             }
             VerticalPhase::Mixing(epoch) => Some(epoch.until_ms),
             // Once all tags are there, nobody is waited for.
@@ -367,11 +368,14 @@ impl VerticalAggregatorJob {
                 VerticalMessage::Commit(commit) => self.commit(&commit),
                 VerticalMessage::SeedShare(share) => self.seed_share(cx, &share),
                 VerticalMessage::ScoreKey(key) => self.score_key(cx, &key),
+                VerticalMessage::ProductAsk(ask) if self.has_trees() => self.leaf_ask(&ask),
+                VerticalMessage::Scored(done) if self.has_trees() => self.step_done(cx, &done),
                 VerticalMessage::ProductAsk(ask) => self.product_ask(&ask),
                 VerticalMessage::ProductKey(key) => self.product_key(cx, &key),
                 VerticalMessage::Gradient(gradient) => self.gradient(cx, &gradient),
                 VerticalMessage::Scored(scored) => self.scored(cx, &scored),
                 VerticalMessage::ScoreAsk(_)
+                | VerticalMessage::Leaves(_)
                 | VerticalMessage::Evaluate(_)
                 | VerticalMessage::Evaluated { .. } => {
                     Err(Rejection::new(Code::WrongState, "no message for an aggregator"))
@@ -488,7 +492,7 @@ impl VerticalAggregatorJob {
                 }
             }
             VerticalPhase::Bound(bound) if self.waits_for_holder(bound) => {
-                Ok(self.lose_patience(cx))
+                Ok(self.give_up_receiver(cx))
             }
             VerticalPhase::Mixing(epoch) if cx.now_ms >= epoch.until_ms => {
                 let late: Vec<Name> = epoch

@@ -12,7 +12,7 @@ use super::{
 use crate::fedv::messages::{
     BatchFields, BatchOpen, BatchPurpose, BatchScored, Gradient, ProductAsk, ProductKey, ScoreKey,
 };
-use crate::fedv::{batch_rows, spec};
+use crate::fedv::{batch_purpose, batch_rows, spec};
 use crate::job::{Outcome, roster_root};
 use crate::machine::{AuditEvent, Context, Output};
 use crate::rejection::{Code, Culprit, Rejection};
@@ -163,8 +163,7 @@ impl VerticalAggregatorJob {
         let Some(rows) = batch_rows(spec, &epoch.open, counter) else {
             return self.end_epoch(cx);
         };
-        let purpose =
-            if epoch.open.epoch < spec.epochs { BatchPurpose::Train } else { BatchPurpose::Score };
+        let purpose = batch_purpose(spec, &epoch.open, counter);
         let fields = BatchFields {
             manifest: self.charter.hash,
             epoch: epoch.open.epoch,
@@ -206,7 +205,7 @@ impl VerticalAggregatorJob {
         let next = fields.counter.saturating_add(1);
         let more = spec(&self.charter.manifest)
             .is_ok_and(|spec| batch_rows(spec, &batch.epoch.open, next).is_some());
-        if more && self.lacks(&batch.epoch) {
+        if more && (self.lacks(&batch.epoch) || self.has_returnee(&batch)) {
             // Who left while the batch was opened is not waited for in the next.
             outputs.extend(self.cut_short(cx, &BatchFields { counter: next, ..fields }, &[]));
             return outputs;
@@ -224,6 +223,9 @@ impl VerticalAggregatorJob {
         fields: &BatchFields,
         late: &[Name],
     ) -> Vec<VerticalAggregatorOutput> {
+        if self.has_trees() {
+            return self.change_roster(cx, fields, late);
+        }
         let mut outputs = self.leave_out(late);
         if fields.purpose == BatchPurpose::Train {
             outputs.extend(self.end_epoch(cx));

@@ -11,7 +11,7 @@ use super::{
     VerticalPhase, VerticalStatus,
 };
 use crate::fedv::messages::{VerticalMessage, VerticalPartyView};
-use crate::fedv::{features_label, passive, spec};
+use crate::fedv::{features_label, spec, trees, uploaders};
 use crate::job::RosterEntry;
 use crate::machine::{Output, Peer};
 use crate::wire::Name;
@@ -70,6 +70,9 @@ impl VerticalAggregatorJob {
             outputs: spec.outputs(),
         };
         let tags = spec.max_rows.saturating_mul(TAG_BYTES as u64);
+        if spec.trees().is_some() {
+            return tags.max(trees::MAX_TREE_BYTES as u64);
+        }
         let stored = match spec.static_features {
             true => spec.max_rows.saturating_mul(widest).saturating_mul(8),
             false => 0,
@@ -119,7 +122,7 @@ impl VerticalAggregatorJob {
             VerticalPhase::Bound(bound) => (
                 "opening",
                 names(&bound.batch.epoch.open.roster),
-                spec(&self.charter.manifest).map_or(Vec::new(), |spec| vec![spec.holder.clone()]),
+                self.receiver(&bound.batch).into_iter().cloned().collect(),
             ),
             VerticalPhase::Finished(_) => ("finished", active(), Vec::new()),
         };
@@ -146,6 +149,9 @@ impl VerticalAggregatorJob {
         let Ok(spec) = spec(&self.charter.manifest) else { return 0 };
         let holder = self.parties.get(&spec.holder).and_then(|joined| joined.ready.as_deref());
         let (trained, scored) = holder.and_then(|rows| rows.split).unwrap_or_default();
+        if let Some(settings) = spec.trees() {
+            return trees::count_steps(settings, trained.saturating_add(scored));
+        }
         let of_epoch = trained / spec.batch.max(1);
         of_epoch.saturating_mul(spec.epochs).saturating_add(scored.div_ceil(spec.batch.max(1)))
     }
@@ -161,7 +167,9 @@ impl VerticalAggregatorJob {
         let missing = |entry: &&RosterEntry| !batch.headers.contains_key(&entry.party);
         spec(&self.charter.manifest)
             .into_iter()
-            .flat_map(move |spec| passive(spec, &batch.epoch.open.roster).filter(missing))
+            .flat_map(move |spec| {
+                uploaders(spec, &batch.epoch.open.roster, &batch.open.fields).filter(missing)
+            })
             .map(|entry| &entry.party)
     }
 
@@ -175,6 +183,9 @@ impl VerticalAggregatorJob {
         let names = self.charter.manifest.authorities.iter().map(|authority| &authority.name);
         match &self.phase {
             VerticalPhase::Registering => self.charter.registrations(),
+            VerticalPhase::Bound(bound) if self.is_tree(&bound.batch) => {
+                self.leaf_request(bound).into_iter().collect()
+            }
             VerticalPhase::Bound(bound) => {
                 let scores = names
                     .clone()
@@ -206,7 +217,6 @@ impl VerticalAggregatorJob {
     #[must_use]
     pub fn view(&self, party: &Name) -> VerticalPartyView {
         let mut view = VerticalPartyView::default();
-        let holder = spec(&self.charter.manifest).is_ok_and(|spec| spec.holder == *party);
         view.gradient = self.parties.get(party).and_then(|joined| joined.gradient.clone());
         let ready = self.parties.get(party).is_some_and(|joined| joined.ready.is_some());
         let epoch = match (&self.phase, &self.aligned) {
@@ -252,10 +262,9 @@ impl VerticalAggregatorJob {
             VerticalPhase::Bound(bound) => {
                 view.batch = Some(bound.batch.open.signed().clone());
                 let authorities = self.charter.manifest.authorities.len();
-                if holder {
+                if self.receiver(&bound.batch) == Some(party) {
                     view.freeze = Some(bound.freeze.signed().clone());
-                    if bound.score_keys.len() == authorities {
-                        let keys = bound.score_keys.values();
+                    if let Some(keys) = self.receiver_keys(bound) {
                         view.score_keys = keys.map(|key| key.signed().clone()).collect();
                     }
                     if bound.product_keys.len() == authorities {

@@ -151,7 +151,10 @@ impl VerticalAggregatorJob {
             return Ok(outputs);
         }
         let batch = batch.clone();
-        self.shown = self.shown.with(&self.charter.manifest, &batch.epoch.open.roster)?;
+        // A tree opens no row.
+        if !self.is_tree(&batch) {
+            self.shown = self.shown.with(&self.charter.manifest, &batch.epoch.open.roster)?;
+        }
         let freeze = BatchFreeze {
             epoch: batch.epoch.open.signed().clone(),
             open: batch.open.signed().clone(),

@@ -11,6 +11,7 @@
 mod batch;
 mod epoch;
 mod requests;
+pub mod trees;
 
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{Label, Nonce};

@@ -1,0 +1,219 @@
+//! An authority in a job of [trees](crate::fedv::trees): it relays pads, sums them by leaf, or releases a key for scores.
+
+use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_crypto::secret::Secret;
+use quorate_crypto::sum::Label;
+use zeroize::Zeroizing;
+
+use super::{Issued, VerticalAuthorityJob, VerticalAuthorityOutput, reply};
+use crate::checks::{Check, holds};
+use crate::fedv::messages::{BatchFreeze, BatchPurpose, LeafRequest, ScoreKey, VerticalMessage};
+use crate::fedv::trees::pads::{self, PadUse, RelayOrder, batch_bytes, to_bytes, to_word};
+use crate::fedv::trees::{leaf_noise, receiver, residual_bits, step};
+use crate::fedv::work::entry;
+use crate::fedv::{
+    ScoreExposure, authority_pair, epoch_charge, label_charge, seal, seal_info, spec, tree_spec,
+};
+use crate::job::RosterEntry;
+use crate::machine::{AuditEvent, Context, Output};
+use crate::rejection::{Code, Culprit, Rejection};
+use crate::round::authority::Directory;
+use crate::wire::message::Message;
+use crate::wire::{Name, Signed};
+
+impl VerticalAuthorityJob {
+    /// Answers for one step: with `leaves` for a tree, and without for rows that are scored.
+    pub(super) fn tree_key(
+        &mut self,
+        cx: &mut Context<'_>,
+        directory: &dyn Directory,
+        freeze: &Signed<BatchFreeze>,
+        leaves: Option<&LeafRequest>,
+    ) -> Result<Vec<VerticalAuthorityOutput>, Rejection> {
+        let (spec, trees) = (spec(&self.manifest)?, tree_spec(&self.manifest)?);
+        // T1, T5
+        let issued = self.check_freeze(directory, freeze)?;
+        let (fields, roster) = (issued.open.fields, &issued.epoch.roster);
+        if leaves.is_some() != (fields.purpose == BatchPurpose::Train) {
+            return Err(Rejection::new(
+                Code::WrongState,
+                "a tree opens by leaf, and only scores open by row",
+            )
+            .blaming(Culprit::Aggregator));
+        }
+        let owner = entry(roster, receiver(spec, roster, &fields))?;
+        let request = leaves.map_or_else(|| freeze.hash(), |leaves| leaves.ask.hash());
+        // T2, T4
+        let last = self.issued.as_ref();
+        let is_repeated = last.is_some_and(|last| last.freeze.signed() == freeze)
+            && holds(Check::OneShare, self.stored.get(&owner.party) == Some(&request));
+        let is_later = last.is_none_or(|last| step(&fields) > step(&last.open.fields));
+        if !is_repeated && !holds(Check::OneOpening, is_later) {
+            return Err(Rejection::new(
+                Code::LabelUsed,
+                "a key of this step, or of a later one, was released",
+            ));
+        }
+        let mut with_trees = self.with_columns.clone();
+        if trees.trees_of.is_some() {
+            with_trees.extend(issued.members.iter().map(|header| header.party.clone()));
+        }
+        // A tree opens no row, so only scores count towards what the label holder can subtract.
+        let before = if leaves.is_some() { ScoreExposure::default() } else { self.shown.clone() };
+        let shown = before.with(&self.manifest, roster)?;
+        let behind = match leaves {
+            Some(_) => roster.iter().map(|entry| entry.party.clone()).collect(),
+            None => with_trees.clone(),
+        };
+        shown.check_organisations(&self.manifest, directory, roster, &behind)?;
+        let sealed = match leaves {
+            Some(leaves) => self.answer_tree(cx, &issued, owner, leaves)?,
+            None => {
+                let info = seal_info("score-key", &issued.label.0, &self.me, &owner.party);
+                seal(cx.identity, &owner.exchange, &info, &self.sum_pads(cx, &issued)?)?
+            }
+        };
+        let key = ScoreKey {
+            authority: self.me.clone(),
+            label: issued.label,
+            freeze: freeze.hash(),
+            sealed,
+        };
+        let key = reply(Message::Vertical(VerticalMessage::ScoreKey(
+            Signed::sign(key, cx.identity).signed().clone(),
+        )));
+        if is_repeated {
+            return Ok(vec![key]);
+        }
+        let what = if leaves.is_some() { "leaves.released" } else { "scores.released" };
+        let note = format!("batch {} for {}", fields.counter, owner.party);
+        let mut outputs =
+            vec![Output::Log(AuditEvent::of(what, fields.epoch, fields.attempt, note))];
+        // The aggregator chooses the first step that arrives here, which need not begin an epoch.
+        let charge = if last.is_none() {
+            label_charge(&self.manifest)
+        } else {
+            epoch_charge(&self.manifest, &fields)
+        };
+        outputs.extend(charge.map(Output::Charge));
+        outputs.push(key);
+        if leaves.is_some() {
+            with_trees.insert(owner.party.clone());
+        } else {
+            self.shown = shown;
+        }
+        self.with_columns = with_trees;
+        self.stored.insert(owner.party.clone(), request);
+        self.issued = Some(issued);
+        Ok(outputs)
+    }
+
+    /// Returns the sum of the pads that this authority shares with the uploaders.
+    fn sum_pads(&self, cx: &Context<'_>, issued: &Issued) -> Result<Zeroizing<Vec<u8>>, Rejection> {
+        let mut sum = Zeroizing::new(vec![0; batch_bytes(issued.open.fields.rows)]);
+        for header in &issued.members {
+            let member = entry(&issued.epoch.roster, &header.party)?;
+            let own = (&self.me, cx.identity.exchange_key());
+            let key = authority_pair(cx.identity, &member.exchange, &self.manifest, own, member)
+                .map_err(|error| Rejection::new(Code::BadRoster, error.to_string()))?;
+            pads::apply(&self.context(issued.label), PadUse::Pad, (&key, header.nonce), &mut sum)?;
+        }
+        Ok(sum)
+    }
+
+    /// Returns the relay for the second authority, or the noised sums of pads for the owner.
+    fn answer_tree(
+        &self,
+        cx: &mut Context<'_>,
+        issued: &Issued,
+        owner: &RosterEntry,
+        request: &LeafRequest,
+    ) -> Result<Vec<u8>, Rejection> {
+        let (spec, trees) = (spec(&self.manifest)?, tree_spec(&self.manifest)?);
+        let (label, rows) = (&issued.label, issued.open.fields.rows);
+        // T2
+        let ask = request.ask.verify(&owner.verify)?;
+        if ask.authority != self.me || ask.label != *label {
+            return Err(Rejection::new(
+                Code::WrongLabel,
+                "the request is for another authority or tree",
+            ));
+        }
+        let malformed = |why: &str| {
+            Rejection::new(Code::Malformed, why).blaming(Culprit::Party(owner.party.clone()))
+        };
+        let plain = self.open_sealed(cx, ("leaf-ask", label, &owner.party), &ask.sealed);
+        let plain = plain.ok_or_else(|| malformed("the request does not open"))?;
+        let relayed;
+        let own;
+        let pads: &[u8] = match self.manifest.authorities.as_slice() {
+            [first, second] if first.name == self.me => {
+                let seed = <&[u8; 32]>::try_from(plain.expose().as_slice());
+                let seed = seed.map_err(|_| malformed("the request holds no seed"))?;
+                let relay = RelayOrder::new(Some(seed), rows).reorder(&self.sum_pads(cx, issued)?);
+                let info = seal_info("leaf-relay", &label.0, &self.me, &second.name);
+                return seal(cx.identity, &second.exchange, &info, &relay);
+            }
+            [first, _] => {
+                // T5
+                let missing = || {
+                    Rejection::new(
+                        Code::NotFrozen,
+                        "the first authority's relay of this tree is missing",
+                    )
+                };
+                let relay = request.relay.as_ref().ok_or_else(missing)?.verify(&first.verify)?;
+                let plain = self.open_sealed(cx, ("leaf-relay", label, &first.name), &relay.sealed);
+                let fits = |plain: &Secret<Vec<u8>>| {
+                    relay.freeze == issued.freeze.hash()
+                        && plain.expose().len() == batch_bytes(rows)
+                };
+                relayed = plain.filter(fits).ok_or_else(missing)?;
+                relayed.expose()
+            }
+            _ => {
+                own = self.sum_pads(cx, issued)?;
+                &own
+            }
+        };
+        // T3
+        let (leaves, count) = (plain.expose(), 1usize << trees.depth);
+        let mut sizes = [0u32; 256];
+        for leaf in leaves {
+            if let Some(size) = sizes.get_mut(usize::from(*leaf)) {
+                *size += 1;
+            }
+        }
+        if leaves.len() != rows as usize || sizes.iter().skip(count).any(|size| *size > 0) {
+            return Err(malformed("the request does not name one leaf of the tree for each row"));
+        }
+        if !holds(Check::Floor, sizes.iter().all(|size| *size == 0 || *size >= trees.min_rows)) {
+            let why = format!("a leaf has fewer than {} rows (min_rows)", trees.min_rows);
+            return Err(
+                Rejection::new(Code::BelowFloor, why).blaming(Culprit::Party(owner.party.clone()))
+            );
+        }
+        let seed = if holds(Check::SameValues, false) { fresh_hash(cx) } else { ask.hash() };
+        let noise = leaf_noise(cx.identity, spec, &seed, (count, residual_bits(spec, rows)?))?;
+        let mut sums = pads::sum_leaves(pads, leaves, count);
+        sums.iter_mut()
+            .zip(noise.iter())
+            .for_each(|(sum, noise)| *sum = sum.wrapping_sub(to_word(*noise)));
+        let info = seal_info("leaf-key", &label.0, &self.me, &owner.party);
+        seal(cx.identity, &owner.exchange, &info, &to_bytes(sums.len(), sums.iter().copied()))
+    }
+
+    fn open_sealed(
+        &self,
+        cx: &Context<'_>,
+        (kind, label, from): (&str, &Label, &Name),
+        sealed: &[u8],
+    ) -> Option<Secret<Vec<u8>>> {
+        cx.identity.open_sealed(&seal_info(kind, &label.0, from, &self.me).0, sealed)
+    }
+}
+
+/// Returns a random hash, with which the mutant `SameValues` draws new noise for a repeated request.
+fn fresh_hash(cx: &mut Context<'_>) -> Hash {
+    hash_parts("quorate/leaf-noise/1", &[&cx.rng.next_u64().to_le_bytes()])
+}

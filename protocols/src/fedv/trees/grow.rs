@@ -1,0 +1,358 @@
+//! Draws a tree on a party's own columns without a label, and sets its leaves from noised sums.
+//!
+//! The rules are those of "Drawing a tree" and "Leaf values" in `docs/vertical-trees.md`.
+
+use rand_chacha::ChaCha20Rng;
+use rand_core::Rng as _;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use crate::workload::VerticalTrees;
+
+/// Fractional bits of scores and leaf values.
+pub const LEAF_BITS: u32 = 30;
+/// The score 1.
+pub const LEAF_ONE: f64 = (1u64 << LEAF_BITS) as f64;
+
+/// Attempts to split a node.
+const TRIES: usize = 4;
+/// Rows of a node from which a quantile is taken. Aligned rows are in a pseudorandom order.
+const SAMPLE: usize = 2048;
+/// Leaves of a tree that cuts a single number.
+const NUMBER_LEAVES: u32 = 12;
+/// Leaves of a tree that cuts a single category. A path then has at most 8 distinct features.
+const LEVEL_LEAVES: u32 = 9;
+/// Share of a column's importance that remains after each of the party's trees.
+const DECAY: f64 = 0.95;
+/// Assumed variance of the true mean residual of a leaf. A leaf shrinks where the noise outweighs it.
+const LEAF_VARIANCE: f64 = 0.01;
+
+/// One column of a party, over the aligned rows.
+pub struct TreeColumn {
+    /// Whether the values are the numbers of levels.
+    pub is_category: bool,
+    /// One value per row. A missing number is negative infinity.
+    pub values: Zeroizing<Vec<f32>>,
+}
+
+/// The question that an inner node asks.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct DrawnSplit {
+    pub column: u32,
+    /// Whether the level `cut` goes right. Otherwise the numbers from `cut` on go right.
+    pub is_level: bool,
+    pub cut: f32,
+    /// Position of the left child. The right child follows it.
+    pub left: u32,
+}
+
+impl DrawnSplit {
+    #[must_use]
+    pub fn goes_right(&self, value: f32) -> bool {
+        if self.is_level { value == self.cut } else { value >= self.cut }
+    }
+}
+
+/// A node of a [`DrawnTree`].
+#[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+pub struct DrawnNode {
+    pub split: Option<DrawnSplit>,
+    /// Number of the tree's labelled rows in this node.
+    pub rows: u32,
+    /// Value of a leaf, at scale 2^30.
+    pub value: i64,
+    /// Importance that the split earned.
+    pub gain: f64,
+}
+
+/// A tree of one party. Children come after their parent.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub struct DrawnTree {
+    pub nodes: Vec<DrawnNode>,
+}
+
+impl DrawnTree {
+    /// Returns the position of a row's leaf.
+    #[must_use]
+    pub fn find_leaf(&self, columns: &[TreeColumn], row: usize) -> usize {
+        let mut place = 0;
+        while let Some(split) = self.nodes.get(place).and_then(|node| node.split.as_ref()) {
+            let value = columns.get(split.column as usize).and_then(|own| own.values.get(row));
+            place = split.left as usize + usize::from(value.is_some_and(|x| split.goes_right(*x)));
+        }
+        place
+    }
+}
+
+/// A tree that waits for the sums of its leaves.
+pub struct TreeDraft {
+    tree: DrawnTree,
+    /// Random name of each leaf, by the position of its node.
+    names: Vec<u8>,
+    /// Learning rate, or `None` for the first tree of a job, which holds the mean.
+    rate: Option<f64>,
+    /// Name of the leaf of each aligned row.
+    pub leaves: Zeroizing<Vec<u8>>,
+}
+
+/// A party's trees so far, and what they score.
+pub struct TreeGrower {
+    settings: VerticalTrees,
+    columns: Vec<TreeColumn>,
+    importance: Vec<f64>,
+    trees: Vec<DrawnTree>,
+    scores: Zeroizing<Vec<i64>>,
+}
+
+impl TreeGrower {
+    /// Continues from `trees`, over `rows` aligned rows.
+    #[must_use]
+    pub fn new(
+        settings: VerticalTrees,
+        columns: Vec<TreeColumn>,
+        rows: usize,
+        trees: Vec<DrawnTree>,
+    ) -> Self {
+        let (importance, scores) = (vec![0.0; columns.len()], Zeroizing::new(vec![0; rows]));
+        let mut grower = Self { settings, columns, importance, trees: Vec::new(), scores };
+        for tree in trees {
+            for (row, score) in grower.scores.iter_mut().enumerate() {
+                *score += tree
+                    .nodes
+                    .get(tree.find_leaf(&grower.columns, row))
+                    .map_or(0, |leaf| leaf.value);
+            }
+            grower.remember(tree);
+        }
+        grower
+    }
+
+    #[must_use]
+    pub fn columns(&self) -> &[TreeColumn] {
+        &self.columns
+    }
+
+    #[must_use]
+    pub fn trees(&self) -> &[DrawnTree] {
+        &self.trees
+    }
+
+    /// Returns the party's own score of each aligned row, at scale 2^30.
+    #[must_use]
+    pub fn scores(&self) -> &[i64] {
+        &self.scores
+    }
+
+    /// Draws the job's tree `number` on `rows`, which must be ascending.
+    #[must_use]
+    pub fn draw(&self, number: u32, mut rows: Vec<u32>, rng: &mut ChaCha20Rng) -> TreeDraft {
+        let (turn, most) = (self.trees.len(), 1u32 << self.settings.depth);
+        let is_mean = number == 0 || self.columns.is_empty();
+        let single = (turn % 2 == 1 && !is_mean).then(|| self.draw_column(rng));
+        let reach = if turn / 2 % 2 == 1 { 5.0 } else { 2.0 };
+        let budget = match single.and_then(|column| self.columns.get(column)) {
+            _ if is_mean => 1,
+            Some(column) if column.is_category => most.min(LEVEL_LEAVES),
+            Some(_) => most.min(NUMBER_LEAVES),
+            None => most,
+        };
+        let mut nodes = vec![DrawnNode::default()];
+        // Each entry is a node, its rows, and the number of leaves that it may still have.
+        let mut waiting = vec![(0, rows.as_mut_slice(), budget)];
+        let mut spare = Vec::new();
+        while let Some((place, rows, budget)) = waiting.pop() {
+            let left = count(nodes.len());
+            let tries = if budget > 1 && rows.len() / 2 >= self.settings.min_rows as usize {
+                TRIES
+            } else {
+                0
+            };
+            let split = (0..tries).find_map(|_| {
+                let (column, quantile) = match single {
+                    Some(column) => (column, f64::from(budget / 2) / f64::from(budget)),
+                    None => (
+                        self.draw_column(rng),
+                        1.0 / (1.0 + libm::exp(reach * (2.0 * uniform(rng) - 1.0))),
+                    ),
+                };
+                self.find_split(column, rows, (quantile, left), rng)
+            });
+            if let Some(node) = nodes.get_mut(place) {
+                *node = DrawnNode { split, rows: count(rows.len()), ..DrawnNode::default() };
+            }
+            let Some(split) = split else { continue };
+            let (all, middle) = (rows.len(), self.partition(&split, rows, &mut spare));
+            let share = match single {
+                None => budget / 2,
+                Some(_) if split.is_level => budget - 1,
+                Some(_) => count((budget as usize * middle + all / 2) / all).clamp(1, budget - 1),
+            };
+            let (first, second) = rows.split_at_mut(middle);
+            waiting
+                .extend([(nodes.len(), first, share), (nodes.len() + 1, second, budget - share)]);
+            nodes.extend([DrawnNode::default(); 2]);
+        }
+        let mut free: Vec<u8> = (0..=u8::MAX).take(most as usize).collect();
+        shuffle(&mut free, rng);
+        let name =
+            |node: &DrawnNode| if node.split.is_none() { free.pop().unwrap_or(0) } else { 0 };
+        let names: Vec<u8> = nodes.iter().map(name).collect();
+        let tree = DrawnTree { nodes };
+        let leaf = |row| names.get(tree.find_leaf(&self.columns, row)).copied().unwrap_or(0);
+        let leaves = Zeroizing::new((0..self.scores.len()).map(leaf).collect());
+        let factor = if single.is_some() { 2.0 } else { 1.0 };
+        let rate = (number > 0).then_some((factor * self.settings.learning_rate).min(1.0));
+        TreeDraft { tree, names, rate, leaves }
+    }
+
+    /// Draws a column: half of the time uniformly, and otherwise by importance.
+    fn draw_column(&self, rng: &mut ChaCha20Rng) -> usize {
+        let total: f64 = self.importance.iter().map(|own| own.max(0.0)).sum();
+        if total <= 0.0 || uniform(rng) < 0.5 {
+            return below(rng, self.columns.len());
+        }
+        let mut rest = uniform(rng) * total;
+        let is_reached = |own: &f64| {
+            rest -= own.max(0.0);
+            rest < 0.0
+        };
+        self.importance.iter().position(is_reached).unwrap_or(0)
+    }
+
+    /// Returns a split near a quantile of a number, or by the level of a random row, if both sides have enough rows.
+    fn find_split(
+        &self,
+        column: usize,
+        rows: &[u32],
+        (quantile, left): (f64, u32),
+        rng: &mut ChaCha20Rng,
+    ) -> Option<DrawnSplit> {
+        let own = self.columns.get(column)?;
+        let values = || rows.iter().filter_map(|row| own.values.get(*row as usize).copied());
+        let least = self.settings.min_rows as usize;
+        let fits = |side: usize| side >= least && rows.len() - side >= least;
+        let split =
+            |cut| DrawnSplit { column: count(column), is_level: own.is_category, cut, left };
+        if own.is_category {
+            let level = *own.values.get(*rows.get(below(rng, rows.len()))? as usize)?;
+            return fits(values().filter(|value| *value == level).count()).then(|| split(level));
+        }
+        let mut sample = Zeroizing::new(values().take(SAMPLE).collect::<Vec<f32>>());
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "a share of a length"
+        )]
+        let place = ((quantile * sample.len() as f64) as usize).min(sample.len().checked_sub(1)?);
+        let pivot = *sample.select_nth_unstable_by(place, f32::total_cmp).1;
+        let (mut less, mut more, mut next) = (0, 0, f32::MAX);
+        for value in values() {
+            less += usize::from(value < pivot);
+            more += usize::from(value > pivot);
+            next = next.min(if value > pivot { value } else { f32::MAX });
+        }
+        // Rows that equal the pivot go to the side that keeps the split closer to the quantile.
+        let miss = |side: usize| (side as f64 - quantile * rows.len() as f64).abs();
+        let sides =
+            [(less, pivot), (rows.len() - more, next)].into_iter().filter(|(side, _)| fits(*side));
+        sides.min_by(|a, b| miss(a.0).total_cmp(&miss(b.0))).map(|(_, cut)| split(cut))
+    }
+
+    /// Moves the rows that go left to the front, keeps the order on both sides, and returns their number.
+    fn partition(&self, split: &DrawnSplit, rows: &mut [u32], spare: &mut Vec<u32>) -> usize {
+        let values =
+            self.columns.get(split.column as usize).map_or(&[][..], |own| own.values.as_slice());
+        spare.resize(spare.len().max(rows.len()), 0);
+        let (mut left, mut right) = (0, 0);
+        for place in 0..rows.len() {
+            let row = rows.get(place).copied().unwrap_or(0);
+            let goes_right = values.get(row as usize).is_some_and(|value| split.goes_right(*value));
+            // Both places are written, because a branch on the side would be unpredictable.
+            if let (Some(first), Some(second)) = (rows.get_mut(left), spare.get_mut(right)) {
+                (*first, *second) = (row, row);
+            }
+            left += usize::from(!goes_right);
+            right += usize::from(goes_right);
+        }
+        rows.iter_mut().skip(left).zip(spare.iter()).for_each(|(row, moved)| *row = *moved);
+        left
+    }
+
+    /// Sets the leaves from the `sums` of their residuals, by leaf name, and adds the tree. `sigma` is the standard
+    /// deviation of the noise in one sum.
+    pub fn grow(&mut self, draft: TreeDraft, sums: &[f64], sigma: f64) {
+        let TreeDraft { mut tree, names, rate, leaves } = draft;
+        let mut values = [0i64; 256];
+        // Each entry is a node's sum, its rows, and the variance of the noise in the sum.
+        let mut totals = vec![[0.0f64; 3]; tree.nodes.len()];
+        for (place, (node, name)) in tree.nodes.iter_mut().zip(&names).enumerate().rev() {
+            let (rows, name) = (f64::from(node.rows.max(1)), usize::from(*name));
+            let total = if let Some(split) = node.split {
+                let child = |side: u32| {
+                    totals.get((split.left + side) as usize).copied().unwrap_or_default()
+                };
+                let ([sum_a, a, noise_a], [sum_b, b, noise_b]) = (child(0), child(1));
+                let (gap, noise) = (sum_a / a - sum_b / b, noise_a / (a * a) + noise_b / (b * b));
+                node.gain = a * b / (a + b) * (gap * gap - noise);
+                [sum_a + sum_b, rows, noise_a + noise_b]
+            } else {
+                let sum = sums.get(name).copied().unwrap_or(0.0);
+                let damping = self.settings.l2 + sigma * sigma / (LEAF_VARIANCE * rows);
+                let value = rate.map_or(sum / rows, |rate| rate * sum / (rows + damping));
+                #[expect(clippy::cast_possible_truncation, reason = "at most 2^30")]
+                let value = (value.clamp(-1.0, 1.0) * LEAF_ONE).round_ties_even() as i64;
+                node.value = value;
+                if let Some(own) = values.get_mut(name) {
+                    *own = value;
+                }
+                [sum, rows, sigma * sigma]
+            };
+            if let Some(own) = totals.get_mut(place) {
+                *own = total;
+            }
+        }
+        for (score, leaf) in self.scores.iter_mut().zip(leaves.iter()) {
+            *score += values.get(usize::from(*leaf)).copied().unwrap_or(0);
+        }
+        self.remember(tree);
+    }
+
+    fn remember(&mut self, tree: DrawnTree) {
+        self.importance.iter_mut().for_each(|own| *own *= DECAY);
+        for node in &tree.nodes {
+            if let Some(own) =
+                node.split.and_then(|split| self.importance.get_mut(split.column as usize))
+            {
+                *own += node.gain;
+            }
+        }
+        self.trees.push(tree);
+    }
+}
+
+fn count(number: usize) -> u32 {
+    u32::try_from(number).unwrap_or(u32::MAX)
+}
+
+fn uniform(rng: &mut ChaCha20Rng) -> f64 {
+    f64::from(rng.next_u32()) / 4_294_967_296.0
+}
+
+/// Returns a uniform number below `bound`, by Lemire's multiplication with rejection.
+fn below(rng: &mut ChaCha20Rng, bound: usize) -> usize {
+    let bound = u64::from(count(bound).max(1));
+    loop {
+        let product = u64::from(rng.next_u32()) * bound;
+        let low = product & u64::from(u32::MAX);
+        if low >= bound || low >= (1 << 32) % bound {
+            return usize::try_from(product >> 32).unwrap_or(0);
+        }
+    }
+}
+
+/// Shuffles by the method of Fisher and Yates.
+pub(super) fn shuffle<T>(items: &mut [T], rng: &mut ChaCha20Rng) {
+    for last in (1..items.len()).rev() {
+        items.swap(last, below(rng, last + 1));
+    }
+}

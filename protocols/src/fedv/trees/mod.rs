@@ -1,0 +1,167 @@
+//! Boosted trees over columns that different parties hold, as `docs/vertical-trees.md` specifies them.
+//!
+//! A tree belongs to one party, its *owner*, which draws it on its own columns without seeing a label. The other parties
+//! upload their parts of each row's residual under pads. The owner learns one noised sum for each leaf.
+//!
+//! Alignment, rosters and epochs are FedV's. The job is a sequence of *steps*: one batch for each tree, and then the batches
+//! that score all rows. An epoch lasts until the roster changes, and its number is that of its first step.
+//!
+//! # The numbered checks
+//! - T1, all roles: V1 to V4 and V9 to V12 of FedV.
+//! - T2, authorities: the request is signed by the tree's owner. A step is answered once, and a repetition gets the same bytes.
+//! - T3, last authority: the request names one leaf for each row, and every leaf is empty or has `min_rows` rows.
+//! - T4, authorities: steps only increase, so at most `trees` sums are opened. The job is charged before the first one.
+//! - T5, authorities: every party but the owner has uploaded, and the relay is the first authority's for this batch.
+//! - T6, owner: the check words open to their known sum. Otherwise the tree is discarded.
+//! - T7, all roles: without label noise, there are at least four labelled rows for each leaf of one party.
+
+pub mod grow;
+pub(super) mod pads;
+pub mod worker;
+
+use quorate_crypto::dp::account::sigma_for_zcdp;
+use quorate_crypto::dp::{DiscreteGaussian, Ratio};
+use quorate_crypto::keys::Identity;
+use quorate_crypto::merkle::Hash;
+use rand_chacha::ChaCha20Rng;
+use rand_core::SeedableRng as _;
+use zeroize::Zeroizing;
+
+use super::messages::{BatchFields, BatchPurpose, EpochOpen};
+use crate::job::RosterEntry;
+use crate::rejection::{Code, Rejection};
+use crate::wire::Name;
+use crate::workload::{BATCH_PER_FEATURE, LabelPrivacy, VerticalSpec, VerticalTrees};
+
+/// Fractional bits of the scores that the label holder opens. The sum of 64 parties then fits a word.
+pub const OPENED_BITS: u32 = 24;
+/// Most rows of one tree, so that the request to the last authority fits a message.
+const MAX_TREE_ROWS: u32 = 750_000;
+/// Most rows of a batch that is scored, so that the keys of two authorities fit a message.
+const MAX_SCORED_ROWS: u32 = 300_000;
+/// Most bytes of an upload, and of the sum of a batch's uploads.
+pub const MAX_TREE_BYTES: usize = 4 * (MAX_TREE_ROWS as usize + 1);
+
+/// Returns the number of a batch in the whole job.
+#[must_use]
+pub const fn step(fields: &BatchFields) -> u32 {
+    fields.epoch.saturating_add(fields.counter)
+}
+
+/// Returns the position of the first aligned row of a batch that is scored.
+pub(super) const fn first_scored(trees: &VerticalTrees, step: u32) -> u32 {
+    step.saturating_sub(trees.count()).saturating_mul(MAX_SCORED_ROWS)
+}
+
+/// Returns the number of steps of a job with `rows` aligned rows, or 0 if the rows are not known yet.
+pub(super) const fn count_steps(trees: &VerticalTrees, rows: u32) -> u32 {
+    if rows == 0 { 0 } else { trees.count().saturating_add(rows.div_ceil(MAX_SCORED_ROWS)) }
+}
+
+fn tree_rows(trees: &VerticalTrees, epoch: &EpochOpen) -> u32 {
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        reason = "a share of a count"
+    )]
+    let rows = (trees.row_share * f64::from(epoch.split.0)) as u32;
+    rows.min(MAX_TREE_ROWS)
+}
+
+/// Returns the rows of an epoch's batch, or `None` after the last step.
+pub(super) fn step_rows(trees: &VerticalTrees, epoch: &EpochOpen, counter: u32) -> Option<u32> {
+    let step = epoch.epoch.checked_add(counter)?;
+    if step < trees.count() {
+        return Some(tree_rows(trees, epoch));
+    }
+    let left = epoch.rows.checked_sub(first_scored(trees, step))?;
+    (left > 0).then_some(left.min(MAX_SCORED_ROWS))
+}
+
+/// Returns the party that opens a batch: the owner of a tree, and otherwise the label holder.
+#[must_use]
+pub fn receiver<'a>(
+    spec: &'a VerticalSpec,
+    roster: &'a [RosterEntry],
+    fields: &BatchFields,
+) -> &'a Name {
+    let takes_turns =
+        spec.trees().is_some() && fields.purpose == BatchPurpose::Train && step(fields) > 0;
+    let owner = roster.get(step(fields) as usize % roster.len().max(1)).filter(|_| takes_turns);
+    owner.map_or(&spec.holder, |entry| &entry.party)
+}
+
+/// Returns the standard deviation of the noise in a leaf's sum, in labels. One label moves one sum of each tree by 1.
+#[must_use]
+pub fn leaf_sigma(spec: &VerticalSpec) -> f64 {
+    match (spec.labels, spec.trees().map(VerticalTrees::count)) {
+        (LabelPrivacy::Noise { epsilon, delta }, Some(trees @ 1..)) => {
+            sigma_for_zcdp(epsilon, u64::from(trees), delta)
+        }
+        _ => 0.0,
+    }
+}
+
+/// Returns the fractional bits of the residuals of a tree over `rows` rows: the most with which no sum wraps.
+///
+/// # Errors
+/// [`Code::BadManifest`] if fewer than 6 bits are left.
+pub fn residual_bits(spec: &VerticalSpec, rows: u32) -> Result<u32, Rejection> {
+    let reach = f64::from(rows) * (spec.blocks.len() + 1) as f64 + 16.0 * leaf_sigma(spec);
+    (6..=12).rev().find(|bits| reach < f64::from(1u32 << (31 - bits))).ok_or_else(|| {
+        let why = format!("the sum of {rows} rows and its noise does not fit 32 bits; lower subsample or trees, or raise epsilon");
+        Rejection::new(Code::BadManifest, why)
+    })
+}
+
+/// Returns an authority's noise for `leaves` sums at scale 2^`bits`, in answer to the owner's request with this hash.
+///
+/// # Errors
+/// [`Code::BadManifest`] if no sampler has the job's deviation.
+///
+/// # Security
+/// The noise is a function of the request, so a repetition cannot average it out.
+pub fn leaf_noise(
+    authority: &Identity,
+    spec: &VerticalSpec,
+    ask: &Hash,
+    (leaves, bits): (usize, u32),
+) -> Result<Zeroizing<Vec<i64>>, Rejection> {
+    let mut noise = Zeroizing::new(vec![0; leaves]);
+    if spec.labels != LabelPrivacy::Visible {
+        let sigma = leaf_sigma(spec) * f64::from(1u32 << bits);
+        let sampler = Ratio::above(sigma * sigma, 0)
+            .and_then(DiscreteGaussian::new)
+            .map_err(|error| Rejection::new(Code::BadManifest, error.to_string()))?;
+        let seed = authority.derive_seed("quorate/leaf-noise/1", &ask.0);
+        sampler.add_to(&mut ChaCha20Rng::from_seed(*seed.expose()), &mut noise);
+    }
+    Ok(noise)
+}
+
+/// Checks that an epoch has enough labelled rows for its trees (T7), and not too many for a word.
+pub(super) fn check_rows(spec: &VerticalSpec, epoch: &EpochOpen) -> Result<(), Rejection> {
+    let Some(trees) = spec.trees().filter(|trees| epoch.epoch < trees.count()) else {
+        return Ok(());
+    };
+    let rows = tree_rows(trees, epoch);
+    if rows < trees.min_rows {
+        let why = format!(
+            "a tree has {rows} labelled rows, but min_rows is {}; add rows, or raise subsample",
+            trees.min_rows
+        );
+        return Err(Rejection::new(Code::BelowFloor, why));
+    }
+    let leaves = u64::from(trees.count()).div_ceil(epoch.roster.len().max(1) as u64) << trees.depth;
+    if spec.labels == LabelPrivacy::Visible && u64::from(epoch.split.0) < BATCH_PER_FEATURE * leaves
+    {
+        let why = format!(
+            "{} common rows have a label, but exact sums over {leaves} leaves per party require {}; lower trees or depth, \
+             or give labels an epsilon",
+            epoch.split.0,
+            BATCH_PER_FEATURE * leaves
+        );
+        return Err(Rejection::new(Code::BelowFloor, why));
+    }
+    residual_bits(spec, rows).map(drop)
+}

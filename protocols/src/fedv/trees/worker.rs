@@ -1,0 +1,342 @@
+//! What a party computes for the steps of a job of trees, outside its machine. Repeated work gives the same bytes.
+
+use quorate_crypto::fe::keystream::sub;
+use quorate_crypto::merkle::Hash;
+use quorate_crypto::secret::Secret;
+use quorate_crypto::sum::{Label, Nonce, Ring};
+use rand_chacha::ChaCha20Rng;
+use rand_core::SeedableRng as _;
+use zeroize::Zeroizing;
+
+use super::grow::{DrawnTree, LEAF_BITS, TreeDraft, TreeGrower, shuffle};
+use super::pads::{
+    self, CHECK_WORD, PadUse, RelayOrder, batch_bytes, to_bytes, to_word, word_at, words,
+};
+use super::{OPENED_BITS, first_scored, leaf_sigma, receiver, residual_bits, step};
+use crate::checks::{Check, holds};
+use crate::fedv::linear::Targets;
+use crate::fedv::messages::{
+    BatchFields, BatchFreeze, BatchPurpose, EpochOpen, ProductAsk, ScoreKey,
+};
+use crate::fedv::party::Mixed;
+use crate::fedv::work::{Order, Participant, entry};
+use crate::fedv::{authority_pair, seal, seal_info, spec, tree_spec};
+use crate::job::RosterEntry;
+use crate::rejection::{Code, Culprit, Rejection};
+use crate::wire::Signed;
+
+/// One step of a job, as a party's machine has checked it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TreeStep {
+    pub epoch: Mixed,
+    pub fields: BatchFields,
+}
+
+/// What the receiver of a batch has opened.
+pub enum OpenedStep {
+    /// A tree with its leaves, which the worker has added to its own.
+    Tree(DrawnTree),
+    /// The check words were wrong, so the tree is discarded (T6).
+    Discarded,
+    /// The other parties' summed scores of the batch's rows, at scale 2^24.
+    Scores(Zeroizing<Vec<i32>>),
+}
+
+struct EpochRows {
+    hash: Hash,
+    open: EpochOpen,
+    seed: Secret<[u8; 32]>,
+    order: Order,
+}
+
+/// What an owner keeps between its request and the answer.
+struct AskedTree {
+    label: Label,
+    draft: TreeDraft,
+    /// The tree's rows, in the order of the uploads.
+    rows: Zeroizing<Vec<u32>>,
+    relay: RelayOrder,
+    /// The name of each row's leaf, in the order of the relay.
+    leaves: Zeroizing<Vec<u8>>,
+}
+
+/// A party's rows and trees in one job.
+pub struct TreeWorker {
+    grower: TreeGrower,
+    /// At the label holder: each row's label at scale 2^30, and one bit per row that has a label.
+    labels: Option<(Zeroizing<Vec<i64>>, Vec<u8>)>,
+    epoch: Option<EpochRows>,
+    asked: Option<AskedTree>,
+}
+
+/// Returns labels at scale 2^30: 0 or 1 for classes, and -1/2 to 1/2 for numbers.
+#[must_use]
+pub fn scale_labels(targets: &Targets) -> Zeroizing<Vec<i64>> {
+    const HALF: i64 = 1 << (LEAF_BITS - 1);
+    Zeroizing::new(match targets {
+        // Numbers lie within 4 at scale 2^16.
+        Targets::Real(values) => values.iter().map(|y| (y << 11).clamp(-HALF, HALF)).collect(),
+        Targets::Classes(classes) => {
+            classes.iter().map(|class| i64::from(*class == 1) << LEAF_BITS).collect()
+        }
+    })
+}
+
+/// Clips a value at scale 2^30 to the range from -1 to 1, and rounds it half to even to `bits` fractional bits.
+const fn round_to(value: i64, bits: u32) -> i64 {
+    const ONE: i64 = 1 << LEAF_BITS;
+    let value = if value > ONE {
+        ONE
+    } else if value < -ONE {
+        -ONE
+    } else {
+        value
+    };
+    let shift = LEAF_BITS - bits;
+    (value + (1 << (shift - 1)) - 1 + ((value >> shift) & 1)) >> shift
+}
+
+impl TreeWorker {
+    /// Creates a worker. The label holder passes its targets and the bits of its labelled rows.
+    #[must_use]
+    pub fn new(grower: TreeGrower, labels: Option<(&Targets, &[u8])>) -> Self {
+        let labels = labels.map(|(targets, trained)| (scale_labels(targets), trained.to_vec()));
+        Self { grower, labels, epoch: None, asked: None }
+    }
+
+    #[must_use]
+    pub const fn grower(&self) -> &TreeGrower {
+        &self.grower
+    }
+
+    fn enter(&mut self, own: &Participant<'_>, mixed: &Mixed) -> Result<&EpochRows, Rejection> {
+        let hash = mixed.open.hash();
+        let epoch = match self.epoch.take().filter(|known| known.hash == hash) {
+            Some(known) => known,
+            None => {
+                let open = mixed.open.peek()?;
+                let trained = self.labels.as_ref().map(|(_, trained)| trained.as_slice());
+                let order = own.order((&hash, &open), &mixed.commits, &mixed.shares, trained)?;
+                let seed = own.order_seed((&hash, &open), &mixed.commits, &mixed.shares)?;
+                EpochRows { hash, open, seed, order }
+            }
+        };
+        Ok(self.epoch.insert(epoch))
+    }
+
+    /// Returns the aligned rows that have a label, and those that have none.
+    ///
+    /// # Errors
+    /// As [`Participant::order`].
+    pub fn split_rows(
+        &mut self,
+        own: &Participant<'_>,
+        mixed: &Mixed,
+    ) -> Result<[Vec<u32>; 2], Rejection> {
+        let order = &self.enter(own, mixed)?.order;
+        Ok([0, 1].map(|part| order.rows(part).unwrap_or_default().to_vec()))
+    }
+
+    /// Returns the roster, and the rows of a step in the order of the uploads.
+    fn rows(
+        &mut self,
+        own: &Participant<'_>,
+        at: &TreeStep,
+    ) -> Result<(Vec<RosterEntry>, Zeroizing<Vec<u32>>), Rejection> {
+        let (epoch, count) = (self.enter(own, &at.epoch)?, at.fields.rows as usize);
+        let roster = epoch.open.roster.clone();
+        if at.fields.purpose == BatchPurpose::Score {
+            let first = first_scored(tree_spec(own.manifest)?, step(&at.fields));
+            return Ok((roster, Zeroizing::new((first..).take(count).collect())));
+        }
+        // With one order for two trees, an authority could join their leaves row by row.
+        let label = if holds(Check::FreshMasks, false) {
+            Label([0; 32])
+        } else {
+            at.fields.label(own.manifest)
+        };
+        let seed = quorate_crypto::merkle::hash_parts(
+            "quorate/tree-order/1",
+            &[epoch.seed.expose(), &label.0],
+        );
+        let mut rows = Zeroizing::new(epoch.order.rows(0).unwrap_or_default().to_vec());
+        shuffle(rows.as_mut_slice(), &mut ChaCha20Rng::from_seed(seed.0));
+        rows.truncate(count);
+        Ok((roster, rows))
+    }
+
+    /// Returns this party's part of a row's residual.
+    fn residual(&self, row: u32, bits: u32) -> i64 {
+        let at = |values: &[i64]| round_to(values.get(row as usize).copied().unwrap_or(0), bits);
+        // The label is rounded by itself, so that it moves a sum by at most 2^bits.
+        self.labels.as_ref().map_or(0, |(labels, _)| at(labels)) - at(self.grower.scores())
+    }
+
+    /// Returns this party's ciphertext for a step whose receiver is another party.
+    ///
+    /// # Errors
+    /// [`Code::BadRoster`] for a key of small order.
+    pub fn encrypt(
+        &mut self,
+        own: &Participant<'_>,
+        at: &TreeStep,
+        nonce: Nonce,
+    ) -> Result<Vec<u8>, Rejection> {
+        let (manifest, spec) = (own.manifest, spec(own.manifest)?);
+        let (roster, rows) = self.rows(own, at)?;
+        let is_tree = at.fields.purpose == BatchPurpose::Train;
+        let bits = if is_tree { residual_bits(spec, at.fields.rows)? } else { OPENED_BITS };
+        // A party without labels has the residual -score, and the label holder never uploads scores.
+        let sign = if is_tree { 1 } else { -1 };
+        let values = rows.iter().map(|row| to_word(sign * self.residual(*row, bits)));
+        let mut bytes = to_bytes(rows.len() + 1, values.chain([CHECK_WORD]));
+        let (context, me) = (own.context(at.fields.label(manifest)), entry(&roster, own.me)?);
+        for authority in manifest.authorities.iter().take(if is_tree { 1 } else { usize::MAX }) {
+            let by = (&authority.name, authority.exchange);
+            let key = authority_pair(own.identity, &authority.exchange, manifest, by, me)
+                .map_err(|error| Rejection::new(Code::BadRoster, error.to_string()))?;
+            pads::apply(&context, PadUse::Pad, (&key, nonce), &mut bytes)?;
+        }
+        let cover = own.pair(entry(&roster, receiver(spec, &roster, &at.fields))?, me)?;
+        pads::apply(&context, PadUse::Cover, (&cover, nonce), &mut bytes)?;
+        Ok(core::mem::take(&mut *bytes))
+    }
+
+    fn draw(&mut self, own: &Participant<'_>, at: &TreeStep) -> Result<AskedTree, Rejection> {
+        let label = at.fields.label(own.manifest);
+        if let Some(known) = self.asked.take().filter(|known| known.label == label) {
+            return Ok(known);
+        }
+        let (_, rows) = self.rows(own, at)?;
+        let mut is_used = Zeroizing::new(vec![false; self.grower.scores().len()]);
+        for row in rows.iter() {
+            if let Some(is_used) = is_used.get_mut(*row as usize) {
+                *is_used = true;
+            }
+        }
+        let ascending =
+            (0u32..).zip(is_used.iter()).filter(|(_, is_used)| **is_used).map(|(row, _)| row);
+        let number = step(&at.fields);
+        let mut rng = ChaCha20Rng::from_seed(*own.tree_seed(number).expose());
+        let draft = self.grower.draw(number, ascending.collect(), &mut rng);
+        let seed = relay_seed(own, &label);
+        let relay = RelayOrder::new(seed.as_ref().map(Secret::expose), at.fields.rows);
+        let leaf = |place: &u32| draft.leaves.get(*rows.get(*place as usize)? as usize).copied();
+        let mut leaves = Zeroizing::new(Vec::with_capacity(rows.len()));
+        leaves.extend(relay.places.iter().filter_map(leaf));
+        Ok(AskedTree { label, draft, rows, relay, leaves })
+    }
+
+    /// Draws this party's tree, and returns one request for each authority.
+    ///
+    /// # Errors
+    /// [`Code::BadRoster`] for a key of small order.
+    pub fn ask(
+        &mut self,
+        own: &Participant<'_>,
+        at: &TreeStep,
+    ) -> Result<Vec<Signed<ProductAsk>>, Rejection> {
+        let asked = self.draw(own, at)?;
+        let (label, seed) = (asked.label, relay_seed(own, &asked.label));
+        let contents =
+            seed.iter().map(|seed| seed.expose().as_slice()).chain([asked.leaves.as_slice()]);
+        let mut asks = Vec::new();
+        for (authority, plain) in own.manifest.authorities.iter().zip(contents) {
+            let info = seal_info("leaf-ask", &label.0, own.me, &authority.name);
+            let sealed = seal(own.identity, &authority.exchange, &info, plain)?;
+            let ask = ProductAsk { authority: authority.name.clone(), label, sealed };
+            asks.push(Signed::sign(ask, own.identity).signed().clone());
+        }
+        self.asked = Some(asked);
+        Ok(asks)
+    }
+
+    /// Opens a step from the `sum` of its uploads and the authorities' `keys`, which the machine has checked.
+    ///
+    /// # Errors
+    /// [`Code::Malformed`] or [`Code::WrongLength`] if a key or the sum does not fit, or if scores have a wrong check word.
+    pub fn open(
+        &mut self,
+        own: &Participant<'_>,
+        at: &TreeStep,
+        (freeze, keys): (&BatchFreeze, &[Signed<ScoreKey>]),
+        sum: Vec<u8>,
+    ) -> Result<OpenedStep, Rejection> {
+        let (label, rows, mut sum) =
+            (at.fields.label(own.manifest), at.fields.rows, Zeroizing::new(sum));
+        if sum.len() != batch_bytes(rows) {
+            let why = format!(
+                "the sum of the uploads has {} bytes, {} expected",
+                sum.len(),
+                batch_bytes(rows)
+            );
+            return Err(Rejection::new(Code::WrongLength, why).blaming(Culprit::Aggregator));
+        }
+        let roster = self.enter(own, &at.epoch)?.open.roster.clone();
+        let mut check = 0u32;
+        for header in &freeze.members {
+            let header = header.peek()?;
+            let cover = own.pair(entry(&roster, own.me)?, entry(&roster, &header.party)?)?;
+            pads::apply(&own.context(label), PadUse::Uncover, (&cover, header.nonce), &mut sum)?;
+            check = check.wrapping_add(CHECK_WORD);
+        }
+        if at.fields.purpose == BatchPurpose::Score {
+            for key in keys {
+                let key = open_key(own, key, "score-key", sum.len())?;
+                sub(Ring::Z32, &mut sum, key.expose());
+            }
+            if !holds(Check::CheckSlot, word_at(&sum, rows as usize) == check) {
+                let why = "the scores have a wrong check word, so an upload or a key is damaged; score the rows in a new job";
+                return Err(Rejection::new(Code::Malformed, why));
+            }
+            let scores = words(&sum).take(rows as usize).map(u32::cast_signed);
+            return Ok(OpenedStep::Scores(Zeroizing::new(scores.collect())));
+        }
+        let (spec, count) = (spec(own.manifest)?, 1usize << tree_spec(own.manifest)?.depth);
+        let key = keys
+            .last()
+            .ok_or_else(|| Rejection::new(Code::NotFrozen, "no authority has answered"))?;
+        let key = open_key(own, key, "leaf-key", pads::WORD * (count + 1))?;
+        let (asked, bits) = (self.draw(own, at)?, residual_bits(spec, rows)?);
+        for (word, row) in sum.as_chunks_mut::<4>().0.iter_mut().zip(asked.rows.iter()) {
+            *word = u32::from_le_bytes(*word)
+                .wrapping_add(to_word(self.residual(*row, bits)))
+                .to_le_bytes();
+        }
+        let mut sums = pads::sum_leaves(&asked.relay.reorder(&sum), &asked.leaves, count);
+        sums.iter_mut()
+            .zip(words(key.expose()))
+            .for_each(|(sum, key)| *sum = sum.wrapping_sub(key));
+        if !holds(Check::CheckSlot, sums.last() == Some(&check)) {
+            return Ok(OpenedStep::Discarded);
+        }
+        let real = |sum: &u32| f64::from(sum.cast_signed()) / f64::from(1u32 << bits);
+        let sums = Zeroizing::new(sums.iter().take(count).map(real).collect::<Vec<f64>>());
+        self.grower.grow(asked.draft, &sums, leaf_sigma(spec));
+        Ok(self.grower.trees().last().cloned().map_or(OpenedStep::Discarded, OpenedStep::Tree))
+    }
+}
+
+/// Returns the seed of a tree's relay, if the job has two authorities.
+fn relay_seed(own: &Participant<'_>, label: &Label) -> Option<Secret<[u8; 32]>> {
+    let label = if holds(Check::FreshMasks, false) { &[0; 32] } else { &label.0 };
+    (own.manifest.authorities.len() > 1).then(|| own.seed("quorate/tree-relay/1", &[label]))
+}
+
+fn open_key(
+    own: &Participant<'_>,
+    key: &Signed<ScoreKey>,
+    kind: &str,
+    bytes: usize,
+) -> Result<Secret<Vec<u8>>, Rejection> {
+    let key = key.peek()?;
+    let info = seal_info(kind, &key.label.0, &key.authority, own.me);
+    let plain = own.identity.open_sealed(&info.0, &key.sealed);
+    plain.filter(|plain| plain.expose().len() == bytes).ok_or_else(|| {
+        Rejection::new(
+            Code::Malformed,
+            "the key does not open, or has another length than the batch",
+        )
+        .blaming(Culprit::Authority(key.authority))
+    })
+}
