@@ -5,6 +5,7 @@ mod course;
 mod cut;
 mod figures;
 mod outcome;
+mod trees;
 
 pub use cut::Cut;
 
@@ -113,6 +114,9 @@ async fn run_to_the_end(options: &VerticalOptions) -> anyhow::Result<()> {
     source.settle(&out)?;
     let shares = PartyFiles::write(&source, &blocks, options.fold, options.seed, &out)?;
     let spec = spec(options, &source, &blocks, &shares)?;
+    if spec.trees().is_some() {
+        return trees::run(options, harness, (&source, &blocks, &shares), &spec).await;
+    }
     let (targets, truth) = Truth::of(&source, &shares, &spec)?;
     let settings = (options.seeds, options.sweep);
     let figures = VerticalFigures::of(&source, &shares, &spec, (targets, truth.clone()), settings)?;
@@ -232,6 +236,10 @@ fn spec(
         static_features: options.static_features,
         lone_changes: false,
         max_rows: (largest as u64).next_power_of_two(),
+    };
+    let spec = match options.model {
+        VerticalModel::Boost(trees) => spec.with_trees(trees),
+        _ => spec,
     };
     Workload::Vertical(spec.clone()).check()?;
     Ok(spec)

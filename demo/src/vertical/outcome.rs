@@ -432,7 +432,7 @@ fn epsilon_text(epsilon: Option<f64>) -> String {
 }
 
 /// The label holder's scores, one list per output, in the order of `rows` of the whole table.
-fn read_scores(
+pub(super) fn read_scores(
     holder: &PartyFile,
     outputs: usize,
     rows: &[usize],

@@ -7,6 +7,7 @@ pub mod part;
 pub mod plaintext_reference;
 pub mod replay;
 pub mod rows;
+pub mod trees;
 
 /// The name of [`cleartext`] in the released version.
 pub use plaintext_reference as twin;

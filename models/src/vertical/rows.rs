@@ -40,7 +40,8 @@ impl OwnRows {
         let columns = spec.block(name).map_or(&[][..], |block| &block.columns);
         let all: Vec<usize> = (0..identifiers.len()).collect();
         // Nearly always all targets are right.
-        let all_targets = spec.holder != *name || targets(table, spec, &all).is_ok();
+        let all_targets =
+            spec.holder != *name || !spec.needs_target() || targets(table, spec, &all).is_ok();
         let mut readable = vec![false; identifiers.len()];
         for row in readable_rows(table, columns)? {
             readable[row] = all_targets || targets(table, spec, &[row]).is_ok();

@@ -335,6 +335,25 @@ impl VerticalSpec {
         }
     }
 
+    /// Returns the job with `trees` as its model, and without the settings of linear models.
+    #[must_use]
+    pub fn with_trees(self, trees: VerticalTrees) -> Self {
+        Self {
+            model: VerticalModel::Boost(VerticalTrees {
+                lone_scores: self.blocks.len() == 2,
+                ..trees
+            }),
+            l2: 0.0,
+            selection: 0.0,
+            epochs: 0,
+            batch: 0,
+            learning_rate: 0.0,
+            momentum: 0.0,
+            static_features: false,
+            ..self
+        }
+    }
+
     /// Returns whether the label holder's table must have the target. A job that only scores rows needs none.
     #[must_use]
     pub fn needs_target(&self) -> bool {

@@ -417,9 +417,12 @@ class Job:
         vector[: own.size] = own
         return vector
 
-    def _take_part(self, data: Any, schema: Any, lose: float | None, score: int | None) -> Any:
+    def _take_part(
+        self, data: Any, schema: Any, lose: float | None, score: int | None, reasons: bool = False
+    ) -> Any:
         with _schema_file(schema) as own:
-            return json.loads(self._core.take_part(self.id, to_frame(data), own, lose, score))
+            left = self._core.take_part(self.id, to_frame(data), own, lose, score, reasons)
+            return json.loads(left)
 
     def stats(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Statistics:
         """Takes part in a statistics job with a frame, and returns the statistics over all parties.
@@ -471,14 +474,19 @@ class Job:
         self._check("fit")
         return Model(self._take_part(data, schema, lose, None)["model"])
 
-    def vertical(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Part:
-        """Trains on this party's columns of the rows that it shares with the other parties."""
+    def vertical(
+        self, data: Any, *, schema: Any = None, lose: float | None = None, reasons: bool = False
+    ) -> Part:
+        """Trains on this party's columns of the rows that it shares with the other parties.
+
+        With boosted trees, `reasons=True` also computes the Shapley values of the rows without a label.
+        """
         self._check("vertical")
-        left = self._take_part(data, schema, lose, None)
+        left = self._take_part(data, schema, lose, None, reasons)
         found = left["scores"]
         values = np.array([value for _, value in found], dtype=np.float64)
         rows = np.array([row for row, _ in found], dtype=np.int64)
-        return Part(left["model"], Scores(rows, values, []))
+        return Part(left["model"], Scores(rows, values, []), left.get("reasons"))
 
     def payments(
         self, *, accounts: Any = None, payments: Any = None, score: int | None = None

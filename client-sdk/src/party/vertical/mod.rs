@@ -7,6 +7,7 @@
 mod batches;
 mod rows;
 mod service;
+pub(super) mod trees;
 
 use rows::align_rows;
 use service::{look, mark, submit, tell};
@@ -19,7 +20,7 @@ use quorate_protocols::fedv::executor::BatchOpening;
 use quorate_protocols::fedv::linear::{PartyFeatures, PartyWeights, Targets, decisions};
 use quorate_protocols::fedv::party::{VerticalPartyEvent, VerticalPartyJob, VerticalPartyOutput};
 use quorate_protocols::fedv::work::{Order, Participant};
-use quorate_protocols::fedv::{label_charge, spec};
+use quorate_protocols::fedv::{label_charge, spec, tree_spec};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Output;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -161,6 +162,11 @@ pub(super) async fn run(
         }
         None => {
             let package = fetch_package(party, &job).await?;
+            if tree_spec(&package.manifest).is_ok() {
+                return Err(PartyError::Config(
+                    "the job's model is boost; call run_vertical_trees".to_owned(),
+                ));
+            }
             party.trusted().minima.check(&package.manifest)?;
             package.verify()?;
             package.manifest.check_new()?;

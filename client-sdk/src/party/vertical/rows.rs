@@ -210,7 +210,7 @@ pub(super) async fn aligned(
     let info = bulk_info(&common);
     let reader = download(party.http.connections(), &base, &info, blobs, &space, &quick()).await?;
     let bytes = reader.read_range(0..common.len).await?;
-    let aligned = own_tags.align(&bytes, spec.batch).map_err(|e| {
+    let aligned = own_tags.align(&bytes, spec.batch.max(1)).map_err(|e| {
         let rejection = Rejection::new(Code::BelowFloor, e.to_string());
         match e {
             quorate_crypto::psi::PsiError::TooFew { .. } => rejection,
@@ -219,7 +219,9 @@ pub(super) async fn aligned(
     })?;
     let rows: Vec<u32> = aligned.rows().iter().map(|row| own.place(*row)).collect();
     let root = aligned.root(&tags.group);
-    let trained = if spec.holder == party.name {
+    let trained = if spec.holder == party.name && !spec.needs_target() {
+        row_bits(rows.iter().map(|_| false))
+    } else if spec.holder == party.name {
         let own: Vec<usize> = rows.iter().map(|row| *row as usize).collect();
         let (_, trained) = block::targets(table, spec, &own).map_err(learn)?;
         row_bits(trained.into_iter())

@@ -1,7 +1,7 @@
 //! What a party computes for the steps of a job of trees, outside its machine. Repeated work gives the same bytes.
 
 use quorate_crypto::fe::keystream::sub;
-use quorate_crypto::merkle::Hash;
+use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Label, Nonce, Ring};
 use rand_chacha::ChaCha20Rng;
@@ -63,8 +63,10 @@ struct AskedTree {
 /// A party's rows and trees in one job.
 pub struct TreeWorker {
     grower: TreeGrower,
-    /// At the label holder: each row's label at scale 2^30, and one bit per row that has a label.
-    labels: Option<(Zeroizing<Vec<i64>>, Vec<u8>)>,
+    /// At the label holder of a training: each row's label at scale 2^30.
+    labels: Option<Zeroizing<Vec<i64>>>,
+    /// At the label holder: one bit for each row, which is 1 if the row has a label.
+    trained: Option<Vec<u8>>,
     epoch: Option<EpochRows>,
     asked: Option<AskedTree>,
 }
@@ -99,9 +101,8 @@ const fn round_to(value: i64, bits: u32) -> i64 {
 impl TreeWorker {
     /// Creates a worker. The label holder passes its targets and the bits of its labelled rows.
     #[must_use]
-    pub fn new(grower: TreeGrower, labels: Option<(&Targets, &[u8])>) -> Self {
-        let labels = labels.map(|(targets, trained)| (scale_labels(targets), trained.to_vec()));
-        Self { grower, labels, epoch: None, asked: None }
+    pub fn new(grower: TreeGrower, targets: Option<&Targets>, trained: Option<Vec<u8>>) -> Self {
+        Self { grower, labels: targets.map(scale_labels), trained, epoch: None, asked: None }
     }
 
     #[must_use]
@@ -115,7 +116,7 @@ impl TreeWorker {
             Some(known) => known,
             None => {
                 let open = mixed.open.peek()?;
-                let trained = self.labels.as_ref().map(|(_, trained)| trained.as_slice());
+                let trained = self.trained.as_deref();
                 let order = own.order((&hash, &open), &mixed.commits, &mixed.shares, trained)?;
                 let seed = own.order_seed((&hash, &open), &mixed.commits, &mixed.shares)?;
                 EpochRows { hash, open, seed, order }
@@ -155,10 +156,7 @@ impl TreeWorker {
         } else {
             at.fields.label(own.manifest)
         };
-        let seed = quorate_crypto::merkle::hash_parts(
-            "quorate/tree-order/1",
-            &[epoch.seed.expose(), &label.0],
-        );
+        let seed = hash_parts("quorate/tree-order/1", &[epoch.seed.expose(), &label.0]);
         let mut rows = Zeroizing::new(epoch.order.rows(0).unwrap_or_default().to_vec());
         shuffle(rows.as_mut_slice(), &mut ChaCha20Rng::from_seed(seed.0));
         rows.truncate(count);
@@ -169,7 +167,7 @@ impl TreeWorker {
     fn residual(&self, row: u32, bits: u32) -> i64 {
         let at = |values: &[i64]| round_to(values.get(row as usize).copied().unwrap_or(0), bits);
         // The label is rounded by itself, so that it moves a sum by at most 2^bits.
-        self.labels.as_ref().map_or(0, |(labels, _)| at(labels)) - at(self.grower.scores())
+        self.labels.as_ref().map_or(0, |labels| at(labels)) - at(self.grower.scores())
     }
 
     /// Returns this party's ciphertext for a step whose receiver is another party.

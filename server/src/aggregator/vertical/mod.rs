@@ -1,6 +1,7 @@
 //! Vertical jobs at the aggregator: their view, the messages of their parties, their common rows. All else
 //! goes through the routes of all jobs.
 
+mod sums;
 mod tags;
 
 use std::sync::Arc;
@@ -61,6 +62,7 @@ pub(super) fn routes(all: Routes<SharedAggregator>) -> Routes<SharedAggregator> 
         .long(M::POST, &under("messages"), &[Right::Party], message)
         .on(M::GET, &under("common/leaves"), &[Right::Member], common_leaves)
         .on(M::GET, &under("common/chunks/{index}"), &[Right::Member], common_chunk)
+        .on(M::GET, &under("sums/{label}"), &[Right::Member], sums::sum)
 }
 
 /// `POST /v1/jobs/{job}/vertical/messages`: a message of a party.

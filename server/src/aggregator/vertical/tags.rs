@@ -32,7 +32,7 @@ async fn try_intersect(aggregator: &Aggregator, job: Hash, work: &Intersect) -> 
     let mut lists = Vec::with_capacity(work.lists.len());
     let mut wrong = None;
     for (party, reference) in &work.lists {
-        let bytes = read_tags(aggregator, &job, &work.label, party, reference).await?;
+        let bytes = read_upload(aggregator, &job, &work.label, party, reference).await?;
         let declared = u32::try_from(bytes.len() / TAG_BYTES)?;
         match TagList::decode(&bytes, declared) {
             Ok(list) => lists.push(list),
@@ -61,7 +61,7 @@ async fn try_intersect(aggregator: &Aggregator, job: Hash, work: &Intersect) -> 
     Ok(())
 }
 
-async fn read_tags(
+pub(super) async fn read_upload(
     aggregator: &Aggregator,
     job: &Hash,
     label: &Label,
@@ -70,7 +70,7 @@ async fn read_tags(
 ) -> anyhow::Result<Vec<u8>> {
     let store = aggregator.vertical.store();
     let record = store.get_record(UPLOAD, &upload_key(job, label, party)).await?;
-    let record = record.with_context(|| format!("no tags of {party} are stored"))?;
+    let record = record.with_context(|| format!("no upload of {party} is stored"))?;
     let (_, blob) =
         split_record(&record).map_err(|problem| anyhow::anyhow!("{}", problem.code()))?;
     anyhow::ensure!(blob.info() == bulk_info(reference), "another object is stored");

@@ -1,0 +1,363 @@
+//! Drives one party through a job of boosted trees over columns, from the alignment of rows to the last model.
+
+mod steps;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::fedv::party::trees::TreePartyJob;
+use quorate_protocols::fedv::trees::OPENED_BITS;
+use quorate_protocols::fedv::trees::grow::{DrawnTree, TreeGrower};
+use quorate_protocols::fedv::trees::worker::TreeWorker;
+use quorate_protocols::fedv::{spec, tree_spec};
+use quorate_protocols::job::{Manifest, Outcome};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_protocols::workload::VerticalSpec;
+use serde::de::DeserializeOwned;
+
+use self::steps::TreeRun;
+use super::rows::align_rows;
+use super::{AlignedParty, ROWS, can_pay, learn};
+use crate::api::Hex32;
+use crate::host::Host;
+use crate::learn::LearnError;
+use crate::learn::data::Table;
+use crate::party::{Party, PartyCore, PartyError, PartyEvent, fetch_package, off_thread};
+use crate::store::Batch;
+use crate::vertical::block;
+use crate::vertical::trees::{
+    LastModel, TreePart, TreeReasons, find_revealed, hash_rows, read_columns, warn_of_rare_class,
+    warn_of_revealed,
+};
+
+/// Kind of the records that hold the machine.
+pub(in crate::party) const TREE_MACHINE: &str = "vertical-trees-party";
+/// Kind of the records of a party's trees, by job and step.
+const TREES: &str = "vertical-trees";
+/// Kind of the records of the others' summed scores, by job and step.
+const OTHERS: &str = "vertical-tree-scores";
+/// Kind of the records of the passive parties in whose sum this party's score was, by training job, scoring job and step.
+const ROSTERS: &str = "vertical-tree-rosters";
+/// Kind of the records of a finished job's [`TreePart`].
+const PART: &str = "vertical-tree-part";
+
+/// What a job of boosted trees over columns left at a party.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct VerticalTreesFinished {
+    /// How the job ended.
+    pub outcome: Outcome,
+    /// The party's trees, and at the label holder the last model.
+    pub part: TreePart,
+    /// The common rows without a label, from 0 in the party's table. Empty unless the job is done.
+    pub scored: Vec<usize>,
+    /// At the label holder: for each of `scored`, the probability of the positive class or the predicted number.
+    pub scores: Vec<f64>,
+    /// At the label holder: for each of `scored`, the other parties' summed score.
+    pub others: Vec<f64>,
+}
+
+impl VerticalTreesFinished {
+    /// Returns the exact Shapley values of the scored rows. `table` must be the table that the job ran with.
+    ///
+    /// # Errors
+    /// As [`TreePart::explain`].
+    pub fn reasons(&self, table: &Table) -> Result<TreeReasons, LearnError> {
+        self.part.explain(table, &self.scored, &self.others)
+    }
+}
+
+impl Party {
+    /// Takes part in a vertical job whose model is `boost`, as [`Party::run_vertical`] does in the other vertical jobs.
+    ///
+    /// # Errors
+    /// As [`Party::run_vertical`]; [`PartyError::Refused`] if the job needs a consent that the owner has not given, or trees
+    /// that this party's store lacks.
+    pub async fn run_vertical_trees(
+        &self,
+        job: Hash,
+        table: Table,
+    ) -> Result<VerticalTreesFinished, PartyError> {
+        let running = run(&self.inner, job.into(), Arc::new(table));
+        self.inner.or_leave(job, self.inner.telling(job, Box::pin(running)).await).await
+    }
+}
+
+/// Rejects a job of trees that may show the label holder this party's own scores, unless the owner has agreed.
+pub(in crate::party) fn check_lone_scores(
+    party: &PartyCore,
+    manifest: &Manifest,
+) -> Result<(), PartyError> {
+    let Ok(spec) = spec(manifest) else { return Ok(()) };
+    let is_lone = spec.trees().is_some_and(|trees| trees.lone_scores || spec.lone_changes);
+    if !is_lone || spec.holder == party.name || party.is_seen_alone() {
+        return Ok(());
+    }
+    let why = format!(
+        "job {:?} may show {} your own score of every common row; agree with --seen-alone, or ask for a job with a third \
+         party and without lone_changes",
+        manifest.title, spec.holder
+    );
+    Err(Rejection::new(Code::BelowMinima, why).into())
+}
+
+async fn load<T: DeserializeOwned>(
+    party: &PartyCore,
+    kind: &str,
+    key: &str,
+) -> Result<Option<T>, PartyError> {
+    let bytes = party.store.get_record(kind, key).await?;
+    Ok(bytes.map(|bytes| decode_own(&bytes)).transpose()?)
+}
+
+/// Returns the records under a job, in the order of their keys.
+async fn list<T: DeserializeOwned>(
+    party: &PartyCore,
+    kind: &str,
+    job: &Hex32,
+) -> Result<Vec<T>, PartyError> {
+    let mut records = party.store.list_records(kind, &format!("{job}/")).await?;
+    records.sort_by(|a, b| a.0.cmp(&b.0));
+    Ok(records.iter().map(|(_, bytes)| decode_own(bytes)).collect::<Result<Vec<T>, Rejection>>()?)
+}
+
+/// Returns this party's part of the earlier job whose trees a job scores with, if it names one.
+async fn load_earlier(
+    party: &PartyCore,
+    manifest: &Manifest,
+) -> Result<Option<TreePart>, PartyError> {
+    let Some(job) = tree_spec(manifest)?.trees_of else { return Ok(None) };
+    let refuse = |why: String| PartyError::from(Rejection::new(Code::BadManifest, why));
+    let part = load::<TreePart>(party, PART, &job.to_string()).await?;
+    // The last model knows nothing of a party that was away when the training's rows were scored.
+    let was_scored = spec(manifest)?.holder == party.name
+        || !list::<BTreeSet<Name>>(party, ROSTERS, &job).await?.is_empty();
+    let part = part.filter(|_| was_scored).ok_or_else(|| {
+        refuse(format!("this store has no finished trees of job {job}; start the party on the --store that took part until the end"))
+    })?;
+    let (now, before) = (spec(manifest)?, &part.spec);
+    if (&now.blocks, &now.holder, &now.target_kind)
+        != (&before.blocks, &before.holder, &before.target_kind)
+    {
+        return Err(refuse(format!(
+            "the blocks, label holder or target_kind differ from those of job {job}; copy them from its job file"
+        )));
+    }
+    Ok(Some(part))
+}
+
+/// Reads the aligned rows, and returns their worker and their keyed hash.
+async fn prepare(
+    party: &PartyCore,
+    (manifest, trained): (&Manifest, Option<&[u8]>),
+    (table, rows): (&Arc<Table>, &[u32]),
+    trees: Vec<DrawnTree>,
+) -> Result<(TreeWorker, Hash), PartyError> {
+    let (spec, settings) = (spec(manifest)?.clone(), *tree_spec(manifest)?);
+    let (table, me, trained) = (Arc::clone(table), party.name.clone(), trained.map(<[u8]>::to_vec));
+    let rows: Vec<usize> = rows.iter().map(|row| *row as usize).collect();
+    let read = move || -> Result<(TreeWorker, Hash, Option<String>), LearnError> {
+        let columns =
+            read_columns(&table, &spec.block(&me).ok_or(LearnError::State)?.columns, &rows)?;
+        let labels = trained
+            .as_ref()
+            .filter(|_| spec.needs_target())
+            .map(|_| block::targets(&table, &spec, &rows))
+            .transpose()?;
+        let warning = labels
+            .as_ref()
+            .and_then(|(targets, has_label)| warn_of_rare_class(&spec, targets, has_label));
+        let targets = labels.as_ref().map(|(targets, _)| targets);
+        let hash = hash_rows(&columns, targets);
+        let grower = TreeGrower::new(settings, columns, rows.len(), trees);
+        Ok((TreeWorker::new(grower, targets, trained), hash, warning))
+    };
+    let (worker, hash, warning) = off_thread(read).await?.map_err(learn)?;
+    if let Some(detail) = warning {
+        party.report(&PartyEvent::DataNote { detail });
+    }
+    Ok((worker, Hash(*party.keys.identity.derive_seed("quorate/tree-rows/1", &hash.0).expose())))
+}
+
+async fn run(
+    party: &PartyCore,
+    job: Hex32,
+    table: Arc<Table>,
+) -> Result<VerticalTreesFinished, PartyError> {
+    let id = job.to_string();
+    let (machine, worker, rows, earlier) =
+        match Host::<TreePartyJob>::load(&party.store, TREE_MACHINE, &id).await? {
+            Some(machine) => {
+                party.trusted().minima.check_running(machine.manifest())?;
+                let rows = load::<Vec<u32>>(party, ROWS, &id).await?.unwrap_or_default();
+                let earlier = load_earlier(party, machine.manifest()).await?;
+                let trees = match &earlier {
+                    Some(part) => part.trees.clone(),
+                    None => list(party, TREES, &job).await?,
+                };
+                let own = (machine.manifest(), machine.trained());
+                let (worker, hash) = prepare(party, own, (&table, &rows), trees).await?;
+                // The owner can still bring the right table, so the party does not leave the job.
+                machine
+                    .check_rows(&hash)
+                    .map_err(|rejection| PartyError::Config(rejection.detail))?;
+                (machine, worker, rows, earlier)
+            }
+            None => {
+                let package = fetch_package(party, &job).await?;
+                let manifest = &package.manifest;
+                if tree_spec(manifest).is_err() {
+                    return Err(PartyError::Config(
+                        "the job's model is not boost; call run_vertical".to_owned(),
+                    ));
+                }
+                party.trusted().minima.check(manifest)?;
+                package.verify()?;
+                manifest.check_new()?;
+                check_lone_scores(party, manifest)?;
+                can_pay(party, &job, manifest).await?;
+                let earlier = load_earlier(party, manifest).await?;
+                if let Some(part) = &earlier {
+                    part.revealed.iter().for_each(|column| {
+                        party.report(&PartyEvent::DataNote { detail: warn_of_revealed(column) })
+                    });
+                }
+                let AlignedParty { machine, said, rows } =
+                    align_rows(party, job, &package, &table).await?;
+                let trees = earlier.as_ref().map(|part| part.trees.clone()).unwrap_or_default();
+                let (worker, hash) =
+                    prepare(party, (manifest, machine.trained()), (&table, &rows), trees).await?;
+                let (machine, said) = TreePartyJob::new((machine, said), hash);
+                let stored = Batch::new().put_record(ROWS, &id, encode(&rows));
+                (
+                    Host::create(party.recorder(&id), TREE_MACHINE, machine, &said, stored).await?,
+                    worker,
+                    rows,
+                    earlier,
+                )
+            }
+        };
+    let mut run = TreeRun::new(party, job, machine, worker);
+    let outcome = run.until_end().await?;
+    finish(&run, outcome, (table, rows), earlier).await
+}
+
+/// Returns the columns of a passive party that its scores give away.
+async fn measure_revealed(run: &TreeRun<'_>) -> Result<Vec<(String, f64)>, PartyError> {
+    run.compute(|worker, own| {
+        let passive = spec(own.manifest)?.passive().find(|block| block.party == *own.me);
+        let grower = worker.grower();
+        Ok(passive
+            .map(|block| find_revealed(&block.columns, grower.columns(), grower.scores()))
+            .unwrap_or_default())
+    })
+    .await
+}
+
+/// Keeps the party's part of a job that is done. The label holder trains the last model, and scores the rows without a label.
+async fn finish(
+    run: &TreeRun<'_>,
+    outcome: Outcome,
+    (table, rows): (Arc<Table>, Vec<u32>),
+    earlier: Option<TreePart>,
+) -> Result<VerticalTreesFinished, PartyError> {
+    let (party, id) = (run.party, run.job.to_string());
+    let job_spec: &VerticalSpec = spec(&run.manifest)?;
+    let stored = match earlier {
+        Some(part) => Some(part),
+        None => load::<TreePart>(party, PART, &id).await?,
+    };
+    let is_new = stored.is_none();
+    let part = match stored {
+        Some(part) => part,
+        None => {
+            let (trees, revealed) =
+                (list(party, TREES, &run.job).await?, measure_revealed(run).await?);
+            TreePart {
+                spec: job_spec.clone(),
+                party: party.name.clone(),
+                trees,
+                revealed,
+                last: None,
+            }
+        }
+    };
+    let mut finished = VerticalTreesFinished {
+        outcome,
+        part,
+        scored: Vec::new(),
+        scores: Vec::new(),
+        others: Vec::new(),
+    };
+    let epoch = run.machine.epoch().cloned().filter(|_| finished.outcome == Outcome::Done);
+    if let Some(epoch) = epoch {
+        let split = run.compute(move |worker, own| worker.split_rows(own, &epoch)).await?;
+        let others = list::<Vec<i32>>(party, OTHERS, &run.job).await?.concat();
+        finished = off_thread(move || score(finished, &table, &rows, (split, others)))
+            .await?
+            .map_err(learn)?;
+        if is_new {
+            party.store.commit(Batch::new().put_record(PART, &id, encode(&finished.part))).await?;
+        }
+    }
+    if let Some(gain) =
+        finished.part.last.as_ref().and_then(|last| last.gain.as_ref()).filter(|_| is_new)
+    {
+        let detail = format!(
+            "{} on labelled rows: {:.3} with the other parties' scores, {:.3} with your own columns alone. Their trees saw \
+             these rows, so leave some labels empty to measure the gain exactly",
+            gain.metric, gain.joint, gain.own
+        );
+        party.report(&PartyEvent::DataNote { detail });
+    }
+    party.report(&PartyEvent::Finished {
+        outcome: (&finished.outcome).into(),
+        rounds: u32::try_from(finished.part.trees.len()).unwrap_or(u32::MAX),
+        state: finished.part.hash().into(),
+    });
+    party.store.blobs().delete_namespace(&run.upload_space()).await?;
+    Ok(finished)
+}
+
+/// Fills in the scored rows, from the aligned positions with and without a label and the others' score at each position.
+fn score(
+    mut finished: VerticalTreesFinished,
+    table: &Table,
+    rows: &[u32],
+    ([labelled, unlabelled], others): ([Vec<u32>; 2], Vec<i32>),
+) -> Result<VerticalTreesFinished, LearnError> {
+    let rows_at = |places: &[u32]| -> Vec<usize> {
+        places
+            .iter()
+            .filter_map(|place| rows.get(*place as usize))
+            .map(|row| *row as usize)
+            .collect()
+    };
+    let others_at = |places: &[u32]| -> Vec<f64> {
+        let scores = places.iter().filter_map(|place| others.get(*place as usize));
+        scores.map(|score| f64::from(*score) / f64::from(1u32 << OPENED_BITS)).collect()
+    };
+    finished.scored = rows_at(&unlabelled);
+    let part = &mut finished.part;
+    if part.party != part.spec.holder {
+        return Ok(finished);
+    }
+    if others.len() != rows.len() {
+        return Err(LearnError::Data(format!(
+            "the job ended with scores of {} of {} rows; run it again",
+            others.len(),
+            rows.len()
+        )));
+    }
+    let last = match part.last.take() {
+        Some(last) => last,
+        None => LastModel::train(table, &part.spec, (&rows_at(&labelled), &others_at(&labelled)))?,
+    };
+    let columns = &part.spec.block(&part.party).ok_or(LearnError::State)?.columns;
+    finished.others = others_at(&unlabelled);
+    finished.scores = last.score(table, columns, (&finished.scored, &finished.others))?;
+    part.last = Some(last);
+    Ok(finished)
+}

@@ -1,0 +1,261 @@
+//! Follows the steps of a job of trees: uploads, requests for leaves, and openings.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_crypto::sum::{Label, Nonce};
+use quorate_protocols::fedv::align::tags_header;
+use quorate_protocols::fedv::messages::{BatchPurpose, VerticalMessage};
+use quorate_protocols::fedv::party::trees::{
+    TreePartyEvent, TreePartyJob, TreePartyOutput, TreePartyWork,
+};
+use quorate_protocols::fedv::trees::worker::{OpenedStep, TreeStep, TreeWorker};
+use quorate_protocols::fedv::trees::{MAX_TREE_BYTES, step};
+use quorate_protocols::fedv::work::Participant;
+use quorate_protocols::fedv::{ScoreExposure, spec, tree_spec};
+use quorate_protocols::job::{Manifest, Outcome};
+use quorate_protocols::machine::Output;
+use quorate_protocols::rejection::Rejection;
+use quorate_protocols::wire::message::Message;
+use quorate_protocols::wire::{Name, encode};
+
+use super::super::service::{look, mark, submit, tell};
+use super::super::write;
+use super::{OTHERS, ROSTERS, TREES, list, measure_revealed};
+use crate::api::{Hex32, MAX_WAIT_MS};
+use crate::backoff::Backoff;
+use crate::blob::BlobReader;
+use crate::host::Host;
+use crate::party::run::AGGREGATOR;
+use crate::party::{PartyCore, PartyError, PartyEvent, off_thread};
+use crate::store::Batch;
+use crate::transport::{Ask, CallError};
+use crate::vectors::bulk_ref;
+use crate::vertical::trees::warn_of_revealed;
+
+/// A job of trees that this party takes part in.
+pub(super) struct TreeRun<'a> {
+    pub(super) party: &'a PartyCore,
+    pub(super) job: Hex32,
+    pub(super) manifest: Arc<Manifest>,
+    pub(super) machine: Host<TreePartyJob>,
+    worker: Arc<Mutex<TreeWorker>>,
+    /// The batch whose upload or requests the aggregator has taken.
+    delivered: Option<Label>,
+    /// The sum of a batch's uploads, downloaded while the authorities work.
+    sum: Option<(Label, Vec<u8>)>,
+    /// Other messages that the aggregator has taken.
+    sent: HashSet<Hash>,
+    has_warned: bool,
+}
+
+impl<'a> TreeRun<'a> {
+    pub(super) fn new(
+        party: &'a PartyCore,
+        job: Hex32,
+        machine: Host<TreePartyJob>,
+        worker: TreeWorker,
+    ) -> Self {
+        let (manifest, worker) =
+            (Arc::new(machine.manifest().clone()), Arc::new(Mutex::new(worker)));
+        Self {
+            party,
+            job,
+            manifest,
+            machine,
+            worker,
+            delivered: None,
+            sum: None,
+            sent: HashSet::new(),
+            has_warned: false,
+        }
+    }
+
+    pub(super) fn upload_space(&self) -> String {
+        format!("{}/vertical/own", self.job)
+    }
+
+    /// Runs `work` off the event loop.
+    pub(super) async fn compute<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut TreeWorker, &Participant<'_>) -> Result<T, Rejection> + Send + 'static,
+    ) -> Result<T, PartyError> {
+        let (manifest, me) = (Arc::clone(&self.manifest), self.party.name.clone());
+        let (identity, worker) = (Arc::clone(&self.party.keys.identity), Arc::clone(&self.worker));
+        let result = off_thread(move || {
+            let mut worker = worker.lock().unwrap_or_else(PoisonError::into_inner);
+            work(&mut worker, &Participant { me: &me, identity: &identity, manifest: &manifest })
+        });
+        Ok(result.await??)
+    }
+
+    pub(super) async fn until_end(&mut self) -> Result<Outcome, PartyError> {
+        let (title, rounds) = (self.manifest.title.clone(), tree_spec(&self.manifest)?.count());
+        self.party.report(&PartyEvent::Joined { job: self.job, title, round: 0, rounds });
+        self.party.ask_in(&self.job, &self.manifest).await?;
+        let (mut seen, mut backoff) = (None, Backoff::new());
+        loop {
+            let shown = look(self.party, &self.job, seen, MAX_WAIT_MS).await?;
+            if let Some(outcome) = shown.outcome {
+                return Ok(outcome);
+            }
+            seen = Some(mark(&shown.view));
+            if shown.view.epoch.is_none() {
+                self.party.ask_in(&self.job, &self.manifest).await?;
+            }
+            let mut outputs =
+                self.apply(TreePartyEvent::View(Box::new(shown.view)), Batch::new()).await?;
+            let mut is_taken = true;
+            while let Some(output) = outputs.pop() {
+                is_taken &= match output {
+                    Output::Send { message, .. } => self.send(&message).await?,
+                    Output::Work(work) => self.work(work, &mut outputs).await?,
+                    _ => true,
+                };
+            }
+            if is_taken {
+                backoff.reset();
+            } else {
+                seen = None;
+                backoff.wait().await;
+            }
+        }
+    }
+
+    async fn apply(
+        &mut self,
+        event: TreePartyEvent,
+        also: Batch,
+    ) -> Result<Vec<TreePartyOutput>, PartyError> {
+        let id = self.job.to_string();
+        Ok(self.party.handle((&id, None), &mut self.machine, event, also).await??)
+    }
+
+    async fn send(&mut self, message: &Message) -> Result<bool, PartyError> {
+        let hash = hash_parts("sent", &[&message.to_wire()]);
+        if !self.sent.contains(&hash) && tell(self.party, &self.job, message).await? {
+            self.sent.insert(hash);
+        }
+        Ok(self.sent.contains(&hash))
+    }
+
+    /// Does the machine's work, adds what follows to `outputs`, and returns whether the aggregator took everything.
+    async fn work(
+        &mut self,
+        work: TreePartyWork,
+        outputs: &mut Vec<TreePartyOutput>,
+    ) -> Result<bool, PartyError> {
+        let (TreePartyWork::Upload(at, _) | TreePartyWork::Ask(at) | TreePartyWork::Open(at, ..)) =
+            &work;
+        let (label, key) =
+            (at.fields.label(&self.manifest), format!("{}/{:010}", self.job, step(&at.fields)));
+        match work {
+            TreePartyWork::Upload(..) | TreePartyWork::Ask(_) if self.delivered == Some(label) => {
+                return Ok(true);
+            }
+            TreePartyWork::Upload(at, nonce) => {
+                if at.fields.purpose == BatchPurpose::Score {
+                    self.agree_to_scores(&at, &key).await?;
+                }
+                if !self.upload(at, label, nonce).await? {
+                    return Ok(false);
+                }
+            }
+            TreePartyWork::Ask(at) => {
+                let asks = self.compute(move |worker, own| worker.ask(own, &at)).await?;
+                for ask in asks {
+                    let message = Message::Vertical(VerticalMessage::ProductAsk(ask));
+                    if !tell(self.party, &self.job, &message).await? {
+                        return Ok(false);
+                    }
+                }
+                self.sum = self.fetch_sum(label).await?.map(|sum| (label, sum));
+            }
+            TreePartyWork::Open(at, freeze, keys) => {
+                let Some(sum) = self.fetch_sum(label).await? else { return Ok(false) };
+                let opened = self
+                    .compute(move |worker, own| worker.open(own, &at, (&freeze, &keys), sum))
+                    .await?;
+                let record = match opened {
+                    OpenedStep::Tree(tree) => Batch::new().put_record(TREES, &key, encode(&tree)),
+                    OpenedStep::Scores(scores) => {
+                        Batch::new().put_record(OTHERS, &key, encode(&*scores))
+                    }
+                    OpenedStep::Discarded => {
+                        let detail = "a tree was discarded, because an upload or a key of its batch is damaged".to_owned();
+                        self.party.report(&PartyEvent::DataNote { detail });
+                        Batch::new()
+                    }
+                };
+                outputs.extend(self.apply(TreePartyEvent::Opened(label), record).await?);
+            }
+        }
+        self.delivered = Some(label);
+        Ok(true)
+    }
+
+    async fn upload(&self, at: TreeStep, label: Label, nonce: Nonce) -> Result<bool, PartyError> {
+        let words = self.compute(move |worker, own| worker.encrypt(own, &at, nonce)).await?;
+        let (party, space) = (self.party, self.upload_space());
+        party.store.blobs().delete_namespace(&space).await?;
+        let blob = write(party, &space, &words).await?;
+        let own = Participant {
+            me: &party.name,
+            identity: &party.keys.identity,
+            manifest: &self.manifest,
+        };
+        let header = tags_header(&own, &party.entry, label, nonce, bulk_ref(&blob));
+        let reader = BlobReader::new(party.store.blobs(), &space, blob);
+        submit(party, &self.job, &header, &reader).await
+    }
+
+    /// Returns the sum of a batch's uploads, or `None` if the job has moved on.
+    async fn fetch_sum(&mut self, label: Label) -> Result<Option<Vec<u8>>, PartyError> {
+        if let Some((_, sum)) = self.sum.take().filter(|(of, _)| *of == label) {
+            return Ok(Some(sum));
+        }
+        let ask = Ask::get(format!(
+            "{}/vertical/sums/{}",
+            self.party.job_url(&self.job),
+            Hex32::from(label)
+        ));
+        match self.party.http.insist(AGGREGATOR, &ask, MAX_TREE_BYTES).await {
+            Ok(sum) => Ok(Some(sum.to_vec())),
+            Err(CallError::Refused { .. }) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Warns of columns that the scores give away, and records with whom this party's scores are summed.
+    ///
+    /// # Errors
+    /// If these scores and those of earlier jobs with the same trees could be subtracted to reveal too few parties.
+    async fn agree_to_scores(&mut self, at: &TreeStep, key: &str) -> Result<(), PartyError> {
+        let (party, earlier) = (self.party, tree_spec(&self.manifest)?.trees_of);
+        if earlier.is_none() && !core::mem::replace(&mut self.has_warned, true) {
+            let revealed = measure_revealed(self).await?;
+            revealed.iter().for_each(|column| {
+                party.report(&PartyEvent::DataNote { detail: warn_of_revealed(column) })
+            });
+        }
+        let holder = &spec(&self.manifest)?.holder;
+        let roster = at.epoch.open.peek()?.roster;
+        let roster: BTreeSet<Name> =
+            roster.into_iter().map(|entry| entry.party).filter(|name| name != holder).collect();
+        let trained = earlier.unwrap_or(self.job);
+        // Authorities open a step once, so a later roster of a step replaces the earlier one. The record comes first, so that
+        // of two concurrent jobs at least one sees the other.
+        let key = format!("{trained}/{key}");
+        party.store.commit(Batch::new().put_record(ROSTERS, &key, encode(&roster))).await?;
+        let rosters = list::<BTreeSet<Name>>(party, ROSTERS, &trained).await?;
+        let shown = rosters
+            .into_iter()
+            .try_fold(ScoreExposure::default(), |shown, roster| shown.over(&self.manifest, roster));
+        if let Err(rejection) = shown {
+            party.store.commit(Batch::new().del_record(ROSTERS, &key)).await?;
+            return Err(Rejection::new(rejection.code, rejection.detail).into());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,267 @@
+//! A party's part of boosted trees over the columns of several parties: see `docs/vertical-trees.md`.
+
+mod last;
+mod shapley;
+mod xgboost;
+
+use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_protocols::fedv::linear::Targets;
+use quorate_protocols::fedv::trees::grow::{DrawnSplit, DrawnTree, LEAF_ONE, TreeColumn};
+use quorate_protocols::fedv::trees::leaf_sigma;
+use quorate_protocols::fedv::trees::worker::scale_labels;
+use quorate_protocols::job::Manifest;
+use quorate_protocols::json::Hex32;
+use quorate_protocols::wire::{Name, encode};
+use quorate_protocols::workload::{Column, ColumnPart, TargetKind, VerticalSpec};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use zeroize::Zeroizing;
+
+pub use last::{LastModel, LastModelGain, OTHERS};
+
+use super::part::outputs;
+use crate::learn::LearnError;
+use crate::learn::data::{ColumnReader, Table};
+use crate::learn::local_trees::xgboost_features;
+
+/// Share of a column's variance from which a score counts as giving the column away.
+const REVEALING: f64 = 0.5;
+/// Groups of equal size into which rows are sorted by their score.
+const SCORE_GROUPS: usize = 32;
+/// Most rows on which a party measures what its score reveals.
+const MEASURED_ROWS: usize = 20_000;
+
+/// Reads `rows` of a party's columns as its trees take them: numbers in their own unit, and the numbers of levels.
+///
+/// # Errors
+/// [`LearnError::Data`] with line and column if a column is absent or a number is missing.
+pub fn read_columns(
+    table: &Table,
+    columns: &[Column],
+    rows: &[usize],
+) -> Result<Vec<TreeColumn>, LearnError> {
+    let read = |column: &Column| -> Result<TreeColumn, LearnError> {
+        let range = match column.kind.parts().next() {
+            Some(ColumnPart::Number { offset, scale_log2 }) => {
+                Some((offset, 2f64.powi(scale_log2.into())))
+            }
+            _ => None,
+        };
+        let mut reader = ColumnReader::new(table, column)?;
+        let mut values = Zeroizing::new(Vec::with_capacity(rows.len()));
+        for row in rows {
+            #[expect(clippy::cast_possible_truncation, reason = "XGBoost compares singles")]
+            let value = match (range, reader.read(*row)?) {
+                // The only level of a number says that it is missing.
+                (Some(_), (_, Some(0))) => f32::NEG_INFINITY,
+                (Some((offset, scale)), (number, _)) => {
+                    ((offset + scale * number.unwrap_or(0.0)) as f32).clamp(f32::MIN, f32::MAX)
+                }
+                (None, (_, level)) => level.unwrap_or(0) as f32,
+            };
+            values.push(value);
+        }
+        Ok(TreeColumn { is_category: range.is_none(), values })
+    };
+    columns.iter().map(read).collect()
+}
+
+/// Returns a hash of a party's aligned rows. It reveals them to a guess, so key it before you store it.
+#[must_use]
+pub fn hash_rows(columns: &[TreeColumn], targets: Option<&Targets>) -> Hash {
+    let labels = targets.map(scale_labels).unwrap_or_default();
+    let first = hash_parts("quorate/tree-labels/1", &[&Zeroizing::new(encode(&*labels))]);
+    columns.iter().fold(first, |before, column| {
+        hash_parts("quorate/tree-rows/1", &[&before.0, &Zeroizing::new(encode(&*column.values))])
+    })
+}
+
+/// Returns the columns that a party's `scores` give away, each with the share of its variance that they explain (R^2).
+///
+/// The guess of a column is its mean among rows with a similar score. Numbers count by their rank, and a category by its
+/// most revealed level.
+#[must_use]
+pub fn find_revealed(
+    names: &[Column],
+    columns: &[TreeColumn],
+    scores: &[i64],
+) -> Vec<(String, f64)> {
+    let count = scores.len().min(MEASURED_ROWS);
+    let mut order: Vec<usize> = (0..count).collect();
+    order.sort_by_key(|row| scores[*row]);
+    let size = count.div_ceil(SCORE_GROUPS).max(20);
+    let explained = |value: &dyn Fn(usize) -> f64| {
+        let mean = (0..count).map(value).sum::<f64>() / count as f64;
+        let total: f64 = (0..count).map(|row| (value(row) - mean).powi(2)).sum();
+        let between = |group: &[usize]| {
+            group.iter().map(|row| value(*row) - mean).sum::<f64>().powi(2) / group.len() as f64
+        };
+        if total > 0.0 { order.chunks(size).map(between).sum::<f64>() / total } else { 0.0 }
+    };
+    let of_column = |column: &TreeColumn| {
+        let values = &column.values[..count];
+        let mut sorted = values.to_vec();
+        sorted.sort_unstable_by(f32::total_cmp);
+        if column.is_category {
+            let common = sorted.chunk_by(|a, b| a == b).filter(|level| level.len() >= size);
+            return common
+                .map(|level| explained(&|row| f64::from(u8::from(values[row] == level[0]))))
+                .fold(0.0, f64::max);
+        }
+        let rank = |value: &f32| {
+            sorted.partition_point(|other| other < value)
+                + sorted.partition_point(|other| other <= value)
+        };
+        let ranks: Vec<usize> = values.iter().map(rank).collect();
+        explained(&|row| ranks[row] as f64)
+    };
+    let measured =
+        names.iter().zip(columns).map(|(name, column)| (name.name.clone(), of_column(column)));
+    measured.filter(|(_, share)| *share > REVEALING).collect()
+}
+
+/// Returns the warning about a column that [`find_revealed`] has found.
+#[must_use]
+pub fn warn_of_revealed((column, share): &(String, f64)) -> String {
+    format!(
+        "column {column}: your score explains {:.0} % of this column, so the label holder may infer it from the scores; to \
+         prevent that, leave the job (`quorate party leave`) and train without the column",
+        100.0 * share
+    )
+}
+
+/// Returns a warning for the label holder if the rarer class has too few rows to stand out from the noise in the leaves.
+#[must_use]
+pub fn warn_of_rare_class(
+    spec: &VerticalSpec,
+    targets: &Targets,
+    has_label: &[bool],
+) -> Option<String> {
+    let Targets::Classes(classes) = targets else { return None };
+    let rows = |class: u32| {
+        classes.iter().zip(has_label).filter(|(own, has)| **has && **own == class).count()
+    };
+    let (rarer, needed) =
+        (rows(0).min(rows(1)), leaf_sigma(spec) * f64::from(1u32 << spec.trees()?.depth));
+    ((rarer as f64) < needed).then(|| {
+        format!(
+            "the rarer class has {rarer} rows, but the label noise hides much of a class with fewer than {needed:.0}; to \
+             learn more from the other parties, raise epsilon or lower depth"
+        )
+    })
+}
+
+/// Exact Shapley values of some rows.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct TreeReasons {
+    pub features: Vec<String>,
+    /// For each row the value of each feature, followed by the value that all rows begin with.
+    pub rows: Vec<Vec<f64>>,
+}
+
+/// What one party keeps of a finished job.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct TreePart {
+    /// The job that grew the trees.
+    pub spec: VerticalSpec,
+    pub party: Name,
+    pub trees: Vec<DrawnTree>,
+    /// The result of [`find_revealed`].
+    pub revealed: Vec<(String, f64)>,
+    /// The model that scores rows; only at the label holder.
+    pub last: Option<LastModel>,
+}
+
+impl TreePart {
+    fn columns(&self) -> &[Column] {
+        self.spec.block(&self.party).map_or(&[], |block| block.columns.as_slice())
+    }
+
+    /// Returns the name of the party's trees.
+    #[must_use]
+    pub fn hash(&self) -> Hash {
+        hash_parts("quorate/vertical-trees/1", &[&encode(&self.trees)])
+    }
+
+    /// Returns what one unit of a leaf is worth in the target's unit, and what this party's scores begin with.
+    fn scale(&self) -> (f64, f64) {
+        match self.spec.target_kind {
+            TargetKind::Classes(_) => (1.0 / LEAF_ONE, 0.0),
+            TargetKind::Real { offset, scale } => {
+                (8.0 * scale / LEAF_ONE, if self.party == self.spec.holder { offset } else { 0.0 })
+            }
+        }
+    }
+
+    /// Returns the function that finds a split's feature among those of the XGBoost file, in which each level is a feature.
+    fn feature_finder(&self) -> impl Fn(&DrawnSplit) -> usize + use<> {
+        let widths = self
+            .columns()
+            .iter()
+            .map(|column| column.kind.parts().next().map_or(0, |part| part.features()));
+        let firsts: Vec<u64> =
+            widths.scan(0, |next, width| Some(core::mem::replace(next, *next + width))).collect();
+        move |split| {
+            #[expect(
+                clippy::cast_possible_truncation,
+                clippy::cast_sign_loss,
+                reason = "the number of a level"
+            )]
+            let level = if split.is_level { split.cut as u64 } else { 0 };
+            usize::try_from(firsts[split.column as usize] + level).unwrap_or(usize::MAX)
+        }
+    }
+
+    /// Returns the Shapley values of `rows` of `table`.
+    ///
+    /// The label holder gets those of its last model, for its own features and for the `others`' summed score. Another party
+    /// gets those of its own score.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] if the table lacks a column.
+    pub fn explain(
+        &self,
+        table: &Table,
+        rows: &[usize],
+        others: &[f64],
+    ) -> Result<TreeReasons, LearnError> {
+        if let Some(last) = &self.last {
+            return last.explain(table, self.columns(), (rows, others));
+        }
+        let (features, columns) =
+            (xgboost_features(self.columns()), read_columns(table, self.columns(), rows)?);
+        let (unit, start) = self.scale();
+        let mut values = vec![vec![0.0; features.len() + 1]; rows.len()];
+        let finder = self.feature_finder();
+        for tree in &self.trees {
+            shapley::add_tree(tree, &columns, &finder, &mut values);
+        }
+        for row in &mut values {
+            row.iter_mut().for_each(|value| *value *= unit);
+            row[features.len()] += start;
+        }
+        Ok(TreeReasons { features, rows: values })
+    }
+
+    /// Returns the party's model file for the job of `manifest`.
+    ///
+    /// # Errors
+    /// [`LearnError::State`] if the last model has no trees.
+    pub fn document(&self, manifest: &Manifest) -> Result<Value, LearnError> {
+        let names = xgboost_features(self.columns());
+        let features: Vec<Value> = names.iter().map(|name| json!({ "name": name })).collect();
+        let revealed: Vec<Value> = self
+            .revealed
+            .iter()
+            .map(|(column, share)| json!({ "column": column, "r2": share }))
+            .collect();
+        Ok(json!({
+            "format": 1, "job": Hex32::from(manifest.hash()), "title": manifest.title, "party": self.party,
+            "identifiers": self.spec.identifiers, "outputs": outputs(&self.spec), "features": features,
+            "revealed": revealed,
+            "xgboost": xgboost::write(&self.trees, &names, &self.feature_finder(), self.scale()),
+            "last_model": self.last.as_ref().map(LastModel::to_xgboost).transpose()?,
+            "gain": self.last.as_ref().and_then(|last| last.gain.as_ref()),
+        }))
+    }
+}
