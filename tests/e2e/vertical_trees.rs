@@ -1,0 +1,146 @@
+//! Boosted trees over columns through real services: restarts, later scores, and the consent in a job of two parties.
+
+use std::fmt::Write as _;
+
+use anyhow::Result;
+use quorate_client::api::JobSpec;
+use quorate_client::learn::data::Table;
+use quorate_client::learn::metrics::auc;
+use quorate_client::party::{PartyError, VerticalTreesFinished};
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::job::Outcome;
+use quorate_protocols::rejection::Code;
+use quorate_protocols::workload::{LabelPrivacy, VerticalTrees, Workload};
+use quorate_tests::vertical::trees::TreePlan;
+use tokio::task::JoinHandle;
+
+use crate::harness::{Deployment, PATIENCE, until};
+
+const ROWS: u32 = 500;
+/// The rows from this one on have no label.
+const LABELLED: usize = 400;
+
+fn plan(parties: usize) -> TreePlan {
+    let trees =
+        VerticalTrees { trees: 12, depth: 3, learning_rate: 0.4, ..VerticalTrees::default() };
+    let labels = LabelPrivacy::Noise { epsilon: 8.0, delta: 1e-5 };
+    TreePlan { trees, labels, ..TreePlan::generate(1, (parties, 1), ROWS) }
+}
+
+/// Returns a party's table from row `first` on. It has a target only if it begins with the first row.
+fn table(plan: &TreePlan, party: usize, first: usize) -> Result<Table> {
+    let has_target = party == 0 && first == 0;
+    let mut text = if has_target { "id,x,target\n" } else { "id,x\n" }.to_owned();
+    for row in first..ROWS as usize {
+        let label = match (has_target, row < LABELLED) {
+            (false, _) => "",
+            (true, false) => ",",
+            (true, true) => [",no", ",yes"][plan.classes[row] as usize],
+        };
+        writeln!(text, "c{row},{}{label}", plan.columns[party][0].1[row])?;
+    }
+    Ok(Table::parse(text.as_bytes())?)
+}
+
+async fn create(world: &Deployment, plan: &TreePlan) -> Result<Hash> {
+    let parties = u32::try_from(plan.columns.len())?;
+    let job = JobSpec::of_workload("trees", parties, Workload::Vertical(plan.spec()));
+    world.create(&JobSpec { grace_seconds: 60.0, collect_seconds: 60.0, ..job }).await
+}
+
+type TreeTask = JoinHandle<Result<VerticalTreesFinished, PartyError>>;
+
+async fn start(
+    world: &Deployment,
+    job: Hash,
+    (party, table): (usize, Table),
+    agrees: bool,
+) -> Result<TreeTask> {
+    let connected = world.party(&format!("party-{party}")).await?;
+    connected.set_seen_alone(agrees);
+    Ok(tokio::spawn(async move { connected.run_vertical_trees(job, table).await }))
+}
+
+async fn end(running: Vec<TreeTask>) -> Result<Vec<VerticalTreesFinished>> {
+    let mut ended = Vec::new();
+    for task in running {
+        let finished = tokio::time::timeout(PATIENCE, task).await???;
+        assert_eq!(finished.outcome, Outcome::Done);
+        ended.push(finished);
+    }
+    Ok(ended)
+}
+
+/// Returns the label holder's scores by row of the plan.
+fn by_row(holder: &VerticalTreesFinished, first: usize) -> Vec<(usize, f64)> {
+    let mut scores: Vec<(usize, f64)> =
+        holder.scored.iter().map(|row| row + first).zip(holder.scores.iter().copied()).collect();
+    scores.sort_by_key(|(row, _)| *row);
+    scores
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<()> {
+    let (mut world, plan) = (Deployment::start().await?, plan(3));
+    let job = create(&world, &plan).await?;
+    let mut running = Vec::new();
+    for party in 0..3 {
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), false).await?);
+    }
+    for (opened, victim) in [(2, 1), (4, 0)] {
+        until(async || world.status(job).await.is_ok_and(|status| status.opened >= opened)).await?;
+        let task = running.remove(victim);
+        task.abort();
+        let _ = task.await;
+        if victim == 0 {
+            world.aggregator.restart().await?;
+        } else {
+            world.authorities[1].restart().await?;
+        }
+        running
+            .insert(victim, start(&world, job, (victim, table(&plan, victim, 0)?), false).await?);
+    }
+    let ended = end(running).await?;
+    assert_eq!(ended.iter().map(|own| own.part.trees.len()).collect::<Vec<_>>(), [4, 4, 4]);
+    let scores = by_row(&ended[0], 0);
+    let (values, truth): (Vec<f64>, Vec<bool>) =
+        scores.iter().map(|(row, score)| (*score, plan.classes[*row] == 1)).unzip();
+    assert!(scores.len() == 100 && auc(&values, &truth) > 0.88, "AUC {}", auc(&values, &truth));
+    // The other parties' Shapley values add up to the score that the label holder has opened.
+    let reasons =
+        [ended[1].reasons(&table(&plan, 1, 0)?)?, ended[2].reasons(&table(&plan, 2, 0)?)?];
+    for (place, opened) in ended[0].others.iter().enumerate() {
+        let sum: f64 = reasons.iter().flat_map(|own| &own.rows[place]).sum();
+        assert!((sum - opened).abs() < 1e-6, "{sum}, {opened}");
+    }
+
+    let later = TreePlan {
+        trees: VerticalTrees { trees_of: Some(job.into()), ..plan.trees },
+        ..plan.clone()
+    };
+    let job = create(&world, &later).await?;
+    let mut running = Vec::new();
+    for party in 0..3 {
+        running.push(start(&world, job, (party, table(&plan, party, LABELLED)?), false).await?);
+    }
+    assert_eq!(by_row(&end(running).await?[0], LABELLED), scores);
+    assert_eq!(world.status(job).await?.opened, 1);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_of_two_parties_needs_the_consent_of_the_party_without_labels() -> Result<()> {
+    let (world, plan) = (Deployment::one(None).await?, plan(2));
+    let job = create(&world, &plan).await?;
+    let refused = start(&world, job, (1, table(&plan, 1, 0)?), false).await?.await?;
+    assert!(
+        matches!(refused, Err(PartyError::Refused(rejection)) if rejection.code == Code::BelowMinima)
+    );
+    let job = create(&world, &plan).await?;
+    let mut running = Vec::new();
+    for party in 0..2 {
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), party == 1).await?);
+    }
+    assert_eq!(end(running).await?[0].scores.len(), 100);
+    Ok(())
+}

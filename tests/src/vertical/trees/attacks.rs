@@ -1,0 +1,188 @@
+//! Attacks on boosted trees over columns. Each returns `Err` with what it has learnt if it succeeds.
+
+use std::collections::BTreeSet;
+
+use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_protocols::checks::Check;
+use quorate_protocols::fedv::messages::{LeafRequest, ProductAsk, VerticalMessage};
+use quorate_protocols::machine::{Output, Peer};
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
+use quorate_protocols::wire::Signed;
+use quorate_protocols::wire::message::Message;
+use quorate_protocols::workload::VerticalTrees;
+
+use super::{TreePlan, TreeWorld};
+
+/// An attack, which the check beside it stops.
+pub type TreeAttack = (Check, fn() -> Result<(), String>);
+
+pub const ATTACKS: [TreeAttack; 6] = [
+    (Check::OneShare, ask_twice),
+    (Check::OneOpening, ask_for_an_earlier_tree),
+    (Check::SameValues, average_the_noise),
+    (Check::Floor, isolate_a_row),
+    (Check::FreshMasks, join_two_trees),
+    (Check::CheckSlot, damage_the_sum),
+];
+
+const ROWS: u32 = 400;
+/// The last authority, and the owner of the trees 1 and 4.
+const LAST: usize = 1;
+const OWNER: usize = 1;
+
+fn small_world() -> TreeWorld {
+    let trees = VerticalTrees { trees: 6, depth: 3, ..VerticalTrees::default() };
+    TreeWorld::new(1, TreePlan { trees, ..TreePlan::generate(1, (3, 1), ROWS) })
+}
+
+/// Runs until the request for tree `number` is about to reach the last authority, and returns that request.
+fn run_to_request(world: &mut TreeWorld, number: u64) -> LeafRequest {
+    let last = Peer::Authority(world.manifest.authorities[LAST].name.clone());
+    let find = |outputs: Vec<Output<Message, _>>| {
+        outputs.into_iter().find_map(|output| match output {
+            Output::Send { to, message: Message::Vertical(VerticalMessage::Leaves(request)) }
+                if to == last =>
+            {
+                Some(*request)
+            }
+            _ => None,
+        })
+    };
+    world.run_until(|job| job.status().opened == number && find(job.requests()).is_some());
+    find(world.aggregator.1.requests()).unwrap()
+}
+
+fn info(world: &TreeWorld, ask: &ProductAsk) -> Hash {
+    let from = &world.parties[OWNER].entry.party;
+    let parts: [&[u8]; 4] =
+        [b"leaf-ask", &ask.label.0, from.as_str().as_bytes(), ask.authority.as_str().as_bytes()];
+    hash_parts("quorate/vertical-seal/1", &parts)
+}
+
+/// Returns the request with other leaves, signed by the owner.
+fn with_leaves(world: &mut TreeWorld, request: &LeafRequest, leaves: &[u8]) -> LeafRequest {
+    let ask = request.ask.peek().unwrap();
+    let info = info(world, &ask);
+    let sealed =
+        world.manifest.authorities[LAST].exchange.seal(&info.0, leaves, &mut world.rng).unwrap();
+    let ask =
+        Signed::sign(ProductAsk { sealed, ..ask }, &world.parties[OWNER].identity).signed().clone();
+    LeafRequest { ask, ..request.clone() }
+}
+
+fn ask(world: &mut TreeWorld, request: LeafRequest) -> Result<Vec<u8>, Rejection> {
+    let message = Message::Vertical(VerticalMessage::Leaves(Box::new(request)));
+    world.at_authority(LAST, message).map(|answer| answer.to_wire())
+}
+
+fn expect_rejection(
+    answer: Result<Vec<u8>, Rejection>,
+    code: Code,
+    learnt: &str,
+) -> Result<(), String> {
+    let Err(rejection) = answer else { return Err(learnt.to_owned()) };
+    assert_eq!(rejection.code, code, "{rejection}");
+    Ok(())
+}
+
+fn ask_twice() -> Result<(), String> {
+    let mut world = small_world();
+    let request = run_to_request(&mut world, 1);
+    let other = with_leaves(&mut world, &request, &[0; ROWS as usize]);
+    ask(&mut world, request).unwrap();
+    expect_rejection(ask(&mut world, other), Code::LabelUsed, "two sets of sums under one label")
+}
+
+fn ask_for_an_earlier_tree() -> Result<(), String> {
+    let mut world = small_world();
+    let request = run_to_request(&mut world, 1);
+    let other = with_leaves(&mut world, &request, &[0; ROWS as usize]);
+    run_to_request(&mut world, 3);
+    expect_rejection(
+        ask(&mut world, other),
+        Code::LabelUsed,
+        "more sums than the job is charged for",
+    )
+}
+
+fn average_the_noise() -> Result<(), String> {
+    let mut world = small_world();
+    let request = run_to_request(&mut world, 1);
+    let is_same = ask(&mut world, request.clone()).unwrap() == ask(&mut world, request).unwrap();
+    if is_same { Ok(()) } else { Err("one sum with two draws of noise".to_owned()) }
+}
+
+fn isolate_a_row() -> Result<(), String> {
+    let mut world = small_world();
+    let request = run_to_request(&mut world, 1);
+    let mut leaves = [0; ROWS as usize];
+    leaves[0] = 1;
+    let request = with_leaves(&mut world, &request, &leaves);
+    let answer = ask(&mut world, request);
+    if let Err(rejection) = &answer {
+        assert_eq!(rejection.culprits, [Culprit::Party(world.parties[OWNER].entry.party.clone())]);
+    }
+    expect_rejection(answer, Code::BelowFloor, "the residual of one row")
+}
+
+/// Two trees on one number have at most 15 pairs of leaves in common, if their rows are in the same order.
+fn join_two_trees() -> Result<(), String> {
+    let mut world = small_world();
+    let [first, second] = [1, 4].map(|number| {
+        let ask = run_to_request(&mut world, number).ask.peek().unwrap();
+        world.authorities[LAST]
+            .0
+            .open_sealed(&info(&world, &ask).0, &ask.sealed)
+            .unwrap()
+            .expose()
+            .clone()
+    });
+    let count = |leaves: &[u8]| leaves.iter().collect::<BTreeSet<_>>().len();
+    let pairs = first.iter().zip(&second).collect::<BTreeSet<_>>().len();
+    if pairs >= count(&first) + count(&second) {
+        Ok(())
+    } else {
+        Err("the order of the rows by a column".to_owned())
+    }
+}
+
+fn damage_the_sum() -> Result<(), String> {
+    let mut world = small_world();
+    world.damages_sums = true;
+    world.run_until(|job| job.status().opened == 2);
+    if world.grown.is_empty() { Ok(()) } else { Err("a tree from a damaged sum".to_owned()) }
+}
+
+/// Returns the codes with which an authority rejects a tree's batch as one of scores, without its relay, and from another party.
+#[must_use]
+pub fn misuse_a_tree() -> [Code; 3] {
+    let mut world = small_world();
+    let request = run_to_request(&mut world, 1);
+    let by_row = Message::Vertical(VerticalMessage::ScoreAsk(Box::new(request.freeze.clone())));
+    let foreign =
+        Signed::sign(request.ask.peek().unwrap(), &world.parties[2].identity).signed().clone();
+    [
+        world.at_authority(0, by_row).unwrap_err().code,
+        ask(&mut world, LeafRequest { relay: None, ..request.clone() }).unwrap_err().code,
+        ask(&mut world, LeafRequest { ask: foreign, ..request }).unwrap_err().code,
+    ]
+}
+
+/// Gives the last authority bytes as the leaves of a tree, as they are and repeated to the right length.
+///
+/// # Panics
+/// If the authority's answer does not follow T3.
+pub fn fuzz_leaves(bytes: &[u8]) {
+    let filled: Vec<u8> = bytes.iter().cycle().take(ROWS as usize).map(|leaf| leaf % 9).collect();
+    let mut world = small_world();
+    let request = run_to_request(&mut world, 1);
+    let before = world.authorities[LAST].1.clone();
+    for leaves in [bytes, &filled] {
+        let size = |leaf: &u8| leaves.iter().filter(|other| *other == leaf).count();
+        let is_legal = leaves.len() == ROWS as usize
+            && leaves.iter().all(|leaf| *leaf < 8 && size(leaf) >= 20);
+        let request = with_leaves(&mut world, &request, leaves);
+        assert_eq!(ask(&mut world, request).is_ok(), is_legal);
+        world.authorities[LAST].1 = before.clone();
+    }
+}
