@@ -108,7 +108,7 @@ pub fn leaf_sigma(spec: &VerticalSpec) -> f64 {
 /// [`Code::BadManifest`] if fewer than 6 bits are left.
 pub fn residual_bits(spec: &VerticalSpec, rows: u32) -> Result<u32, Rejection> {
     let reach = f64::from(rows) * (spec.blocks.len() + 1) as f64 + 16.0 * leaf_sigma(spec);
-    (6..=12).rev().find(|bits| reach < f64::from(1u32 << (31 - bits))).ok_or_else(|| {
+    (6..=12u32).rev().find(|bits| reach < f64::from(1u32 << (31 - *bits))).ok_or_else(|| {
         let why = format!("the sum of {rows} rows and its noise does not fit 32 bits; lower subsample or trees, or raise epsilon");
         Rejection::new(Code::BadManifest, why)
     })
