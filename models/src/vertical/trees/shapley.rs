@@ -130,7 +130,8 @@ mod tests {
                     * (expect(tree, columns, set | (1 << feature), 0)
                         - expect(tree, columns, set, 0))
             };
-            let defined: f64 = (0..512).filter(|set| (set >> feature) & 1 == 0).map(gain).sum();
+            let defined: f64 =
+                (0..512usize).filter(|set| (set >> feature) & 1 == 0).map(gain).sum();
             assert!((found - defined).abs() < 1e-3, "{feature}: {found}, {defined}");
         }
         assert!(values[0].iter().take(9).any(|value| value.abs() > 1e4));
