@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::bail;
-use quorate_protocols::workload::VerticalModel;
+use quorate_protocols::workload::{VerticalModel, VerticalTrees};
 
 use crate::table_args::TableArgs;
 use crate::{DemoModel, RoundsOptions, attacks, payments, plain, threshold, vertical};
@@ -29,7 +29,7 @@ enum AnyModel {
     Logistic,
     /// A neural network with one hidden layer, by federated averaging (hybrid-alpha).
     Mlp,
-    /// Gradient-boosted trees, as in XGBoost (hybrid-alpha).
+    /// Gradient-boosted trees, as in XGBoost (hybrid-alpha), or drawn by each party on its own columns (fedv).
     Boost,
     /// An ID3 decision tree from noisy counts (threshold).
     Id3,
@@ -300,9 +300,18 @@ fn over_columns(args: DemoArgs) -> anyhow::Result<vertical::VerticalOptions> {
         Some(AnyModel::Taylor) => VerticalModel::Logistic { taylor: true },
         Some(AnyModel::Svm) => VerticalModel::Svm,
         Some(AnyModel::Linear) => VerticalModel::Linear,
-        Some(AnyModel::Mlp | AnyModel::Id3 | AnyModel::Nn | AnyModel::Boost) => {
+        Some(AnyModel::Boost) => {
+            let linear = [
+                ("--epochs", args.epochs.is_some()),
+                ("--static-features", args.static_features),
+                ("--compare", args.compare.is_some()),
+            ];
+            refuse(&linear, "leave it out: it applies to linear models")?;
+            VerticalModel::Boost(VerticalTrees::default())
+        }
+        Some(AnyModel::Mlp | AnyModel::Id3 | AnyModel::Nn) => {
             bail!(
-                "--vertical trains linear, logistic, taylor and svm; mlp, id3, nn and boost need rows \
+                "--vertical trains linear, logistic, taylor, svm and boost; mlp, id3 and nn need rows \
                    with all columns at one party: leave --vertical out"
             )
         }

@@ -29,4 +29,5 @@ mod threshold_shares;
 mod transfers;
 mod uploads;
 mod vertical;
+mod vertical_trees;
 mod worlds;

@@ -28,6 +28,12 @@ fn no_check_can_be_removed_unnoticed() {
         assert_eq!(attack(), Ok(()), "{check:?}: the check did not come back");
     }
     assert!(survivors.is_empty(), "nothing notices the loss of {survivors:?}");
+    for (check, attack) in quorate_tests::vertical::trees::attacks::ATTACKS {
+        disable(Some(check));
+        let seen = attack();
+        disable(None);
+        assert!(seen.is_err(), "{check:?}: no attack on trees over columns notices its loss");
+    }
     // Whole jobs in which stores are copied back show the second sum as well. One seed after another, because the loss
     // also leaves jobs without an end, and a sweep stops at whatever breaks first.
     for check in [Check::Witness, Check::KeyEpoch] {

@@ -1,8 +1,10 @@
 //! Vertical training on real data: whole jobs in memory equal training on joined rows to the bit, and the
 //! fit is that of central training.
 
+mod additive;
 mod alignment;
 mod training;
+mod trees;
 
 use std::path::Path;
 

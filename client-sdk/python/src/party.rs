@@ -163,7 +163,8 @@ impl PyParty {
     }
 
     /// Takes part in a job over tables until it ends, and returns what it left here, as JSON.
-    #[pyo3(signature = (job, frame, schema=None, lose=None, score=None))]
+    #[pyo3(signature = (job, frame, schema=None, lose=None, score=None, reasons=false))]
+    #[allow(clippy::too_many_arguments, reason = "the keyword arguments of a Python method")]
     fn take_part(
         &self,
         py: Python<'_>,
@@ -172,6 +173,7 @@ impl PyParty {
         schema: Option<PathBuf>,
         lose: Option<f64>,
         score: Option<usize>,
+        reasons: bool,
     ) -> PyResult<String> {
         let job = Self::job(py, job)?;
         let mut source = DataSource::from(TableOrigin::from(frame));
@@ -181,7 +183,7 @@ impl PyParty {
             if let Some(file) = schema {
                 source.own = PartySchema::read(&file)?.own();
             }
-            take_part(&self.party, job, source).await
+            take_part(&self.party, job, source, reasons).await
         })?;
         done.map(|left| left.to_string()).map_err(|error| of_any(py, &error))
     }
@@ -202,6 +204,7 @@ async fn take_part(
     party: &quorate_client::Party,
     job: Hex32,
     source: DataSource,
+    with_reasons: bool,
 ) -> anyhow::Result<Value> {
     let left = match party.bring(job.into(), source).await? {
         PartyData::Rounds(trainer) => {
@@ -210,6 +213,16 @@ async fn take_part(
             is_done(&finished.outcome)?;
             let model = party.model_document(job.into(), &finished).await?.document(None)?;
             json!({ "model": model })
+        }
+        PartyData::Columns(spec, table) if spec.trees().is_some() => {
+            let finished = party.run_vertical_trees(job.into(), table.clone()).await?;
+            is_done(&finished.outcome)?;
+            let model = finished.part.document(&party.manifest(job.into()).await?)?;
+            let scored = finished.scored.iter().zip(&finished.scores);
+            let scores: Vec<(usize, [f64; 1])> = scored.map(|(row, score)| (*row, [*score])).collect();
+            let reasons = with_reasons.then(|| finished.reasons(&table)).transpose()?;
+            let reasons = reasons.map(|own| json!({ "rows": finished.scored, "features": own.features, "values": own.rows }));
+            json!({ "model": model, "scores": scores, "reasons": reasons })
         }
         PartyData::Columns(spec, table) => {
             let kept = table.clone();

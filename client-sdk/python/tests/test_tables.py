@@ -51,6 +51,34 @@ def test_three_parties_train_over_their_columns():
     assert roc_auc_score(truth, lender.scores.values[:, 0]) > 0.85
 
 
+def test_each_party_keeps_its_trees_as_xgboost_reads_them():
+    xgboost = pytest.importorskip("xgboost")
+    rng = np.random.default_rng(1)
+    spec = tomllib.loads((EXAMPLES / "vertical.toml").read_text())["vertical"]
+    for key in ("l2", "epochs", "batch", "learning_rate", "momentum"):
+        del spec[key]
+    spec["model"] = {"boost": {"trees": 12, "depth": 3, "learning_rate": 0.4}}
+    columns = {
+        block["party"]: [one["name"] for one in block["columns"]] for block in spec["blocks"]
+    }
+    rows = pd.DataFrame({name: rng.integers(-2, 8, 900) for own in columns.values() for name in own})
+    late = (rows["pay_0"] + rows["pay_2"] > 6).astype(int)
+    rows["id"] = [f"c{row}" for row in range(900)]
+    rows["default"] = [str(label) if row < 800 else None for row, label in enumerate(late)]
+    columns["lender"].append("default")
+    with quorate.local(["bureau", "lender", "network"]) as q:
+        job = q.create(quorate.Vertical(spec, parties=3, quorum=2, settings={"grace_seconds": 60}))
+        bureau, lender, _ = q.run(
+            lambda party: party.open(job).vertical(rows[["id", *columns[party.name]]], reasons=True)
+        )
+    assert roc_auc_score(late[lender.scores.rows], lender.scores.values[:, 0]) > 0.8
+    assert lender.to_xgboost(last_model=True).feature_names == ["limit_bal", "age", "(others)"]
+    scored = xgboost.DMatrix(rows.loc[bureau.reasons["rows"], columns["bureau"]].astype(float))
+    expected = bureau.to_xgboost().predict(scored, pred_contribs=True)
+    assert np.abs(expected).max() > 0.01
+    np.testing.assert_allclose(bureau.reasons["values"], expected, atol=1e-5)
+
+
 def test_a_network_scores_payments_with_its_banks():
     rng = np.random.default_rng(4)
     names = ["alpha", "beta", "gamma"]

@@ -168,6 +168,7 @@ impl DataSource {
         };
         if let Workload::Vertical(spec) = workload
             && spec.holder == *name
+            && spec.needs_target()
         {
             names.push(&spec.target);
         }

@@ -30,6 +30,7 @@ impl PartyCore {
             return Ok(());
         }
         refuse_identifiers(&manifest.workload)?;
+        vertical::trees::check_lone_scores(self, manifest)?;
         self.check_seen_alone(manifest)
     }
 }
@@ -136,6 +137,7 @@ impl Party {
     pub async fn joined(&self) -> Result<Vec<Hex32>, PartyError> {
         let mut jobs = self.inner.store.list_machines(run::MACHINE).await?;
         jobs.extend(self.inner.store.list_machines(vertical::MACHINE).await?);
+        jobs.extend(self.inner.store.list_machines(vertical::trees::TREE_MACHINE).await?);
         Ok(jobs.iter().filter_map(|job| job.parse().ok()).collect())
     }
 

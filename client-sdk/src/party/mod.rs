@@ -59,6 +59,7 @@ pub use event::{Events, PartyEvent};
 pub use payments::{NetworkFinished, NetworkTask, PaymentsFinished, PaymentsPart};
 pub use rounds::{Mean, Rounds};
 pub use vertical::VerticalFinished;
+pub use vertical::trees::VerticalTreesFinished;
 pub use waiting::ThrottledMessage;
 
 use std::sync::Arc;

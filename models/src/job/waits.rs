@@ -14,7 +14,7 @@ pub(super) fn needed(manifest: &Manifest) -> u32 {
         // All that it names make the key.
         Workload::Payments(_) => manifest.max_parties,
         // The floor counts those beside the label holder.
-        Workload::Vertical(_) => manifest.floor().saturating_add(1),
+        Workload::Vertical(_) => manifest.floor().saturating_add(1).min(manifest.max_parties),
         workload if workload.is_grouped() => manifest.max_parties,
         _ => manifest.floor().max(manifest.key_holders()),
     }

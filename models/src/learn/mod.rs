@@ -20,6 +20,7 @@ pub mod held_out;
 pub mod identifiers;
 pub mod infer;
 pub mod learner;
+pub mod local_trees;
 pub mod metrics;
 pub mod model_document;
 pub mod model_file;

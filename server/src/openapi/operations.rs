@@ -242,6 +242,11 @@ pub(super) fn aggregator() -> Vec<Operation> {
         )
         .query::<VerticalQuery>(),
         get(
+            "GET /v1/jobs/{job}/vertical/sums/{label}",
+            "Returns the sum of the ciphertexts of a frozen batch in a vertical job of boosted trees",
+            octets(),
+        ),
+        get(
             "GET /v1/jobs/{job}/vertical/common/leaves",
             "Returns the chunk hashes of the list of common rows",
             octets(),

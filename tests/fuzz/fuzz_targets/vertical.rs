@@ -17,6 +17,7 @@ fuzz_target!(|data: &[u8]| {
         }
         2 => fuzz::fuzz_view(rest),
         3 => fuzz::fuzz_state(rest),
+        _ if *kind == 9 => quorate_tests::vertical::trees::attacks::fuzz_leaves(rest),
         _ => {
             let _ = TagList::decode(rest, u32::from(*kind));
         }

@@ -45,6 +45,7 @@ const fn kind(message: &VerticalMessage) -> &'static str {
         VerticalMessage::ProductKey(_) => "vertical-product-key",
         VerticalMessage::Gradient(_) => "vertical-gradient",
         VerticalMessage::Scored(_) => "vertical-scored",
+        VerticalMessage::Leaves(_) => "vertical-leaves",
     }
 }
 

@@ -8,6 +8,7 @@
 
 pub mod fuzz;
 mod rows;
+pub mod trees;
 
 pub use rows::GivenRows;
 

@@ -411,7 +411,7 @@ class Audit(JobSpec):
 
 @dataclass(frozen=True)
 class Vertical(JobSpec):
-    """A linear model over columns that different parties hold.
+    """A linear model or boosted trees over columns that different parties hold.
 
     Args:
         vertical: The table `[vertical]` of a job file.

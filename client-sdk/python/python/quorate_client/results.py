@@ -515,6 +515,19 @@ class Part:
     document: dict[str, Any]
     #: Scores of the rows without a label; only at the party that has the labels.
     scores: Scores
+    #: Shapley values of boosted trees: `rows` from 0, `features`, and for each row `values` that end with the base value.
+    reasons: dict[str, Any] | None = None
+
+    def to_xgboost(self, *, last_model: bool = False) -> Any:
+        """Returns this party's boosted trees as an `xgboost.Booster`, or the label holder's last model."""
+        import xgboost
+
+        trees = self.document.get("last_model" if last_model else "xgboost")
+        if trees is None:
+            raise ValueError("this part has no such trees; train with model = {'boost': {}}")
+        booster = xgboost.Booster()
+        booster.load_model(bytearray(json.dumps(trees, ensure_ascii=False).encode()))
+        return booster
 
     @property
     def coef(self) -> dict[str, list[float]]:

@@ -19,7 +19,7 @@ use quorate_client::schema_file::PartySchema;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     BATCH_PER_FEATURE, Block, ColumnKind, Fairness, LabelPrivacy, MIN_TABLE_ROWS, Robust, Schema,
-    TargetKind, VerticalModel, VerticalSpec, Workload,
+    TargetKind, VerticalModel, VerticalSpec, VerticalTrees, Workload,
 };
 
 /// Rows of one party that a vertical job without a file allows.
@@ -351,7 +351,11 @@ pub(super) fn vertical(
         "logistic" if classes.len() > 2 => VerticalModel::Softmax,
         "logistic" => VerticalModel::Logistic { taylor: false },
         "svm" => VerticalModel::Svm,
-        _ => bail!("a vertical job supports only --model logistic or svm"),
+        "boost" => {
+            let usual = VerticalTrees::default();
+            VerticalModel::Boost(VerticalTrees { trees: settings.rounds.unwrap_or(usual.trees), ..usual })
+        }
+        _ => bail!("a vertical job supports only --model logistic, svm or boost"),
     };
     let title = settings.title(&target);
     let parties = u32::try_from(blocks.len())?;
@@ -379,6 +383,10 @@ pub(super) fn vertical(
          poor; set `labels` in a job file to change this"
     );
     let quorum = settings.quorum.unwrap_or(2);
+    let spec = match model {
+        VerticalModel::Boost(trees) => spec.with_trees(trees),
+        _ => spec,
+    };
     let workload = settings.limit_rows(Workload::Vertical(spec), parties)?;
     Ok(JobSpec { quorum, ..JobSpec::of_workload(&title, parties, workload) })
 }

@@ -11,6 +11,7 @@ mod members;
 mod rows;
 mod screen;
 mod throttle;
+mod trees;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -244,9 +245,13 @@ struct Participation {
     /// of a payments job writes the scores of the payments that it queried.
     #[arg(long, value_name = "FILE.csv")]
     scores: Option<PathBuf>,
+    /// Output file for the Shapley values of the unlabelled rows, in a vertical job of boosted trees. Each party gets those
+    /// of its own columns.
+    #[arg(long, value_name = "FILE.csv")]
+    reasons: Option<PathBuf>,
     /// Output file for the model, written when the job ends, for `quorate predict` and `quorate card`. A newer model
     /// replaces it. Other results, such as evaluations and audits, go to a separate file in the same folder. A vertical
-    /// job writes only this party's weights and the dropped columns, which cannot score rows. An averaging job writes
+    /// job writes only this party's weights or trees, which cannot score rows. An averaging job writes
     /// the last mean, in NumPy format if the name ends with .npy.
     #[arg(long, value_name = "FILE.json")]
     model: Option<PathBuf>,
@@ -347,7 +352,7 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
     if args.data.as_os_str() != "-" && !args.data.is_file() {
         bail!("there is no file {}", args.data.display());
     }
-    for file in [&args.model, &args.scores, &args.insecure_replay].into_iter().flatten() {
+    for file in [&args.model, &args.scores, &args.reasons, &args.insecure_replay].into_iter().flatten() {
         // Found out now, not after the training.
         let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
         if let Some(folder) = folder.filter(|folder| !folder.is_dir()) {
@@ -472,6 +477,9 @@ async fn until_end(
                 }
             }
             finished.outcome
+        }
+        PartyData::Columns(spec, table) if spec.trees().is_some() => {
+            trees::until_end(party, job, (&spec, table), args).await?
         }
         PartyData::Columns(spec, table) => {
             let kept = table.clone();
