@@ -219,7 +219,8 @@ async fn take_part(
             is_done(&finished.outcome)?;
             let model = finished.part.document(&party.manifest(job.into()).await?)?;
             let scored = finished.scored.iter().zip(&finished.scores);
-            let scores: Vec<(usize, [f64; 1])> = scored.map(|(row, score)| (*row, [*score])).collect();
+            let scores: Vec<(usize, [f64; 1])> =
+                scored.map(|(row, score)| (*row, [*score])).collect();
             let reasons = with_reasons.then(|| finished.reasons(&table)).transpose()?;
             let reasons = reasons.map(|own| json!({ "rows": finished.scored, "features": own.features, "values": own.rows }));
             json!({ "model": model, "scores": scores, "reasons": reasons })

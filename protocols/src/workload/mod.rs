@@ -86,8 +86,9 @@ pub use train::{
 pub use tree::{MAX_DEPTH, MAX_FRONTIER, Tree, TreeNode, TreeSpec, TreeTable};
 pub use tune::{LOSS_STEPS, MOST_LOSS, TuneKey, TuneSpec};
 pub use vertical::{
-    AdditiveLoss, AdditiveModel, BATCH_PER_FEATURE, Block, LabelPrivacy, MAX_BATCH, MAX_BLOCKS, MAX_OUTPUTS,
-    MAX_VERTICAL_FEATURES, MAX_VERTICAL_ROWS, TargetKind, VerticalModel, VerticalSpec, VerticalTrees,
+    AdditiveLoss, AdditiveModel, BATCH_PER_FEATURE, Block, LabelPrivacy, MAX_BATCH, MAX_BLOCKS,
+    MAX_OUTPUTS, MAX_VERTICAL_FEATURES, MAX_VERTICAL_ROWS, TargetKind, VerticalModel, VerticalSpec,
+    VerticalTrees,
 };
 
 use bounds::{default_rows, distinct, one, real, within};

@@ -173,7 +173,7 @@ async fn erase_if_read(
     match aggregator.driver.read(job, find_last_members).await {
         // The job was deleted while its model was being signed.
         Err(error) if error.is_unknown_job() => {
-            drop(store.commit(done.del_record(FINAL_MODEL, &id)).await?)
+            store.commit(done.del_record(FINAL_MODEL, &id)).await?
         }
         Err(error) => return Err(error.into()),
         Ok(last) if readers.are_done(job, finished, &last) => {

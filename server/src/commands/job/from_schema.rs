@@ -353,7 +353,10 @@ pub(super) fn vertical(
         "svm" => VerticalModel::Svm,
         "boost" => {
             let usual = VerticalTrees::default();
-            VerticalModel::Boost(VerticalTrees { trees: settings.rounds.unwrap_or(usual.trees), ..usual })
+            VerticalModel::Boost(VerticalTrees {
+                trees: settings.rounds.unwrap_or(usual.trees),
+                ..usual
+            })
         }
         _ => bail!("a vertical job supports only --model logistic, svm or boost"),
     };

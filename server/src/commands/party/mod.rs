@@ -352,7 +352,9 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
     if args.data.as_os_str() != "-" && !args.data.is_file() {
         bail!("there is no file {}", args.data.display());
     }
-    for file in [&args.model, &args.scores, &args.reasons, &args.insecure_replay].into_iter().flatten() {
+    for file in
+        [&args.model, &args.scores, &args.reasons, &args.insecure_replay].into_iter().flatten()
+    {
         // Found out now, not after the training.
         let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
         if let Some(folder) = folder.filter(|folder| !folder.is_dir()) {
