@@ -2,11 +2,16 @@
 //!
 //! # Security
 //! A snapshot of a volume, a physical backup of PostgreSQL that starts no new timeline, and a file that is overwritten in place
-//! keep the location. After such a restore, the operator must [mark](Batch::mark_restored) the store.
+//! keep the location. A shared store still detects them if they lack a commit that an aggregator remembers. Otherwise the
+//! operator must [mark](Batch::mark_restored) the store.
 
 use std::fs;
 use std::time::UNIX_EPOCH;
 
+#[cfg(feature = "shared")]
+use super::marks::{DatabaseMark, MarkHistory};
+#[cfg(feature = "shared")]
+use super::shared::{SharedDatabase, within};
 use super::{Batch, DATABASE, Store, StoreError};
 
 /// Kind of the record with the location at the last start.
@@ -16,17 +21,25 @@ pub(super) const KIND: &str = "store-location";
 const TIMELINE: &str = "timeline";
 /// A value of the location record that matches no location.
 pub(super) const RESTORED: &[u8] = b"restored";
+/// The start of 2025 in milliseconds since 1970, and the event numbers that a restore skips for each millisecond since then.
+/// The rate covers 2,000 transactions per second, and keeps the numbers below 2^53 until 2059.
+#[cfg(feature = "shared")]
+const EVENT_EPOCH_MS: u64 = 1_735_689_600_000;
+#[cfg(feature = "shared")]
+const EVENTS_PER_MS: i64 = 2 * super::db::FACTS;
 
 /// A location of a store that is not recorded yet.
 pub struct NewStoreLocation {
-    /// Whether another location is recorded, so that the store may be an older copy.
+    /// Whether another location is recorded or a commit is lost, so that the store may be an older copy.
     pub is_restored: bool,
     /// The write that records the location. It fails with [`StoreError::Exists`] if another process was first.
     pub record: Batch,
 }
 
 impl Store {
-    /// Returns `None` if the store is at its recorded location.
+    /// Returns `None` if the store is at its recorded location, and has every commit that an aggregator remembers.
+    ///
+    /// A service must call this until it returns `None`. Only then does a shared store start to guard against lost commits.
     ///
     /// # Errors
     /// Failures of the file system or database.
@@ -39,23 +52,52 @@ impl Store {
             record: Batch::new().swap_record(KIND, "", recorded, actual),
         });
         #[cfg(feature = "shared")]
-        if let Some(mut changed) = self.check_timeline().await? {
-            if let Some(moved) = moved {
-                changed.is_restored |= moved.is_restored;
-                changed.record = moved.record.and(changed.record);
-            }
-            return Ok(Some(changed));
+        if let Some(shared) = self.shared() {
+            let changes = moved.into_iter().chain(self.check_timeline(shared).await?);
+            let changed = changes.reduce(|one, other| NewStoreLocation {
+                is_restored: one.is_restored || other.is_restored,
+                record: one.record.and(other.record),
+            });
+            return self.check_history(shared, changed).await;
         }
         Ok(moved)
     }
 
-    /// Returns `None` if PostgreSQL is on its recorded timeline or hides its timeline, or if the store is embedded.
+    /// Compares the database with the mark in this process's folder, and adds the result to the other changes.
     #[cfg(feature = "shared")]
-    async fn check_timeline(&self) -> Result<Option<NewStoreLocation>, StoreError> {
-        let Some(shared) = self.shared() else { return Ok(None) };
+    async fn check_history(
+        &self,
+        shared: &SharedDatabase,
+        changed: Option<NewStoreLocation>,
+    ) -> Result<Option<NewStoreLocation>, StoreError> {
+        let dir = self.dir().to_owned();
+        let saved = super::blocking(move || DatabaseMark::load(&dir)).await?;
+        let mut db = shared.rows.acquire().await?;
+        let history = within(MarkHistory::compare(&mut db, saved)).await?;
+        if history.has_lost_commit() || changed.as_ref().is_some_and(|new| new.is_restored) {
+            within(skip_event_numbers(&mut db)).await?;
+            let record = changed.map(|new| new.record).unwrap_or_default();
+            let record = record.and(history.record_restore());
+            return Ok(Some(NewStoreLocation { is_restored: true, record }));
+        }
+        if changed.is_none() {
+            if shared.timeline.is_synchronous {
+                within(super::timeline::check_standbys(&mut db)).await?;
+            }
+            shared.timeline.require(&history, self.dir(), saved).await?;
+        }
+        Ok(changed)
+    }
+
+    /// Returns `None` if PostgreSQL is on its recorded timeline or hides its timeline.
+    #[cfg(feature = "shared")]
+    async fn check_timeline(
+        &self,
+        shared: &SharedDatabase,
+    ) -> Result<Option<NewStoreLocation>, StoreError> {
         let recorded = self.get_record(KIND, TIMELINE).await?;
         let mut db = shared.rows.acquire().await?;
-        let actual = super::shared::within(super::timeline::fetch_timeline(&mut db)).await?;
+        let actual = within(super::timeline::fetch_timeline(&mut db)).await?;
         let Some(actual) = actual.map(String::into_bytes) else {
             tracing::warn!(
                 "a failover of PostgreSQL may go undetected; grant EXECUTE on pg_current_wal_lsn() and pg_walfile_name(), or \
@@ -72,12 +114,14 @@ impl Store {
         }))
     }
 
-    /// Waits until PostgreSQL is found on another timeline. The store rejects connections to that timeline, so the caller must
-    /// open the store again and [check its location](Store::check_location). Never returns for an embedded store.
+    /// Waits until PostgreSQL is on another timeline, has lost a commit, or was restored by another process. The store rejects
+    /// new connections to such a database, so the caller must open the store again and [check its location](Store::check_location).
+    ///
+    /// While it waits, this function remembers the commits of other processes. It never returns for an embedded store.
     pub async fn wait_for_failover(&self) {
         #[cfg(feature = "shared")]
         if let Some(shared) = self.shared() {
-            return shared.timeline.wait_for_change().await;
+            return shared.timeline.wait_for_change(&shared.rows).await;
         }
         std::future::pending::<()>().await;
     }
@@ -86,7 +130,7 @@ impl Store {
     async fn locate(&self) -> Result<String, StoreError> {
         #[cfg(feature = "shared")]
         if let Some(shared) = self.shared() {
-            return super::shared::within(locate_table(&shared.rows)).await;
+            return within(locate_table(&shared.rows)).await;
         }
         let path = self.dir().join(DATABASE);
         let file = fs::metadata(&path).map_err(StoreError::io(&path))?;
@@ -100,6 +144,17 @@ impl Store {
             None => String::new(),
         })
     }
+}
+
+/// Makes later audit events get higher numbers than the lost events, which a reader of the audit log may have seen.
+///
+/// Only the clock is ahead of every copy. A fixed step would give two copies of one database the same numbers.
+#[cfg(feature = "shared")]
+async fn skip_event_numbers(db: &mut sqlx::PgConnection) -> Result<(), StoreError> {
+    let elapsed_ms = super::to_db(crate::clock::now_ms().saturating_sub(EVENT_EPOCH_MS))?;
+    let raise = sqlx::query("UPDATE facts_base SET base = $1 WHERE base < $1");
+    raise.bind(elapsed_ms.saturating_mul(EVENTS_PER_MS)).execute(db).await?;
+    Ok(())
 }
 
 /// Returns the identifiers of the table, of its database and, if the server reveals it, of its cluster.

@@ -1,29 +1,95 @@
-//! Detects a promotion or a point-in-time recovery of PostgreSQL, each of which starts a new
-//! [timeline](https://www.postgresql.org/docs/current/continuous-archiving.html#BACKUP-TIMELINES) that may lack recent commits.
+//! Stops a process whose PostgreSQL database may have gone back in time.
+//!
+//! There are two signs. The database may lack a [marked commit](super::marks). Or a promotion or a point-in-time recovery has
+//! started a new [timeline](https://www.postgresql.org/docs/current/continuous-archiving.html#BACKUP-TIMELINES), which may lack
+//! commits that this process has never seen.
 
-use std::sync::OnceLock;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
 
-use sqlx::PgConnection;
+use sqlx::{PgConnection, PgPool, PgTransaction};
 use tokio::sync::watch;
+
+use super::marks::{DatabaseMark, MarkHistory, lock_marks};
+use super::shared::within;
+use super::{Batch, StoreError, blocking};
 
 /// The parameter of a database address with which the operator declares that a failover loses no commit.
 const SYNCHRONOUS_KEY: &str = "synchronous_replication";
+/// How often a process reads the marks and restores of other processes.
+const POLL: Duration = Duration::from_secs(2);
 
-/// A guard that keeps a process on the timeline on which it started.
+/// A guard that keeps a process on the history on which it started.
 pub(super) struct TimelineGuard {
     /// Whether the operator declared that a failover loses no commit.
     pub(super) is_synchronous: bool,
     first: OnceLock<String>,
+    /// Empty until the store's location is checked, so that a process can open an outdated database to record the restore.
+    known: OnceLock<Arc<KnownMarks>>,
     has_changed: watch::Sender<bool>,
+}
+
+/// The marks that a process expects in its database.
+struct KnownMarks {
+    dir: PathBuf,
+    /// The latest restore at the start of the process.
+    restore: DatabaseMark,
+    latest: Mutex<DatabaseMark>,
+    /// The mark in `dir`. The lock is held while the file is written.
+    saved: Mutex<DatabaseMark>,
+}
+
+impl KnownMarks {
+    fn latest(&self) -> DatabaseMark {
+        *self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Remembers a committed mark, and writes it to the folder unless the folder has it.
+    async fn remember(self: Arc<Self>, mark: DatabaseMark) -> Result<(), StoreError> {
+        {
+            let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+            *latest = mark.max(*latest);
+        }
+        blocking(move || {
+            let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+            let latest = self.latest();
+            if latest > *saved {
+                latest.save(&self.dir)?;
+                *saved = latest;
+            }
+            Ok(())
+        })
+        .await
+    }
 }
 
 impl TimelineGuard {
     pub(super) fn new(is_synchronous: bool) -> Self {
-        Self { is_synchronous, first: OnceLock::new(), has_changed: watch::Sender::new(false) }
+        let (first, known) = (OnceLock::new(), OnceLock::new());
+        Self { is_synchronous, first, known, has_changed: watch::Sender::new(false) }
     }
 
-    /// Rejects a new connection on another timeline, so that no request or job uses rows that may be outdated.
+    /// Starts to require `history` of every connection. `saved` is the mark in the folder `dir`.
+    pub(super) async fn require(
+        &self,
+        history: &MarkHistory,
+        dir: &Path,
+        saved: DatabaseMark,
+    ) -> Result<(), StoreError> {
+        let known = self.known.get_or_init(|| {
+            let (latest, saved) = (Mutex::new(history.latest), Mutex::new(saved));
+            Arc::new(KnownMarks { dir: dir.to_owned(), restore: history.restore, latest, saved })
+        });
+        Arc::clone(known).remember(history.latest).await
+    }
+
+    /// Rejects a new connection to another history, so that no request or job uses rows that may be outdated.
     pub(super) async fn check(&self, db: &mut PgConnection) -> Result<(), sqlx::Error> {
+        // The marks come first, because their loss must be recorded before the process stops.
+        if self.known.get().is_some() {
+            self.check_marks(db).await?;
+        }
         if self.is_synchronous {
             return Ok(());
         }
@@ -32,17 +98,96 @@ impl TimelineGuard {
         if *first == actual {
             return Ok(());
         }
-        self.has_changed.send_replace(true);
-        let why = format!("the timeline of PostgreSQL changed from {first} to {actual}");
-        Err(sqlx::Error::Configuration(why.into()))
+        Err(self.stop(&format!("the timeline of PostgreSQL changed from {first} to {actual}")))
     }
 
-    /// Waits until a connection was rejected.
-    pub(super) async fn wait_for_change(&self) {
+    /// Returns the marks of the database, or an error if they contradict the marks that this process knows.
+    async fn check_marks(&self, db: &mut PgConnection) -> Result<MarkHistory, sqlx::Error> {
+        let Some(known) = self.known.get() else {
+            return MarkHistory::compare(db, DatabaseMark::default()).await;
+        };
+        let history = MarkHistory::compare(db, known.latest()).await?;
+        if history.has_lost_commit() {
+            return Err(self.stop("the database lacks a commit that an aggregator has seen"));
+        }
+        // This process would keep the earlier secret of sessions, and run the suspended jobs.
+        if history.restore != known.restore {
+            return Err(self.stop("the database was restored since this process started"));
+        }
+        Ok(history)
+    }
+
+    fn stop(&self, why: &str) -> sqlx::Error {
+        if !self.has_changed.send_replace(true) {
+            tracing::warn!("{why}");
+        }
+        sqlx::Error::Configuration(why.into())
+    }
+
+    /// Commits the transaction that has applied `batch`, with a mark if the batch needs one.
+    pub(super) async fn commit(
+        &self,
+        mut tx: PgTransaction<'static>,
+        batch: &Batch,
+    ) -> Result<(), StoreError> {
+        if !batch.needs_mark() {
+            return Ok(tx.commit().await?);
+        }
+        lock_marks(&mut tx).await?;
+        let history = self.check_marks(&mut tx).await?;
+        let mark = history.add_mark(&mut tx).await?;
+        tx.commit().await?;
+        self.remember(mark).await;
+        Ok(())
+    }
+
+    /// Remembers a committed mark. A full disk must not fail a revocation, so the next poll tries again.
+    async fn remember(&self, mark: DatabaseMark) {
+        let Some(known) = self.known.get() else { return };
+        if let Err(error) = Arc::clone(known).remember(mark).await {
+            tracing::warn!(
+                %error,
+                "a restore of the database may go undetected after a restart; check the disk of --store"
+            );
+        }
+    }
+
+    /// Follows the marks of other processes until a connection is rejected.
+    pub(super) async fn wait_for_change(&self, rows: &PgPool) {
         let mut has_changed = self.has_changed.subscribe();
         // This cannot fail, because `self` owns the sender.
-        drop(has_changed.wait_for(|has_changed| *has_changed).await);
+        let changed = async { drop(has_changed.wait_for(|has_changed| *has_changed).await) };
+        tokio::select! {
+            () = changed => {}
+            () = self.follow_marks(rows) => {}
+        }
     }
+
+    async fn follow_marks(&self, rows: &PgPool) {
+        loop {
+            tokio::time::sleep(POLL).await;
+            let read = async {
+                let mut db = rows.acquire().await?;
+                self.check_marks(&mut db).await
+            };
+            match within(read).await {
+                Ok(history) => self.remember(history.latest).await,
+                Err(error) => tracing::debug!(%error, "the commit marks cannot be read"),
+            }
+        }
+    }
+}
+
+/// Warns if the server has no synchronous standby, although the operator declared synchronous replication.
+pub(super) async fn check_standbys(db: &mut PgConnection) -> Result<(), sqlx::Error> {
+    let names =
+        sqlx::query_scalar::<_, String>("SELECT current_setting('synchronous_standby_names')");
+    if names.fetch_one(db).await?.is_empty() {
+        tracing::warn!(
+            "the database address has {SYNCHRONOUS_KEY}=true, but PostgreSQL's synchronous_standby_names is empty; set it, or              remove {SYNCHRONOUS_KEY} unless the storage is replicated synchronously"
+        );
+    }
+    Ok(())
 }
 
 /// Returns the current timeline, or `None` if the server does not reveal it.

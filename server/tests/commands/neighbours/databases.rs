@@ -1,12 +1,13 @@
-//! Tests restores from `pg_dump`, and the TLS settings of database addresses.
+//! Tests restores and failovers of PostgreSQL, and the TLS settings of database addresses.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
+use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_client::store::Batch;
+use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
 use quorate_tests::{Bucket, Postgres};
 use rcgen::{CertificateParams, KeyPair};
 use rustls::pki_types::PrivateKeyDer;
@@ -15,16 +16,26 @@ use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use super::storage::{locate, open};
 use super::{quorate, run_sql, text, try_start_service};
 
-/// Opens a store, records its location as a service does, and returns whether the store was restored.
+/// Opens a store and records its location as a service does. Also returns whether this call recorded a restore.
+async fn start_node(dir: &Path, database: &str, bucket: &Bucket) -> (Store, bool) {
+    let store = open(dir, locate(database.to_owned(), bucket)).await.unwrap();
+    let mut is_restored = false;
+    for _ in 0..3 {
+        let Some(location) = store.check_location().await.unwrap() else {
+            return (store, is_restored);
+        };
+        match store.commit(location.record).await {
+            Ok(()) => is_restored |= location.is_restored,
+            Err(error) => assert!(matches!(error, StoreError::Exists { .. }), "{error}"),
+        }
+    }
+    panic!("the location keeps changing");
+}
+
+/// Returns whether a node with a new folder finds that the store was restored.
 async fn detect_restore(database: &str, bucket: &Bucket) -> bool {
     let dir = tempfile::tempdir().unwrap();
-    let store = open(dir.path(), locate(database.to_owned(), bucket)).await.unwrap();
-    let mut is_restored = false;
-    if let Some(location) = store.check_location().await.unwrap() {
-        is_restored = location.is_restored;
-        store.commit(location.record).await.unwrap();
-    }
-    assert!(store.check_location().await.unwrap().is_none());
+    let (store, is_restored) = start_node(dir.path(), database, bucket).await;
     store.close().await;
     is_restored
 }
@@ -101,11 +112,113 @@ async fn a_synchronous_failover_is_not_a_restore() {
     let database = server.database();
     let synchronous = format!("{database}&synchronous_replication=true");
     assert!(!detect_restore(&synchronous, &bucket).await);
-    let store = open(dir.path(), locate(synchronous.clone(), &bucket)).await.unwrap();
+    let (store, _) = start_node(dir.path(), &synchronous, &bucket).await;
+    log_event(&store, &database, "token.revoked").await;
     fail_over(&server, &database);
     assert_eq!(store.get_record("kind", "key").await.unwrap(), None);
     assert!(!detect_restore(&synchronous, &bucket).await);
     assert!(!detect_restore(&database, &bucket).await);
+}
+
+/// Stops the server of `database`, runs a script in its folder, and starts the server again.
+fn change_files(server: &Postgres, database: &str, script: &str) {
+    let (_, folder) = database.split_once("host=").unwrap();
+    server.stop();
+    let status = Command::new("sh").args(["-ec", script]).current_dir(folder).status();
+    assert!(status.unwrap().success());
+    server.resume();
+}
+
+const BACK_UP: &str = "cp -a data backup";
+const REWIND: &str = "rm -r data; cp -a backup data";
+
+/// Commits an audit event, and returns the highest event number in the database.
+async fn log_event(store: &Store, database: &str, predicate: &str) -> u64 {
+    let event = AuditRecord {
+        at_ms: 1,
+        job: String::new(),
+        actor: "aggregator".to_owned(),
+        predicate: predicate.to_owned(),
+        body: serde_json::json!({}),
+    };
+    store.commit(Batch::new().fact(event)).await.unwrap();
+    run_sql(database, "SELECT max(seq) FROM facts").trim().parse().unwrap()
+}
+
+async fn expect_stop(store: Store) {
+    tokio::time::timeout(Duration::from_secs(30), store.wait_for_failover()).await.unwrap();
+    store.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_second_promotion_and_a_returning_primary_are_restores() {
+    let (dir, server, bucket) = (tempfile::tempdir().unwrap(), Postgres::start(), Bucket::start());
+    let database = server.database();
+    let start = async |name: &str| start_node(&dir.path().join(name), &database, &bucket).await;
+    start("one").await.0.close().await;
+    change_files(&server, &database, BACK_UP);
+    fail_over(&server, &database);
+    let (store, is_restored) = start("one").await;
+    assert!(is_restored);
+    run_sql(&database, &"SELECT pg_current_xact_id();".repeat(300));
+    let seen = log_event(&store, &database, "token.revoked").await;
+
+    // A standby that did not follow the first promotion gets the same timeline.
+    change_files(&server, &database, &format!("{REWIND}; touch data/standby.signal"));
+    assert_eq!(run_sql(&database, "SELECT pg_promote()").trim(), "t");
+    expect_stop(store).await;
+    let (store, is_restored) = start("one").await;
+    assert!(is_restored);
+    let next = log_event(&store, &database, "token.kept").await;
+    assert!(seen < next && next < 1 << 53, "{seen}, {next}");
+    store.close().await;
+    let (store, is_restored) = start("two").await;
+    assert!(!is_restored);
+    store.close().await;
+
+    // The old primary is on its recorded timeline, so only the folders know better.
+    change_files(&server, &database, REWIND);
+    let ((one, by_one), (two, by_two)) = tokio::join!(start("one"), start("two"));
+    assert_ne!(by_one, by_two, "exactly one node records the restore");
+    assert!(log_event(&one, &database, "token.kept").await > next);
+    tokio::join!(one.close(), two.close());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_revocation_causes_one_restore_at_all_nodes() {
+    let (dir, server, bucket) = (tempfile::tempdir().unwrap(), Postgres::start(), Bucket::start());
+    let database = server.database();
+    let synchronous = format!("{database}&synchronous_replication=true");
+    let start = async |name: &str| start_node(&dir.path().join(name), &synchronous, &bucket).await;
+    let read_mark = |name: &str| std::fs::read(dir.path().join(name).join("commit-mark")).unwrap();
+    let ((writer, _), (reader, _)) = (start("writer").await, start("reader").await);
+    change_files(&server, &database, BACK_UP);
+    log_event(&writer, &database, "round.opened").await;
+    assert_eq!(read_mark("writer"), read_mark("reader"), "a round adds no mark");
+    log_event(&writer, &database, "token.revoked").await;
+    assert_ne!(read_mark("writer"), read_mark("reader"));
+    writer.close().await;
+    let learn = async {
+        while read_mark("writer") != read_mark("reader") {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::select! {
+        () = reader.wait_for_failover() => panic!("a restart of PostgreSQL is not a restore"),
+        learnt = tokio::time::timeout(Duration::from_secs(30), learn) => learnt.unwrap(),
+    }
+
+    change_files(&server, &database, REWIND);
+    let (unaware, is_restored) = start("unaware").await;
+    assert!(!is_restored);
+    // The reader records the loss in the database, so the other node stops too, and a new folder detects the loss.
+    tokio::join!(expect_stop(reader), expect_stop(unaware));
+    assert!(detect_restore(&synchronous, &bucket).await);
+    for name in ["writer", "reader", "unaware"] {
+        let (store, is_restored) = start(name).await;
+        assert!(!is_restored, "{name}");
+        store.close().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
