@@ -75,6 +75,8 @@ const PREFIX: &str = "oidc";
 const FIRST_ISSUER: &str = "oidc-issuer";
 /// Kind of the records with the time up to which a person's logins are revoked, by name.
 const REVOKED: &str = "login-revoked";
+/// Key of the record of that kind that applies to everybody. No person has this name.
+const EVERYBODY: &str = "";
 /// Values of the header `typ` in ID tokens and access tokens (RFC 7519, section 5.1; RFC 9068, section 2.1).
 const HEADER_TYPES: [&str; 4] = ["jwt", "application/jwt", "at+jwt", "application/at+jwt"];
 /// Values of the claim `typ` in these tokens. Keycloak marks its other tokens with this claim.
@@ -459,14 +461,16 @@ impl LoginProvider {
         Ok(Principal::Holder { name, role })
     }
 
-    /// Rejects a session or token that was issued before an operator revoked the person's tokens.
+    /// Rejects a session or token that was issued before an operator revoked the person's tokens, or before a restore.
     async fn check_revocation(&self, name: &str, issued_s: u64) -> Result<(), Problem> {
-        let record = self.store.get_record(REVOKED, name).await?;
-        let revoked_s = record.and_then(|bytes| bytes.try_into().ok()).map(u64::from_le_bytes);
-        if revoked_s.is_some_and(|revoked_s| issued_s <= revoked_s) {
-            return Err(refuse(
-                "an operator has revoked this login; wait two minutes and log in again",
-            ));
+        let restored =
+            "the service was restored from a copy, and accepts only logins with a later `iat`";
+        for (key, why) in [(name, "an operator has revoked this login"), (EVERYBODY, restored)] {
+            let record = self.store.get_record(REVOKED, key).await?;
+            let revoked_s = record.and_then(|bytes| bytes.try_into().ok()).map(u64::from_le_bytes);
+            if revoked_s.is_some_and(|revoked_s| issued_s <= revoked_s) {
+                return Err(refuse(format!("{why}; wait two minutes and log in again")));
+            }
         }
         Ok(())
     }
@@ -770,6 +774,11 @@ impl LoginProvider {
 /// The provider's clock may be ahead, so the revocation also covers the next [`LEEWAY_S`] seconds.
 pub(super) fn revoke_logins(person: &str) -> Batch {
     Batch::new().put_record(REVOKED, person, (now_s() + LEEWAY_S).to_le_bytes().to_vec())
+}
+
+/// Returns the write that revokes everybody's current logins, because a restored store may lack revocations.
+pub(super) fn revoke_all_logins() -> Batch {
+    revoke_logins(EVERYBODY)
 }
 
 /// Returns whether a name belongs to somebody who logs in at a provider.

@@ -4,31 +4,47 @@
 
 use quorate_client::clock::now_ms;
 use quorate_client::invitations::ServiceKind;
-use quorate_client::store::{AuditRecord, Store, StoreError};
+use quorate_client::store::{AuditRecord, NewStoreLocation, Store, StoreError};
 use quorate_protocols::wire::Name;
 use serde_json::json;
 
-use super::{Invitations, SECRET, tokens};
+use super::{Invitations, SECRET, oidc, tokens};
 use crate::aggregator::suspension::suspend_jobs;
 
 /// The operator's next step while tokens are suspended.
 pub(super) const REMEDY: &str = "review `quorate token list --store DIR`, run `quorate token keep NAME... --store DIR` for the \
     tokens that were not revoked after the copy was made, and revoke the others";
 
-/// Records the store's location. If the location has changed, the same commit suspends all tokens, ends unused invitations,
-/// and erases the secrets of the operator and of console sessions.
+/// Records the store's location. If the store was restored, the same commit suspends all tokens, ends unused invitations,
+/// revokes the tokens of the login provider, and erases the secrets of the operator and of console sessions.
 pub(super) async fn suspend_credentials(
     store: &Store,
     kind: ServiceKind,
     service: &Name,
 ) -> anyhow::Result<()> {
-    let Some(location) = store.check_location().await? else { return Ok(()) };
+    while let Some(location) = store.check_location().await? {
+        record_location(store, location, kind, service).await?;
+        // On a shared store, another process may have been first, and may have known less than this one.
+        if !store.is_shared() {
+            break;
+        }
+    }
+    Ok(())
+}
+
+async fn record_location(
+    store: &Store,
+    location: NewStoreLocation,
+    kind: ServiceKind,
+    service: &Name,
+) -> anyhow::Result<()> {
     let mut batch = location.record;
     if location.is_restored {
         let (suspend, tokens) = tokens::suspend_all(store).await?;
         let ended = Invitations::end_all(store).await;
         let (end, invited) = ended.map_err(|problem| anyhow::anyhow!("{}", problem.detail()))?;
-        batch = batch.and(suspend).and(end).del_records(SECRET, "").fact(AuditRecord {
+        batch = batch.and(suspend).and(end).and(oidc::revoke_all_logins());
+        batch = batch.del_records(SECRET, "").fact(AuditRecord {
             at_ms: now_ms(),
             job: String::new(),
             actor: service.to_string(),
@@ -53,7 +69,7 @@ pub(super) async fn suspend_credentials(
         }
     }
     match store.commit(batch).await {
-        // Another process on a shared store has done the same.
+        // Another process on a shared store was first.
         Err(StoreError::Exists { .. }) => Ok(()),
         done => Ok(done?),
     }

@@ -453,3 +453,28 @@ fn the_current_logins_of_a_person_who_leaves_are_revoked() {
     world.run("token revoke --person oidc:ana --store agg");
     assert_eq!(statuses(), [401, 401, 401, 401, 200]);
 }
+
+#[test]
+fn a_restore_revokes_the_tokens_that_the_provider_issued_before_it() {
+    let provider = TestProvider::start("none");
+    let mut world = ProcessDeployment::start();
+    let restart = |world: &mut ProcessDeployment, store: &str| {
+        world.kill("agg");
+        let flags = "--oidc-client quorate --oidc-role creator=modellers --oidc-issuer";
+        world.resume("agg", &format!("--store {store} {flags} {}", provider.known.url));
+    };
+    let now_s = || quorate_client::clock::now_ms() / 1000;
+    world.write("old", &provider.known.token(&json!({ "iat": now_s() })));
+    restart(&mut world, "agg");
+    world.run("job --token old list");
+    world.run("store backup --store agg --out copy");
+    world.run("token revoke --person oidc:ana --store agg");
+    restart(&mut world, "copy");
+    let started_s = now_s();
+    let rejected = world.fail("job --token old list");
+    assert!(rejected.contains("restored from a copy"), "{rejected}");
+    // The revocation covers the leeway of 60 s, so this is the earliest token that can be valid.
+    world.until(|| now_s() > started_s);
+    world.write("new", &provider.known.token(&json!({ "iat": started_s + 61 })));
+    world.run("job --token new list");
+}
