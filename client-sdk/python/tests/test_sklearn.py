@@ -7,8 +7,11 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
-from sklearn.linear_model import SGDClassifier, SGDRegressor
+from sklearn.cluster import MiniBatchKMeans
+from sklearn.linear_model import LogisticRegression, SGDClassifier, SGDOneClassSVM, SGDRegressor
 from sklearn.metrics import get_scorer, roc_auc_score
+from sklearn.multiclass import OneVsRestClassifier
+from sklearn.naive_bayes import GaussianNB
 from sklearn.neural_network import MLPClassifier
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler as PlainScaler
@@ -94,6 +97,36 @@ def test_networks_are_averaged_too():
         one, two = (model.estimator_ for model in q.run(bank))
     for mine, other in zip(one.coefs_ + one.intercepts_, two.coefs_ + two.intercepts_, strict=True):
         np.testing.assert_array_equal(mine, other)
+
+
+def test_banks_with_different_classes_get_an_error():
+    rows = np.random.default_rng(0).normal(size=(40, 2))
+    with quorate.local(parties=2) as q:
+        job = q.create(quorate.Average(dim=10, rounds=2, parties=2))
+
+        def bank(party):
+            first = party.index
+            model = Federated(SGDClassifier(), party.open(job), classes=[first, first + 1])
+            with pytest.raises(ValueError, match=f"different names.*classes={first},{first + 1}"):
+                model.fit(rows, first + (rows[:, 0] > 0))
+
+        q.run(bank)
+
+
+def test_unsupported_estimators_are_rejected_before_the_first_round():
+    rows = np.random.default_rng(0).normal(size=(40, 2))
+    with quorate.local(parties=2) as q:
+        job = q.parties[0].open(q.create(quorate.Average(dim=10, rounds=2, parties=2)))
+        for estimator, why in [
+            (LogisticRegression(), "no partial_fit"),
+            (MiniBatchKMeans(), "neither a classifier nor a regressor"),
+            (SGDOneClassSVM(), "neither a classifier nor a regressor"),
+            (GaussianNB(), "no coef_"),
+            (OneVsRestClassifier(SGDClassifier()), "no coef_"),
+        ]:
+            with pytest.raises(TypeError, match=f"{type(estimator).__name__}, because .*{why}"):
+                Federated(estimator, job, classes=[0, 1]).fit(rows, (rows[:, 0] > 0).astype(int))
+        assert job.next_round == 0
 
 
 def test_a_trained_model_scores_the_same_in_scikit_learn():

@@ -12,6 +12,7 @@ Both steps use the same `Average` job. With `job=None`, they train on local rows
 from __future__ import annotations
 
 import copy
+import inspect
 import json
 import warnings
 from collections.abc import Mapping, Sequence
@@ -56,11 +57,24 @@ def _has(name: str) -> Any:
     return available_if(lambda self: hasattr(getattr(self, "estimator_", self.estimator), name))
 
 
+def _unsupported(estimator: Any, why: str) -> TypeError:
+    return TypeError(
+        f"Federated does not support {type(estimator).__name__}, because {why}; use a linear model or a network, "
+        "such as SGDClassifier, SGDRegressor or MLPClassifier"
+    )
+
+
+def _accepts_classes(estimator: Any) -> bool:
+    parameters = inspect.signature(estimator.partial_fit).parameters.values()
+    return any(one.name == "classes" or one.kind is one.VAR_KEYWORD for one in parameters)
+
+
 class Federated(MetaEstimatorMixin, BaseEstimator):
     """An estimator with `partial_fit` whose parameters are averaged over all banks after every pass.
 
     `job` is an `Average` job, and each of its remaining rounds is one pass. `classes` lists all labels that any bank
-    has. Every bank must use an estimator with the same settings. The columns of a frame are matched by name.
+    has. Every bank must use the same classes, and an estimator with the same settings. The estimator must be a linear
+    model or a network that classifies or regresses. The columns of a frame are matched by name.
     """
 
     def __init__(
@@ -96,6 +110,10 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
 
     def fit(self, X: Any, y: Any) -> Self:
         """Trains on this bank's rows together with the other banks."""
+        if not hasattr(self.estimator, "partial_fit"):
+            raise _unsupported(self.estimator, "it has no partial_fit")
+        if not self._is_regressor() and not _accepts_classes(self.estimator):
+            raise _unsupported(self.estimator, "it is neither a classifier nor a regressor")
         X, y = validate_data(self, X, y, accept_sparse="csr", y_numeric=self._is_regressor())
         if self.job is not None and getattr(self.estimator, "average", False):
             raise ValueError(
@@ -132,6 +150,8 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
             for name in LEARNT
             if hasattr(self.estimator_, name)
         }
+        if not learnt:
+            raise _unsupported(self.estimator, "it has no coef_ or coefs_ to average")
         # The arrays are updated in place, because some estimators keep a second reference to them.
         arrays = {
             (name, layer): array
@@ -143,9 +163,13 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
         if columns and self.job.matches_names:
             by_name = np.argsort(columns)
             columns, order = sorted(columns), {("coef_", 0): (..., by_name), ("coefs_", 0): by_name}
-        # The banks compare the names, so that no weight is averaged with the weight of another column.
+        # The banks compare the names, so that no weight is averaged with the weight of another column or class.
+        classes = np.asarray(getattr(self.estimator_, "classes_", ())).tolist()
+        # False, 0 and 0.0 are the same label.
+        labels = [_text(int(label) if isinstance(label, bool) else label) for label in classes]
+        names = (*columns, "classes=" + ",".join(labels)) if labels else tuple(columns)
         own = [array[order.get(key, ...)] for key, array in arrays.items()]
-        means = self.job.average({tuple(columns): own}, weight=rows)[tuple(columns)]
+        means = self.job.average({names: own}, weight=rows)[names]
         for (key, array), mean in zip(arrays.items(), means, strict=True):
             array[order.get(key, ...)] = mean
 
