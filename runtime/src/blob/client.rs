@@ -336,7 +336,7 @@ async fn send(
 async fn read(mut response: Response, max: usize) -> Result<Result<Bytes, BlobError>, String> {
     let status = response.status();
     if is_later(status) {
-        return Err(format!("status {status}"));
+        return Err(describe_failure(response).await);
     }
     let max = if status.is_success() { max } else { MAX_ANSWER_BYTES };
     let declared = response.content_length().and_then(|len| usize::try_from(len).ok());
@@ -354,6 +354,22 @@ async fn read(mut response: Response, max: usize) -> Result<Result<Bytes, BlobEr
         Err(format!("status {status} from a proxy in front of the service"))
     } else {
         Ok(Err(BlobError::Refused { status: status.as_u16(), body: body.to_vec() }))
+    }
+}
+
+/// Returns the status of a failed request, and the service's explanation if its store is damaged.
+async fn describe_failure(mut response: Response) -> String {
+    let (status, mut body) = (response.status(), Vec::new());
+    while status == reqwest::StatusCode::INTERNAL_SERVER_ERROR
+        && body.len() < MAX_ANSWER_BYTES
+        && let Ok(Some(part)) = response.chunk().await
+    {
+        body.extend_from_slice(&part);
+    }
+    let problem: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
+    match problem["detail"].as_str().filter(|_| problem["code"] == "STORE_DAMAGED") {
+        Some(detail) => format!("STORE_DAMAGED: {:.512}", detail.replace(char::is_control, " ")),
+        None => format!("status {status}"),
     }
 }
 

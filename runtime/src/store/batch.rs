@@ -77,6 +77,18 @@ impl Batch {
         self.ops.iter().any(|op| matches!(op, Op::PutRecord { kind, .. } if kind == of))
     }
 
+    /// Returns whether a shared store must [detect the loss](super::marks) of this batch.
+    #[cfg(feature = "shared")]
+    pub(super) fn needs_mark(&self) -> bool {
+        self.ops.iter().any(|op| match op {
+            Op::Fact(event) => super::marks::MARKED_EVENTS.contains(&event.predicate.as_str()),
+            Op::InsertRecord { kind, .. } | Op::SwapRecord { kind, .. } => {
+                kind == super::location::KIND
+            }
+            _ => false,
+        })
+    }
+
     /// Stores a machine's state as version `expected_version` + 1, provided the stored version is
     /// `expected_version` (0: the machine must be new).
     pub fn put_machine(self, kind: &str, id: &str, expected_version: u64, state: Vec<u8>) -> Self {

@@ -28,6 +28,8 @@ pub mod folder;
 mod location;
 mod long;
 mod machines;
+#[cfg(feature = "shared")]
+mod marks;
 mod modes;
 #[cfg(feature = "shared")]
 mod pairing;

@@ -517,7 +517,7 @@ impl Store {
         let Some(shared) = self.shared() else { return Err(StoreError::Interrupted) };
         let mut tx = shared.rows.begin().await?;
         let Err(refused) = batch.apply(&mut Conn::Postgres(&mut tx), self.key()).await? else {
-            return Ok(tx.commit().await?);
+            return shared.timeline.commit(tx, batch).await;
         };
         tx.rollback().await?;
         if is_in_the_way(&refused.error) {

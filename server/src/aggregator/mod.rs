@@ -331,7 +331,7 @@ pub async fn serve(
         () = store.superseded() => bail!(superseded(&store)),
         // The tokens, secrets and jobs in memory belong to the old timeline.
         () = store.wait_for_failover() => bail!(
-            "PostgreSQL was promoted or recovered, so it may lack recent revocations and cancellations; start the aggregator \
+            "PostgreSQL was promoted or restored, so it may lack recent revocations and cancellations; start the aggregator \
              again, and review the suspended tokens and jobs with `quorate doctor --store DIR`"
         ),
     }

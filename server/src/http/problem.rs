@@ -135,6 +135,15 @@ impl From<StoreError> for Problem {
             StoreError::NoChunk(_) => {
                 Self::new(StatusCode::NOT_FOUND, "BULK_NO_CHUNK", "the chunk is not stored")
             }
+            StoreError::Damaged(_) => {
+                tracing::error!(%error, "a stored vector is damaged");
+                Self::new(
+                    StatusCode::INTERNAL_SERVER_ERROR,
+                    "STORE_DAMAGED",
+                    "the service's copy of this vector is damaged; ask the operator to restore the chunk that the service's log \
+                     names from a backup, or run the job again",
+                )
+            }
             // A database, a bucket or a disk that is away or full: the same request may succeed later.
             StoreError::Database(_)
             | StoreError::Blob(_)
