@@ -10,6 +10,7 @@ mod invitations;
 mod oidc;
 mod passthrough;
 mod restore;
+mod revocation;
 pub(crate) mod rights;
 pub(crate) mod session;
 mod tokens;
@@ -49,6 +50,7 @@ pub(crate) use invitations::{Granted, Invitations};
 pub use oidc::{ClientSecret, OidcSettings};
 pub(crate) use oidc::{LoginProvider, Returned, is_person};
 use passthrough::Passthrough;
+pub(crate) use revocation::{NO_REVOCATIONS, REVOCATIONS_HEADER};
 use tokens::{ApiToken, CallerRole};
 pub(crate) use tokens::{PersonQuery, act, role_name, routes as token_routes};
 
@@ -63,7 +65,7 @@ pub const ROOT_CERTIFICATE: &str = "root.pem";
 /// Kind of the record that closes a service to callers without a role.
 pub(crate) const CLOSED: &str = "invited";
 /// Kind of the records with secrets that all processes on a shared store know.
-const SECRET: &str = "operator-token";
+pub(crate) const SECRET: &str = "operator-token";
 /// Kind of the record of the hosts by which others have known the service, and most of them.
 pub(crate) const HOSTS: &str = "hosts";
 const MOST_HOSTS: usize = 16;
@@ -119,6 +121,11 @@ pub(crate) trait PrincipalDirectory: Send + Sync {
         subject: &'a Subject,
         again: bool,
     ) -> BoxFuture<'a, Result<Option<VerifyKey>, Problem>>;
+
+    /// Learns of the revocations of keys that other processes on a shared store have noticed.
+    fn load_revocations(&self) -> BoxFuture<'_, Result<(), Problem>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
 
     /// The name of the token that created a job.
     fn owner<'a>(&'a self, job: &'a str) -> BoxFuture<'a, Result<Option<String>, Problem>>;
@@ -186,6 +193,16 @@ impl Principal {
 fn forbidden(detail: String) -> Problem {
     Problem::new(StatusCode::FORBIDDEN, "FORBIDDEN", detail)
 }
+
+fn reject_unknown(subject: &Subject) -> Problem {
+    let why = format!(
+        "{subject} is not known here, was removed, or has other keys by now; ask the operator for an invitation"
+    );
+    Problem::new(StatusCode::UNAUTHORIZED, "CALLER_UNKNOWN", why)
+}
+
+/// A caller, and the key that signed its token if it is a party or a service.
+type AuthenticatedCaller = (Principal, Option<VerifyKey>);
 
 /// The rights at one service.
 pub(crate) struct AccessGuard {
@@ -436,24 +453,6 @@ impl AccessGuard {
         self.behind_tls
     }
 
-    /// Whether somebody whose rights were checked some time ago still has them.
-    pub(crate) async fn still_knows(&self, principal: &Principal) -> bool {
-        match principal {
-            Principal::Anyone => self.renew().await.is_ok() && self.is_open(),
-            Principal::Peer(_) => true,
-            Principal::Holder { name, role } if name == OPERATOR => *role == CallerRole::Operator,
-            // They show it again before long.
-            Principal::Holder { name, .. } if is_person(name) => true,
-            Principal::Holder { name, role } => {
-                let renewed = self.renew_tokens().await.is_ok();
-                let tokens = self.tokens.read().unwrap_or_else(PoisonError::into_inner);
-                let same = |one: &ApiToken| one.name.as_str() == name && one.role == *role;
-                renewed
-                    && tokens.values().any(|one| same(one) && !one.is_over() && !one.is_suspended)
-            }
-        }
-    }
-
     /// Returns whether a request for a backup comes from somebody on this machine who can write to the store's folder, and
     /// who has [approved](BackupApproval) these recipients there. A stolen token is not enough.
     pub(crate) async fn is_at_store(
@@ -549,6 +548,15 @@ impl AccessGuard {
 
     /// Who calls, by the token in the headers; `None` without one.
     pub(crate) async fn who(&self, headers: &HeaderMap) -> Result<Option<Principal>, Problem> {
+        Ok(self.authenticate(headers).await?.map(|(principal, _)| principal))
+    }
+
+    /// Returns the caller and its key, or `None` if the headers have no token.
+    async fn authenticate(
+        &self,
+        headers: &HeaderMap,
+    ) -> Result<Option<AuthenticatedCaller>, Problem> {
+        let without_key = |principal: Principal| Some((principal, None::<VerifyKey>));
         let refuse = |code, detail: String| Problem::new(StatusCode::UNAUTHORIZED, code, detail);
         let text = headers.get(AUTHORIZATION).map(|value| value.to_str().unwrap_or_default());
         let text = text.map(|text| text.split_once(' ').unwrap_or((text, "")));
@@ -559,7 +567,7 @@ impl AccessGuard {
                 None if text.is_none() => Ok(None),
                 None => Err(refuse("TOKEN_REFUSED", "a bearer token is expected".to_owned())),
                 Some(Ok(InvitationLine::Token(service, token))) => {
-                    self.token_owner(&service, &token).await.map(Some)
+                    self.token_owner(&service, &token).await.map(without_key)
                 }
                 Some(_) => {
                     let text = session::token(headers).unwrap_or_default();
@@ -568,15 +576,15 @@ impl AccessGuard {
                         None => None,
                     };
                     let over = || refuse("TOKEN_REFUSED", "log in again".to_owned());
-                    session.map(Some).ok_or_else(over)
+                    session.map(without_key).ok_or_else(over)
                 }
             };
         };
         if let Ok(InvitationLine::Token(service, token)) = token.parse() {
-            return self.token_owner(&service, &token).await.map(Some);
+            return self.token_owner(&service, &token).await.map(without_key);
         }
         if let Some(provider) = self.provider().filter(|provider| provider.made(token)) {
-            return provider.token_owner(token).await.map(Some);
+            return provider.token_owner(token).await.map(without_key);
         }
         let unknown = |error: CallerError| {
             let code = match error {
@@ -590,23 +598,24 @@ impl AccessGuard {
             let other_issuer = self.provider().and_then(|provider| provider.reject_issuer(token));
             other_issuer.unwrap_or_else(|| unknown(error))
         })?;
-        for again in [false, true] {
-            let Some(key) = self.people()?.key(&subject, again).await? else {
-                let why = format!(
-                    "{subject} is not known here, or not any more: ask the operator for an invitation"
-                );
-                return Err(refuse("CALLER_UNKNOWN", why));
-            };
-            match caller::check(token, &key, &self.own) {
+        // A thief of an aggregator's replaced key can collect tokens for that key from parties that still trust it.
+        let audiences = match self.service.kind {
+            ServiceKind::Authority => self.own.as_slice(),
+            ServiceKind::Aggregator => std::slice::from_ref(&self.service.verify),
+        };
+        let mut again = false;
+        loop {
+            let key = self.people()?.key(&subject, again).await?;
+            let key = key.ok_or_else(|| reject_unknown(&subject))?;
+            match caller::check(token, &key, audiences) {
                 // Its keys may have changed since they were read.
-                Err(CallerError::BadSignature) if !again => {}
+                Err(CallerError::BadSignature) if !again => again = true,
                 checked => {
                     checked.map_err(unknown)?;
-                    break;
+                    return Ok(Some((Principal::Peer(subject), Some(key))));
                 }
             }
         }
-        Ok(Some(Principal::Peer(subject)))
     }
 
     /// The holder of a token that was given where none is needed.

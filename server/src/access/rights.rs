@@ -12,8 +12,9 @@ use axum::routing::{self, MethodFilter, MethodRouter};
 use quorate_client::caller::Subject;
 
 use super::health::{DATABASE_TIMEOUT, OutageReport};
+use super::revocation::AdmittedCaller;
 use super::tokens::CallerRole;
-use super::{AccessGuard, Principal, forbidden};
+use super::{AccessGuard, AuthenticatedCaller, Principal, forbidden};
 use crate::http::Problem;
 use crate::http::limits::body_limit;
 use crate::http::observe::Asker;
@@ -117,32 +118,39 @@ async fn check(
             _ => return report.answer(&guard).await,
         },
     };
-    let (asker, principal) = match checked {
+    let (asker, (principal, key)) = match checked {
         Ok(caller) => caller,
         Err(problem) => return problem.into_response(),
     };
     let asker = if principal == Principal::Anyone { asker } else { principal.asker() };
-    request.extensions_mut().insert(principal);
+    request.extensions_mut().insert(principal.clone());
     request.extensions_mut().insert(asker.clone());
-    let mut response = next.run(request).await;
+    let mut response = if rights.contains(&Right::Everyone) {
+        next.run(request).await
+    } else {
+        let caller =
+            AdmittedCaller { guard, rights, params, headers, is_read: reads, principal, key };
+        // The caller's future is large, and every request passes through this function.
+        Box::pin(caller.serve(request, next)).await
+    };
     response.extensions_mut().insert(asker);
     response
 }
 
-async fn allowed(
+pub(super) async fn allowed(
     guard: &AccessGuard,
     rights: &[Right],
     params: &RawPathParams,
     (reads, headers): (bool, HeaderMap),
-) -> Result<Principal, Problem> {
+) -> Result<AuthenticatedCaller, Problem> {
     if rights.contains(&Right::Everyone) {
-        return Ok(Principal::Anyone);
+        return Ok((Principal::Anyone, None));
     }
     guard.renew().await?;
     if guard.is_open() {
-        return Ok(Principal::Anyone);
+        return Ok((Principal::Anyone, None));
     }
-    let Some(principal) = guard.who(&headers).await? else {
+    let Some((principal, key)) = guard.authenticate(&headers).await? else {
         let why = format!(
             "this is for {}: give a token (`quorate token create`, then --token FILE), or join by an \
              invitation (`quorate join`)",
@@ -150,7 +158,7 @@ async fn allowed(
         );
         return Err(Problem::new(StatusCode::UNAUTHORIZED, "UNAUTHENTICATED", why));
     };
-    let param = |name: &str| params.iter().find(|(key, _)| *key == name).map(|(_, value)| value);
+    let param = |name: &str| params.iter().find(|(own, _)| *own == name).map(|(_, value)| value);
     for right in rights {
         let holds = match (right, &principal) {
             (Right::Operator, Principal::Holder { role, .. }) => *role == CallerRole::Operator,
@@ -174,7 +182,7 @@ async fn allowed(
             _ => false,
         };
         if holds {
-            return Ok(principal);
+            return Ok((principal, key));
         }
     }
     let (roles, name) = (listed(rights), principal.name());

@@ -327,6 +327,31 @@ async fn the_first_invitation_takes_neither_the_aggregator_nor_its_jobs_away() {
     assert!(!admits(&sums, "GET", Some(&aggregator.operator)).await);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stream_ends_with_the_token_that_opened_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let authority = run_authority(dir.path(), closed()).await;
+    let watch = async |token: &str| {
+        let request = Client::new().get(format!("{}/v1/events", authority.url)).bearer_auth(token);
+        let mut answer = request.send().await.unwrap();
+        assert!(answer.chunk().await.unwrap().is_some());
+        answer
+    };
+    let revoke = async |name: &str| {
+        let request = Client::new().delete(format!("{}/v1/tokens/{name}", authority.url));
+        assert_eq!(request.bearer_auth(&authority.operator).send().await.unwrap().status(), 204);
+    };
+    let named = watch(&authority.token("anna", "observer").await).await;
+    revoke("anna").await;
+    // A new token of the same name must not keep the old stream alive.
+    authority.token("anna", "observer").await;
+    assert!(!named.text().await.unwrap().contains("token.revoked"));
+
+    let operator = watch(&authority.operator).await;
+    revoke("operator").await;
+    assert!(!operator.text().await.unwrap().contains(r#""name":"operator""#));
+}
+
 #[tokio::test]
 async fn a_service_that_moves_keeps_its_earlier_hosts() {
     let folder = tempfile::tempdir().unwrap();

@@ -328,9 +328,11 @@ async fn create(
     let turn = guard.store.turn("tokens").await?;
     guard.renew_tokens().await?;
     // The caller's token may have been revoked while this request waited for the lock.
-    let is_replaced =
-        principal.name() == OPERATOR && !matches!(guard.who(&headers).await, Ok(Some(_)));
-    if is_replaced || !guard.still_knows(&principal).await {
+    let is_admitted = match &principal {
+        Principal::Anyone => guard.renew().await.is_ok() && guard.is_open(),
+        _ => guard.who(&headers).await.is_ok_and(|caller| caller.as_ref() == Some(&principal)),
+    };
+    if !is_admitted {
         let why = "the caller no longer has the right to create tokens";
         return Err(Problem::new(StatusCode::FORBIDDEN, "FORBIDDEN", why));
     }

@@ -46,6 +46,10 @@ impl PrincipalDirectory for Aggregator {
         })
     }
 
+    fn load_revocations(&self) -> BoxFuture<'_, Result<(), Problem>> {
+        Box::pin(async { Ok(self.authorities.load_revocations().await?) })
+    }
+
     fn owner<'a>(&'a self, job: &'a str) -> BoxFuture<'a, Result<Option<String>, Problem>> {
         Box::pin(async move {
             let owner = self.store().get_record(JOB_OWNER, job).await.map_err(Failure::from)?;

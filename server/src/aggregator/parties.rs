@@ -4,7 +4,7 @@
 use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use quorate_client::store::Batch;
 use quorate_protocols::aggregator::JobEvent;
 use quorate_protocols::machine::Peer;
@@ -19,6 +19,7 @@ pub(crate) async fn join(
     State(aggregator): State<SharedAggregator>,
     Extension(principal): Extension<Principal>,
     Path(job): Path<String>,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Answer<StatusCode> {
     let job = routes::job_id(&job)?;
@@ -30,6 +31,11 @@ pub(crate) async fn join(
         _ => return Err(routes::wrong_message("join, leave or summed").into()),
     };
     principal.speaks_for(&party)?;
+    if principal != Principal::Anyone && matches!(message.as_ref(), Message::Join(_)) {
+        // The cached lists admitted the caller, but no round may have run since a revocation.
+        aggregator.authorities.refresh_parties().await?;
+        aggregator.guard.who(&headers).await?;
+    }
     let event = JobEvent::Message { from: Peer::Party(party), message };
     // What was said is noted, and its sender cannot take part.
     if let Some(Message::Refused(rejection)) =
