@@ -9,13 +9,14 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use quorate_client::identity::StoredIdentity;
-use quorate_client::store::{DATABASE, Store, StoreError};
+use quorate_client::store::{Store, StoreError, folder};
 use quorate_client::transport::Transport;
 use quorate_client::{joining, keys};
 use quorate_protocols::wire::Name;
 
 use super::client::{address, say_waits};
 use super::store_args::StoreArgs;
+use crate::access::OPERATOR_TOKEN;
 
 /// Arguments of `quorate key`.
 #[derive(Debug, Args)]
@@ -94,19 +95,31 @@ pub(super) async fn open(dir: PathBuf, store_args: &StoreArgs) -> anyhow::Result
 
 /// The store of a stopped party; it has no name after every authority refused the first one.
 async fn stopped(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<(Store, Option<Name>)> {
-    if !dir.join(DATABASE).is_file() {
-        bail!("{} is no store of a party", dir.display());
+    let foreign = || {
+        anyhow::anyhow!(
+            "{} is no store of a party; to replace the keys of a service, run `quorate aggregator rotate` or `quorate \
+             authority rotate`",
+            dir.display()
+        )
+    };
+    if !folder::is_embedded(dir) {
+        return Err(foreign());
     }
     let store = match Store::open_with(dir, &store_args.options()?).await {
+        // Only a service writes this file.
+        Err(_) if dir.join(OPERATOR_TOKEN).exists() => return Err(foreign()),
         Err(StoreError::Locked(_)) => {
             bail!("{} is in use; stop the party first", dir.display())
         }
         done => done?,
     };
     let name = keys::party_of(&store).await?;
-    // A service's store has met no authority as a party does.
-    if name.is_none() && keys::known_urls(&store).await?.is_empty() {
-        bail!("{} is no store of a party", dir.display());
+    // An authority has met no other authority, and an aggregator has its keys under a fixed name.
+    if name.is_none()
+        && (keys::known_urls(&store).await?.is_empty()
+            || StoredIdentity::load(&store, "aggregator").await?.is_some())
+    {
+        return Err(foreign());
     }
     Ok((store, name))
 }

@@ -2,13 +2,13 @@
 
 use std::io::{IsTerminal as _, Write as _};
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{Args, Subcommand};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_client::api::{ListedToken, NewToken, TokenDetails, TokenRequest, TokenRole};
 use quorate_client::clock::now_ms;
-use quorate_client::invitations::ServiceKind;
+use quorate_client::invitations::{InvitationLine, ServiceKind, lines_in};
 use quorate_client::payments::civil::format_time;
 use quorate_client::transport::CallError;
 use quorate_protocols::rejection::Code;
@@ -16,8 +16,9 @@ use quorate_protocols::text::Clean;
 use quorate_protocols::wire::Name;
 use serde_json::Value;
 
+use super::join::from_input;
 use super::log::fetch_trail;
-use super::operator_args::Operator;
+use super::operator_args::{Operator, SecretArgument, token_in};
 use super::serve::parse_name;
 use super::switched::{is_open, say_switched};
 use crate::access::trail::PersonTrail;
@@ -80,6 +81,19 @@ enum TokenAction {
         #[command(flatten)]
         operator: Operator,
     },
+    /// Print a token of the aggregator with the aggregator's new key, TLS root and address.
+    ///
+    /// The command reads the aggregator's invitation (`quorate invite`) from standard input, and calls no service. The token
+    /// keeps its name, role, jobs and expiry. Accept the invitation only from the aggregator's operator, because later
+    /// commands send the token to the address in the invitation.
+    Update {
+        /// File with the token.
+        #[arg(long, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
+        token: SecretArgument,
+        /// Output in JSON.
+        #[arg(long)]
+        json: bool,
+    },
     /// Revoke a token, or all tokens of a person who leaves.
     Revoke {
         /// Name of the token.
@@ -134,6 +148,18 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
                 tokens.iter().for_each(|token| say!("{}", describe(token)));
             }
         }
+        TokenAction::Update { token, json } => {
+            let line = update(token_in(&token)?, &lines_in(&from_input()?)?)?;
+            eprintln!(
+                "note: the token is for the aggregator at {}",
+                Clean(line.service().url.as_str())
+            );
+            let text = line.to_text();
+            match json {
+                true => say!("{}", serde_json::json!({ "line": text.as_str() })),
+                false => say!("{}", text.as_str()),
+            }
+        }
         TokenAction::Keep { names, all, operator } => keep(&operator, &names, all).await?,
         TokenAction::Revoke { name: Some(name), operator, .. } => {
             let (service, _) = operator.service()?;
@@ -183,6 +209,25 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Returns a token with the description of the aggregator from its invitation.
+fn update(token: InvitationLine, invitations: &[InvitationLine]) -> anyhow::Result<InvitationLine> {
+    let (InvitationLine::Token(old, secret), [InvitationLine::Address(new)]) = (token, invitations)
+    else {
+        bail!(
+            "expected one invitation from the aggregator on standard input; its operator prints it with `quorate invite`"
+        );
+    };
+    ensure!(
+        old.kind == new.kind && old.tenant == new.tenant,
+        "the token is for the {} of tenant {}, but the invitation is from the {} of tenant {}; ask for a new token",
+        old.kind.as_str(),
+        old.tenant,
+        new.kind.as_str(),
+        new.tenant
+    );
+    Ok(InvitationLine::Token(new.clone(), secret))
 }
 
 /// Prints the parties that enrolled with the invitations of a person.
