@@ -173,11 +173,12 @@ pub async fn join(
         };
         http.connections().identify(subject, &own.identity);
     }
+    // A party that has enrolled before needs no invitation from an authority to accept a new aggregator.
+    let is_party = keys::party_of(store).await?.is_some();
     for line in lines {
         if let InvitationLine::Address(service) = line
             && service.kind == ServiceKind::Aggregator
-            && let Some(name) = &name
-            && name.as_str() != AGGREGATOR
+            && is_party
         {
             let shown = keys::aggregator_key(http, &service.url).await?;
             recognised(service, &shown)?;

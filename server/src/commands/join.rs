@@ -4,7 +4,7 @@ use std::io::{IsTerminal as _, Read as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::invitations::{InvitationLine, Invited, ServiceKind, lines_in};
 use quorate_client::joining::{self, JoinedDeployment};
@@ -17,9 +17,12 @@ use super::client::{say_waits, service};
 use super::operator_args::{SecretArgument, operator_of};
 use super::shared::SharedArgs;
 use super::store_args::StoreArgs;
+use crate::access::OPERATOR_TOKEN;
 
 /// Longest text with lines, in bytes.
 const MAX_BYTES: u64 = 1 << 20;
+/// Time that a starting authority gets to write its operator's token.
+const START: Duration = Duration::from_secs(2);
 
 /// Arguments of `quorate join`.
 #[derive(Debug, Args)]
@@ -78,7 +81,7 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn from_input() -> anyhow::Result<Zeroizing<String>> {
+pub(super) fn from_input() -> anyhow::Result<Zeroizing<String>> {
     let input = std::io::stdin();
     if input.is_terminal() {
         eprintln!("Paste the invitations, then press Enter and Ctrl-D.");
@@ -91,8 +94,18 @@ fn from_input() -> anyhow::Result<Zeroizing<String>> {
 
 /// Tells a running authority where the aggregator is.
 async fn tell(store: &Path, lines: &[InvitationLine]) -> anyhow::Result<()> {
-    let busy =
-        || format!("{} is in use; stop the process that uses it, then join", store.display());
+    let busy = || {
+        format!(
+            "{} is in use; stop the party or aggregator, run this command again, and then restart it",
+            store.display()
+        )
+    };
+    // A party never has this file.
+    let token = store.join(OPERATOR_TOKEN);
+    if !token.exists() {
+        tokio::time::sleep(START).await;
+        ensure!(token.exists(), busy());
+    }
     let Ok(operator) = operator_of(store) else { bail!(busy()) };
     let authority = operator.service();
     if authority.kind != ServiceKind::Authority {
