@@ -1,5 +1,7 @@
 //! Schedules the erasure of ended jobs, and pauses it while the clock cannot be trusted.
 
+mod dates;
+
 use std::time::Duration;
 
 use quorate_client::api::Finding;
@@ -11,12 +13,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::Instant;
 
+use crate::authority::records::RELEASED_KEY;
 use crate::http::Problem;
+use dates::{JobDates, SLACK_MS};
 
 /// How often old jobs are looked for.
 const LOOK: Duration = Duration::from_secs(3600);
 /// The shortest step of the clock that counts as a jump, in milliseconds.
 const LEAST_JUMP_MS: u64 = 86_400_000;
+/// An authority keeps a functional key for at least two months, which is longer than any label lives.
+pub(crate) const LEAST_KEY_MS: u64 = 61 * 86_400_000;
 /// Kind of the record with a [`TrustedTime`].
 const CLOCK: &str = "retention-clock";
 const REMEDY: &str = "correct the clock; if it is right, stop the service and run `quorate store confirm-clock --store DIR`";
@@ -26,6 +32,12 @@ const REMEDY: &str = "correct the clock; if it is right, stop the service and ru
 struct TrustedTime {
     at_ms: u64,
     is_paused: bool,
+    /// The value of `--retain`. Earlier versions did not store it.
+    #[serde(default)]
+    retain_ms: Option<u64>,
+    /// The latest time in the audit log, if the clock was behind that time at the last check.
+    #[serde(default)]
+    behind_ms: Option<u64>,
 }
 
 impl TrustedTime {
@@ -38,6 +50,17 @@ impl TrustedTime {
 
     fn put(self) -> Batch {
         Batch::new().put_record(CLOCK, "", serde_json::to_vec(&self).unwrap_or_default())
+    }
+
+    fn find_slow_clock(self) -> Option<Finding> {
+        let latest_ms =
+            self.behind_ms.filter(|latest| now_ms().saturating_add(SLACK_MS) < *latest)?;
+        let what = format!(
+            "the clock shows {}, but has shown {} before, so --retain does not count the age of new jobs yet",
+            format_time(now_ms() / 1000),
+            format_time(latest_ms / 1000)
+        );
+        Some(Finding::advice("RETENTION_CLOCK_BEHIND", &what, REMEDY))
     }
 
     fn event(self, actor: &str) -> AuditRecord {
@@ -60,6 +83,7 @@ pub(crate) struct RetentionClock {
     /// A trusted time in milliseconds since 1970, and the moment at which it was current.
     trusted: (u64, Instant),
     is_first: bool,
+    dates: JobDates,
 }
 
 fn millis(span: Duration) -> u64 {
@@ -88,7 +112,8 @@ impl RetentionClock {
             }
         };
         let (store, service) = (store.clone(), service.clone());
-        Ok(Self { store, service, retain, trusted: (at_ms, Instant::now()), is_first: true })
+        let (trusted, dates) = ((at_ms, Instant::now()), JobDates::default());
+        Ok(Self { store, service, retain, trusted, is_first: true, dates })
     }
 
     /// Waits until it is time, and returns before when things are old, in milliseconds since 1970.
@@ -99,7 +124,9 @@ impl RetentionClock {
                 tokio::time::sleep(LOOK).await;
             }
             match self.check(LEAST_JUMP_MS.max(retain / 10)).await {
-                Ok(TrustedTime { at_ms, is_paused: false }) => return at_ms.saturating_sub(retain),
+                Ok(TrustedTime { at_ms, is_paused: false, .. }) => {
+                    return at_ms.saturating_sub(retain);
+                }
                 Ok(_) => {
                     tracing::warn!("the clock has jumped ahead, so no old job is erased; {REMEDY}")
                 }
@@ -108,14 +135,34 @@ impl RetentionClock {
         }
     }
 
+    /// Returns whether a job has ended before `old_ms`, even if the clock was behind at its end.
+    pub(crate) fn has_ended_before(&self, job: &str, old_ms: u64) -> bool {
+        self.dates.jobs.get(job).and_then(|job| job.ended_ms).is_some_and(|ended| ended < old_ms)
+    }
+
+    /// Returns whether the last step of a job was before `old_ms`, even if the clock was behind at that step.
+    pub(crate) fn is_idle_since(&self, job: &str, old_ms: u64) -> bool {
+        self.dates.jobs.get(job).is_some_and(|job| job.last_step_ms < old_ms)
+    }
+
     /// Compares the clock with the time that has passed in this process, and stores the result.
     async fn check(&mut self, tolerance_ms: u64) -> Result<TrustedTime, StoreError> {
+        self.dates.read(&self.store).await?;
         // Another process on a shared store, or the operator, may have confirmed a later time.
         let stored = TrustedTime::load(&self.store).await?;
         let expected = self.trusted.0.saturating_add(millis(self.trusted.1.elapsed()));
         let (expected, now) = (expected.max(stored.map_or(0, |stored| stored.at_ms)), now_ms());
         let is_paused = now > expected.saturating_add(tolerance_ms);
-        let time = TrustedTime { at_ms: if is_paused { expected } else { now }, is_paused };
+        let is_behind = !is_paused && !self.dates.advance(now);
+        let time = TrustedTime {
+            at_ms: if is_paused { expected } else { now },
+            is_paused,
+            retain_ms: self.retain.map(millis),
+            behind_ms: is_behind.then_some(self.dates.latest_ms),
+        };
+        if let Some(Finding { what, remedy, .. }) = time.find_slow_clock() {
+            tracing::warn!("{what}; {remedy}");
+        }
         self.trusted = (time.at_ms, Instant::now());
         let mut batch = time.put();
         if stored.is_some_and(|stored| stored.is_paused) != is_paused {
@@ -126,22 +173,81 @@ impl RetentionClock {
     }
 }
 
-/// Stores the current time as trusted, and returns it in milliseconds since 1970.
-pub(crate) async fn confirm_clock(store: &Store) -> Result<u64, StoreError> {
-    let time = TrustedTime { at_ms: now_ms(), is_paused: false };
-    store.commit(time.put().fact(time.event("operator"))).await?;
-    Ok(time.at_ms)
+/// A job whose data the next start erases.
+#[derive(Serialize)]
+pub(crate) struct ExpiredJob {
+    pub(crate) job: String,
+    pub(crate) title: String,
+    /// The end of the job, or its last step at an authority.
+    pub(crate) ended_ms: u64,
 }
 
-/// Returns a finding if the erasure is paused.
+/// The consequences of a confirmation of the clock.
+pub(crate) struct ErasurePreview {
+    /// The service's latest `--retain`. If it is unknown, `jobs` has every job that some period would erase.
+    pub(crate) retain: Option<Duration>,
+    pub(crate) jobs: Vec<ExpiredJob>,
+}
+
+/// Returns what the next start erases after [`confirm_clock`] with the same arguments, oldest job first.
+pub(crate) async fn preview_erasure(
+    store: &Store,
+    at_ms: u64,
+    keeps_jobs: bool,
+) -> Result<ErasurePreview, StoreError> {
+    let retain_ms = TrustedTime::load(store).await?.and_then(|time| time.retain_ms);
+    let old_ms = at_ms.saturating_sub(retain_ms.unwrap_or(0));
+    let mut dates = JobDates::default();
+    dates.read(store).await?;
+    dates.confirm(at_ms, keeps_jobs);
+    let is_aggregator =
+        store.list_keys("identity", "").await?.iter().any(|name| name == "aggregator");
+    let mut jobs = Vec::new();
+    for (job, dated) in dates.jobs {
+        let ended_ms = match is_aggregator {
+            true => dated.ended_ms,
+            false => {
+                Some(dated.last_step_ms).filter(|last| last.saturating_add(LEAST_KEY_MS) < at_ms)
+            }
+        };
+        let Some(ended_ms) = ended_ms.filter(|ended| *ended < old_ms) else { continue };
+        let has_data = match is_aggregator {
+            true => store.has_machine(&job).await?,
+            false => !store.list_keys(RELEASED_KEY, &format!("{job}/")).await?.is_empty(),
+        };
+        if has_data {
+            jobs.push(ExpiredJob { job, title: dated.title, ended_ms });
+        }
+    }
+    jobs.sort_by_key(|job| job.ended_ms);
+    Ok(ErasurePreview { retain: retain_ms.map(Duration::from_millis), jobs })
+}
+
+/// Stores `at_ms` as the trusted time. If the operator `keeps_jobs`, all ended jobs count as if they had ended at that time.
+pub(crate) async fn confirm_clock(
+    store: &Store,
+    at_ms: u64,
+    keeps_jobs: bool,
+) -> Result<(), StoreError> {
+    let retain_ms = TrustedTime::load(store).await?.and_then(|time| time.retain_ms);
+    let time = TrustedTime { at_ms, is_paused: false, retain_ms, behind_ms: None };
+    let mut event = AuditRecord { at_ms, ..time.event("operator") };
+    event.body["keep_jobs"] = keeps_jobs.into();
+    store.commit(time.put().fact(event)).await
+}
+
+/// Returns a finding if the erasure is paused, or if the clock is behind.
 pub(crate) async fn find_pause(store: &Store) -> Result<Option<Finding>, StoreError> {
-    Ok(TrustedTime::load(store).await?.filter(|time| time.is_paused).map(|time| {
+    Ok(TrustedTime::load(store).await?.and_then(|time| {
+        if !time.is_paused {
+            return time.find_slow_clock();
+        }
         let what = format!(
             "the clock shows {}, but the service expected {}, so --retain erases nothing",
             format_time(now_ms() / 1000),
             format_time(time.at_ms / 1000)
         );
-        Finding::problem("RETENTION_PAUSED", &what, REMEDY)
+        Some(Finding::problem("RETENTION_PAUSED", &what, REMEDY))
     }))
 }
 
