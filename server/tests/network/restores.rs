@@ -8,7 +8,7 @@ const BANKS: [&str; 4] = ["bank-1", "bank-2", "bank-3", "bank-4"];
 const STORE: &str = "--store auth-1 --witness witness-auth-1";
 
 /// Starts one authority and an aggregator, and admits three banks.
-fn deploy_single(world: &mut HostWorld) {
+pub(crate) fn deploy_single(world: &mut HostWorld) {
     world.serve("auth-1", &authority("auth-1"));
     world.run_with("join --store agg", &world.run("invite --aggregator --store auth-1"));
     world.serve("agg", AGGREGATOR);
@@ -16,7 +16,7 @@ fn deploy_single(world: &mut HostWorld) {
     BANKS[..3].iter().for_each(|bank| admit(world, bank, bank, ""));
 }
 
-fn admit(world: &HostWorld, bank: &str, store: &str, flags: &str) {
+pub(crate) fn admit(world: &HostWorld, bank: &str, store: &str, flags: &str) {
     let invitation = world.run(&format!("invite {bank} --store auth-1 {flags}"));
     world.run_with(
         &format!("join --store {store}"),
@@ -231,6 +231,8 @@ fn retention_pauses_after_a_jump_of_the_clock() {
         world.kill("agg");
         world.start_at(Some("+400d"), "confirm", "store confirm-clock --store agg");
         world.ends("confirm");
+        let listed = world.log("confirm");
+        assert!(listed.contains(&job[..12]) && listed.contains("--retain 90d"), "{listed}");
         let before = world.log("agg").len();
         world.serve_at(Some("+400d"), "agg", &retaining);
         world.until("the erasure", |world| world.log("agg")[before..].contains("is erased"));
@@ -238,6 +240,39 @@ fn retention_pauses_after_a_jump_of_the_clock() {
         world.serve("agg", AGGREGATOR);
         let erased = world.run("log --store agg --kind job.erased");
         assert!(erased.contains("aggregator") && !erased.contains("anyone"), "{erased}");
+    });
+}
+
+#[test]
+fn a_job_that_ended_under_a_slow_clock_is_kept() {
+    alone("restores::a_job_that_ended_under_a_slow_clock_is_kept", |mut world| {
+        deploy_single(&mut world);
+        let job = world.create(&sum("slow", 3, 3, 1));
+        world.kill("agg");
+        // Plain HTTP on loopback works with any clock.
+        let retaining = "aggregator --store agg --listen 127.0.0.1:7100 --retain 90d";
+        world.serve_at(Some("-200d"), "agg", retaining);
+        world.until("the warning", |world| world.log("agg").contains("has shown"));
+        world.run(&format!("job --store agg cancel {job}"));
+        world.kill("agg");
+        world.serve("agg", retaining);
+        world.until("the pause", |world| world.run("log --store agg").contains("retention.paused"));
+        world.kill("agg");
+        let mut count_expired = |clock: Option<&str>, name: &str, flags: &str| {
+            world.start_at(clock, name, &format!("store confirm-clock --store agg --json {flags}"));
+            world.ends(name);
+            let log = world.log(name);
+            let line = log.lines().find(|line| line.starts_with('{')).unwrap();
+            serde_json::from_str::<serde_json::Value>(line).unwrap()["jobs"]
+                .as_array()
+                .unwrap()
+                .len()
+        };
+        assert_eq!(count_expired(None, "now", ""), 0);
+        assert_eq!(count_expired(Some("+89d"), "early", "--dry-run"), 0);
+        assert_eq!(count_expired(Some("+91d"), "due", "--dry-run"), 1);
+        assert_eq!(count_expired(Some("+91d"), "kept", "--keep-jobs"), 0);
+        assert_eq!(count_expired(Some("+92d"), "later", "--dry-run"), 0);
     });
 }
 
