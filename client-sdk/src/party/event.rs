@@ -247,7 +247,7 @@ pub enum PartyEvent {
         outcome: JobOutcome,
         /// Rounds accepted here.
         rounds: u32,
-        /// Hash of the final model.
+        /// Hash of the final model, or of all results of a job that only sums vectors.
         state: Hex32,
     },
 }

@@ -689,12 +689,13 @@ async fn check_package(
     if manifest.hash() != Hash::from(*job) {
         return refuse("the manifest is of another job");
     }
-    if manifest.tenant != inner.tenant || manifest.aggregator != inner.aggregator {
+    // A party that joined a job before the aggregator replaced its key must still learn how the job ended.
+    let is_in = inner.store.has_machine(&job.to_string()).await?;
+    if manifest.tenant != inner.tenant || (manifest.aggregator != inner.aggregator && !is_in) {
         return refuse("the manifest names another tenant or aggregator than this party's");
     }
     inner.follow_authorities(manifest).await?;
     let trusted = inner.trusted();
-    let is_in = inner.store.has_machine(&job.to_string()).await?;
     let counts = |key| trusted.is_current(key) || (is_in && trusted.knows(key));
     if !manifest.authorities.iter().all(counts) {
         return Err(Rejection::new(

@@ -243,7 +243,7 @@ impl<'a> JobRun<'a> {
                 self.party.report(&PartyEvent::Finished {
                     outcome: (&outcome).into(),
                     rounds,
-                    state: self.machine.state().into(),
+                    state: self.machine.result_hash().into(),
                 });
                 return Ok(Finished { outcome, rounds, model: Arc::clone(&self.model) });
             }

@@ -136,7 +136,8 @@ pub enum StoreError {
     },
     /// The secrets in the store are sealed, and not under the given key.
     #[error(
-        "the keys in {} are sealed: give the same --store-key or --key-command as before",
+        "the keys in {} are sealed; give the current key with --store-key or --key-command, which is the new key after \
+         `quorate store rekey`",
         .0.display()
     )]
     Sealed(PathBuf),
@@ -201,7 +202,7 @@ pub enum StoreError {
     PoolerFull(String, u32),
     /// Another process is connected to a shared store whose key is to be changed.
     #[error(
-        "another process uses the database, and would continue to write secrets under the old key; stop all aggregators first"
+        "another process uses the database, and would continue to use the old key; stop all aggregators first"
     )]
     StillShared,
     /// The new key of a store equals its current key.

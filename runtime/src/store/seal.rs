@@ -110,6 +110,18 @@ impl Store {
         if sealed_now { self.scrub().await } else { Ok(()) }
     }
 
+    /// Checks that no other process is connected to a shared store. An embedded store is locked while it is open.
+    ///
+    /// # Errors
+    /// [`StoreError::StillShared`]; failures of the database.
+    pub async fn check_alone(&self) -> Result<(), StoreError> {
+        #[cfg(feature = "shared")]
+        if let Some(shared) = self.shared() {
+            shared.check_alone().await?;
+        }
+        Ok(())
+    }
+
     /// Seals all secrets under `new` in one transaction with an audit event, closes the store, and returns the number of secrets.
     ///
     /// After a crash, the store opens with either the old key or the new one.
@@ -121,10 +133,7 @@ impl Store {
         if self.key().is_some_and(|current| current.is_same(new)) {
             return Err(StoreError::SameKey);
         }
-        #[cfg(feature = "shared")]
-        if let Some(shared) = self.shared() {
-            shared.check_alone().await?;
-        }
+        self.check_alone().await?;
         let (mut batch, mut count) = (super::Batch::new(), 0);
         for kind in SECRETS {
             let stored = records::list_raw(&mut self.db().await?.conn(), kind).await?;

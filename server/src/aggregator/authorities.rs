@@ -1,9 +1,11 @@
 //! The authorities an aggregator works with: their keys, pinned by their lines or at first sight; the
 //! parties that they know; and requests to them.
 
+mod party_lists;
+
 use std::collections::HashMap;
 use std::sync::{Arc, PoisonError, RwLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use quorate_client::api::{AuthorityInfo, Finding, ListedParty, ProblemBody, from_json};
@@ -32,6 +34,7 @@ use crate::aggregator::records::{AUTHORITY, AUTHORITY_LINE, REMOVED_PARTY};
 use crate::http::limits::bounded;
 use crate::routes::MESSAGE_BYTES;
 use crate::tls_dates::choose_remedy;
+use party_lists::PartyLists;
 
 /// Longest time for a request; a functional key of a long vector, or a threshold key, is computed
 /// within it, or asked for again.
@@ -40,8 +43,6 @@ const TIMEOUT: Duration = Duration::from_secs(55);
 pub(super) const DELTA: f64 = 1e-6;
 /// How often authorities are asked for news.
 const NEWS: Duration = Duration::from_secs(60);
-/// The shortest time between two questions for the same news.
-const REST: Duration = Duration::from_secs(1);
 /// First and longest wait between attempts.
 pub(crate) const FIRST_DELAY: Duration = Duration::from_millis(100);
 pub(crate) const MAX_DELAY: Duration = Duration::from_secs(5);
@@ -71,10 +72,7 @@ pub(crate) struct AuthorityClients {
     tenant: Name,
     urls: Vec<String>,
     known: RwLock<Vec<PinnedEndpoint>>,
-    /// The parties of each authority, by its address.
-    parties: RwLock<HashMap<String, Vec<ListedParty>>>,
-    /// When each authority was last asked for them; whoever asks holds it.
-    asked: tokio::sync::Mutex<HashMap<String, Instant>>,
+    lists: PartyLists,
     guard: Arc<AccessGuard>,
     http: Connections,
 }
@@ -119,9 +117,8 @@ impl AuthorityClients {
                 known.push(PinnedEndpoint { url: url.clone(), info: from_json(&record)? });
             }
         }
-        let (known, parties, guard) = (RwLock::new(known), RwLock::default(), Arc::clone(guard));
-        let asked = tokio::sync::Mutex::default();
-        Ok(Self { store, tenant, urls, known, parties, asked, guard, http })
+        let (known, lists, guard) = (RwLock::new(known), PartyLists::default(), Arc::clone(guard));
+        Ok(Self { store, tenant, urls, known, lists, guard, http })
     }
 
     /// All authorities.
@@ -365,29 +362,6 @@ impl AuthorityClients {
         all
     }
 
-    /// Reads the parties of an authority as they are now. Any caller can cause it, so all who wait share one
-    /// reading, and the next comes a little later.
-    async fn list(&self, url: &str) {
-        let wanted = Instant::now();
-        let mut asked = self.asked.lock().await;
-        if let Some(last) = asked.get(url) {
-            if *last > wanted {
-                return;
-            }
-            tokio::time::sleep(REST.saturating_sub(last.elapsed())).await;
-        }
-        asked.insert(url.to_owned(), Instant::now());
-        match self.fetch_parties(url).await {
-            Ok(listed) => {
-                let mut parties = self.parties.write().unwrap_or_else(PoisonError::into_inner);
-                parties.insert(url.to_owned(), listed);
-            }
-            Err(error) => {
-                tracing::warn!(url, "the parties of an authority cannot be read: {error:#}")
-            }
-        }
-    }
-
     /// Returns the parties of an authority. A removal is stored, and lasts until the party enrols again, because an authority
     /// that is recovered from a backup forgets it.
     async fn fetch_parties(&self, url: &str) -> anyhow::Result<Vec<ListedParty>> {
@@ -412,39 +386,6 @@ impl AuthorityClients {
             tracing::warn!(url, %error, "the removal of a party is not stored yet");
         }
         Ok(listed)
-    }
-
-    /// The key of a party that every authority knows and none has removed. They are asked `again` where the
-    /// party is not known, or its key has changed.
-    pub(crate) async fn party(
-        &self,
-        party: &Name,
-        again: bool,
-    ) -> Result<Option<VerifyKey>, Rejection> {
-        if again || self.listed(party).ok().flatten().is_none() {
-            for url in &self.urls {
-                self.list(url).await;
-            }
-        }
-        self.listed(party)
-    }
-
-    fn listed(&self, party: &Name) -> Result<Option<VerifyKey>, Rejection> {
-        let parties = self.parties.read().unwrap_or_else(PoisonError::into_inner);
-        let mut key = None;
-        for url in &self.urls {
-            let Some(listed) = parties.get(url) else {
-                let why = format!("the parties of the authority at {url} are not read yet");
-                return Err(Rejection::new(Code::Unavailable, why));
-            };
-            let found = listed.iter().find(|one| one.party == *party && !one.removed);
-            let Some(found) = found.filter(|found| key.is_none_or(|key| key == found.verify))
-            else {
-                return Ok(None);
-            };
-            key = Some(found.verify);
-        }
-        Ok(key.map(Into::into))
     }
 
     /// Sends one request of a job to an authority.
@@ -486,6 +427,9 @@ impl AuthorityClients {
         };
         self.http.heard(&path, answer.headers());
         let status = answer.status();
+        if let Err(error) = self.note_revocations(&url, status, answer.headers()).await {
+            return AuthorityAnswer::Later(error.to_string());
+        }
         let body = match bounded(answer, MESSAGE_BYTES).await {
             Ok(body) => body,
             Err(error) => return AuthorityAnswer::Later(error.to_string()),
@@ -531,6 +475,7 @@ impl AuthorityClients {
         let answer = answer.map_err(reqwest::Error::without_url)?;
         self.http.heard(&path, answer.headers());
         let status = answer.status();
+        self.note_revocations(&url, status, answer.headers()).await?;
         if !status.is_success() {
             // The connection stays open for the next request once the body is read.
             bounded(answer, MESSAGE_BYTES).await?;

@@ -27,6 +27,7 @@ mod payments;
 mod records;
 mod results;
 mod retention;
+pub(crate) mod rotation;
 mod rounds;
 mod running;
 mod shares;
@@ -241,7 +242,7 @@ pub async fn run(
 /// As [`run`]; certificates that cannot be used.
 pub async fn serve(
     config: AggregatorConfig,
-    setup: AccessSetup,
+    mut setup: AccessSetup,
     listener: TcpListener,
     shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
@@ -249,6 +250,7 @@ pub async fn serve(
     let keys = load_or_create_identity(&store, IDENTITY).await?;
     let (own, actor) = (Arc::clone(&keys.identity), Name::new("aggregator")?);
     let retention = RetentionClock::open(&store, &actor, setup.retain).await?;
+    setup.earlier = rotation::load_earlier_keys(&store).await?;
     let principal = (ServiceKind::Aggregator, &actor, &config.tenant);
     let place = (config.access, listener.local_addr()?);
     let service_access =

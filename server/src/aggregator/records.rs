@@ -55,6 +55,10 @@ pub(crate) const ERASED_CHARGES: &str = "erased-charges";
 pub(crate) const SUSPENDED_JOB: &str = "suspended-job";
 /// Kind of the records with the time of enrolment of a removed party, by the authority's address and the party.
 pub(crate) const REMOVED_PARTY: &str = "removed-party";
+/// Kind of the records of a shared store that change when an authority reports a revocation, by the authority's address.
+pub(crate) const REVOCATION_NOTICE: &str = "revocation-notice";
+/// Kind of the record with the aggregator's earlier public keys.
+pub(crate) const EARLIER_KEYS: &str = "earlier-keys";
 /// Kind of the machines of jobs in rounds.
 pub(crate) const ROUNDS_JOB: &str = "aggregator-job";
 /// Kind of the machines of vertical jobs.

@@ -18,17 +18,21 @@ pub(super) async fn keep(aggregator: &Aggregator, clock: RetentionClock) {
 async fn erase_old(aggregator: &Aggregator, mut clock: RetentionClock) {
     loop {
         let old_ms = clock.next().await;
-        told(erase(aggregator, old_ms).await);
+        told(erase(aggregator, &clock, old_ms).await);
     }
 }
 
 /// Erases each job that ended before `old_ms`, and returns their number.
-async fn erase(aggregator: &Aggregator, old_ms: u64) -> Result<usize, Problem> {
+async fn erase(
+    aggregator: &Aggregator,
+    clock: &RetentionClock,
+    old_ms: u64,
+) -> Result<usize, Problem> {
     let mut erased = 0;
     for kind in MachineKind::ALL {
         for job in kind.list(aggregator).await? {
             let ended = jobs::ended_ms(aggregator, &job).await?;
-            let is_old = ended.is_some_and(|ended| ended < old_ms);
+            let is_old = ended.is_some() && clock.has_ended_before(&job.to_string(), old_ms);
             erased += usize::from(is_old && is_erased(aggregator, &job).await);
         }
     }

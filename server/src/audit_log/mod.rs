@@ -18,7 +18,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use utoipa::IntoParams;
 
 use crate::access::rights::{Right, Routes};
-use crate::access::{AccessGuard, Principal};
+use crate::access::AccessGuard;
 use crate::http::Problem;
 use crate::http::limits::Serving;
 use crate::http::problem::Answer;
@@ -76,7 +76,6 @@ async fn facts(
 /// `Last-Event-ID` what it had, as browsers do.
 async fn events(
     State(guard): State<Arc<AccessGuard>>,
-    Extension(principal): Extension<Principal>,
     Extension(serving): Extension<Serving>,
     Query(mut query): Query<AuditQuery>,
     headers: HeaderMap,
@@ -86,7 +85,7 @@ async fn events(
     let event = |audit_event: AuditEntry| {
         Event::default().id(audit_event.seq.to_string()).json_data(audit_event)
     };
-    let events = Watching::begin(guard, principal, query, serving)?
+    let events = Watching::begin(guard, query, serving)?
         .pages()
         .map_ok(move |page| stream::iter(page.into_iter().map(event)))
         .map_err(axum::Error::new)
@@ -95,15 +94,11 @@ async fn events(
 }
 
 /// The number of the newest fact, whenever there is one: that something happened, and not what.
-pub(crate) async fn changes(
-    guard: Arc<AccessGuard>,
-    principal: Principal,
-    serving: Serving,
-) -> Answer {
+pub(crate) async fn changes(guard: Arc<AccessGuard>, serving: Serving) -> Answer {
     // One is sent at once: something may have happened since the page was made.
     let after = guard.store().last_fact().await?.saturating_sub(1);
     let query = AuditQuery { after, job: None };
-    let news = Watching::begin(guard, principal, query, serving)?.pages().map_ok(|page| {
+    let news = Watching::begin(guard, query, serving)?.pages().map_ok(|page| {
         let last = page.last().map_or(0, |audit_event| audit_event.seq);
         Event::default().data(last.to_string())
     });
@@ -121,7 +116,6 @@ fn live<E: Into<BoxError>>(
 /// Somebody who watches the log.
 struct Watching {
     guard: Arc<AccessGuard>,
-    who: Principal,
     query: AuditQuery,
     serving: Serving,
     until: Instant,
@@ -131,7 +125,6 @@ struct Watching {
 impl Watching {
     fn begin(
         guard: Arc<AccessGuard>,
-        principal: Principal,
         query: AuditQuery,
         serving: Serving,
     ) -> Result<Self, Problem> {
@@ -140,14 +133,14 @@ impl Watching {
             Problem::new(StatusCode::SERVICE_UNAVAILABLE, "OVERLOADED", why)
         })?;
         let until = Instant::now() + LONGEST;
-        Ok(Self { guard, who: principal, query, serving, until, _place })
+        Ok(Self { guard, query, serving, until, _place })
     }
 
-    /// Facts as they are committed, until the server stops or the caller's rights end.
+    /// Facts as they are committed, until the server stops. The route's check ends the stream of a revoked caller.
     fn pages(self) -> impl Stream<Item = Result<Vec<AuditEntry>, StoreError>> {
         stream::try_unfold(self, async |mut this| {
             loop {
-                if Instant::now() > this.until || !this.guard.still_knows(&this.who).await {
+                if Instant::now() > this.until {
                     return Ok(None);
                 }
                 let page = this.query.read(this.guard.store()).await?;

@@ -29,11 +29,8 @@ use crate::driver::{Done, Failure};
 use crate::http::Problem;
 use crate::http::blob::{chunk_response, download_response};
 use crate::http::problem::Answer;
-use crate::retention::{RetentionClock, told};
+use crate::retention::{LEAST_KEY_MS, RetentionClock, told};
 use crate::routes;
-
-/// A functional key is kept for two months at least: longer than any label lives.
-const LEAST_MS: u64 = 61 * 86_400_000;
 
 pub(crate) async fn release(
     State(authority): State<SharedAuthority>,
@@ -204,21 +201,21 @@ async fn old_keys(
 pub(super) async fn keep(store: &Store, mut clock: RetentionClock) {
     loop {
         let old_ms = clock.next().await;
-        told(erase_old(store, old_ms).await);
+        told(erase_old(store, &clock, old_ms).await);
     }
 }
 
 /// Erases the functional keys of jobs without a step since `old_ms`, and returns their number. What was promised stays, so
 /// that no label gets a second key.
-async fn erase_old(store: &Store, old_ms: u64) -> Result<usize, Problem> {
+async fn erase_old(store: &Store, clock: &RetentionClock, old_ms: u64) -> Result<usize, Problem> {
     // The aggregator may ask again for a key until its label is over.
-    let old_ms = old_ms.min(now_ms().saturating_sub(LEAST_MS));
+    let old_ms = old_ms.min(now_ms().saturating_sub(LEAST_KEY_MS));
     let mut erased = 0;
     for record in store.list_keys(RELEASED_KEY, "").await? {
         let Some((job, label)) = record.split_once('/') else { continue };
         let (job, label) = (routes::job_id(job)?, routes::label_id(label)?);
         let last = store.last_step_ms(&job.to_string()).await?;
-        if last.is_some_and(|last| last < old_ms) {
+        if last.is_some_and(|last| last < old_ms) && clock.is_idle_since(&job.to_string(), old_ms) {
             store.blobs().delete_namespace(&namespace(&job, &label)).await?;
             store.commit(Batch::new().del_record(RELEASED_KEY, &record)).await?;
             erased += 1;

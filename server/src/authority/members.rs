@@ -119,7 +119,7 @@ impl Members {
         self.keys.keys().filter(|party| !self.is_removed(party))
     }
 
-    fn listed(&self) -> Vec<ListedParty> {
+    pub(super) fn listed(&self) -> Vec<ListedParty> {
         let listed = |entry: &RosterEntry| ListedParty {
             party: entry.party.clone(),
             organisation: self.organisation(&entry.party),

@@ -21,10 +21,11 @@ mod members;
 mod partial;
 mod payments;
 mod prepare_votes;
-mod records;
+pub(crate) mod records;
 pub mod recovery;
 mod releases;
 pub(crate) mod review;
+mod revocations;
 mod services;
 mod vertical;
 
@@ -382,6 +383,7 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>) -> Router {
         .merge(audit_log::routes(guard, watching))
         .merge(token_routes(guard))
         .merge(openapi::routes(guard))
+        .layer(axum::middleware::from_fn_with_state(Arc::clone(authority), revocations::report))
         .layer(from_fn(routes::refuse_long))
 }
 

@@ -112,6 +112,11 @@ impl RetentionPeriod {
                 "--retain {text} is ambiguous: `m` means minutes, not months. Ended jobs are erased after \
                  {minutes}; write either `{minutes}` or `{months}`"
             );
+        } else if self.period < Duration::from_secs(3600) {
+            tracing::warn!(
+                "--retain {text} erases ended jobs before their creators may have read the results; to keep all jobs, omit \
+                 --retain"
+            );
         } else {
             tracing::info!("ended jobs are kept for {text} (--retain)");
         }

@@ -147,7 +147,7 @@ fn is_login(text: &str) -> bool {
 }
 
 /// The line of a service's own token.
-fn token_in(argument: &str) -> anyhow::Result<InvitationLine> {
+pub(super) fn token_in(argument: &str) -> anyhow::Result<InvitationLine> {
     let text = text_in(argument)?;
     if is_login(&text) {
         bail!("--token: expected a token from `quorate token create`");

@@ -15,6 +15,7 @@ use tokio::net::TcpListener;
 use super::access_args::AccessArgs;
 use super::client::address;
 use super::recovery::{self, Recovery};
+use super::rotation::{self, AggregatorAction};
 use super::shared::SharedArgs;
 use super::store_args::StoreArgs;
 use crate::http::serve::{hangups, signals};
@@ -33,7 +34,8 @@ struct Common {
     #[arg(long, default_value = "default", value_parser = parse_name)]
     tenant: Name,
     /// Store folder. It is created if it does not exist.
-    #[arg(long, value_name = "DIR")]
+    // By its group clap sees whether the aggregator has these flags or a subcommand.
+    #[arg(long, value_name = "DIR", group = "Common")]
     store: PathBuf,
     #[command(flatten)]
     store_args: StoreArgs,
@@ -146,9 +148,12 @@ struct BackupReaderArgs {
 
 /// Arguments of `quorate aggregator`.
 #[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 pub(super) struct AggregatorArgs {
+    #[command(subcommand)]
+    action: Option<AggregatorAction>,
     #[command(flatten)]
-    common: Common,
+    common: Option<Common>,
     /// Address to listen on. Port 0 selects a free port. The service prints `listening on ADDRESS` when it accepts
     /// requests.
     #[arg(long, default_value = "127.0.0.1:7100")]
@@ -348,14 +353,18 @@ pub(super) async fn authority(args: AuthorityArgs) -> anyhow::Result<()> {
 }
 
 pub(super) async fn aggregator(args: AggregatorArgs) -> anyhow::Result<()> {
-    let mut setup = args.common.access_args.setup(&args.common.store_args)?;
+    if let Some(action) = args.action {
+        return rotation::run(action).await;
+    }
+    let common = args.common.context("specify the aggregator's folder with --store")?;
+    let mut setup = common.access_args.setup(&common.store_args)?;
     setup.store = args.shared.with(setup.store)?;
-    let stop = args.common.stop()?;
-    let otlp = args.common.otlp.clone();
+    let stop = common.stop()?;
+    let otlp = common.otlp.clone();
     let config = aggregator::AggregatorConfig {
-        access: args.common.access(),
-        tenant: args.common.tenant,
-        store: args.common.store,
+        access: common.access(),
+        tenant: common.tenant,
+        store: common.store,
         authorities: args.authorities,
         limits: with_files(aggregator::limits()),
     };

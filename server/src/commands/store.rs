@@ -6,15 +6,14 @@ use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
 use quorate_client::api::JobStatus;
-use quorate_client::payments::civil::format_time;
 use quorate_client::store::{Batch, DATABASE, Store, StoreError, StoreOptions, folder};
 use serde_json::json;
 
 use super::client::{id_in, short};
+use super::confirm_clock::{self, ConfirmClockArgs};
 use super::operator_args::Operator;
 use super::shared::{self, SharedArgs};
 use super::store_args::{NewKeyArgs, StoreArgs};
-use crate::retention;
 
 /// Number of jobs that `store size` lists.
 const JOBS: usize = 10;
@@ -39,8 +38,9 @@ pub(super) enum StoreCommand {
     Resume(StoreResumeArgs),
     /// Confirm that the clock is right, so that a stopped service erases old jobs again (--retain).
     ///
-    /// A service pauses the erasure if its clock jumps ahead. A long downtime looks like such a jump.
-    ConfirmClock(StoppedStoreArgs),
+    /// A service pauses the erasure if its clock jumps ahead. A long downtime looks like such a jump. The command lists
+    /// the jobs that the next start erases.
+    ConfirmClock(ConfirmClockArgs),
     /// Move the store of a stopped aggregator into an empty database and bucket. Its jobs continue there, and the folder
     /// no longer opens.
     Copy(shared::CopyArgs),
@@ -64,7 +64,7 @@ pub(super) struct StoppedStoreArgs {
 
 impl StoppedStoreArgs {
     /// Opens an existing store, which may be `older` than its rollback guard.
-    async fn open(&self, older: bool) -> anyhow::Result<Store> {
+    pub(super) async fn open(&self, older: bool) -> anyhow::Result<Store> {
         let dir = self.store.display();
         if !self.shared.is_given() && !self.store.join(DATABASE).is_file() {
             bail!(
@@ -149,7 +149,7 @@ pub(super) async fn run(command: StoreCommand) -> anyhow::Result<()> {
         StoreCommand::Backup(args) => backup(&args).await,
         StoreCommand::Restored(args) => mark_restored(&args).await,
         StoreCommand::Resume(args) => resume(&args).await,
-        StoreCommand::ConfirmClock(args) => confirm_clock(&args).await,
+        StoreCommand::ConfirmClock(args) => confirm_clock::run(&args).await,
         StoreCommand::Copy(args) => shared::copy(args).await,
         StoreCommand::Rekey(args) => rekey(&args).await,
     }
@@ -173,16 +173,6 @@ async fn resume(args: &StoreResumeArgs) -> anyhow::Result<()> {
             say!("job {} continues", short(&status.job));
         }
     }
-    Ok(())
-}
-
-async fn confirm_clock(args: &StoppedStoreArgs) -> anyhow::Result<()> {
-    let store = args.open(false).await?;
-    let time = format_time(retention::confirm_clock(&store).await? / 1000);
-    store.close().await;
-    say!(
-        "the time {time} is confirmed; the next start erases the jobs that are older than --retain"
-    );
     Ok(())
 }
 

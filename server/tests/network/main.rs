@@ -10,6 +10,7 @@ mod joining;
 mod manual;
 mod moving;
 mod restores;
+mod revocations;
 mod transport;
 mod upgrading;
 mod world;

@@ -230,3 +230,18 @@ async fn parties_of_a_closed_service_wait_for_its_database() -> Result<()> {
     assert_eq!(opened()?, 30);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_aggregators_use_the_keys_of_one_rotation() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let mut world = ReplicaWorld::start(Path::new(PROGRAM), folder.path(), 2).await?;
+    let table = SumTable { dim: 3, rounds: 1, max_abs: 10 };
+    let job = world.create(&JobSpec::of_sum("unfinished", 3, table)).await?;
+    let key = world.rotate().await?;
+    for aggregator in &world.aggregators {
+        let about = reqwest::get(format!("{}/v1/aggregator", aggregator.url()?)).await?;
+        assert_eq!(about.json::<serde_json::Value>().await?["verify"], key);
+    }
+    assert!(world.command(&format!("job show {job}"))?.contains("cancelled"));
+    Ok(())
+}

@@ -112,6 +112,21 @@ impl ReplicaWorld {
         Ok(())
     }
 
+    /// Replaces the keys in the shared store while all aggregators are stopped, and returns the new public key.
+    pub(crate) async fn rotate(&mut self) -> Result<serde_json::Value> {
+        for aggregator in &mut self.aggregators {
+            aggregator.kill();
+        }
+        let mut rotate = Command::new("/usr/bin/env");
+        rotate.args(&self.place).args(["aggregator", "rotate", "--cancel-jobs", "--json", "--store"]);
+        let done = rotate.arg(self.folder.join("aggregator-0")).output()?;
+        ensure!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
+        for aggregator in &mut self.aggregators {
+            aggregator.start().await?;
+        }
+        Ok(serde_json::from_slice::<serde_json::Value>(&done.stdout)?["key"].take())
+    }
+
     /// Puts another program in the place of an aggregator.
     pub(crate) async fn replace(&mut self, at: usize, program: &Path) -> Result<()> {
         program.clone_into(&mut self.program);

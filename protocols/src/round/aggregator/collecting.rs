@@ -50,7 +50,8 @@ impl AggregatorJob {
             Some(known) if known.barred && known.entry == *entry => {
                 return Err(Rejection::new(
                     Code::UnknownParty,
-                    "an authority knows newer keys of this party; finish the rotation everywhere",
+                    "an authority has removed this party, or knows other keys for it; finish an interrupted \
+                     `quorate key rotate`, or ask the authority's operator for an invitation",
                 ));
             }
             Some(known) if known.active && known.entry == *entry => return Ok(Vec::new()),

@@ -352,6 +352,16 @@ impl PartyJob {
         self.next_round
     }
 
+    /// Returns the hash that identifies the job's result. Plain sums have no model, so their hash is that of the last result
+    /// record, which covers the job and all its sums.
+    #[must_use]
+    pub fn result_hash(&self) -> Hash {
+        match self.manifest.workload.purpose(0) {
+            Some(crate::workload::Purpose::Sum) => self.head,
+            _ => self.state,
+        }
+    }
+
     /// Hash of the model state after the last result.
     #[must_use]
     pub const fn state(&self) -> Hash {

@@ -271,10 +271,9 @@ async fn budgets(
 
 async fn changes(
     State(aggregator): State<SharedAggregator>,
-    Extension(principal): Extension<Principal>,
     Extension(serving): Extension<Serving>,
 ) -> Answer {
-    audit_log::changes(Arc::clone(&aggregator.guard), principal, serving).await
+    audit_log::changes(Arc::clone(&aggregator.guard), serving).await
 }
 
 async fn logout() -> Response {
