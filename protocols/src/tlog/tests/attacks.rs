@@ -1,0 +1,360 @@
+//! Runs attacks on the logs. Each attack must be found, and must succeed against the mutant that lacks the check.
+
+use std::collections::BTreeSet;
+
+use quorate_crypto::merkle::Hash;
+
+use super::world::{AGGREGATOR, FIRST, LoggedWorld, SECOND, TestLog, bank, cosigner_key, keys};
+use crate::round::messages::ResultRecord;
+use crate::tlog::checks::LogCheck::{E1, E2, E3, E4, E5, E6, E7, E8, E9, E10, E11, E14};
+use crate::tlog::checks::{DISABLED, LogCheck};
+use crate::tlog::cosigner::{AddCheckpoint, CosignError, KnownLog, cosign};
+use crate::tlog::entry::{EntryBody, StepKind};
+use crate::tlog::exchange::{LogUpdate, ProvedCosignature, ProvedRelease, ReleaseCheck};
+use crate::tlog::tree::TreeNodes as _;
+use crate::tlog::verify::LogVerdict::{Contradiction, Incomplete, Proved};
+use crate::tlog::verify::{LogReport, LogVerdict, verify_logs};
+
+const ALL: [u8; 4] = [10, 11, 12, 13];
+const VOTE_AND_RELEASE: [StepKind; 2] = [StepKind::Promise, StepKind::Release];
+
+fn without<T>(check: LogCheck, run: impl FnOnce() -> T) -> T {
+    DISABLED.set(Some(check));
+    let outcome = run();
+    DISABLED.set(None);
+    outcome
+}
+
+/// Asserts that `check` reaches `verdict`, and that no other check would.
+#[track_caller]
+fn assert_found(check: LogCheck, verdict: LogVerdict, verify: impl Fn() -> LogReport) {
+    let report = verify();
+    let first = report.findings.first().map(|finding| (finding.check, finding.verdict));
+    assert_eq!(
+        (report.verdict, first),
+        (verdict, Some((check, verdict))),
+        "{:#?}",
+        report.findings
+    );
+    let mutant = without(check, verify);
+    assert!(mutant.verdict < verdict, "the attack does not need {check:?}: {:#?}", mutant.findings);
+}
+
+/// Returns a world with one honest round, which three of four banks cosigned.
+fn honest() -> LoggedWorld {
+    let mut world = LoggedWorld::new(10);
+    world.run(0, &ALL);
+    world.cosign(3);
+    world
+}
+
+/// Lets the services log something after an honest round, and the banks cosign it.
+#[track_caller]
+fn assert_lie(check: LogCheck, verdict: LogVerdict, lie: impl FnOnce(&mut LoggedWorld)) {
+    let mut world = honest();
+    lie(&mut world);
+    world.cosign(3);
+    assert_found(check, verdict, || world.verify());
+}
+
+#[test]
+fn honest_logs_answer_the_four_questions() {
+    let mut world = honest();
+    world.run(1, &ALL[..3]);
+    let aborted = world.freeze(2, &ALL);
+    world.log(FIRST, &[StepKind::Promise, StepKind::Tombstone], &aborted);
+    world.records.receipts.insert(aborted.manifest, BTreeSet::from([(1, 0), (2, 0)]));
+    world.cosign(3);
+    let report = world.verify();
+    assert_eq!((report.verdict, &report.findings), (Proved, &Vec::new()));
+    let job = &report.jobs[0];
+    assert_eq!(job.parties.values().collect::<Vec<_>>(), [&2, &2, &2, &1]);
+    assert_eq!(
+        (job.other_sets, &job.aborted, &job.unused_submissions),
+        (0, &vec![(2, 0)], &vec![(2, 0)])
+    );
+    let noise = job.noise.as_ref().unwrap();
+    assert_eq!((noise.rounds, noise.epsilon), (2, world.noise().epsilon_of(2)));
+    let removal = report.acts.iter().find(|act| act.action == "party.removed").unwrap();
+    assert_eq!((removal.by.as_str(), removal.event, removal.is_cosigned), ("anna", 2, true));
+}
+
+#[test]
+fn every_changed_byte_of_an_entry_is_found() {
+    let world = honest();
+    let (exports, policy) = (world.export(), world.policy());
+    for at in 0..world.logs[FIRST].entries[4].len() {
+        let mut changed = world.logs[FIRST].clone();
+        changed.entries[4][at] ^= 1;
+        let mut files = exports[FIRST].clone();
+        files.extend(changed.list_files());
+        let report = verify_logs(&[files], &policy, "", None);
+        assert_eq!((report.findings[0].check, report.verdict), (E2, Contradiction), "byte {at}");
+    }
+}
+
+/// Changes the time of the removal, drops it, swaps it with the next entry, or repeats it.
+const EDITS: [fn(&mut TestLog); 4] = [
+    |log| log.entries[1][2] ^= 1,
+    |log| drop(log.entries.remove(1)),
+    |log| log.entries.swap(1, 2),
+    |log| log.entries.insert(2, log.entries[1].clone()),
+];
+
+fn edit_history(world: &LoggedWorld, edit: fn(&mut TestLog)) -> TestLog {
+    let mut log = world.logs[FIRST].clone();
+    edit(&mut log);
+    log.events.clear();
+    while log.entries.len() < world.logs[FIRST].entries.len() {
+        log.add(None, "refused", EntryBody::Event);
+    }
+    log
+}
+
+#[test]
+fn an_edited_export_does_not_produce_the_signed_root() {
+    for edit in EDITS {
+        let mut world = honest();
+        world.logs[FIRST].add(None, "refused", EntryBody::Event);
+        let (mut exports, mut edited) = (world.export(), edit_history(&world, edit));
+        edited.entries.truncate(world.logs[FIRST].entries.len());
+        exports[FIRST].extend(edited.list_files());
+        // Without earlier checkpoints, only the root can show the edit.
+        exports[AGGREGATOR].retain(|path, _| !path.starts_with("cosigned/"));
+        let mut policy = world.policy();
+        policy.seen.clear();
+        assert_found(E2, Contradiction, || verify_logs(&exports, &policy, "", None));
+    }
+}
+
+#[test]
+fn an_edited_history_with_a_new_signature_contradicts_the_cosigned_one() {
+    for edit in EDITS {
+        let mut world = honest();
+        world.logs[FIRST] = edit_history(&world, edit);
+        assert_found(E3, Contradiction, || world.verify());
+    }
+}
+
+#[test]
+fn an_old_checkpoint_proves_nothing() {
+    let mut world = honest();
+    let old = world.logs[FIRST].clone();
+    world.logs[FIRST].add(None, "party.removed", EntryBody::Event);
+    let notes = world.notes.clone();
+    world.cosign(3);
+    (world.logs[FIRST], world.notes) = (old, notes);
+    assert_found(E3, Incomplete, || world.verify());
+}
+
+#[test]
+fn two_jobs_without_a_common_bank_cannot_be_shown_two_histories() {
+    let (ours, mut theirs) = (honest(), LoggedWorld::new(20));
+    theirs.run(0, &[20, 21, 22, 23]);
+    theirs.cosign(3);
+    assert_eq!([ours.verify().verdict, theirs.verify().verdict], [Proved, Proved]);
+    let mut policy = ours.policy();
+    policy.seen.extend(theirs.policy().seen);
+    assert_found(E3, Contradiction, || verify_logs(&ours.export(), &policy, "", None));
+}
+
+#[test]
+fn a_log_needs_its_pinned_key_and_a_quorum() {
+    let mut world = honest();
+    world.cosign(2);
+    assert_found(E1, Incomplete, || world.verify());
+
+    // The third bank has fallen silent, so its cosignatures do not cover the second round.
+    world = honest();
+    let earlier = world.notes.clone();
+    world.run(1, &ALL);
+    world.cosign(2);
+    world.notes.extend(earlier);
+    assert_found(E1, Incomplete, || world.verify());
+
+    world = honest();
+    world.logs[FIRST].seed = 9;
+    assert_found(E1, Incomplete, || world.verify());
+}
+
+#[test]
+fn a_second_set_is_found_in_every_form() {
+    // The aggregator logs neither set, and the verifying bank is in neither, so that no other check shows the lie.
+    let hidden = |world: &mut LoggedWorld| {
+        let set = world.freeze(1, &ALL);
+        world.booked += 1;
+        world.records.party = bank(99).party;
+        (set, world.freeze(1, &ALL[1..]))
+    };
+    let mut world = honest();
+    let set = world.freeze(0, &ALL[1..]);
+    world.log(FIRST, &VOTE_AND_RELEASE, &set);
+    world.cosign(3);
+    let report = world.verify();
+    assert_eq!(
+        (report.verdict, report.findings[0].check, report.jobs[0].other_sets),
+        (Contradiction, E5, 1)
+    );
+
+    let lies: [&[(StepKind, bool)]; 4] = [
+        &[
+            (StepKind::Promise, true),
+            (StepKind::Release, true),
+            (StepKind::Promise, false),
+            (StepKind::Release, false),
+        ],
+        &[(StepKind::Promise, true), (StepKind::Release, false)],
+        &[(StepKind::Promise, true), (StepKind::Tombstone, true), (StepKind::Release, true)],
+        &[(StepKind::Release, true)],
+    ];
+    for steps in lies {
+        assert_lie(E5, Contradiction, |world| {
+            let (whole, subset) = hidden(world);
+            for (kind, is_whole) in steps {
+                world.log(FIRST, &[*kind], if *is_whole { &whole } else { &subset });
+            }
+        });
+    }
+    assert_lie(E6, Contradiction, |world| {
+        let (whole, subset) = hidden(world);
+        world.log(FIRST, &VOTE_AND_RELEASE, &whole);
+        world.log(SECOND, &VOTE_AND_RELEASE, &subset);
+    });
+}
+
+#[test]
+fn false_manifests_sets_results_and_events_are_found() {
+    assert_lie(E4, Contradiction, |world| {
+        let other = LoggedWorld::new(20).evidence.into_values().next().unwrap();
+        world.evidence.insert(format!("jobs/{}", world.manifest.hash()), other);
+    });
+    assert_lie(E7, Contradiction, |world| drop(world.run(1, &ALL[..2])));
+    assert_lie(E7, Contradiction, |world| {
+        let (set, other) = (world.run(1, &ALL[..3]), world.freeze(1, &ALL));
+        let bytes = world.evidence[&format!("sets/{}", other.freeze)].clone();
+        world.evidence.insert(format!("sets/{}", set.freeze), bytes);
+    });
+    assert_lie(E7, Incomplete, |world| world.evidence.retain(|path, _| !path.starts_with("sets/")));
+    assert_lie(E8, Contradiction, |world| {
+        let set = world.freeze(0, &ALL);
+        world.log(AGGREGATOR, &[StepKind::Result], &set);
+    });
+    assert_lie(E8, Incomplete, |world| {
+        let set = world.freeze(1, &ALL);
+        world.log(AGGREGATOR, &[StepKind::Result], &set);
+    });
+    assert_lie(E11, Contradiction, |world| {
+        let event = &mut world.logs[FIRST].events[1];
+        event.body = event.body.replace("anna", "bert");
+    });
+    assert_lie(E11, Incomplete, |world| drop(world.logs[FIRST].events.remove(1)));
+}
+
+#[test]
+fn a_bank_finds_a_broken_receipt_and_another_result() {
+    assert_lie(E9, Contradiction, |world| {
+        let job = world.run(1, &ALL[1..]).manifest;
+        world.records.receipts.insert(job, BTreeSet::from([(1, 0)]));
+    });
+    assert_lie(E9, Contradiction, |world| {
+        let other = ResultRecord { previous: Hash([1; 32]), ..world.freeze(0, &ALL) };
+        let signed = crate::wire::Signed::sign(other, &keys(1)).signed().clone();
+        world.records.results.insert(world.manifest.hash(), vec![signed]);
+    });
+}
+
+#[test]
+fn a_miscounted_budget_is_found() {
+    assert_lie(E10, Contradiction, |world| world.booked = 0);
+    assert_lie(E10, Contradiction, |world| world.records.charges.clear());
+    assert_lie(E10, Contradiction, |world| {
+        let set = world.freeze(1, &ALL);
+        world.log_step(FIRST, world.describe(StepKind::Promise, &set).with_rho(1));
+    });
+    // The refund has no charge before it.
+    assert_lie(E10, Contradiction, |world| {
+        let set = world.freeze(1, &ALL);
+        world.log(FIRST, &[StepKind::Tombstone], &set);
+    });
+}
+
+#[test]
+fn a_restore_is_proved_only_if_it_lost_nothing() {
+    let mut world = honest();
+    world.logs[FIRST].add(None, "party.removed", EntryBody::Event);
+    let (mut lossy, notes) = (world.clone(), world.notes.clone());
+    world.logs[FIRST].restore(6);
+    assert_eq!(world.verify().findings, []);
+
+    lossy.cosign(3);
+    lossy.notes = notes;
+    lossy.logs[FIRST].restore(5);
+    assert_found(E14, Incomplete, || lossy.verify());
+
+    world = honest();
+    world.logs[FIRST].add(Some(world.manifest.hash()), "refused", EntryBody::Stated);
+    assert_found(E14, Incomplete, || world.verify());
+    assert_eq!(world.verify().logs[FIRST].stated, [[6, 6]]);
+}
+
+#[test]
+fn a_party_cosigns_neither_a_fork_nor_an_old_checkpoint() {
+    let old = honest().logs[FIRST].clone();
+    let [mut seen, mut fork] = [old.clone(), old.clone()];
+    seen.add(None, "party.removed", EntryBody::Event);
+    fork.add(None, "refused", EntryBody::Event);
+    let ask = |log: &TestLog, from: u64| {
+        let note = log.sign();
+        let proof = log.tree().prove_consistency(from, note.checkpoint().size).unwrap();
+        let known = KnownLog {
+            keys: vec![keys(2).verify_key()],
+            last: Some(seen.sign().checkpoint().clone()),
+        };
+        let request = AddCheckpoint { old: from, proof, note: &note }.to_string();
+        cosign(&request, |_| Some(known), (&cosigner_key(10), &keys(10)), 1).map(drop)
+    };
+    let mut longer = fork.clone();
+    longer.add(None, "refused", EntryBody::Event);
+    for (log, from, error) in [
+        (&fork, 6, CosignError::Forked(Box::new(fork.sign()))),
+        (&longer, 6, CosignError::BadProof),
+        (&longer, 0, CosignError::OtherSize(6)),
+        (&old, 5, CosignError::OtherSize(6)),
+    ] {
+        assert_eq!(ask(log, from), Err(error));
+        assert_eq!(without(E3, || ask(log, from)), Ok(()));
+    }
+    assert_eq!(ask(&seen, 6), Ok(()));
+}
+
+#[test]
+fn a_party_finds_a_release_for_another_set_and_a_missing_quorum() {
+    let mut world = honest();
+    let (released, other) = (world.freeze(0, &ALL), world.freeze(0, &ALL[1..]));
+    let (log, manifest, roster) = (&world.logs[FIRST], &world.manifest, world.roster());
+    let checkpoint = log.sign().checkpoint().clone();
+    let release = ProvedRelease {
+        proof: log.prove(4).to_string(),
+        opening: hex::encode(world.open(0).signed().body()),
+    };
+    let mut update =
+        LogUpdate { request: String::new(), release: Some(release), cosigned: Vec::new() };
+    let check = |result: &ResultRecord| update.check_release(&checkpoint, manifest, result);
+    assert_eq!(check(&released), ReleaseCheck::Confirmed(roster.clone()));
+    assert_eq!(check(&other), ReleaseCheck::OtherSet);
+    assert_eq!(without(E6, || check(&other)), ReleaseCheck::Confirmed(roster.clone()));
+    assert_eq!(check(&ResultRecord { round: 1, ..other.clone() }), ReleaseCheck::Unproved);
+
+    let cosigned = |log: &TestLog, own| ProvedCosignature {
+        note: log.cosign(own).to_string(),
+        proof: Vec::new(),
+    };
+    let has_quorum = |update: &LogUpdate| update.has_quorum((&checkpoint, 5), manifest, &roster);
+    // A repeated cosignature and a stranger's do not count.
+    update.cosigned = [10, 11, 11, 20].map(|own| cosigned(log, own)).to_vec();
+    assert!(!has_quorum(&update) && without(E1, || has_quorum(&update)));
+    update.cosigned.push(cosigned(&edit_history(&world, EDITS[0]), 12));
+    assert!(!has_quorum(&update) && without(E3, || has_quorum(&update)));
+    update.cosigned.push(cosigned(log, 13));
+    assert!(has_quorum(&update));
+}

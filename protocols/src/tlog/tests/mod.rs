@@ -1,0 +1,4 @@
+mod attacks;
+mod formats;
+mod vectors;
+mod world;

@@ -1,0 +1,83 @@
+//! Compares the logs with the records in a bank's own store (E9, E10).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_crypto::merkle::Hash;
+
+use super::jobs::{JobAudit, count_charges};
+use super::report::{JobSummary, LogReport};
+use crate::policy::JobCharges;
+use crate::round::messages::ResultRecord;
+use crate::tlog::checks::LogCheck::{E9, E10};
+use crate::tlog::entry::StepKind;
+use crate::wire::{Name, Signed};
+
+/// What a bank stored about its jobs.
+#[derive(Clone, Debug)]
+pub struct BankRecords {
+    pub party: Name,
+    /// The rounds and attempts in which the aggregator confirmed the bank's submission, by job.
+    pub receipts: BTreeMap<Hash, BTreeSet<(u32, u16)>>,
+    /// The results that the bank accepted, by job.
+    pub results: BTreeMap<Hash, Vec<Signed<ResultRecord>>>,
+    /// The bank's own privacy accounts, by job.
+    pub charges: BTreeMap<Hash, JobCharges>,
+}
+
+impl BankRecords {
+    pub(super) fn check(&self, audit: &JobAudit<'_>, job: &mut JobSummary, report: &mut LogReport) {
+        let (name, party) = (&audit.name, &self.party);
+        let receipts = self.receipts.get(&audit.job).cloned().unwrap_or_default();
+        let (mut unused, mut rounds) = (receipts.clone(), BTreeSet::new());
+        for set in &job.sets {
+            let (round, has_receipt) = (set.round, receipts.contains(&(set.round, set.attempt)));
+            unused.remove(&(round, set.attempt));
+            let Some(members) = &set.members else { continue };
+            let is_member = members.contains(party);
+            report.require(E9, is_member || !has_receipt, || {
+                format!(
+                    "{name}, round {round}: {party} holds a receipt, but the released set omits it"
+                )
+            });
+            report.require(E9, !is_member || rounds.insert(round), || {
+                format!("{name}, round {round}: {party} is in two released sets")
+            });
+        }
+        job.unused_submissions = unused.into_iter().collect();
+        let logged: BTreeMap<u32, Hash> =
+            audit.list_steps(StepKind::Result).map(|(.., step)| (step.round, step.value)).collect();
+        let members: BTreeMap<Hash, &Vec<Name>> = job
+            .sets
+            .iter()
+            .filter_map(|set| Some((set.set.into(), set.members.as_ref()?)))
+            .collect();
+        let mut missing = 0;
+        for signed in self.results.get(&audit.job).into_iter().flatten() {
+            let Ok(result) = signed.peek() else { continue };
+            let hash = logged.get(&result.round);
+            missing += u32::from(hash.is_none());
+            let is_same = hash.is_none_or(|hash| *hash == signed.hash())
+                && members.get(&result.freeze).is_none_or(|members| **members == result.members);
+            report.require(E9, is_same, || {
+                format!(
+                    "{name}, round {}: {party} accepted another result than the logs contain",
+                    result.round
+                )
+            });
+        }
+        report.want(E9, missing == 0, || {
+            format!("{name}: {party} accepted {missing} results that the aggregator's log lacks")
+        });
+        if let Some(noise) = audit.manifest.as_ref().and_then(|manifest| manifest.privacy.noise())
+            && !rounds.is_empty()
+        {
+            let (has_rho, booked) = count_charges(self.charges.get(&audit.job), noise);
+            report.require(E10, has_rho && booked >= rounds.len() as u64, || {
+                format!(
+                    "{name}: {party} is in {} released sets, but its own accounts charge less",
+                    rounds.len()
+                )
+            });
+        }
+    }
+}

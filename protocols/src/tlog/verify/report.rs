@@ -1,0 +1,154 @@
+//! Defines what the verification of exported logs found.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::json::Hex32;
+use crate::tlog::checks::LogCheck;
+use crate::wire::Name;
+
+/// The outcome of a verification. A later variant outweighs an earlier one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum LogVerdict {
+    #[default]
+    Proved,
+    /// The evidence does not suffice for a check.
+    Incomplete,
+    /// The evidence contradicts itself or the policy.
+    Contradiction,
+}
+
+/// A check that did not pass.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct LogFinding {
+    pub check: LogCheck,
+    pub verdict: LogVerdict,
+    pub detail: String,
+}
+
+/// One service's log.
+#[derive(Clone, Debug, Serialize)]
+pub struct LogSummary {
+    pub service: Name,
+    pub origin: String,
+    pub entries: u64,
+    /// The number of entries, from the start, that a quorum cosigned. Only the service signed the later ones.
+    pub cosigned: u64,
+    /// The number of entries that each cosigner cosigned.
+    pub cosigners: BTreeMap<String, u64>,
+    /// The first and the last number of each run of events that were stored without a log.
+    pub stated: Vec<[u64; 2]>,
+    /// The number of entries whose audit event is not in the export.
+    pub unopened: u64,
+}
+
+/// A set of parties for which an authority released a key.
+#[derive(Clone, Debug, Serialize)]
+pub struct ReleasedSetSummary {
+    pub round: u32,
+    pub attempt: u16,
+    /// The hash of the signed set.
+    pub set: Hex32,
+    /// The members, if the export contains the signed set.
+    pub members: Option<Vec<Name>>,
+    /// Whether the aggregator logged a result for this set.
+    pub has_result: bool,
+    /// The number of the audit event that proves the release or the result, for each service.
+    pub events: BTreeMap<Name, u64>,
+}
+
+/// The privacy budget that a job spent.
+#[derive(Clone, Debug, Serialize)]
+pub struct SpentNoise {
+    pub data_set: Name,
+    /// The number of rounds that were charged and not refunded.
+    pub rounds: u32,
+    pub epsilon: f64,
+    pub delta: f64,
+}
+
+/// One job.
+#[derive(Clone, Debug, Serialize)]
+pub struct JobSummary {
+    pub job: Hex32,
+    /// The title, if the export contains the manifest.
+    pub title: Option<String>,
+    /// The number of results that each party contributed to.
+    pub parties: BTreeMap<Name, u32>,
+    pub sets: Vec<ReleasedSetSummary>,
+    /// The number of released sets that have no result.
+    pub other_sets: usize,
+    /// The rounds whose result repeats the sum of an earlier job, without a new key.
+    pub reused_rounds: Vec<u32>,
+    /// The rounds and attempts that an authority aborted.
+    pub aborted: Vec<(u32, u16)>,
+    /// Whether the manifest asks for noise.
+    pub has_noise: Option<bool>,
+    pub noise: Option<SpentNoise>,
+    /// The rounds and attempts in which the bank submitted a ciphertext that entered no released set.
+    pub unused_submissions: Vec<(u32, u16)>,
+}
+
+/// An audit event that belongs to no job, or that a person caused. The service states its content.
+#[derive(Clone, Debug, Serialize)]
+pub struct LoggedAct {
+    pub service: Name,
+    /// The number of the audit event.
+    pub event: u64,
+    pub at_ms: u64,
+    pub action: String,
+    /// The token or login that caused the event, or else the service.
+    pub by: String,
+    pub details: serde_json::Value,
+    /// Whether a quorum cosigned the entry, and the entry is as old as the event.
+    pub is_cosigned: bool,
+}
+
+/// All that a verification found.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct LogReport {
+    pub verdict: LogVerdict,
+    pub findings: Vec<LogFinding>,
+    pub logs: Vec<LogSummary>,
+    pub jobs: Vec<JobSummary>,
+    pub acts: Vec<LoggedAct>,
+}
+
+impl LogReport {
+    /// Records a finding unless `condition` holds. Returns whether the check passed.
+    pub(super) fn expect(
+        &mut self,
+        (check, verdict): (LogCheck, LogVerdict),
+        condition: bool,
+        describe: impl FnOnce() -> String,
+    ) -> bool {
+        let has_passed = check.holds(condition);
+        if !has_passed {
+            self.verdict = self.verdict.max(verdict);
+            self.findings.push(LogFinding { check, verdict, detail: describe() });
+        }
+        has_passed
+    }
+
+    /// Records a contradiction unless `condition` holds.
+    pub(super) fn require(
+        &mut self,
+        check: LogCheck,
+        condition: bool,
+        describe: impl FnOnce() -> String,
+    ) -> bool {
+        self.expect((check, LogVerdict::Contradiction), condition, describe)
+    }
+
+    /// Records missing evidence unless `condition` holds.
+    pub(super) fn want(
+        &mut self,
+        check: LogCheck,
+        condition: bool,
+        describe: impl FnOnce() -> String,
+    ) -> bool {
+        self.expect((check, LogVerdict::Incomplete), condition, describe)
+    }
+}
