@@ -17,6 +17,7 @@ use quorate_crypto::keys::Identity;
 use quorate_protocols::machine::{Bug, Context, Output};
 use quorate_protocols::role::{Durability, Role};
 use quorate_protocols::stored::{Record, Stored};
+use quorate_protocols::tlog::entry::{LoggedStep, StepKind};
 use quorate_protocols::wire::message::Message;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::task::JoinError;
@@ -128,19 +129,38 @@ pub struct AppliedStep<S, W> {
     pub is_deferred: bool,
 }
 
+/// Returns the steps of rounds that `outputs` report, for the entries of a service's verifiable log.
+fn list_steps<M: Stored, S, W>(next: &M, outputs: &[Output<S, W>]) -> Vec<LoggedStep> {
+    let describe = |output: &Output<S, W>| {
+        let Output::Log(event) = output else { return None };
+        let kind = StepKind::of_action(&event.what)?;
+        let step = next.describe_step(LoggedStep::new(kind, event.round?, event.attempt?))?;
+        // The amount is the one that the accountant books in the same transaction.
+        let booked = outputs.iter().find_map(|output| match (kind, output) {
+            (StepKind::Promise, Output::Charge(charge))
+            | (StepKind::Tombstone, Output::Refund(charge)) => Some(charge.noise.rho()),
+            _ => None,
+        });
+        Some(booked.map_or(step, |rho| step.with_rho(rho)))
+    };
+    outputs.iter().filter_map(describe).collect()
+}
+
 /// Writes the successive states of one machine.
 pub(crate) struct StateWriter {
     kind: &'static str,
     kept: StoredVersion,
     /// The audit events of steps that wait for the next write.
     held: Vec<AuditRecord>,
+    /// The steps of rounds that the held events report.
+    held_steps: Vec<LoggedStep>,
     /// The outcome of the last write, if it was queued.
     queued: Option<Soon>,
 }
 
 impl StateWriter {
     const fn new(kind: &'static str, kept: StoredVersion) -> Self {
-        Self { kind, kept, held: Vec::new(), queued: None }
+        Self { kind, kept, held: Vec::new(), held_steps: Vec::new(), queued: None }
     }
 
     async fn apply<M: Stored, S: Sync, W: Sync>(
@@ -150,11 +170,17 @@ impl StateWriter {
     ) -> Result<(Box<M>, AppliedStep<S, W>), BudgetError> {
         let due = step.due(recorder.store);
         let HostStep { mut next, outputs, rows, .. } = step;
+        let steps =
+            if recorder.store.has_log() { list_steps(&*next, &outputs) } else { Vec::new() };
+        let rows = rows.with_steps(steps.iter().copied());
         match due {
             _ if rejected(&outputs).is_some() => {}
             Durability::Now => self.commit(recorder, &mut *next, &outputs, rows).await?,
             Durability::Soon => self.queue(recorder, &mut *next, &outputs, rows)?,
-            Durability::WithNextStep => self.hold(recorder, &outputs),
+            Durability::WithNextStep => {
+                self.held_steps.extend(steps);
+                self.hold(recorder, &outputs);
+            }
         }
         Ok((next, AppliedStep { outputs, is_deferred: due != Durability::Now }))
     }
@@ -167,10 +193,12 @@ impl StateWriter {
         rows: Batch,
     ) -> Result<(), BudgetError> {
         self.check_queued()?;
-        let rows = self.held.iter().cloned().fold(Batch::new(), Batch::fact).and(rows);
+        let held = Batch::new().with_steps(self.held_steps.iter().copied());
+        let rows = self.held.iter().cloned().fold(held, Batch::fact).and(rows);
         let version = self.kept.version();
         self.kept.commit(recorder, self.kind, next, outputs, rows).await?;
         self.held.clear();
+        self.held_steps.clear();
         // A step that changes nothing writes nothing, but its outputs may still depend on the queued step.
         if self.queued.is_some() && self.kept.version() == version {
             recorder.store.write_waiting().await;
@@ -200,7 +228,8 @@ impl StateWriter {
     }
 
     pub(crate) fn take_held(&mut self) -> Batch {
-        std::mem::take(&mut self.held).into_iter().fold(Batch::new(), Batch::fact)
+        let held = Batch::new().with_steps(std::mem::take(&mut self.held_steps));
+        std::mem::take(&mut self.held).into_iter().fold(held, Batch::fact)
     }
 
     pub(crate) async fn wait_for_queued(&mut self) -> Result<(), StoreError> {

@@ -1,14 +1,20 @@
 //! A list of writes that happen together or not at all.
 
+use quorate_protocols::tlog::entry::{EntryBody, LogStart, LoggedStep};
+
 use super::db::Conn;
 use super::script::Script;
-use super::{AuditRecord, StoreError, StoreKey, machines, records, rollback_guard, seal};
+use super::{
+    AuditEntry, AuditRecord, Store, StoreError, StoreKey, machines, records, rollback_guard, seal,
+};
 
 /// Writes to be committed as one transaction, in the order they were added.
 #[derive(Default)]
 #[must_use = "a batch does nothing until it is committed"]
 pub struct Batch {
     ops: Vec<Op>,
+    /// Steps of rounds whose audit events are not in the batch yet.
+    steps: Vec<LoggedStep>,
 }
 
 enum Op {
@@ -18,7 +24,8 @@ enum Op {
         expected: u64,
         state: Vec<u8>,
     },
-    Fact(AuditRecord),
+    Fact(AuditRecord, Box<EntryBody>),
+    EnterStated(AuditEntry),
     PutRecord {
         kind: String,
         key: String,
@@ -97,8 +104,30 @@ impl Batch {
     }
 
     /// Appends an audit event to the log.
-    pub fn fact(self, audit_event: AuditRecord) -> Self {
-        self.with(Op::Fact(audit_event))
+    pub fn fact(mut self, audit_event: AuditRecord) -> Self {
+        let is_reported = |step: &LoggedStep| {
+            step.kind.action() == audit_event.predicate
+                && audit_event.body["round"] == step.round
+                && audit_event.body["attempt"] == step.attempt
+        };
+        let step = self.steps.iter().position(is_reported).map(|index| self.steps.remove(index));
+        self.with(Op::Fact(audit_event, Box::new(step.map_or(EntryBody::Event, EntryBody::Step))))
+    }
+
+    /// Adds steps of rounds. Each one goes into the entry of its audit event, when that event is appended.
+    pub(crate) fn with_steps(mut self, steps: impl IntoIterator<Item = LoggedStep>) -> Self {
+        self.steps.extend(steps);
+        self
+    }
+
+    /// Appends the audit event that starts a verifiable log.
+    pub fn begin_log(self, audit_event: AuditRecord, start: LogStart) -> Self {
+        self.with(Op::Fact(audit_event, Box::new(EntryBody::Begun(start))))
+    }
+
+    /// Gives an entry to an audit event that was stored without one. The entry commits to the text in `event`.
+    pub fn enter_stated(self, event: AuditEntry) -> Self {
+        self.with(Op::EnterStated(event))
     }
 
     /// Stores a record, replacing an older value.
@@ -163,6 +192,7 @@ impl Batch {
     /// Appends the writes of another batch.
     pub fn and(mut self, other: Self) -> Self {
         self.ops.extend(other.ops);
+        self.steps.extend(other.steps);
         self
     }
 
@@ -180,7 +210,8 @@ impl Op {
             Self::PutMachine { kind, id, expected, state } => {
                 script.put_machine((kind, id), *expected, state)
             }
-            Self::Fact(audit_event) => script.fact(audit_event),
+            Self::Fact(audit_event, entry) => script.fact(audit_event, **entry),
+            Self::EnterStated(event) => script.enter_stated(event),
             Self::PutRecord { kind, key, value } => {
                 script.put_record((kind, key), &sealed(kind, key, value), true)
             }
@@ -255,11 +286,11 @@ impl Batch {
     pub(super) async fn apply(
         &self,
         db: &mut Conn<'_>,
-        with: Option<&StoreKey>,
+        store: &Store,
     ) -> Result<Result<(), RejectedWrite<'_>>, StoreError> {
-        let mut script = Script::of(db);
+        let mut script = Script::of(db).with_log(store.has_log());
         for op in &self.ops {
-            op.write(&mut script, with)?;
+            op.write(&mut script, store.key())?;
             if let Err(error) = script.execute(db).await {
                 return Ok(Err(RejectedWrite { op, error }));
             }

@@ -156,7 +156,7 @@ impl Store {
                     tx.execute("SAVEPOINT one").await?;
                 }
                 let mut db = Conn::Sqlite(&mut tx);
-                let refused = match batch.apply(&mut db, self.key()).await {
+                let refused = match batch.apply(&mut db, self).await {
                     Ok(Ok(())) => None,
                     Ok(Err(refused)) => Some(refused.why(&mut db).await),
                     Err(error) => Some(error),
@@ -195,7 +195,7 @@ impl Store {
 
     /// Writes batches as one transaction and one text; false when anything is refused, and nothing is then stored.
     async fn write_at_once(&self, db: &mut SqliteConnection, waiting: &[QueuedBatch]) -> bool {
-        let mut script = Script::of(&Conn::Sqlite(db));
+        let mut script = Script::of(&Conn::Sqlite(db)).with_log(self.has_log());
         let mut write = || {
             script.run("BEGIN IMMEDIATE")?;
             waiting.iter().try_for_each(|one| one.batch.write(&mut script, self.key()))?;

@@ -76,6 +76,30 @@ pub async fn audit_events(dir: &Path, seq: u64, limit: u32) -> Result<Vec<AuditE
     rows.into_iter().map(logged).collect()
 }
 
+/// Returns the keys and values of all records of a kind, sorted by key. Secrets stay sealed.
+///
+/// # Errors
+/// Failures of the database.
+pub async fn records(dir: &Path, kind: &str) -> Result<Vec<(String, Vec<u8>)>, StoreError> {
+    let sql = "SELECT key, value FROM records WHERE kind = $1 ORDER BY key";
+    let mut db = connect(dir, true).await?;
+    let rows = sqlx::query_as(sql).bind(kind).fetch_all(&mut db).await?;
+    db.close().await?;
+    Ok(rows)
+}
+
+/// Returns the stored states of all machines of a kind.
+///
+/// # Errors
+/// Failures of the database.
+pub async fn machine_states(dir: &Path, kind: &str) -> Result<Vec<Vec<u8>>, StoreError> {
+    let sql = "SELECT state FROM machines WHERE kind = $1 ORDER BY id";
+    let mut db = connect(dir, true).await?;
+    let states = sqlx::query_scalar(sql).bind(kind).fetch_all(&mut db).await?;
+    db.close().await?;
+    Ok(states)
+}
+
 /// What takes the room of the store in `dir`.
 ///
 /// # Errors

@@ -25,6 +25,7 @@ mod copying;
 mod database_tls;
 mod db;
 pub mod folder;
+mod leaves;
 mod location;
 mod long;
 mod machines;
@@ -48,6 +49,7 @@ mod timeline;
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -68,6 +70,7 @@ pub use blobs::Blobs;
 pub use commit::Soon;
 #[cfg(feature = "shared")]
 pub use copying::Copied;
+pub use leaves::EnteredEvent;
 pub use location::NewStoreLocation;
 pub(crate) use long::LongFile;
 pub use seal::StoreKey;
@@ -306,6 +309,8 @@ struct StoreState {
     key: Option<StoreKey>,
     witness: OnceLock<rollback_guard::RollbackGuard>,
     superseded: watch::Sender<bool>,
+    /// Whether audit events get entries in a verifiable log.
+    has_log: AtomicBool,
     // Held for as long as any clone lives; the kernel frees it when the process dies.
     _lock: File,
 }
@@ -362,6 +367,7 @@ impl Store {
         // A process killed between the write and the sync of a commit leaves one that is visible
         // now and gone after a later loss of power: nothing may be done on the strength of it.
         store.scrub().await?;
+        store.detect_log().await?;
         store.seal_all().await?;
         store.attend(how.witness.as_deref(), how.older).await?;
         Ok(store)
@@ -378,6 +384,7 @@ impl Store {
             key,
             witness: rollback_guard,
             superseded,
+            has_log: AtomicBool::new(false),
             _lock: lock,
         };
         Self { inner: Arc::new(inner) }

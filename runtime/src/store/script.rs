@@ -3,11 +3,13 @@
 //! For SQLite the statements of a whole transaction are one text with all their values: each on its own would
 //! cost two changes of threads. PostgreSQL takes them one by one.
 
+use quorate_protocols::tlog::entry::EntryBody;
 use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, AssertSqlSafe, Encode, Type};
 
 use super::db::{Conn, end_of};
-use super::{AuditRecord, StoreError, to_db};
+use super::leaves::make_leaf;
+use super::{AuditEntry, AuditRecord, StoreError, to_db};
 
 /// Values beyond which a text is not kept prepared: few transactions are as long, and none like another.
 const KEPT: usize = 64;
@@ -17,6 +19,8 @@ pub(super) struct Script {
     kind: ScriptDialect,
     /// Facts so far, which PostgreSQL numbers within their transaction.
     facts: i64,
+    /// Whether audit events get entries in a verifiable log.
+    has_log: bool,
 }
 
 enum ScriptDialect {
@@ -50,7 +54,12 @@ impl Script {
             #[cfg(feature = "shared")]
             Conn::Postgres(_) => ScriptDialect::Postgres(Vec::new()),
         };
-        Self { kind, facts: 0 }
+        Self { kind, facts: 0, has_log: false }
+    }
+
+    /// Sets whether audit events get entries in a verifiable log.
+    pub(super) fn with_log(self, has_log: bool) -> Self {
+        Self { has_log, ..self }
     }
 
     /// Appends a statement without values.
@@ -196,9 +205,23 @@ impl Script {
         self.add("DELETE FROM records WHERE kind <> $a", &[SqlValue::Text(but)])
     }
 
+    /// Gives an entry to a stored audit event that has none.
+    pub(super) fn enter_stated(&mut self, event: &AuditEntry) -> Result<(), StoreError> {
+        let leaf = make_leaf(&event.fact, &event.fact.body.to_string(), EntryBody::Stated);
+        self.add(
+            "UPDATE facts SET leaf = $a WHERE seq = $b AND leaf IS NULL",
+            &[SqlValue::Bytes(&leaf), SqlValue::Number(to_db(event.seq)?)],
+        )
+    }
+
     /// Appends an audit event to the log, with the next number.
-    pub(super) fn fact(&mut self, audit_event: &AuditRecord) -> Result<(), StoreError> {
+    pub(super) fn fact(
+        &mut self,
+        audit_event: &AuditRecord,
+        entry: EntryBody,
+    ) -> Result<(), StoreError> {
         let body = audit_event.body.to_string();
+        let leaf = self.has_log.then(|| make_leaf(audit_event, &body, entry));
         let mut values = vec![
             SqlValue::Number(to_db(audit_event.at_ms)?),
             SqlValue::Text(&audit_event.job),
@@ -206,6 +229,14 @@ impl Script {
             SqlValue::Text(&audit_event.predicate),
             SqlValue::Text(&body),
         ];
+        if let Some(leaf) = &leaf {
+            values.push(SqlValue::Bytes(leaf));
+            return self.add(
+                "INSERT INTO facts (seq, at_ms, job, actor, predicate, body, leaf)
+                 SELECT COALESCE(MAX(seq), 0) + 1, $a, $b, $c, $d, $e, $f FROM facts",
+                &values,
+            );
+        }
         if matches!(self.kind, ScriptDialect::Sqlite { .. }) {
             return self.add(
                 "INSERT INTO facts (seq, at_ms, job, actor, predicate, body)

@@ -516,7 +516,7 @@ impl Store {
     async fn try_commit(&self, batch: &Batch) -> Result<(), StoreError> {
         let Some(shared) = self.shared() else { return Err(StoreError::Interrupted) };
         let mut tx = shared.rows.begin().await?;
-        let Err(refused) = batch.apply(&mut Conn::Postgres(&mut tx), self.key()).await? else {
+        let Err(refused) = batch.apply(&mut Conn::Postgres(&mut tx), self).await? else {
             return shared.timeline.commit(tx, batch).await;
         };
         tx.rollback().await?;
