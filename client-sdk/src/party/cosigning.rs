@@ -1,0 +1,330 @@
+//! Cosigns the [logs](quorate_protocols::tlog) of all services while a party takes part in a job.
+//!
+//! The exchanges run beside the job, so no round waits for them. There is one after a new result, at most every [`INTERVAL`],
+//! and one when the job has ended.
+//!
+//! # Security
+//! Only results and the end of the job trigger an exchange, so its timing reveals nothing about the party's data.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use quorate_crypto::keys::VerifyKey;
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::job::{MAX_AUTHORITIES, RosterEntry};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::messages::ResultRecord;
+use quorate_protocols::round::party::PartyJob;
+use quorate_protocols::tlog::cosigner::{CosignError, KnownLog, cosign};
+use quorate_protocols::tlog::exchange::{
+    AGGREGATOR_LOG, CheckpointQuery, LogUpdate, MAX_KNOWN_LOGS, PartyCosignatures, ReleaseCheck,
+};
+use quorate_protocols::tlog::note::{CheckpointNote, LogCheckpoint, NoteKey, parse_origin};
+use quorate_protocols::wire::{Name, Signed, decode, encode};
+use tokio::time::{sleep, timeout};
+
+use super::log_records::{CHECKPOINT, CosignerRoster, LOG_KEY, ROSTER};
+use super::run::{AGGREGATOR, MACHINE, RESULT};
+use super::{PartyCore, PartyError, PartyEvent};
+use crate::api::{MAX_JSON_BYTES, from_json};
+use crate::clock::now_ms;
+use crate::host::Host;
+use crate::store::{Batch, StoreError};
+use crate::transport::{Ask, CallError};
+
+/// The shortest time between two exchanges during a job.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// The longest time for one exchange.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// The time after which the party reports that it waits for the last exchange.
+const SILENCE: Duration = Duration::from_secs(2);
+/// The number of exchanges in a row that may lack a proof if the owner requires cosigned logs.
+const MOST_MISSES: u32 = 3;
+
+/// The state that all jobs of a party share.
+#[derive(Default)]
+pub(super) struct PartyCosigner {
+    /// Whether the party leaves a job whose logs a quorum does not cosign.
+    pub(super) is_required: AtomicBool,
+    /// Held during an exchange, so that two jobs cannot cosign different successors of one checkpoint.
+    turn: tokio::sync::Mutex<()>,
+}
+
+/// The exchanges of one job.
+struct JobCosigner<'a> {
+    party: &'a PartyCore,
+    job: Hash,
+    /// The first round whose result no exchange has covered.
+    next_round: u32,
+    /// The invited parties, once every authority's log has confirmed them.
+    roster: Option<Vec<RosterEntry>>,
+    /// The size of each log that a quorum still has to cosign, by origin.
+    awaited: BTreeMap<String, u64>,
+    misses: u32,
+}
+
+impl PartyCore {
+    /// Runs `work` on a job as [`PartyCore::telling`] does, and cosigns the logs meanwhile.
+    pub(super) async fn cosigning<T>(
+        &self,
+        job: Hash,
+        work: impl Future<Output = Result<T, PartyError>>,
+    ) -> Result<T, PartyError> {
+        let awaited = BTreeMap::new();
+        let mut cosigner =
+            JobCosigner { party: self, job, next_round: 0, roster: None, awaited, misses: 0 };
+        let done = tokio::select! {
+            biased;
+            done = self.telling(job, work) => done?,
+            error = Box::pin(cosigner.follow()) => return Err(error),
+        };
+        let mut last = Box::pin(cosigner.exchange(true));
+        match timeout(SILENCE, &mut last).await {
+            Ok(exchanged) => exchanged?,
+            Err(_) => {
+                self.report(&PartyEvent::Waiting {
+                    why: "cosigning the services' logs".to_owned(),
+                });
+                last.await?;
+            }
+        }
+        Ok(done)
+    }
+}
+
+impl JobCosigner<'_> {
+    fn result_key(&self, round: u32) -> String {
+        format!("{}/{round:010}", self.job)
+    }
+
+    /// Cosigns after new results. Returns only if the party must leave the job.
+    async fn follow(&mut self) -> PartyError {
+        loop {
+            sleep(INTERVAL).await;
+            let result =
+                self.party.store.get_record(RESULT, &self.result_key(self.next_round)).await;
+            if matches!(result, Ok(Some(_)))
+                && let Err(error) = self.exchange(false).await
+            {
+                return error;
+            }
+        }
+    }
+
+    /// Runs one exchange. Fails only if a log is forked, or if the owner requires what is missing.
+    async fn exchange(&mut self, is_last: bool) -> Result<(), PartyError> {
+        let is_required = self.party.cosigner.is_required.load(Ordering::Relaxed);
+        // The other parties may not have cosigned the end of the job yet.
+        let wants_quorum = is_required && !is_last;
+        let why = match timeout(PATIENCE, self.try_exchange(wants_quorum, is_last)).await {
+            Ok(Ok(None)) => {
+                self.misses = 0;
+                return Ok(());
+            }
+            Ok(Err(PartyError::Refused(fork))) if fork.code == Code::LogForked => {
+                return Err(fork.into());
+            }
+            // Earlier versions and shared stores have no log, and a job that ended early may not know this party.
+            Ok(Err(PartyError::Call(CallError::Refused { status: 403 | 404, .. })))
+                if !is_required =>
+            {
+                return Ok(());
+            }
+            Ok(Ok(Some(why))) => why,
+            Ok(Err(error)) => error.to_string(),
+            Err(_) => format!("the aggregator did not answer within {} s", PATIENCE.as_secs()),
+        };
+        self.misses += 1;
+        if is_required && self.misses >= MOST_MISSES {
+            let why = format!(
+                "the logs were not confirmed after {MOST_MISSES} results in a row: {why}; ask the operators, or take part \
+                 without --cosigned required"
+            );
+            return Err(Rejection::new(Code::LogUnseen, why).into());
+        }
+        // A quorum is often one exchange behind.
+        if self.misses == 1 + u32::from(wants_quorum) {
+            tracing::warn!(job = %self.job, why, "the services' logs are not confirmed");
+        }
+        Ok(())
+    }
+
+    /// Returns the keys that may sign the log of each service.
+    fn list_services(
+        &self,
+        machine: Option<&PartyJob>,
+    ) -> Result<BTreeMap<Name, Vec<VerifyKey>>, Rejection> {
+        let mut services =
+            BTreeMap::from([(Name::new(AGGREGATOR_LOG)?, vec![self.party.aggregator])]);
+        let trusted = self.party.trusted();
+        let of_job = machine.into_iter().flat_map(|machine| &machine.manifest().authorities);
+        for key in trusted.authorities.iter().map(|pinned| &pinned.key).chain(of_job) {
+            services.entry(key.name.clone()).or_default().push(key.verify);
+        }
+        Ok(services)
+    }
+
+    async fn post(&self, route: &str, body: Vec<u8>) -> Result<bytes::Bytes, CallError> {
+        let ask = Ask::post(format!("{}/{route}", self.party.job_url(&self.job.into())), body);
+        self.party.http.once(AGGREGATOR, &ask, MAX_JSON_BYTES).await
+    }
+
+    /// Keeps two signed statements that contradict each other, and returns the error with which the party leaves.
+    fn keep_fork(&self, service: &Name, what: &str, evidence: [&str; 2]) -> PartyError {
+        let file = self.party.store.dir().join(format!("fork-{:.12}.txt", self.job.to_string()));
+        let kept = match std::fs::write(&file, evidence.join("\n")) {
+            Ok(()) => format!("give {} to your auditor", file.display()),
+            Err(error) => format!("cannot write {}: {error}", file.display()),
+        };
+        Rejection::new(Code::LogForked, format!("{service} {what}; {kept}")).into()
+    }
+
+    /// Cosigns every log that it can. Returns what is missing, if anything is.
+    async fn try_exchange(
+        &mut self,
+        wants_quorum: bool,
+        is_last: bool,
+    ) -> Result<Option<String>, PartyError> {
+        let (party, id) = (self.party, self.job.to_string());
+        let host = Host::<PartyJob>::load(&party.store, MACHINE, &id).await?;
+        let machine = host.as_deref();
+        self.next_round = machine.map_or(0, PartyJob::next_round);
+        let record = match self.next_round.checked_sub(1) {
+            Some(round) => party.store.get_record(RESULT, &self.result_key(round)).await?,
+            None => None,
+        };
+        let result = match &record {
+            Some(record) => Some(decode::<Signed<ResultRecord>>(record)?.peek()?),
+            None => None,
+        };
+        let mut services = self.list_services(machine)?;
+        let authorities = services.len() - 1;
+
+        let _turn = party.cosigner.turn.lock().await;
+        let mut known = BTreeMap::new();
+        for (origin, note) in party.store.list_newest_records(CHECKPOINT).await? {
+            known.insert(origin, String::from_utf8_lossy(&note).into_owned());
+        }
+        let query = CheckpointQuery {
+            known: known.values().cloned().collect(),
+            round: result.as_ref().map(|result| result.round),
+            wants_cosignatures: wants_quorum,
+        };
+        let answer =
+            self.post("checkpoints", serde_json::to_vec(&query).unwrap_or_default()).await?;
+        let updates: Vec<LogUpdate> = from_json(&answer)?;
+
+        let RosterEntry { epoch, verify, .. } = party.entry;
+        let key = NoteKey::of_party(&party.tenant, &party.name, epoch, &verify);
+        let (mut batch, mut missing) = (Batch::new(), None);
+        let (mut cosigned, mut rosters) = (Vec::<(CheckpointNote, &LogUpdate)>::new(), Vec::new());
+        for update in updates.iter().take(MAX_AUTHORITIES + 1) {
+            let mut service = None;
+            let find_log = |origin: &str| {
+                let (_, name) =
+                    parse_origin(origin).filter(|(tenant, _)| *tenant == party.tenant)?;
+                let last = known.get(origin).and_then(|note| LogCheckpoint::parse(note).ok());
+                // Removing the service rejects a second checkpoint of it in the same answer.
+                let keys = services.remove(&name)?;
+                service = Some(name);
+                (last.is_some() || known.len() < MAX_KNOWN_LOGS).then_some(KnownLog { keys, last })
+            };
+            let signed =
+                cosign(&update.request, find_log, (&key, &party.keys.identity), now_ms() / 1000);
+            let Some(service) = service else { continue };
+            let (note, signer) = match signed {
+                Ok(signed) => signed,
+                Err(CosignError::Forked(note)) => {
+                    let earlier = known.get(&note.checkpoint().origin).map_or("", String::as_str);
+                    let what = "signed two different histories of its log";
+                    return Err(self.keep_fork(&service, what, [earlier, &note.to_string()]));
+                }
+                Err(error) => {
+                    missing =
+                        Some(format!("the log of {service} was not cosigned, because {error}"));
+                    continue;
+                }
+            };
+            if let Some((machine, result)) = machine.zip(result.as_ref())
+                && service.as_str() != AGGREGATOR_LOG
+            {
+                match update.check_release(note.checkpoint(), machine.manifest(), result) {
+                    ReleaseCheck::Confirmed(roster) => rosters.push(roster),
+                    ReleaseCheck::OtherSet => {
+                        let proof = update.release.as_ref().map_or("", |release| &release.proof);
+                        let accepted = hex::encode(record.as_deref().unwrap_or_default());
+                        let what =
+                            "released a key for another set than the aggregator's result names";
+                        return Err(self.keep_fork(&service, what, [proof, &accepted]));
+                    }
+                    // A round that reuses the sum of an earlier job has no release.
+                    ReleaseCheck::Unproved
+                        if machine.takes_over() || !result.members.contains(&party.name) => {}
+                    ReleaseCheck::Unproved => {
+                        missing = Some(format!(
+                            "{service} did not prove its release in round {}",
+                            result.round
+                        ));
+                    }
+                }
+            }
+            batch = batch.put_record(LOG_KEY, &signer.to_string(), Vec::new());
+            batch = batch.put_record(
+                CHECKPOINT,
+                &note.checkpoint().origin,
+                note.to_string().into_bytes(),
+            );
+            cosigned.push((note, update));
+        }
+        if let Some(service) = services.keys().next() {
+            missing =
+                Some(format!("{service} showed no log; it is down, or runs an earlier version"));
+        }
+        if rosters.len() == authorities {
+            self.roster = rosters.pop();
+        }
+        if let Some((machine, roster)) =
+            machine.zip(self.roster.as_deref()).filter(|_| wants_quorum)
+        {
+            for (note, update) in &cosigned {
+                let checkpoint = note.checkpoint();
+                let awaited =
+                    self.awaited.entry(checkpoint.origin.clone()).or_insert(checkpoint.size);
+                if update.has_quorum((checkpoint, *awaited), machine.manifest(), roster) {
+                    *awaited = checkpoint.size;
+                } else {
+                    missing = Some(format!(
+                        "too few parties cosigned this history of {}",
+                        checkpoint.origin
+                    ));
+                }
+            }
+        }
+        if cosigned.is_empty() {
+            return Ok(missing);
+        }
+
+        if self.roster.is_some() || party.store.get_record(ROSTER, &id).await?.is_none() {
+            let roster = CosignerRoster {
+                at_ms: now_ms(),
+                tenant: party.tenant.clone(),
+                party: party.name.clone(),
+                colluders: machine.map_or(0, |machine| machine.manifest().colluders),
+                roster: self.roster.clone().unwrap_or_else(|| vec![party.entry.clone()]),
+            };
+            batch = batch.put_record(ROSTER, &id, encode(&roster));
+        }
+        // The cosignatures leave only after their checkpoints are durable. During a job they share the sync of its next step.
+        if is_last {
+            party.store.commit(batch).await?;
+        } else {
+            party.store.commit_soon(batch).await.map_err(|_| StoreError::Interrupted)??;
+        }
+        let notes = cosigned.iter().map(|(note, _)| note.to_string()).collect();
+        let reply =
+            PartyCosignatures { party: party.name.clone(), epoch, verify: verify.into(), notes };
+        self.post("cosignatures", serde_json::to_vec(&reply).unwrap_or_default()).await?;
+        Ok(missing)
+    }
+}
