@@ -1,6 +1,8 @@
 //! `GET /v1/facts` and `GET /v1/events`: what happened and what happens, for operators and auditors.
 
+pub(crate) mod log_routes;
 pub(crate) mod redaction;
+pub(crate) mod service_log;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,5 +1,6 @@
 //! `quorate log`: prints the audit log of a service or party.
 
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
@@ -11,6 +12,7 @@ use quorate_protocols::text::Clean;
 use serde_json::Value;
 
 use super::client::{address, id_in};
+use super::log_export::{self, LogCommand};
 use super::operator_args::{Operator, SecretArgument, either_service};
 use crate::access::trail::PersonTrail;
 use crate::audit_log::redaction;
@@ -26,7 +28,7 @@ const ACTIONS: &str = "accounts.opened aggregator.enrolled aggregator.kept aggre
     epoch.opened features.stored invitation.revoked job.approved job.cancel-asked job.cancelled job.converged \
     job.created job.created-by job.done job.erased job.failed job.finished job.joined job.over key.accepted \
     key.broken key.called key.late key.made key.posted key.promised key.released key.rotated key.tombstoned \
-    letter.taken letters.carried log.restarted login.revoked masks.agreed noise.added party.aligned party.enrolled party.invited \
+    letter.taken letters.carried log.begun log.restarted login.revoked masks.agreed noise.added party.aligned party.enrolled party.invited \
     party.joined party.left party.left-out party.removed party.repeated party.submitted party.unchanged \
     plaintext.repeated products.released query.answered query.failed query.released query.scored query.unreadable \
     receipt.held refused refused.suppressed result.accepted round.discarded round.entered round.frozen round.keys \
@@ -37,7 +39,10 @@ const ACTIONS: &str = "accounts.opened aggregator.enrolled aggregator.kept aggre
 
 /// Arguments of `quorate log`.
 #[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true)]
 pub(super) struct LogArgs {
+    #[command(subcommand)]
+    command: Option<LogCommand>,
     /// Folder of a service's or party's store on this machine. Its process need not run, unless the store is shared.
     #[arg(long, value_name = "DIR", conflicts_with = "url")]
     store: Option<PathBuf>,
@@ -92,7 +97,7 @@ fn parse_bound(text: &str, clock: &str) -> Result<u64, String> {
 }
 
 /// Parses a job's id, or the beginning of an id.
-fn parse_job(text: &str) -> Result<String, &'static str> {
+pub(super) fn parse_job(text: &str) -> Result<String, &'static str> {
     let Ok(id) = id_in(text);
     let is_id = id.len() <= 64 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
     is_id
@@ -221,7 +226,10 @@ impl<'a> LogSource<'a> {
     }
 }
 
-pub(super) async fn run(args: LogArgs) -> anyhow::Result<()> {
+pub(super) async fn run(mut args: LogArgs) -> anyhow::Result<()> {
+    if let Some(command) = args.command.take() {
+        return log_export::run(command).await;
+    }
     let (source, job) = (LogSource::open(&args)?, args.filter.job.as_deref());
     args.filter.check(&source).await?;
     let mut trail = args.filter.person.as_deref().map(PersonTrail::new);
@@ -255,6 +263,9 @@ pub(super) async fn run(args: LogArgs) -> anyhow::Result<()> {
     // Programs that poll with --after expect empty pages.
     if is_empty && args.after == 0 {
         eprintln!("note: {}", args.filter.explain_empty(&source).await?);
+    }
+    if !is_empty && std::io::stdout().is_terminal() {
+        eprintln!("note: `quorate log receipt NUMBER` proves that an event is in a service's log");
     }
     Ok(())
 }

@@ -30,10 +30,11 @@ use serde_json::Value;
 
 use super::PageQuery;
 use super::jobs::JobSelection;
-use super::{Aggregator, SharedAggregator, jobs, outcomes};
+use super::{Aggregator, SharedAggregator, cosigning, jobs, outcomes};
 use crate::access::rights::{Right, Routes};
 use crate::access::session;
 use crate::access::{LoginProvider, Principal, Returned};
+use crate::audit_log::log_routes::make_receipt;
 use crate::audit_log::{self, redaction};
 use crate::driver::Failure;
 use crate::http::limits::Serving;
@@ -65,6 +66,7 @@ pub(super) fn pages(aggregator: &SharedAggregator) -> Router {
         .on(M::GET, "/console/jobs/{job}/cancel", owner, ask_to_cancel)
         .on(M::POST, "/console/jobs/{job}/cancel", owner, cancel)
         .on(M::GET, "/console/events", watching, events)
+        .on(M::GET, "/console/events/{event}", watching, entry)
         .on(M::GET, "/console/changes", people, changes)
         .on(M::GET, "/console/budgets", watching, budgets)
         .on(M::POST, "/console/login", &[Right::Everyone], login)
@@ -359,7 +361,10 @@ async fn show(
     let rounds =
         outcomes::report(state, path).await.map_or_else(|_| Vec::new(), |Json(rounds)| rounds);
     let tells = found::has_lines(&aggregator, &job).await;
-    Ok(Html(pages::job(&principal, &status, (&rounds, tells))))
+    // A shared store has no entries.
+    let entries =
+        cosigning::list_entries(&aggregator, &job, pages::ROUNDS).await.unwrap_or_default();
+    Ok(Html(pages::job(&principal, &status, (&rounds, &entries, tells))))
 }
 
 async fn found(
@@ -402,7 +407,16 @@ async fn events(
 ) -> Answer<Html<String>> {
     let end = before.unwrap_or(u64::MAX);
     let found = aggregator.store().facts_before(end, FACTS).await.map_err(Failure::from)?;
-    Ok(Html(pages::events(&principal, &redaction::logged(found), before.is_none())))
+    let (found, has_log) = (redaction::logged(found), aggregator.store().has_log());
+    Ok(Html(pages::events(&principal, &found, before.is_none(), has_log)))
+}
+
+async fn entry(
+    State(aggregator): State<SharedAggregator>,
+    principal: Extension<Principal>,
+    Path(event): Path<u64>,
+) -> Answer<Html<String>> {
+    Ok(Html(pages::entry(&principal, &make_receipt(&aggregator.log, event).await?)))
 }
 
 #[cfg(test)]

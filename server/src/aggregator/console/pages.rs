@@ -12,10 +12,13 @@ use quorate_protocols::wire::Name;
 
 use crate::access::Principal;
 use crate::aggregator::authorities::DELTA;
+use crate::aggregator::cosigning::ResultEntry;
 use crate::aggregator::jobs::{JobSelection, STATES};
+use crate::audit_log::log_routes::EventReceipt;
+use crate::audit_log::service_log::NO_LOG;
 
 /// Rounds that a job's page shows.
-const ROUNDS: usize = 20;
+pub(super) const ROUNDS: u32 = 20;
 
 /// A whole page; `live` ones show what is new by themselves.
 fn page(title: &str, principal: Option<&Principal>, live: bool, main: &str) -> String {
@@ -224,7 +227,7 @@ fn job_table(main: &mut String, all: &[JobStatus]) {
 pub(super) fn job(
     principal: &Principal,
     job: &JobStatus,
-    (rounds, tells): (&[RoundReport], bool),
+    (rounds, entries, tells): (&[RoundReport], &[ResultEntry], bool),
 ) -> String {
     let mut main =
         format!("<h1><bdi>{}</bdi></h1><p><code>{}</code></p>", Escaped(&job.title), job.job);
@@ -255,7 +258,9 @@ pub(super) fn job(
             job.job
         );
     }
-    report(&mut main, rounds);
+    // Creators may not read the audit log.
+    let is_creator = matches!(principal, Principal::Holder { role: TokenRole::Creator, .. });
+    report(&mut main, rounds, if is_creator { &[] } else { entries });
     if job.outcome.is_none()
         && !matches!(principal, Principal::Holder { role: TokenRole::Observer, .. })
     {
@@ -341,7 +346,7 @@ fn parties(main: &mut String, job: &JobStatus) {
 }
 
 /// What the last rounds cost.
-fn report(main: &mut String, rounds: &[RoundReport]) {
+fn report(main: &mut String, rounds: &[RoundReport], entries: &[ResultEntry]) {
     if rounds.is_empty() {
         return;
     }
@@ -351,12 +356,15 @@ fn report(main: &mut String, rounds: &[RoundReport]) {
          <th scope=\"col\" class=\"n\">prepare</th><th scope=\"col\" class=\"n\">key</th>\
          <th scope=\"col\" class=\"n\">open</th></tr></thead><tbody>",
     );
-    for row in rounds.iter().rev().take(ROUNDS) {
+    for row in rounds.iter().rev().take(ROUNDS as usize) {
         let names: Vec<&str> = row.members.iter().map(Name::as_str).collect();
+        let round = match entries.iter().find(|entry| entry.round == row.round) {
+            Some(entry) => link_entry(entry.event, &row.round.to_string()),
+            None => row.round.to_string(),
+        };
         let _ = write!(
             main,
-            "<tr><th scope=\"row\">{}</th><td>{}</td>",
-            row.round,
+            "<tr><th scope=\"row\">{round}</th><td>{}</td>",
             Escaped(&names.join(", "))
         );
         let ms = &row.ms;
@@ -409,19 +417,45 @@ pub(super) fn new(principal: &Principal, file: &str, wrong: Option<&str>) -> Str
     page("New job", Some(principal), false, &main)
 }
 
-/// Facts, the newest first; only the newest page is `live`.
-pub(super) fn events(principal: &Principal, facts: &[AuditEntry], live: bool) -> String {
+/// Links `text` to the proof of an audit event.
+fn link_entry(event: u64, text: &str) -> String {
+    format!("<a href=\"/console/events/{event}\" title=\"Proof of event {event}\">{text}</a>")
+}
+
+/// Renders the proof that an audit event is in the log.
+pub(super) fn entry(principal: &Principal, receipt: &EventReceipt) -> String {
+    let EventReceipt { event, key, proof, .. } = receipt;
+    let main = format!(
+        "<h1>Proof of event {event}</h1><p>This C2SP <code>tlog-proof</code> places the event's entry in the log. Compare \
+         the log's key with a bank's policy: <code>{}</code></p><div class=\"scroll\"><pre>{}</pre></div><p \
+         class=\"note\">For a COSE receipt, run <code>quorate log receipt {event} --out FILE.cose</code>.</p><p><a \
+         href=\"/console/events?before={}\">Show the event</a></p>",
+        Escaped(key),
+        verbatim(proof),
+        event.saturating_add(1)
+    );
+    page("Proof", Some(principal), false, &main)
+}
+
+/// Facts, the newest first; only the newest page is `live`. If the store has a log, each time links to the event's proof.
+pub(super) fn events(
+    principal: &Principal,
+    facts: &[AuditEntry],
+    live: bool,
+    has_log: bool,
+) -> String {
     let mut main =
         "<h1>Events</h1><div class=\"scroll\"><table><thead><tr><th scope=\"col\">time (UTC)</th>\
                     <th scope=\"col\">action</th><th scope=\"col\">actor</th><th scope=\"col\">job</th>\
                     <th scope=\"col\">details</th></tr></thead><tbody>"
             .to_owned();
-    for AuditEntry { fact: audit_event, .. } in facts {
+    for AuditEntry { seq, fact: audit_event } in facts {
+        let at = time(Some(audit_event.at_ms));
         let short: String = audit_event.job.chars().take(12).collect();
         let _ = write!(
             main,
             "<tr><td>{}</td><td>{}</td><td>{}</td><td><a href=\"/console/jobs/{}\">{}</a></td><td><code>{}</code></td></tr>",
-            time(Some(audit_event.at_ms)),
+            if has_log { link_entry(*seq, &at) } else { at },
             Escaped(&audit_event.predicate),
             Escaped(&audit_event.actor),
             Escaped(&audit_event.job),
@@ -432,6 +466,9 @@ pub(super) fn events(principal: &Principal, facts: &[AuditEntry], live: bool) ->
     main.push_str("</tbody></table></div>");
     if let Some(oldest) = facts.last().map(|audit_event| audit_event.seq).filter(|seq| *seq > 1) {
         let _ = write!(main, "<p><a href=\"/console/events?before={oldest}\">Older</a></p>");
+    }
+    if !has_log {
+        let _ = write!(main, "<p class=\"note\">These events have no proofs: {NO_LOG}.</p>");
     }
     page("Events", Some(principal), live, &main)
 }

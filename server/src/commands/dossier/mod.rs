@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
+use quorate_protocols::tlog::verify::LogReport;
 
 use super::client::address;
 use super::operator_args::{AGGREGATOR, SecretArgument, asked};
@@ -43,7 +44,9 @@ pub(super) struct DossierArgs {
 /// When the aggregator cannot be asked, a signature is wrong, or a job looked at another model.
 pub(super) async fn run(args: DossierArgs) -> anyhow::Result<()> {
     let client = asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?;
-    let dossier = Dossier::new(&Sources::read(&client, &args.jobs).await?, &args.said)?;
+    let sources = Sources::read(&client, &args.jobs).await?;
+    let mut dossier = Dossier::new(&sources, &args.said)?;
+    dossier.add_entries(&client, &sources.training.status.job.to_string()).await;
     if let Some(out) = &args.out {
         std::fs::write(out, page::html(&dossier))
             .with_context(|| format!("cannot write {}", out.display()))?;
@@ -52,4 +55,14 @@ pub(super) async fn run(args: DossierArgs) -> anyhow::Result<()> {
         say!("{}", serde_json::to_string(&dossier)?);
     }
     Ok(())
+}
+
+/// Returns the report of `quorate verify` as an HTML page.
+pub(super) fn format_log_page(report: &LogReport) -> String {
+    page::html(&Dossier::of_logs(report))
+}
+
+/// Returns the report of `quorate verify` for a terminal.
+pub(super) fn format_log_text(report: &LogReport) -> String {
+    page::text(&Dossier::of_logs(report))
 }

@@ -2,7 +2,7 @@
 
 use core::fmt::Write as _;
 
-use quorate_protocols::text::Escaped;
+use quorate_protocols::text::{Clean, Escaped};
 
 use super::claims::{Claim, ClaimSupport, Dossier, FigureTable};
 
@@ -13,6 +13,9 @@ table{border-collapse:collapse;font-size:.9rem;width:100%}th,td{padding:.25rem .
 border-bottom:1px solid #eceeef;overflow-wrap:anywhere}thead th{color:#5a6169;font-weight:400}tbody th{font-weight:600;width:16rem}\
 .proved{color:#176b45}.stated{color:#7a5a00}.not-known{color:#a32626}small{color:#5a6169}\
 @media print{body{margin:0;max-width:none;font-size:10pt}tr{break-inside:avoid}h2,h3{break-after:avoid}}";
+
+/// The width up to which a column of plain text is padded.
+const WIDEST: usize = 60;
 
 const fn mark(standing: ClaimSupport) -> (&'static str, &'static str) {
     match standing {
@@ -73,4 +76,36 @@ fn table(out: &mut String, FigureTable { title, standing, header, rows }: &Figur
         out.push_str("</tr>");
     }
     out.push_str("</tbody></table>");
+}
+
+/// Returns the claims as plain text, with aligned tables.
+pub(super) fn text(dossier: &Dossier) -> String {
+    let mut out = String::new();
+    for part in &dossier.parts {
+        let _ = writeln!(out, "{}", Clean(&part.title));
+        for Claim { name, value, standing, by } in &part.claims {
+            let line = match standing {
+                ClaimSupport::Proved => format!("{name}: {value}"),
+                ClaimSupport::Stated => format!("{name}: {value} (stated by {by})"),
+                ClaimSupport::NotKnown => format!("{name}: {value}; {by}"),
+            };
+            let _ = writeln!(out, "  {}", Clean(&line));
+        }
+        for FigureTable { title, header, rows, .. } in &part.tables {
+            let _ = writeln!(out, "  {}:", Clean(title));
+            let lines = || std::iter::once(header).chain(rows);
+            let width =
+                |column: usize| lines().filter_map(|row| row.get(column)).map(String::len).max();
+            let widths: Vec<usize> = (0..header.len()).filter_map(width).collect();
+            for row in lines() {
+                let mut line = String::new();
+                for (cell, width) in row.iter().zip(&widths) {
+                    let _ = write!(line, "  {cell:0$}", (*width).min(WIDEST));
+                }
+                let _ = writeln!(out, "  {}", Clean(line.trim_end()));
+            }
+        }
+        out.push('\n');
+    }
+    out
 }

@@ -1,6 +1,7 @@
 //! What a dossier claims, and what stands behind each claim.
 
 mod comparisons;
+mod logs;
 mod quality;
 
 use std::collections::BTreeSet;

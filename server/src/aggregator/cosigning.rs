@@ -1,0 +1,167 @@
+//! Implements the routes with which a party cosigns the logs of all services, and `GET /v1/jobs/{job}/entries`.
+
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::{Extension, Json};
+use futures_util::future::join_all;
+use quorate_client::api::from_json;
+use quorate_client::connections::Requests as _;
+use quorate_client::store::Batch;
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::job::MAX_AUTHORITIES;
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::tlog::entry::StepKind;
+use quorate_protocols::tlog::exchange::{
+    AGGREGATOR_LOG, CheckpointQuery, LogUpdate, PartyCosignatures, RelayedQuery,
+};
+use quorate_protocols::tlog::note::{CheckpointNote, NoteKey, origin_prefix, parse_origin};
+use quorate_protocols::wire::{Name, decode_own, encode};
+use reqwest::Method;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::authorities::PinnedEndpoint;
+use super::{Aggregator, SharedAggregator};
+use crate::access::Principal;
+use crate::audit_log::log_routes::{COSIGNATURE, StoredCosignature};
+use crate::http::limits::bounded;
+use crate::http::problem::Answer;
+use crate::routes::{self, MESSAGE_BYTES};
+
+/// How long the aggregator waits for an authority's checkpoint.
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// The maximum size of a party's cosigned checkpoint, in bytes. It leaves room for post-quantum signatures.
+const MAX_COSIGNED_BYTES: usize = 16 << 10;
+
+/// The audit event whose entry proves the result of a round.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, ToSchema)]
+pub(crate) struct ResultEntry {
+    /// Number of the round.
+    pub(crate) round: u32,
+    /// Number of the aggregator's audit event.
+    pub(crate) event: u64,
+}
+
+/// Returns the checkpoints of a service that the parties of a job cosigned last, if the query asks for them.
+async fn list_cosigned(
+    aggregator: &Aggregator,
+    (job, query): (&Hash, &CheckpointQuery),
+    service: &str,
+) -> Answer<Vec<String>> {
+    let (prefix, mut notes) = (format!("{service}/"), Vec::new());
+    if !query.wants_cosignatures {
+        return Ok(notes);
+    }
+    let machine = aggregator.of(job).await?;
+    for (key, record) in aggregator.store().list_records(COSIGNATURE, &prefix).await? {
+        let party = Name::new(key.strip_prefix(&prefix).unwrap_or_default())?;
+        // A cosignature shows when a party was active, which parties of other jobs must not learn.
+        if machine.has_joined(aggregator, job, &party).await? {
+            notes.push(decode_own::<StoredCosignature>(&record)?.1);
+        }
+    }
+    Ok(notes)
+}
+
+/// Fetches an authority's update. An authority of an earlier version has none.
+async fn relay(
+    aggregator: &Aggregator,
+    (job, query): (&Hash, &CheckpointQuery),
+    authority: &PinnedEndpoint,
+) -> Option<LogUpdate> {
+    let name = &authority.info.name;
+    let prefix = origin_prefix(&aggregator.tenant, name);
+    let relayed = RelayedQuery {
+        job: (*job).into(),
+        known: query.known.iter().filter(|note| note.starts_with(&prefix)).cloned().collect(),
+        round: query.round,
+        cosigned: list_cosigned(aggregator, (job, query), name.as_str()).await.ok()?,
+    };
+    let (http, url) = (aggregator.authorities.http(), format!("{}/v1/log/updates", authority.url));
+    let request = http.request(Method::POST, &url).timeout(TIMEOUT);
+    let answer =
+        quorate_client::ports::send(request.body(serde_json::to_vec(&relayed).ok()?)).await.ok()?;
+    http.heard(&url, answer.headers());
+    let body = bounded(answer.error_for_status().ok()?, MESSAGE_BYTES).await.ok()?;
+    from_json(&body).ok()
+}
+
+/// Returns the newest checkpoint of the aggregator, and of each authority that answers.
+pub(super) async fn checkpoints(
+    State(aggregator): State<SharedAggregator>,
+    Path(job): Path<String>,
+    body: Bytes,
+) -> Answer<Json<Vec<LogUpdate>>> {
+    aggregator.log.require()?;
+    let (job, query): (Hash, CheckpointQuery) = (routes::job_id(&job)?, from_json(&body)?);
+    let cosigned = list_cosigned(&aggregator, (&job, &query), AGGREGATOR_LOG).await?;
+    let (own, _) = aggregator.log.update((&query.known, &cosigned), None).await?;
+    let (authorities, mut relays) = (aggregator.authorities.all()?, Vec::new());
+    for authority in &authorities {
+        relays.push(relay(&aggregator, (&job, &query), authority));
+    }
+    let relayed = join_all(relays).await;
+    Ok(Json(std::iter::once(own).chain(relayed.into_iter().flatten()).collect()))
+}
+
+/// Stores a party's cosignatures with the next write. If a crash loses them, the party's next ones cover the same entries.
+pub(super) async fn cosignatures(
+    State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
+    body: Bytes,
+) -> Answer<StatusCode> {
+    aggregator.log.require()?;
+    let PartyCosignatures { party, epoch, verify, notes } = from_json(&body)?;
+    principal.speaks_for(&party)?;
+    if notes.len() > MAX_AUTHORITIES + 1 || notes.iter().any(|note| note.len() > MAX_COSIGNED_BYTES)
+    {
+        let why =
+            format!("expected one note of at most {MAX_COSIGNED_BYTES} bytes for each service");
+        return Err(Rejection::new(Code::TooLarge, why).into());
+    }
+    // An auditor takes the key from a policy, so a party gains nothing by naming another key here.
+    let key = NoteKey::of_party(&aggregator.tenant, &party, epoch, &verify.into());
+    let is_service =
+        |name: &Name| name.as_str() == AGGREGATOR_LOG || aggregator.authorities.key(name).is_some();
+    let mut batch = Batch::new();
+    for text in notes {
+        let note: CheckpointNote = text.parse()?;
+        let service = parse_origin(&note.checkpoint().origin).map(|(_, service)| service);
+        let Some(service) = service.filter(is_service).filter(|_| note.check(&key) == Some(true))
+        else {
+            let why =
+                "the note is not a checkpoint of this deployment with the party's cosignature";
+            return Err(Rejection::new(Code::BadSignature, why).into());
+        };
+        let record: StoredCosignature = (key.to_string(), text);
+        batch = batch.put_record(COSIGNATURE, &format!("{service}/{party}"), encode(&record));
+    }
+    drop(aggregator.store().commit_soon(batch));
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Returns the entries of a job's newest results, oldest first. There are none for results from before the log.
+pub(super) async fn list_entries(
+    aggregator: &Aggregator,
+    job: &Hash,
+    limit: u32,
+) -> Answer<Vec<ResultEntry>> {
+    aggregator.log.require()?;
+    let (job, action) = (job.to_string(), StepKind::Result.action());
+    let found = aggregator.store().find_entries(&job, action, limit).await?.into_iter().rev();
+    Ok(found
+        .filter_map(|(event, entry)| Some(ResultEntry { round: entry.step()?.round, event }))
+        .collect())
+}
+
+pub(super) async fn entries(
+    State(aggregator): State<SharedAggregator>,
+    Path(job): Path<String>,
+) -> Answer<Json<Vec<ResultEntry>>> {
+    /// The number of entries that fit into one JSON answer.
+    const MOST: u32 = 50_000;
+    Ok(Json(list_entries(&aggregator, &routes::job_id(&job)?, MOST).await?))
+}

@@ -1,0 +1,198 @@
+//! Turns the services' logs into claims: the report of `quorate verify`, and a dossier's references to entries.
+
+use quorate_client::payments::civil::format_time;
+use quorate_client::service::Service;
+use quorate_protocols::text::listed;
+use quorate_protocols::tlog::verify::{JobSummary, LogReport, LogVerdict, LoggedAct};
+use quorate_protocols::wire::Name;
+
+use super::{AGGREGATOR, ClaimSection, ClaimSupport, Dossier, MANIFEST};
+use crate::aggregator::cosigning::ResultEntry;
+
+const LOGS: &str = "the cosigned logs of the services";
+
+const fn name_verdict(verdict: LogVerdict) -> &'static str {
+    match verdict {
+        LogVerdict::Proved => "proved",
+        LogVerdict::Incomplete => "incomplete",
+        LogVerdict::Contradiction => "contradiction",
+    }
+}
+
+/// Joins the items, or returns `empty` if there are none.
+fn join(items: impl Iterator<Item = String>, empty: &str) -> String {
+    let items: Vec<String> = items.collect();
+    if items.is_empty() { empty.to_owned() } else { items.join(", ") }
+}
+
+fn describe_checks(report: &LogReport) -> ClaimSection {
+    let mut part = ClaimSection::new("Result");
+    part.proved("Verdict", name_verdict(report.verdict), "this program");
+    let rows = report.findings.iter().map(|finding| {
+        let verdict = name_verdict(finding.verdict).to_owned();
+        vec![format!("{:?}", finding.check), verdict, finding.detail.clone()]
+    });
+    if !report.findings.is_empty() {
+        part.table(
+            "Findings",
+            ClaimSupport::Proved,
+            &["check", "outcome", "finding"],
+            rows.collect(),
+        );
+    }
+    let rows = report.logs.iter().map(|log| {
+        let stated = log.stated.iter().map(|[first, last]| format!("{first} to {last}"));
+        vec![
+            log.origin.clone(),
+            log.entries.to_string(),
+            log.cosigned.to_string(),
+            join(log.cosigners.keys().cloned(), "none"),
+            join(stated, "none"),
+        ]
+    });
+    let header =
+        ["log", "entries", "cosigned by a quorum", "cosigners", "events that are only stated"];
+    part.table("Logs", ClaimSupport::Proved, &header, rows.collect());
+    part
+}
+
+/// Describes a job. Unless every check passed, its claims are only stated.
+fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
+    let title = job.title.as_deref().unwrap_or("unknown title");
+    let mut part = ClaimSection::new(&format!("Job {:.12} ({title})", job.job.to_string()));
+    let by = if standing == ClaimSupport::Proved { LOGS } else { "the services; see the findings" };
+    if job.sets.is_empty() && job.reused_rounds.is_empty() {
+        part.unknown("Contributors", "the logs contain no released set of this job");
+        return part;
+    }
+    let results = job.sets.iter().filter(|set| set.has_result).count();
+    if job.sets.iter().any(|set| set.members.is_none()) {
+        part.unknown("Contributors", "the exports lack valid signed sets");
+    } else {
+        let parties =
+            job.parties.iter().map(|(party, own)| format!("{party} ({own} of {results} sums)"));
+        part.claim("Contributors", join(parties, "none"), standing, by);
+    }
+    let others = job.sets.iter().filter(|set| !set.has_result);
+    let others =
+        others.map(|set| format!("set {:.12} in round {}", set.set.to_string(), set.round));
+    part.claim("Other sets opened", join(others, "none"), standing, by);
+    match (&job.noise, job.has_noise) {
+        (Some(noise), _) => {
+            let spent = format!(
+                "epsilon {:.3} at delta {:e}, in {} rounds on data set {}",
+                noise.epsilon, noise.delta, noise.rounds, noise.data_set
+            );
+            part.claim("Privacy budget spent", spent, standing, by);
+        }
+        (None, Some(false)) => {
+            part.proved("Privacy budget spent", "none: the sums are exact", MANIFEST)
+        }
+        (None, _) => {
+            part.unknown("Privacy budget spent", "the exports lack the manifest or the charges")
+        }
+    }
+    let attempts = |list: &[(u32, u16)]| {
+        join(list.iter().map(|(round, attempt)| format!("attempt {attempt} of round {round}")), "")
+    };
+    for (name, value) in [
+        ("Aborted without a key", attempts(&job.aborted)),
+        (
+            "Rounds that reuse an earlier job's sum",
+            join(job.reused_rounds.iter().map(u32::to_string), ""),
+        ),
+        ("Submissions of the bank that entered no sum", attempts(&job.unused_submissions)),
+    ] {
+        if !value.is_empty() {
+            part.claim(name, value, standing, by);
+        }
+    }
+    // Consecutive rounds with the same members share a row.
+    let runs = job.sets.chunk_by(|a, b| a.members == b.members && a.has_result == b.has_result);
+    let rows = runs.filter_map(|run| {
+        let (first, last) = run.first().zip(run.last())?;
+        let events =
+            last.events.iter().map(|(service, event): (&Name, &u64)| format!("{service} {event}"));
+        Some(vec![
+            format!("{} to {}", first.round, last.round),
+            first.members.as_deref().map_or_else(|| "not known".to_owned(), listed),
+            join(events, ""),
+        ])
+    });
+    part.table(
+        "Released sets",
+        standing,
+        &["rounds", "members", "events of the last round"],
+        rows.collect(),
+    );
+    part
+}
+
+fn describe_acts(acts: &[LoggedAct]) -> ClaimSection {
+    let mut part = ClaimSection::new("Acts of operators");
+    let rows = acts.iter().map(|act| {
+        let object = ["party", "name"].into_iter().find_map(|key| act.details[key].as_str());
+        vec![
+            format_time(act.at_ms / 1000),
+            act.action.clone(),
+            object.unwrap_or_default().to_owned(),
+            act.by.clone(),
+            format!("{} {}", act.service, act.event),
+            if act.is_cosigned { "yes" } else { "no" }.to_owned(),
+        ]
+    });
+    let header = ["time", "action", "object", "by", "event", "cosigned"];
+    part.table("As each service recorded them", ClaimSupport::Stated, &header, rows.collect());
+    part
+}
+
+impl Dossier {
+    /// Returns the report of `quorate verify`.
+    pub(in crate::commands::dossier) fn of_logs(report: &LogReport) -> Self {
+        let standing = match report.verdict {
+            LogVerdict::Proved => ClaimSupport::Proved,
+            LogVerdict::Incomplete | LogVerdict::Contradiction => ClaimSupport::Stated,
+        };
+        let mut parts = vec![describe_checks(report)];
+        parts.extend(report.jobs.iter().map(|job| describe_job(job, standing)));
+        let mut limits = ClaimSection::new("What no log can show");
+        for name in [
+            "An act that a service never recorded",
+            "A key that left outside the protocol",
+            "False values of a party",
+        ] {
+            limits.unknown(name, "it leaves no entry");
+        }
+        parts.extend([describe_acts(&report.acts), limits]);
+        Self { title: "Verification of the services' logs".to_owned(), parts }
+    }
+
+    /// Adds the entries of the aggregator's log that prove the results of a job.
+    pub(in crate::commands::dossier) async fn add_entries(&mut self, client: &Service, job: &str) {
+        let mut part = ClaimSection::new("Verifiable log");
+        let entries = client.json::<Vec<ResultEntry>>(&format!("/v1/jobs/{job}/entries")).await;
+        let entries = entries.unwrap_or_default();
+        match entries.first().zip(entries.last()) {
+            Some((first, last)) => {
+                for (name, ResultEntry { round, event }) in
+                    [("First logged result", first), ("Last logged result", last)]
+                {
+                    let value = format!(
+                        "round {round} is event {event}; `quorate log receipt {event}` proves it"
+                    );
+                    part.stated(name, value, AGGREGATOR);
+                }
+                part.stated(
+                    "Check of all rounds",
+                    format!("run `quorate verify --job {job:.12}`"),
+                    AGGREGATOR,
+                );
+            }
+            None => part.unknown(
+                "Entries of the results",
+                "the aggregator kept no verifiable log of this job",
+            ),
+        }
+        self.parts.push(part);
+    }
+}

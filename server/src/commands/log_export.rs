@@ -1,0 +1,300 @@
+//! Implements `quorate log export`, `quorate log receipt` and `quorate log policy`.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, ensure};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use clap::{Args, Subcommand};
+use indicatif::ProgressBar;
+use quorate_client::party::read_log_policy;
+use quorate_client::service::Service;
+use quorate_client::transport::CallError;
+use quorate_protocols::tlog::entry::{LogEntry, SaltedEvent, StepKind};
+use quorate_protocols::tlog::exchange::AGGREGATOR_LOG;
+use quorate_protocols::tlog::note::{CheckpointNote, LogCheckpoint, MAX_NOTE_BYTES, parse_origin};
+use quorate_protocols::tlog::tiles::{TilePath, decode_bundle};
+use quorate_protocols::tlog::verify::ExportedFiles;
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, encode};
+use serde_json::json;
+
+use super::client::address;
+use super::log::parse_job;
+use super::operator_args::{Operator, SecretArgument, either_service};
+use crate::audit_log::log_routes::{EVENTS_PAGE, EventReceipt};
+use crate::authority::log_evidence::{read_packages, read_sets};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum LogCommand {
+    /// Write a service's verifiable log into a folder, for `quorate verify`.
+    Export(LogExportArgs),
+    /// Print the proof that an audit event is in a service's log, or write it as a COSE receipt (RFC 9942).
+    Receipt(LogReceiptArgs),
+    /// Print a party's policy for `quorate verify`: the keys that it trusts, and the checkpoints that it cosigned last.
+    Policy(LogPolicyArgs),
+}
+
+/// The flags that select a running service.
+#[derive(Debug, Args)]
+struct LogServiceArgs {
+    /// Store folder of a service that runs on this machine.
+    #[arg(long, value_name = "DIR", conflicts_with = "url")]
+    store: Option<PathBuf>,
+    /// Address of an aggregator or authority. The default is --aggregator, or else the address in the token.
+    #[arg(long, value_parser = address)]
+    url: Option<String>,
+    /// Address of the aggregator; http://127.0.0.1:7100 by default. It is ignored with --store or the token of an authority.
+    #[arg(long, value_name = "URL", env = "QUORATE_AGGREGATOR", value_parser = address)]
+    aggregator: Option<String>,
+    /// Token of an operator or observer: a file, or - for standard input.
+    #[arg(long, value_name = "FILE", env = "QUORATE_TOKEN", hide_env_values = true)]
+    token: Option<SecretArgument>,
+}
+
+impl LogServiceArgs {
+    fn connect(&self) -> anyhow::Result<Service> {
+        let Some(dir) = &self.store else {
+            let addresses = (self.url.as_deref(), self.aggregator.as_deref());
+            return either_service(addresses, self.token.as_deref());
+        };
+        ensure!(dir.is_dir(), "there is no store in {}", dir.display());
+        Ok(Operator::of_store(dir).service()?.0)
+    }
+}
+
+#[derive(Debug, Args)]
+pub(super) struct LogExportArgs {
+    #[command(flatten)]
+    service: LogServiceArgs,
+    /// Folder for the export. The command creates a subfolder with the service's name, so all services can share the folder.
+    #[arg(long, value_name = "DIR")]
+    out: PathBuf,
+    /// Only the manifest, sets and audit events of this job, by its id or the beginning of its id. The export still has
+    /// every entry, and the audit events that belong to no job.
+    #[arg(long, value_parser = parse_job)]
+    job: Option<String>,
+    /// The signed sets of an authority, which prove who contributed. A very small model can be guessed from a set, so give
+    /// them only to readers who may know the results.
+    #[arg(long, requires = "store")]
+    with_sets: bool,
+    /// No audit events, so that the export names no person.
+    #[arg(long)]
+    without_events: bool,
+    /// A summary as JSON on standard output.
+    #[arg(long)]
+    json: bool,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct LogReceiptArgs {
+    /// Number of the audit event, from the first column of `quorate log`.
+    #[arg(value_name = "EVENT")]
+    event: u64,
+    #[command(flatten)]
+    service: LogServiceArgs,
+    /// Output file for the COSE receipt. The command then prints the entry and the key that verify it.
+    #[arg(long, value_name = "FILE.cose")]
+    out: Option<PathBuf>,
+    /// The entry, the key and both forms of the proof as JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct LogPolicyArgs {
+    /// Store folder of a party.
+    #[arg(long, value_name = "DIR")]
+    store: PathBuf,
+    /// Job whose parties form the quorum, by its id or the beginning of its id. The default is the party's newest job.
+    #[arg(long, value_parser = parse_job)]
+    job: Option<String>,
+    /// The policy as a JSON object with the key `policy`.
+    #[arg(long)]
+    json: bool,
+}
+
+/// A service's log, as it was downloaded.
+pub(super) struct DownloadedLog {
+    pub(super) files: ExportedFiles,
+    service: Name,
+    checkpoint: LogCheckpoint,
+    /// The hashes of the sets that the selected jobs released.
+    released: BTreeSet<String>,
+}
+
+/// Returns `None` if the service rejects the request. `quorate verify` reports what an export lacks.
+fn allow_rejection<T>(answer: Result<T, CallError>) -> Result<Option<T>, CallError> {
+    match answer {
+        Err(CallError::Refused { .. }) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+impl DownloadedLog {
+    /// Downloads all that the caller may read. `job` is the beginning of the selected jobs' ids.
+    pub(super) async fn fetch(
+        client: &Service,
+        job: &str,
+        wants_events: bool,
+    ) -> anyhow::Result<Self> {
+        // The checkpoint is read after the cosigned ones, so that it extends them.
+        let cosigned = allow_rejection(client.json::<Vec<String>>("/v1/log/cosignatures").await)?;
+        let note = client.bytes("/log/checkpoint", MAX_NOTE_BYTES).await;
+        let note = note.context("cannot read the log; a service of an earlier version has none")?;
+        let checkpoint =
+            std::str::from_utf8(&note)?.parse::<CheckpointNote>()?.checkpoint().clone();
+        let (_, service) =
+            parse_origin(&checkpoint.origin).context("this is not the log of a service")?;
+        let mut files = ExportedFiles::from([("checkpoint".to_owned(), note.to_vec())]);
+        for (number, note) in cosigned.into_iter().flatten().enumerate() {
+            files.insert(format!("cosigned/{number}"), note.into_bytes());
+        }
+        let (size, progress) =
+            (checkpoint.size, ProgressBar::new(checkpoint.size.saturating_mul(2)));
+        let (mut jobs, mut released) = (BTreeSet::new(), BTreeSet::new());
+        for tile in TilePath::list(None, size) {
+            let bundle = client.bytes(&format!("/log/{tile}"), MAX_MESSAGE_BYTES).await?;
+            for entry in decode_bundle(&bundle).into_iter().flatten().filter_map(LogEntry::parse) {
+                let Some(step) = entry.step().filter(|_| entry.job.to_string().starts_with(job))
+                else {
+                    continue;
+                };
+                jobs.insert(entry.job.to_string());
+                released.extend((step.kind == StepKind::Release).then(|| step.freeze.to_string()));
+            }
+            files.insert(tile.to_string(), bundle.to_vec());
+            progress.inc(tile.width);
+        }
+        for tile in TilePath::list_hashes(size) {
+            let hashes = client.bytes(&format!("/log/{tile}"), MAX_MESSAGE_BYTES).await?;
+            files.insert(tile.to_string(), hashes.to_vec());
+        }
+        let mut lines = Vec::new();
+        for after in (0..size).step_by(EVENTS_PAGE as usize) {
+            let page =
+                client.json::<Vec<SaltedEvent>>(&format!("/v1/log/events?after={after}")).await;
+            let Some(page) = allow_rejection(page)? else { break };
+            for event in page {
+                if event.seq <= size && (event.job.is_empty() || event.job.starts_with(job)) {
+                    serde_json::to_writer(&mut lines, &event)?;
+                    lines.push(b'\n');
+                    jobs.extend((event.predicate == "job.approved").then_some(event.job));
+                }
+            }
+            progress.inc(EVENTS_PAGE.into());
+        }
+        progress.finish_and_clear();
+        if wants_events {
+            files.insert("events".to_owned(), lines);
+        }
+        let mut wanted = vec![("accounts".to_owned(), "/v1/accounts".to_owned())];
+        if service.as_str() == AGGREGATOR_LOG {
+            // The ids become file names, and the service wrote them.
+            let ids = jobs
+                .iter()
+                .filter(|id| id.len() == 64 && id.bytes().all(|byte| byte.is_ascii_hexdigit()));
+            wanted =
+                ids.map(|id| (format!("jobs/{id}"), format!("/v1/jobs/{id}/package"))).collect();
+        }
+        for (name, path) in wanted {
+            let bytes = allow_rejection(client.bytes(&path, MAX_MESSAGE_BYTES).await)?;
+            files.extend(bytes.map(|bytes| (name, bytes.to_vec())));
+        }
+        Ok(Self { files, service, checkpoint, released })
+    }
+
+    /// Adds the manifests from an authority's store, and its signed sets if the operator asks for them.
+    async fn add_evidence(
+        &mut self,
+        dir: &Path,
+        job: &str,
+        wants_sets: bool,
+    ) -> anyhow::Result<()> {
+        for package in read_packages(dir).await? {
+            let id = package.manifest.hash().to_string();
+            if id.starts_with(job) {
+                self.files.insert(format!("jobs/{id}"), encode(&package));
+            }
+        }
+        if wants_sets {
+            let sets =
+                read_sets(dir).await?.into_iter().filter(|(hash, _)| self.released.contains(hash));
+            self.files.extend(sets.map(|(hash, set)| (format!("sets/{hash}"), set)));
+        }
+        Ok(())
+    }
+}
+
+fn write_file(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
+    let parent = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+    parent
+        .and_then(|()| std::fs::write(path, bytes))
+        .with_context(|| format!("cannot write {}", path.display()))
+}
+
+async fn export(args: LogExportArgs) -> anyhow::Result<()> {
+    let job = args.job.as_deref().unwrap_or_default();
+    let mut log = DownloadedLog::fetch(&args.service.connect()?, job, !args.without_events).await?;
+    let is_authority = log.service.as_str() != AGGREGATOR_LOG;
+    ensure!(
+        is_authority || !args.with_sets,
+        "the aggregator keeps no sets; pass --with-sets when you export an authority"
+    );
+    if let Some(dir) = args.service.store.as_deref().filter(|_| is_authority) {
+        log.add_evidence(dir, job, args.with_sets).await?;
+    }
+    let folder = args.out.join(log.service.as_str());
+    ensure!(
+        !folder.exists(),
+        "{} already exists; remove it, or choose another --out",
+        folder.display()
+    );
+    // A folder without a checkpoint is not an export, so an interrupted export cannot pass for a complete one.
+    let note = log.files.remove("checkpoint").unwrap_or_default();
+    for (path, bytes) in &log.files {
+        write_file(&folder.join(path), bytes)?;
+    }
+    write_file(&folder.join("checkpoint"), &note)?;
+    let LogCheckpoint { origin, size, .. } = log.checkpoint;
+    if args.json {
+        say!(
+            "{}",
+            json!({ "service": log.service, "origin": origin, "entries": size, "folder": folder })
+        );
+    } else {
+        eprintln!("wrote {size} entries of {origin} to {}", folder.display());
+    }
+    Ok(())
+}
+
+async fn receipt(args: LogReceiptArgs) -> anyhow::Result<()> {
+    let (client, path) = (args.service.connect()?, format!("/v1/log/receipts/{}", args.event));
+    let receipt: EventReceipt = client.json(&path).await?;
+    if let Some(out) = &args.out {
+        write_file(out, &STANDARD.decode(&receipt.receipt)?)?;
+    }
+    if args.json {
+        say!("{}", serde_json::to_string(&receipt)?);
+    } else if args.out.is_some() {
+        say!("entry: {}\nkey: {}", receipt.entry, receipt.verify);
+    } else {
+        say!("{}", receipt.proof.trim_end());
+    }
+    Ok(())
+}
+
+pub(super) async fn run(command: LogCommand) -> anyhow::Result<()> {
+    match command {
+        LogCommand::Export(args) => export(args).await,
+        LogCommand::Receipt(args) => receipt(args).await,
+        LogCommand::Policy(LogPolicyArgs { store, job, json }) => {
+            let policy = read_log_policy(&store, job.as_deref().unwrap_or_default()).await?;
+            match json {
+                true => say!("{}", json!({ "policy": policy })),
+                false => say!("{}", policy.trim_end()),
+            }
+            Ok(())
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! Implements `quorate verify`, which checks exported logs against a bank's policy.
+
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, bail, ensure};
+use clap::Args;
+use quorate_client::party::{read_bank_records, read_log_policy};
+use quorate_protocols::tlog::policy::LogPolicy;
+use quorate_protocols::tlog::verify::{ExportedFiles, LogVerdict, verify_logs};
+
+use super::dossier::{format_log_page, format_log_text};
+use super::log::parse_job;
+use super::log_export::DownloadedLog;
+use super::operator_args::at;
+
+/// The maximum size of one service's export, in bytes. The command holds all exports in memory.
+const MAX_EXPORT_BYTES: u64 = 4 << 30;
+/// The maximum depth of folders in an export. The path of a tile has at most ten parts.
+const MAX_DEPTH: usize = 10;
+/// The exit status if the evidence is incomplete.
+const INCOMPLETE: i32 = 2;
+
+/// Arguments of `quorate verify`.
+#[derive(Debug, Args)]
+pub(super) struct VerifyArgs {
+    /// Folders from `quorate log export`. For a running service, give its address or a file with an observer's token.
+    #[arg(required = true, value_name = "DIR|URL")]
+    logs: Vec<String>,
+    /// Policy file from `quorate log policy`. Take it from a bank, never from the operator of a service.
+    #[arg(long, value_name = "FILE")]
+    policy: PathBuf,
+    /// Policy file of another bank. The logs must also extend the checkpoints in it. Can be repeated.
+    #[arg(long, value_name = "FILE")]
+    seen: Vec<PathBuf>,
+    /// Store folder of a bank. The logs must also agree with the bank's receipts, results and privacy accounts.
+    #[arg(long, value_name = "DIR")]
+    store: Option<PathBuf>,
+    /// Only this job, by its id or the beginning of its id.
+    #[arg(long, value_parser = parse_job)]
+    job: Option<String>,
+    /// Output file for the report: a self-contained, printable HTML page.
+    #[arg(long, value_name = "FILE.html")]
+    page: Option<PathBuf>,
+    /// The report as JSON on standard output.
+    #[arg(long)]
+    json: bool,
+}
+
+fn read_policy(path: &Path) -> anyhow::Result<LogPolicy> {
+    let read = || anyhow::Ok(std::fs::read_to_string(path)?.parse::<LogPolicy>()?);
+    read().with_context(|| format!("cannot read the policy {}", path.display()))
+}
+
+/// Reads the files of one export. Links are not followed, because a stranger made the folder.
+fn read_export(dir: &Path) -> anyhow::Result<ExportedFiles> {
+    let (mut files, mut room) = (ExportedFiles::new(), MAX_EXPORT_BYTES);
+    let mut folders = vec![String::new()];
+    while let Some(folder) = folders.pop() {
+        for entry in std::fs::read_dir(dir.join(&folder))? {
+            let entry = entry?;
+            let path = format!("{folder}{}", entry.file_name().to_string_lossy());
+            if entry.file_type()?.is_dir() && path.matches('/').count() < MAX_DEPTH {
+                folders.push(path + "/");
+            } else if entry.file_type()?.is_file() {
+                let mut bytes = Vec::new();
+                room -=
+                    std::fs::File::open(entry.path())?.take(room).read_to_end(&mut bytes)? as u64;
+                ensure!(
+                    room > 0,
+                    "the export has more than {MAX_EXPORT_BYTES} bytes; export one job with --job"
+                );
+                files.insert(path, bytes);
+            }
+        }
+    }
+    Ok(files)
+}
+
+/// Reads the export in `dir`, or else the exports in its subfolders.
+fn read_exports(dir: &Path) -> anyhow::Result<Vec<ExportedFiles>> {
+    let mut folders = vec![dir.to_owned()];
+    if !dir.join("checkpoint").is_file() {
+        folders = std::fs::read_dir(dir)?
+            .map(|entry| entry.map(|own| own.path()))
+            .collect::<Result<_, _>>()?;
+        folders.retain(|folder| folder.join("checkpoint").is_file());
+        folders.sort();
+    }
+    ensure!(!folders.is_empty(), "it contains no log; create one with `quorate log export --out`");
+    folders.iter().map(|folder| read_export(folder)).collect()
+}
+
+pub(super) async fn run(args: VerifyArgs) -> anyhow::Result<()> {
+    let (mut policy, job) = (read_policy(&args.policy)?, args.job.as_deref().unwrap_or_default());
+    for other in &args.seen {
+        policy.seen.extend(read_policy(other)?.seen);
+    }
+    let mut bank = None;
+    if let Some(dir) = &args.store {
+        policy.seen.extend(read_log_policy(dir, "").await?.parse::<LogPolicy>()?.seen);
+        bank = Some(read_bank_records(dir).await?);
+    }
+    let mut exports = Vec::new();
+    for place in &args.logs {
+        eprintln!("reading {place} …");
+        let path = Path::new(place);
+        if path.is_dir() {
+            exports.extend(read_exports(path).with_context(|| format!("cannot read {place}"))?);
+        } else {
+            ensure!(path.is_file() || place.contains("://"), "there is no folder {place}");
+            exports.push(DownloadedLog::fetch(&at(place)?, job, true).await?.files);
+        }
+    }
+    let report = verify_logs(&exports, &policy, job, bank.as_ref());
+    if let Some(page) = &args.page {
+        let written = std::fs::write(page, format_log_page(&report));
+        written.with_context(|| format!("cannot write {}", page.display()))?;
+    }
+    match args.json {
+        true => say!("{}", serde_json::to_string(&report)?),
+        false => say!("{}", format_log_text(&report).trim_end()),
+    }
+    match report.verdict {
+        LogVerdict::Proved => Ok(()),
+        LogVerdict::Incomplete => std::process::exit(INCOMPLETE),
+        LogVerdict::Contradiction => {
+            bail!("the logs contain a contradiction; keep the exports and the policy as evidence")
+        }
+    }
+}
