@@ -78,6 +78,13 @@ impl ExchangeKey {
 }
 
 impl VerifyKey {
+    /// Returns whether `signature` comes from [`Identity::sign_for_log`] of this key.
+    #[must_use]
+    pub fn verify_for_log(&self, message: &[u8], signature: &[u8; 64]) -> bool {
+        VerifyingKey::from_bytes(&self.0)
+            .is_ok_and(|key| key.verify_strict(message, &Signature::from_bytes(signature)).is_ok())
+    }
+
     /// Whether `signature` is this key's over `domain` and `message`.
     ///
     /// # Security
@@ -183,6 +190,18 @@ impl Identity {
     pub fn sign_token(&self, input: &str) -> [u8; 64] {
         assert!(input.len() > 32 && input.is_ascii(), "not the input of a token");
         self.signing.sign(input.as_bytes()).to_bytes()
+    }
+
+    /// Signs a checkpoint, a cosignature or a COSE receipt of a log without a domain, so that other programs can check it.
+    ///
+    /// # Security
+    /// The shape of the message separates the domains. [`Identity::sign`] signs 32 bytes, and a token is ASCII without a line
+    /// break. A note is longer and has line breaks, and the input of a COSE signature is not ASCII.
+    #[must_use]
+    pub fn sign_for_log(&self, message: &[u8]) -> [u8; 64] {
+        let is_distinct = message.contains(&b'\n') || !message.is_ascii();
+        assert!(message.len() > 32 && is_distinct, "not a message of a log");
+        self.signing.sign(message).to_bytes()
     }
 
     /// A seed that only the holder of these keys can compute, one for each domain and message.

@@ -27,6 +27,7 @@ pub mod security_properties;
 pub mod stored;
 pub mod text;
 pub mod threshold;
+pub mod tlog;
 pub mod wire;
 pub mod workload;
 

@@ -219,6 +219,14 @@ codes! {
     ///
     /// Wait until more parties join or change their tables, or ask those owners to run `quorate party agree`.
     NoCompanions = "NO_COMPANIONS", 409;
+    /// A service signed two different histories of its log, or an authority released a key for another set than the result names.
+    ///
+    /// Give the file that the error names to your auditor, and take part in no further job until the cause is known.
+    LogForked = "LOG_FORKED", 409;
+    /// The party requires cosigned logs, but a proof or a quorum of cosignatures was missing three times in a row.
+    ///
+    /// Check that all services and parties keep logs, and run `quorate verify`. Or take part without `--cosigned required`.
+    LogUnseen = "LOG_UNSEEN", 409;
     /// A party's proof that its vector is within the job's bound has failed. The party is excluded from the job.
     ///
     /// Report the named party to its operator. If the job has ended, create it again without that party.

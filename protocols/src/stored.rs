@@ -22,6 +22,7 @@ use serde::de::DeserializeOwned;
 
 use crate::rejection::{Code, Rejection};
 use crate::round::messages::ResultRecord;
+use crate::tlog::entry::LoggedStep;
 use crate::wire::{Verified, decode_own, encode};
 use crate::workload::Purpose;
 
@@ -115,6 +116,13 @@ pub trait Stored: Serialize + DeserializeOwned {
 
     /// Puts back one record that the store has, for the next event.
     fn recall(&mut self, _record: &Record) {}
+
+    /// Completes a step that the machine has just reported in an audit event, for the entry in the service's log.
+    ///
+    /// Returns `None` if the machine has no such steps. The event then gets an entry without a public part.
+    fn describe_step(&self, _step: LoggedStep) -> Option<LoggedStep> {
+        None
+    }
 
     /// The machine's stored bytes.
     #[must_use]

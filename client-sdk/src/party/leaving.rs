@@ -17,6 +17,10 @@ impl PartyError {
     /// The code with which the party leaves the job, if starting it again as it is would end alike.
     pub(super) fn parting(&self) -> Option<Code> {
         match self {
+            // Earlier versions of the aggregator cannot decode these codes.
+            Self::Refused(why) if matches!(why.code, Code::LogForked | Code::LogUnseen) => {
+                Some(Code::PartyLeft)
+            }
             Self::Refused(rejection) => Some(rejection.code),
             // That a column is missing others may know, and of all else in a file nothing.
             Self::Training(error) if error.is::<NoColumn>() => Some(Code::DataUnfit),

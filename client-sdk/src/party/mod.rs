@@ -35,6 +35,7 @@ mod bound;
 mod calls;
 mod config;
 mod contribute;
+mod cosigning;
 mod data;
 mod differencing_guard;
 mod discovery;
@@ -42,6 +43,7 @@ mod error;
 mod event;
 mod holder;
 mod leaving;
+mod log_records;
 mod payments;
 mod reuse_guard;
 mod rounds;
@@ -56,6 +58,7 @@ pub use config::PartyConfig;
 pub use data::{DataSource, PartyData, reads_first};
 pub use error::PartyError;
 pub use event::{Events, PartyEvent};
+pub use log_records::{read_bank_records, read_log_policy};
 pub use payments::{NetworkFinished, NetworkTask, PaymentsFinished, PaymentsPart};
 pub use rounds::{Mean, Rounds};
 pub use vertical::VerticalFinished;
@@ -155,6 +158,7 @@ struct PartyCore {
     extends: AtomicBool,
     /// Whether the owner agrees that the only other party learns this one's own figures.
     seen_alone: AtomicBool,
+    cosigner: cosigning::PartyCosigner,
 }
 
 impl PartyCore {
@@ -379,6 +383,7 @@ impl Party {
             events,
             extends: AtomicBool::new(true),
             seen_alone: AtomicBool::new(false),
+            cosigner: cosigning::PartyCosigner::default(),
         };
         inner.accept(accepts);
         for (peer, sent, theirs) in clocks {
@@ -403,6 +408,13 @@ impl Party {
     pub async fn decide_seen_alone(&self, agreed: bool) -> Result<(), PartyError> {
         self.set_seen_alone(agreed);
         self.inner.send_consent(agreed).await
+    }
+
+    /// Sets whether this party leaves a job with [`Code::LogUnseen`] if a quorum of the parties does not cosign the services' logs.
+    ///
+    /// By default the party only warns about a missing proof. It always leaves with [`Code::LogForked`] if a log contradicts itself.
+    pub fn require_cosigned(&self, is_required: bool) {
+        self.inner.cosigner.is_required.store(is_required, Ordering::Relaxed);
     }
 
     /// This party's public keys.
@@ -517,7 +529,7 @@ impl Party {
             run.told = told;
             run.until_end(trainer).await
         };
-        self.inner.or_leave(job, self.inner.telling(job, Box::pin(run)).await).await
+        self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(run)).await).await
     }
 
     /// Takes part in a job of plain sums with the vector that `vector` returns for each round, and
@@ -539,7 +551,7 @@ impl Party {
             }
             run.sums().await
         };
-        self.inner.or_leave(job, self.inner.telling(job, Box::pin(run)).await).await
+        self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(run)).await).await
     }
 
     /// Takes part in a vertical job with the columns of `table`, which must hold the job's identifiers
@@ -555,7 +567,7 @@ impl Party {
         table: crate::learn::data::Table,
     ) -> Result<VerticalFinished, PartyError> {
         let run = vertical::run(&self.inner, job, table);
-        self.inner.or_leave(job, self.inner.telling(job, Box::pin(run)).await).await
+        self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(run)).await).await
     }
 
     /// Takes part in a payments job: a bank answers until the job ends; the network trains, scores and
@@ -572,7 +584,7 @@ impl Party {
         part: PaymentsPart,
     ) -> Result<PaymentsFinished, PartyError> {
         let run = payments::run(&self.inner, job, part);
-        self.inner.or_leave(job, self.inner.telling(job, Box::pin(run)).await).await
+        self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(run)).await).await
     }
 
     /// Tells the other parties of a job that this one takes no part: a signed code, and nothing of its

@@ -27,6 +27,7 @@ use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
 use crate::policy::companions::{CompanionHistory, tables_of};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::stored::{Record, Stored};
+use crate::tlog::entry::{LoggedStep, StepKind};
 use crate::wire::message::Message;
 use crate::wire::submission::BlobRef;
 use crate::wire::{Name, Signed, Verified};
@@ -202,6 +203,14 @@ impl Stored for AuthorityJob {
 
     fn recall(&mut self, record: &Record) {
         self.opened_models.extend(record.as_opened_model());
+    }
+
+    fn describe_step(&self, step: LoggedStep) -> Option<LoggedStep> {
+        if step.kind == StepKind::Tombstone {
+            return Some(step);
+        }
+        let voted = self.rounds.get(&step.round)?.live.as_ref()?.promised();
+        Some(LoggedStep { label: voted.label, freeze: voted.freeze, ..step })
     }
 }
 

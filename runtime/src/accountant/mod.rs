@@ -22,6 +22,8 @@ pub use books::Books;
 const LEDGER: &str = "ledger";
 /// Kind of the records with what each job was charged, by data set and job.
 const JOB: &str = "ledger-job";
+/// Kind of the records with the charges of each job, for programs that read a store's folder.
+pub const JOB_CHARGES: &str = JOB;
 /// Before the totals. Read as the one record of all jobs, it announces more jobs than can follow: a
 /// version that knows no totals fails on them instead of beginning a fresh account.
 const TOTALS: [u8; 10] = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01];

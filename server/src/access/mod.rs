@@ -111,6 +111,8 @@ pub struct AccessSetup {
     pub(crate) earlier: Vec<VerifyKey>,
     /// Whether the operator has declared that the proxies pass TLS through to the service.
     pub(crate) is_tls_passthrough: bool,
+    /// Whether everybody may read the checkpoint and the entries of the verifiable log.
+    pub(crate) is_log_public: bool,
 }
 
 /// What the door asks its service: of those who call, and of itself.

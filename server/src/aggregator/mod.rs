@@ -10,6 +10,7 @@ mod authorities;
 mod bounds;
 mod companions;
 mod console;
+pub(crate) mod cosigning;
 mod directory;
 mod evaluations;
 mod forgotten;
@@ -71,6 +72,8 @@ use crate::access::rights::{Right, Routes};
 use crate::access::{
     AccessGuard, AccessSetup, PrincipalDirectory, ServiceAccess, superseded, token_routes,
 };
+use crate::audit_log::log_routes;
+use crate::audit_log::service_log::ServiceLog;
 use crate::driver::{Driver, Failure, TICK, parse_hash};
 use crate::http::observe::Unmeasured;
 use crate::http::{self, Access, Limits, Readiness, Server};
@@ -138,6 +141,7 @@ pub(crate) struct Aggregator {
     /// Jobs that are to be run.
     starting: mpsc::UnboundedSender<Hash>,
     guard: Arc<AccessGuard>,
+    log: Arc<ServiceLog>,
     /// True once the service is stopping: long polls end early.
     stopping: watch::Sender<bool>,
 }
@@ -256,6 +260,9 @@ pub async fn serve(
     let service_access =
         ServiceAccess::open((&store, &setup), principal, own.verify_key(), place).await?;
     let guard = Arc::clone(&service_access.guard);
+    // After the access checks, which record a restore.
+    let log =
+        ServiceLog::open(&store, (&config.tenant, &actor), Arc::clone(&own), Vec::new()).await?;
     // Authorities that were joined by lines know their parties, and so does their aggregator.
     if !joining::services(&store).await?.is_empty() {
         store.commit(guard.close(Batch::new())).await?;
@@ -289,6 +296,7 @@ pub async fn serve(
         sum_readers: sum_erasure::SumReaders::default(),
         starting,
         guard: Arc::clone(&guard),
+        log,
         stopping: watch::Sender::new(false),
     });
     let people: Weak<dyn PrincipalDirectory> = Arc::<Aggregator>::downgrade(&aggregator);
@@ -307,7 +315,7 @@ pub async fn serve(
         async { missing }
     });
     let app = http::guarded_app(
-        (router(&aggregator), health_routes(&guard)),
+        (router(&aggregator, setup.is_log_public), health_routes(&guard)),
         &config.limits,
         service_access.door.clone(),
         ready,
@@ -345,12 +353,13 @@ pub async fn serve(
     Ok(())
 }
 
-fn router(aggregator: &SharedAggregator) -> Router {
+fn router(aggregator: &SharedAggregator, is_log_public: bool) -> Router {
     use MethodFilter as M;
     let guard = &aggregator.guard;
     let (operator, party, owner) =
         (&[Right::Operator], &[Right::Party], &[Right::Operator, Right::Owner]);
     let watching = &[Right::Operator, Right::Observer];
+    let auditors = &[Right::Operator, Right::Owner, Right::Observer];
     let about_jobs = &[Right::Operator, Right::Owner, Right::Observer, Right::Party];
     let all_jobs =
         &[Right::Operator, Right::Creator, Right::Observer, Right::Party, Right::Service];
@@ -389,12 +398,16 @@ fn router(aggregator: &SharedAggregator) -> Router {
         .on(M::GET, &job("results/{round}/leaves"), sums, results::leaves)
         .on(M::GET, &job("results/{round}/chunks/{index}"), sums, results::chunk)
         .on(M::GET, &job("model"), sums, sum_erasure::model)
+        .long(M::POST, &job("checkpoints"), &[Right::Member], cosigning::checkpoints)
+        .long(M::POST, &job("cosignatures"), &[Right::Member], cosigning::cosignatures)
+        .on(M::GET, &job("entries"), auditors, cosigning::entries)
         .on(M::GET, &job("frozen"), about_jobs, outcomes::frozen)
         .on(M::GET, &job("report"), about_jobs, outcomes::report);
     payments::routes(vertical::routes(routes))
         .done()
         .with_state(Arc::clone(aggregator))
         .merge(audit_log::routes(guard, watching))
+        .merge(log_routes::routes(guard, &aggregator.log, is_log_public))
         .merge(console::pages(aggregator))
         .merge(token_routes(guard))
         .merge(openapi::routes(guard))

@@ -19,8 +19,8 @@ use serde::Deserialize;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use utoipa::IntoParams;
 
-use crate::access::rights::{Right, Routes};
 use crate::access::AccessGuard;
+use crate::access::rights::{Right, Routes};
 use crate::http::Problem;
 use crate::http::limits::Serving;
 use crate::http::problem::Answer;

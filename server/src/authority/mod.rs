@@ -17,6 +17,7 @@ mod invitations;
 mod jobs;
 mod key_posts;
 mod keys;
+pub(crate) mod log_evidence;
 mod members;
 mod partial;
 mod payments;
@@ -65,6 +66,8 @@ use crate::access::rights::{Right, Routes};
 use crate::access::{
     AccessGuard, AccessSetup, PrincipalDirectory, ServiceAccess, superseded, token_routes,
 };
+use crate::audit_log::log_routes;
+use crate::audit_log::service_log::ServiceLog;
 use crate::authority::records::{IDENTITY, NAME, TENANT};
 use crate::driver::Driver;
 use crate::http::{self, Access, Limits, Problem, Readiness, Server};
@@ -121,6 +124,7 @@ pub(crate) struct Authority {
     /// Where the aggregator is.
     aggregator: Arc<RwLock<Option<String>>>,
     guard: Arc<AccessGuard>,
+    log: Arc<ServiceLog>,
     /// Who can read its backups.
     readers: Arc<backup::BackupReaders>,
     /// This authority with earlier keys, for the jobs that run under them.
@@ -275,6 +279,11 @@ pub async fn serve(
     let enrolling = Arc::new(tokio::sync::Mutex::default());
     let limits = config.limits.clone();
     let guard = Arc::clone(&service_access.guard);
+    let earlier = epochs::earlier(&store, IDENTITY).await?;
+    let signers = earlier.iter().map(|keys| Arc::clone(&keys.identity)).collect();
+    // After the access checks, which record a restore.
+    let owner = (&config.tenant, &config.name);
+    let log = ServiceLog::open(&store, owner, Arc::clone(&keys.identity), signers).await?;
     let with = |keys: StoredIdentity, earlier: Vec<SharedAuthority>| {
         let unknown = (first_epoch > 0).then(|| keys_retired(&config.name));
         let driver =
@@ -293,13 +302,13 @@ pub async fn serve(
             http: http.clone(),
             aggregator: Arc::clone(&aggregator),
             guard: Arc::clone(&guard),
+            log: Arc::clone(&log),
             readers: Arc::clone(&readers),
             earlier,
             accounts_closed,
             is_history_incomplete,
         })
     };
-    let earlier = epochs::earlier(&store, IDENTITY).await?;
     let earlier = earlier.into_iter().map(|keys| with(keys, Vec::new())).collect();
     let authority = with(keys, earlier);
     for Finding { what, remedy, .. } in authority.review_findings() {
@@ -309,7 +318,7 @@ pub async fn serve(
     guard.asks(people);
     let ready = Readiness::of_store(store.clone(), || async { None });
     let app = http::guarded_app(
-        (router(&authority, &guard), health_routes(&guard)),
+        (router(&authority, &guard, setup.is_log_public), health_routes(&guard)),
         &limits,
         service_access.door.clone(),
         ready,
@@ -338,7 +347,7 @@ fn driver_of<M: Stored + Send + 'static>(
     Arc::new(driver.with_unknown(unknown))
 }
 
-fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>) -> Router {
+fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: bool) -> Router {
     use MethodFilter as M;
     let (all, operator, service) = (&[Right::Everyone], &[Right::Operator], &[Right::Service]);
     let watching = &[Right::Operator, Right::Observer];
@@ -377,10 +386,12 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>) -> Router {
         .on(M::GET, "/v1/budget", budget, budget::budget)
         .on(M::GET, "/v1/accounts", watching, budget::accounts)
         .on(M::GET, "/v1/history", watching, review::history)
+        .long(M::POST, "/v1/log/updates", service, log_evidence::update)
         .on(M::POST, "/v1/backup", operator, backup::backup)
         .done()
         .with_state(Arc::clone(authority))
         .merge(audit_log::routes(guard, watching))
+        .merge(log_routes::routes(guard, &authority.log, is_log_public))
         .merge(token_routes(guard))
         .merge(openapi::routes(guard))
         .layer(axum::middleware::from_fn_with_state(Arc::clone(authority), revocations::report))

@@ -60,6 +60,10 @@ pub(super) struct AccessArgs {
     /// `3m`, means minutes, and the service warns about it.
     #[arg(long, value_name = "TIME", value_parser = RetentionPeriod::parse)]
     retain: Option<RetentionPeriod>,
+    /// Access to the checkpoint and the entries of the verifiable log for everybody. An entry shows the time and the job of
+    /// its audit event, but no name and no details.
+    #[arg(long)]
+    public_log: bool,
     /// OpenID Connect issuer of your organisation. Users log in to the console through it, and programs present its
     /// tokens.
     #[arg(long, value_name = "URL", requires_all = ["oidc_client", "oidc_role"])]
@@ -194,6 +198,7 @@ impl AccessArgs {
             retain: self.retain.as_ref().map(RetentionPeriod::announce),
             earlier: Vec::new(),
             is_tls_passthrough: self.tls_passthrough,
+            is_log_public: self.public_log,
         })
     }
 }

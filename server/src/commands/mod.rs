@@ -25,6 +25,7 @@ mod job;
 mod join;
 mod key;
 mod log;
+mod log_export;
 mod model;
 mod operator_args;
 mod party;
@@ -40,6 +41,7 @@ mod store;
 mod store_args;
 mod switched;
 mod token;
+mod verify;
 
 use std::process::ExitCode;
 
@@ -90,9 +92,9 @@ impl Cli {
 pub enum ExitStatus {
     /// The command succeeded, or SIGTERM or SIGINT stopped a service or party gracefully.
     Success = 0,
-    /// The command failed, or `quorate doctor` found a problem. The output explains why.
+    /// The command failed, `quorate doctor` found a problem, or `quorate verify` found a contradiction. The output explains why.
     Failure = 1,
-    /// A flag or a settings file is invalid. The systemd units do not restart the program after this status.
+    /// A flag or a settings file is invalid, or `quorate verify` lacks evidence. The systemd units do not restart the program after this status.
     Usage = 2,
 }
 
@@ -158,9 +160,11 @@ enum Command {
     Init(config::InitArgs),
     /// Diagnose a service or party, and suggest fixes.
     Doctor(doctor::DoctorArgs),
-    /// Print the audit log of a service or party.
+    /// Print the audit log of a service or party, or export and prove its entries.
     #[command(alias = "facts")]
     Log(log::LogArgs),
+    /// Check the exported logs of the services against a bank's policy.
+    Verify(verify::VerifyArgs),
     /// Show the disk usage of a store, back it up, change its key, or copy it to storage that several aggregators
     /// share.
     Store {
@@ -242,6 +246,7 @@ async fn dispatch(command: Command) -> anyhow::Result<()> {
         Command::Init(args) => config::init(&args),
         Command::Doctor(args) => doctor::run(args).await,
         Command::Log(args) => log::run(args).await,
+        Command::Verify(args) => verify::run(args).await,
         Command::Store { what } => store::run(what).await,
     }
 }

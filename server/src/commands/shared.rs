@@ -135,6 +135,9 @@ pub(super) async fn copy(args: CopyArgs) -> anyhow::Result<()> {
         say!(
             "copied {machines} state machines, {records} records, {facts} audit events, {files} files"
         );
+        eprintln!(
+            "note: a shared store keeps no verifiable log, so the aggregator's log ends here"
+        );
         say!("now start the aggregators with the same --database and --vectors");
     }
     Ok(())

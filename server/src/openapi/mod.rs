@@ -180,6 +180,8 @@ fn parameter(name: &str) -> Value {
         "job" => ("Id of the job.", hex),
         "label" => ("Label of one attempt of a round.", hex),
         "round" => ("Number of the round.", json!({ "type": "integer", "minimum": 0 })),
+        "event" => ("Number of the audit event.", json!({ "type": "integer", "minimum": 1 })),
+        "*path" => ("Path of the tile, such as `0/x001/234.p/8`.", json!({ "type": "string" })),
         "index" => ("Number of the chunk.", json!({ "type": "integer", "minimum": 0 })),
         _ => ("Name of the token or party.", json!({ "type": "string" })),
     };

@@ -9,12 +9,18 @@ use quorate_client::api::{
 use quorate_client::blob::{MissingChunks, WithChunks};
 use quorate_client::store::AuditEntry;
 use quorate_protocols::policy::Spent;
+use quorate_protocols::tlog::entry::SaltedEvent;
+use quorate_protocols::tlog::exchange::{
+    CheckpointQuery, LogUpdate, PartyCosignatures, RelayedQuery,
+};
 use serde_json::json;
 
 use super::{BodyContent, Operation, get, many, nothing, octets, one, send, service, text};
 use crate::access::PersonQuery;
 use crate::aggregator::PageQuery;
+use crate::aggregator::cosigning::ResultEntry;
 use crate::audit_log::AuditQuery;
+use crate::audit_log::log_routes::{EventReceipt, SaltedQuery};
 
 /// Those of every service.
 fn shared() -> Vec<Operation> {
@@ -54,6 +60,31 @@ fn shared() -> Vec<Operation> {
             text("text/event-stream"),
         )
         .query::<AuditQuery>(),
+        get(
+            "GET /log/checkpoint",
+            "Returns the newest signed checkpoint of the verifiable log",
+            text("text/plain"),
+        ),
+        get("GET /log/tile/{*path}", "Returns a tile of hashes or a bundle of entries", octets()),
+        get(
+            "GET /v1/log/cosignatures",
+            "Returns the checkpoints that each party cosigned last",
+            BodyContent::of(
+                "application/json",
+                &json!({ "type": "array", "items": { "type": "string" } }),
+            ),
+        ),
+        get(
+            "GET /v1/log/events",
+            "Returns up to 1,000 audit events with the salts of their entries",
+            many::<SaltedEvent>(),
+        )
+        .query::<SaltedQuery>(),
+        get(
+            "GET /v1/log/receipts/{event}",
+            "Proves that an audit event is in the verifiable log",
+            one::<EventReceipt>(),
+        ),
         get("GET /v1/tokens", "Lists the tokens of users and programs", many::<TokenDetails>()),
         get(
             "DELETE /v1/tokens",
@@ -120,6 +151,24 @@ pub(super) fn aggregator() -> Vec<Operation> {
             "Lists the contributors to each opened sum",
             many::<FrozenRound>(),
         ),
+        send(
+            "POST /v1/jobs/{job}/checkpoints",
+            "Returns the newest checkpoints of all services, for a party to cosign",
+            one::<CheckpointQuery>(),
+            many::<LogUpdate>(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/cosignatures",
+            "Stores a party's cosignatures",
+            one::<PartyCosignatures>(),
+            nothing(),
+        ),
+        get(
+            "GET /v1/jobs/{job}/entries",
+            "Lists the audit events whose entries prove the job's results",
+            many::<ResultEntry>(),
+        ),
+        get("GET /console/events/{event}", "Shows the proof of an audit event", text("text/html")),
         get(
             "GET /v1/jobs/{job}/report",
             "Returns the time and traffic of each opened round",
@@ -317,6 +366,12 @@ fn form(field: &str) -> BodyContent {
 pub(super) fn authority() -> Vec<Operation> {
     let mut all = shared();
     all.extend([
+        send(
+            "POST /v1/log/updates",
+            "Returns the newest checkpoint and a release, which the aggregator relays to a party",
+            one::<RelayedQuery>(),
+            one::<LogUpdate>(),
+        ),
         get(
             "GET /v1/authority",
             "Returns the identity of the authority",

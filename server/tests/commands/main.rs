@@ -27,6 +27,7 @@ mod stores;
 mod tables;
 mod traces;
 mod unlearning;
+mod verify;
 mod vertical;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");

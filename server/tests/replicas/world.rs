@@ -118,7 +118,13 @@ impl ReplicaWorld {
             aggregator.kill();
         }
         let mut rotate = Command::new("/usr/bin/env");
-        rotate.args(&self.place).args(["aggregator", "rotate", "--cancel-jobs", "--json", "--store"]);
+        rotate.args(&self.place).args([
+            "aggregator",
+            "rotate",
+            "--cancel-jobs",
+            "--json",
+            "--store",
+        ]);
         let done = rotate.arg(self.folder.join("aggregator-0")).output()?;
         ensure!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
         for aggregator in &mut self.aggregators {

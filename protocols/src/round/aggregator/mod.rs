@@ -50,6 +50,7 @@ use crate::masking::Masking;
 use crate::pv4fad;
 use crate::rejection::{Code, Rejection};
 use crate::stored::{Record, Stored};
+use crate::tlog::entry::{LoggedStep, StepKind};
 use crate::wire::message::Message;
 use crate::wire::submission::{BlobRef, SubmitHeader};
 use crate::wire::{Name, Signed, Verified};
@@ -281,6 +282,21 @@ impl Stored for AggregatorJob {
 
     fn recall(&mut self, record: &Record) {
         self.opened_models.extend(record.as_opened_model());
+    }
+
+    fn describe_step(&self, step: LoggedStep) -> Option<LoggedStep> {
+        match (step.kind, &self.phase) {
+            (StepKind::Frozen, AggregatorPhase::Promising(frozen)) => {
+                let (label, freeze) = (frozen.attempt.label, frozen.freeze.hash());
+                Some(LoggedStep { label, freeze, ..step })
+            }
+            (StepKind::Result, _) => {
+                let result = self.results.iter().find(|result| result.round == step.round)?;
+                let (label, freeze) = (result.label, result.freeze);
+                Some(LoggedStep { label, freeze, value: result.hash(), ..step })
+            }
+            _ => None,
+        }
     }
 }
 

@@ -216,6 +216,10 @@ struct Participation {
     /// again without the flag.
     #[arg(long)]
     seen_alone: bool,
+    /// Cosignatures on the services' logs. With `required`, the party leaves a job unless a quorum of the parties cosigns the
+    /// history that it sees. With `optional`, it only warns about missing proofs.
+    #[arg(long, value_name = "MODE", default_value = "optional", value_parser = ["optional", "required"])]
+    cosigned: String,
     /// Dry run: the party reads the data as the job would and reports what does not fit, but does not take part.
     #[arg(long, requires = "job")]
     check: bool,
@@ -389,6 +393,7 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
     };
     let party = Party::connect_with(config, &how).await.context("cannot connect")?;
     party.set_seen_alone(args.seen_alone);
+    party.require_cosigned(args.cosigned == "required");
     let Some(text) = &args.job else {
         return auto_join::run(&party, &args).await;
     };
