@@ -88,7 +88,7 @@ impl Batch {
     #[cfg(feature = "shared")]
     pub(super) fn needs_mark(&self) -> bool {
         self.ops.iter().any(|op| match op {
-            Op::Fact(event) => super::marks::MARKED_EVENTS.contains(&event.predicate.as_str()),
+            Op::Fact(event, _) => super::marks::MARKED_EVENTS.contains(&event.predicate.as_str()),
             Op::InsertRecord { kind, .. } | Op::SwapRecord { kind, .. } => {
                 kind == super::location::KIND
             }
