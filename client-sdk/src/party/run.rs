@@ -38,7 +38,7 @@ use crate::store::{Batch, StoreError};
 use crate::table_memory::GivenTable;
 use crate::trainer::LocalTraining;
 use crate::transport::{Ask, CallError};
-use crate::vectors::{self, bulk_info, load_state, store_job_state};
+use crate::vectors::{self, bulk_info, load_state};
 
 pub(super) const MACHINE: &str = "party";
 /// Leaf lists of stored vectors, by namespace and root.
@@ -230,7 +230,7 @@ impl<'a> JobRun<'a> {
                     memory.end_job(has_shown).await.map_err(PartyError::Training)?;
                 }
                 self.sweep().await?;
-                self.confirm_results().await;
+                self.confirm_results().await?;
                 if outcome == Outcome::Done {
                     if self.manifest.workload.holds_out() {
                         let why =
@@ -396,14 +396,8 @@ impl<'a> JobRun<'a> {
             }
         }
         let mut stored_model = self.stored_model;
-        // The sums after the last stored model may be erased once the job has ended.
-        if ahead.model.is_due(&self.model) || view.outcome.is_some() {
-            let space = self.model_space(next);
-            let (store, spaces) = (&self.party.store, (self.id.as_str(), space.as_str()));
-            let (blob, trees) =
-                store_job_state(store, spaces, &self.manifest, &ahead.model).await?;
-            batch = self.discard(batch, &self.model_space(stored_model))?;
-            batch = batch.and(trees).put_record(BULK, &space, blob.to_record());
+        if ahead.model.is_due(&self.model) {
+            batch = self.store_model(batch, next, &ahead.model).await?;
             stored_model = next;
         }
         let mut step = ahead.step.with_rows(self.forget_masks(batch));

@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::{BlobRef, ResultRecord};
 use quorate_protocols::round::party::{PartyJob, RoundPartyEvent};
@@ -78,17 +79,36 @@ impl JobRun<'_> {
     }
 
     /// Tells the aggregator that this party has stored the last result, so that the aggregator can erase the sums.
-    pub(super) async fn confirm_results(&self) {
+    pub(super) async fn confirm_results(&mut self) -> Result<(), PartyError> {
         if !self.manifest.workload.erases_sums() {
-            return;
+            return Ok(());
         }
-        let (results, holder) = (self.machine.next_round() as usize, Some(self.party.name.clone()));
+        let next = self.machine.next_round();
+        // A cancelled job ends without a new result, possibly between two stored models.
+        if self.stored_model < next {
+            let batch = self.store_model(Batch::new(), next, &self.model).await?;
+            let step = RoleStep::empty(PartyJob::clone(&self.machine)).with_rows(batch);
+            self.machine.apply(self.party.recorder(&self.id), step.urgent()).await?;
+            self.stored_model = next;
+            self.erase_garbage().await?;
+        }
+        let (results, holder) = (next as usize, Some(self.party.name.clone()));
         let query = ViewQuery { results, open: None, key: self.key, holder, wait_ms: 0 };
         let ask = Ask::view_with_sum(format!("{}/view", self.party.job_url(&self.job)), query);
         // Without this confirmation the aggregator erases the sums a few minutes later.
         if let Err(error) = self.party.http.once(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
             tracing::debug!(%error, "the end of the job was not confirmed");
         }
+        Ok(())
+    }
+
+    /// Writes the model before round `next`, and adds the rows that put it in the place of the last stored model.
+    pub(super) async fn store_model(&self, batch: Batch, next: u32, model: &Arc<ModelState>) -> Result<Batch, PartyError> {
+        let space = self.model_space(next);
+        let spaces = (self.id.as_str(), space.as_str());
+        let (blob, trees) = store_job_state(&self.party.store, spaces, &self.manifest, model).await?;
+        let batch = self.discard(batch, &self.model_space(self.stored_model))?;
+        Ok(batch.and(trees).put_record(BULK, &space, blob.to_record()))
     }
 
     /// Reads the sum that follows a view. Only sums of vectors are stored: any other sum lives on in the model.
@@ -127,16 +147,13 @@ impl JobRun<'_> {
         };
         let (signed, model) = FinalModel::verify(&bytes, &self.manifest)?;
         let (step, head) = self.link_remaining(signed.result, model.hash()).await?;
-        if head != signed.result || !model.sealed_trees().starts_with(self.model.sealed_trees()) {
+        // A party that has all results has computed the hash of this model itself.
+        if head != signed.result || step.next.state() != model.hash() || !model.continues(&self.model) {
             let why = "the signed model does not continue the results that this party has checked";
             return Err(Rejection::new(Code::OutOfOrder, why).into());
         }
         let (model, next) = (Arc::new(model), step.next.next_round());
-        let space = self.model_space(next);
-        let spaces = (self.id.as_str(), space.as_str());
-        let (blob, mut batch) =
-            store_job_state(&self.party.store, spaces, &self.manifest, &model).await?;
-        batch = self.discard(batch, &self.model_space(self.stored_model))?;
+        let mut batch = self.store_model(Batch::new(), next, &model).await?;
         for round in self.stored_model..next {
             batch = self.discard(batch, &self.round_space(round))?;
             batch = self.discard(batch, &sum_space(&self.id, round))?;
@@ -144,7 +161,6 @@ impl JobRun<'_> {
                 batch = self.discard(batch, &self.share_space(round))?;
             }
         }
-        batch = batch.put_record(BULK, &space, blob.to_record());
         let step = step.with_rows(batch.put_record(SIGNED_MODEL, &self.id, Vec::new()));
         self.machine.apply(self.party.recorder(&self.id), step.urgent()).await?;
         (self.model, self.stored_model, self.has_signed_model) = (model, next, true);

@@ -98,14 +98,14 @@ impl JobFile {
     /// What is wrong with the text, with its line.
     pub fn read(text: &str) -> Result<Self, toml::de::Error> {
         let mut job: Self = toml::from_str(text).map_err(shorten_toml_error)?;
+        let table: toml::Table = toml::from_str(text).map_err(shorten_toml_error)?;
         if job.newer.positive.is_none() {
-            let table = toml::from_str(text).map_err(shorten_toml_error)?;
             job.newer.positive = text_within(&table, "positive");
         }
         // The reader of a job file chooses the order of growth. So a client of an earlier version, whose parties cannot grow
         // staggered trees, still creates jobs that they can run. Other schemes limit the length of a round more tightly.
         if let Some(boost) = &mut job.spec.boost
-            && boost.edition == 1
+            && table.get("boost").is_some_and(|keys| keys.get("edition").is_none())
             && job.spec.scheme == defaults::scheme()
         {
             boost.edition = BOOST_EDITION;

@@ -50,7 +50,7 @@ impl FinalModel {
     /// Reads the output of [`FinalModel::sign`]. The caller compares [`FinalModel::result`] with its chain of results.
     ///
     /// # Errors
-    /// A rejection if the aggregator of this job has not signed these bytes.
+    /// A rejection if the aggregator of this job has not signed these bytes, or if they hold no model of the job.
     pub fn verify(bytes: &[u8], manifest: &Manifest) -> Result<(Self, ModelState), Rejection> {
         let (signed, state) = decode_first::<Signed<Self>>(bytes)?;
         let record = *signed.verify(&manifest.aggregator)?;
@@ -60,6 +60,10 @@ impl FinalModel {
                 "the model does not match its signed hash",
             ));
         }
-        Ok((record, decode_own(state)?))
+        let state: ModelState = decode_own(state)?;
+        if !state.is_well_formed(&manifest.workload) {
+            return Err(Rejection::new(Code::Malformed, "the signed model is not a model of this job"));
+        }
+        Ok((record, state))
     }
 }

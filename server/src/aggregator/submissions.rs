@@ -129,9 +129,27 @@ pub(crate) async fn whole(
     }
     let blob = stream.read_leaves(info).await.map_err(stream_problem)?;
     let spool = begin(&aggregator, &at, &header, blob).await?;
-    stream.store(&spool).await.map_err(stream_problem)?;
+    let stored = stream.store(&spool).await;
+    erase_if_late(&aggregator, &at).await?;
+    stored.map_err(stream_problem)?;
     let reply = spool.complete().ok_or_else(incomplete)?;
     receive(aggregator, header, reply, at, Batch::new()).await
+}
+
+/// Erases a streamed upload whose attempt has ended meanwhile. The sweep after that attempt cannot know of later chunks.
+async fn erase_if_late(aggregator: &Aggregator, (job, label, party): &SubmissionPlace) -> Result<(), Problem> {
+    let live = async {
+        with_machine!(aggregator.of(job).await?, M => M::driver(aggregator).read(job, AggregatorMachine::live_labels).await)
+    };
+    let is_late = match live.await {
+        Ok(live) => !live.contains(label),
+        Err(error) => error.is_unknown_job(),
+    };
+    if is_late {
+        let space = upload_space(job, label, party);
+        aggregator.store().blobs().delete_namespace(&space).await?;
+    }
+    Ok(())
 }
 
 /// Rejects a body that is declared longer than any message and any submission to this job, before a byte of it is read.

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
-use axum::extract::{Path, Query, State};
+use axum::extract::{Extension, Path, Query, State};
 use futures_util::stream;
 use quorate_client::api::{
     Hex32, MAX_VIEW_RESULTS, PartyView, ViewQuery, WithSum, encoded_key_mark,
@@ -20,6 +20,7 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, encode};
 use super::frame::poll;
 use super::results::{self, records};
 use super::{SharedAggregator, result_space, sum_erasure};
+use crate::access::Principal;
 use crate::audit_log::redaction;
 use crate::http::blob::stream_response;
 use crate::http::problem::Answer;
@@ -65,6 +66,7 @@ impl ShownKeys {
 
 pub(crate) async fn view(
     State(aggregator): State<SharedAggregator>,
+    Extension(principal): Extension<Principal>,
     Path(job): Path<String>,
     Query(query): Query<ViewQuery>,
     Query(with): Query<WithSum>,
@@ -89,7 +91,7 @@ pub(crate) async fn view(
         ((view, key, has_finished), news)
     };
     let ((mut view, key, has_finished), news) = poll(&aggregator, &job, wait, look).await?;
-    if let Some(party) = query.holder.as_ref().filter(|_| has_finished) {
+    if let Some(party) = query.holder.as_ref().filter(|party| has_finished && principal.speaks_for(party).is_ok()) {
         sum_erasure::finish_party(&aggregator, &job, party).await;
     }
     if news {

@@ -96,7 +96,7 @@ impl Booster {
         boost: &Boost,
         data: &Dataset,
     ) -> Result<Vec<i64>, LearnError> {
-        if !self.places.is_empty() {
+        if !self.places.is_empty() || data.rows == 0 {
             let binned = BinnedRows::of(spec, boost, &core::mem::take(&mut self.places))?;
             self.scores = vec![boost.base; spec.outputs() * data.rows];
             self.keys = if spec.pair_bits == 0 { Vec::new() } else { keys(&binned, data) };

@@ -105,6 +105,22 @@ impl ModelState {
         }
     }
 
+    /// Returns whether a state from outside holds boosted trees of this workload, in which every row ends in a leaf.
+    #[must_use]
+    pub fn is_well_formed(&self, workload: &Workload) -> bool {
+        let (Workload::Boost(spec), Some(boost)) = (workload.whole(), self.boost()) else { return false };
+        // Before the first tree, the cuts are not final.
+        (boost.trees.is_empty() || boost.are_well_formed(spec, &boost.trees)) && *self == Self::of_trees(spec, boost.clone())
+    }
+
+    /// Returns whether these boosted trees have the bins, the initial score and the complete trees of an earlier state.
+    #[must_use]
+    pub fn continues(&self, earlier: &Self) -> bool {
+        let (Some(now), Some(then)) = (self.boost(), earlier.boost()) else { return false };
+        (then.trees.is_empty() || (now.cuts == then.cuts && now.base == then.base))
+            && self.sealed_trees().starts_with(earlier.sealed_trees())
+    }
+
     /// The state without the names of single trees, as model files have it; [`Self::of_trees`] finds them again.
     #[must_use]
     pub fn unnamed(self) -> Self {

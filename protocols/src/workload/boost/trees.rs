@@ -360,22 +360,27 @@ impl Boost {
         Self { round: spec.growing_rounds(), cuts, base, trees, ..Self::default() }
     }
 
-    /// Whether these trees are of this training's columns, and every row ends in a leaf of each.
+    /// Whether these trees are [well formed](Self::are_well_formed), and their values small enough to train on from.
     pub(super) fn has_sound(&self, spec: &BoostSpec, trees: &[BoostTree]) -> bool {
+        let is_sane = |node: &BoostNode| node.leaf.unsigned_abs() <= MOST_LEAF && node.hessian >= 0;
+        self.are_well_formed(spec, trees) && trees.iter().flat_map(|tree| &tree.nodes).all(is_sane)
+    }
+
+    /// Whether these trees are of this training's columns, and every row ends in a leaf of each.
+    pub(super) fn are_well_formed(&self, spec: &BoostSpec, trees: &[BoostTree]) -> bool {
         let columns: Vec<Option<u64>> = spec.features().collect();
         // As they grow: children side by side, in the order of their parents, and no deeper than the job allows.
         let is_tree = |tree: &BoostTree| {
             let (mut next, mut depths) = (1, vec![0]);
             for (place, node) in tree.nodes.iter().enumerate() {
                 let Some(depth) = depths.get(place).copied() else { return false };
-                let sane = node.leaf.unsigned_abs() <= MOST_LEAF && node.hessian >= 0;
-                let Some(split) = node.split else { if sane { continue } else { return false } };
+                let Some(split) = node.split else { continue };
                 let width = columns.get(split.column as usize).map(|levels| match levels {
                     Some(levels) => *levels,
                     None => u64::from(spec.bins) + 1,
                 });
                 let known = width.is_some_and(|width| u64::from(split.value) < width);
-                if !sane || !known || split.first != next || depth >= spec.depth {
+                if !known || split.first != next || depth >= spec.depth {
                     return false;
                 }
                 depths.extend([depth + 1; 2]);

@@ -189,6 +189,9 @@ impl<'a> OpenedJob<'a> {
             let (moments, last) = (other(0).await?, other(workload.model_round(round)).await?);
             model_after(workload, &manifest.code, &manifest.hash(), round, &moments, &last)?
         };
+        if let Some((_, signed)) = self.signed.as_ref().filter(|_| round == self.last()) {
+            ensure!(*signed == state, "the aggregator has signed a model that does not follow from the opened sums; do not use it");
+        }
         Ok((self.describe(round, state).await, sum))
     }
 
