@@ -132,6 +132,7 @@ pub enum PayloadKind {
 
 /// The word of a gradient and a second derivative, or of sums of them: the first in its upper half, and the second, at least
 /// 0, in its lower one.
+#[inline]
 #[must_use]
 pub const fn pair([first, second]: [i64; 2]) -> i64 {
     (first << 32).wrapping_add(second)

@@ -10,7 +10,8 @@ use super::super::LearnError;
 use super::super::data::{Dataset, real_value};
 use super::super::held_out::Bins;
 use super::super::model::ROW_LOSS;
-use super::growing::{GrowingTree, HistogramCounter, TrainingRows};
+use super::growing::GrowingTree;
+use super::histogram::TrainingRows;
 use super::slopes::{compute_slopes, draw, is_seen, keys};
 use super::{BinnedRows, SCORE_UNIT, leanings, missing_place, places, rows_of, trees};
 
@@ -100,7 +101,7 @@ impl Booster {
             let binned = BinnedRows::of(spec, boost, &core::mem::take(&mut self.places))?;
             self.scores = vec![boost.base; spec.outputs() * data.rows];
             self.keys = if spec.pair_bits == 0 { Vec::new() } else { keys(&binned, data) };
-            self.table = TrainingRows::new(binned);
+            self.table = TrainingRows::new(spec, binned);
         }
         let words = usize::try_from(spec.count_histogram_words(boost.round));
         let mut body = vec![0; words.map_err(|_| LearnError::State)?];
@@ -122,10 +123,10 @@ impl Booster {
 
     /// Adds complete trees to the scores of the validation rows, or to those of the training rows.
     fn add_trees(&mut self, spec: &BoostSpec, trees: &[BoostTree], is_held_out: bool) {
-        let binned = &self.table.binned;
-        let rows = binned.rows().zip(self.scores.chunks_exact_mut(spec.outputs()));
-        for ((row, scores), _) in rows.zip(&self.held_out).filter(|(_, own)| **own == is_held_out) {
-            binned.add(trees, row, scores);
+        let mut values = Vec::new();
+        let rows = (0..).zip(self.scores.chunks_exact_mut(spec.outputs())).zip(&self.held_out);
+        for ((row, scores), _) in rows.filter(|(_, own)| **own == is_held_out) {
+            self.table.add_trees(trees, self.table.read_row(row, &mut values), scores);
         }
     }
 
@@ -186,13 +187,12 @@ impl Booster {
         }
         let all = compute_slopes(spec, iteration, data, (&reached, &self.keys));
         drop(reached);
-        let is_sampled: Vec<bool> = self
-            .table
-            .binned
-            .rows()
-            .zip(data.weighted_labels())
-            .map(|(row, (label, _))| is_seen(spec, iteration, row, label))
-            .collect();
+        let (mut is_sampled, mut values) = (vec![true; data.rows], Vec::new());
+        if spec.row_share < 1.0 {
+            for ((row, is_sampled), (label, _)) in (0..).zip(&mut is_sampled).zip(data.weighted_labels()) {
+                *is_sampled = is_seen(spec, iteration, self.table.read_row(row, &mut values), label);
+            }
+        }
         for mut slopes in all {
             let (mut counted, mut skipped) = (vec![0; data.rows], vec![0; data.rows]);
             let (mut counted_end, mut skipped_end) = (0, 0);
@@ -235,11 +235,10 @@ impl Booster {
             }
             let iteration =
                 u32::try_from(number / spec.outputs()).map_err(|_| LearnError::State)?;
-            let counter =
-                HistogramCounter::new(spec, &HistogramLayout::new(spec, &boost.cuts, iteration));
+            let layout = HistogramLayout::new(spec, &boost.cuts, iteration);
             for rows in rows {
-                let histogram = body.split_off_mut(..counter.cells).ok_or(LearnError::State)?;
-                counter.count((own, &self.table), rows, &mut self.spare_cells, histogram);
+                let histogram = body.split_off_mut(..layout.cells).ok_or(LearnError::State)?;
+                self.table.count((own, &layout), rows, &mut self.spare_cells, histogram);
             }
         }
         Ok(())

@@ -1,51 +1,10 @@
-//! Implements a party's view of a growing tree: the node of each row, and the histogram of a node.
+//! Implements a party's view of a growing tree: the slopes of each row, and the node that it has reached.
 
-use quorate_protocols::model::{BoostSplit, BoostTree};
+use quorate_protocols::model::BoostTree;
 use quorate_protocols::payload::pair;
-use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout};
 
-use super::BinnedRows;
+use super::histogram::{TrainingRows, add};
 use super::slopes::RowSlopes;
-
-/// Rows whose values are fetched together.
-const AT_A_TIME: usize = 64;
-/// Cells that are counted together. They fit the first cache of a processor, so wide tables are counted group by group.
-const GROUP_CELLS: usize = 3072;
-/// As many cells as a `u16` can name, so that counting needs no bounds check.
-const SCRATCH_CELLS: usize = 1 << 16;
-
-/// A party's rows in their bins, stored twice: histograms read whole rows, and splits read one column.
-#[derive(Default)]
-pub(super) struct TrainingRows {
-    pub(super) binned: BinnedRows,
-    by_column: Vec<u16>,
-    rows: usize,
-}
-
-impl TrainingRows {
-    pub(super) fn new(binned: BinnedRows) -> Self {
-        let rows = binned.rows().count();
-        let mut by_column = vec![0; binned.values.len()];
-        for (row, values) in binned.rows().enumerate() {
-            let places = by_column[row..].iter_mut().step_by(rows);
-            places.zip(values).for_each(|(place, value)| *place = *value);
-        }
-        Self { binned, by_column, rows }
-    }
-
-    fn column(&self, column: usize) -> &[u16] {
-        &self.by_column[column * self.rows..][..self.rows]
-    }
-
-    /// Returns the first value that goes right, and the number of values that do.
-    fn right_values(&self, split: &BoostSplit) -> (u32, u32) {
-        let count = match self.binned.bins[split.column as usize] {
-            Some(bins) => (bins + u32::from(!split.missing_left)).saturating_sub(split.value),
-            None => 1,
-        };
-        (split.value, count)
-    }
-}
 
 /// Rows in the order of their nodes, so that the rows of one node lie together.
 struct NodeRowOrder {
@@ -158,7 +117,8 @@ impl GrowingTree {
     }
 
     /// Returns the words of a row's slopes.
-    fn words<const W: usize>(&self, row: u32) -> [i64; W] {
+    #[inline]
+    pub(super) fn words<const W: usize>(&self, row: u32) -> [i64; W] {
         let slopes = self.slopes[row as usize].map(i64::from);
         core::array::from_fn(|word| if W == 1 { pair(slopes) } else { slopes[word] })
     }
@@ -168,123 +128,5 @@ impl GrowingTree {
         let mut sum = [0; W];
         rows.iter().for_each(|row| add(&mut sum, self.words(*row)));
         sum
-    }
-}
-
-#[inline(always)]
-fn add<const W: usize>(sum: &mut [i64; W], words: [i64; W]) {
-    sum.iter_mut().zip(words).for_each(|(sum, word)| *sum = sum.wrapping_add(word));
-}
-
-/// Columns that are counted together.
-struct ColumnGroup {
-    columns: Vec<ColumnCells>,
-    /// Position of each column's first cell in the scratch histogram, which has a cell for every value of the column.
-    starts: Vec<u16>,
-    /// Position of each column in a row.
-    places: Vec<usize>,
-    cells: usize,
-}
-
-/// Counts the histograms of one tree.
-pub(super) struct HistogramCounter {
-    groups: Vec<ColumnGroup>,
-    /// The value of a missing number.
-    missing: usize,
-    /// Number of cells of a histogram.
-    pub(super) cells: usize,
-}
-
-impl HistogramCounter {
-    pub(super) fn new(spec: &BoostSpec, layout: &HistogramLayout) -> Self {
-        let (mut groups, missing) = (Vec::<ColumnGroup>::new(), spec.bins as usize);
-        for column in &layout.columns {
-            let width = if column.bins.is_some() { missing + 1 } else { column.width };
-            if groups.last().is_none_or(|group| group.cells + width > GROUP_CELLS) {
-                groups.push(ColumnGroup {
-                    columns: Vec::new(),
-                    starts: Vec::new(),
-                    places: Vec::new(),
-                    cells: 0,
-                });
-            }
-            if let Some(group) = groups.last_mut() {
-                group.columns.push(*column);
-                group.starts.push(u16::try_from(group.cells).unwrap_or(u16::MAX));
-                group.places.push(column.column);
-                group.cells = (group.cells + width).min(SCRATCH_CELLS);
-            }
-        }
-        Self { groups, missing, cells: layout.cells }
-    }
-
-    /// Writes the histogram of some rows to `histogram`. `scratch` holds only zeros before and after the call.
-    pub(super) fn count<const W: usize>(
-        &self,
-        (tree, table): (&GrowingTree, &TrainingRows),
-        rows: &[u32],
-        scratch: &mut Vec<i64>,
-        histogram: &mut [[i64; W]],
-    ) {
-        if scratch.len() != W * SCRATCH_CELLS {
-            *scratch = vec![0; W * SCRATCH_CELLS];
-        }
-        let Some(scratch) = scratch.as_chunks_mut::<W>().0.first_chunk_mut() else { return };
-        for group in &self.groups {
-            group.count(tree, &table.binned, rows, scratch);
-            for (column, start) in group.columns.iter().zip(&group.starts) {
-                let (from, to) = (
-                    &scratch[usize::from(*start)..],
-                    &mut histogram[column.start..][..column.width],
-                );
-                let values = column.bins.unwrap_or(column.width).min(from.len());
-                to[..values].copy_from_slice(&from[..values]);
-                if column.bins.is_some() {
-                    to[column.width - 1] = from[self.missing];
-                }
-            }
-            scratch[..group.cells].fill([0; W]);
-        }
-    }
-}
-
-impl ColumnGroup {
-    fn count<const W: usize>(
-        &self,
-        tree: &GrowingTree,
-        binned: &BinnedRows,
-        rows: &[u32],
-        sums: &mut [[i64; W]; SCRATCH_CELLS],
-    ) {
-        let (Some(&first), Some(&last)) = (self.places.first(), self.places.last()) else { return };
-        let has_gaps = last - first >= self.places.len();
-        let mut slopes = [[0; W]; AT_A_TIME];
-        for rows in rows.chunks(AT_A_TIME) {
-            // The values of many rows arrive from memory in hardly more time than those of one row.
-            let mut touched = 0;
-            for (row, slopes) in rows.iter().zip(&mut slopes) {
-                let values = binned.row(*row);
-                touched ^= values[first] ^ values[last];
-                *slopes = tree.words(*row);
-            }
-            core::hint::black_box(touched);
-            for (row, slopes) in rows.iter().zip(slopes) {
-                let values = binned.row(*row);
-                let mut count = |start: &u16, value: u16| {
-                    add(&mut sums[usize::from(start.wrapping_add(value))], slopes)
-                };
-                if has_gaps {
-                    self.starts
-                        .iter()
-                        .zip(&self.places)
-                        .for_each(|(start, place)| count(start, values[*place]));
-                } else {
-                    self.starts
-                        .iter()
-                        .zip(&values[first..=last])
-                        .for_each(|(start, value)| count(start, *value));
-                }
-            }
-        }
     }
 }

@@ -3,6 +3,7 @@
 mod booster;
 mod foreign;
 mod growing;
+mod histogram;
 mod learner;
 mod portable;
 mod shapley;
@@ -136,6 +137,7 @@ impl BinnedRows {
         Ok(Self { columns: bins.len(), values, bins })
     }
 
+    #[inline]
     fn row(&self, row: u32) -> &[u16] {
         &self.values[row as usize * self.columns..][..self.columns]
     }
