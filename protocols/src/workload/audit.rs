@@ -28,8 +28,9 @@ packed models, so you do not write it by hand. `[privacy]` is rejected. To creat
 quorate job create --audit model.json --parties 3
 ```
 
-This command creates an audit that tries all thresholds, and stores it in the key `next`. A job with the table `[audit]`
-tries nine thresholds on a third of the unused rows, so it finds less.
+This command creates an audit that tries all thresholds, and stores it in the key `next`. That audit trains no models at
+the parties. A job with the table `[audit]` tries nine thresholds on a third of the unused rows. Each party derives these
+thresholds from its own table, so **the result can reveal figures of a single party**. Prefer the command.
 ",
 };
 
@@ -166,7 +167,8 @@ impl Summed for AuditSpec {
 
     fn tells(&self) -> String {
         "how many training rows and other rows the parties use for the audit; how many rows of each kind an \
-         attack on the models classifies as training rows"
+         attack on the models classifies as training rows. Each party sets its own thresholds, so models that the job's \
+         creator has crafted can reveal figures of a single party"
             .to_owned()
     }
 
@@ -177,8 +179,12 @@ impl Summed for AuditSpec {
 
 /// An audit whose sum holds the attacks' scores as histograms, so that every threshold can be tried afterwards.
 ///
-/// For each model and each of the [attacks](ATTACKS), the sum holds [`FullAuditSpec::BINS`] counts of training rows, and then
-/// as many counts of other rows. All parties use the same bins, so the bins reveal nothing about one party's table.
+/// For each model and each of the [`FullAuditSpec::ATTACKS`], the sum holds [`FullAuditSpec::BINS`] counts of training rows,
+/// and then as many counts of other rows.
+///
+/// # Security
+/// The job's creator chooses the models and `member`. Every row must therefore count, and its bin must depend only on the row
+/// and the models. A score, threshold or sample that a party derives from its table would split the sum by party.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FullAuditSpec {
@@ -190,26 +196,13 @@ impl FullAuditSpec {
     /// Number of bins of one histogram.
     pub const BINS: usize = 256;
 
+    /// The attacks whose score is the same function of a row at every party.
+    pub const ATTACKS: [&'static str; 2] = [ATTACKS[0], ATTACKS[1]];
+
     /// Returns the number of values of the sum.
     #[must_use]
     pub const fn cells(&self) -> u64 {
-        (self.workload.training.0.models.len() * ATTACKS.len() * 2 * Self::BINS) as u64
-    }
-
-    /// Returns how many training rows every party attacks for each other row.
-    ///
-    /// The ratio must be the same at all parties. Otherwise differences between their tables would look like a leak.
-    #[must_use]
-    pub fn members_per_other(&self) -> u16 {
-        let permille = match &self.workload.training.0.workload {
-            Workload::Evaluated(spec) => spec.held_out_permille,
-            Workload::Boost(spec) => spec.held_out_permille,
-            _ => 0,
-        };
-        // The bound for a claimed delta assumes equal numbers.
-        let is_known = self.workload.member.is_none() && self.workload.training.0.claimed.is_none();
-        let ratio = 1000u16.saturating_sub(permille).checked_div(permille);
-        ratio.filter(|_| is_known).unwrap_or(1).max(1)
+        (self.workload.training.0.models.len() * Self::ATTACKS.len() * 2 * Self::BINS) as u64
     }
 
     pub(super) const fn facts(&self) -> Facts<'_> {
@@ -233,14 +226,13 @@ impl Summed for FullAuditSpec {
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
         Some(
-            "an audit requires exact counts, because one row moves the scores of other rows; remove [privacy]",
+            "an audit requires exact counts, because its bounds on epsilon do not allow for noise; remove [privacy]",
         )
     }
 
     fn tells(&self) -> String {
-        "how many training rows and other rows the parties use for the audit; for each kind of row, histograms of how \
-         well the models fit the rows, alone and compared with earlier models and with models that each party trains. A \
-         bin can hold a single row, but does not name the row or its party"
+        "counts of training rows and of other rows by how well each model fits the row, alone and compared with earlier \
+         models. As in an evaluation, a count can describe a single row"
             .to_owned()
     }
 

@@ -47,10 +47,10 @@ fn a_bank_audits_a_model_and_repairs_its_table() {
 
     let job = run_job(&world, "--audit model.json");
     let audit = &json(&format!("job result {job} --json"))["audit"];
-    // Each bank attacks 198 of its 200 validation rows, and four training rows for each.
-    assert_eq!(audit["rows"], 594);
-    assert_eq!(audit["rates"][0]["training_rows"], 2376);
-    assert!(world.run(&format!("job result {job}")).contains("of 594 other rows"));
+    // Each bank attacks its 200 validation rows and its 800 training rows.
+    assert_eq!(audit["rows"], 600);
+    assert_eq!(audit["rates"][0]["training_rows"], 2400);
+    assert!(world.run(&format!("job result {job}")).contains("of 600 other rows"));
 
     assert!(world.fail("party exposed-rows model.json 1.csv").contains("--name"));
     let found =

@@ -1,13 +1,17 @@
 //! Implements the list of a party's own rows that a model exposes. The party computes it alone, and no sum contains it.
 
+use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::workload::{AuditSpec, AuditedTraining, Workload};
+use rand_chacha::ChaCha20Rng;
+use rand_core::SeedableRng as _;
 use serde::Serialize;
 
 use super::super::LearnError;
 use super::super::data::{Dataset, Table};
 use super::super::learner::HeldOutParts;
 use super::super::model_file::ModelFile;
-use super::full::{compare_fits, draw_order, score_fits, seed_draws};
+use super::super::train::shuffle;
+use super::full::{compare_fits, score_fits};
 use super::{apart, is_marked, plan, train_references};
 
 /// The settings of [`find_exposed_rows`].
@@ -69,8 +73,9 @@ pub fn find_exposed_rows(
     let counted: Vec<usize> = (0..all.rows).filter(|row| all.is_counted(*row)).collect();
     let data = all.select(&counted);
     let HeldOutParts { seen, held_out, own } = apart(&spec, &data, party)?;
-    let mut rng = seed_draws(party);
-    let order = draw_order(held_out.rows, &mut rng);
+    let mut rng = ChaCha20Rng::from_seed(hash_parts("quorate/audit/2", &[party.as_bytes()]).0);
+    let mut order: Vec<usize> = (0..held_out.rows).collect();
+    shuffle(&mut order, &mut rng);
     let (trained, compared) = order.split_at(order.len() / 3);
     if seen.rows == 0 || (compared.len() + 1) as f64 * rate < 1.0 {
         return Err(LearnError::Data(format!(
@@ -87,8 +92,7 @@ pub fn find_exposed_rows(
     let score = |rows: &Dataset| -> Result<Vec<f64>, LearnError> {
         let others = references.iter().map(|reference| score_fits(&own, code, reference, rows));
         let others: Vec<Vec<f64>> = others.collect::<Result<_, _>>()?;
-        let lead =
-            |(row, fit): (usize, f64)| compare_fits(fit, &others, row).map_or(fit, |own| own[1]);
+        let lead = |(row, fit): (usize, f64)| compare_fits(fit, &others, row).unwrap_or(fit);
         Ok(score_fits(workload, code, state, rows)?.into_iter().enumerate().map(lead).collect())
     };
     let mut others = score(&held_out.select(compared))?;

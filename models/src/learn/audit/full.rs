@@ -1,24 +1,20 @@
 //! Implements a party's part in an audit with all thresholds: histograms of the attacks' scores.
 //!
-//! A higher score speaks for a training row. No score depends on whether an attacked row was in the training, except through
-//! the audited models. The bounds of [`AuditReport`] rely on this.
+//! A higher score speaks for a training row. A score depends only on the row and the audited models. The bounds of
+//! [`AuditReport`] rely on this, and so does the secrecy of each party's counts.
 
 use quorate_crypto::fixed::FixedPoint;
-use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::OpenedSum;
-use quorate_protocols::workload::{ATTACKS, AuditedTraining, FullAuditSpec, Workload};
-use rand_chacha::ChaCha20Rng;
-use rand_core::SeedableRng as _;
+use quorate_protocols::workload::{AuditedTraining, FullAuditSpec, Workload};
 use serde_json::{Value, json};
 
 use super::super::LearnError;
 use super::super::data::Dataset;
 use super::super::learner::{HeldOutParts, Learner, NewLearner, RoundInput};
 use super::super::model_file::ModelFile;
-use super::super::train::shuffle;
 use super::report::AuditReport;
-use super::{apart, losses, train_references};
+use super::{apart, losses};
 
 const BINS: usize = FullAuditSpec::BINS;
 
@@ -48,21 +44,6 @@ impl Learner for FullAuditLearner {
     }
 }
 
-/// Returns the generator that chooses a party's rows.
-///
-/// # Security
-/// The job does not enter the seed. Otherwise the difference between two audits could show the few rows that only one attacks.
-pub(super) fn seed_draws(party: &str) -> ChaCha20Rng {
-    ChaCha20Rng::from_seed(hash_parts("quorate/audit/2", &[party.as_bytes()]).0)
-}
-
-/// Returns the numbers below `count` in a random order.
-pub(super) fn draw_order(count: usize, rng: &mut ChaCha20Rng) -> Vec<usize> {
-    let mut order: Vec<usize> = (0..count).collect();
-    shuffle(&mut order, rng);
-    order
-}
-
 /// Returns what a party adds to the sum, as [`FullAuditSpec`] lays it out.
 pub(super) fn count_scores(
     spec: &FullAuditSpec,
@@ -74,30 +55,16 @@ pub(super) fn count_scores(
     if data.rows == 0 {
         return Ok(sum);
     }
-    let HeldOutParts { seen, held_out, own } = apart(&spec.workload, data, party)?;
-    let mut rng = seed_draws(party);
-    let (members, others) = (draw_order(seen.rows, &mut rng), draw_order(held_out.rows, &mut rng));
-    // Attacks with reference models spare a third of the rows, on which these models are trained. Whole thirds keep the
-    // totals of all histograms in fixed ratios, so that they reveal no party's number of rows.
-    let ratio = usize::from(spec.members_per_other());
-    let third = others.len().min(members.len() / ratio) / 3;
-    let references = train_references((&own, code), &held_out, &others[2 * third..], &mut rng);
-    let sides = [seen.select(&members[..3 * third * ratio]), held_out.select(&others[..3 * third])];
-    for (side, rows) in sides.iter().enumerate() {
-        let of_references = references.iter().map(|state| score_fits(&own, code, state, rows));
-        let of_references: Vec<Vec<f64>> = of_references.collect::<Result<_, _>>()?;
-        let of_models = models.iter().map(|(_, state)| score_fits(workload, code, state, rows));
-        let of_models: Vec<Vec<f64>> = of_models.collect::<Result<_, _>>()?;
-        for (model, cells) in sum.chunks_exact_mut(ATTACKS.len() * 2 * BINS).enumerate() {
-            for (row, fit) in of_models[model].iter().enumerate() {
-                let early = compare_fits(*fit, &of_models[..model], row);
-                // A party that could not train references uses the fit alone, because missing counts would reveal its rows.
-                let reference = (row < rows.rows / 3 * 2)
-                    .then(|| compare_fits(*fit, &of_references, row).unwrap_or([*fit; 3]));
-                for (attack, score) in join_scores(*fit, early, reference).into_iter().enumerate() {
-                    if let Some(score) = score {
-                        cells[(2 * attack + side) * BINS + find_bin(score)] += 1;
-                    }
+    let HeldOutParts { seen, held_out, .. } = apart(&spec.workload, data, party)?;
+    for (side, rows) in [seen, held_out].iter().enumerate() {
+        let fits = models.iter().map(|(_, state)| score_fits(workload, code, state, rows));
+        let fits: Vec<Vec<f64>> = fits.collect::<Result<_, _>>()?;
+        let of_models = sum.chunks_exact_mut(FullAuditSpec::ATTACKS.len() * 2 * BINS);
+        for (model, cells) in of_models.enumerate() {
+            for (row, fit) in fits[model].iter().enumerate() {
+                cells[side * BINS + find_bin(*fit)] += 1;
+                if let Some(lead) = compare_fits(*fit, &fits[..model], row) {
+                    cells[(2 + side) * BINS + find_bin(lead)] += 1;
                 }
             }
         }
@@ -119,25 +86,11 @@ pub(super) fn score_fits(
     Ok(losses(workload, code, state, rows)?.into_iter().map(fit).collect())
 }
 
-/// Returns the lead of a row's `fit` over its fits by other models: the lead that any of them shows, that most of them show,
-/// and that all of them show. Returns `None` if there is no other model.
-pub(super) fn compare_fits(fit: f64, others: &[Vec<f64>], row: usize) -> Option<[f64; 3]> {
+/// Returns the median lead of a row's `fit` over its fits by other models, or `None` if there is no other model.
+pub(super) fn compare_fits(fit: f64, others: &[Vec<f64>], row: usize) -> Option<f64> {
     let mut leads: Vec<f64> = others.iter().map(|fits| fit - fits[row]).collect();
     leads.sort_by(|a, b| b.total_cmp(a));
-    Some([*leads.first()?, leads[leads.len() / 2], *leads.last()?])
-}
-
-/// Returns a row's score in each of the [`ATTACKS`] that covers the row. A joined attack flags a row if one of its parts does.
-fn join_scores(
-    fit: f64,
-    early: Option<[f64; 3]>,
-    reference: Option<[f64; 3]>,
-) -> [Option<f64>; ATTACKS.len()] {
-    let joined = |rule: usize| {
-        reference.map(|own| early.map_or(own[rule], |early| own[rule].max(early[rule])))
-    };
-    let most = |leads: Option<[f64; 3]>| leads.map(|leads| leads[1]);
-    [Some(fit), most(early), most(reference), joined(0), joined(1), joined(2)]
+    leads.get(leads.len() / 2).copied()
 }
 
 /// Returns the bin of a score. Bins are 0.004 wide near 0 and 6 % wide far from it, and they cover the scores from -93 to 93.

@@ -5,6 +5,9 @@
 //! were in no training. Two instances of one attack find other rows, so their answers are joined as in "Membership Inference
 //! Attacks as Privacy Tools: Reliability, Disparity and Ensemble" (arXiv 2506.13972), section 5: instances first, by any, most
 //! or all of them, then attacks, by any.
+//!
+//! A party's own models and thresholds mark its share of a sum. [`wanted_in_full`] therefore uses only the audited models, and
+//! [`find_exposed_rows`] keeps the attack with reference models local.
 
 mod bound;
 mod exposed;
@@ -74,7 +77,7 @@ pub fn wanted(files: &[ModelFile], member: Option<&str>) -> Result<Workload, Lea
     plan(files, member).map(Workload::Audit)
 }
 
-/// Returns an audit like [`wanted`] that attacks all unused rows and tries all thresholds.
+/// Returns an audit like [`wanted`] that attacks all rows, tries all thresholds and trains no reference models.
 ///
 /// # Errors
 /// As [`wanted`].

@@ -9,7 +9,7 @@ use super::bound::{self, Guesses};
 
 /// Chance that any bound of an audit is above the truth.
 const DOUBT: f64 = 0.05;
-/// Share of [`DOUBT`] that the loss of the last model gets. The other attacks share the rest equally.
+/// Share of [`DOUBT`] that the loss of the last model gets if there are several models. The other attacks share the rest.
 const LOSS_SHARE: f64 = 0.75;
 /// Minimum number of guesses of a test. Fewer guesses cannot show a leak at this confidence.
 const LEAST_GUESSES: u64 = 8;
@@ -17,10 +17,10 @@ const LEAST_GUESSES: u64 = 8;
 /// What attacks on the models of a training found. It is no proof that others would find no more.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PrivacyAudit {
-    /// Number of attacked rows that were not in the training. At least as many training rows were attacked.
+    /// Number of attacked rows that were not in the training.
     pub rows: u64,
     /// Whoever trains with a smaller epsilon would hardly ever (once in 20 audits) have been found out so well; 0 where nothing
-    /// was found. It holds if it was drawn by lot which rows were in the training.
+    /// was found. It holds if it was drawn by lot which rows were in the training, with the same chance at all parties.
     pub epsilon: f64,
     /// The epsilon that the training claims.
     pub claimed: Option<f64>,
@@ -133,7 +133,8 @@ impl AttackCurve {
             (place, Guesses { right: attacked[1] - others, wrong: attacked[0] - members }, -prior)
         });
         tests.extend(thin(below));
-        let lost = 2.0 * delta * (attacked[0] as f64 + attacked[1] as f64);
+        // The theorem assumes equal numbers. Counting both kinds as the larger one errs towards a lower bound.
+        let lost = 4.0 * delta * attacked[0].max(attacked[1]) as f64;
         for (place, guesses, prior) in &tests {
             let epsilon = guesses.epsilon(*prior, lost, doubt / tests.len() as f64);
             thresholds[*place].1 = epsilon.max(thresholds[*place].1);
@@ -211,33 +212,39 @@ impl AuditReport {
         let curves = tests.as_chunks::<2>().0.chunks_exact(FALSE_ALARMS.len()).map(|counts| {
             AttackCurve { attacked: [*rows; 2], thresholds: counts.iter().map(test).collect() }
         });
-        Ok(Self::new(spec, &curves.collect::<Vec<_>>()))
+        Ok(Self::new(spec, &ATTACKS, &curves.collect::<Vec<_>>()))
     }
 
     /// Reads the sum of a [`FullAuditSpec`].
     pub(super) fn of_histograms(spec: &FullAuditSpec, sum: &[i64]) -> Result<Self, LearnError> {
         let counts = read_counts(sum, spec.cells())?;
+        let names = FullAuditSpec::ATTACKS;
         let attacks = counts.len() / (2 * FullAuditSpec::BINS);
+        // The first model has no earlier model, so one attack is empty.
+        let further = attacks.saturating_sub(2);
         let curve = |(place, counts): (usize, &[u64])| {
-            let is_last_loss = place + ATTACKS.len() == attacks;
-            let share =
-                if is_last_loss { LOSS_SHARE } else { (1.0 - LOSS_SHARE) / (attacks - 1) as f64 };
+            let share = if further == 0 {
+                1.0
+            } else if place + names.len() == attacks {
+                LOSS_SHARE
+            } else {
+                (1.0 - LOSS_SHARE) / further as f64
+            };
             let (members, others) = counts.split_at(FullAuditSpec::BINS);
             let delta = claimed_delta(&spec.workload);
             AttackCurve::of_histograms(members, others, delta, share * DOUBT)
         };
         let curves: Vec<AttackCurve> =
             counts.chunks_exact(2 * FullAuditSpec::BINS).enumerate().map(curve).collect();
-        Ok(Self::new(&spec.workload, &curves))
+        Ok(Self::new(&spec.workload, &names, &curves))
     }
 
-    /// Summarises one curve for each model and each of the [`ATTACKS`].
-    fn new(spec: &AuditSpec, curves: &[AttackCurve]) -> Self {
+    /// Summarises one curve for each model and each attack in `names`.
+    fn new(spec: &AuditSpec, names: &[&'static str], curves: &[AttackCurve]) -> Self {
         let (mut models, mut rates) = (Vec::new(), Vec::new());
-        for ((round, _), curves) in spec.training.0.models.iter().zip(curves.chunks(ATTACKS.len()))
-        {
+        for ((round, _), curves) in spec.training.0.models.iter().zip(curves.chunks(names.len())) {
             let mut attacks = Vec::new();
-            for (attack, curve) in ATTACKS.into_iter().zip(curves) {
+            for (attack, curve) in names.iter().copied().zip(curves) {
                 let best = curve.find_best(*round, attack);
                 let epsilon = best.as_ref().map_or(0.0, |best| best.epsilon);
                 let points = curve.thresholds.iter().map(|(own, _)| curve.shares(*own)).collect();

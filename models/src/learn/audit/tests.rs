@@ -1,6 +1,8 @@
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{DEFAULT_CODE, LocalSpec, ModelSpec, Schema, TrainSpec};
+use quorate_protocols::workload::{
+    DEFAULT_CODE, EvaluateSpec, EvaluatedSpec, LocalSpec, ModelSpec, Schema, TrainSpec,
+};
 use rand_core::Rng as _;
 
 use super::super::sweep::{Draws, NoiseRegime, Setting};
@@ -146,10 +148,10 @@ fn a_network_that_knows_its_rows_by_heart_is_found_out() {
 
     // All thresholds on all rows prove more, and the rates explain each bound.
     let full = audited_in_full(&[(ROWS / 2, ROWS / 2); 3], audit_spec(&workload, &some, None));
-    assert_eq!((full.audit.rows, full.rates.len()), (594, 3 * ATTACKS.len() - 1));
+    assert_eq!((full.audit.rows, full.rates.len()), (600, 5));
     assert!(full.audit.epsilon > found.epsilon, "{} {}", full.audit.epsilon, found.epsilon);
     for rates in full.rates.iter().filter(|rates| rates.epsilon > 0.0) {
-        let rows = if matches!(rates.attack, "loss" | "early model") { 594 } else { 396 };
+        let rows = 600;
         assert_eq!((rates.training_rows, rates.other_rows), (rows, rows));
         let (members, others) = (rates.flagged_training_rows, rates.flagged_other_rows);
         let above = members as f64 / others as f64;
@@ -188,7 +190,74 @@ fn banks_that_hold_out_other_shares_raise_no_alarm() {
     assert_eq!((found.audit.rows, found.audit.alarm), (3 + 4000, false), "{found:#?}");
     let spec = audit_spec(&workload, &[(1, &untrained)], Some((0.1, 1e-6)));
     let full = audited_in_full(&[(1000, 10), (1000, 3000)], spec);
-    assert_eq!((full.audit.rows, full.audit.alarm), (9 + 999, false), "{:#?}", full.rates);
+    assert_eq!((full.audit.rows, full.audit.alarm), (10 + 3000, false), "{:#?}", full.rates);
+}
+
+/// Returns the sum of an audit in which `holder` chooses one of three parties for each row.
+fn sum_world(spec: &FullAuditSpec, pool: &Dataset, holder: &dyn Fn(usize) -> usize) -> Vec<i64> {
+    let mut sum = vec![0; usize::try_from(spec.cells()).unwrap()];
+    for party in 0..3 {
+        let own: Vec<usize> = (0..pool.rows).rev().filter(|row| holder(*row) == party).collect();
+        let own = full::count_scores(spec, &pool.select(&own), &party.to_string()).unwrap();
+        sum.iter_mut().zip(&own).for_each(|(sum, count)| *sum += count);
+    }
+    sum
+}
+
+/// The creator chooses a model of zeros and a huge penalty, with which a party's own models would show its share of positives.
+#[test]
+fn the_sum_does_not_show_which_party_holds_a_row() {
+    let mut pool = rows(7, 900, 4);
+    let train = TrainSpec::default_for(schema(4), ModelSpec::Logistic { l2: 1e6 });
+    let train = TrainSpec { rounds: 2, ..train };
+    let mild = TrainSpec { model: ModelSpec::LOGISTIC, ..train.clone() };
+    let trained = alone(&Workload::Train(mild), &DEFAULT_CODE, &pool).unwrap();
+    let zeros = ModelState { params: vec![0; trained.params.len()], ..trained.clone() };
+    let workload = audit_spec(&Workload::Train(train.clone()), &[(1, &zeros), (2, &trained)], None);
+    let marked = FullAuditSpec { workload };
+    let labels = pool.labels.clone();
+    // Equal shares, parties with one class, parties with one kind of row, and a party with a single row.
+    let worlds: [&dyn Fn(usize) -> usize; 4] = [
+        &|row| row % 3,
+        &|row| if row < 100 { 2 } else { labels[row] as usize },
+        &|row| usize::from(row < 700),
+        &|row| usize::from(row > 0) + usize::from(row > 30),
+    ];
+
+    // A training draws its validation rows at each party, so only the two kinds of row together are the same in all worlds.
+    let evaluated = Workload::Evaluated(EvaluatedSpec { train, held_out_permille: 200 });
+    let training = AuditedTraining { workload: evaluated, ..(*marked.workload.training.0).clone() };
+    let training = Packed(Box::new(training));
+    let workload = AuditSpec { schema: schema(4), training, member: None, max_rows: 1 << 20 };
+    let drawn = FullAuditSpec { workload };
+    let join_sides = |sum: &[i64]| -> Vec<i64> {
+        let bins = FullAuditSpec::BINS;
+        let attacks = sum.chunks_exact(2 * bins);
+        attacks.flat_map(|own| (0..bins).map(move |bin| own[bin] + own[bins + bin])).collect()
+    };
+    let joined = worlds.map(|holder| join_sides(&sum_world(&drawn, &pool, holder)));
+
+    pool.levels = (0..pool.rows).map(|row| u32::from(row >= 700)).collect();
+    let pooled = sum_world(&marked, &pool, &|_| 0);
+    assert_eq!(pooled.iter().sum::<i64>(), 3 * 900);
+    assert!(pooled.iter().filter(|count| **count > 0).count() > 10);
+    for (holder, joined) in worlds.into_iter().zip(joined) {
+        assert_eq!(sum_world(&marked, &pool, holder), pooled);
+        assert_eq!(joined, join_sides(&pooled));
+    }
+}
+
+/// The differencing guard, the rule for two parties and the row limit read these properties.
+#[test]
+fn an_audit_is_guarded_like_an_evaluation() {
+    let workload = Workload::Train(TrainSpec::steps_for(schema(1), ModelSpec::LOGISTIC));
+    let state = ModelState::initial(&workload, &DEFAULT_CODE, &Hash([3; 32]));
+    let audit = FullAuditSpec { workload: audit_spec(&workload, &[(1, &state)], None) };
+    let evaluation = EvaluateSpec::of_scores(schema(1), Some("c0".into()));
+    for job in [Workload::from(audit), Workload::from(evaluation)] {
+        assert!(job.schema().is_some() && job.counts_rows() && job.tells_at_once());
+        assert_eq!(job.max_table_rows(), 1 << 20);
+    }
 }
 
 /// Returns the epsilon that one histogram of losses proves. `bin` draws the bin of a training row or of another row.
@@ -226,7 +295,7 @@ fn a_leak_among_the_worst_fits_is_found() {
         row += 1;
         if !is_member && row % 10 == 0 { 50 } else { 200 }
     });
-    // The only tests are 100 right guesses of 100, and 1,000 of 1,900. They share three quarters of the doubt.
-    let share = (0.05 * 0.75 / 2.0f64).powf(0.01);
+    // The only tests are 100 right guesses of 100, and 1,000 of 1,900. They share the doubt.
+    let share = (0.05 / 2.0f64).powf(0.01);
     assert!((epsilon - libm::log(share / (1.0 - share))).abs() < 1e-6, "{epsilon}");
 }
