@@ -40,12 +40,15 @@ impl BinnedFeature {
         Self::new((column, true), values, &runs, &bins)
     }
 
-    /// Gives each level its own bin. Rare levels share bin 0.
-    pub(super) fn of_levels(column: usize, levels: &[f64]) -> Self {
+    /// Gives each level its own bin. Levels that are rare in the rows `sample` share bin 0, because the search cannot judge
+    /// them. The sample thus limits the number of bins, on which the time of the search depends quadratically.
+    pub(super) fn of_levels(column: usize, levels: &[f64], sample: &[usize]) -> Self {
         let runs = count_values(levels);
+        let sampled = count_values(&sample.iter().map(|row| levels[*row]).collect::<Vec<_>>());
         let (mut last, mut bins) = (0u16, Vec::with_capacity(runs.len()));
-        for (_, count) in &runs {
-            let is_rare = *count < LEAST_GROUP;
+        for (level, _) in &runs {
+            let found = sampled.binary_search_by(|run| run.0.total_cmp(level));
+            let is_rare = found.map_or(0, |place| sampled[place].1) < LEAST_GROUP;
             last = last.saturating_add(u16::from(!is_rare));
             bins.push(if is_rare { 0 } else { last });
         }

@@ -9,7 +9,7 @@ use super::super::super::LearnError;
 use super::super::super::data::Dataset;
 use super::super::super::metrics::auc;
 use super::super::super::model_file::ModelFile;
-use super::bins::BinnedFeature;
+use super::bins::{BinnedFeature, LEAST_GROUP};
 use super::trigger::find_triggers;
 use super::{ClusteredRows, LEAST_CLASS, Suspicion, cluster_rows, sample_classes};
 
@@ -83,8 +83,8 @@ impl fmt::Display for CheckLimit {
         match self {
             Self::TooFewRows { classes } => write!(
                 f,
-                "cannot judge the classes {classes:?}, because they have too few rows for what the columns reveal about \
-                 them; check a larger table"
+                "cannot judge the classes {classes:?}, because they or the other classes have too few rows for what \
+                 the columns reveal about them; check a larger table"
             ),
             Self::UncertainLabels { classes } => write!(
                 f,
@@ -144,8 +144,9 @@ pub(super) fn join_searches(
     clustered: ClusteredRows,
 ) -> Result<RowCheck, LearnError> {
     let classes = schema.classes.len();
-    let features = bin_features(schema, data)?;
-    let search = find_triggers(&features, (&data.labels, classes), sample_classes(data, classes));
+    let sample = sample_classes(data, classes);
+    let features = bin_features(schema, data, &sample)?;
+    let search = find_triggers(&features, (&data.labels, classes), sample);
     let mut sizes = vec![0usize; classes];
     data.labels.iter().for_each(|label| sizes[*label as usize] += 1);
     let name_class = |class: usize| schema.classes[class].clone();
@@ -174,7 +175,9 @@ pub(super) fn join_searches(
 
     let present = (0..classes).filter(|class| sizes[*class] > 0);
     let (judged, unjudged): (Vec<usize>, Vec<usize>) = present.partition(|class| {
-        sizes[*class] >= LEAST_CLASS && search.least_shares[*class] <= JUDGED_SHARE
+        // A trigger shows only in rows that resemble another class of the table.
+        let has_others = data.rows - sizes[*class] >= LEAST_GROUP;
+        has_others && sizes[*class] >= LEAST_CLASS && search.least_shares[*class] <= JUDGED_SHARE
     });
     let least_share = judged.iter().map(|class| search.least_shares[*class]).reduce(f64::max);
     // A wrong label shows only if the network recognises the row's true class.
@@ -216,7 +219,11 @@ pub(super) fn list_parts(schema: &Schema) -> [Vec<usize>; 2] {
     [numbers, levels]
 }
 
-fn bin_features(schema: &Schema, data: &Dataset) -> Result<Vec<BinnedFeature>, LearnError> {
+fn bin_features(
+    schema: &Schema,
+    data: &Dataset,
+    sample: &[usize],
+) -> Result<Vec<BinnedFeature>, LearnError> {
     let [numbers, levels] = list_parts(schema);
     if data.numeric.len() != numbers.len() * data.rows
         || data.levels.len() != levels.len() * data.rows
@@ -231,7 +238,7 @@ fn bin_features(schema: &Schema, data: &Dataset) -> Result<Vec<BinnedFeature>, L
     for (place, column) in levels.iter().enumerate() {
         let values = data.levels.iter().skip(place).step_by(levels.len());
         let values: Vec<f64> = values.copied().map(f64::from).collect();
-        features.push(BinnedFeature::of_levels(*column, &values));
+        features.push(BinnedFeature::of_levels(*column, &values, sample));
     }
     Ok(features)
 }

@@ -16,10 +16,13 @@ mod judge;
 mod repair;
 mod trigger;
 
+use core::ops::Range;
 use std::collections::BTreeMap;
 
 use quorate_protocols::model::ModelState;
-use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, Schema, TrainSpec, Workload};
+use quorate_protocols::workload::{
+    ColumnPart, DEFAULT_CODE, ModelSpec, Schema, TrainSpec, Workload,
+};
 use serde::Serialize;
 
 use super::super::LearnError;
@@ -105,6 +108,10 @@ struct ClusteredRows {
 
 /// Clusters the rows by the model's hidden layer. If the model has none, the party first trains a small network on its rows.
 fn cluster_rows(model: &ModelFile, data: &Dataset) -> Result<ClusteredRows, LearnError> {
+    // No class is large enough to be judged, and the table may be too small for a training.
+    if data.rows < LEAST_CLASS {
+        return Ok(ClusteredRows { found: Vec::new(), known: Vec::new() });
+    }
     match model.workload.train().filter(|spec| matches!(spec.model, ModelSpec::Mlp { .. })) {
         Some(spec) => seen_by(spec, model.now(), data),
         None => {
@@ -240,7 +247,7 @@ fn seen_by(
 /// The classes that rows cannot be told from but for some columns, with those of them in which the rows stand apart; `None`
 /// for all other classes together.
 fn looks_like(
-    features: &NumericRows,
+    features: &NumericRows<'_>,
     (own, rest): (&[usize], &[usize]),
     seen: &NetworkRows,
     classes: &BTreeMap<usize, Vec<usize>>,
@@ -273,13 +280,22 @@ fn looks_like(
     found.into_iter().map(|(_, found)| found).collect()
 }
 
-/// Rows as numbers, by column.
-struct NumericRows {
+/// Rows as numbers, by column. A category has one feature for each level, so rows are expanded only when they are compared.
+struct NumericRows<'a> {
     /// The names of the columns.
     names: Vec<String>,
     /// The column of each feature.
     columns: Vec<usize>,
-    rows: Vec<Vec<f64>>,
+    data: &'a Dataset,
+    /// For each number of a row, its feature, its mean and the inverse of its deviation.
+    numbers: Vec<(usize, f64, f64)>,
+    /// For each category of a row, its features.
+    levels: Vec<Range<usize>>,
+}
+
+/// Returns 0 for a missing number.
+const fn fill_gap(number: f64) -> f64 {
+    if number.is_nan() { 0.0 } else { number }
 }
 
 /// Mean and variance of a feature.
@@ -297,51 +313,61 @@ fn gap((a, va): (f64, f64), (b, vb): (f64, f64)) -> f64 {
     (a - b) / (f64::midpoint(va, vb).sqrt() + 1e-3)
 }
 
-impl NumericRows {
-    fn new(schema: &Schema, data: &Dataset) -> Result<Self, LearnError> {
+impl<'a> NumericRows<'a> {
+    fn new(schema: &Schema, data: &'a Dataset) -> Result<Self, LearnError> {
         let (mut names, mut columns) = (Vec::new(), Vec::new());
-        let mut parts = Vec::new();
+        let (mut numbers, mut levels) = (Vec::new(), Vec::new());
         for (place, column) in schema.columns.iter().enumerate() {
             names.push(column.name.clone());
             for part in column.kind.parts() {
                 let width = usize::try_from(part.features()).map_err(|_| LearnError::State)?;
-                parts.push((
-                    matches!(part, quorate_protocols::workload::ColumnPart::Number { .. }),
-                    columns.len(),
-                ));
+                match part {
+                    ColumnPart::Number { .. } => numbers.push((columns.len(), 0.0, 0.0)),
+                    ColumnPart::Levels(_) => levels.push(columns.len()..columns.len() + width),
+                }
                 columns.extend(vec![place; width]);
             }
         }
-        let numbers = parts.iter().filter(|(number, _)| *number).count();
-        let levels = parts.len() - numbers;
-        if data.numeric.len() != numbers * data.rows || data.levels.len() != levels * data.rows {
+        let (step, count) = (numbers.len(), data.rows.max(1) as f64);
+        if data.numeric.len() != step * data.rows || data.levels.len() != levels.len() * data.rows {
             return Err(LearnError::State);
         }
-        let (mut numeric, mut level) = (data.numeric.iter(), data.levels.iter());
-        let mut rows: Vec<Vec<f64>> = Vec::with_capacity(data.rows);
-        for _ in 0..data.rows {
-            let mut row = vec![0.0; columns.len()];
-            for (is_number, first) in &parts {
-                if *is_number {
-                    let u = numeric.next().copied().unwrap_or(0.0);
-                    row[*first] = if u.is_nan() { 0.0 } else { u };
-                } else {
-                    row[first + level.next().map_or(0, |level| *level as usize)] = 1.0;
-                }
-            }
-            rows.push(row);
+        for (place, (_, mean, scale)) in numbers.iter_mut().enumerate() {
+            let values = data.numeric.iter().skip(place).step_by(step).copied().map(fill_gap);
+            let own = values.clone().sum::<f64>() / count;
+            let variance = values.map(|value| (value - own) * (value - own)).sum::<f64>() / count;
+            *mean = own;
+            *scale = if variance > 0.0 { variance.sqrt().recip() } else { 0.0 };
         }
-        // Numbers in units of their deviation.
-        for feature in parts.iter().filter(|(number, _)| *number).map(|(_, first)| *first) {
-            let (mean, variance) = spread(&rows, feature);
-            let scale = if variance > 0.0 { variance.sqrt().recip() } else { 0.0 };
-            rows.iter_mut().for_each(|row| row[feature] = (row[feature] - mean) * scale);
-        }
-        Ok(Self { names, columns, rows })
+        Ok(Self { names, columns, data, numbers, levels })
+    }
+
+    /// Returns the features of a row that can differ from 0, with their values. Numbers are in units of their deviation.
+    fn list_values(&self, row: usize) -> Vec<(usize, f64)> {
+        let numbers = self.numbers.iter().zip(&self.data.numeric[row * self.numbers.len()..]);
+        let numbers = numbers
+            .map(|((feature, mean, scale), value)| (*feature, (fill_gap(*value) - mean) * scale));
+        let levels = self.levels.iter().zip(&self.data.levels[row * self.levels.len()..]);
+        let levels = levels.filter_map(|(features, level)| features.clone().nth(*level as usize));
+        numbers.chain(levels.map(|feature| (feature, 1.0))).collect()
     }
 
     fn of(&self, rows: &[usize]) -> Vec<Vec<f64>> {
-        rows.iter().map(|row| self.rows[*row].clone()).collect()
+        let expand = |row: &usize| {
+            let mut all = vec![0.0; self.columns.len()];
+            for (feature, value) in self.list_values(*row) {
+                all[feature] = value;
+            }
+            all
+        };
+        rows.iter().map(expand).collect()
+    }
+
+    /// Returns the features of `columns`.
+    fn list_features(&self, columns: &[usize]) -> Vec<usize> {
+        let mut is_used = vec![false; self.names.len()];
+        columns.iter().for_each(|column| is_used[*column] = true);
+        (0..self.columns.len()).filter(|feature| is_used[self.columns[*feature]]).collect()
     }
 
     /// Of two kinds of rows those that have in these columns what the first kind has: a group may lack some, and have
@@ -351,14 +377,18 @@ impl NumericRows {
             let rows = self.of(&some(rows));
             (0..self.columns.len()).map(|feature| spread(&rows, feature).0).collect::<Vec<f64>>()
         });
-        let used: Vec<usize> = (0..self.columns.len())
-            .filter(|feature| columns.contains(&self.columns[*feature]))
-            .collect();
-        let far = |row: &usize, mean: &[f64]| -> f64 {
-            used.iter().map(|feature| (self.rows[*row][*feature] - mean[*feature]).powi(2)).sum()
-        };
+        // A row is nearer to the first mean if it lies beyond the plane halfway between the means.
+        let (mut direction, mut halfway) = (vec![0.0; self.columns.len()], 0.0);
+        for feature in self.list_features(columns) {
+            let (first, second) = (means[0][feature], means[1][feature]);
+            direction[feature] = first - second;
+            halfway += (first - second) * f64::midpoint(first, second);
+        }
         let mut found: Vec<usize> = own.iter().chain(rest).copied().collect();
-        found.retain(|row| far(row, &means[0]) < far(row, &means[1]));
+        found.retain(|row| {
+            let values = self.list_values(*row).into_iter();
+            values.map(|(feature, value)| direction[feature] * value).sum::<f64>() > halfway
+        });
         found.sort_unstable();
         found
     }
@@ -380,9 +410,7 @@ impl NumericRows {
         let halves = |rows: &[Vec<f64>], half: usize| -> Vec<Vec<f64>> {
             rows.iter().skip(half).step_by(2).cloned().collect()
         };
-        let used: Vec<usize> = (0..self.columns.len())
-            .filter(|feature| columns.contains(&self.columns[*feature]))
-            .collect();
+        let used = self.list_features(columns);
         let mut sum = 0.0;
         for half in [0, 1] {
             let [a, b] = [own, others].map(|rows| halves(rows, half));

@@ -66,7 +66,7 @@ pub fn plan_repair(
     if rows.last().is_some_and(|last| *last >= data.rows) {
         return Err(LearnError::State);
     }
-    if method == RepairMethod::Drop || rows.is_empty() {
+    if method == RepairMethod::Drop || rows.is_empty() || rows.len() == data.rows {
         return Ok(RowRepair { relabelled: Vec::new(), dropped: rows });
     }
     let others: Vec<usize> =

@@ -177,3 +177,29 @@ fn a_check_that_cannot_judge_says_so() {
         CheckLimit::UncertainLabels { classes: vec![schema.classes[0].clone()] }
     );
 }
+
+#[test]
+fn odd_tables_are_inconclusive() {
+    let (schema, data) = table("adult", "income_gt_50k", 300);
+    let one_class = Dataset { labels: vec![0; data.rows], ..data.clone() };
+    let constant = |number: f64| Dataset {
+        numeric: vec![number; data.numeric.len()],
+        levels: vec![0; data.levels.len()],
+        ..data.clone()
+    };
+    for odd in [one_class, constant(0.5), constant(f64::NAN)] {
+        let check = searched(&schema, &odd);
+        assert_eq!((check.verdict, check.least_share), (RowVerdict::Inconclusive, None));
+        let rows = NumericRows::new(&schema, &odd).unwrap().of(&[0, odd.rows - 1]);
+        assert!(rows.iter().flatten().all(|value| value.is_finite()));
+    }
+}
+
+#[test]
+fn the_sample_limits_the_bins_of_a_category() {
+    let levels: Vec<f64> = (0..40_000).map(|row: i32| f64::from(row % 2000)).collect();
+    // The sample has all 20 rows of level 7, and one row of most other levels.
+    let sample: Vec<usize> = (0..40_000).filter(|row| *row < 1500 || *row % 2000 == 7).collect();
+    let feature = bins::BinnedFeature::of_levels(0, &levels, &sample);
+    assert_eq!((feature.width, feature.bins[7], feature.bins[1999]), (2, 1, 0));
+}
