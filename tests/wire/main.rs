@@ -8,8 +8,8 @@ use quorate_protocols::round::messages::{Message, SubmitHeader};
 use quorate_protocols::wire::{Name, Signed, encode};
 use quorate_protocols::workload::{
     AuditSpec, AuditedTraining, BayesSpec, BoostSpec, Column, ColumnKind, DEFAULT_CODE,
-    EvaluateSpec, EvaluatedSpec, FairBy, FairSpec, Fairness, ModelSpec, ModelState, Packed, Robust,
-    RobustSpec, Schema, StatsSpec, TrainSpec, TreeSpec, Workload,
+    EvaluateSpec, EvaluatedSpec, FairBy, FairSpec, Fairness, FullAuditSpec, ModelSpec, ModelState,
+    Packed, Robust, RobustSpec, Schema, StatsSpec, TrainSpec, TreeSpec, Workload,
 };
 use quorate_tests::payments::fuzz as payments;
 use quorate_tests::sim::fuzz;
@@ -73,7 +73,8 @@ fn manifests() -> Vec<(&'static str, Vec<u8>)> {
         ("trees", Workload::Boost(trees)),
         ("newton", Workload::Train(newton)),
         ("evaluate", Workload::Evaluate(evaluate)),
-        ("audit", Workload::Audit(audit)),
+        ("audit", Workload::Audit(audit.clone())),
+        ("full-audit", Workload::FullAudit(FullAuditSpec { workload: audit })),
         ("fair", Workload::Fair(FairSpec { train: train.clone(), fair })),
         ("robust", Workload::Robust(RobustSpec { train, robust: Robust::of_groups(3) })),
     ];

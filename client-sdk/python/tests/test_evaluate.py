@@ -120,7 +120,7 @@ def test_an_audit_tells_what_attacks_find_and_a_fair_model_is_fairer(rows):
         job = q.create(quorate.Audit(model, parties=3))
         found = q.run(lambda party: party.open(job).audit(own[party.index]))[0]
         assert found["rows"] == pytest.approx(0.3 * 6000, rel=0.1)
-        assert found["rates"][0]["training_rows"] == 2 * found["rows"]
+        assert found["rates"][0]["training_rows"] == 6000 - found["rows"]
         assert not found["alarm"] and found["epsilon"] < 1
         exposed = model.exposed_rows(own[0], false_positive_rate=0.1)
         assert exposed["training_rows"] == pytest.approx(0.7 * 2000, rel=0.1)

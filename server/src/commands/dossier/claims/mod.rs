@@ -382,7 +382,7 @@ fn leaks(
         let Some(found) = PrivacyAudit::of(file) else { continue };
         audited = true;
         let bound = format!(
-            "epsilon is at least {:.2}, based on {} unused rows and at least as many training rows",
+            "epsilon is at least {:.2}, based on {} unused rows and on training rows",
             found.epsilon, found.rows
         );
         part.proved(
