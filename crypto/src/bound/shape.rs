@@ -11,7 +11,9 @@ pub const SKETCH_BUCKETS: usize = 128;
 /// Length of the longest segment that is checked exactly. A sketch would not be shorter.
 pub const EXACT_WORDS: u64 = (SKETCH_ROWS * SKETCH_BUCKETS) as u64;
 
-const MAX_SEGMENTS: usize = 8;
+const MAX_SEGMENTS: usize = 128;
+/// With this many values and four authorities, a proof still has less than 4 MiB.
+const MAX_VALUES: usize = 40_960;
 /// The keystream of a sketch has 16 bytes for each word, and ChaCha20 ends after 2^38 bytes.
 const MAX_SEGMENT_WORDS: u64 = 1 << 30;
 /// Bits of the ring that a sketched norm must leave free, so that a long vector does not wrap around to a short sketch.
@@ -22,7 +24,9 @@ const SPARE_BITS: u32 = 17;
 #[non_exhaustive]
 pub enum BoundError {
     /// The statement has an unsupported number of segments, words or authorities.
-    #[error("a bound needs 1 to 8 segments of 1 to 2^30 words, and 1 to 4 authorities")]
+    #[error(
+        "a proof covers 1 to 128 segments of 1 to 2^30 words, at most 40,960 words exactly, and 1 to 4 authorities"
+    )]
     Shape,
     /// A limit is too close to the modulus.
     #[error("the bound is {limit}, but this modulus allows at most {most}")]
@@ -55,6 +59,23 @@ pub enum BoundSegment {
 }
 
 impl BoundSegment {
+    /// Returns exactly checked segments that pass for all `words` words with a magnitude of at most `most` each.
+    ///
+    /// The words are split into as few segments as the ring allows.
+    #[must_use]
+    pub fn cover(ring: Ring, words: u64, most: u64) -> Vec<Self> {
+        let root = (1u64 << (ring.bits() - 2)) / most.max(1);
+        let step = root.saturating_mul(root).clamp(1, EXACT_WORDS);
+        let segment = |index: u64| {
+            let words = step.min(words - index * step);
+            let square = u128::from(most).pow(2).saturating_mul(words.into());
+            let norm = square.isqrt() + u128::from(square.isqrt().pow(2) < square);
+            Self::Norm { words, most: u64::try_from(norm).unwrap_or(u64::MAX) }
+        };
+        // One segment too many is enough for the shape to reject them.
+        (0..words.div_ceil(step)).take(MAX_SEGMENTS + 1).map(segment).collect()
+    }
+
     /// Returns the number of words.
     #[must_use]
     pub const fn words(self) -> u64 {
@@ -115,6 +136,7 @@ impl BoundShape {
         if !(1..=MAX_AUTHORITIES).contains(&authorities)
             || !(1..=MAX_SEGMENTS).contains(&segments.len())
             || !segments.iter().all(|segment| (1..=MAX_SEGMENT_WORDS).contains(&segment.words()))
+            || segments.iter().map(|segment| segment.values()).sum::<usize>() > MAX_VALUES
         {
             return Err(BoundError::Shape);
         }

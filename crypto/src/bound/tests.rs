@@ -348,3 +348,22 @@ fn no_honest_vector_is_rejected() {
 fn none_of_a_million_honest_vectors_is_rejected() {
     sweep(1_000_000);
 }
+
+#[test]
+fn covered_words_pass_at_both_ends_of_their_range() {
+    for (words, most, count) in [(0, 9, 0), (3, 1 << 61, 1), (600, 1 << 58, 3), (2049, 7, 2)] {
+        let mut segments = BoundSegment::cover(Ring::Z64, words, most);
+        assert_eq!(segments.len(), count);
+        segments.push(BoundSegment::Count { most: 1 });
+        let shape = BoundShape::new(Ring::Z64, SUITE, 2, segments).unwrap();
+        let ends = [most.cast_signed(), -most.cast_signed()].into_iter().cycle();
+        let mut values: Vec<i64> = ends.take(usize::try_from(words).unwrap()).chain([1]).collect();
+        assert!(passes(&shape, &values), "{words}");
+        values[0] *= 2;
+        assert!(!passes(&shape, &values), "{words}");
+    }
+    for (words, most) in [(129, 1 << 62), (40_961, 1)] {
+        let segments = BoundSegment::cover(Ring::Z64, words, most);
+        assert_eq!(BoundShape::new(Ring::Z64, SUITE, 1, segments), Err(BoundError::Shape));
+    }
+}
