@@ -401,7 +401,7 @@ impl Attacked<'_> {
             [&self.options.seed.to_le_bytes(), &round.to_le_bytes(), turn.party.as_bytes()];
         let seed = hash_parts("quorate/simulated-sketch/1", &parts);
         let (payload, max_rows) = (job.payload(round)?, self.workload.max_rows());
-        let mut sketcher = Sketcher::new(&shape, &seed, job.bound_centre(turn.model.state));
+        let mut sketcher = Sketcher::new(&shape, &seed, job.bound_centre(round, turn.model.state));
         sketcher.absorb(&plaintext_bytes(&payload, job.ring, &job.code, max_rows, rows, body)?)?;
         Ok(is_within_bound(&shape, &sketcher.finish()?))
     }

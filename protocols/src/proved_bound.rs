@@ -10,7 +10,7 @@ use quorate_crypto::sum::SumScheme as _;
 
 use crate::job::Manifest;
 use crate::model::ModelState;
-use crate::payload::{CHECK_SLOTS, PayloadKind};
+use crate::payload::{CHECK_SLOTS, MOMENT_BITS, PayloadKind};
 use crate::policy::noise::{round_scale, sensitivity};
 use crate::policy::{Mechanism, NoiseSpec, Unit};
 use crate::rejection::{Code, Rejection};
@@ -24,7 +24,7 @@ pub const PROTOCOL_ID: u16 = 6;
 pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "the first protocol with the scheme pad, where each party also proves that its vector is short \
                (count sketch; fully linear proof of Boneh et al., CRYPTO 2019)",
-    phase: "training with robust, sums with Gaussian noise that hides parties, and exact counts",
+    phase: "training with robust, sums with Gaussian noise that hides parties, statistics, and exact counts",
     guarantees: &[
         Guarantee {
             role: "aggregator",
@@ -47,7 +47,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
         "for privacy, the aggregator and at least one authority do not collude",
         "for the bound, the aggregator and every authority follow the protocol",
         "parties may lie within the bound: wrong labels and backdoors are not detected",
-        "the round of means and variances before a training has no bound",
+        "in counts, means and variances, a liar can weigh as much as max_rows rows",
     ],
 };
 
@@ -67,7 +67,7 @@ fn round_up(limit: f64) -> u64 {
 fn unproved(why: impl core::fmt::Display) -> Rejection {
     Rejection::new(
         Code::BadManifest,
-        format!("the bound is not proved {why}, or remove prove_bound"),
+        format!("the bound is not proved {why}, or set prove_bound = false"),
     )
 }
 
@@ -78,27 +78,28 @@ impl Manifest {
         self.protocol == PROTOCOL_ID
     }
 
-    /// Returns what a party must prove in a round, or `None` if the round has no proof.
+    /// Returns what a party must prove in a round, or `None` if the job has no proofs.
     ///
     /// # Errors
     /// [`Code::BadManifest`] if the job asks for a proof that this round cannot have, [`Code::OutOfOrder`] past the last round.
     pub fn bound_shape(&self, round: u32) -> Result<Option<BoundShape>, Rejection> {
-        let has_moments = self.workload.purpose(round) == Some(Purpose::Moments);
-        if !self.proves_bound() || (has_moments && self.workload.is_robust()) {
+        if !self.proves_bound() {
             return Ok(None);
         }
         let authorities = u32::try_from(self.authorities.len()).unwrap_or(u32::MAX);
         let shape = BoundShape::new(self.ring, self.suite, authorities, self.segments(round)?);
         shape.map(Some).map_err(|error| {
-            unproved(format_args!("because {error}; set modulus_bits = 64, lower the bound"))
+            unproved(format_args!(
+                "because {error}; set modulus_bits = 64, lower max_rows or the clip"
+            ))
         })
     }
 
     /// Returns the public words that are subtracted from a plaintext before the bound applies. `model` is the state before the
     /// round.
     #[must_use]
-    pub fn bound_centre(&self, model: &ModelState) -> Vec<i64> {
-        if !self.workload.is_robust() {
+    pub fn bound_centre(&self, round: u32, model: &ModelState) -> Vec<i64> {
+        if !self.workload.is_robust() || self.workload.purpose(round) == Some(Purpose::Moments) {
             return Vec::new();
         }
         // A party counts as one row. It sends its loss and its new weights, whereas the clip applies to their change.
@@ -111,18 +112,34 @@ impl Manifest {
         let fixed = |words| BoundSegment::Norm { words, most: 0 };
         let norm = |words, most| BoundSegment::Norm { words, most: round_up(most) };
         let words = payload.body_len();
+        let rows = self.workload.max_rows();
+        let head = [fixed(CHECK_SLOTS), BoundSegment::Count { most: rows }];
+        // A party checks these ranges before it encrypts, so no table can make its proof fail.
+        let sums = |words, bits: u32| {
+            BoundSegment::cover(self.ring, words, rows.saturating_mul(1 << bits))
+        };
         if let Some(change) = self.workload.clipped_change() {
+            if let PayloadKind::Moments { columns } = payload.kind {
+                let squares = sums(columns, 2 * MOMENT_BITS);
+                return Ok([head.to_vec(), sums(columns, MOMENT_BITS), squares].concat());
+            }
             let one = 2f64.powi(self.code.frac_bits.into());
             // Rounding moves each word by at most 1/2.
             let real = |words: u64, most: f64| norm(words, most * one + (words as f64).sqrt());
             let mut segments = vec![
                 fixed(payload.head_words()),
-                BoundSegment::Norm { words: 1, most: self.code.max_int().unsigned_abs() },
+                BoundSegment::Count { most: self.code.max_int().unsigned_abs() },
                 real(change.weights, change.clip),
             ];
             // The norms of the layers, as shares of the clip, have a norm of at most 1. So have their squares.
             segments.extend((change.norms > 0).then(|| real(change.norms, 2f64.sqrt())));
             return Ok(segments);
+        }
+        if let PayloadKind::Statistics { sums: products, cells } = payload.kind
+            && let Some(of_row) = self.workload.count_statistics_of_row()
+        {
+            let counts = norm(cells, rows as f64 * (of_row as f64).sqrt());
+            return Ok([head.to_vec(), sums(products, 2 * MOMENT_BITS), vec![counts]].concat());
         }
         match self.privacy.noise() {
             Some(noise) if noise.unit == Unit::Party && noise.mechanism == Mechanism::Gaussian => {
@@ -134,21 +151,17 @@ impl Manifest {
                 return Ok(vec![fixed(payload.head_words()), norm(words, most)]);
             }
             None if matches!(payload.kind, PayloadKind::Counts { .. }) => {
-                let (rows, of_row) = (self.workload.max_rows(), self.row_norm(round));
+                let of_row = self.row_norm(round);
                 if of_row.is_finite() {
                     let counts = norm(words, rows as f64 * of_row.max(1.0));
-                    return Ok(vec![
-                        fixed(CHECK_SLOTS),
-                        BoundSegment::Count { most: rows },
-                        counts,
-                    ]);
+                    return Ok(head.into_iter().chain([counts]).collect());
                 }
             }
             _ => {}
         }
         // Here an honest party's own data could exceed any useful bound, and the proof would reveal that.
         Err(unproved(
-            "for this kind of job; use robust, or Gaussian noise with unit = \"party\", or exact counts such as [tree]",
+            "for this kind of job; use robust, Gaussian noise with unit = \"party\", [stats], or exact counts such as [tree]",
         ))
     }
 
@@ -182,10 +195,10 @@ impl Manifest {
         rounds.into_iter().try_for_each(|round| self.bound_shape(round).map(drop))
     }
 
-    /// Returns a warning if the job relies on a bound that only the parties' own programs apply.
+    /// Returns a warning if the job relies on a bound that only the parties' own programs apply. Groups rely on their median.
     #[must_use]
     pub fn warn_of_unproved_bound(&self) -> Option<&'static str> {
-        if self.proves_bound() || !self.workload.is_robust() {
+        if self.proves_bound() || !self.workload.is_robust() || self.workload.is_grouped() {
             return None;
         }
         Some(if self.scheme == Pad.info().id {
@@ -208,8 +221,8 @@ mod tests {
     use crate::job::{AuthorityKey, Privacy};
     use crate::wire::Name;
     use crate::workload::{
-        BayesSpec, Column, ColumnKind, ModelSpec, Robust, RobustBy, RobustSpec, Schema, TrainSpec,
-        Workload,
+        BayesSpec, Column, ColumnKind, ModelSpec, Robust, RobustBy, RobustSpec, Schema, StatsSpec,
+        TrainSpec, Workload,
     };
 
     fn job(workload: impl Into<Workload>) -> Manifest {
@@ -250,11 +263,12 @@ mod tests {
     #[test]
     fn robust_training_bounds_the_change_and_fixes_the_row_count() {
         let job = legato();
-        assert_eq!(job.bound_shape(0), Ok(None));
+        assert_eq!(limits(&job, 0), [0, 100_000]);
         let [head, loss, change, norms] = limits(&job, 1)[..] else { panic!("four segments") };
         assert_eq!((head, loss, change >> 12, norms >> 23), (0, 1 << 30, 1 << 11, 2));
         let model = ModelState { params: vec![7, -8], ..ModelState::default() };
-        assert_eq!(job.bound_centre(&model), [0, 0, 0, 0, 1, 0, 7, -8]);
+        assert_eq!(job.bound_centre(1, &model), [0, 0, 0, 0, 1, 0, 7, -8]);
+        assert!(job.bound_centre(0, &model).is_empty());
         assert_eq!(job.warn_of_unproved_bound(), None);
         let unproved = Manifest { protocol: 1, ..job };
         assert_eq!(unproved.bound_shape(1), Ok(None));
@@ -266,6 +280,32 @@ mod tests {
         let mut spec = BayesSpec::default_for(schema());
         spec.table.max_rows = 1000;
         assert_eq!(limits(&job(spec), 0), [0, 1000, 2001]);
+    }
+
+    fn numbers(count: usize) -> Schema {
+        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+        let column = |index| Column { name: format!("x{index}"), kind: kind.clone() };
+        Schema { columns: (0..count).map(column).collect(), ..schema() }
+    }
+
+    #[test]
+    fn the_moments_of_every_group_are_bounded_by_the_rows() {
+        let train = TrainSpec::default_for(numbers(1024), ModelSpec::LOGISTIC);
+        let train = TrainSpec { max_rows: 1 << 20, ..train };
+        let job = job(RobustSpec { train, robust: Robust::of_groups(3) });
+        let job = Manifest { max_parties: 9, quorum: 9, ..job };
+        for round in 0..3 {
+            assert_eq!(
+                limits(&job, round),
+                [0, 1 << 20, 1 << 44, 1 << 62, 1 << 62, 1 << 62, 1 << 62]
+            );
+        }
+    }
+
+    #[test]
+    fn statistics_are_bounded_by_the_rows_and_the_ranges() {
+        let spec = StatsSpec { schema: numbers(3), by: Vec::new(), max_rows: 1000 };
+        assert_eq!(limits(&job(spec), 0), [0, 1000, 3000 << 38, 2001]);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::STEP_SUBMIT;
 use quorate_protocols::round::bound::{BoundAnswer, BoundProver, BoundRequest};
 use quorate_protocols::round::messages::SubmitHeader;
@@ -14,8 +15,27 @@ use super::calls::CallReply;
 use super::run::{AGGREGATOR, JobRun};
 use crate::blob::BlobReader;
 use crate::sketching::sketch_ciphertext;
+use crate::store::Batch;
 use crate::transport::CallError;
 use crate::vectors::EngineError;
+
+/// The hash of the last header that this party proved, followed by its coin; by job.
+const COIN: &str = "bound-coin";
+
+/// Returns the record to store before a proof leaves, or `None` if `stored` is that record.
+///
+/// # Errors
+/// If the header already has another coin, with which the aggregator would get a verdict on a second sketch.
+fn pin_coin(stored: Option<&[u8]>, header: Hash, coin: Hash) -> Result<Option<Vec<u8>>, Rejection> {
+    match stored.and_then(|record| record.strip_prefix(header.0.as_slice())) {
+        None => Ok(Some([header.0, coin.0].concat())),
+        Some(first) if first == coin.0 => Ok(None),
+        Some(_) => {
+            let why = "the aggregator sent two coins for one proof of the bound; report this to its operator";
+            Err(Rejection::new(Code::WrongLabel, why).blaming(Culprit::Aggregator))
+        }
+    }
+}
 
 impl JobRun<'_> {
     /// Proves the bound of a submission, if its round has one. Returns `None` if the upload may follow, and otherwise whether
@@ -33,6 +53,10 @@ impl JobRun<'_> {
             Ok(coin) => coin,
             Err(again) => return Ok(Some(again)),
         };
+        let stored = self.party.store.get_record(COIN, &self.id).await?;
+        if let Some(record) = pin_coin(stored.as_deref(), header.hash(), coin)? {
+            self.party.store.commit(Batch::new().put_record(COIN, &self.id, record)).await?;
+        }
         let (manifest, identity) =
             (Arc::clone(&self.manifest), Arc::clone(&self.party.keys.identity));
         let prover =
@@ -70,5 +94,20 @@ impl JobRun<'_> {
                 Ok(Err(false))
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_header_keeps_its_first_coin() {
+        let [header, next, coin, other] = [1, 2, 3, 4].map(|byte| Hash([byte; 32]));
+        let stored = pin_coin(None, header, coin).unwrap();
+        assert_eq!(pin_coin(stored.as_deref(), header, coin), Ok(None));
+        let rejection = pin_coin(stored.as_deref(), header, other).unwrap_err();
+        assert_eq!(rejection.culprits, [Culprit::Aggregator]);
+        assert!(pin_coin(stored.as_deref(), next, other).unwrap().is_some());
     }
 }

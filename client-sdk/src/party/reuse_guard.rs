@@ -3,7 +3,7 @@
 //!
 //! - nothing was opened over them, and never will be: every authority says so by an abort certificate;
 //! - an earlier training opened their sum in the same round. If the other parties come to the same
-//!   result, that sum is taken over.
+//!   result, that sum is taken over, unless this job proves its bound.
 
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;

@@ -10,8 +10,9 @@
 //!   |<-- receipt or OUT_OF_BOUND --|
 //! ```
 //!
-//! Every message is a deterministic function of the header and the sender's keys. Parties and authorities therefore store
-//! nothing, and repeat the same bytes after a restart. Only the aggregator stores the header and the [`AnsweredProof`].
+//! Every message is a deterministic function of the header and the sender's keys. All roles therefore repeat the same bytes
+//! after a restart. The aggregator stores the header and the [`AnsweredProof`], a party stores its coin, and authorities store
+//! nothing.
 //!
 //! # The numbered checks
 //! Aggregator: B1 one header per party and label, which its driver stores; B2 the claim has the aggregator's coin; B3 the claim
@@ -112,6 +113,7 @@ fn malformed(error: BoundError) -> Rejection {
 
 /// Everything that is fixed for one proof before the tags are known.
 struct BoundStatement {
+    round: u32,
     shape: BoundShape,
     context: SumContext,
     nonce: Nonce,
@@ -133,7 +135,7 @@ impl BoundStatement {
         let context = SumContext { label, shape: manifest.shape(round)?, suite, public };
         let parts: [&[u8]; 3] = [&header.hash().0, &coin.0, &shape.hash().0];
         let hash = hash_parts("quorate/bound-statement/1", &parts);
-        Ok(Self { shape, context, nonce, hash })
+        Ok(Self { round, shape, context, nonce, hash })
     }
 
     fn tag(&self, key: &SharedKey) -> Hash {
@@ -182,7 +184,6 @@ fn derive_shared_key(
 pub struct BoundProver {
     statement: BoundStatement,
     header: Signed<SubmitHeader>,
-    round: u32,
     entry: RosterEntry,
     coin: Hash,
     keys: Vec<SharedKey>,
@@ -209,13 +210,14 @@ impl BoundProver {
         let keys = manifest.authorities.iter().map(key).collect::<Result<Vec<_>, _>>()?;
         let tags: Vec<Hash> = keys.iter().map(|key| statement.tag(key)).collect();
         let (seed, header, entry) = (statement.seed(&tags), header.clone(), entry.clone());
-        Ok(Self { statement, header, round, entry, coin, keys, tags, seed })
+        Ok(Self { statement, header, entry, coin, keys, tags, seed })
     }
 
     /// Returns the sketcher for the ciphertext. `model` is the state before the round.
     #[must_use]
     pub fn sketcher(&self, manifest: &Manifest, model: &ModelState) -> Sketcher {
-        Sketcher::new(&self.statement.shape, &self.seed, manifest.bound_centre(model))
+        let centre = manifest.bound_centre(self.statement.round, model);
+        Sketcher::new(&self.statement.shape, &self.seed, centre)
     }
 
     /// Computes the proof, which takes one pass over each pad. A vector beyond the bound gets a proof that fails.
@@ -227,13 +229,13 @@ impl BoundProver {
         identity: &Identity,
         ciphertext: &VectorSketch,
     ) -> Result<(BoundProof, ExpectedAnswers), Rejection> {
-        let Self { statement, header, round, entry, coin, keys, tags, seed } = self;
+        let Self { statement, header, entry, coin, keys, tags, seed } = self;
         let pads = keys.iter().map(|key| statement.pad_share(&seed, key));
         let pads = pads.collect::<Result<Vec<_>, _>>()?;
         let secret = identity.derive_seed("quorate/bound-prover/1", &seed.0);
         let proved = prove(&statement.shape, &seed, (ciphertext, pads.as_slice()), &secret);
         let proved = proved.map_err(malformed)?;
-        let digests = proved.digests;
+        let (round, digests) = (statement.round, proved.digests);
         let claim = BoundClaim { header: header.hash(), round, entry, coin, tags, digests };
         let claim = Signed::sign(claim, identity).signed().clone();
         let mut expected = Vec::with_capacity(pads.len());
@@ -393,6 +395,7 @@ impl BoundProof {
 
 /// The aggregator's check of an uploaded ciphertext.
 pub struct BoundVerifier {
+    round: u32,
     shape: BoundShape,
     seed: Hash,
     party: Name,
@@ -421,13 +424,20 @@ impl BoundVerifier {
         let answers = shares.collect::<Result<_, _>>()?;
         let statement = BoundStatement::new(manifest, claim.round, &query.header, &claim.coin)?;
         let seed = statement.seed(&claim.tags);
-        Ok(Self { shape: statement.shape, seed, party: claim.entry.party, share, answers })
+        Ok(Self {
+            round: claim.round,
+            shape: statement.shape,
+            seed,
+            party: claim.entry.party,
+            share,
+            answers,
+        })
     }
 
     /// Returns the sketcher for the ciphertext. `model` is the state before the round.
     #[must_use]
     pub fn sketcher(&self, manifest: &Manifest, model: &ModelState) -> Sketcher {
-        Sketcher::new(&self.shape, &self.seed, manifest.bound_centre(model))
+        Sketcher::new(&self.shape, &self.seed, manifest.bound_centre(self.round, model))
     }
 
     /// Decides whether the ciphertext may enter the sum (B4).

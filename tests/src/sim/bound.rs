@@ -26,9 +26,10 @@ use quorate_protocols::workload::{
 use super::scenario::Scenario;
 
 /// Each attack, with the check that stops it.
-pub const CHECKS: [(Check, Scenario); 7] = [
+pub const CHECKS: [(Check, Scenario); 8] = [
     (Check::Bound, seven_times_the_clip),
     (Check::Bound, words_beside_the_weights),
+    (Check::Bound, moments_beyond_the_row_limit),
     (Check::BoundSeed, a_coin_of_the_partys_choice),
     (Check::BoundSeed, a_tag_of_the_partys_choice),
     (Check::BoundHeader, a_proof_under_another_label),
@@ -49,6 +50,7 @@ fn name(text: &str) -> Name {
 
 /// All roles of a robust training whose 2,101 weights are sketched.
 struct BoundStage {
+    round: u32,
     manifest: Manifest,
     model: ModelState,
     aggregator: Identity,
@@ -80,7 +82,15 @@ impl BoundStage {
             Manifest::plain(name("t"), aggregator.verify_key(), keys, PROTOCOL_ID, workload);
         let (model, entry) =
             (ModelState::of_job(&manifest), RosterEntry::of(&name("p"), 0, &party));
-        Self { manifest, model, aggregator, authorities: [first, second], party, entry }
+        Self {
+            round: ROUND,
+            manifest,
+            model,
+            aggregator,
+            authorities: [first, second],
+            party,
+            entry,
+        }
     }
 
     fn sign_header(&self, label: Label, ciphertext: &[u8]) -> Signed<SubmitHeader> {
@@ -98,12 +108,14 @@ impl BoundStage {
 
     /// Encrypts the shared model, with `change` added to the word at `place`.
     fn encrypt(&self, place: usize, change: i64) -> SignedCiphertext {
-        let mut words = self.manifest.bound_centre(&self.model);
+        let mut words = self.manifest.bound_centre(self.round, &self.model);
+        let dim = self.manifest.payload(self.round).expect("a round").dim();
+        words.resize(usize::try_from(dim).expect("a short vector"), 0);
         words[place] = words[place].wrapping_add(change);
         let mut bytes: Vec<u8> = words.into_iter().flat_map(i64::to_le_bytes).collect();
         let context = SumContext {
             label: Label([1; 32]),
-            shape: self.manifest.shape(ROUND).expect("a round"),
+            shape: self.manifest.shape(self.round).expect("a round"),
             suite: self.manifest.suite,
             public: Vec::<u8>::new().into(),
         };
@@ -127,7 +139,7 @@ impl BoundStage {
 
     fn prove_with(&self, sent: &SignedCiphertext, coin: Hash) -> (BoundProof, ExpectedAnswers) {
         let keys = (&self.party, &self.entry);
-        let prover = BoundProver::new(&self.manifest, keys, (ROUND, &sent.0), coin);
+        let prover = BoundProver::new(&self.manifest, keys, (self.round, &sent.0), coin);
         let prover = prover.expect("a round with a proof");
         let own = sketch(prover.sketcher(&self.manifest, &self.model), &sent.1);
         prover.prove(&self.party, &own).expect("a proof")
@@ -145,7 +157,7 @@ impl BoundStage {
 
     /// Runs the aggregator's checks of a proof, and asks the authorities.
     fn collect_answers(&self, proof: BoundProof) -> Result<AnsweredProof, Rejection> {
-        proof.check(&self.manifest, &self.aggregator, (ROUND, &self.entry))?;
+        proof.check(&self.manifest, &self.aggregator, (self.round, &self.entry))?;
         Ok(AnsweredProof { answers: self.ask(&proof.query)?, proof })
     }
 
@@ -188,9 +200,21 @@ fn seven_times_the_clip() -> Result<(), String> {
 /// A check slot or a loss could make the sum invalid, and a row count would divide the others' weights.
 fn words_beside_the_weights() -> Result<(), String> {
     let stage = BoundStage::new();
-    [(0, 1), (4, 1), (5, 65 << 24)].into_iter().try_for_each(|(place, change)| {
+    [(0, 1), (4, 1), (5, 65 << 24), (5, -1)].into_iter().try_for_each(|(place, change)| {
         let outcome = stage.submit(place, change);
         expect_rejection(outcome, by_party(Code::OutOfBound), "a false word enters the sum")
+    })
+}
+
+/// The first round has the check slots, the row count, and the sum of one column and of its squares.
+fn moments_beyond_the_row_limit() -> Result<(), String> {
+    let stage = BoundStage { round: 0, ..BoundStage::new() };
+    let rows = stage.manifest.workload.max_rows().cast_signed();
+    let ends = [(0, 0, 1), (4, 0, -1), (4, rows, 1), (5, -(rows << 19), -1), (6, rows << 38, 1)];
+    ends.into_iter().try_for_each(|(place, end, step)| {
+        assert_eq!(stage.submit(place, end), Ok(()));
+        let outcome = stage.submit(place, end + step);
+        expect_rejection(outcome, by_party(Code::OutOfBound), "false moments enter the sum")
     })
 }
 
@@ -265,11 +289,70 @@ pub fn read_bytes(bytes: &[u8]) {
 
 #[cfg(test)]
 mod tests {
+    use quorate_protocols::machine::{Output, Peer};
+    use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob};
+    use quorate_protocols::round::messages::AlreadySummed;
     use quorate_protocols::wire::encode;
+    use quorate_protocols::wire::message::Message;
+    use quorate_protocols::workload::DEFAULT_CODE;
     use rand_chacha::ChaCha20Rng;
     use rand_core::{Rng as _, SeedableRng as _};
 
+    use super::super::lab::{Lab, SumKind, context, stream};
+    use super::super::scenario::size;
+    use super::super::stage::HonestSide;
     use super::*;
+
+    /// Passes a message to the aggregator, and returns the code of its rejection.
+    fn deliver(job: &mut AggregatorJob, lab: &Lab, message: Message) -> Option<Code> {
+        let event = AggregatorEvent::Message { from: Peer::Aggregator, message: Box::new(message) };
+        let mut rng = stream(1, "bound", &[]);
+        let mut cx = context(1, &lab.aggregator, &mut rng);
+        let (next, outputs) = job.clone().handle(&mut cx, event).unwrap();
+        *job = next;
+        outputs.into_iter().find_map(|output| match output {
+            Output::Reject(rejection) => Some(rejection.code),
+            _ => None,
+        })
+    }
+
+    #[test]
+    fn an_earlier_sum_neither_enters_the_job_nor_erases_an_exclusion() {
+        let mut lab = Lab::new(5, &size(SumKind::Sum, 1));
+        let job = &mut lab.manifest;
+        (job.workload, job.code) = (BoundStage::new().manifest.workload, DEFAULT_CODE);
+        (job.protocol, job.max_parties, job.quorum) = (PROTOCOL_ID, 5, 3);
+        let stage = HonestSide::of(lab, 5);
+        let (lab, mut rng) = (&stage.lab, stream(2, "bound", &[]));
+        assert!(!stage.parties[0].takes_over());
+        let cx = context(1, &lab.aggregator, &mut rng);
+        let mut job =
+            AggregatorJob::create(&cx, lab.manifest.clone(), stage.model.hash()).unwrap().0;
+        let join = |party: usize| {
+            let (keys, mut rng) = (&lab.parties[party], stream(3, "bound", &[]));
+            let cx = context(1, &keys.identity, &mut rng);
+            stage.parties[party].join_message(&cx, keys.certificates.clone())
+        };
+        let approvals =
+            stage.authorities.iter().map(|one| Message::Approval(one.approval().signed().clone()));
+        for message in approvals.chain((0..5).map(join)) {
+            assert_eq!(deliver(&mut job, lab, message), None);
+        }
+        let mut earlier = stage.record(job.open_round().unwrap().signed(), &[]).peek().unwrap();
+        earlier.members = lab.parties.iter().map(|keys| keys.entry.party.clone()).collect();
+        let name_earlier = |party: usize| {
+            let (keys, label) = (&lab.parties[party], earlier.label);
+            let record = Signed::sign(earlier.clone(), &lab.aggregator).signed().clone();
+            let summed = AlreadySummed { label, party: keys.entry.party.clone(), record };
+            Message::Summed(Signed::sign(summed, &keys.identity).signed().clone())
+        };
+        assert_eq!(deliver(&mut job, lab, name_earlier(4)), Some(Code::LabelReuse));
+        job = job.exclude(&cx, &lab.parties[4].entry.party).0;
+        for message in [name_earlier(4), join(4)] {
+            assert_eq!(deliver(&mut job, lab, message), Some(Code::OutOfBound));
+        }
+        assert_eq!(job.state_name(), "Collecting");
+    }
 
     #[test]
     fn restarted_roles_repeat_their_bytes() {

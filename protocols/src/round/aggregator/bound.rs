@@ -32,13 +32,13 @@ impl AggregatorJob {
         if self.outcome().is_some() || self.check_not_excluded(party).is_err() {
             return (self, Vec::new());
         }
-        // No later message of the party can replace a departure with the latest possible time.
+        // With the latest possible time, a later `Leave` of the party is ignored and adds nothing to the log.
         let outputs = self.depart(cx, core::slice::from_ref(party), Code::OutOfBound, u64::MAX);
         (self, outputs)
     }
 
     pub(super) fn check_not_excluded(&self, party: &Name) -> Result<(), Rejection> {
-        if self.departures.gone().any(|gone| gone == (party, Code::OutOfBound)) {
+        if self.departures.is_excluded(party) {
             let why = format!("{party} sent a vector beyond the job's bound, and is excluded");
             return Err(Rejection::new(Code::OutOfBound, why));
         }

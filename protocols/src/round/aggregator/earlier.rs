@@ -44,6 +44,11 @@ impl AggregatorJob {
             Rejection::new(Code::UnknownParty, "the sender is not invited to this attempt")
         })?;
         let said = summed.verify(&entry.verify)?;
+        self.check_not_excluded(&said.party)?;
+        if self.charter.manifest.proves_bound() {
+            let why = "a job with prove_bound adopts no earlier sum, because no proof of this job covers it";
+            return Err(Rejection::new(Code::LabelReuse, why));
+        }
         if attempt.headers.contains_key(&said.party) {
             return Err(Rejection::new(Code::Duplicate, "this party submitted values before"));
         }

@@ -394,10 +394,11 @@ impl PartyJob {
         Some((task.open.fields, &task.open.roster))
     }
 
-    /// Whether an earlier job's sum may still be taken over: not once one of this job was opened.
+    /// Whether an earlier job's sum may still be taken over: not once one of this job was opened, and never in a job
+    /// with a proved bound.
     #[must_use]
     pub const fn takes_over(&self) -> bool {
-        !self.opened
+        !self.opened && !self.manifest.proves_bound()
     }
 
     /// Round and attempt that were entered last, if the round has no result yet.
@@ -650,7 +651,7 @@ impl PartyJob {
         if !holds(Check::NoGap, self.takes_over()) {
             return Err(Rejection::new(
                 Code::LabelReuse,
-                "an earlier job's sum is taken over only before the first one of this job is opened",
+                "an earlier job's sum is taken over only before the first one of this job is opened, and not with prove_bound",
             ));
         }
         let earlier = record.verify(&self.manifest.aggregator)?;
