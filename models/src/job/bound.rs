@@ -2,9 +2,18 @@
 
 use quorate_protocols::rejection::{Code, Rejection};
 
+use super::defaults;
 use super::spec::{BOUNDED_SCHEME, JobSpec};
 
 impl JobSpec {
+    /// Returns whether a client asks for the proof if the job's author has not set `prove_bound`.
+    ///
+    /// Groups get no proof by default. Their median tolerates a liar, whereas an exclusion would end the job.
+    #[must_use]
+    pub fn proves_bound_by_default(&self) -> bool {
+        self.scheme == defaults::scheme() && self.robust.is_some_and(|robust| robust.groups == 1)
+    }
+
     /// Returns the job with `prove_bound = true`: each party must prove that its vector is within the job's bound.
     ///
     /// # Errors
@@ -12,11 +21,47 @@ impl JobSpec {
     pub fn with_proved_bound(self) -> Result<Self, Rejection> {
         if !["pad", BOUNDED_SCHEME].contains(&self.scheme.as_str()) {
             let why = format!(
-                "the bound is not proved with scheme {}; set scheme = \"pad\", or remove prove_bound",
+                "the bound is not proved with scheme {}; set scheme = \"pad\", or set prove_bound = false",
                 self.scheme
             );
             return Err(Rejection::new(Code::BadManifest, why));
         }
         Ok(Self { scheme: BOUNDED_SCHEME.to_owned(), ..self })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::JobFile;
+    use super::*;
+
+    fn write_job(keys: &str) -> String {
+        format!(
+            "title = \"t\"\nmax_parties = 9\n{keys}\n[train]\nmodel = {{ logistic = {{ l2 = 0.0 }} }}\n[train.schema]\n\
+             target = \"t\"\nclasses = [\"0\", \"1\"]\ncolumns = []"
+        )
+    }
+
+    #[test]
+    fn a_file_with_a_clip_gets_the_proof_unless_it_declines() {
+        for (keys, scheme) in [
+            ("robust = { clip = 1.0 }", BOUNDED_SCHEME),
+            ("robust = { by = \"legato\" }", BOUNDED_SCHEME),
+            ("robust = { clip = 1.0 }\nprove_bound = false", "pad"),
+            ("robust = { clip = 1.0 }\nscheme = \"rlwe\"", "rlwe"),
+            ("robust = { groups = 3 }", "pad"),
+            ("robust = { groups = 3 }\nprove_bound = true", BOUNDED_SCHEME),
+            ("", "pad"),
+        ] {
+            let job = JobFile::read(&write_job(keys)).unwrap();
+            assert_eq!(job.into_spec().unwrap().scheme, scheme, "{keys}");
+        }
+    }
+
+    /// The request may come from an earlier client, whose parties cannot prove a bound.
+    #[test]
+    fn the_aggregator_adds_no_proof_to_a_request() {
+        let request: JobSpec = toml::from_str(&write_job("robust = { clip = 1.0 }")).unwrap();
+        assert_eq!(request.scheme, "pad");
     }
 }

@@ -77,6 +77,9 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
         None => writeln!(out, "- Differential privacy: none, the sums are exact")?,
         Some(noise) => writeln!(out, "- Differential privacy: {}", spent(noise, rounds)?)?,
     }
+    if let Some(bound) = describe_bound(model) {
+        writeln!(out, "- Bound on each party's contribution: {bound}")?;
+    }
     writeln!(out, "- Job (hash of its manifest): `{}`", model.job)?;
     writeln!(out, "- Model: `{}`", model.hash())?;
     writeln!(
@@ -170,6 +173,15 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
         writeln!(out, "| {} | {} |", plain(&column.name), plain(&holds(&column.kind, model)))?;
     }
     Ok(out)
+}
+
+/// Returns whether the bound was proved, in words, or `None` if the job relied on no bound.
+fn describe_bound(model: &ModelDocument) -> Option<&'static str> {
+    if model.provenance.bound_proved == Some(true) {
+        return Some("proved to the services in every round");
+    }
+    let is_robust = model.workload.is_robust();
+    is_robust.then_some("not proved, so a party with a modified program could ignore it")
 }
 
 /// The earlier model that a training continued from, and what is left of it.

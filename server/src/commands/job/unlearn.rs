@@ -255,7 +255,12 @@ pub(super) async fn unlearn(
             let job = plan_retraining(manifest, status, args, consent)?;
             is_noisy = job.privacy.is_some();
             told["retrain"] = json!(if is_noisy { "noisy" } else { "exact" });
-            write(&args.out, &JobFile::from(job).naming_positive().to_toml()?)?;
+            let mut job = JobFile::from(job).naming_positive();
+            let is_proved = manifest.proves_bound();
+            // A job that declined the proof may have parties that cannot give one.
+            let has_key = is_proved || job.proves_bound_by_default();
+            job.newer.prove_bound = has_key.then_some(is_proved);
+            write(&args.out, &job.to_toml()?)?;
             format!("quorate job create {}", args.out.display())
         }
     };
