@@ -51,7 +51,8 @@ pub struct NewerKeys {
     pub match_names: Option<bool>,
     /// Whether each party must prove that its vector is within the job's bound, such as `robust.clip`. A party that sends more
     /// than twice the bound is excluded and named. Parties and services from before this key reject such a job. Default:
-    /// `false`. Limits: only with the scheme `pad`, and with `robust`, Gaussian noise for the unit `party`, or exact counts.
+    /// true with the scheme `pad` and `robust` without groups, otherwise false; always false in the HTTP API. Limits: only with
+    /// the scheme `pad`, and with `robust`, Gaussian noise for the unit `party`, `[stats]`, or exact counts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub prove_bound: Option<bool>,
     /// The workload, if [`JobSpec`] has no field for its table.
@@ -109,6 +110,10 @@ impl JobFile {
             && job.spec.scheme == defaults::scheme()
         {
             boost.edition = BOOST_EDITION;
+        }
+        // For the same reason, the reader chooses the proof.
+        if job.newer.prove_bound.is_none() && job.spec.proves_bound_by_default() {
+            job.newer.prove_bound = Some(true);
         }
         Ok(job)
     }

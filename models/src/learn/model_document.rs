@@ -27,7 +27,7 @@ pub struct ModelDocument {
     pub provenance: Provenance,
 }
 
-/// What a job took from earlier jobs.
+/// What a job took from earlier jobs, and how its sums came about.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Provenance {
@@ -40,6 +40,9 @@ pub struct Provenance {
     /// Parties that took part in the job, but whose rows the last sum lacks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub absent_parties: Vec<Name>,
+    /// Whether the parties proved the job's bound. `None` if the job relies on no bound, and in files of earlier versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bound_proved: Option<bool>,
 }
 
 /// The model that a training continued from.
@@ -98,7 +101,11 @@ impl ModelDocument {
         // Each sum of a job with groups covers one group by design.
         let is_grouped = manifest.workload.is_grouped();
         let absent_parties = if is_grouped { Vec::new() } else { find_absent(&file.history, &[]) };
-        Self { file, provenance: Provenance { origin, earlier_tables: Vec::new(), absent_parties } }
+        let is_proved = manifest.proves_bound();
+        let bound_proved = (is_proved || manifest.workload.is_robust()).then_some(is_proved);
+        let provenance =
+            Provenance { origin, absent_parties, bound_proved, ..Provenance::default() };
+        Self { file, provenance }
     }
 
     /// Reads a file.

@@ -22,8 +22,11 @@ struct Departure {
 pub(crate) struct Departures(BTreeMap<Name, Departure>);
 
 impl Departures {
-    /// Notes that a party left.
+    /// Notes that a party left, unless it is excluded: no other reason replaces an exclusion.
     pub(crate) fn leave(&mut self, party: &Name, code: Code, at_ms: u64) {
+        if self.is_excluded(party) {
+            return;
+        }
         self.0.insert(party.clone(), Departure { code, at_ms, back: false });
     }
 
@@ -49,6 +52,11 @@ impl Departures {
         self.0.get(party).is_some_and(|departure| !departure.back)
     }
 
+    /// Returns whether a party is gone because its vector was beyond the job's bound.
+    pub(crate) fn is_excluded(&self, party: &Name) -> bool {
+        self.0.get(party).is_some_and(|gone| gone.code == Code::OutOfBound && !gone.back)
+    }
+
     /// Those that left and have not come back, with their reasons.
     pub(crate) fn gone(&self) -> impl Iterator<Item = (&Name, Code)> {
         let gone = self.0.iter().filter(|(_, departure)| !departure.back);
@@ -70,5 +78,19 @@ impl Departures {
         let mut rejection = Rejection::new(code, why(&left.join("; ")));
         rejection.concerns = self.gone().map(|(party, _)| party.clone()).collect();
         rejection
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_later_departure_replaces_an_exclusion() {
+        let (mut departures, party) = (Departures::default(), Name::new("p").unwrap());
+        for code in [Code::DataUnfit, Code::OutOfBound, Code::LabelReuse, Code::NoCompanions] {
+            departures.leave(&party, code, u64::MAX);
+        }
+        assert_eq!(departures.gone().collect::<Vec<_>>(), [(&party, Code::OutOfBound)]);
     }
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Buckets, ColumnPart, Facts, MAX_DIM, MAX_ROWS, Schema, Summed, WorkloadDefinition,
+    Buckets, ColumnPart, Facts, MAX_DIM, MAX_ROWS, Schema, Summed, Workload, WorkloadDefinition,
     WorkloadError, default_rows, within,
 };
 use crate::payload::PayloadKind;
@@ -124,6 +124,14 @@ impl StatsSpec {
         }
         within("max_rows", self.max_rows, 1, MAX_ROWS)?;
         within("values", self.sums().saturating_add(self.cells()), 1, MAX_DIM)
+    }
+}
+
+impl Workload {
+    /// Returns the number of cells that one row increments, or `None` unless the job computes statistics.
+    pub(crate) fn count_statistics_of_row(&self) -> Option<usize> {
+        let Self::Stats(spec) = self else { return None };
+        Some(spec.schema.parts().count() + 1 + spec.by.len())
     }
 }
 

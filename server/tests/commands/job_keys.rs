@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{ChildProcess, ProcessDeployment};
 
 /// Creates a job, runs it with three banks, and returns its id and its result.
-fn run_job(world: &ProcessDeployment, arguments: &str) -> (String, Value) {
+pub(super) fn run_job(world: &ProcessDeployment, arguments: &str) -> (String, Value) {
     for bank in 0..3 {
         let row =
             |row: usize| format!("{},{}\n", (row * 7 + bank) % 100, ["no", "no", "yes"][row % 3]);

@@ -11,6 +11,7 @@ use serde_json::Value;
 
 mod alerts;
 mod audit;
+mod bound;
 mod console;
 mod job_keys;
 mod login;

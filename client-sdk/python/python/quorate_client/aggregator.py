@@ -22,6 +22,17 @@ def _flags(**options: Any) -> list[str]:
     return [f"--{name}={value}" for name, value in options.items() if value is not None]
 
 
+def _settle_bound(job: Mapping[str, Any]) -> dict[str, Any]:
+    """Applies the default of `prove_bound`, and omits a false value, which earlier aggregators would reject."""
+    keys = dict(job)
+    is_proved = keys.pop("prove_bound", None)
+    if is_proved is None:
+        robust = keys.get("robust")
+        has_clip = isinstance(robust, Mapping) and robust.get("groups", 1) == 1
+        is_proved = has_clip and keys.get("scheme", "pad") == "pad"
+    return keys if is_proved is False else keys | {"prove_bound": is_proved}
+
+
 def _expand(path: str | PathLike[str] | None) -> Path | None:
     return None if path is None else Path(path).expanduser().absolute()
 
@@ -73,7 +84,7 @@ class Aggregator:
             spec = json.loads(text)
             if note:
                 warnings.warn(note, stacklevel=2)
-        created = self._ask("POST", path, json.dumps(with_old_keys(spec)))
+        created = self._ask("POST", path, json.dumps(with_old_keys(_settle_bound(spec))))
         return str(created["job"])
 
     def _create_by_name(self, spec: dict[str, Any]) -> str:

@@ -52,7 +52,9 @@ pub(super) fn contribution(
         [if weights == 1 { sum } else { square.sqrt() }, square]
     });
     let weights = shared.iter().zip(&change).map(|(shared, change)| shared + change);
-    let values = core::iter::once(mean_loss(&net, &design, &shared)).chain(weights).chain(norms);
+    // The proved bound allows no negative loss, and a NaN can have either sign.
+    let loss = mean_loss(&net, &design, &shared).abs();
+    let values = core::iter::once(loss).chain(weights).chain(norms);
     Ok((1, values.map(|value| clipped(code, value)).collect()))
 }
 

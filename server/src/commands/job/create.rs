@@ -138,9 +138,10 @@ struct JobKeyArgs {
     /// Size of a word of the sum, in bits: 32 or 64 (the default).
     #[arg(long, value_name = "BITS")]
     modulus_bits: Option<u32>,
-    /// Proof by each party that its vector is within the job's bound, such as the clip of robust training.
-    #[arg(long)]
-    prove_bound: bool,
+    /// Proof by each party that its vector is within the job's bound, such as the clip of robust training. The default is true
+    /// for robust training with the scheme pad and without groups.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    prove_bound: Option<bool>,
     /// Fraction of the rows that each boosted tree uses, from 0.01 to 1.
     #[arg(long, value_name = "FRACTION")]
     subsample: Option<f64>,
@@ -155,7 +156,7 @@ impl JobKeyArgs {
         spec.grace_seconds = self.straggler_grace_seconds.unwrap_or(spec.grace_seconds);
         spec.suite = self.pad_cipher.clone().unwrap_or(spec.suite);
         spec.ring = self.modulus_bits.unwrap_or(spec.ring);
-        if self.prove_bound {
+        if self.prove_bound == Some(true) {
             spec = spec.with_proved_bound()?;
         }
         if self.subsample.or(self.colsample).is_some() {
@@ -185,10 +186,23 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
             if let Some(positive) = job.settle_positive()? {
                 eprintln!("note: {positive}");
             }
+            job.newer.prove_bound = args.keys.prove_bound.or(job.newer.prove_bound);
             job.into_spec()?
         }
-        (None, Some(schema), _) => from_schema::training(schema, &args.settings)?,
-        (None, None, Some(model)) => from_schema::next(model, &args.settings)?,
+        (None, Some(schema), _) => {
+            let spec = from_schema::training(schema, &args.settings)?;
+            let is_proved = args.keys.prove_bound.is_none() && spec.proves_bound_by_default();
+            if is_proved { spec.with_proved_bound()? } else { spec }
+        }
+        (None, None, Some(model)) => {
+            if model.workload.is_robust() {
+                eprintln!(
+                    "warning: a continued training is not robust, so it has no bound and no proof; to keep them, train from \
+                     scratch with the job file"
+                );
+            }
+            from_schema::next(model, &args.settings)?
+        }
         (None, None, None) => match (&args.stats, args.evaluate.as_slice()) {
             (Some(schema), _) => from_schema::statistics(schema, &args.by, &args.settings)?,
             (None, [file]) => {
