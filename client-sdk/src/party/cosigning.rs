@@ -18,9 +18,9 @@ use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::round::party::PartyJob;
 use quorate_protocols::tlog::cosigner::{CosignError, KnownLog, cosign};
 use quorate_protocols::tlog::exchange::{
-    AGGREGATOR_LOG, CheckpointQuery, LogUpdate, MAX_KNOWN_LOGS, PartyCosignatures, ReleaseCheck,
+    AGGREGATOR_LOG, CheckpointQuery, LogUpdate, PartyCosignatures, ReleaseCheck,
 };
-use quorate_protocols::tlog::note::{CheckpointNote, LogCheckpoint, NoteKey, parse_origin};
+use quorate_protocols::tlog::note::{CheckpointNote, NoteKey, parse_origin};
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 use tokio::time::{sleep, timeout};
 
@@ -39,6 +39,10 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const PATIENCE: Duration = Duration::from_secs(10);
 /// The time after which the party reports that it waits for the last exchange.
 const SILENCE: Duration = Duration::from_secs(2);
+/// The time between two exchanges at the end of a job.
+const RETRY: Duration = Duration::from_millis(500);
+/// The lines of a cosigned checkpoint: origin, size, root, an empty line, and two signatures.
+const NOTE_LINES: usize = 6;
 /// The number of exchanges in a row that may lack a proof if the owner requires cosigned logs.
 const MOST_MISSES: u32 = 3;
 
@@ -79,7 +83,7 @@ impl PartyCore {
             done = self.telling(job, work) => done?,
             error = Box::pin(cosigner.follow()) => return Err(error),
         };
-        let mut last = Box::pin(cosigner.exchange(true));
+        let mut last = Box::pin(cosigner.finish());
         match timeout(SILENCE, &mut last).await {
             Ok(exchanged) => exchanged?,
             Err(_) => {
@@ -112,6 +116,19 @@ impl JobCosigner<'_> {
         }
     }
 
+    /// Cosigns the end of the job. If the owner requires proofs, it retries, because a short job has no other exchange.
+    async fn finish(&mut self) -> Result<(), PartyError> {
+        loop {
+            let before = self.misses;
+            self.exchange(true).await?;
+            let is_required = self.party.cosigner.is_required.load(Ordering::Relaxed);
+            if !is_required || self.misses <= before || self.next_round == 0 {
+                return Ok(());
+            }
+            sleep(RETRY).await;
+        }
+    }
+
     /// Runs one exchange. Fails only if a log is forked, or if the owner requires what is missing.
     async fn exchange(&mut self, is_last: bool) -> Result<(), PartyError> {
         let is_required = self.party.cosigner.is_required.load(Ordering::Relaxed);
@@ -138,7 +155,7 @@ impl JobCosigner<'_> {
         self.misses += 1;
         if is_required && self.misses >= MOST_MISSES {
             let why = format!(
-                "the logs were not confirmed after {MOST_MISSES} results in a row: {why}; ask the operators, or take part \
+                "the logs were not confirmed {MOST_MISSES} times in a row: {why}; ask the operators, or take part \
                  without --cosigned required"
             );
             return Err(Rejection::new(Code::LogUnseen, why).into());
@@ -160,7 +177,10 @@ impl JobCosigner<'_> {
         let trusted = self.party.trusted();
         let of_job = machine.into_iter().flat_map(|machine| &machine.manifest().authorities);
         for key in trusted.authorities.iter().map(|pinned| &pinned.key).chain(of_job) {
-            services.entry(key.name.clone()).or_default().push(key.verify);
+            // An authority outside the job has no release to prove, and must not be able to end the job.
+            if machine.is_none_or(|machine| machine.manifest().authority(&key.name).is_some()) {
+                services.entry(key.name.clone()).or_default().push(key.verify);
+            }
         }
         Ok(services)
     }
@@ -206,6 +226,8 @@ impl JobCosigner<'_> {
         for (origin, note) in party.store.list_newest_records(CHECKPOINT).await? {
             known.insert(origin, String::from_utf8_lossy(&note).into_owned());
         }
+        let notes: Vec<CheckpointNote> =
+            known.values().filter_map(|note| note.parse().ok()).collect();
         let query = CheckpointQuery {
             known: known.values().cloned().collect(),
             round: result.as_ref().map(|result| result.round),
@@ -224,16 +246,20 @@ impl JobCosigner<'_> {
             let find_log = |origin: &str| {
                 let (_, name) =
                     parse_origin(origin).filter(|(tenant, _)| *tenant == party.tenant)?;
-                let last = known.get(origin).and_then(|note| LogCheckpoint::parse(note).ok());
                 // Removing the service rejects a second checkpoint of it in the same answer.
                 let keys = services.remove(&name)?;
                 service = Some(name);
-                (last.is_some() || known.len() < MAX_KNOWN_LOGS).then_some(KnownLog { keys, last })
+                KnownLog::recall((&update.request, origin), &notes, keys)
             };
             let signed =
                 cosign(&update.request, find_log, (&key, &party.keys.identity), now_ms() / 1000);
             let Some(service) = service else { continue };
             let (note, signer) = match signed {
+                // Every later query repeats the checkpoint, so one service could otherwise block the exchanges with all.
+                Ok((note, _)) if note.to_string().lines().count() != NOTE_LINES => {
+                    missing = Some(format!("the checkpoint of {service} has extra lines"));
+                    continue;
+                }
                 Ok(signed) => signed,
                 Err(CosignError::Forked(note)) => {
                     let earlier = known.get(&note.checkpoint().origin).map_or("", String::as_str);

@@ -39,7 +39,7 @@ pub(super) struct CosignerRoster {
     pub(super) roster: Vec<RosterEntry>,
 }
 
-/// Returns the roster of the newest job whose id begins with `job`.
+/// Returns the roster of the newest job whose id begins with `job`. A confirmed roster comes before any other.
 async fn read_roster(dir: &Path, job: &str) -> Result<CosignerRoster, PartyError> {
     let mut rosters = Vec::new();
     if folder::is_embedded(dir) {
@@ -49,7 +49,7 @@ async fn read_roster(dir: &Path, job: &str) -> Result<CosignerRoster, PartyError
             }
         }
     }
-    rosters.into_iter().max_by_key(|roster| roster.at_ms).ok_or_else(|| {
+    rosters.into_iter().max_by_key(|own| (own.roster.len() > 1, own.at_ms)).ok_or_else(|| {
         let which = if job.is_empty() { "any job".to_owned() } else { format!("job {job}") };
         PartyError::Config(format!(
             "{} is not the store of a party that cosigned a log in {which}; give the store of a party that finished the job",

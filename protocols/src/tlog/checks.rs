@@ -46,4 +46,9 @@ impl LogCheck {
         }
         condition
     }
+
+    /// Returns whether the check applies. A disabled check never applies.
+    pub(super) fn applies(self, condition: bool) -> bool {
+        !self.holds(!condition)
+    }
 }

@@ -6,7 +6,10 @@ use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::{self, Hash};
 
 use super::checks::LogCheck;
-use super::note::{CheckpointNote, LogCheckpoint, NoteKey, parse_number, parse_proof, write_proof};
+use super::note::{
+    CheckpointNote, LogCheckpoint, NoteKey, has_gap, parse_number, parse_origin, parse_proof,
+    write_proof,
+};
 use super::tree::is_consistent;
 
 /// A request to cosign a checkpoint. Its text form is the body of `add-checkpoint`.
@@ -27,6 +30,9 @@ impl fmt::Display for AddCheckpoint<'_> {
     }
 }
 
+/// The maximum number of logs of one service that a party remembers. Each restore starts a new log.
+pub const MAX_KNOWN_LOGS: usize = 256;
+
 /// What a cosigner knows about one log.
 #[derive(Clone, Debug, Default)]
 pub struct KnownLog {
@@ -34,6 +40,40 @@ pub struct KnownLog {
     pub keys: Vec<VerifyKey>,
     /// The last checkpoint that the cosigner cosigned.
     pub last: Option<LogCheckpoint>,
+}
+
+impl KnownLog {
+    /// Finds the checkpoint that the log `origin` in `request` must extend. Returns `None` if the party must not cosign that log.
+    ///
+    /// `known` has the last checkpoint of every log that the party cosigned, and `keys` are the keys of the log's service.
+    ///
+    /// # Security
+    /// All logs of a service count as one, unless an origin [admits a gap](has_gap). Otherwise a service could have a quorum
+    /// cosign each of two histories, simply by giving them two origins.
+    #[must_use]
+    pub fn recall(
+        (request, origin): (&str, &str),
+        known: &[CheckpointNote],
+        keys: Vec<VerifyKey>,
+    ) -> Option<Self> {
+        let service = parse_origin(origin);
+        let (mut binding, mut others) = (Vec::new(), Vec::new());
+        for note in known.iter().filter(|note| parse_origin(&note.checkpoint().origin) == service) {
+            let is_binding = note.checkpoint().origin == origin
+                || LogCheck::E3.applies(!has_gap(origin) && note.find_signer(&keys).is_some());
+            let list = if is_binding { &mut binding } else { &mut others };
+            list.push(note.checkpoint());
+        }
+        let is_full = binding.len() + others.len() >= MAX_KNOWN_LOGS
+            && binding.iter().all(|own| own.origin != origin);
+        let hides_gap = !has_gap(origin) && binding.iter().any(|own| has_gap(&own.origin));
+        // A checkpoint under a key that the owner has replaced binds nobody, but the service may continue it.
+        let is_continued =
+            |own: &&LogCheckpoint| request.starts_with(&format!("old {}\n", own.size));
+        let last = binding.into_iter().max_by_key(|own| own.size);
+        let last = last.or_else(|| others.into_iter().find(is_continued)).cloned();
+        (!is_full && !hides_gap).then_some(Self { keys, last })
+    }
 }
 
 /// The reason why a cosigner does not cosign.
@@ -93,8 +133,10 @@ pub fn cosign(
     let mut note: CheckpointNote = note.parse().map_err(|_| CosignError::BadSignature)?;
     let signer = note.find_signer(&log.keys).ok_or(CosignError::BadSignature)?;
     note.keep_signatures(&[&signer]);
+    // A restored service starts a new origin, so its checkpoints do not contradict those of the old one.
+    let is_restarted = log.last.as_ref().is_some_and(|last| last.origin != checkpoint.origin);
     let last = log.last.map_or((0, merkle::root(&[])), |last| last.tree());
-    if !LogCheck::E3.holds(last.0 != checkpoint.size || last.1 == checkpoint.root) {
+    if !LogCheck::E3.holds(is_restarted || last.0 != checkpoint.size || last.1 == checkpoint.root) {
         return Err(CosignError::Forked(Box::new(note)));
     }
     if !LogCheck::E3.holds(old <= checkpoint.size) {

@@ -19,8 +19,6 @@ use crate::wire::{Name, decode};
 
 /// The name of the aggregator in the origins of its logs.
 pub const AGGREGATOR_LOG: &str = "aggregator";
-/// The maximum number of logs that a party remembers. Each restore of a service starts a new log.
-pub const MAX_KNOWN_LOGS: usize = 256;
 
 /// A party's request for the newest checkpoints.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]

@@ -19,6 +19,9 @@ pub const MAX_NOTE_BYTES: usize = 512 << 10;
 /// The maximum number of signatures on a note.
 pub const MAX_SIGNATURES: usize = 100;
 
+/// The end of the origin of a log that admits that it has lost entries. Such a log never verifies as complete.
+pub const GAP_SUFFIX: &str = "-gap";
+
 /// The signature type of a log's Ed25519 key.
 const LOG_KEY: u8 = 1;
 /// The signature type of a cosigner's Ed25519 key.
@@ -69,8 +72,15 @@ pub fn origin_prefix(tenant: &Name, service: &Name) -> String {
 pub fn parse_origin(origin: &str) -> Option<(Name, Name)> {
     let (tenant, rest) = origin.strip_prefix("quorate/")?.split_once('/')?;
     let (service, id) = rest.split_once('/')?;
+    let id = id.strip_suffix(GAP_SUFFIX).unwrap_or(id);
     let is_id = id.len() == 16 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
     Name::new(tenant).ok().zip(Name::new(service).ok()).filter(|_| is_id)
+}
+
+/// Returns whether the log of this origin admits that it has lost entries.
+#[must_use]
+pub fn has_gap(origin: &str) -> bool {
+    origin.ends_with(GAP_SUFFIX)
 }
 
 /// A named public key that signs notes. Its text form is `NAME+ID+KEY`.

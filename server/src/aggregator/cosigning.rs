@@ -98,7 +98,8 @@ pub(super) async fn checkpoints(
     aggregator.log.require()?;
     let (job, query): (Hash, CheckpointQuery) = (routes::job_id(&job)?, from_json(&body)?);
     let cosigned = list_cosigned(&aggregator, (&job, &query), AGGREGATOR_LOG).await?;
-    let (own, _) = aggregator.log.update((&query.known, &cosigned), None).await?;
+    let approval = aggregator.log.find_approval(&job.to_string(), query.round).await?;
+    let (own, _) = aggregator.log.update((&query.known, &cosigned), approval, None).await?;
     let (authorities, mut relays) = (aggregator.authorities.all()?, Vec::new());
     for authority in &authorities {
         relays.push(relay(&aggregator, (&job, &query), authority));
@@ -136,6 +137,12 @@ pub(super) async fn cosignatures(
                 "the note is not a checkpoint of this deployment with the party's cosignature";
             return Err(Rejection::new(Code::BadSignature, why).into());
         };
+        // After a rotation, a thief of the old key could otherwise plant a false history in the exports.
+        let own = [aggregator.log.keys().verify_key()];
+        if service.as_str() == AGGREGATOR_LOG && note.find_signer(&own).is_none() {
+            let why = "the aggregator's current key did not sign the checkpoint";
+            return Err(Rejection::new(Code::BadSignature, why).into());
+        }
         let record: StoredCosignature = (key.to_string(), text);
         batch = batch.put_record(COSIGNATURE, &format!("{service}/{party}"), encode(&record));
     }

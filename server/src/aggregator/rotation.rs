@@ -2,6 +2,7 @@
 //!
 //! The old key does not endorse the new one, because a thief could do the same. Authorities and parties learn the new key from
 //! invitations. Each job's manifest names the key that signed its results, so ended jobs remain verifiable.
+//! The verifiable log keeps its origin, so parties require the new key's checkpoints to extend those of the old key.
 
 use std::sync::Arc;
 

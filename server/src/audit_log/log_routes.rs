@@ -95,8 +95,8 @@ async fn add_cosignatures(log: &ServiceLog, note: &mut CheckpointNote) -> Answer
 }
 
 async fn checkpoint(State(log): State<Arc<ServiceLog>>) -> Answer {
-    let mut note = log.checkpoint().await?;
-    add_cosignatures(&log, &mut note).await?;
+    // This route can be public, and a cosignature names its party.
+    let note = log.checkpoint().await?;
     Ok(([(CACHE_CONTROL, "no-store")], note.to_string()).into_response())
 }
 

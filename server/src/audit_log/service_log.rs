@@ -11,25 +11,35 @@ use quorate_client::clock::{now_ms, os_rng};
 use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
 use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::{Hash, leaf_hash};
-use quorate_protocols::tlog::cosigner::AddCheckpoint;
-use quorate_protocols::tlog::entry::{EntryBody, LogEntry, LogStart};
-use quorate_protocols::tlog::exchange::{LogUpdate, MAX_KNOWN_LOGS, ProvedCosignature};
-use quorate_protocols::tlog::note::{CheckpointNote, LogCheckpoint, origin_prefix};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::tlog::cosigner::{AddCheckpoint, MAX_KNOWN_LOGS};
+use quorate_protocols::tlog::entry::{EntryBody, LogEntry, LogStart, hash_origin};
+use quorate_protocols::tlog::exchange::{AGGREGATOR_LOG, LogUpdate, ProvedCosignature};
+use quorate_protocols::tlog::note::{
+    CheckpointNote, GAP_SUFFIX, LogCheckpoint, has_gap, origin_prefix,
+};
 use quorate_protocols::tlog::receipt::EntryProof;
 use quorate_protocols::tlog::tiles::{TILE_HEIGHT, TILE_WIDTH, TilePath, encode_bundle};
 use quorate_protocols::tlog::tree::{LogTree, TreeNodes};
 use quorate_protocols::wire::Name;
 use rand_core::Rng as _;
 use serde_json::json;
-use tokio::sync::{Mutex, MutexGuard};
+use tokio::sync::{Mutex, MutexGuard, watch};
 
 use super::redaction;
 use crate::http::Problem;
 
 /// The action of the event that starts a log.
 const BEGUN: &str = "log.begun";
-/// The actions after which a store may lack entries that it has signed.
-const RESTORES: [&str; 2] = ["store.restored", "log.restarted"];
+/// The action after which a store may lack entries that it has signed.
+const RESTORED: &str = "store.restored";
+/// The action of an authority's recovery.
+const RECOVERED: &str = "log.restarted";
+/// Kind of the record that keeps a rolled-back authority from starting. A recovery erases it.
+const ROLLBACK: &str = "log-rollback";
+/// The reason why a rolled-back authority does not run.
+const AUTHORITY_LOST: &str = "a party holds a checkpoint that this authority signed and its store has lost, so the authority \
+    could release a second key for a round; run `quorate authority recover --store DIR`";
 /// The number of rows that one query reads. Other users of the store wait for at most one query.
 const PAGE: u32 = 1024;
 /// The number of the lowest tiles that stay in memory.
@@ -49,6 +59,8 @@ pub(crate) struct ServiceLog {
     /// The keys from before a rotation. They sign too, for parties that have not followed the rotation yet.
     earlier: Vec<Arc<Identity>>,
     tree: Mutex<CachedTree>,
+    /// A checkpoint that proves that the store was rolled back. The service stops once there is one.
+    lost: watch::Sender<Option<LogCheckpoint>>,
 }
 
 /// The upper levels of the tree, and some of its lowest tiles. The last tile is always among them.
@@ -60,6 +72,10 @@ struct CachedTree {
     tiles: BTreeMap<u64, LogTree>,
     /// The index of the entry that started the current log.
     start: u64,
+    /// The hashes of the origins of the current log and of the logs that it continues.
+    origins: Vec<Hash>,
+    /// The size of the checkpoint that parties receive.
+    shown: u64,
     /// The newest checkpoint, and the value of `start` when it was signed.
     signed: Option<(u64, CheckpointNote)>,
 }
@@ -76,8 +92,13 @@ impl TreeNodes for CachedTree {
 
 impl CachedTree {
     fn push(&mut self, entry: &[u8]) {
-        if LogEntry::parse(entry).is_some_and(|own| matches!(own.body, EntryBody::Begun(_))) {
-            self.start = self.size;
+        match LogEntry::parse(entry).map(|own| own.body) {
+            Some(EntryBody::Begun(start)) => {
+                (self.start, self.shown) = (self.size, self.size + 1);
+                self.origins.push(start.origin);
+            }
+            Some(EntryBody::Step(_)) => self.shown = self.size + 1,
+            _ => {}
         }
         let tile = self.tiles.entry(self.size / TILE_WIDTH).or_default();
         tile.push(leaf_hash(entry));
@@ -94,16 +115,24 @@ impl CachedTree {
         }
     }
 
-    /// Loads the tile of an entry. A proof about that entry needs no other tile, except for the last one.
-    async fn load(&mut self, store: &Store, index: u64) -> Result<(), StoreError> {
-        let tile = index / TILE_WIDTH;
-        if index < self.size && !self.tiles.contains_key(&tile) {
-            let entries = store.read_entries(tile * TILE_WIDTH..(tile + 1) * TILE_WIDTH).await?;
-            self.make_room();
-            self.tiles.insert(tile, entries.iter().map(|entry| leaf_hash(entry)).collect());
+    /// Loads the tiles that end at these sizes. A proof between two sizes needs no other tile.
+    async fn load(&mut self, store: &Store, sizes: [u64; 2]) -> Result<(), StoreError> {
+        self.make_room();
+        for index in sizes.map(|size| size.saturating_sub(1)) {
+            let tile = index / TILE_WIDTH;
+            if index < self.size && !self.tiles.contains_key(&tile) {
+                let entries =
+                    store.read_entries(tile * TILE_WIDTH..(tile + 1) * TILE_WIDTH).await?;
+                self.tiles.insert(tile, entries.iter().map(|entry| leaf_hash(entry)).collect());
+            }
         }
         Ok(())
     }
+}
+
+fn reject_rolled_back() -> Problem {
+    Rejection::new(Code::StoreRolledBack, "the service stops, because its store is an older copy")
+        .into()
 }
 
 fn not_found(what: &str) -> Problem {
@@ -112,6 +141,9 @@ fn not_found(what: &str) -> Problem {
 
 impl ServiceLog {
     /// Opens the log of a service. The log gets a new origin on first use, and after a restore or a recovery.
+    ///
+    /// # Errors
+    /// [`StoreError::RolledBack`] if an authority has [stopped](Self::stop_after_rollback) and was not recovered.
     ///
     /// # Security
     /// A restored store will append other entries than the original did. Under the old origin, that would be a fork.
@@ -122,7 +154,11 @@ impl ServiceLog {
         earlier: Vec<Arc<Identity>>,
     ) -> Result<Arc<Self>, StoreError> {
         let (prefix, tree) = (origin_prefix(tenant, name), Mutex::default());
-        let log = Self { store: store.clone(), name: name.clone(), prefix, keys, earlier, tree };
+        let (name, lost) = (name.clone(), watch::Sender::new(None));
+        let log = Self { store: store.clone(), name, prefix, keys, earlier, tree, lost };
+        if store.get_record(ROLLBACK, "").await?.is_some() {
+            return Err(StoreError::RolledBack(store.dir().to_owned(), AUTHORITY_LOST.to_owned()));
+        }
         store.enable_log().await?;
         if !store.has_log() {
             tracing::info!("{NO_LOG}");
@@ -138,21 +174,71 @@ impl ServiceLog {
             store.commit(page.into_iter().fold(Batch::new(), Batch::enter_stated)).await?;
             tracing::info!(events = stated, "entered earlier audit events into the log, as stated");
         }
-        let mut restored = None;
-        for action in RESTORES {
-            restored =
-                restored.max(store.find_entries("", action, 1).await?.pop().map(|(seq, _)| seq));
-        }
-        match store.find_entries("", BEGUN, 1).await?.pop() {
-            None => log.begin(None, 0).await?,
-            Some((seq, _)) => {
-                let origin = log.read_origin(seq - 1).await?;
-                if restored > Some(seq) || !origin.starts_with(&log.prefix) {
-                    log.begin(Some(&origin), 0).await?;
-                }
-            }
+        let begun = log.find_last("", BEGUN).await?;
+        let previous = match begun {
+            Some(seq) => Some(log.read_origin(seq - 1).await?),
+            None => None,
+        };
+        let is_recovered = log.find_last("", RECOVERED).await? > begun;
+        let is_restored = log.find_last("", RESTORED).await? > begun;
+        let is_own = previous.as_ref().is_some_and(|origin| origin.starts_with(&log.prefix));
+        if is_recovered || is_restored || !is_own {
+            store.commit(log.begin(previous.as_deref(), 0, is_recovered)).await?;
         }
         Ok(Arc::new(log))
+    }
+
+    /// Returns the number of the newest audit event with this job and action.
+    async fn find_last(&self, job: &str, action: &str) -> Result<Option<u64>, StoreError> {
+        Ok(self.store.find_entries(job, action, 1).await?.pop().map(|(seq, _)| seq))
+    }
+
+    /// Returns the number of the event that approved a job, or 0 if the job has a result in `round`, whose steps come later.
+    pub(crate) async fn find_approval(
+        &self,
+        job: &str,
+        round: Option<u32>,
+    ) -> Result<u64, Problem> {
+        self.require()?;
+        if round.is_some() {
+            return Ok(0);
+        }
+        Ok(self.find_last(job, "job.approved").await?.unwrap_or(0))
+    }
+
+    /// Waits until a party proves that the store was rolled back. Then records that, closes the store, and returns the error
+    /// with which the service must stop.
+    ///
+    /// The next start of an aggregator is that of a restored store. An authority does not start until it is recovered.
+    pub(crate) async fn stop_after_rollback(&self) -> anyhow::Error {
+        let mut changes = self.lost.subscribe();
+        let lost = changes.wait_for(Option::is_some).await.ok().and_then(|lost| (*lost).clone());
+        let Some(lost) = lost else { return std::future::pending().await };
+        let batch = self.begin(Some(&lost.origin), lost.size, true);
+        let (batch, why) = match self.is_aggregator() {
+            true => (
+                batch.mark_restored(),
+                "a party holds a checkpoint that this aggregator signed and its store has lost; start the aggregator again, \
+                 and review the suspended tokens and jobs with `quorate doctor --store DIR`",
+            ),
+            false => (batch.put_record(ROLLBACK, "", Vec::new()), AUTHORITY_LOST),
+        };
+        let stored = self.store.commit(batch).await;
+        // Requests that are under way can then store nothing, so no further key leaves.
+        self.store.clone().close().await;
+        match stored {
+            Ok(()) => anyhow::anyhow!("{}: {why}", Code::StoreRolledBack),
+            Err(error) => {
+                let why = format!(
+                    "a party holds a checkpoint that the store has lost, and recording that failed ({error})"
+                );
+                StoreError::RolledBack(self.store.dir().to_owned(), why).into()
+            }
+        }
+    }
+
+    fn is_aggregator(&self) -> bool {
+        self.name.as_str() == AGGREGATOR_LOG
     }
 
     pub(crate) const fn store(&self) -> &Store {
@@ -168,8 +254,10 @@ impl ServiceLog {
         std::iter::once(&self.keys).chain(&self.earlier).map(|keys| &**keys)
     }
 
-    async fn begin(&self, previous: Option<&str>, lost_size: u64) -> Result<(), StoreError> {
-        let origin = format!("{}{:016x}", self.prefix, os_rng().next_u64());
+    /// Returns the write that starts a new origin. The origin admits a gap if `has_lost` is true or the previous origin admits one.
+    fn begin(&self, previous: Option<&str>, lost_size: u64, has_lost: bool) -> Batch {
+        let suffix = if has_lost || previous.is_some_and(has_gap) { GAP_SUFFIX } else { "" };
+        let origin = format!("{}{:016x}{suffix}", self.prefix, os_rng().next_u64());
         let event = AuditRecord {
             at_ms: now_ms(),
             job: String::new(),
@@ -178,7 +266,7 @@ impl ServiceLog {
             body: json!({ "origin": origin, "previous": previous }),
         };
         let start = LogStart::new(&origin, previous, lost_size);
-        self.store.commit(Batch::new().begin_log(event, start)).await
+        Batch::new().begin_log(event, start)
     }
 
     async fn read_origin(&self, index: u64) -> Result<String, StoreError> {
@@ -219,6 +307,9 @@ impl ServiceLog {
     async fn lock(&self) -> Result<(MutexGuard<'_, CachedTree>, CheckpointNote), Problem> {
         self.require()?;
         let mut tree = self.tree.lock().await;
+        if self.lost.borrow().is_some() {
+            return Err(reject_rolled_back());
+        }
         let note = self.catch_up(&mut tree).await?;
         Ok((tree, note))
     }
@@ -237,7 +328,7 @@ impl ServiceLog {
             None => encode_bundle(&self.store.read_entries(tile.positions()).await?),
             Some(level) => {
                 if level == 0 {
-                    tree.load(&self.store, tile.positions().start).await?;
+                    tree.load(&self.store, [tile.positions().start + 1; 2]).await?;
                 }
                 tile.read_hashes(&*tree)
             }
@@ -251,11 +342,12 @@ impl ServiceLog {
         note: CheckpointNote,
         event: u64,
     ) -> Result<EntryProof, Problem> {
-        let index = event.checked_sub(1).filter(|index| *index < tree.size);
+        let size = note.checkpoint().size;
+        let index = event.checked_sub(1).filter(|index| *index < size);
         let index = index.ok_or_else(|| not_found("event"))?;
-        tree.load(&self.store, index).await?;
+        tree.load(&self.store, [event, size]).await?;
         let entry = self.store.read_entries(index..event).await?.pop();
-        let found = entry.zip(tree.prove_inclusion(index, tree.size));
+        let found = entry.zip(tree.prove_inclusion(index, size));
         let (entry, proof) = found.ok_or(StoreError::BadNumber)?;
         Ok(EntryProof { entry, index, proof, note })
     }
@@ -266,43 +358,78 @@ impl ServiceLog {
         self.prove_under(&mut tree, note, event).await
     }
 
-    /// Returns the newest checkpoint for a party that cosigned the `known` ones, and a proof for the audit event `event`.
+    /// Compares a party's checkpoints with the log `origin`. Returns the largest size from which the party needs a proof, and
+    /// the size of a checkpoint that the service signed and the log does not extend.
     ///
-    /// If a known checkpoint shows that this store has lost entries, the log gets a new origin first. So a party never sees an
-    /// honest service contradict itself.
+    /// # Security
+    /// Only a key that still signs can prove a loss, so a key that was replaced after a theft cannot stop the service.
+    async fn compare(
+        &self,
+        tree: &mut CachedTree,
+        origin: &str,
+        known: &[String],
+    ) -> Result<(u64, Option<u64>), Problem> {
+        let keys: Vec<VerifyKey> = self.list_keys().map(Identity::verify_key).collect();
+        let own: Vec<CheckpointNote> = known
+            .iter()
+            .filter(|text| text.starts_with(&self.prefix))
+            .take(MAX_KNOWN_LOGS)
+            .filter_map(|text| text.parse().ok())
+            .collect();
+        let (mut old, mut lost) = (0, None);
+        for note in &own {
+            let seen = note.checkpoint();
+            tree.load(&self.store, [seen.size; 2]).await?;
+            if seen.size <= tree.size && tree.root(seen.size) == Some(seen.root) {
+                if seen.origin == origin || !has_gap(origin) {
+                    old = old.max(seen.size);
+                }
+            } else if note.find_signer(&keys).is_some() {
+                // An aggregator with a new origin has already handled its restore. An authority must be recovered even then,
+                // and the recovery gives it new keys.
+                let is_continued = tree.origins.contains(&hash_origin(&seen.origin));
+                if seen.origin == origin || (is_continued && !self.is_aggregator()) {
+                    self.lost.send_replace(Some(seen.clone()));
+                    return Err(reject_rolled_back());
+                }
+                lost = Some(seen.size);
+            }
+        }
+        Ok((old, lost))
+    }
+
+    /// Returns a checkpoint for a party that cosigned the `known` ones, and a proof for the step in the audit event `event`.
+    ///
+    /// # Security
+    /// The checkpoint ends with the newest step of a round, or with the event `approval`. If it had the log's current size, a
+    /// party could poll it and learn when each other party submits, which depends on that party's number of rows.
     pub(crate) async fn update(
         &self,
         (known, cosigned): (&[String], &[String]),
+        approval: u64,
         event: Option<u64>,
     ) -> Result<(LogUpdate, Option<EntryProof>), Problem> {
-        let (mut tree, mut note) = self.lock().await?;
-        let (origin, mut old) = (note.checkpoint().origin.clone(), 0);
-        let mut known = known.iter().take(MAX_KNOWN_LOGS).filter(|text| text.starts_with(&origin));
-        let last = known.next().and_then(|text| text.parse::<CheckpointNote>().ok());
-        if let Some(last) = last.filter(|last| last.checkpoint().origin == origin) {
-            let (size, root) = last.checkpoint().tree();
-            tree.load(&self.store, size.saturating_sub(1)).await?;
-            let keys: Vec<VerifyKey> = self.list_keys().map(Identity::verify_key).collect();
-            if size <= tree.size && tree.root(size) == Some(root) {
-                old = size;
-            } else if last.find_signer(&keys).is_some() {
-                tracing::error!(
-                    signed = size,
-                    stored = tree.size,
-                    "a party holds a checkpoint that this store has lost, so the store is an older copy; stop the service, and \
-                     run `quorate authority recover` at an authority or `quorate store restored` at an aggregator"
-                );
-                self.begin(Some(&origin), size).await?;
-                note = self.catch_up(&mut tree).await?;
-            }
+        let (mut tree, newest) = self.lock().await?;
+        let mut origin = newest.checkpoint().origin.clone();
+        let (mut old, lost) = self.compare(&mut tree, &origin, known).await?;
+        if let Some(size) = lost.filter(|_| !has_gap(&origin)) {
+            // Parties cosign a log that has lost entries only if its origin admits that.
+            self.store.commit(self.begin(Some(&origin), size, true)).await?;
+            let restarted = self.catch_up(&mut tree).await?;
+            (origin, old) = (restarted.checkpoint().origin.clone(), 0);
         }
-        let proof = tree.prove_consistency(old, tree.size).ok_or(StoreError::BadNumber)?;
+        tree.shown = tree.shown.max(approval.min(tree.size));
+        let size = tree.shown.max(old);
+        tree.load(&self.store, [old, size]).await?;
+        let found = tree.root(size).zip(tree.prove_consistency(old, size));
+        let (root, proof) = found.ok_or(StoreError::BadNumber)?;
+        let note = CheckpointNote::sign(LogCheckpoint { origin, size, root }, self.list_keys());
         let request = AddCheckpoint { old, proof, note: &note }.to_string();
         let mut update = LogUpdate { request, release: None, cosigned: Vec::new() };
         for text in cosigned {
             let Ok(earlier) = LogCheckpoint::parse(text) else { continue };
-            tree.load(&self.store, earlier.size.saturating_sub(1)).await?;
-            if let Some(proof) = tree.prove_consistency(earlier.size, tree.size) {
+            tree.load(&self.store, [earlier.size, size]).await?;
+            if let Some(proof) = tree.prove_consistency(earlier.size, size) {
                 let proof = proof.into_iter().map(Into::into).collect();
                 update.cosigned.push(ProvedCosignature { note: text.clone(), proof });
             }

@@ -42,7 +42,9 @@ pub(super) async fn update(
     let (query, log): (RelayedQuery, _) = (from_json(&body)?, &authority.log);
     let release = find_release(log.store(), &query).await?;
     let checkpoints = (query.known.as_slice(), query.cosigned.as_slice());
-    let (mut update, proof) = log.update(checkpoints, release.map(|(seq, _)| seq)).await?;
+    let approval = log.find_approval(&query.job.to_string(), query.round).await?;
+    let (mut update, proof) =
+        log.update(checkpoints, approval, release.map(|(seq, _)| seq)).await?;
     if let Some(((_, set), proof)) = release.zip(proof) {
         let record = log.store().get_record(FREEZE, &set.to_string()).await?.unwrap_or_default();
         // Parties have seen the opening, but not the headers of the other members.

@@ -1,7 +1,12 @@
 //! Runs the commands of `docs/verify.md` on a real deployment, and follows the logs through a restore.
 
+use std::io::{Read as _, Write as _};
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
+use quorate_client::store::{DATABASE, Store};
 use serde_json::Value;
 
 use super::{PROGRAM, ProcessDeployment, isolated_command, text};
@@ -29,7 +34,7 @@ fn run_shell(world: &ProcessDeployment, script: &str) -> String {
     text(&done.stdout)
 }
 
-fn run_job(world: &ProcessDeployment, title: &str) {
+fn run_job(world: &ProcessDeployment, title: &str) -> String {
     let (job, data) =
         (world.create_sum(title, 3, NOISE), world.write("data.csv", "1,2,3\n4,5,6\n"));
     let banks = ["bank-1", "bank-2", "bank-3"]
@@ -37,6 +42,7 @@ fn run_job(world: &ProcessDeployment, title: &str) {
     for (name, mut bank) in banks {
         assert!(bank.ends(), "{}", world.log(name));
     }
+    job
 }
 
 /// Returns the exit status, and the check of each finding.
@@ -101,4 +107,106 @@ fn banks_continue_after_a_restore_and_the_auditor_sees_the_gap() {
     for log in report["logs"].as_array().unwrap() {
         assert_eq!(log["cosigners"].as_object().unwrap().len(), 3, "{log}");
     }
+}
+
+/// Replaces every occurrence of `old` by `new`, which has the same length.
+fn replace_bytes(bytes: &mut [u8], old: &[u8], new: &[u8]) {
+    while let Some(at) = bytes.windows(old.len()).position(|window| window == old) {
+        bytes[at..at + old.len()].copy_from_slice(new);
+    }
+}
+
+/// Starts a proxy, and returns its URL. While `hides` is set, the services do not recognise the checkpoints in a party's query.
+fn start_proxy(upstream: &str, hides: &Arc<AtomicBool>) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let (upstream, hides) = (upstream.trim_start_matches("http://").to_owned(), Arc::clone(hides));
+    std::thread::spawn(move || {
+        for client in listener.incoming().map_while(Result::ok) {
+            let Ok(server) = TcpStream::connect(&upstream) else { continue };
+            let back = (server.try_clone().unwrap(), client.try_clone().unwrap());
+            for (mut from, mut to) in [back, (client, server)] {
+                let hides = Arc::clone(&hides);
+                std::thread::spawn(move || {
+                    let mut buffer = vec![0; 1 << 16];
+                    while let Ok(count @ 1..) = from.read(&mut buffer) {
+                        let bytes = &mut buffer[..count];
+                        if hides.load(Ordering::Relaxed) {
+                            replace_bytes(bytes, b"\"quorate/", b"\"unknown/");
+                        }
+                        if to.write_all(bytes).is_err() {
+                            break;
+                        }
+                    }
+                    let _ = to.shutdown(Shutdown::Both);
+                });
+            }
+        }
+    });
+    url
+}
+
+/// Restarts a service with a changed time in the first entry of its log. The database file keeps its location.
+fn edit_history(world: &mut ProcessDeployment, name: &str) {
+    world.kill(name);
+    let entry = tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let store = Store::open(&world.path(name)).await.unwrap();
+        let entry = store.read_entries(0..1).await.unwrap().remove(0);
+        store.close().await;
+        entry
+    });
+    let (file, mut edited) = (world.path(name).join(DATABASE), entry.clone());
+    edited[2] ^= 1;
+    let mut bytes = std::fs::read(&file).unwrap();
+    replace_bytes(&mut bytes, &entry, &edited);
+    std::fs::write(file, bytes).unwrap();
+    world.resume(name, &format!("--store {name}"));
+}
+
+#[test]
+fn an_edited_history_makes_a_party_leave_or_its_service_stop() {
+    let (mut world, hides) = (ProcessDeployment::start(), Arc::new(AtomicBool::new(false)));
+    let proxy = start_proxy(&world.aggregator, &hides);
+    let direct = std::mem::replace(&mut world.aggregator, proxy.clone());
+    let job = run_job(&world, "totals");
+    world.aggregator = direct;
+    // A party that starts again on a finished job cosigns once more.
+    let cosign = |world: &ProcessDeployment, mode: &str| {
+        let done = world.attempt(&format!(
+            "party --name bank-1 --store bank-1 --data data.csv --job {job} --aggregator {proxy} --authority {} --cosigned {mode}",
+            world.authority
+        ));
+        (done.status.success(), text(&done.stderr))
+    };
+    let assert_stays = |(has_succeeded, said): (bool, String)| assert!(has_succeeded, "{said}");
+    assert_stays(cosign(&world, "required"));
+
+    hides.store(true, Ordering::Relaxed);
+    assert_stays(cosign(&world, "optional"));
+    let (has_succeeded, said) = cosign(&world, "required");
+    assert!(!has_succeeded && said.contains("LOG_UNSEEN"), "{said}");
+
+    edit_history(&mut world, "agg");
+    let (has_succeeded, said) = cosign(&world, "optional");
+    assert!(!has_succeeded && said.contains("LOG_FORKED"), "{said}");
+    let evidence =
+        std::fs::read_to_string(world.path(&format!("bank-1/fork-{job:.12}.txt"))).unwrap();
+    assert_eq!(evidence.lines().filter(|line| line.starts_with("quorate/")).count(), 2);
+
+    hides.store(false, Ordering::Relaxed);
+    assert_stays(cosign(&world, "optional"));
+    world.until(|| world.said("agg", "start the aggregator again"));
+    world.kill("agg");
+    world.resume("agg", "--store agg");
+    assert!(world.run("log --store agg").contains("store.restored"));
+
+    edit_history(&mut world, "auth-1");
+    world.until(|| {
+        cosign(&world, "optional").0 && world.said("auth-1", "quorate authority recover")
+    });
+    world.kill("auth-1");
+    let said = world.fail("authority --name auth-1 --listen 127.0.0.1:0 --store auth-1");
+    assert!(said.contains("STORE_ROLLED_BACK") && said.contains("authority recover"), "{said}");
+    world.run("authority recover --store auth-1");
+    world.resume("auth-1", "--store auth-1");
 }

@@ -9,11 +9,14 @@ use crate::round::messages::ResultRecord;
 use crate::tlog::checks::LogCheck::{E1, E2, E3, E4, E5, E6, E7, E8, E9, E10, E11, E14};
 use crate::tlog::checks::{DISABLED, LogCheck};
 use crate::tlog::cosigner::{AddCheckpoint, CosignError, KnownLog, cosign};
-use crate::tlog::entry::{EntryBody, StepKind};
+use crate::tlog::entry::{EntryBody, LogStart, LoggedStep, StepKind};
 use crate::tlog::exchange::{LogUpdate, ProvedCosignature, ProvedRelease, ReleaseCheck};
+use crate::tlog::note::{CheckpointNote, GAP_SUFFIX};
+use crate::tlog::policy::format_policy;
 use crate::tlog::tree::TreeNodes as _;
 use crate::tlog::verify::LogVerdict::{Contradiction, Incomplete, Proved};
 use crate::tlog::verify::{LogReport, LogVerdict, verify_logs};
+use crate::wire::Name;
 
 const ALL: [u8; 4] = [10, 11, 12, 13];
 const VOTE_AND_RELEASE: [StepKind; 2] = [StepKind::Promise, StepKind::Release];
@@ -357,4 +360,76 @@ fn a_party_finds_a_release_for_another_set_and_a_missing_quorum() {
     assert!(!has_quorum(&update) && without(E3, || has_quorum(&update)));
     update.cosigned.push(cosigned(log, 13));
     assert!(has_quorum(&update));
+}
+
+/// Continues `log` under an origin that admits a gap.
+fn admit_gap(log: &mut TestLog) {
+    let origin = format!("{}{GAP_SUFFIX}", log.origin);
+    log.add(None, "log.begun", EntryBody::Begun(LogStart::new(&origin, Some(&log.origin), 0)));
+    log.origin = origin;
+}
+
+#[test]
+fn a_new_origin_must_extend_the_old_one_or_admit_a_gap() {
+    let ask = |known: &[CheckpointNote], log: &TestLog, old: u64| {
+        let note = log.sign();
+        let proof = log.tree().prove_consistency(old, note.checkpoint().size).unwrap();
+        let request = AddCheckpoint { old, proof, note: &note }.to_string();
+        let pinned = vec![keys(log.seed).verify_key()];
+        let find = |origin: &str| KnownLog::recall((&request, origin), known, pinned);
+        cosign(&request, find, (&cosigner_key(10), &keys(10)), 1).map(drop)
+    };
+    let seen = honest().logs[FIRST].clone();
+    let (known, mut whole, mut cut) = ([seen.sign()], seen.clone(), seen.clone());
+    whole.restore(5);
+    cut.restore(4);
+    assert_eq!(ask(&known, &whole, 5), Ok(()));
+    assert_eq!(ask(&known, &cut, 5), Err(CosignError::BadProof));
+    assert_eq!(ask(&known, &cut, 0), Err(CosignError::OtherSize(5)));
+    assert_eq!(without(E3, || ask(&known, &cut, 0)), Ok(()));
+
+    // The owner has pinned a new key. The same origin still binds, and another one may continue the old log or start afresh.
+    let rekey = |log: &TestLog| TestLog { seed: 9, ..log.clone() };
+    assert_eq!(ask(&known, &rekey(&seen), 5), Ok(()));
+    assert_eq!(ask(&known, &rekey(&seen), 0), Err(CosignError::OtherSize(5)));
+    assert_eq!([ask(&known, &rekey(&whole), 5), ask(&known, &rekey(&cut), 0)], [Ok(()), Ok(())]);
+
+    admit_gap(&mut cut);
+    assert_eq!(ask(&known, &cut, 0), Ok(()));
+    let known = [seen.sign(), cut.sign()];
+    cut.origin = whole.origin;
+    assert_eq!(ask(&known, &cut, 6), Err(CosignError::UnknownLog));
+}
+
+#[test]
+fn a_log_that_admits_a_gap_is_never_proved() {
+    // The bank of the policy saw nothing of what was lost.
+    let mut world = honest();
+    admit_gap(&mut world.logs[FIRST]);
+    assert_found(E14, Incomplete, || world.verify());
+}
+
+#[test]
+fn a_release_without_a_set_and_a_policy_of_one_bank_prove_nothing() {
+    assert_lie(E11, Incomplete, |world| {
+        world.logs[FIRST].add(Some(world.manifest.hash()), "key.released", EntryBody::Event);
+    });
+    let world = honest();
+    let (usual, tenant) = (world.policy(), Name::new("t").unwrap());
+    let alone =
+        format_policy((&usual.logs, &usual.seen), &tenant, (&[bank(10)], 0)).parse().unwrap();
+    assert_found(E1, Incomplete, || verify_logs(&world.export(), &alone, "", None));
+}
+
+#[test]
+fn the_members_of_a_reused_sum_are_contributors() {
+    let mut world = honest();
+    let set = world.freeze(1, &ALL[..3]);
+    let release = EntryBody::Step(world.describe(StepKind::Release, &set));
+    world.logs[FIRST].add(Some(Hash([7; 32])), "key.released", release);
+    world.log_step(AGGREGATOR, LoggedStep { round: 2, ..world.describe(StepKind::Result, &set) });
+    world.cosign(3);
+    let report = verify_logs(&world.export(), &world.policy(), &set.manifest.to_string(), None);
+    assert_eq!((&report.findings, &report.jobs[0].reused_rounds), (&Vec::new(), &vec![2]));
+    assert_eq!(report.jobs[0].parties.values().collect::<Vec<_>>(), [&2, &2, &2, &1]);
 }

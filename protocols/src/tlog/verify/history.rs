@@ -9,8 +9,10 @@ use serde_json::Value;
 use super::report::{LogReport, LogSummary, LoggedAct};
 use super::{ExportedFiles, parse_note};
 use crate::tlog::checks::LogCheck::{E1, E2, E3, E11, E14};
-use crate::tlog::entry::{EntryBody, LogEntry, LogStart, LoggedStep, SaltedEvent, hash_origin};
-use crate::tlog::note::{CheckpointNote, LogCheckpoint, NoteKey, parse_origin};
+use crate::tlog::entry::{
+    EntryBody, LogEntry, LogStart, LoggedStep, SaltedEvent, StepKind, hash_origin,
+};
+use crate::tlog::note::{CheckpointNote, LogCheckpoint, NoteKey, has_gap, parse_origin};
 use crate::tlog::policy::LogPolicy;
 use crate::tlog::tiles::{TilePath, decode_bundle};
 use crate::tlog::tree::{LogTree, TreeNodes as _};
@@ -23,6 +25,8 @@ pub(super) struct JobEntries {
     pub(super) steps: Vec<(u64, LoggedStep)>,
     /// Whether an event of the job was stored without a log.
     pub(super) has_stated: bool,
+    /// The number of an event that reports a release, although its entry names no set.
+    pub(super) bare_release: Option<u64>,
     /// The number of the event that approved the job.
     pub(super) approval: Option<u64>,
 }
@@ -202,6 +206,10 @@ impl<'a> CheckedLog<'a> {
             self.starts.last().is_some_and(|(_, last)| last.origin == hash_origin(current));
         report.require(E14, is_named, || format!("no entry of {service} starts the log {current}"));
         let seen = || policy.seen.iter().filter(|seen| self.is_own(&seen.origin));
+        let is_whole = !has_gap(current) && !seen().any(|seen| has_gap(&seen.origin));
+        report.want(E14, is_whole, || {
+            format!("{service} has lost entries in a restore or a recovery, as the origin of its log admits")
+        });
         for checkpoint in seen() {
             self.extends(checkpoint, report);
         }
@@ -218,7 +226,9 @@ impl<'a> CheckedLog<'a> {
             let checkpoint = note.checkpoint();
             // Anybody could have put an unsigned note into the export.
             let is_signed = self.is_own(&checkpoint.origin) && note.find_signer(&keys).is_some();
+            // Parties cosign a log with a gap whatever they saw before, which proves nothing about a log without one.
             if !is_signed
+                || (has_gap(&checkpoint.origin) && !has_gap(current))
                 || (checkpoint != self.note.checkpoint() && !self.extends(checkpoint, report))
             {
                 continue;
@@ -270,6 +280,9 @@ impl<'a> CheckedLog<'a> {
             if event.predicate == "job.approved" {
                 self.jobs.entry(entry.job).or_default().approval = Some(event.seq);
             }
+            if event.predicate == StepKind::Release.action() && entry.body == EntryBody::Event {
+                self.jobs.entry(entry.job).or_default().bare_release = Some(event.seq);
+            }
             // A recovery from a backup starts with an empty store, so no entry can name the previous log.
             report.want(E14, event.predicate != "log.restarted", || {
                 format!(
@@ -312,6 +325,7 @@ impl<'a> CheckedLog<'a> {
             service,
             origin: self.note.checkpoint().origin.clone(),
             entries: self.tree.size(),
+            last_at_ms: self.entries.iter().flatten().next_back().map_or(0, |entry| entry.at_ms),
             cosigned: self.cosigned,
             cosigners: self.cosigners.clone(),
             stated,

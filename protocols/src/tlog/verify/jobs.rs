@@ -12,7 +12,7 @@ use crate::policy::{BudgetAccount, JobCharges, NoiseSpec};
 use crate::rejection::{Code, Rejection};
 use crate::round::messages::Freeze;
 use crate::round::{check_members, check_open};
-use crate::tlog::checks::LogCheck::{E1, E4, E5, E6, E7, E8, E10, E14};
+use crate::tlog::checks::LogCheck::{E1, E4, E5, E6, E7, E8, E10, E11, E14};
 use crate::tlog::entry::{LoggedStep, StepKind};
 use crate::tlog::exchange::AGGREGATOR_LOG;
 use crate::tlog::policy::LogPolicy;
@@ -155,6 +155,11 @@ impl<'a> JobAudit<'a> {
             if is_aggregator(log) || entries.steps.is_empty() {
                 continue;
             }
+            if let Some(seq) = entries.bare_release {
+                report.want(E11, false, || {
+                    format!("{name}: event {seq} of {service} reports a release, but its entry names no set")
+                });
+            }
             let rounds = self.replay(log, entries, report);
             for (round, decisions) in &rounds {
                 aborted.extend(decisions.aborted.iter().map(|attempt| (*round, *attempt)));
@@ -166,12 +171,23 @@ impl<'a> JobAudit<'a> {
             }
         }
         let mut sets = self.check_sets(report);
-        let reused_rounds = self.check_results(&mut sets, report);
+        let reused = self.check_results(&mut sets, report);
+        let mut members: Vec<Name> = sets
+            .values()
+            .filter(|set| set.has_result)
+            .filter_map(|set| set.members.clone())
+            .flatten()
+            .collect();
+        for (round, set) in &reused {
+            let earlier = self.read_reused(*set);
+            report.want(E7, earlier.is_some(), || {
+                format!("{name}, round {round}: the exports lack the reused set; export an authority with --with-sets and without --job")
+            });
+            members.extend(earlier.into_iter().flatten());
+        }
         let mut parties = BTreeMap::new();
-        for member in
-            sets.values().filter(|set| set.has_result).flat_map(|set| &set.members).flatten()
-        {
-            *parties.entry(member.clone()).or_default() += 1;
+        for member in members {
+            *parties.entry(member).or_default() += 1;
         }
         let spent = noise.zip(charged).map(|(noise, rounds)| {
             let epsilon = if rounds == 0 { 0.0 } else { noise.epsilon_of(rounds) };
@@ -186,10 +202,14 @@ impl<'a> JobAudit<'a> {
         JobSummary {
             job: self.job.into(),
             title: self.manifest.as_ref().map(|manifest| manifest.title.clone()),
+            is_continued: self
+                .manifest
+                .as_ref()
+                .is_some_and(|own| own.workload.continued().is_some()),
             parties,
             other_sets: sets.values().filter(|set| !set.has_result).count(),
             sets: sets.into_values().collect(),
-            reused_rounds,
+            reused_rounds: reused.into_iter().map(|(round, _)| round).collect(),
             aborted: aborted.into_iter().collect(),
             has_noise: self.manifest.as_ref().map(|_| noise.is_some()),
             noise: spent,
@@ -368,12 +388,20 @@ impl<'a> JobAudit<'a> {
         steps.any(|(_, step)| step.kind == StepKind::Release && step.freeze == set)
     }
 
-    /// Matches the aggregator's results with the released sets. Returns the rounds that reuse a sum.
+    /// Returns the members of a set that another job released.
+    fn read_reused(&self, hash: Hash) -> Option<Vec<Name>> {
+        let files = self.exports.iter().filter_map(|files| files.get(&format!("sets/{hash}")));
+        let mut sets = files.filter_map(|bytes| decode::<Signed<Freeze>>(bytes).ok());
+        let set = sets.find(|set| set.hash() == hash)?.peek().ok()?;
+        set.members.iter().map(|header| header.peek().ok().map(|header| header.party)).collect()
+    }
+
+    /// Matches the aggregator's results with the released sets. Returns the rounds that reuse a sum, each with its set.
     fn check_results(
         &self,
         sets: &mut BTreeMap<(u32, Hash), ReleasedSetSummary>,
         report: &mut LogReport,
-    ) -> Vec<u32> {
+    ) -> Vec<(u32, Hash)> {
         let name = &self.name;
         let (mut rounds, mut reused) = (BTreeSet::new(), Vec::new());
         let released: BTreeSet<u32> = sets.keys().map(|(round, _)| *round).collect();
@@ -391,7 +419,7 @@ impl<'a> JobAudit<'a> {
                         format!("{name}, round {round}: the result names another set than the released one")
                     });
                 } else if self.is_reused(step.freeze) {
-                    reused.push(round);
+                    reused.push((round, step.freeze));
                 } else {
                     report.want(E8, false, || {
                         format!("{name}, round {round}: no exported log contains the release for the result")

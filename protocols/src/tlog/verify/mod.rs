@@ -101,6 +101,11 @@ pub fn verify_logs(
         }
         report.jobs.push(summary);
     }
+    // The aggregator can keep a bank from learning the roster, so that the bank's policy names only the bank itself.
+    let has_sets = report.jobs.iter().any(|job| !job.sets.is_empty());
+    report.want(LogCheck::E1, !has_sets || policy.cosigners.len() > 1, || {
+        "the policy names fewer than two cosigners; take it from a bank that contributed to the job's last round".to_owned()
+    });
     report.acts.sort_by_key(|act| act.at_ms);
     report.findings.sort_by_key(|finding| (core::cmp::Reverse(finding.verdict), finding.check));
     report

@@ -34,6 +34,8 @@ pub struct LogSummary {
     pub service: Name,
     pub origin: String,
     pub entries: u64,
+    /// The time of the last entry, by the service's clock. The export shows nothing that happened later.
+    pub last_at_ms: u64,
     /// The number of entries, from the start, that a quorum cosigned. Only the service signed the later ones.
     pub cosigned: u64,
     /// The number of entries that each cosigner cosigned.
@@ -75,6 +77,8 @@ pub struct JobSummary {
     pub job: Hex32,
     /// The title, if the export contains the manifest.
     pub title: Option<String>,
+    /// Whether the job continues an earlier model, whose contributors are listed under the earlier job.
+    pub is_continued: bool,
     /// The number of results that each party contributed to.
     pub parties: BTreeMap<Name, u32>,
     pub sets: Vec<ReleasedSetSummary>,

@@ -9,10 +9,18 @@ fn keys(seed: u8) -> Arc<Identity> {
     Arc::new(Identity::from_bytes(&[seed; 64]))
 }
 
-async fn open(dir: &Path, (current, earlier): (u8, &[u8])) -> Arc<ServiceLog> {
-    let (store, name) = (Store::open(dir).await.unwrap(), Name::new("auth").unwrap());
+async fn try_open(
+    dir: &Path,
+    name: &str,
+    (current, earlier): (u8, &[u8]),
+) -> Result<Arc<ServiceLog>, StoreError> {
+    let (store, name) = (Store::open(dir).await.unwrap(), Name::new(name).unwrap());
     let earlier = earlier.iter().copied().map(keys).collect();
-    ServiceLog::open(&store, (&name, &name), keys(current), earlier).await.unwrap()
+    ServiceLog::open(&store, (&name, &name), keys(current), earlier).await
+}
+
+async fn open(dir: &Path, seeds: (u8, &[u8])) -> Arc<ServiceLog> {
+    try_open(dir, AGGREGATOR_LOG, seeds).await.unwrap()
 }
 
 async fn append(log: &ServiceLog, predicate: &str, count: u64) {
@@ -30,13 +38,12 @@ async fn close(log: Arc<ServiceLog>) {
 /// Cosigns as a party that pinned key 1, and remembers the checkpoint.
 async fn follow(log: &ServiceLog, known: &mut BTreeMap<String, String>) -> LogCheckpoint {
     let notes: Vec<String> = known.values().cloned().collect();
-    let (update, _) = log.update((&notes, &[]), None).await.unwrap();
+    let (update, _) = log.update((&notes, &[]), u64::MAX, None).await.unwrap();
     let (party, name) = (keys(9), Name::new("bank").unwrap());
     let key = NoteKey::of_party(&name, &name, 0, &party.verify_key());
-    let find = |origin: &str| {
-        let last = known.get(origin).map(|note| LogCheckpoint::parse(note).unwrap());
-        Some(KnownLog { keys: vec![keys(1).verify_key()], last })
-    };
+    let notes: Vec<CheckpointNote> = notes.iter().map(|note| note.parse().unwrap()).collect();
+    let pinned = vec![keys(1).verify_key()];
+    let find = |origin: &str| KnownLog::recall((&update.request, origin), &notes, pinned);
     let (note, _) = cosign(&update.request, find, (&key, &party), 1).unwrap();
     known.insert(note.checkpoint().origin.clone(), note.to_string());
     note.checkpoint().clone()
@@ -80,41 +87,91 @@ async fn a_crash_before_the_checkpoint_and_a_rotation_keep_the_log() {
     assert!(log.checkpoint().await.unwrap().find_signer(&[keys(2).verify_key()]).is_some());
 }
 
+/// Lets a party cosign a log, and opens an older copy that has reached the same size with events of this `action`.
+async fn roll_back(
+    dir: &Path,
+    name: &str,
+    action: &str,
+) -> (Arc<ServiceLog>, BTreeMap<String, String>) {
+    let (original, copy) = (dir.join("original"), dir.join("copy"));
+    let (log, mut known) = (try_open(&original, name, (1, &[])).await.unwrap(), BTreeMap::new());
+    quorate_client::store::folder::copy(&original, &copy).await.unwrap();
+    append(&log, "refused", 2).await;
+    follow(&log, &mut known).await;
+    let log = try_open(&copy, name, (1, &[])).await.unwrap();
+    append(&log, action, 2).await;
+    close(log).await;
+    (try_open(&copy, name, (1, &[])).await.unwrap(), known)
+}
+
 #[tokio::test]
-async fn a_restore_starts_one_new_log_that_a_party_cosigns() {
-    for is_declared in [true, false] {
+async fn a_declared_restore_admits_its_gap_once_and_continues() {
+    let dir = tempfile::tempdir().unwrap();
+    let (log, mut known) = roll_back(dir.path(), AGGREGATOR_LOG, RESTORED).await;
+    let restarted = follow(&log, &mut known).await;
+    assert!(has_gap(&restarted.origin), "{restarted:?}");
+    close(log).await;
+    let log = open(&dir.path().join("copy"), (1, &[])).await;
+    assert_eq!(follow(&log, &mut known).await, restarted);
+}
+
+#[tokio::test]
+async fn a_move_that_lost_nothing_has_no_gap() {
+    let dir = tempfile::tempdir().unwrap();
+    let (log, mut known) = (try_open(dir.path(), "auth", (1, &[])).await.unwrap(), BTreeMap::new());
+    let first = follow(&log, &mut known).await;
+    append(&log, RESTORED, 1).await;
+    close(log).await;
+    let log = try_open(dir.path(), "auth", (1, &[])).await.unwrap();
+    let second = follow(&log, &mut known).await;
+    assert!(second.origin != first.origin && !has_gap(&second.origin), "{second:?}");
+}
+
+#[tokio::test]
+async fn a_lost_checkpoint_stops_the_service() {
+    for (name, action) in [(AGGREGATOR_LOG, "refused"), ("auth", "refused"), ("auth", RESTORED)] {
         let dir = tempfile::tempdir().unwrap();
-        let (original, copy) = (dir.path().join("original"), dir.path().join("copy"));
-        let (log, mut known) = (open(&original, (1, &[])).await, BTreeMap::new());
-        quorate_client::store::folder::copy(&original, &copy).await.unwrap();
-        append(&log, "refused", 2).await;
-        let lost = follow(&log, &mut known).await;
-
-        // The copy reaches the same size with other entries, which would be a fork under the old origin.
-        let mut log = open(&copy, (1, &[])).await;
-        append(&log, if is_declared { "store.restored" } else { "refused" }, 2).await;
-        close(log).await;
-        log = open(&copy, (1, &[])).await;
-        let restarted = follow(&log, &mut known).await;
-        assert_ne!(restarted.origin, lost.origin);
-        let lost_size = if is_declared { 0 } else { 3 };
-        let start = LogStart::new(&restarted.origin, Some(&lost.origin), lost_size);
-        let entry = LogEntry::parse(&log.prove(4).await.unwrap().entry).unwrap();
-        assert_eq!(entry.body, EntryBody::Begun(start));
-
-        close(log).await;
-        assert_eq!(follow(&*open(&copy, (1, &[])).await, &mut known).await, restarted);
+        let (log, known) = roll_back(dir.path(), name, action).await;
+        let notes: Vec<String> = known.into_values().collect();
+        let rejected = log.update((&notes, &[]), 0, None).await.unwrap_err();
+        assert_eq!(rejected.code(), "STORE_ROLLED_BACK");
+        assert!(log.checkpoint().await.is_err());
+        assert!(log.stop_after_rollback().await.to_string().contains("STORE_ROLLED_BACK"));
+        drop(log);
+        match try_open(&dir.path().join("copy"), name, (1, &[])).await {
+            Ok(log) => {
+                assert_eq!(name, AGGREGATOR_LOG);
+                assert!(log.store.check_location().await.unwrap().unwrap().is_restored);
+            }
+            Err(error) => assert!(name == "auth" && error.to_string().contains(AUTHORITY_LOST)),
+        }
     }
 }
 
 #[tokio::test]
-async fn a_forged_checkpoint_does_not_restart_the_log() {
+async fn neither_a_replaced_key_nor_an_honest_checkpoint_stops_the_service() {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path(), (1, &[])).await;
+    let stolen = log.checkpoint().await.unwrap();
+    close(log).await;
+    let log = open(dir.path(), (2, &[])).await;
+    let early = log.checkpoint().await.unwrap();
+    append(&log, "refused", 2).await;
     let before = log.checkpoint().await.unwrap();
     let later = LogCheckpoint { size: u64::MAX, ..before.checkpoint().clone() };
-    let forged = [CheckpointNote::sign(later, [&*keys(9)]).to_string()];
-    let (update, _) = log.update((&forged, &forged), None).await.unwrap();
-    assert!(update.cosigned.is_empty());
+    let forged = CheckpointNote::sign(later, [&*keys(1)]);
+    for note in [&stolen, &early, &before, &forged] {
+        let notes = [note.to_string()];
+        log.update((&notes, &notes), 0, None).await.unwrap();
+    }
     assert_eq!(log.checkpoint().await.unwrap(), before);
+}
+
+#[tokio::test]
+async fn a_party_cannot_watch_events_arrive() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = open(dir.path(), (1, &[])).await;
+    let (before, _) = log.update((&[], &[]), 0, None).await.unwrap();
+    append(&log, "party.submitted", 1).await;
+    assert_eq!(log.update((&[], &[]), 0, None).await.unwrap().0, before);
 }

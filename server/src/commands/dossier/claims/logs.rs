@@ -45,13 +45,20 @@ fn describe_checks(report: &LogReport) -> ClaimSection {
         vec![
             log.origin.clone(),
             log.entries.to_string(),
+            format_time(log.last_at_ms / 1000),
             log.cosigned.to_string(),
             join(log.cosigners.keys().cloned(), "none"),
             join(stated, "none"),
         ]
     });
-    let header =
-        ["log", "entries", "cosigned by a quorum", "cosigners", "events that are only stated"];
+    let header = [
+        "log",
+        "entries",
+        "last entry",
+        "cosigned by a quorum",
+        "cosigners",
+        "events that are only stated",
+    ];
     part.table("Logs", ClaimSupport::Proved, &header, rows.collect());
     part
 }
@@ -65,13 +72,20 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
         part.unknown("Contributors", "the logs contain no released set of this job");
         return part;
     }
-    let results = job.sets.iter().filter(|set| set.has_result).count();
+    let results = job.sets.iter().filter(|set| set.has_result).count() + job.reused_rounds.len();
     if job.sets.iter().any(|set| set.members.is_none()) {
         part.unknown("Contributors", "the exports lack valid signed sets");
     } else {
         let parties =
             job.parties.iter().map(|(party, own)| format!("{party} ({own} of {results} sums)"));
         part.claim("Contributors", join(parties, "none"), standing, by);
+    }
+    if job.is_continued {
+        part.proved(
+            "Earlier model",
+            "the job continues a model, whose contributors also stand behind the result",
+            MANIFEST,
+        );
     }
     let others = job.sets.iter().filter(|set| !set.has_result);
     let others =
