@@ -402,7 +402,7 @@ impl ServiceLog {
     ///
     /// # Security
     /// The checkpoint ends with the newest step of a round, or with the event `approval`. If it had the log's current size, a
-    /// party could poll it and learn when each other party submits, which depends on that party's number of rows.
+    /// party could poll it and learn when the parties of other jobs submit, which depends on their numbers of rows.
     pub(crate) async fn update(
         &self,
         (known, cosigned): (&[String], &[String]),
