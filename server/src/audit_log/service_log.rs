@@ -224,6 +224,7 @@ impl ServiceLog {
             false => (batch.put_record(ROLLBACK, "", Vec::new()), AUTHORITY_LOST),
         };
         let stored = self.store.commit(batch).await;
+        tracing::error!(origin = %lost.origin, signed = lost.size, "the store is an older copy");
         // Requests that are under way can then store nothing, so no further key leaves.
         self.store.clone().close().await;
         match stored {
