@@ -339,6 +339,7 @@ pub async fn serve(
         () = retention::keep(&aggregator, retention) => {}
         () = service_access.tls.keep() => {}
         () = store.superseded() => bail!(superseded(&store)),
+        error = aggregator.log.stop_after_rollback() => return Err(error),
         // The tokens, secrets and jobs in memory belong to the old timeline.
         () = store.wait_for_failover() => bail!(
             "PostgreSQL was promoted or restored, so it may lack recent revocations and cancellations; start the aggregator \

@@ -331,6 +331,7 @@ pub async fn serve(
         () = epochs::erase_old(&store, IDENTITY) => {}
         () = keys::keep(&store, retention) => {}
         () = store.superseded() => bail!(superseded(&store)),
+        error = log.stop_after_rollback() => return Err(error),
     }
     drop(authority);
     store.close().await;

@@ -118,6 +118,8 @@ fn a_database_from_a_dump_loses_its_credentials_but_a_moved_store_does_not() {
     let serve = format!("aggregator --listen {address} --authority {}", world.authority);
     let running = start_shared(&world, &serve, (&first, &bucket));
     assert!(!is_suspended(&world, "anna"));
+    let said = world.fail("log export --token anna --out logs");
+    assert!(said.contains("NO_LOG") && !world.path("logs").exists(), "{said}");
     run_shell(&world, &format!("cp agg/operator.token old; pg_dump -d '{first}' >dump"));
 
     // An open transaction hides later audit events, but must not hide who created a token.

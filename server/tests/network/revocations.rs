@@ -105,6 +105,17 @@ fn an_aggregator_replaces_its_keys_and_keeps_its_store() {
         let later = world.create(&sum("later", 3, 3, 1));
         run_sum(&mut world, &later, 2);
 
+        // One log covers the jobs under both keys.
+        world.run("log export --store agg --out logs");
+        world.run("log export --store auth-1 --out logs --with-sets");
+        let policy = world.run("log policy --store bank-1");
+        assert_eq!(policy.lines().filter(|line| line.starts_with("#seen ")).count(), 2, "{policy}");
+        world.write("policy.txt", &policy);
+        for job in [&earlier, &later] {
+            let done = world.attempt(&format!("verify logs --policy policy.txt --store bank-1 --job {job}"));
+            assert!(done.status.success(), "{}{}", text(&done.stdout), text(&done.stderr));
+        }
+
         // The thief takes over the aggregator's address.
         world.kill("agg");
         world.serve("stolen", &AGGREGATOR.replace("--store agg", "--store stolen"));
