@@ -125,7 +125,8 @@ pub const CARD: SecurityProperties = SecurityProperties {
             role: "tree owner",
             learns: "with boosted trees, each party learns one sum with label noise for each leaf of its own trees, and \
                      which rows have a label; the label holder also learns the other parties' summed score of every row \
-                     once, which in a job of two parties is the other party's own",
+                     in steps of 1/256, always over the same parties; in a job of two parties that score is the other \
+                     party's own; a score can give away a column that it depends on, above all a discrete one",
         },
         Guarantee {
             role: "leaf summer",
@@ -145,9 +146,12 @@ pub const CARD: SecurityProperties = SecurityProperties {
         "the label holder and at least one authority do not collude",
         "at least one authority certifies no false keys of a party",
         "no passive party colludes with an authority: together they read the residuals",
-        "with boosted trees and one authority, no party colludes with it: together they read every row's leaf, and so \
-         the other parties' columns; with two authorities that takes both, but a party and the first one read the sum \
-         of the other parties' scores of every row during training",
+        "with boosted trees, no party colludes with any one authority: together they read the other parties' summed part \
+         of every row's residual at each own tree, and so the labels; with the aggregator and the first authority they \
+         read each party's own part; a dither hides single trees there, which lowers but does not bound what follows \
+         about columns",
+        "with boosted trees, no party colludes with all authorities: together they read every row's leaf, and so the \
+         other parties' columns",
         "at least k_min passive parties behind every opened score are honest",
         "parties follow the protocol: a false feature, score or gradient is not detected",
         "every store is durable and is not rolled back behind its process",

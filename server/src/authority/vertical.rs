@@ -7,8 +7,8 @@ use quorate_client::accountant::BudgetError;
 use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::fedv::authority::{EvaluateBatch, VerticalAuthorityJob};
-use quorate_protocols::fedv::label_charge;
 use quorate_protocols::fedv::messages::VerticalMessage;
+use quorate_protocols::fedv::{label_charge, tree_spec};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Context;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -50,6 +50,24 @@ pub(super) async fn ask(
     routes::reply(done.answer()?)
 }
 
+/// Returns the job that `manifest` names in `trees_of`, if this authority knows it.
+///
+/// What a later job inherits from a training never changes once its scores are open, so the two need no common commit.
+async fn find_training(
+    authority: &SharedAuthority,
+    manifest: &Manifest,
+) -> Result<Option<VerticalAuthorityJob>, Failure> {
+    let Some(id) = tree_spec(manifest).ok().and_then(|trees| trees.trees_of) else {
+        return Ok(None);
+    };
+    let id = Hash(id.0);
+    let keeper = authority.clone().of(&id).await;
+    match keeper.vertical.read(&id, VerticalAuthorityJob::clone).await {
+        Err(failure) if failure.is_unknown_job() => Ok(None),
+        found => found.map(Some),
+    }
+}
+
 /// Signs off a vertical job.
 pub(super) async fn register(
     authority: &SharedAuthority,
@@ -68,6 +86,7 @@ pub(super) async fn register(
             Err(BudgetError::Store(error)) => return Err(Failure::from(error).into()),
         }
     }
+    let training = find_training(authority, &manifest).await?;
     let (parties, state) = (authority.parties(), authority.clone());
     let register = move |known: Option<VerticalAuthorityJob>, cx: &mut Context<'_>| {
         let config = &state.config;
@@ -83,7 +102,15 @@ pub(super) async fn register(
                 manifest.check_new()?;
                 config.policy().check(&manifest)?;
                 let epoch = state.vertical.epoch();
-                VerticalAuthorityJob::register(cx, &config.name, epoch, &config.minima, *manifest)?
+                let (mut job, outputs) = VerticalAuthorityJob::register(
+                    cx,
+                    &config.name,
+                    epoch,
+                    &config.minima,
+                    *manifest,
+                )?;
+                job.inherit(training.as_ref())?;
+                (job, outputs)
             }
         };
         Ok((next, outputs, Batch::new()))

@@ -7,8 +7,8 @@ mod xgboost;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::fedv::linear::Targets;
 use quorate_protocols::fedv::trees::grow::{DrawnSplit, DrawnTree, LEAF_ONE, TreeColumn};
-use quorate_protocols::fedv::trees::leaf_sigma;
-use quorate_protocols::fedv::trees::worker::scale_labels;
+use quorate_protocols::fedv::trees::worker::{round_to, scale_labels};
+use quorate_protocols::fedv::trees::{OPENED_BITS, leaf_sigma};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::json::Hex32;
 use quorate_protocols::wire::{Name, encode};
@@ -78,8 +78,8 @@ pub fn hash_rows(columns: &[TreeColumn], targets: Option<&Targets>) -> Hash {
 
 /// Returns the columns that a party's `scores` give away, each with the share of its variance that they explain (R^2).
 ///
-/// The guess of a column is its mean among rows with a similar score. Numbers count by their rank, and a category by its
-/// most revealed level.
+/// The guess of a column is its mean among rows with a similar score, or among the other rows with the same uploaded score,
+/// whichever explains more. Numbers count by their rank, and a category by its most revealed level.
 #[must_use]
 pub fn find_revealed(
     names: &[Column],
@@ -87,6 +87,8 @@ pub fn find_revealed(
     scores: &[i64],
 ) -> Vec<(String, f64)> {
     let count = scores.len().min(MEASURED_ROWS);
+    let scores: Vec<i64> =
+        scores[..count].iter().map(|score| round_to(*score, OPENED_BITS)).collect();
     let mut order: Vec<usize> = (0..count).collect();
     order.sort_by_key(|row| scores[*row]);
     let size = count.div_ceil(SCORE_GROUPS).max(20);
@@ -96,7 +98,20 @@ pub fn find_revealed(
         let between = |group: &[usize]| {
             group.iter().map(|row| value(*row) - mean).sum::<f64>().powi(2) / group.len() as f64
         };
-        if total > 0.0 { order.chunks(size).map(between).sum::<f64>() / total } else { 0.0 }
+        // A row does not count towards its own guess, so a unique score explains nothing.
+        let missed = |group: &[usize]| {
+            let sum: f64 = group.iter().map(|row| value(*row) - mean).sum();
+            let others = (group.len() - 1).max(1) as f64;
+            let miss = |row: &usize| {
+                let own = value(*row) - mean;
+                (own - (sum - own) / others).powi(2)
+            };
+            group.iter().map(miss).sum::<f64>()
+        };
+        let similar: f64 = order.chunks(size).map(between).sum();
+        let equal =
+            total - order.chunk_by(|a, b| scores[*a] == scores[*b]).map(missed).sum::<f64>();
+        if total > 0.0 { similar.max(equal) / total } else { 0.0 }
     };
     let of_column = |column: &TreeColumn| {
         let values = &column.values[..count];
@@ -124,8 +139,9 @@ pub fn find_revealed(
 #[must_use]
 pub fn warn_of_revealed((column, share): &(String, f64)) -> String {
     format!(
-        "column {column}: your score explains {:.0} % of this column, so the label holder may infer it from the scores; to \
-         prevent that, leave the job (`quorate party leave`) and train without the column",
+        "column {column}: your score explains {:.0} % of this column, so the label holder may infer it for the rows of this \
+         job, whose scores are sent despite this warning; to protect other rows, join no later job with these trees, and \
+         train again without the column",
         100.0 * share
     )
 }

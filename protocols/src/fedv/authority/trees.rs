@@ -14,7 +14,8 @@ use crate::fedv::work::entry;
 use crate::fedv::{
     ScoreExposure, authority_pair, epoch_charge, label_charge, seal, seal_info, spec, tree_spec,
 };
-use crate::job::RosterEntry;
+use crate::job::{Manifest, RosterEntry};
+use crate::json::Hex32;
 use crate::machine::{AuditEvent, Context, Output};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::authority::Directory;
@@ -22,6 +23,47 @@ use crate::wire::message::Message;
 use crate::wire::{Name, Signed};
 
 impl VerticalAuthorityJob {
+    /// Binds a new job that names `trees_of` to the parties whose scores that `training` has opened (T9). Without this call,
+    /// such a job gets no key. Other jobs stay as they are.
+    ///
+    /// # Errors
+    /// [`Code::BadManifest`] if this authority has released no scores of the training, or if the job departs from its terms.
+    pub fn inherit(&mut self, training: Option<&Self>) -> Result<(), Rejection> {
+        let now = spec(&self.manifest)?;
+        let Some(id) = now.trees().and_then(|trees| trees.trees_of) else { return Ok(()) };
+        let is_scored = |job: &&Self| {
+            id == Hex32::from(job.manifest.hash())
+                && tree_spec(&job.manifest).is_ok_and(|trees| trees.trees_of.is_none())
+                && job.shown != ScoreExposure::default()
+        };
+        let training = training.filter(is_scored).ok_or_else(|| {
+            let why = format!(
+                "authority {} knows no finished training of trees with the id {id}; correct trees_of, or train again",
+                self.me
+            );
+            Rejection::new(Code::BadManifest, why)
+        })?;
+        let before = spec(&training.manifest)?;
+        let least = |job: &Manifest| job.k_min.saturating_add(job.colluders);
+        let names = |job: &Manifest| -> Vec<Name> {
+            job.authorities.iter().map(|key| key.name.clone()).collect()
+        };
+        let keeps_terms = (&now.blocks, &now.holder) == (&before.blocks, &before.holder)
+            && names(&self.manifest) == names(&training.manifest)
+            && least(&self.manifest) >= least(&training.manifest)
+            && (before.lone_changes || !now.lone_changes);
+        if !holds(Check::Minima, keeps_terms) {
+            let why = format!(
+                "the job changes the blocks, label holder or authorities of job {id}, lowers its k_min + colluders, or adds \
+                 lone_changes; copy these keys from its job file"
+            );
+            return Err(Rejection::new(Code::BadManifest, why));
+        }
+        self.shown.clone_from(&training.shown);
+        self.with_columns.clone_from(&training.with_columns);
+        Ok(())
+    }
+
     /// Answers for one step: with `leaves` for a tree, and without for rows that are scored.
     pub(super) fn tree_key(
         &mut self,
@@ -54,16 +96,19 @@ impl VerticalAuthorityJob {
                 "a key of this step, or of a later one, was released",
             ));
         }
-        let mut with_trees = self.with_columns.clone();
-        if trees.trees_of.is_some() {
-            with_trees.extend(issued.members.iter().map(|header| header.party.clone()));
+        // T8. A tree opens no row, so only scores count towards what the label holder can subtract.
+        let shown = ScoreExposure::default().with(&self.manifest, roster)?;
+        let is_first = trees.trees_of.is_none() && self.shown == ScoreExposure::default();
+        if leaves.is_none() && !holds(Check::OneSet, is_first || shown == self.shown) {
+            return Err(Rejection::new(
+                Code::BelowFloor,
+                "these trees' scores were summed over other parties before, and two such sums reveal their difference; \
+                 run the job with exactly the parties that finished the training",
+            ));
         }
-        // A tree opens no row, so only scores count towards what the label holder can subtract.
-        let before = if leaves.is_some() { ScoreExposure::default() } else { self.shown.clone() };
-        let shown = before.with(&self.manifest, roster)?;
         let behind = match leaves {
             Some(_) => roster.iter().map(|entry| entry.party.clone()).collect(),
-            None => with_trees.clone(),
+            None => self.with_columns.clone(),
         };
         shown.check_organisations(&self.manifest, directory, roster, &behind)?;
         let sealed = match leaves {
@@ -98,11 +143,10 @@ impl VerticalAuthorityJob {
         outputs.extend(charge.map(Output::Charge));
         outputs.push(key);
         if leaves.is_some() {
-            with_trees.insert(owner.party.clone());
+            self.with_columns.insert(owner.party.clone());
         } else {
             self.shown = shown;
         }
-        self.with_columns = with_trees;
         self.stored.insert(owner.party.clone(), request);
         self.issued = Some(issued);
         Ok(outputs)

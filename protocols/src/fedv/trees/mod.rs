@@ -14,6 +14,8 @@
 //! - T5, authorities: every party but the owner has uploaded, and the relay is the first authority's for this batch.
 //! - T6, owner: the check words open to their known sum. Otherwise the tree is discarded.
 //! - T7, all roles: without label noise, there are at least four labelled rows for each leaf of one party.
+//! - T8, authorities and uploaders: all scores of one training's trees are summed over the same parties, in every job.
+//! - T9, authorities: a job that scores with earlier trees keeps the training's parties, authorities and minimums.
 
 pub mod grow;
 pub(super) mod pads;
@@ -24,17 +26,24 @@ use quorate_crypto::dp::{DiscreteGaussian, Ratio};
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use rand_chacha::ChaCha20Rng;
-use rand_core::SeedableRng as _;
+use rand_core::{Rng as _, SeedableRng as _};
 use zeroize::Zeroizing;
 
 use super::messages::{BatchFields, BatchPurpose, EpochOpen};
+use super::work::Participant;
+use crate::checks::{Check, holds};
 use crate::job::RosterEntry;
 use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
 use crate::workload::{BATCH_PER_FEATURE, LabelPrivacy, VerticalSpec, VerticalTrees};
 
-/// Fractional bits of the scores that the label holder opens. The sum of 64 parties then fits a word.
-pub const OPENED_BITS: u32 = 24;
+/// Fractional bits of the scores that the label holder opens. With more bits, a score identifies a row's discrete columns.
+/// With fewer bits, the scores of a rare class lose their order.
+pub const OPENED_BITS: u32 = 8;
+/// Factor that gives a sum of four 16-bit numbers the standard deviation 0.1 at scale 2^30.
+const DITHER_FACTOR: i32 = 2838;
+/// Upper limit of a dither's magnitude.
+const DITHER_BOUND: f64 = 0.35;
 /// Most rows of one tree, so that the request to the last authority fits a message.
 const MAX_TREE_ROWS: u32 = 750_000;
 /// Most rows of a batch that is scored, so that the keys of two authorities fit a message.
@@ -107,7 +116,8 @@ pub fn leaf_sigma(spec: &VerticalSpec) -> f64 {
 /// # Errors
 /// [`Code::BadManifest`] if fewer than 6 bits are left.
 pub fn residual_bits(spec: &VerticalSpec, rows: u32) -> Result<u32, Rejection> {
-    let reach = f64::from(rows) * (spec.blocks.len() + 1) as f64 + 16.0 * leaf_sigma(spec);
+    let per_row = spec.blocks.len() as f64 * (1.0 + DITHER_BOUND) + 1.0;
+    let reach = f64::from(rows) * per_row + 16.0 * leaf_sigma(spec);
     (6..=12u32).rev().find(|bits| reach < f64::from(1u32 << (31 - *bits))).ok_or_else(|| {
         let why = format!("the sum of {rows} rows and its noise does not fit 32 bits; lower subsample or trees, or raise epsilon");
         Rejection::new(Code::BadManifest, why)
@@ -128,7 +138,7 @@ pub fn leaf_noise(
     (leaves, bits): (usize, u32),
 ) -> Result<Zeroizing<Vec<i64>>, Rejection> {
     let mut noise = Zeroizing::new(vec![0; leaves]);
-    if spec.labels != LabelPrivacy::Visible {
+    if !holds(Check::Budget, spec.labels == LabelPrivacy::Visible) {
         let sigma = leaf_sigma(spec) * f64::from(1u32 << bits);
         let sampler = Ratio::above(sigma * sigma, 0)
             .and_then(DiscreteGaussian::new)
@@ -137,6 +147,28 @@ pub fn leaf_noise(
         sampler.add_to(&mut ChaCha20Rng::from_seed(*seed.expose()), &mut noise);
     }
     Ok(noise)
+}
+
+/// Returns a party's dither for each of the `rows` aligned rows in tree `number`, at scale 2^30.
+///
+/// # Security
+/// The owner of a tree and any one authority can read the other parties' summed parts of each row. The dither hides the
+/// small steps by which single trees change these parts. It is a measured mitigation, and no guarantee. It depends on neither
+/// the attempt nor the order of the rows, so a repeated tree cannot average it out.
+#[must_use]
+pub fn draw_dither(own: &Participant<'_>, number: u32, rows: usize) -> Zeroizing<Vec<i32>> {
+    if holds(Check::FreshMasks, false) {
+        return Zeroizing::new(vec![0; rows]);
+    }
+    let seed = own.seed("quorate/tree-dither/1", &[&number.to_le_bytes()]);
+    let mut rng = ChaCha20Rng::from_seed(*seed.expose());
+    let draw = |_: usize| {
+        let bytes = rng.next_u64().to_le_bytes();
+        let parts =
+            bytes.as_chunks::<2>().0.iter().map(|part| i32::from(u16::from_le_bytes(*part)));
+        (parts.sum::<i32>() - 2 * i32::from(u16::MAX)) * DITHER_FACTOR
+    };
+    Zeroizing::new((0..rows).map(draw).collect())
 }
 
 /// Checks that an epoch has enough labelled rows for its trees (T7), and not too many for a word.

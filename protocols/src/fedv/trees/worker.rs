@@ -12,7 +12,7 @@ use super::grow::{DrawnTree, LEAF_BITS, TreeDraft, TreeGrower, shuffle};
 use super::pads::{
     self, CHECK_WORD, PadUse, RelayOrder, batch_bytes, to_bytes, to_word, word_at, words,
 };
-use super::{OPENED_BITS, first_scored, leaf_sigma, receiver, residual_bits, step};
+use super::{OPENED_BITS, draw_dither, first_scored, leaf_sigma, receiver, residual_bits, step};
 use crate::checks::{Check, holds};
 use crate::fedv::linear::Targets;
 use crate::fedv::messages::{
@@ -38,7 +38,7 @@ pub enum OpenedStep {
     Tree(DrawnTree),
     /// The check words were wrong, so the tree is discarded (T6).
     Discarded,
-    /// The other parties' summed scores of the batch's rows, at scale 2^24.
+    /// The other parties' summed scores of the batch's rows, with [`OPENED_BITS`] fractional bits.
     Scores(Zeroizing<Vec<i32>>),
 }
 
@@ -85,7 +85,8 @@ pub fn scale_labels(targets: &Targets) -> Zeroizing<Vec<i64>> {
 }
 
 /// Clips a value at scale 2^30 to the range from -1 to 1, and rounds it half to even to `bits` fractional bits.
-const fn round_to(value: i64, bits: u32) -> i64 {
+#[must_use]
+pub const fn round_to(value: i64, bits: u32) -> i64 {
     const ONE: i64 = 1 << LEAF_BITS;
     let value = if value > ONE {
         ONE
@@ -139,7 +140,10 @@ impl TreeWorker {
     }
 
     /// Returns the roster, and the rows of a step in the order of the uploads.
-    fn rows(
+    ///
+    /// # Errors
+    /// As [`Participant::order`].
+    pub fn rows(
         &mut self,
         own: &Participant<'_>,
         at: &TreeStep,
@@ -184,9 +188,19 @@ impl TreeWorker {
         let (roster, rows) = self.rows(own, at)?;
         let is_tree = at.fields.purpose == BatchPurpose::Train;
         let bits = if is_tree { residual_bits(spec, at.fields.rows)? } else { OPENED_BITS };
-        // A party without labels has the residual -score, and the label holder never uploads scores.
-        let sign = if is_tree { 1 } else { -1 };
-        let values = rows.iter().map(|row| to_word(sign * self.residual(*row, bits)));
+        let dither =
+            is_tree.then(|| draw_dither(own, step(&at.fields), self.grower.scores().len()));
+        let values = rows.iter().map(|row| {
+            let residual = self.residual(*row, bits);
+            to_word(match &dither {
+                Some(dither) => {
+                    let dither = dither.get(*row as usize).copied().unwrap_or(0);
+                    residual + round_to(i64::from(dither), bits)
+                }
+                // A party without labels has the residual -score, and the label holder never uploads scores.
+                None => -residual,
+            })
+        });
         let mut bytes = to_bytes(rows.len() + 1, values.chain([CHECK_WORD]));
         let (context, me) = (own.context(at.fields.label(manifest)), entry(&roster, own.me)?);
         for authority in manifest.authorities.iter().take(if is_tree { 1 } else { usize::MAX }) {

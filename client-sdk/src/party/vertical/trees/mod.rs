@@ -38,7 +38,7 @@ pub(in crate::party) const TREE_MACHINE: &str = "vertical-trees-party";
 const TREES: &str = "vertical-trees";
 /// Kind of the records of the others' summed scores, by job and step.
 const OTHERS: &str = "vertical-tree-scores";
-/// Kind of the records of the passive parties in whose sum this party's score was, by training job, scoring job and step.
+/// Kind of the records of the passive parties in whose sum this party's score was, by training job.
 const ROSTERS: &str = "vertical-tree-rosters";
 /// Kind of the records of a finished job's [`TreePart`].
 const PART: &str = "vertical-tree-part";
@@ -133,7 +133,7 @@ async fn load_earlier(
     let part = load::<TreePart>(party, PART, &job.to_string()).await?;
     // The last model knows nothing of a party that was away when the training's rows were scored.
     let was_scored = spec(manifest)?.holder == party.name
-        || !list::<BTreeSet<Name>>(party, ROSTERS, &job).await?.is_empty();
+        || load::<BTreeSet<Name>>(party, ROSTERS, &job.to_string()).await?.is_some();
     let part = part.filter(|_| was_scored).ok_or_else(|| {
         refuse(format!("this store has no finished trees of job {job}; start the party on the --store that took part until the end"))
     })?;

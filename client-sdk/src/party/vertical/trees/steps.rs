@@ -3,26 +3,27 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use futures_util::future::try_join;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::{Label, Nonce};
 use quorate_protocols::fedv::align::tags_header;
-use quorate_protocols::fedv::messages::{BatchPurpose, VerticalMessage};
+use quorate_protocols::fedv::messages::{BatchPurpose, ProductAsk, VerticalMessage};
 use quorate_protocols::fedv::party::trees::{
     TreePartyEvent, TreePartyJob, TreePartyOutput, TreePartyWork,
 };
 use quorate_protocols::fedv::trees::worker::{OpenedStep, TreeStep, TreeWorker};
 use quorate_protocols::fedv::trees::{MAX_TREE_BYTES, step};
 use quorate_protocols::fedv::work::Participant;
-use quorate_protocols::fedv::{ScoreExposure, spec, tree_spec};
+use quorate_protocols::fedv::{spec, tree_spec};
 use quorate_protocols::job::{Manifest, Outcome};
 use quorate_protocols::machine::Output;
-use quorate_protocols::rejection::Rejection;
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::message::Message;
-use quorate_protocols::wire::{Name, encode};
+use quorate_protocols::wire::{Name, Signed, encode};
 
 use super::super::service::{look, mark, submit, tell};
 use super::super::write;
-use super::{OTHERS, ROSTERS, TREES, list, measure_revealed};
+use super::{OTHERS, ROSTERS, TREES, load, measure_revealed};
 use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::backoff::Backoff;
 use crate::blob::BlobReader;
@@ -156,7 +157,7 @@ impl<'a> TreeRun<'a> {
             }
             TreePartyWork::Upload(at, nonce) => {
                 if at.fields.purpose == BatchPurpose::Score {
-                    self.agree_to_scores(&at, &key).await?;
+                    self.agree_to_scores(&at).await?;
                 }
                 if !self.upload(at, label, nonce).await? {
                     return Ok(false);
@@ -164,16 +165,19 @@ impl<'a> TreeRun<'a> {
             }
             TreePartyWork::Ask(at) => {
                 let asks = self.compute(move |worker, own| worker.ask(own, &at)).await?;
-                for ask in asks {
-                    let message = Message::Vertical(VerticalMessage::ProductAsk(ask));
-                    if !tell(self.party, &self.job, &message).await? {
-                        return Ok(false);
-                    }
+                // The sum does not depend on the requests, so both travel at once.
+                let (is_taken, sum) = try_join(self.send_asks(asks), self.fetch_sum(label)).await?;
+                if !is_taken {
+                    return Ok(false);
                 }
-                self.sum = self.fetch_sum(label).await?.map(|sum| (label, sum));
+                self.sum = sum.map(|sum| (label, sum));
             }
             TreePartyWork::Open(at, freeze, keys) => {
-                let Some(sum) = self.fetch_sum(label).await? else { return Ok(false) };
+                let sum = match self.sum.take().filter(|(of, _)| *of == label) {
+                    Some((_, sum)) => Some(sum),
+                    None => self.fetch_sum(label).await?,
+                };
+                let Some(sum) = sum else { return Ok(false) };
                 let opened = self
                     .compute(move |worker, own| worker.open(own, &at, (&freeze, &keys), sum))
                     .await?;
@@ -210,11 +214,19 @@ impl<'a> TreeRun<'a> {
         submit(party, &self.job, &header, &reader).await
     }
 
-    /// Returns the sum of a batch's uploads, or `None` if the job has moved on.
-    async fn fetch_sum(&mut self, label: Label) -> Result<Option<Vec<u8>>, PartyError> {
-        if let Some((_, sum)) = self.sum.take().filter(|(of, _)| *of == label) {
-            return Ok(Some(sum));
+    /// Sends the requests for a tree's leaves, and returns whether the aggregator took all of them.
+    async fn send_asks(&self, asks: Vec<Signed<ProductAsk>>) -> Result<bool, PartyError> {
+        for ask in asks {
+            let message = Message::Vertical(VerticalMessage::ProductAsk(ask));
+            if !tell(self.party, &self.job, &message).await? {
+                return Ok(false);
+            }
         }
+        Ok(true)
+    }
+
+    /// Returns the sum of a batch's uploads, or `None` if the job has moved on.
+    async fn fetch_sum(&self, label: Label) -> Result<Option<Vec<u8>>, PartyError> {
         let ask = Ask::get(format!(
             "{}/vertical/sums/{}",
             self.party.job_url(&self.job),
@@ -227,11 +239,11 @@ impl<'a> TreeRun<'a> {
         }
     }
 
-    /// Warns of columns that the scores give away, and records with whom this party's scores are summed.
+    /// In a training, warns of columns that the scores give away, and records with whom this party's scores are summed.
     ///
     /// # Errors
-    /// If these scores and those of earlier jobs with the same trees could be subtracted to reveal too few parties.
-    async fn agree_to_scores(&mut self, at: &TreeStep, key: &str) -> Result<(), PartyError> {
+    /// If a later job sums the scores over other parties than the training did (T8).
+    async fn agree_to_scores(&mut self, at: &TreeStep) -> Result<(), PartyError> {
         let (party, earlier) = (self.party, tree_spec(&self.manifest)?.trees_of);
         if earlier.is_none() && !core::mem::replace(&mut self.has_warned, true) {
             let revealed = measure_revealed(self).await?;
@@ -243,19 +255,25 @@ impl<'a> TreeRun<'a> {
         let roster = at.epoch.open.peek()?.roster;
         let roster: BTreeSet<Name> =
             roster.into_iter().map(|entry| entry.party).filter(|name| name != holder).collect();
-        let trained = earlier.unwrap_or(self.job);
-        // Authorities open a step once, so a later roster of a step replaces the earlier one. The record comes first, so that
-        // of two concurrent jobs at least one sees the other.
-        let key = format!("{trained}/{key}");
-        party.store.commit(Batch::new().put_record(ROSTERS, &key, encode(&roster))).await?;
-        let rosters = list::<BTreeSet<Name>>(party, ROSTERS, &trained).await?;
-        let shown = rosters
-            .into_iter()
-            .try_fold(ScoreExposure::default(), |shown, roster| shown.over(&self.manifest, roster));
-        if let Err(rejection) = shown {
-            party.store.commit(Batch::new().del_record(ROSTERS, &key)).await?;
-            return Err(Rejection::new(rejection.code, rejection.detail).into());
+        let Some(training) = earlier else {
+            // Authorities open scores over one roster only, so a later attempt replaces the earlier one.
+            let record = Batch::new().put_record(ROSTERS, &self.job.to_string(), encode(&roster));
+            party.store.commit(record).await?;
+            return Ok(());
+        };
+        let before = load::<BTreeSet<Name>>(party, ROSTERS, &training.to_string()).await?;
+        let before = before.unwrap_or_default();
+        if before == roster {
+            return Ok(());
         }
-        Ok(())
+        let join =
+            |names: &BTreeSet<Name>| names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
+        let why = format!(
+            "the job sums the scores of {}, but job {training} summed those of {}, and two such sums reveal their \
+             difference; create the job again, and start exactly the earlier parties",
+            join(&roster),
+            join(&before)
+        );
+        Err(Rejection::new(Code::BelowFloor, why).into())
     }
 }
