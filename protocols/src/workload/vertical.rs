@@ -16,7 +16,7 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     summary: "A linear model or boosted trees over columns that different parties hold",
     python_class: "Vertical",
     python_method: "vertical",
-    examples: &[example!("vertical")],
+    examples: &[example!("vertical"), example!("vertical-trees")],
     documentation: r"
 The job uses the FedV protocol. Keep the defaults of `scheme` and `modulus_bits`, and set `max_parties` to the number of
 blocks. The minimum number of contributors does not count the label holder, so it must be below `max_parties`.
@@ -140,8 +140,9 @@ pub struct VerticalTrees {
     /// Whether the label holder may see the only other party's score of each row. That party must also agree with
     /// `--seen-alone`. Default: `false`. Limits: must be `true` exactly if there are two blocks.
     pub lone_scores: bool,
-    /// Id of an earlier job. This job then trains nothing, and scores all common rows with that job's trees. Limits: the
-    /// same blocks, label holder and target as in that job.
+    /// Id of an earlier job. This job then trains nothing, and scores all common rows with that job's trees. The parties
+    /// that finished that job must all take part. Limits: the same blocks, label holder, target and authorities as in that
+    /// job; no lower `k_min` + `colluders`; `lone_changes` only if that job had it.
     #[schema(value_type = Option<String>)]
     pub trees_of: Option<Hex32>,
 }
