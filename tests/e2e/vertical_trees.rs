@@ -106,12 +106,12 @@ async fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<
     let (values, truth): (Vec<f64>, Vec<bool>) =
         scores.iter().map(|(row, score)| (*score, plan.classes[*row] == 1)).unzip();
     assert!(scores.len() == 100 && auc(&values, &truth) > 0.88, "AUC {}", auc(&values, &truth));
-    // The other parties' Shapley values add up to the score that the label holder has opened.
+    // The other parties' Shapley values add up to the score that the label holder has opened. Each party rounds by up to 1/512.
     let reasons =
         [ended[1].reasons(&table(&plan, 1, 0)?)?, ended[2].reasons(&table(&plan, 2, 0)?)?];
     for (place, opened) in ended[0].others.iter().enumerate() {
         let sum: f64 = reasons.iter().flat_map(|own| &own.rows[place]).sum();
-        assert!((sum - opened).abs() < 1e-6, "{sum}, {opened}");
+        assert!((sum - opened).abs() < 1.0 / 256.0 + 1e-6, "{sum}, {opened}");
     }
 
     let later = TreePlan {

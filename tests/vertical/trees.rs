@@ -1,23 +1,27 @@
 //! Boosted trees over columns: exactness under faults, what the sums and scores reveal, and quality.
 
-use quorate_client::learn::data::{Dataset, Hints, infer_schema};
+use std::fmt::Write as _;
+
+use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
 use quorate_client::learn::local_trees::LocalTrees;
-use quorate_client::learn::metrics::auc;
+use quorate_client::learn::metrics::{auc, average_precision};
 use quorate_client::vertical::block::targets;
 use quorate_client::vertical::fit::explained;
 use quorate_client::vertical::trees::{LastModel, find_revealed, read_columns};
-use quorate_crypto::keys::Identity;
-use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::fedv::linear::Targets;
-use quorate_protocols::fedv::trees::grow::{DrawnTree, LEAF_ONE};
-use quorate_protocols::fedv::trees::{OPENED_BITS, leaf_noise, leaf_sigma, residual_bits};
+use quorate_protocols::fedv::messages::{LeafRequest, VerticalMessage};
+use quorate_protocols::fedv::trees::grow::{DrawnTree, LEAF_ONE, TreeColumn};
+use quorate_protocols::fedv::trees::{OPENED_BITS, residual_bits};
 use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::Code;
+use quorate_protocols::wire::message::Message;
+use quorate_protocols::wire::{Signature, Signed};
 use quorate_protocols::workload::{
     Column, ColumnKind, LabelPrivacy, RealTarget, Schema, VerticalModel, VerticalSpec,
     VerticalTrees, Workload,
 };
 use quorate_tests::vertical::trees::attacks::{ATTACKS, fuzz_leaves, misuse_a_tree};
+use quorate_tests::vertical::trees::leaks::guess_labels;
 use quorate_tests::vertical::trees::{TreePlan, TreeWorld};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
@@ -108,7 +112,7 @@ fn jobs_that_would_reveal_too_much_are_rejected() {
 
 #[test]
 fn the_largest_sum_fits_its_word_and_no_service_stores_a_value() {
-    const ROWS: u32 = 131_000;
+    const ROWS: u32 = 103_800;
     const CANARY: f32 = 1234.567;
     let trees = VerticalTrees { trees: 4, depth: 1, ..VerticalTrees::default() };
     let mut plan =
@@ -125,57 +129,28 @@ fn the_largest_sum_fits_its_word_and_no_service_stores_a_value() {
         assert!(!state.windows(4).any(|bytes| bytes == CANARY.to_le_bytes()));
     }
     assert_eq!(world.run(), Outcome::Done);
-    assert_eq!(world.trees(0)[0].nodes[0].value, 1 << 30);
+    // The dither moves the mean by about 0.0004.
+    assert!(world.trees(0)[0].nodes[0].value as f64 > 0.997 * LEAF_ONE);
     world.assert_exact(&[1, 2]);
 }
 
-/// A party solves its own sums for random labels, by least squares with the penalty that suits the noise.
+/// `ATTACKS` holds the attack of a single party, which must stay below 0.65. No attack can exceed 0.73 at epsilon 4.
 #[test]
 fn noise_hides_the_labels_that_exact_sums_reveal() {
-    let mut rng = ChaCha20Rng::seed_from_u64(2);
-    let classes: Vec<u32> = (0..2000).map(|_| rng.next_u32() & 1).collect();
-    let plan = TreePlan { classes, ..TreePlan::generate(2, (3, 5), 2000) };
-    let mut world = TreeWorld::new(2, plan.clone());
-    assert_eq!(world.run(), Outcome::Done);
-    let grower = plan.grower(1, Vec::new());
-    let mut leaves: Vec<Vec<usize>> = Vec::new();
-    for tree in world.trees(1) {
-        let mut own = vec![Vec::new(); tree.nodes.len()];
-        (0..2000).for_each(|row| own[tree.find_leaf(grower.columns(), row)].push(row));
-        leaves.extend(own.into_iter().filter(|rows| !rows.is_empty()));
-    }
-    let truth: Vec<bool> = plan.classes.iter().map(|class| *class == 1).collect();
-    let authority = Identity::generate(&mut rng);
-    let attack = |labels| {
-        let spec = VerticalSpec { labels, ..plan.spec() };
-        let noise =
-            leaf_noise(&authority, &spec, &hash_parts("test", &[]), (leaves.len(), 12)).unwrap();
-        let penalty = 4.0 * leaf_sigma(&spec).powi(2);
-        let (mut guess, mut duals) = (vec![0.0; 2000], vec![0.0; leaves.len()]);
-        for _ in 0..30 {
-            for ((rows, noise), dual) in leaves.iter().zip(noise.iter()).zip(&mut duals) {
-                let miss: f64 =
-                    rows.iter().map(|row| f64::from(plan.classes[*row]) - 0.5 - guess[*row]).sum();
-                let change = (miss + *noise as f64 / 4096.0 - penalty * *dual)
-                    / (rows.len() as f64 + penalty);
-                *dual += change;
-                rows.iter().for_each(|row| guess[*row] += change);
-            }
-        }
-        auc(&guess, &truth)
-    };
-    let (exact, noised) = (attack(LabelPrivacy::Visible), attack(NOISE));
-    assert!(exact > 0.72 && noised < 0.65, "AUC {exact} without noise, {noised} with it");
+    let [exact, noised] =
+        [LabelPrivacy::Visible, NOISE].map(|labels| guess_labels(labels, &[1, 2]));
+    assert!(exact > 0.86 && noised < 0.73, "AUC {exact} without noise, {noised} with it");
 }
 
 /// The label holder knows a column of another party for 1,000 rows, and guesses it for the rest.
 #[test]
 fn final_scores_reveal_little_of_a_column_that_scores_of_every_tree_give_away() {
-    let plan = TreePlan::generate(4, (3, 5), 3000);
+    let plan = TreePlan::generate(4, (3, 8), 3000);
     let mut world = TreeWorld::new(4, plan.clone());
     assert_eq!(world.run(), Outcome::Done);
-    let secret: Vec<f64> = plan.columns[1][0].1.iter().map(|value| f64::from(*value)).collect();
-    let guess = |seen: Vec<Vec<f64>>| {
+    let guess = |column: usize, seen: Vec<Vec<f64>>| {
+        let secret: Vec<f64> =
+            plan.columns[1][column].1.iter().map(|value| f64::from(*value)).collect();
         let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
         let columns = (0..seen.len())
             .map(|number| Column { name: format!("x{number}"), kind: kind.clone() })
@@ -205,10 +180,10 @@ fn final_scores_reveal_little_of_a_column_that_scores_of_every_tree_give_away() 
             .collect()
     };
     // The label holder's own columns are independent of the secret, so they explain nothing.
-    let (last, every) =
-        (guess(vec![opened_scores(&world)]), guess(world.trees(1).iter().map(of_tree).collect()));
+    let last = (0..8).map(|column| guess(column, vec![opened_scores(&world)])).sum::<f64>() / 8.0;
+    let every = guess(0, world.trees(1).iter().map(of_tree).collect());
     assert!(
-        last < 0.2 && every > 0.7,
+        last <= 0.1 && every > 0.7,
         "R2 {last} from final scores, {every} from those of every tree"
     );
 }
@@ -225,6 +200,114 @@ fn a_party_finds_the_column_that_its_score_gives_away() {
     let grower = plan.grower(1, world.trees(1).to_vec());
     let found = find_revealed(&names, grower.columns(), grower.scores());
     assert_eq!(found.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["decisive"]);
+}
+
+#[test]
+fn a_party_finds_a_column_that_only_equal_scores_give_away() {
+    let names = [Column { name: "odd".into(), kind: ColumnKind::Weekday }];
+    let values: Vec<f32> = (0..2560u16).map(|row| f32::from(row % 2)).collect();
+    let columns = [TreeColumn { is_category: true, values: values.into() }];
+    let count = |levels: i64, shift: u32| {
+        let scores: Vec<i64> = (0..2560i64).map(|row| (row % levels) << shift).collect();
+        find_revealed(&names, &columns, &scores).len()
+    };
+    assert_eq!(count(128, 30 - OPENED_BITS), 1);
+    // The upload rounds these differences away.
+    assert_eq!(count(128, 22 - OPENED_BITS), 0);
+}
+
+#[test]
+fn a_numeric_target_is_learnt_from_a_fresh_half_of_the_rows_for_each_tree() {
+    let trees = VerticalTrees {
+        trees: 30,
+        row_share: 0.5,
+        learning_rate: 0.3,
+        depth: 3,
+        ..VerticalTrees::default()
+    };
+    let plan = TreePlan { trees, labelled: 2500, faults: 5, ..TreePlan::generate(8, (3, 1), 3000) };
+    let sum = |row: usize| plan.columns.iter().map(|own| f64::from(own[0].1[row])).sum::<f64>();
+    let truth: Vec<f64> = (0..3000).map(sum).collect();
+    #[expect(clippy::cast_possible_truncation, reason = "at most 3 x 2^16")]
+    let numbers = Some(truth.iter().map(|value| (value * 65_536.0) as i64).collect());
+    let mut world = TreeWorld::new(8, TreePlan { numbers, ..plan });
+    assert_eq!(world.run(), Outcome::Done);
+    world.assert_exact(&[1, 2]);
+    let used: Vec<&[u32]> = world.tree_rows().collect();
+    assert!(used.len() == 30 && used.windows(2).all(|pair| pair[0] != pair[1]));
+    for rows in used {
+        assert!(rows.len() == 1250 && rows.is_sorted_by(|a, b| a < b) && rows[1249] < 2500);
+    }
+    let growers = world.repeat_in_plaintext();
+    let score = |row: usize| {
+        8.0 * growers.iter().map(|own| own.scores()[row]).sum::<i64>() as f64 / LEAF_ONE
+    };
+    let share = explained(&(2500..3000).map(score).collect::<Vec<_>>(), &truth[2500..]);
+    assert!(share > 0.7, "R2 {share}");
+}
+
+#[test]
+fn a_later_job_of_the_same_parties_opens_the_same_scores_without_a_charge() {
+    let mut world = TreeWorld::new(9, small(3, 6));
+    assert_eq!(world.run(), Outcome::Done);
+    let mut later = world.score_later();
+    assert_eq!(later.run(), Outcome::Done);
+    assert!(later.opened.len() == 500 && later.opened == world.opened && later.charged.is_empty());
+}
+
+#[test]
+fn the_request_for_leaves_keeps_its_bytes() {
+    let request = LeafRequest {
+        freeze: Signed::from_parts(vec![1], Signature([2; 64])),
+        ask: Signed::from_parts(vec![3, 4], Signature([5; 64])),
+        relay: Some(Signed::from_parts(vec![6], Signature([7; 64]))),
+    };
+    let message = Message::Vertical(VerticalMessage::Leaves(Box::new(request)));
+    let parts: [&[u8]; 7] =
+        [&[1, 1, 0, 0x12, 0x0b], &[1, 1], &[2; 64], &[2, 3, 4], &[5; 64], &[1, 1, 6], &[7; 64]];
+    let golden = parts.concat();
+    assert_eq!(message.to_wire(), golden);
+    assert_eq!(Message::from_wire(&golden).unwrap().to_wire(), golden);
+    assert!((0..golden.len()).all(|cut| Message::from_wire(&golden[..cut]).is_err()));
+}
+
+/// Each party has 20 columns, of which at most two matter.
+#[test]
+fn the_last_model_gains_from_useful_partners_and_loses_little_to_useless_ones() {
+    const LABELLED: usize = 8000;
+    let mut plan = TreePlan::generate(10, (4, 20), 12_000);
+    let hidden = plan.columns.pop().unwrap();
+    (plan.trees.trees, plan.labelled) = (30, u32::try_from(LABELLED).unwrap());
+    let rows: Vec<usize> = (0..12_000).collect();
+    let (train, test) = rows.split_at(LABELLED);
+    // On so few rows, the last model overrates scores that were fitted to them, and loses up to 0.03.
+    for (weight, least_gain) in [(1.0f32, 0.1), (0.0, -0.05)] {
+        let part = |party: usize, row: usize| {
+            plan.columns[party][0].1[row] + plan.columns[party][1].1[row]
+        };
+        let is_positive = |row: &usize| {
+            part(0, *row) + hidden[0].1[*row] + weight * (part(1, *row) + part(2, *row)) > 1.0
+        };
+        let truth: Vec<bool> = rows.iter().map(is_positive).collect();
+        let mut text = "a,b,target\n".to_owned();
+        for (row, is_positive) in truth.iter().enumerate() {
+            let (own, label) = (&plan.columns[0], if *is_positive { "yes" } else { "no" });
+            writeln!(text, "{},{},{label}", own[0].1[row], own[1].1[row]).unwrap();
+        }
+        let (table, mut spec) = (Table::parse(text.as_bytes()).unwrap(), plan.spec());
+        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+        spec.blocks[0].columns =
+            ["a", "b"].map(|name| Column { name: name.into(), kind: kind.clone() }).to_vec();
+        let classes = truth.iter().map(|is_positive| u32::from(*is_positive)).collect();
+        let mut world = TreeWorld::new(10, TreePlan { classes, ..plan.clone() });
+        assert_eq!(world.run(), Outcome::Done);
+        let [own, joint] = [vec![0.0; rows.len()], opened_scores(&world)].map(|others| {
+            let last = LastModel::train(&table, &spec, (train, &others[..LABELLED])).unwrap();
+            let scores = last.score(&table, &spec.blocks[0].columns, (test, &others[LABELLED..]));
+            average_precision(&scores.unwrap(), &truth[LABELLED..])
+        });
+        assert!(joint >= own + least_gain, "average precision {joint}, alone {own}");
+    }
 }
 
 #[test]

@@ -4,25 +4,31 @@ use std::collections::BTreeSet;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::checks::Check;
+use quorate_protocols::fedv::authority::VerticalAuthorityJob;
 use quorate_protocols::fedv::messages::{LeafRequest, ProductAsk, VerticalMessage};
-use quorate_protocols::machine::{Output, Peer};
+use quorate_protocols::job::{AcceptanceMinimums, Manifest, Outcome};
+use quorate_protocols::machine::{Context, Output, Peer};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::wire::Signed;
 use quorate_protocols::wire::message::Message;
-use quorate_protocols::workload::VerticalTrees;
+use quorate_protocols::workload::{VerticalSpec, VerticalTrees, Workload};
 
-use super::{TreePlan, TreeWorld};
+use super::{TreePlan, TreeWorld, leaks};
 
 /// An attack, which the check beside it stops.
 pub type TreeAttack = (Check, fn() -> Result<(), String>);
 
-pub const ATTACKS: [TreeAttack; 6] = [
+pub const ATTACKS: [TreeAttack; 10] = [
     (Check::OneShare, ask_twice),
     (Check::OneOpening, ask_for_an_earlier_tree),
     (Check::SameValues, average_the_noise),
     (Check::Floor, isolate_a_row),
     (Check::FreshMasks, join_two_trees),
     (Check::CheckSlot, damage_the_sum),
+    (Check::OneSet, subtract_scoring_jobs),
+    (Check::Minima, weaken_the_terms),
+    (Check::Budget, leaks::solve_for_labels),
+    (Check::FreshMasks, leaks::read_rows_with_an_authority),
 ];
 
 const ROWS: u32 = 400;
@@ -151,6 +157,69 @@ fn damage_the_sum() -> Result<(), String> {
     world.damages_sums = true;
     world.run_until(|job| job.status().opened == 2);
     if world.grown.is_empty() { Ok(()) } else { Err("a tree from a damaged sum".to_owned()) }
+}
+
+/// Runs until the first authority is asked for the key of a batch of scores, and returns its answer.
+fn ask_for_scores(world: &mut TreeWorld) -> Result<Vec<u8>, Rejection> {
+    let find = |outputs: Vec<Output<Message, _>>| {
+        outputs.into_iter().find_map(|output| match output {
+            Output::Send {
+                message: ask @ Message::Vertical(VerticalMessage::ScoreAsk(_)), ..
+            } => Some(ask),
+            _ => None,
+        })
+    };
+    world.run_until(|job| find(job.requests()).is_some());
+    let request = find(world.aggregator.1.requests()).unwrap();
+    world.at_authority(0, request).map(|answer| answer.to_wire())
+}
+
+/// The training opens the sum of the parties 1 to 5. The sums of 1 and 2, and of 3 and 4, would leave the score of party 5.
+fn subtract_scoring_jobs() -> Result<(), String> {
+    let trees = VerticalTrees { trees: 7, depth: 1, ..VerticalTrees::default() };
+    let mut world = TreeWorld::new(1, TreePlan { trees, ..TreePlan::generate(1, (6, 1), 100) });
+    assert_eq!(world.run(), Outcome::Done);
+    for absent in [[3, 4, 5], [1, 2, 5]] {
+        let mut later = world.score_later();
+        later.absent.extend(absent);
+        expect_rejection(ask_for_scores(&mut later), Code::BelowFloor, "a sum over fewer parties")?;
+    }
+    Ok(())
+}
+
+/// A scoring job allows what the training did not, or names a training that the authority cannot vouch for.
+fn weaken_the_terms() -> Result<(), String> {
+    let mut world = small_world();
+    let unfinished = world.authorities[0].1.clone();
+    assert_eq!(world.run(), Outcome::Done);
+    let later = world.score_later();
+    let mut unbound = TreeWorld::new(1, later.plan.clone());
+    for training in [None, Some(&unfinished), Some(&later.authorities[0].1)] {
+        assert_eq!(unbound.authorities[0].1.inherit(training).unwrap_err().code, Code::BadManifest);
+    }
+    expect_rejection(ask_for_scores(&mut unbound), Code::BelowFloor, "scores of unknown trees")?;
+    let with = |spec| Manifest { workload: Workload::Vertical(spec), ..later.manifest.clone() };
+    let holder = world.parties[1].entry.party.clone();
+    for manifest in [
+        with(VerticalSpec { lone_changes: true, ..later.plan.spec() }),
+        with(VerticalSpec { holder, ..later.plan.spec() }),
+        Manifest {
+            authorities: later.manifest.authorities[..1].to_vec(),
+            ..later.manifest.clone()
+        },
+    ] {
+        let (identity, training) = &world.authorities[0];
+        let cx = Context { now_ms: 0, identity, rng: &mut world.rng };
+        let (me, minimums) = (&later.manifest.authorities[0].name, AcceptanceMinimums::default());
+        let (mut job, _) = VerticalAuthorityJob::register(&cx, me, 1, &minimums, manifest).unwrap();
+        let answer = job.inherit(Some(training)).map(|()| Vec::new());
+        expect_rejection(
+            answer,
+            Code::BadManifest,
+            "scores under terms that a party never accepted",
+        )?;
+    }
+    Ok(())
 }
 
 /// Returns the codes with which an authority rejects a tree's batch as one of scores, without its relay, and from another party.

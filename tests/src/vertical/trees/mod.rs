@@ -3,6 +3,7 @@
 //! The rows are given in their aligned order, so the alignment exchanges no real tags. A run is a function of its seed.
 
 pub mod attacks;
+pub mod leaks;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +22,9 @@ use quorate_protocols::fedv::party::VerticalPartyJob;
 use quorate_protocols::fedv::party::trees::{TreePartyEvent, TreePartyJob, TreePartyWork};
 use quorate_protocols::fedv::trees::grow::{DrawnTree, LEAF_ONE, TreeColumn, TreeGrower};
 use quorate_protocols::fedv::trees::worker::{OpenedStep, TreeWorker};
-use quorate_protocols::fedv::trees::{OPENED_BITS, leaf_noise, leaf_sigma, residual_bits, step};
+use quorate_protocols::fedv::trees::{
+    OPENED_BITS, draw_dither, leaf_noise, leaf_sigma, residual_bits, step,
+};
 use quorate_protocols::fedv::work::{Participant, row_bits};
 use quorate_protocols::job::{AcceptanceMinimums, AuthorityKey, Manifest, Outcome, RosterEntry};
 use quorate_protocols::machine::{Context, Output, Peer};
@@ -51,6 +54,8 @@ pub struct TreePlan {
     pub columns: Vec<Vec<(bool, Vec<f32>)>>,
     /// The class of each row. The rows from `labelled` on count as rows without a label.
     pub classes: Vec<u32>,
+    /// Scaled numbers with 16 fractional bits, which replace the classes as the target.
+    pub numbers: Option<Vec<i64>>,
     pub labelled: u32,
     /// Percentage of lost messages, of repeated messages, and of restarts before a look.
     pub faults: u32,
@@ -74,6 +79,7 @@ impl TreePlan {
             authorities: 2,
             columns,
             classes,
+            numbers: None,
             labelled: rows,
             faults: 0,
         }
@@ -92,7 +98,10 @@ impl TreePlan {
             blocks: (0..self.columns.len()).map(block).collect(),
             holder: name("party-0"),
             target: "target".into(),
-            target_kind: TargetKind::Classes(vec!["no".into(), "yes".into()]),
+            target_kind: match self.numbers {
+                Some(_) => TargetKind::Real { offset: 0.0, scale: 1.0 },
+                None => TargetKind::Classes(vec!["no".into(), "yes".into()]),
+            },
             identifiers: vec!["id".into()],
             model: VerticalModel::Linear,
             l2: 0.0,
@@ -129,7 +138,10 @@ impl TreePlan {
     }
 
     fn worker(&self, party: usize, trees: Vec<DrawnTree>) -> TreeWorker {
-        let targets = (party == 0).then(|| Targets::Classes(self.classes.clone()));
+        let targets = (party == 0).then(|| match &self.numbers {
+            Some(numbers) => Targets::Real(numbers.clone()),
+            None => Targets::Classes(self.classes.clone()),
+        });
         TreeWorker::new(
             self.grower(party, trees),
             targets.as_ref(),
@@ -153,10 +165,13 @@ struct GrownStep {
     owner: usize,
     roster: Vec<Name>,
     label: Label,
+    /// The tree's rows, in ascending order.
+    rows: Vec<u32>,
 }
 
 /// All roles of one job.
 pub struct TreeWorld {
+    seed: u64,
     plan: TreePlan,
     rng: ChaCha20Rng,
     now_ms: u64,
@@ -220,6 +235,7 @@ impl TreeWorld {
         };
         let authorities = identities.into_iter().zip(&manifest.authorities).map(register).collect();
         Self {
+            seed,
             plan,
             rng,
             now_ms: 0,
@@ -235,6 +251,32 @@ impl TreeWorld {
             opened: Vec::new(),
             charged: BTreeSet::new(),
         }
+    }
+
+    /// Returns a job of the same roles that scores all rows with this job's trees.
+    #[must_use]
+    pub fn score_later(&self) -> Self {
+        let trees =
+            VerticalTrees { trees_of: Some(self.manifest.hash().into()), ..self.plan.trees };
+        let mut later = Self::new(self.seed, TreePlan { trees, labelled: 0, ..self.plan.clone() });
+        for ((_, job), (_, training)) in later.authorities.iter_mut().zip(&self.authorities) {
+            job.inherit(Some(training)).unwrap();
+        }
+        for (index, party) in later.parties.iter_mut().enumerate() {
+            party.trees = self.trees(index).to_vec();
+            party.worker = later.plan.worker(index, party.trees.clone());
+        }
+        later
+    }
+
+    fn participant(&self, index: usize) -> Participant<'_> {
+        let TreeParty { entry, identity, .. } = &self.parties[index];
+        Participant { me: &entry.party, identity, manifest: &self.manifest }
+    }
+
+    /// Returns the rows of each grown tree.
+    pub fn tree_rows(&self) -> impl Iterator<Item = &[u32]> {
+        self.grown.iter().map(|grown| grown.rows.as_slice())
     }
 
     fn is_unlucky(&mut self) -> bool {
@@ -433,20 +475,16 @@ impl TreeWorld {
                 match worker.open(&own, &at, (&freeze, &keys), sum).unwrap() {
                     OpenedStep::Tree(tree) => {
                         trees.push(tree);
-                        let roster = at
-                            .epoch
-                            .open
-                            .peek()
-                            .unwrap()
-                            .roster
-                            .into_iter()
-                            .map(|entry| entry.party)
-                            .collect();
+                        let (roster, rows) = worker.rows(&own, &at).unwrap();
+                        let roster = roster.into_iter().map(|entry| entry.party).collect();
+                        let mut rows = rows.to_vec();
+                        rows.sort_unstable();
                         self.grown.push(GrownStep {
                             number: step(&at.fields),
                             owner: index,
                             roster,
                             label,
+                            rows,
                         });
                     }
                     OpenedStep::Scores(scores) => self.opened.extend(scores.iter()),
@@ -521,37 +559,38 @@ impl TreeWorld {
             .collect()
     }
 
-    /// Repeats the grown trees with plain sums of whole numbers, and returns each party's grower. All labelled rows must be used.
+    /// Repeats the grown trees with plain sums of whole numbers, and returns each party's grower.
     #[must_use]
     pub fn repeat_in_plaintext(&self) -> Vec<TreeGrower> {
         let (plan, spec) = (&self.plan, spec_of(&self.manifest));
         let mut growers: Vec<TreeGrower> =
             (0..self.parties.len()).map(|party| plan.grower(party, Vec::new())).collect();
-        let (bits, leaves) =
-            (residual_bits(spec, plan.labelled).unwrap(), 1usize << plan.trees.depth);
-        for GrownStep { number, owner, roster, label } in &self.grown {
-            let party = &self.parties[*owner];
-            let own = Participant {
-                me: &party.entry.party,
-                identity: &party.identity,
-                manifest: &self.manifest,
-            };
-            let mut rng = ChaCha20Rng::from_seed(*own.tree_seed(*number).expose());
-            let draft = growers[*owner].draw(*number, (0..plan.labelled).collect(), &mut rng);
+        let leaves = 1usize << plan.trees.depth;
+        for GrownStep { number, owner, roster, label, rows } in &self.grown {
+            let bits = residual_bits(spec, u32::try_from(rows.len()).unwrap()).unwrap();
+            let seed = self.participant(*owner).tree_seed(*number);
+            let mut rng = ChaCha20Rng::from_seed(*seed.expose());
+            let draft = growers[*owner].draw(*number, rows.clone(), &mut rng);
             let (authority, ask) =
                 (&self.authorities.last().unwrap().0, self.requests[label].ask.hash());
             let mut sums = leaf_noise(authority, spec, &ask, (leaves, bits)).unwrap().to_vec();
-            let present: Vec<&TreeGrower> = growers
-                .iter()
-                .zip(&self.parties)
-                .filter(|(_, party)| roster.contains(&party.entry.party))
-                .map(|(own, _)| own)
-                .collect();
-            for row in 0..plan.labelled as usize {
-                let scores: i64 =
-                    present.iter().map(|grower| round_score(grower.scores()[row], bits)).sum();
-                sums[usize::from(draft.leaves[row])] +=
-                    (i64::from(plan.classes[row]) << bits) - scores;
+            for (index, grower) in growers.iter().enumerate() {
+                let own = self.participant(index);
+                if !roster.contains(own.me) {
+                    continue;
+                }
+                let dither = draw_dither(&own, *number, plan.classes.len());
+                for row in rows.iter().map(|row| *row as usize) {
+                    let label = match &plan.numbers {
+                        _ if index > 0 => 0,
+                        Some(numbers) => numbers[row].clamp(-4 << 16, 4 << 16) << 11,
+                        None => i64::from(plan.classes[row]) << 30,
+                    };
+                    let dither = if index == *owner { 0 } else { i64::from(dither[row]) };
+                    sums[usize::from(draft.leaves[row])] += round_score(label, bits)
+                        - round_score(grower.scores()[row], bits)
+                        + round_score(dither, bits);
+                }
             }
             let sums: Vec<f64> =
                 sums.iter().map(|sum| *sum as f64 / f64::from(1u32 << bits)).collect();
@@ -582,7 +621,7 @@ impl TreeWorld {
     }
 }
 
-#[expect(clippy::cast_possible_truncation, reason = "at most 2^24")]
+#[expect(clippy::cast_possible_truncation, reason = "at most 2^12")]
 fn round_score(score: i64, bits: u32) -> i64 {
     ((score as f64 / LEAF_ONE).clamp(-1.0, 1.0) * f64::from(1u32 << bits)).round_ties_even() as i64
 }
