@@ -343,6 +343,27 @@ fn a_vertical_demo_survives_its_faults_and_equals_training_on_the_joined_rows() 
 }
 
 #[test]
+fn a_vertical_demo_of_trees_beats_the_label_holder_alone() {
+    let folder = tempfile::tempdir().unwrap();
+    let (data, out) = (folder.path().join("own.csv"), folder.path().join("out"));
+    let line = |row: u32| {
+        let [a, b, c] = [97, 89, 83].map(|modulus| row * 37 % modulus);
+        format!("{a},{b},{c},{}\n", u8::from(a + b + c > 133))
+    };
+    let rows: String = (0..1000).map(line).collect();
+    std::fs::write(&data, format!("a,b,c,y\n{rows}")).unwrap();
+    let paths = ["--data", data.to_str().unwrap(), "--out", out.to_str().unwrap()];
+    let flags =
+        "demo --vertical --model boost --target y --blocks a;b;c --label-epsilon 8 --no-faults";
+    let done = quorate(&flags.split(' ').chain(paths).collect::<Vec<_>>());
+    assert!(done.status.success(), "{}\n{}", text(&done.stdout), text(&done.stderr));
+    let summary = read(&out.join("demo.json"));
+    let figure = |name: &str| summary[name].as_f64().unwrap();
+    assert!(figure("metric") > figure("own_metric") + 0.05, "{summary}");
+    assert_eq!(summary["trees"], 100);
+}
+
+#[test]
 fn a_payments_demo_equals_counting_and_scoring_in_the_clear() {
     let folder = tempfile::tempdir().unwrap();
     let (out, copy) = (folder.path().join("out"), folder.path().join("summary.json"));

@@ -103,10 +103,16 @@ impl JobRun<'_> {
     }
 
     /// Writes the model before round `next`, and adds the rows that put it in the place of the last stored model.
-    pub(super) async fn store_model(&self, batch: Batch, next: u32, model: &Arc<ModelState>) -> Result<Batch, PartyError> {
+    pub(super) async fn store_model(
+        &self,
+        batch: Batch,
+        next: u32,
+        model: &Arc<ModelState>,
+    ) -> Result<Batch, PartyError> {
         let space = self.model_space(next);
         let spaces = (self.id.as_str(), space.as_str());
-        let (blob, trees) = store_job_state(&self.party.store, spaces, &self.manifest, model).await?;
+        let (blob, trees) =
+            store_job_state(&self.party.store, spaces, &self.manifest, model).await?;
         let batch = self.discard(batch, &self.model_space(self.stored_model))?;
         Ok(batch.and(trees).put_record(BULK, &space, blob.to_record()))
     }
@@ -148,7 +154,10 @@ impl JobRun<'_> {
         let (signed, model) = FinalModel::verify(&bytes, &self.manifest)?;
         let (step, head) = self.link_remaining(signed.result, model.hash()).await?;
         // A party that has all results has computed the hash of this model itself.
-        if head != signed.result || step.next.state() != model.hash() || !model.continues(&self.model) {
+        if head != signed.result
+            || step.next.state() != model.hash()
+            || !model.continues(&self.model)
+        {
             let why = "the signed model does not continue the results that this party has checked";
             return Err(Rejection::new(Code::OutOfOrder, why).into());
         }

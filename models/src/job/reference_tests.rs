@@ -118,7 +118,7 @@ fn locate(pointer: &str) -> (&str, String) {
             "threshold" => ("Threshold", String::new()),
             "schema" => ("Schema", String::new()),
             "columns" => ("Columns", String::new()),
-            _ if is_workload(part) => (part, String::new()),
+            _ if is_workload(part) && prefix != "model." => (part, String::new()),
             _ => (section, format!("{prefix}{part}.")),
         };
     }

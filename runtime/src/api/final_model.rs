@@ -62,7 +62,10 @@ impl FinalModel {
         }
         let state: ModelState = decode_own(state)?;
         if !state.is_well_formed(&manifest.workload) {
-            return Err(Rejection::new(Code::Malformed, "the signed model is not a model of this job"));
+            return Err(Rejection::new(
+                Code::Malformed,
+                "the signed model is not a model of this job",
+            ));
         }
         Ok((record, state))
     }

@@ -137,7 +137,10 @@ pub(crate) async fn whole(
 }
 
 /// Erases a streamed upload whose attempt has ended meanwhile. The sweep after that attempt cannot know of later chunks.
-async fn erase_if_late(aggregator: &Aggregator, (job, label, party): &SubmissionPlace) -> Result<(), Problem> {
+async fn erase_if_late(
+    aggregator: &Aggregator,
+    (job, label, party): &SubmissionPlace,
+) -> Result<(), Problem> {
     let live = async {
         with_machine!(aggregator.of(job).await?, M => M::driver(aggregator).read(job, AggregatorMachine::live_labels).await)
     };

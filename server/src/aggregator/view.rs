@@ -91,7 +91,9 @@ pub(crate) async fn view(
         ((view, key, has_finished), news)
     };
     let ((mut view, key, has_finished), news) = poll(&aggregator, &job, wait, look).await?;
-    if let Some(party) = query.holder.as_ref().filter(|party| has_finished && principal.speaks_for(party).is_ok()) {
+    if let Some(party) =
+        query.holder.as_ref().filter(|party| has_finished && principal.speaks_for(party).is_ok())
+    {
         sum_erasure::finish_party(&aggregator, &job, party).await;
     }
     if news {

@@ -112,7 +112,8 @@ fn an_aggregator_replaces_its_keys_and_keeps_its_store() {
         assert_eq!(policy.lines().filter(|line| line.starts_with("#seen ")).count(), 2, "{policy}");
         world.write("policy.txt", &policy);
         for job in [&earlier, &later] {
-            let done = world.attempt(&format!("verify logs --policy policy.txt --store bank-1 --job {job}"));
+            let done = world
+                .attempt(&format!("verify logs --policy policy.txt --store bank-1 --job {job}"));
             assert!(done.status.success(), "{}{}", text(&done.stdout), text(&done.stderr));
         }
 

@@ -189,8 +189,11 @@ impl Booster {
         drop(reached);
         let (mut is_sampled, mut values) = (vec![true; data.rows], Vec::new());
         if spec.row_share < 1.0 {
-            for ((row, is_sampled), (label, _)) in (0..).zip(&mut is_sampled).zip(data.weighted_labels()) {
-                *is_sampled = is_seen(spec, iteration, self.table.read_row(row, &mut values), label);
+            for ((row, is_sampled), (label, _)) in
+                (0..).zip(&mut is_sampled).zip(data.weighted_labels())
+            {
+                *is_sampled =
+                    is_seen(spec, iteration, self.table.read_row(row, &mut values), label);
             }
         }
         for mut slopes in all {

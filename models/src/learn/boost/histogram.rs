@@ -41,7 +41,10 @@ impl TrainingRows {
         for (column, width) in spec.widths().enumerate() {
             let width = usize::try_from(width).unwrap_or(usize::MAX).min(SCRATCH_CELLS);
             if group.cells > 0 && group.cells + width > GROUP_CELLS {
-                groups.push(core::mem::replace(&mut group, ColumnGroup { columns: column..column, cells: 0 }));
+                groups.push(core::mem::replace(
+                    &mut group,
+                    ColumnGroup { columns: column..column, cells: 0 },
+                ));
             }
             starts.push(u16::try_from(group.cells).unwrap_or(u16::MAX));
             (group.columns.end, group.cells) = (column + 1, group.cells + width);
@@ -64,7 +67,13 @@ impl TrainingRows {
     /// Returns the values of a row, which it writes to `values`.
     pub(super) fn read_row<'a>(&self, row: u32, values: &'a mut Vec<u16>) -> &'a [u16] {
         values.clear();
-        values.extend(self.cells.row(row).iter().zip(&self.starts).map(|(cell, start)| cell.wrapping_sub(*start)));
+        values.extend(
+            self.cells
+                .row(row)
+                .iter()
+                .zip(&self.starts)
+                .map(|(cell, start)| cell.wrapping_sub(*start)),
+        );
         values
     }
 
@@ -83,7 +92,13 @@ impl TrainingRows {
     }
 
     /// Writes the histogram of some rows to `histogram`. `scratch` holds only zeros before and after the call.
-    pub(super) fn count<const W: usize>(&self, (tree, layout): (&GrowingTree, &HistogramLayout), rows: &[u32], scratch: &mut Vec<i64>, histogram: &mut [[i64; W]]) {
+    pub(super) fn count<const W: usize>(
+        &self,
+        (tree, layout): (&GrowingTree, &HistogramLayout),
+        rows: &[u32],
+        scratch: &mut Vec<i64>,
+        histogram: &mut [[i64; W]],
+    ) {
         if scratch.len() != W * SCRATCH_CELLS {
             *scratch = vec![0; W * SCRATCH_CELLS];
         }
@@ -91,7 +106,8 @@ impl TrainingRows {
         let mut later = layout.columns.as_slice();
         for group in &self.groups {
             let wanted;
-            (wanted, later) = later.split_at(later.partition_point(|own| own.column < group.columns.end));
+            (wanted, later) =
+                later.split_at(later.partition_point(|own| own.column < group.columns.end));
             self.count_columns(tree, wanted, rows, scratch);
             for own in wanted {
                 let from = &scratch[usize::from(self.starts[own.column])..];
@@ -107,7 +123,13 @@ impl TrainingRows {
     }
 
     /// Adds the slopes of some rows to the cells of the wanted columns of one group, and possibly of other columns of the group.
-    fn count_columns<const W: usize>(&self, tree: &GrowingTree, wanted: &[ColumnCells], rows: &[u32], sums: &mut [[i64; W]; SCRATCH_CELLS]) {
+    fn count_columns<const W: usize>(
+        &self,
+        tree: &GrowingTree,
+        wanted: &[ColumnCells],
+        rows: &[u32],
+        sums: &mut [[i64; W]; SCRATCH_CELLS],
+    ) {
         let Some((first, last)) = wanted.first().zip(wanted.last()) else { return };
         let (first, last) = (first.column, last.column);
         // Counting a few needless columns takes less time than skipping them.

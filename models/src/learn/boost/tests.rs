@@ -477,13 +477,18 @@ fn jobs_with_noise_or_of_earlier_clients_grow_trees_one_after_another() {
 #[test]
 fn a_party_without_rows_adds_zeros_in_every_round() {
     let (plain, data) = credit(&credit_table(), 300);
-    for (edition, splits) in [(1, Splits::Best), (2, Splits::Best), (2, Splits::Random), (3, Splits::Best)] {
+    for (edition, splits) in
+        [(1, Splits::Best), (2, Splits::Best), (2, Splits::Random), (3, Splits::Best)]
+    {
         let spec = BoostSpec { edition, splits, trees: 8, held_out_permille: 100, ..plain.clone() };
         let (workload, mut kept) = (Workload::Boost(spec.clone()), None);
         for (round, state) in (0..spec.rounds()).zip(all_states(&spec, &data)) {
-            let zeros = vec![0; usize::try_from(workload.payload(round).unwrap().body_len()).unwrap()];
+            let zeros =
+                vec![0; usize::try_from(workload.payload(round).unwrap().body_len()).unwrap()];
             for kept in [&mut kept, &mut None] {
-                assert!(Booster::contribution(kept, &spec, &state, &data.select(&[])).unwrap() == zeros);
+                assert!(
+                    Booster::contribution(kept, &spec, &state, &data.select(&[])).unwrap() == zeros
+                );
             }
         }
     }
@@ -500,7 +505,10 @@ fn a_signed_model_must_consist_of_trees_and_continue_the_known_ones() {
         change(&mut boost);
         ModelState::of_trees(&spec, boost)
     };
-    assert!(!changed(|boost| boost.trees[3].nodes[0].split.as_mut().unwrap().first = 0).is_well_formed(&workload));
+    assert!(
+        !changed(|boost| boost.trees[3].nodes[0].split.as_mut().unwrap().first = 0)
+            .is_well_formed(&workload)
+    );
     assert!(!last.clone().unnamed().is_well_formed(&workload));
     assert!(!changed(|boost| boost.base += 1).continues(early));
     assert!(!changed(|boost| boost.cuts[0][0] += 1).continues(early));

@@ -108,9 +108,12 @@ impl ModelState {
     /// Returns whether a state from outside holds boosted trees of this workload, in which every row ends in a leaf.
     #[must_use]
     pub fn is_well_formed(&self, workload: &Workload) -> bool {
-        let (Workload::Boost(spec), Some(boost)) = (workload.whole(), self.boost()) else { return false };
+        let (Workload::Boost(spec), Some(boost)) = (workload.whole(), self.boost()) else {
+            return false;
+        };
         // Before the first tree, the cuts are not final.
-        (boost.trees.is_empty() || boost.are_well_formed(spec, &boost.trees)) && *self == Self::of_trees(spec, boost.clone())
+        (boost.trees.is_empty() || boost.are_well_formed(spec, &boost.trees))
+            && *self == Self::of_trees(spec, boost.clone())
     }
 
     /// Returns whether these boosted trees have the bins, the initial score and the complete trees of an earlier state.

@@ -190,7 +190,10 @@ impl<'a> OpenedJob<'a> {
             model_after(workload, &manifest.code, &manifest.hash(), round, &moments, &last)?
         };
         if let Some((_, signed)) = self.signed.as_ref().filter(|_| round == self.last()) {
-            ensure!(*signed == state, "the aggregator has signed a model that does not follow from the opened sums; do not use it");
+            ensure!(
+                *signed == state,
+                "the aggregator has signed a model that does not follow from the opened sums; do not use it"
+            );
         }
         Ok((self.describe(round, state).await, sum))
     }
