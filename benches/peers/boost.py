@@ -1,8 +1,9 @@
-"""Boosted trees over five banks through real services, beside XGBoost on all rows in one place.
+"""Boosted trees over several banks through real services, beside XGBoost on all rows in one place.
 
-The rows are generated. Prints the seconds of both, the AUC on rows that neither saw, and what a tree took on the wire.
+The rows are generated. Prints the CPU time of both, their quality on rows that neither saw, and what a tree took on the wire.
+XGBoost runs on one thread, and its time does not include reading a file.
 
-    boost.py target/release/quorate [--rows 60000] [--trees 100] [--json]
+    boost.py target/release/quorate [--banks 3] [--rows 66667] [--trees 100] [--json]
 """
 
 from __future__ import annotations
@@ -16,10 +17,9 @@ import numpy as np
 import pandas as pd
 import xgboost
 from models import together
-from sklearn.metrics import roc_auc_score
+from sklearn.metrics import average_precision_score, roc_auc_score
 from tables import Task
 
-BANKS = 5
 COLUMNS = 30
 TESTED = 50_000
 
@@ -38,35 +38,39 @@ def main() -> None:
     """Trains both."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path)
-    parser.add_argument("--rows", type=int, default=60_000, help="rows of each bank")
+    parser.add_argument("--banks", type=int, default=3)
+    parser.add_argument("--rows", type=int, default=66_667, help="rows of each bank")
     parser.add_argument("--trees", type=int, default=100)
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
-    rows = table(BANKS * args.rows + TESTED)
+    rows = table(args.banks * args.rows + TESTED)
     train, test = rows.iloc[:-TESTED], rows.iloc[-TESTED:]
 
-    plain = xgboost.DMatrix(train.drop(columns="y"), label=train["y"])
     settings = {
         "max_depth": 6,
         "eta": 0.1,
         "max_bin": 64,
         "objective": "binary:logistic",
-        "nthread": 2,
+        "nthread": 1,
     }
-    begun = time.monotonic()
+    begun = time.process_time()
+    plain = xgboost.DMatrix(train.drop(columns="y"), label=train["y"], nthread=1)
     pooled = xgboost.train(settings, plain, args.trees)
-    alone = time.monotonic() - begun
-    theirs = roc_auc_score(test["y"], pooled.predict(xgboost.DMatrix(test.drop(columns="y"))))
+    alone = time.process_time() - begun
+    theirs = pooled.predict(xgboost.DMatrix(test.drop(columns="y")))
 
-    task = Task([train.iloc[bank::BANKS] for bank in range(BANKS)], test, "y")
+    task = Task([train.iloc[bank::args.banks] for bank in range(args.banks)], test, "y")
     joint = together(args.binary.resolve(), task, "boost", ("--rounds", str(args.trees)))
     found = {
-        "rows": BANKS * args.rows,
+        "rows": args.banks * args.rows,
         "trees": args.trees,
-        "xgboost_seconds": round(alone, 1),
         "seconds": round(joint.seconds, 1),
-        "xgboost_auc": round(theirs, 4),
+        "xgboost_cpu_seconds": round(alone, 2),
+        "cpu_seconds": round(joint.cpu, 2),
+        "xgboost_auc": round(roc_auc_score(test["y"], theirs), 4),
         "auc": round(roc_auc_score(test["y"], joint.scores), 4),
+        "xgboost_average_precision": round(average_precision_score(test["y"], theirs), 4),
+        "average_precision": round(average_precision_score(test["y"], joint.scores), 4),
         "bytes_of_a_bank_and_tree": sum(joint.sent[2:]) // args.trees,
     }
     if args.json:

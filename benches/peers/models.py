@@ -81,11 +81,14 @@ def elsewhere(task: Task, scorer: Scorer) -> tuple[tuple[float, float], tuple[fl
 
 @dataclass
 class Trained:
-    """A joint model: its scores of later rows, the seconds of its job, and the bytes that a bank sent for each round."""
+    """A joint model: its scores of later rows, the seconds of its job, the bytes that a bank sent for each round, and the CPU
+    seconds of all roles.
+    """
 
     scores: np.ndarray
     seconds: float
     sent: list[int]
+    cpu: float
 
 
 def together(binary: Path, task: Task, model: str, more: tuple[str, ...] = ()) -> Trained:
@@ -116,7 +119,8 @@ def together(binary: Path, task: Task, model: str, more: tuple[str, ...] = ()) -
         scores = folder / "scores.csv"
         run("predict", str(folder / "model.json"), str(folder / "new.csv"), "--out", str(scores))
         found = pd.read_csv(scores).iloc[:, -1].to_numpy()
-    return Trained(found, job.wall, [opened["bytes_up"] // len(files) for opened in report])
+    sent = [opened["bytes_up"] // len(files) for opened in report]
+    return Trained(found, job.wall, sent, job.cpu)
 
 
 def apart(binary: Path, scorer: Scorer) -> Found:

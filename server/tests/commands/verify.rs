@@ -173,7 +173,7 @@ fn an_edited_history_makes_a_party_leave_or_its_service_stop() {
     // A party that starts again on a finished job cosigns once more.
     let cosign = |world: &ProcessDeployment, mode: &str| {
         let done = world.attempt(&format!(
-            "party --name bank-1 --store bank-1 --data data.csv --job {job} --aggregator {proxy} --authority {} --cosigned {mode}",
+            "party --name bank-1 --store bank-1 --data data.csv --job {job} --aggregator {proxy} --authority {} --cosigned {mode} --retry-timeout 3",
             world.authority
         ));
         (done.status.success(), text(&done.stderr))
@@ -202,7 +202,9 @@ fn an_edited_history_makes_a_party_leave_or_its_service_stop() {
 
     edit_history(&mut world, "auth-1");
     world.until(|| {
-        cosign(&world, "optional").0 && world.said("auth-1", "quorate authority recover")
+        // The party fails if the authority has stopped already.
+        cosign(&world, "optional");
+        world.said("auth-1", "quorate authority recover")
     });
     world.kill("auth-1");
     let said = world.fail("authority --name auth-1 --listen 127.0.0.1:0 --store auth-1");

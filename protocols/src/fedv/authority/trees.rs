@@ -49,12 +49,14 @@ impl VerticalAuthorityJob {
             job.authorities.iter().map(|key| key.name.clone()).collect()
         };
         let keeps_terms = (&now.blocks, &now.holder) == (&before.blocks, &before.holder)
+            // Identifiers that pair the rows differently would split a sum into each party's own score.
+            && now.identifiers == before.identifiers
             && names(&self.manifest) == names(&training.manifest)
             && least(&self.manifest) >= least(&training.manifest)
             && (before.lone_changes || !now.lone_changes);
         if !holds(Check::Minima, keeps_terms) {
             let why = format!(
-                "the job changes the blocks, label holder or authorities of job {id}, lowers its k_min + colluders, or adds \
+                "the job changes the blocks, identifiers, label holder or authorities of job {id}, lowers its k_min + colluders, or adds \
                  lone_changes; copy these keys from its job file"
             );
             return Err(Rejection::new(Code::BadManifest, why));

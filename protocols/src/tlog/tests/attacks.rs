@@ -230,6 +230,8 @@ fn false_manifests_sets_results_and_events_are_found() {
     assert_lie(E4, Contradiction, |world| {
         let other = LoggedWorld::new(20).evidence.into_values().next().unwrap();
         world.evidence.insert(format!("jobs/{}", world.manifest.hash()), other);
+        // With the sets, E7 would find the other manifest too.
+        world.evidence.retain(|path, _| !path.starts_with("sets/"));
     });
     assert_lie(E7, Contradiction, |world| drop(world.run(1, &ALL[..2])));
     assert_lie(E7, Contradiction, |world| {

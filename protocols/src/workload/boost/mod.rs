@@ -145,7 +145,7 @@ pub struct BoostSpec {
     pub seed: u64,
     /// Version of the rules for bins, leaves and the order of growth. With 3, `depth` trees grow at the same time. With 2,
     /// trees grow one after another, which parties of earlier versions can do too. Existing jobs and models keep their version.
-    /// Default: `3` in a job file with the default scheme, otherwise `2`.
+    /// Default: 3 in a job file with the default scheme, otherwise 2.
     #[serde(default = "defaults::first_edition")]
     pub edition: u8,
     /// Maximum value of a leaf before the learning rate, in log-odds (`max_delta_step` in XGBoost). It keeps the first

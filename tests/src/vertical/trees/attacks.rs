@@ -202,6 +202,7 @@ fn weaken_the_terms() -> Result<(), String> {
     let holder = world.parties[1].entry.party.clone();
     for manifest in [
         with(VerticalSpec { lone_changes: true, ..later.plan.spec() }),
+        with(VerticalSpec { identifiers: vec!["other".into()], ..later.plan.spec() }),
         with(VerticalSpec { holder, ..later.plan.spec() }),
         Manifest {
             authorities: later.manifest.authorities[..1].to_vec(),

@@ -138,11 +138,11 @@ async fn load_earlier(
         refuse(format!("this store has no finished trees of job {job}; start the party on the --store that took part until the end"))
     })?;
     let (now, before) = (spec(manifest)?, &part.spec);
-    if (&now.blocks, &now.holder, &now.target_kind)
-        != (&before.blocks, &before.holder, &before.target_kind)
+    if (&now.blocks, &now.identifiers, &now.holder, &now.target_kind)
+        != (&before.blocks, &before.identifiers, &before.holder, &before.target_kind)
     {
         return Err(refuse(format!(
-            "the blocks, label holder or target_kind differ from those of job {job}; copy them from its job file"
+            "the blocks, identifiers, label holder or target_kind differ from those of job {job}; copy them from its job file"
         )));
     }
     Ok(Some(part))
