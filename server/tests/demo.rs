@@ -348,10 +348,10 @@ fn a_vertical_demo_of_trees_beats_the_label_holder_alone() {
     let (data, out) = (folder.path().join("own.csv"), folder.path().join("out"));
     let line = |row: u32| {
         let [a, b, c] = [97, 89, 83].map(|modulus| row * 37 % modulus);
-        format!("{a},{b},{c},{}\n", u8::from(a + b + c > 133))
+        format!("row-{row},{a},{b},{c},{}\n", u8::from(a + b + c > 133))
     };
     let rows: String = (0..1000).map(line).collect();
-    std::fs::write(&data, format!("a,b,c,y\n{rows}")).unwrap();
+    std::fs::write(&data, format!("id,a,b,c,y\n{rows}")).unwrap();
     let paths = ["--data", data.to_str().unwrap(), "--out", out.to_str().unwrap()];
     let flags =
         "demo --vertical --model boost --target y --blocks a;b;c --label-epsilon 8 --no-faults";

@@ -55,7 +55,7 @@ fn exact_trees_are_over_the_same_parties_in_every_round() {
     let columns = vec![Column { name: "x".into(), kind }];
     let classes = vec!["0".into(), "1".into()];
     let spec = BoostSpec::default_for(Schema { columns, target: "t".into(), classes });
-    lab.manifest.workload = Workload::Boost(BoostSpec { sketch: false, ..spec });
+    lab.manifest.workload = Workload::Boost(BoostSpec { sketch: false, depth: 1, ..spec });
     (lab.manifest.max_parties, lab.manifest.quorum) = (3, 3);
     let mut stage = HonestSide::of(lab, 5);
     let first = stage.sign(stage.opening(0, 0, &ALL[..3]));

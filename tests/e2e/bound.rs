@@ -51,17 +51,18 @@ async fn a_party_beyond_the_clip_is_excluded_and_the_others_go_on() -> Result<()
     // The clip is so small that every honest change lies exactly on it.
     let robust = Some(Robust { clip: 0.0625, groups: 1, by: RobustBy::Legato });
     let spec =
-        JobSpec { robust, max_parties: 5, quorum: 4, grace_seconds: 60.0, ..training(3, 1.0)? };
+        JobSpec { robust, max_parties: 7, quorum: 4, grace_seconds: 60.0, ..training(3, 1.0)? };
     let job = world.create(&spec.with_proved_bound()?).await?;
     let mut running = Vec::new();
-    for party in 0..5 {
-        let own: Vec<&str> = rows.lines().skip(party).step_by(5).collect();
+    // The liar is the last to start. Its two companions, p1 and p2, rest from its exclusion on.
+    for party in (0..7).rev() {
+        let own: Vec<&str> = rows.lines().skip(party).step_by(7).collect();
         let path = dir.path().join(format!("{party}.csv"));
         fs::write(&path, format!("{header}\n{}\n", own.join("\n")))?;
         let id = format!("p{party}");
         let (connected, trainer) = (world.party(&id).await?, CsvTrainer::new(name(&id), path));
         running.push(tokio::spawn(async move {
-            if party == 4 {
+            if party == 0 {
                 connected.run(job, UnboundedTrainer(trainer)).await
             } else {
                 connected.run(job, trainer).await
@@ -79,10 +80,10 @@ async fn a_party_beyond_the_clip_is_excluded_and_the_others_go_on() -> Result<()
     }
     let url = format!("{}/v1/jobs/{job}/frozen", world.aggregator.url());
     let frozen: Vec<FrozenRound> = reqwest::get(url).await?.json().await?;
-    assert_eq!(frozen.iter().map(|round| round.members.len()).collect::<Vec<_>>(), [5, 5, 4, 4]);
+    assert_eq!(frozen.iter().map(|round| round.members.len()).collect::<Vec<_>>(), [7, 7, 4, 4]);
     let left = world.status(job).await?.left;
     let left: Vec<_> = left.iter().map(|left| (left.party.as_str(), left.code.as_str())).collect();
-    assert_eq!(left, [("p4", "OUT_OF_BOUND")]);
+    assert_eq!(left, [("p0", "OUT_OF_BOUND")]);
     ensure!(logged(&world.aggregator.url(), "OUT_OF_BOUND").await?, "the liar is not in the log");
     Ok(())
 }

@@ -49,13 +49,29 @@ impl AggregatorJob {
             }
         }
         let is_full = self.parties.len() >= self.charter.manifest.max_parties as usize;
+        let makes_trios = self.trains(fields.round) && self.companionship.trios.is_empty();
+        // An excluded party is never asked for consent, so its companions rest until the end.
+        let is_excluded = |name: &Name| makes_trios && self.departures.is_excluded(name);
         let can_come = |name: &Name| {
             !self.departures.is_gone(name) && (self.parties.contains_key(name) || !is_full)
         };
-        if is_last || !missing.iter().all(can_come) {
+        if is_last || !missing.iter().all(|name| can_come(name) || is_excluded(name)) {
             return self.finish(cx, Outcome::Failed(rejection));
         }
         let members: Vec<Name> = headers.keys().cloned().collect();
+        if !missing.is_empty() && makes_trios {
+            let mut all = [members.as_slice(), &missing].concat();
+            all.sort_unstable();
+            let stay: Vec<Name> = all.iter().filter(|name| !is_excluded(name)).cloned().collect();
+            let has_lost = stay.len() < all.len();
+            self.companionship.trios = all;
+            let left = self.with_companions(&stay).map_or(0, |left| left.len());
+            if has_lost && left < self.charter.manifest.floor() as usize {
+                return self.finish(cx, Outcome::Failed(rejection));
+            }
+        } else if !missing.is_empty() {
+            self.companionship.needed = Some(rejection.clone());
+        }
         let mut outputs = Vec::new();
         for name in &changed {
             let note = format!("{name}: its table has changed, and too few others have");
@@ -70,15 +86,6 @@ impl AggregatorJob {
             }
             self.departures.leave(name, Code::NoCompanions, 0);
             outputs.push(Output::Log(AuditEvent::left(name, Code::NoCompanions)));
-        }
-        if !missing.is_empty() {
-            if self.trains(fields.round) && self.companionship.trios.is_empty() {
-                let mut all = [members, missing].concat();
-                all.sort_unstable();
-                self.companionship.trios = all;
-            } else {
-                self.companionship.needed = Some(rejection.clone());
-            }
         }
         outputs.extend(self.give_up(cx, &rejection.to_string()));
         outputs
