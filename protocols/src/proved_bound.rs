@@ -312,19 +312,16 @@ mod tests {
     fn noise_widens_the_clip() {
         let mut job = job(Workload::Sum { dim: 10_000, rounds: 1, max_abs: 1000 });
         assert!(job.check().unwrap_err().detail.contains("not proved for this kind of job"));
-        let noise = |clip| {
-            Privacy::Noise(NoiseSpec {
-                unit: Unit::Party,
-                mechanism: Mechanism::Gaussian,
-                multiplier: 2.0,
-                clip,
-                epsilon: 9.0,
-                delta: 1e-6,
-                data_set: Name::new("d").unwrap(),
-            })
-        };
         // Four shares make up noise of 2 * 1000, so each has a deviation of 1000.
-        job.privacy = noise(1000.0);
+        job.privacy = Privacy::Noise(NoiseSpec {
+            unit: Unit::Party,
+            mechanism: Mechanism::Gaussian,
+            multiplier: 2.0,
+            clip: 1000.0,
+            epsilon: 9.0,
+            delta: 1e-6,
+            data_set: Name::new("d").unwrap(),
+        });
         assert_eq!(limits(&job, 0), [0, 115_012]);
         job.ring = Ring::Z32;
         assert!(job.check().unwrap_err().detail.contains("at most 32768"));

@@ -67,7 +67,6 @@ macro_rules! define_workloads {
         )?)*
 
         /// What a job computes.
-        #[expect(clippy::large_enum_variant, reason = "there is one of each job")]
         #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
         #[serde(rename_all = "kebab-case")]
         pub enum Workload {

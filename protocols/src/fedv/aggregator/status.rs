@@ -216,8 +216,8 @@ impl VerticalAggregatorJob {
     /// What a party needs to go on.
     #[must_use]
     pub fn view(&self, party: &Name) -> VerticalPartyView {
-        let mut view = VerticalPartyView::default();
-        view.gradient = self.parties.get(party).and_then(|joined| joined.gradient.clone());
+        let gradient = self.parties.get(party).and_then(|joined| joined.gradient.clone());
+        let mut view = VerticalPartyView { gradient, ..VerticalPartyView::default() };
         let ready = self.parties.get(party).is_some_and(|joined| joined.ready.is_some());
         let epoch = match (&self.phase, &self.aligned) {
             (_, Some(aligned)) if !ready => {

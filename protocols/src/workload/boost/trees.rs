@@ -239,8 +239,8 @@ impl Boost {
         self.open.clear();
         self.parents.reserve(before.parents.len());
         for opened in before.open.chunk_by(|a, b| iteration_of(a) == iteration_of(b)) {
-            let iteration =
-                u32::try_from(iteration_of(&opened[0])).map_err(|_| ModelError::NotASum)?;
+            let Some(head) = opened.first() else { continue };
+            let iteration = u32::try_from(iteration_of(head)).map_err(|_| ModelError::NotASum)?;
             let rule = SplitRule::new(spec, &self.cuts, iteration);
             let is_last = self.round >= spec.first_round(iteration).saturating_add(spec.depth);
             let known = self.open.len();
@@ -281,7 +281,7 @@ impl Boost {
                 }
             }
             if spec.is_staggered() && !is_last && self.open.len() == known {
-                self.open.push((opened[0].0, NO_NODE));
+                self.open.push((head.0, NO_NODE));
             }
         }
         Ok(())
