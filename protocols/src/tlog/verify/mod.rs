@@ -107,6 +107,6 @@ pub fn verify_logs(
         "the policy names fewer than two cosigners; take it from a bank that contributed to the job's last round".to_owned()
     });
     report.acts.sort_by_key(|act| act.at_ms);
-    report.findings.sort_by_key(|finding| (core::cmp::Reverse(finding.verdict), finding.check));
+    report.order_findings();
     report
 }

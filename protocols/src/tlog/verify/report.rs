@@ -1,6 +1,6 @@
 //! Defines what the verification of exported logs found.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
@@ -121,6 +121,13 @@ pub struct LogReport {
 }
 
 impl LogReport {
+    /// Drops repeated findings, and puts the gravest first.
+    pub(super) fn order_findings(&mut self) {
+        let mut seen = BTreeSet::new();
+        self.findings.retain(|own| seen.insert((own.check, own.verdict, own.detail.clone())));
+        self.findings.sort_by_key(|own| (core::cmp::Reverse(own.verdict), own.check));
+    }
+
     /// Records a finding unless `condition` holds. Returns whether the check passed.
     pub(super) fn expect(
         &mut self,
@@ -154,5 +161,22 @@ impl LogReport {
         describe: impl FnOnce() -> String,
     ) -> bool {
         self.expect((check, LogVerdict::Incomplete), condition, describe)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_finding_is_reported_once() {
+        let mut report = LogReport::default();
+        for detail in ["a", "b", "a"] {
+            report.want(LogCheck::E3, false, || detail.to_owned());
+        }
+        report.require(LogCheck::E14, false, || "c".to_owned());
+        report.order_findings();
+        let details: Vec<&str> = report.findings.iter().map(|own| own.detail.as_str()).collect();
+        assert_eq!(details, ["c", "a", "b"]);
     }
 }

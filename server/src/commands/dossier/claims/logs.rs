@@ -10,6 +10,7 @@ use super::{AGGREGATOR, ClaimSection, ClaimSupport, Dossier, MANIFEST};
 use crate::aggregator::cosigning::ResultEntry;
 
 const LOGS: &str = "the cosigned logs of the services";
+const NO_SET: &str = "the logs contain no released set of this job";
 
 const fn name_verdict(verdict: LogVerdict) -> &'static str {
     match verdict {
@@ -68,13 +69,19 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
     let title = job.title.as_deref().unwrap_or("unknown title");
     let mut part = ClaimSection::new(&format!("Job {:.12} ({title})", job.job.to_string()));
     let by = if standing == ClaimSupport::Proved { LOGS } else { "the services; see the findings" };
-    if job.sets.is_empty() && job.reused_rounds.is_empty() {
-        part.unknown("Contributors", "the logs contain no released set of this job");
-        return part;
-    }
+    let has_no_set = job.sets.is_empty() && job.reused_rounds.is_empty();
+    // Only complete logs show that something did not happen.
+    let may_lack_entries = standing != ClaimSupport::Proved;
     let results = job.sets.iter().filter(|set| set.has_result).count() + job.reused_rounds.len();
-    if job.sets.iter().any(|set| set.members.is_none()) {
+    if has_no_set {
+        part.unknown("Contributors", NO_SET);
+    } else if job.sets.iter().any(|set| set.members.is_none()) {
         part.unknown("Contributors", "the exports lack valid signed sets");
+    } else if job.parties.is_empty() && may_lack_entries {
+        part.unknown(
+            "Contributors",
+            "the logs contain no result of this job; see the released sets",
+        );
     } else {
         let parties =
             job.parties.iter().map(|(party, own)| format!("{party} ({own} of {results} sums)"));
@@ -90,8 +97,13 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
     let others = job.sets.iter().filter(|set| !set.has_result);
     let others =
         others.map(|set| format!("set {:.12} in round {}", set.set.to_string(), set.round));
-    part.claim("Other sets opened", join(others, "none"), standing, by);
-    match (&job.noise, job.has_noise) {
+    if has_no_set && may_lack_entries {
+        part.unknown("Other sets opened", NO_SET);
+    } else {
+        part.claim("Other sets opened", join(others, "none"), standing, by);
+    }
+    let noise = job.noise.as_ref().filter(|noise| noise.rounds > 0 || !may_lack_entries);
+    match (noise, job.has_noise) {
         (Some(noise), _) => {
             let spent = format!(
                 "epsilon {:.3} at delta {:e}, in {} rounds on data set {}",
@@ -120,6 +132,9 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
         if !value.is_empty() {
             part.claim(name, value, standing, by);
         }
+    }
+    if has_no_set {
+        return part;
     }
     // Consecutive rounds with the same members share a row.
     let runs = job.sets.chunk_by(|a, b| a.members == b.members && a.has_result == b.has_result);
@@ -208,5 +223,47 @@ impl Dossier {
             ),
         }
         self.parts.push(part);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use quorate_protocols::json::Hex32;
+    use quorate_protocols::tlog::verify::ReleasedSetSummary;
+
+    use super::*;
+
+    fn list_answers(job: &JobSummary, standing: ClaimSupport) -> Vec<String> {
+        describe_job(job, standing).claims.into_iter().map(|claim| claim.value).collect()
+    }
+
+    #[test]
+    fn incomplete_logs_answer_all_three_questions_and_deny_nothing() {
+        let mut job = JobSummary {
+            job: Hex32([1; 32]),
+            title: None,
+            is_continued: false,
+            parties: BTreeMap::new(),
+            sets: Vec::new(),
+            other_sets: 0,
+            reused_rounds: Vec::new(),
+            aborted: Vec::new(),
+            has_noise: Some(true),
+            noise: None,
+            unused_submissions: Vec::new(),
+        };
+        assert_eq!(list_answers(&job, ClaimSupport::Stated), ["not known"; 3]);
+        job.sets.push(ReleasedSetSummary {
+            round: 0,
+            attempt: 0,
+            set: Hex32([2; 32]),
+            members: Some(vec![Name::new("north").unwrap()]),
+            has_result: false,
+            events: BTreeMap::new(),
+        });
+        assert_eq!(list_answers(&job, ClaimSupport::Stated)[0], "not known");
+        assert_eq!(list_answers(&job, ClaimSupport::Proved)[0], "none");
     }
 }
