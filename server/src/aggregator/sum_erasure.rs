@@ -11,7 +11,7 @@ use anyhow::Context as _;
 use axum::extract::{Path, State};
 use quorate_client::api::{FinalModel, MAX_FINAL_MODEL_BYTES};
 use quorate_client::clock::now_ms;
-use quorate_client::store::{AuditRecord, Batch};
+use quorate_client::store::{AuditRecord, Batch, Store};
 use quorate_client::vectors::read_sum;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -100,6 +100,20 @@ pub(super) async fn finish_party(aggregator: &Aggregator, job: &Hash, party: &Na
 
 /// Signs and stores the model of an ended job, if the job's sums may be erased and the model is not stored yet.
 pub(super) async fn sign_model(aggregator: &Aggregator, job: &Hash) -> anyhow::Result<()> {
+    match sign_once(aggregator, job).await {
+        Ok(()) => Ok(()),
+        Err(error) => fail_unless_signed(aggregator.store(), job, error).await,
+    }
+}
+
+/// Returns `error` unless the job has a signed model. Another aggregator on the same store may sign the model first, and then
+/// erase the states and sums that this one is still reading.
+async fn fail_unless_signed(store: &Store, job: &Hash, error: anyhow::Error) -> anyhow::Result<()> {
+    let signed = store.list_keys(FINAL_MODEL, &job.to_string()).await;
+    if signed.is_ok_and(|keys| !keys.is_empty()) { Ok(()) } else { Err(error) }
+}
+
+async fn sign_once(aggregator: &Aggregator, job: &Hash) -> anyhow::Result<()> {
     let look = |machine: &AggregatorJob| {
         let manifest = machine.manifest();
         let has_model = manifest.workload.erases_sums() && machine.result_count() > 0;
@@ -235,5 +249,17 @@ mod tests {
             }
             assert_eq!(readers.are_done(&job, Some(&b), &members), !is_replayed);
         }
+    }
+
+    #[tokio::test]
+    async fn signing_has_not_failed_if_another_aggregator_has_signed() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).await.unwrap();
+        let (signed, unsigned) = (Hash([1; 32]), Hash([2; 32]));
+        let batch = Batch::new().put_record(FINAL_MODEL, &signed.to_string(), vec![1u8]);
+        store.commit(batch).await.unwrap();
+        let erased = || anyhow::anyhow!("the model state was erased");
+        assert!(fail_unless_signed(&store, &signed, erased()).await.is_ok());
+        assert!(fail_unless_signed(&store, &unsigned, erased()).await.is_err());
     }
 }
