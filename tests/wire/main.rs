@@ -1,5 +1,7 @@
 //! The wire format, and what hostile bytes may do to it: nothing.
 
+mod final_model;
+
 use proptest::prelude::*;
 use quorate_crypto::keys::{ExchangeKey, VerifyKey};
 use quorate_crypto::merkle::hash_parts;
