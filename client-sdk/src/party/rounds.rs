@@ -296,7 +296,10 @@ impl Rounds {
             self.finished = Some(ended.map_err(|_| EngineError::Interrupted)??);
         }
         self.finished.clone().ok_or_else(|| {
-            PartyError::Config("this job has failed here before: take it up again".to_owned())
+            PartyError::Config(
+                "this job has failed here before: restart the party on the same store to resume it"
+                    .to_owned(),
+            )
         })
     }
 

@@ -324,7 +324,10 @@ impl<'a> JobRun<'a> {
         self.party.check_clock(AGGREGATOR, sent, view.now_ms);
         if let Some(last) = view.results.last().filter(|_| !sum.is_empty()) {
             let of = last.peek().map_err(|e| bad(&e))?.sum;
-            self.have_at_hand(&Blob::parse_whole(bulk_info(&of), sum)?);
+            // A damaged sum is left out here, and downloaded when it is needed.
+            if let Ok(blob) = Blob::parse_whole(bulk_info(&of), sum) {
+                self.have_at_hand(&blob);
+            }
         }
         if let Some((last, stream)) = view.results.last().zip(long_sum) {
             self.arriving = ArrivingSum::new(last.peek().map_err(|e| bad(&e))?.sum, stream);

@@ -13,7 +13,9 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, encode};
 use super::run::{AGGREGATOR, BULK, JobRun, RESULT, sum_space};
 use super::{PartyError, PartyEvent};
 use crate::api::{FinalModel, MAX_FINAL_MODEL_BYTES, ViewQuery};
-use crate::blob::{BlobError, BlobReader, BlobStream, PartialUpload, Transfer, download};
+use crate::blob::{
+    BlobError, BlobReader, BlobStream, DAMAGED_ATTEMPTS, PartialUpload, Transfer, download,
+};
 use crate::host::RoleStep;
 use crate::machine::rejected;
 use crate::store::Batch;
@@ -39,7 +41,7 @@ impl ArrivingSum {
 }
 
 impl JobRun<'_> {
-    /// Returns a round's sum. An interrupted download resumes.
+    /// Returns a round's sum. An interrupted or damaged download resumes.
     pub(super) async fn fetch_sum(
         &self,
         round: u32,
@@ -59,6 +61,9 @@ impl JobRun<'_> {
         if let Some(stream) = self.arriving.take(sum) {
             match self.receive_sum(stream, sum, &space).await {
                 Err(BlobError::Transport(why)) => tracing::debug!(round, why, "resuming a sum"),
+                Err(error) if error.is_peer_fault() => {
+                    tracing::debug!(round, %error, "fetching a damaged sum again");
+                }
                 received => return Ok(received?),
             }
         }
@@ -147,11 +152,18 @@ impl JobRun<'_> {
             return Err(error);
         }
         let ask = Ask::get(format!("{}/model", self.party.job_url(&self.job)));
-        let bytes = match self.party.http.insist(AGGREGATOR, &ask, MAX_FINAL_MODEL_BYTES).await {
-            Err(CallError::Refused { .. }) => return Err(error),
-            bytes => bytes?,
+        let mut attempt = 1;
+        let (signed, model) = loop {
+            let bytes = match self.party.http.insist(AGGREGATOR, &ask, MAX_FINAL_MODEL_BYTES).await
+            {
+                Err(CallError::Refused { .. }) => return Err(error),
+                bytes => bytes?,
+            };
+            match FinalModel::verify(&bytes, &self.manifest) {
+                Err(_) if attempt < DAMAGED_ATTEMPTS => attempt += 1,
+                verified => break verified?,
+            }
         };
-        let (signed, model) = FinalModel::verify(&bytes, &self.manifest)?;
         let (step, head) = self.link_remaining(signed.result, model.hash()).await?;
         // A party that has all results has computed the hash of this model itself.
         if head != signed.result

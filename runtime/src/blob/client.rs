@@ -23,11 +23,15 @@ use super::{
     WHOLE_BYTES,
 };
 use crate::connections::Requests;
+use crate::services::foreign::{FOREIGN_ANSWER, is_foreign, is_page};
 use crate::store::Blobs;
 use crate::transport::{asked_wait, is_later, is_unrouted};
 
 /// Most bytes kept of an answer that is not a chunk or a leaf list.
 pub const MAX_ANSWER_BYTES: usize = 64 << 10;
+
+/// Most attempts to download an object that arrives damaged.
+pub const DAMAGED_ATTEMPTS: u32 = 3;
 
 /// How hard to try.
 #[derive(Clone, Debug)]
@@ -167,7 +171,7 @@ async fn upload_whole(
         let chunk = reader.chunk(0).await?;
         let whole = Bytes::from([&start[..], &chunk[..]].concat());
         let put = || client.request(Method::PUT, base_url).body(whole.clone());
-        return send(how, put, MAX_ANSWER_BYTES).await;
+        return send_step(how, put).await;
     }
     let put = || {
         let StreamedBody { len, parts } = StreamedBody::after(start.clone(), reader);
@@ -175,7 +179,7 @@ async fn upload_whole(
         request.body(Body::wrap_stream(parts))
     };
     let once = Transfer { attempts: 1, ..how.clone() };
-    send(&once, put, MAX_ANSWER_BYTES).await
+    send_step(&once, put).await
 }
 
 async fn upload_once(
@@ -186,14 +190,14 @@ async fn upload_once(
     how: &Transfer,
 ) -> Result<Bytes, BlobError> {
     let open = || client.request(Method::POST, base_url).body(opening.clone());
-    let mut needed = read_missing(send(how, open, MAX_ANSWER_BYTES).await?)?;
+    let mut needed = read_missing(send_step(how, open).await?)?;
     // Each pass closes the ranges listed, so an object of any size ends; a receiver that asks for
     // the same chunks again and again does not.
     let passes = reader.bulk().leaves().len() / MissingChunks::MAX_RANGES + 4;
     for _ in 0..passes {
         if needed.missing.is_empty() {
             let complete = || client.request(Method::POST, &format!("{base_url}/complete"));
-            return send(how, complete, MAX_ANSWER_BYTES).await;
+            return send_step(how, complete).await;
         }
         let count = reader.bulk().leaves().len() as u64;
         let indices = needed.missing.into_iter().flat_map(move |(from, to)| from..to.min(count));
@@ -207,23 +211,33 @@ async fn upload_once(
                     let chunk = reader.chunk(index).await?;
                     let url = format!("{base}/chunks/{index}");
                     let put = || client.request(Method::PUT, &url).body(chunk.clone());
-                    send(&how, put, MAX_ANSWER_BYTES).await.map(drop)
+                    send_step(&how, put).await.map(drop)
                 }
             })
             .buffer_unordered(how.concurrency.max(1))
             .try_collect::<()>()
             .await?;
         let ask = || client.request(Method::GET, &format!("{base_url}/missing"));
-        needed = read_missing(send(how, ask, MAX_ANSWER_BYTES).await?)?;
+        needed = read_missing(send_step(how, ask).await?)?;
     }
     Err(BlobError::BadAnswer)
+}
+
+/// Sends a step of an upload, whose answer is never a web page.
+async fn send_step(
+    how: &Transfer,
+    request: impl Fn() -> RequestBuilder,
+) -> Result<Bytes, BlobError> {
+    let answer = send(how, request, MAX_ANSWER_BYTES).await?;
+    if is_page(&answer) { Err(BlobError::Transport(FOREIGN_ANSWER.to_owned())) } else { Ok(answer) }
 }
 
 fn read_missing(answer: Bytes) -> Result<MissingChunks, BlobError> {
     serde_json::from_slice(&answer).map_err(|_| BlobError::BadAnswer)
 }
 
-/// Downloads an object into a namespace, taking up where an earlier download stopped.
+/// Downloads an object into a namespace, taking up where an earlier download stopped. What arrives damaged is fetched again,
+/// in at most [`DAMAGED_ATTEMPTS`] attempts.
 ///
 /// # Errors
 ///
@@ -235,6 +249,26 @@ pub async fn download(
     expected: &BlobInfo,
     blobs: &Blobs,
     namespace: &str,
+    how: &Transfer,
+) -> Result<BlobReader, BlobError> {
+    let mut attempt = 1;
+    loop {
+        match download_once(client, base_url, expected, (blobs, namespace), how).await {
+            Err(error) if error.is_peer_fault() && attempt < DAMAGED_ATTEMPTS => {
+                tracing::debug!(%error, "fetching a damaged download again");
+            }
+            done => return done,
+        }
+        tokio::time::sleep(delay(how, attempt)).await;
+        attempt += 1;
+    }
+}
+
+async fn download_once(
+    client: &impl Requests,
+    base_url: &str,
+    expected: &BlobInfo,
+    (blobs, namespace): (&Blobs, &str),
     how: &Transfer,
 ) -> Result<BlobReader, BlobError> {
     if expected.is_short() {
@@ -286,7 +320,9 @@ async fn download_whole(
 ) -> Result<Option<PartialUpload>, BlobError> {
     let ask = client.request(Method::GET, &format!("{base_url}/leaves?chunks=true"));
     let mut stream = match crate::ports::send(ask.timeout(how.timeout)).await {
-        Ok(response) if response.status().is_success() => BlobStream::of_response(response),
+        Ok(response) if response.status().is_success() && !is_foreign(&response) => {
+            BlobStream::of_response(response)
+        }
         // The plain request that follows reports the failure, or outlasts it.
         _ => return Ok(None),
     };
@@ -337,6 +373,9 @@ async fn read(mut response: Response, max: usize) -> Result<Result<Bytes, BlobEr
     let status = response.status();
     if is_later(status) {
         return Err(describe_failure(response).await);
+    }
+    if is_foreign(&response) {
+        return Err(FOREIGN_ANSWER.to_owned());
     }
     let max = if status.is_success() { max } else { MAX_ANSWER_BYTES };
     let declared = response.content_length().and_then(|len| usize::try_from(len).ok());

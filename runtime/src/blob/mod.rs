@@ -21,7 +21,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::store::StoreError;
 
-pub use client::{MAX_ANSWER_BYTES, MissingChunks, Transfer, UploadStart, download, upload};
+pub use client::{
+    DAMAGED_ATTEMPTS, MAX_ANSWER_BYTES, MissingChunks, Transfer, UploadStart, download, upload,
+};
 pub use partial_upload::PartialUpload;
 pub use reader::BlobReader;
 pub use stream::{BlobStream, MESSAGE_BYTES_HEADER, StreamedBody, WithChunks};

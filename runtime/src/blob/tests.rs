@@ -258,3 +258,67 @@ async fn a_broken_stream_keeps_its_complete_chunks() {
     stream.store(&resumed).await.unwrap();
     assert!(resumed.complete().unwrap().read_range(0..info.len).await.unwrap() == bytes);
 }
+
+async fn read_message(store: &Store, info: BlobInfo, body: Vec<u8>) -> Result<Bytes, BlobError> {
+    let mut stream = BlobStream::of_bytes(body.into());
+    let header = stream.read_header(4).await?;
+    stream.into_memory(info, (store.blobs(), "in")).await?;
+    Ok(header)
+}
+
+#[tokio::test]
+async fn no_changed_or_cut_stream_reads_as_the_original() {
+    let (_dir, store) = open().await;
+    // The first 100 bytes include the header, and the leaf list of the longer blob.
+    for (len, step) in [(92, 1), (CHUNK_BYTES + 1, 9)] {
+        let (info, body) = streamed(&store, &sample(len, 5)).await;
+        assert_eq!(read_message(&store, info, body.clone()).await.unwrap(), &b"head"[..]);
+        for (at, mask) in sample(100, 7).into_iter().enumerate().step_by(step) {
+            assert!(read_message(&store, info, body[..at].to_vec()).await.is_err(), "cut at {at}");
+            let mut changed = body.clone();
+            changed[at] ^= mask.max(1);
+            match read_message(&store, info, changed).await {
+                // The caller checks the header's signature.
+                Ok(header) => assert!((4..8).contains(&at) && header[..] != b"head"[..]),
+                Err(error) => assert!(!matches!(error, BlobError::Store(_)), "{error}"),
+            }
+        }
+    }
+}
+
+/// Answers each connection with the next media type and body, and returns its address.
+async fn serve(answers: Vec<(&'static str, &'static str)>) -> String {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/v1/blob", listener.local_addr().unwrap());
+    tokio::spawn(async move {
+        for (kind, body) in answers {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            let mut request = [0; 4096];
+            let _ = stream.read(&mut request).await.unwrap();
+            let len = body.len();
+            let answer = format!(
+                "HTTP/1.1 200 OK\r\ncontent-type: {kind}\r\ncontent-length: {len}\r\nconnection: close\r\n\r\n{body}"
+            );
+            stream.write_all(answer.as_bytes()).await.unwrap();
+        }
+    });
+    url
+}
+
+#[tokio::test]
+async fn a_download_outlasts_pages_and_a_bounded_number_of_damaged_answers() {
+    let (_dir, store) = open().await;
+    let info = Blob::of_whole(b"right").unwrap().info();
+    let (page, octets) = (("text/html", "<html>maintenance</html>"), "application/octet-stream");
+    let (damaged, right) = ((octets, "wrong"), (octets, "right"));
+    let client = crate::connections::Connections::new().unwrap();
+    let how = Transfer { max_delay: std::time::Duration::ZERO, ..Transfer::default() };
+
+    let url = serve(vec![page, page, page, damaged, damaged, right]).await;
+    let reader = download(&client, &url, &info, store.blobs(), "in", &how).await.unwrap();
+    assert_eq!(reader.bulk().info(), info);
+    let url = serve(vec![damaged, damaged, damaged, right]).await;
+    let failed = download(&client, &url, &info, store.blobs(), "in", &how).await;
+    assert!(matches!(failed, Err(BlobError::WrongChunk { index: 0 })));
+}

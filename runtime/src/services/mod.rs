@@ -5,6 +5,7 @@ pub mod address;
 pub mod backoff;
 pub mod caller;
 pub mod connections;
+pub(crate) mod foreign;
 pub mod invitations;
 pub mod service;
 pub mod transport;

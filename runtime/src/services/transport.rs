@@ -15,6 +15,7 @@ use reqwest::{Client, ClientBuilder, Method, NoProxy, Proxy, Response, StatusCod
 use serde::Serialize;
 use tokio::time::Instant;
 
+use super::foreign::{FOREIGN_ANSWER, is_foreign, is_page};
 use crate::api::{JobCreated, ProblemBody, ViewQuery};
 use crate::backoff::{Backoff, chance};
 use crate::blob::{BlobError, BlobStream, MESSAGE_BYTES_HEADER};
@@ -443,6 +444,9 @@ impl Transport {
             .await
             .map_err(unreachable)?;
         let status = response.status();
+        if is_foreign(&response) {
+            return Err(self.judge_foreign(peer, &ask.url));
+        }
         self.connections.heard(&ask.url, response.headers());
         if is_later(status) {
             let wait = asked_wait(response.headers()).min(self.patience);
@@ -460,6 +464,9 @@ impl Transport {
         }
         let limit = if status.is_success() { max } else { MAX_PROBLEM_BYTES };
         let body = read(response, limit).await.map_err(unreachable)?;
+        if status.is_success() && body.as_deref().is_some_and(is_page) {
+            return Err(self.judge_foreign(peer, &ask.url));
+        }
         let base = find_base(&ask.url);
         if status.is_success() || body.as_deref().and_then(parse_problem).is_some() {
             self.lock_reached().insert(base.to_owned());
@@ -480,6 +487,16 @@ impl Transport {
         } else {
             CallError::from_answer(peer.to_owned(), status.as_u16(), problem)
         })
+    }
+
+    /// Returns the error for another program's successful answer: an outage, unless no service has ever answered there.
+    fn judge_foreign(&self, peer: &str, url: &str) -> CallError {
+        let (peer, why) = (peer.to_owned(), FOREIGN_ANSWER.to_owned());
+        if self.lock_reached().contains(find_base(url)) {
+            CallError::Unreachable { peer, why }
+        } else {
+            CallError::BadAnswer { peer, why }
+        }
     }
 
     /// Leaves a service alone for a while, and a little longer by chance: or all whom it sent away would
@@ -700,5 +717,20 @@ mod tests {
         let away = CallError::of_bulk("aggregator", BlobError::Transport("cut".into())).unwrap();
         assert!(away.is_transient());
         assert!(CallError::of_bulk("aggregator", BlobError::WrongRoot).is_err());
+    }
+
+    #[tokio::test]
+    async fn a_page_is_an_outage_once_the_service_has_answered() {
+        let page = "200 OK\r\ncontent-type: text/html";
+        let answers = [page, "200 OK", page, "200 OK"].map(str::to_owned);
+        let (url, asked) = peer(answers.into()).await;
+        let http = Transport::new(Duration::from_secs(60)).unwrap();
+        let ask = Ask::get(format!("{url}/v1/jobs"));
+        let wrong = http.insist("peer", &ask, 10).await.unwrap_err();
+        assert!(matches!(wrong, CallError::BadAnswer { .. }), "{wrong}");
+        for count in [2, 4] {
+            assert!(http.insist("peer", &ask, 10).await.unwrap().is_empty());
+            assert_eq!(asked.load(Ordering::Relaxed), count);
+        }
     }
 }
