@@ -87,10 +87,7 @@ const MOVED: &str = "moved";
 /// again to be erased.
 const CACHE_SIZE: &str = "-8192";
 /// Pages of the log after which they go into the database: most belong to a round, and are written again in the next.
-const LOG_PAGES: &str = "2000";
-/// Bytes of a page in a new database. Each page costs several system calls, so larger pages make long vectors cheaper, and short
-/// commits more expensive.
-const PAGE_BYTES: u32 = 8192;
+const LOG_PAGES: &str = "4000";
 
 /// How long a write waits for other programs that have the database open.
 const BUSY: Duration = if cfg!(test) { Duration::from_millis(50) } else { Duration::from_secs(10) };
@@ -356,7 +353,6 @@ impl Store {
         let options = SqliteConnectOptions::new()
             .filename(&database)
             .create_if_missing(true)
-            .page_size(PAGE_BYTES)
             .journal_mode(SqliteJournalMode::Wal)
             .synchronous(SqliteSynchronous::Full)
             .foreign_keys(true)
