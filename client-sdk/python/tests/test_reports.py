@@ -90,7 +90,9 @@ def test_a_result_is_the_model_of_its_round(q, model):
 
 def test_unlearning_writes_a_job_or_a_model_and_warns(q, schema, model, tmp_path):
     with pytest.warns(UserWarning, match="the others could subtract") as caught:
-        found = q.aggregator.unlearn(model.document["job"], "party-2", out=tmp_path / "job.toml", retrain="exact")
+        found = q.aggregator.unlearn(
+            model.document["job"], "party-2", out=tmp_path / "job.toml", retrain="exact"
+        )
     assert found["needs_consent"] and model.absent_parties == []
     assert caught[0].filename == __file__
     assert "model_hash" not in found and "[boost]" in (tmp_path / "job.toml").read_text()

@@ -61,7 +61,9 @@ def test_each_party_keeps_its_trees_as_xgboost_reads_them():
     columns = {
         block["party"]: [one["name"] for one in block["columns"]] for block in spec["blocks"]
     }
-    rows = pd.DataFrame({name: rng.integers(-2, 8, 900) for own in columns.values() for name in own})
+    rows = pd.DataFrame(
+        {name: rng.integers(-2, 8, 900) for own in columns.values() for name in own}
+    )
     late = (rows["pay_0"] + rows["pay_2"] > 6).astype(int)
     rows["id"] = [f"c{row}" for row in range(900)]
     rows["default"] = [str(label) if row < 800 else None for row, label in enumerate(late)]

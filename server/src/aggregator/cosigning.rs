@@ -20,11 +20,9 @@ use quorate_protocols::tlog::exchange::{
 use quorate_protocols::tlog::note::{CheckpointNote, NoteKey, origin_prefix, parse_origin};
 use quorate_protocols::wire::{Name, decode_own, encode};
 use reqwest::Method;
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::authorities::PinnedEndpoint;
-use super::{Aggregator, SharedAggregator};
+use super::{Aggregator, ResultEntry, SharedAggregator};
 use crate::access::Principal;
 use crate::audit_log::log_routes::{COSIGNATURE, StoredCosignature};
 use crate::http::limits::bounded;
@@ -35,15 +33,6 @@ use crate::routes::{self, MESSAGE_BYTES};
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum size of a party's cosigned checkpoint, in bytes. It leaves room for post-quantum signatures.
 const MAX_COSIGNED_BYTES: usize = 16 << 10;
-
-/// The audit event whose entry proves the result of a round.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize, ToSchema)]
-pub(crate) struct ResultEntry {
-    /// Number of the round.
-    pub(crate) round: u32,
-    /// Number of the aggregator's audit event.
-    pub(crate) event: u64,
-}
 
 /// Returns the checkpoints of a service that the parties of a job cosigned last, if the query asks for them.
 async fn list_cosigned(

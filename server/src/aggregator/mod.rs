@@ -26,6 +26,7 @@ mod page_query;
 mod parties;
 mod payments;
 mod records;
+mod result_entry;
 mod results;
 mod retention;
 pub(crate) mod rotation;
@@ -147,6 +148,7 @@ pub(crate) struct Aggregator {
 }
 
 pub(crate) use page_query::PageQuery;
+pub(crate) use result_entry::ResultEntry;
 
 pub(crate) type SharedAggregator = Arc<Aggregator>;
 

@@ -18,7 +18,7 @@ use serde_json::json;
 use super::{BodyContent, Operation, get, many, nothing, octets, one, send, service, text};
 use crate::access::PersonQuery;
 use crate::aggregator::PageQuery;
-use crate::aggregator::cosigning::ResultEntry;
+use crate::aggregator::ResultEntry;
 use crate::audit_log::AuditQuery;
 use crate::audit_log::log_routes::{EventReceipt, SaltedQuery};
 

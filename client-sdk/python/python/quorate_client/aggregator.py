@@ -186,7 +186,9 @@ class Aggregator:
                 needs neither, but requires a logistic regression. By default, the party's consent decides.
         """
         files = {"out": _expand(out), "data": _expand(data)}
-        return self._run(["job", "unlearn"], [job], party=party, noise=noise, retrain=retrain, **files)
+        return self._run(
+            ["job", "unlearn"], [job], party=party, noise=noise, retrain=retrain, **files
+        )
 
     def cancel(self, job: str) -> dict[str, Any]:
         """Cancels a job permanently."""

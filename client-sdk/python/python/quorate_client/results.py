@@ -515,7 +515,8 @@ class Part:
     document: dict[str, Any]
     #: Scores of the rows without a label; only at the party that has the labels.
     scores: Scores
-    #: Shapley values of boosted trees: `rows` from 0, `features`, and for each row `values` that end with the base value.
+    #: Shapley values of boosted trees: `rows` from 0, `features`, and for each row `values` that
+    #: end with the base value.
     reasons: dict[str, Any] | None = None
 
     def to_xgboost(self, *, last_model: bool = False) -> Any:

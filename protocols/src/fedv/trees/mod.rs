@@ -26,11 +26,10 @@ use quorate_crypto::dp::{DiscreteGaussian, Ratio};
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use rand_chacha::ChaCha20Rng;
-use rand_core::{Rng as _, SeedableRng as _};
+use rand_core::SeedableRng as _;
 use zeroize::Zeroizing;
 
 use super::messages::{BatchFields, BatchPurpose, EpochOpen};
-use super::work::Participant;
 use crate::checks::{Check, holds};
 use crate::job::RosterEntry;
 use crate::rejection::{Code, Rejection};
@@ -147,28 +146,6 @@ pub fn leaf_noise(
         sampler.add_to(&mut ChaCha20Rng::from_seed(*seed.expose()), &mut noise);
     }
     Ok(noise)
-}
-
-/// Returns a party's dither for each of the `rows` aligned rows in tree `number`, at scale 2^30.
-///
-/// # Security
-/// The owner of a tree and any one authority can read the other parties' summed parts of each row. The dither hides the
-/// small steps by which single trees change these parts. It is a measured mitigation, and no guarantee. It depends on neither
-/// the attempt nor the order of the rows, so a repeated tree cannot average it out.
-#[must_use]
-pub fn draw_dither(own: &Participant<'_>, number: u32, rows: usize) -> Zeroizing<Vec<i32>> {
-    if holds(Check::FreshMasks, false) {
-        return Zeroizing::new(vec![0; rows]);
-    }
-    let seed = own.seed("quorate/tree-dither/1", &[&number.to_le_bytes()]);
-    let mut rng = ChaCha20Rng::from_seed(*seed.expose());
-    let draw = |_: usize| {
-        let bytes = rng.next_u64().to_le_bytes();
-        let parts =
-            bytes.as_chunks::<2>().0.iter().map(|part| i32::from(u16::from_le_bytes(*part)));
-        (parts.sum::<i32>() - 2 * i32::from(u16::MAX)) * DITHER_FACTOR
-    };
-    Zeroizing::new((0..rows).map(draw).collect())
 }
 
 /// Checks that an epoch has enough labelled rows for its trees (T7), and not too many for a word.

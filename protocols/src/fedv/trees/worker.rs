@@ -5,14 +5,14 @@ use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Label, Nonce, Ring};
 use rand_chacha::ChaCha20Rng;
-use rand_core::SeedableRng as _;
+use rand_core::{Rng as _, SeedableRng as _};
 use zeroize::Zeroizing;
 
 use super::grow::{DrawnTree, LEAF_BITS, TreeDraft, TreeGrower, shuffle};
 use super::pads::{
     self, CHECK_WORD, PadUse, RelayOrder, batch_bytes, to_bytes, to_word, word_at, words,
 };
-use super::{OPENED_BITS, draw_dither, first_scored, leaf_sigma, receiver, residual_bits, step};
+use super::{DITHER_FACTOR, OPENED_BITS, first_scored, leaf_sigma, receiver, residual_bits, step};
 use crate::checks::{Check, holds};
 use crate::fedv::linear::Targets;
 use crate::fedv::messages::{
@@ -69,6 +69,28 @@ pub struct TreeWorker {
     trained: Option<Vec<u8>>,
     epoch: Option<EpochRows>,
     asked: Option<AskedTree>,
+}
+
+/// Returns a party's dither for each of the `rows` aligned rows in tree `number`, at scale 2^30.
+///
+/// # Security
+/// The owner of a tree and any one authority can read the other parties' summed parts of each row. The dither hides the
+/// small steps by which single trees change these parts. It is a measured mitigation, and no guarantee. It depends on neither
+/// the attempt nor the order of the rows, so a repeated tree cannot average it out.
+#[must_use]
+pub fn draw_dither(own: &Participant<'_>, number: u32, rows: usize) -> Zeroizing<Vec<i32>> {
+    if holds(Check::FreshMasks, false) {
+        return Zeroizing::new(vec![0; rows]);
+    }
+    let seed = own.seed("quorate/tree-dither/1", &[&number.to_le_bytes()]);
+    let mut rng = ChaCha20Rng::from_seed(*seed.expose());
+    let draw = |_: usize| {
+        let bytes = rng.next_u64().to_le_bytes();
+        let parts =
+            bytes.as_chunks::<2>().0.iter().map(|part| i32::from(u16::from_le_bytes(*part)));
+        (parts.sum::<i32>() - 2 * i32::from(u16::MAX)) * DITHER_FACTOR
+    };
+    Zeroizing::new((0..rows).map(draw).collect())
 }
 
 /// Returns labels at scale 2^30: 0 or 1 for classes, and -1/2 to 1/2 for numbers.

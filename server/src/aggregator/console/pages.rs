@@ -11,8 +11,8 @@ use quorate_protocols::text::Escaped;
 use quorate_protocols::wire::Name;
 
 use crate::access::Principal;
+use crate::aggregator::ResultEntry;
 use crate::aggregator::authorities::DELTA;
-use crate::aggregator::cosigning::ResultEntry;
 use crate::aggregator::jobs::{JobSelection, STATES};
 use crate::audit_log::log_routes::EventReceipt;
 use crate::audit_log::service_log::NO_LOG;

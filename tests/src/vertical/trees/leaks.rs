@@ -3,7 +3,8 @@
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::fedv::trees::grow::LEAF_ONE;
-use quorate_protocols::fedv::trees::{draw_dither, leaf_noise, leaf_sigma};
+use quorate_protocols::fedv::trees::worker::draw_dither;
+use quorate_protocols::fedv::trees::{leaf_noise, leaf_sigma};
 use quorate_protocols::job::Outcome;
 use quorate_protocols::workload::{LabelPrivacy, VerticalSpec, VerticalTrees};
 use rand_chacha::ChaCha20Rng;

@@ -21,10 +21,9 @@ use quorate_protocols::fedv::messages::{BatchPurpose, LeafRequest, VerticalMessa
 use quorate_protocols::fedv::party::VerticalPartyJob;
 use quorate_protocols::fedv::party::trees::{TreePartyEvent, TreePartyJob, TreePartyWork};
 use quorate_protocols::fedv::trees::grow::{DrawnTree, LEAF_ONE, TreeColumn, TreeGrower};
+use quorate_protocols::fedv::trees::worker::draw_dither;
 use quorate_protocols::fedv::trees::worker::{OpenedStep, TreeWorker};
-use quorate_protocols::fedv::trees::{
-    OPENED_BITS, draw_dither, leaf_noise, leaf_sigma, residual_bits, step,
-};
+use quorate_protocols::fedv::trees::{OPENED_BITS, leaf_noise, leaf_sigma, residual_bits, step};
 use quorate_protocols::fedv::work::{Participant, row_bits};
 use quorate_protocols::job::{AcceptanceMinimums, AuthorityKey, Manifest, Outcome, RosterEntry};
 use quorate_protocols::machine::{Context, Output, Peer};

@@ -7,7 +7,7 @@ use quorate_protocols::tlog::verify::{JobSummary, LogReport, LogVerdict, LoggedA
 use quorate_protocols::wire::Name;
 
 use super::{AGGREGATOR, ClaimSection, ClaimSupport, Dossier, MANIFEST};
-use crate::aggregator::cosigning::ResultEntry;
+use crate::aggregator::ResultEntry;
 
 const LOGS: &str = "the cosigned logs of the services";
 const NO_SET: &str = "the logs contain no released set of this job";
