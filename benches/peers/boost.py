@@ -1,7 +1,7 @@
 """Boosted trees over several banks through real services, beside XGBoost on all rows in one place.
 
-The rows are generated. Prints the CPU time of both, their quality on rows that neither saw, and what a tree took on the wire.
-XGBoost runs on one thread, and its time does not include reading a file.
+The rows are generated. Prints the CPU time of both, their quality on rows that neither saw, and what a tree took on the
+wire. XGBoost runs on one thread, and its time does not include reading a file.
 
     boost.py target/release/quorate [--banks 3] [--rows 66667] [--trees 100] [--json]
 """

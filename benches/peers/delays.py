@@ -1,6 +1,7 @@
 """Measures how much longer 100 boosted trees take over delayed lines than over lines without delay.
 
-All traffic between the roles passes a relay on loopback, also in the run without delay. The relay does not limit bandwidth.
+All traffic between the roles passes a relay on loopback, also in the run without delay.
+The relay does not limit bandwidth.
 
     delays.py target/release/quorate [--delay-ms 50] [--json]
 """
