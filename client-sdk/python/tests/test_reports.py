@@ -89,19 +89,18 @@ def test_a_result_is_the_model_of_its_round(q, model):
 
 
 def test_unlearning_writes_a_job_or_a_model_and_warns(q, schema, model, tmp_path):
-    with pytest.warns(UserWarning, match="the others could subtract") as caught:
-        found = q.aggregator.unlearn(
-            model.document["job"], "party-2", out=tmp_path / "job.toml", retrain="exact"
-        )
-    assert found["needs_consent"] and model.absent_parties == []
-    assert caught[0].filename == __file__
+    # Local parties have consented to be seen alone, so the exact job needs no warning.
+    found = q.aggregator.unlearn(model.document["job"], "party-2", out=tmp_path / "job.toml")
+    assert (found["retrain"], found["consent"], found["needs_consent"]) == ("exact", True, False)
+    assert model.absent_parties == []
     assert "model_hash" not in found and "[boost]" in (tmp_path / "job.toml").read_text()
 
     rows, data, out = sample(0), tmp_path / "rows.csv", tmp_path / "unlearned.json"
     network = train(q, quorate.Train(schema, model="mlp", rounds=2, parties=3), rows)
     rows.iloc[2::3].to_csv(data, index=False)
-    with pytest.warns(UserWarning, match="the loss on these rows"):
+    with pytest.warns(UserWarning, match="the loss on these rows") as caught:
         found = q.aggregator.unlearn(network.document["job"], "party-2", out=out, data=data)
+    assert caught[0].filename == __file__
     assert quorate.Model.read(out).document["model_hash"] == found["model_hash"]
 
 
