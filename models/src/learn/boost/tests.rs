@@ -184,7 +184,7 @@ fn a_party_that_is_away_for_a_round_spoils_no_tree() {
 fn held_out_rows_end_the_training_and_choose_the_trees() {
     let (plain, data) = credit(&credit_table(), 3000);
     let spec =
-        BoostSpec { trees: 60, learning_rate: 1.0, held_out_permille: 300, patience: 3, ..plain };
+        BoostSpec { trees: 60, learning_rate: 0.4, held_out_permille: 300, patience: 3, ..plain };
     let (state, told) = course(&spec, std::slice::from_ref(&data), None);
     let boost = trees(&state).unwrap();
     let best = boost.best.unwrap();
@@ -409,7 +409,7 @@ fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<
 fn histograms_follow_the_schedule_whichever_rounds_a_party_has_seen() {
     let (plain, mut data) = credit(&credit_table(), 300);
     data.numeric.iter_mut().step_by(17).for_each(|value| *value = f64::NAN);
-    let plain = BoostSpec { trees: 9, min_rows: 3, learning_rate: 0.5, ..plain };
+    let plain = BoostSpec { trees: 9, min_rows: 3, learning_rate: 0.3, ..plain };
     let mut three = data.clone();
     three.labels.iter_mut().step_by(4).for_each(|label| *label = 2);
     let mut of_three = BoostSpec { trees: 6, pair_bits: 8, ..plain.clone() };
@@ -471,6 +471,7 @@ fn jobs_with_noise_or_of_earlier_clients_grow_trees_one_after_another() {
         [edition(1, false), edition(2, false), edition(3, true), edition(3, false)],
         [2, 2, 2, 3]
     );
+    assert!(spec.is_staggered() && !BoostSpec { learning_rate: 0.9, ..spec }.is_staggered());
 }
 
 /// A party whose rows do not count must not stand out by failing.

@@ -40,8 +40,8 @@ in XGBoost's format, under the key `xgboost`.
 
 A new tree begins in every round, so `depth` trees grow at the same time, one level apart. The gradients of a new tree
 use the levels that the earlier trees have reached. 100 trees of depth 6 take 107 rounds. With `edition = 2`, each tree
-waits until the previous one is complete, as in XGBoost, and the same training takes 602 rounds. Jobs with `[privacy]`
-always use that order.
+waits until the previous one is complete, as in XGBoost, and the same training takes 602 rounds. A job always uses
+that order if it has `[privacy]`, or if `learning_rate` x `depth` exceeds 1.25, because such trees would overshoot.
 
 Every class has the same influence on the bins. With two classes, 32 of 64 bins lie where the rare class lies. A value
 that many rows share gets its own bin.

@@ -7,6 +7,10 @@ use core::ops::Range;
 
 use super::{BoostSpec, SEQUENTIAL_EDITION, Splits};
 
+/// Largest `learning_rate` x `depth` of staggered trees. Up to `depth` trees correct the same error before the first correction
+/// shows in the gradients, so larger steps overshoot.
+const MOST_OVERLAP: f64 = 1.25;
+
 /// What a round of boosting opens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BoostStep {
@@ -24,7 +28,9 @@ impl BoostSpec {
     /// Returns whether several trees grow at the same time, one level apart.
     #[must_use]
     pub const fn is_staggered(&self) -> bool {
-        self.edition > SEQUENTIAL_EDITION && matches!(self.splits, Splits::Best)
+        self.edition > SEQUENTIAL_EDITION
+            && matches!(self.splits, Splits::Best)
+            && self.learning_rate * self.depth as f64 <= MOST_OVERLAP
     }
 
     /// Returns the number of rounds that one tree takes.
