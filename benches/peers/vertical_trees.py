@@ -198,15 +198,15 @@ def measure_quality(binary: Path) -> Iterator[Figures]:
 
 
 def measure_speed(binary: Path, rows: int, is_slow: bool) -> Iterator[Figures]:
-    """Yields the times of two and three parties, with one and two authorities."""
-    for parties in (2, 3):
-        case = generate("speed", rows + 1000, (parties, 30 // parties), 0.2, 1.0)
-        case.labelled = rows
-        seconds = in_one_place(case, [column for block in case.blocks for column in block], 6)[1]
-        for authorities in (1, 2):
-            taken = train(binary, case, authorities, Line() if is_slow else None)[1]
-            figures: Figures = {"parties": parties, "authorities": authorities}
-            yield figures | taken | {"xgboost_s": seconds}
+    """Yields the times of three parties, with one and two authorities."""
+    parties = 3
+    case = generate("speed", rows + 1000, (parties, 30 // parties), 0.2, 1.0)
+    case.labelled = rows
+    seconds = in_one_place(case, [column for block in case.blocks for column in block], 6)[1]
+    for authorities in (1, 2):
+        taken = train(binary, case, authorities, Line() if is_slow else None)[1]
+        figures: Figures = {"parties": parties, "authorities": authorities}
+        yield figures | taken | {"xgboost_s": seconds}
 
 
 def main() -> None:
