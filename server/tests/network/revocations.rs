@@ -26,7 +26,8 @@ fn revoked_keys_get_no_sum_and_join_no_job() {
     alone("revocations::revoked_keys_get_no_sum_and_join_no_job", |mut world| {
         deploy_single(&mut world);
         admit(&world, "bank-4", "bank-4", "");
-        let job = world.create(&sum("removal", 4, 3, 1));
+        // If the fourth party joins after the grace period, the first attempt lacks a quorum and must time out.
+        let job = world.create(&format!("round_timeout_seconds = 30\n{}", sum("removal", 4, 3, 1)));
         world.contribute("bank-1", &job, 1, 1);
         world.contribute("bank-4", &job, 4, 1);
         world.until("two parties", |world| count_joined(world, &job) == 2);
