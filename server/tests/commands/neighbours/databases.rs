@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
+use quorate_tests::testbed::PATIENCE;
 use quorate_tests::{Bucket, Postgres};
 use rcgen::{CertificateParams, KeyPair};
 use rustls::pki_types::PrivateKeyDer;
@@ -100,7 +101,7 @@ async fn a_failover_is_a_restore_and_stops_an_open_store() {
     let store = open(dir.path(), locate(database.clone(), &bucket)).await.unwrap();
     fail_over(&server, &owner);
     assert!(store.get_record("kind", "key").await.is_err());
-    tokio::time::timeout(Duration::from_secs(30), store.wait_for_failover()).await.unwrap();
+    tokio::time::timeout(PATIENCE, store.wait_for_failover()).await.unwrap();
     assert!(detect_restore(&database, &bucket).await);
     run_sql(&owner, "REVOKE EXECUTE ON FUNCTION pg_current_wal_lsn() FROM PUBLIC");
     assert!(!detect_restore(&database, &bucket).await);
@@ -146,7 +147,7 @@ async fn log_event(store: &Store, database: &str, predicate: &str) -> u64 {
 }
 
 async fn expect_stop(store: Store) {
-    tokio::time::timeout(Duration::from_secs(30), store.wait_for_failover()).await.unwrap();
+    tokio::time::timeout(PATIENCE, store.wait_for_failover()).await.unwrap();
     store.close().await;
 }
 
@@ -205,7 +206,7 @@ async fn a_lost_revocation_causes_one_restore_at_all_nodes() {
     };
     tokio::select! {
         () = reader.wait_for_failover() => panic!("a restart of PostgreSQL is not a restore"),
-        learnt = tokio::time::timeout(Duration::from_secs(30), learn) => learnt.unwrap(),
+        learnt = tokio::time::timeout(PATIENCE, learn) => learnt.unwrap(),
     }
 
     change_files(&server, &database, REWIND);
