@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_client::store::{DATABASE, Store};
+use quorate_tests::testbed::wait_for_unlock;
 use serde_json::Value;
 
 use super::{PROGRAM, ProcessDeployment, isolated_command, text};
@@ -155,6 +156,7 @@ fn edit_history(world: &mut ProcessDeployment, name: &str) {
         store.close().await;
         entry
     });
+    wait_for_unlock(&world.path(name));
     let (file, mut edited) = (world.path(name).join(DATABASE), entry.clone());
     edited[2] ^= 1;
     let mut bytes = std::fs::read(&file).unwrap();

@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Output, Stdio};
 
 pub(crate) use quorate_tests::testbed::text;
-use quorate_tests::testbed::{Testbed, isolated_command, wait_until};
+use quorate_tests::testbed::{Testbed, isolated_command, wait_for_unlock, wait_until};
 use serde_json::Value;
 
 /// Set for the process that runs in the namespace.
@@ -91,6 +91,12 @@ impl HostWorld {
     pub(crate) fn serve_at(&mut self, clock: Option<&str>, name: &str, arguments: &str) {
         let mut command = self.command_at(clock, arguments);
         self.serve_command(name, &mut command);
+    }
+
+    /// Kills a process, and waits for the store of the same name. A program under `faketime` can exit later than `faketime`.
+    pub(crate) fn kill(&mut self, name: &str) {
+        self.0.kill(name);
+        wait_for_unlock(&self.path(name));
     }
 
     /// Runs another program in this network.

@@ -8,6 +8,7 @@ pub mod in_process;
 mod process;
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::io::Write as _;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -26,6 +27,16 @@ pub fn wait_until(what: &str, mut is_done: impl FnMut() -> bool) {
         assert!(start.elapsed() < PATIENCE, "timed out waiting for {what}");
         std::thread::sleep(Duration::from_millis(25));
     }
+}
+
+/// Waits until nobody holds the lock of the store in `dir`.
+///
+/// A lock can outlive its store for a moment: each process that any test starts holds a copy until it runs its program.
+pub fn wait_for_unlock(dir: &Path) {
+    let Ok(lock) = File::open(dir.join("lock")) else { return };
+    wait_until("a store to be unlocked", || lock.try_lock().is_ok());
+    // Closing the file would leave the lock to such copies.
+    lock.unlock().unwrap();
 }
 
 pub fn text(bytes: &[u8]) -> String {

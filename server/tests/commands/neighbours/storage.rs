@@ -12,6 +12,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use futures_util::future::join_all;
 use quorate_client::store::{Batch, Places, Store, StoreError, StoreOptions};
 use quorate_crypto::merkle::leaf_hash;
+use quorate_tests::testbed::wait_for_unlock;
 use quorate_tests::{Bucket, Postgres};
 
 use super::{LoggedService, quorate, run_sql, text, try_start_service};
@@ -122,6 +123,7 @@ pub(super) fn locate(database: String, bucket: &Bucket) -> Places {
 }
 
 pub(super) async fn open(dir: &Path, places: Places) -> Result<Store, StoreError> {
+    wait_for_unlock(dir);
     Store::open_with(dir, &StoreOptions { shared: Some(places), ..StoreOptions::default() }).await
 }
 
@@ -262,6 +264,7 @@ async fn has_vectors(store: &Store, job: &str) -> bool {
 
 /// Runs `quorate store copy`, and returns its error.
 fn copy(dir: &Path, places: &Places) -> Result<(), String> {
+    wait_for_unlock(dir);
     let mut command = quorate();
     command.args(["store", "copy", "--store"]).arg(dir).envs(places.settings.clone());
     command.args(["--database", &places.database, "--vectors", &places.vectors]);
