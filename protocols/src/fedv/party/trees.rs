@@ -204,11 +204,16 @@ impl TreePartyJob {
         mixed: &Mixed,
         batch: &Signed<BatchOpen>,
     ) -> Result<Option<TreePartyOutput>, Rejection> {
-        if self.turn.as_ref().is_some_and(|turn| turn.open.signed() == batch) {
+        let epoch = mixed.open.hash();
+        // V12. Another epoch has another order of the rows, so the stored nonce would encrypt a second plaintext.
+        let is_known = |turn: &TreeTurn| {
+            turn.open.signed() == batch && holds(Check::LabelOnce, turn.epoch == epoch)
+        };
+        if self.turn.as_ref().is_some_and(is_known) {
             return Ok(None);
         }
         let (open, label) = check_batch(self.manifest(), &mixed.open.peek()?, batch)?;
-        let (fields, epoch) = (open.fields, mixed.open.hash());
+        let fields = open.fields;
         let blame = |code, why: &str| Err(Rejection::new(code, why).blaming(Culprit::Aggregator));
         if fields.permutation != root_of(&mixed.commits) {
             return blame(Code::WrongLabel, "the batch is of another order than the one mixed");

@@ -6,24 +6,28 @@ use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::checks::Check;
 use quorate_protocols::fedv::authority::VerticalAuthorityJob;
 use quorate_protocols::fedv::messages::{LeafRequest, ProductAsk, VerticalMessage};
+use quorate_protocols::fedv::party::trees::{TreePartyEvent, TreePartyWork};
+use quorate_protocols::fedv::work::Participant;
 use quorate_protocols::job::{AcceptanceMinimums, Manifest, Outcome};
 use quorate_protocols::machine::{Context, Output, Peer};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
+use quorate_protocols::role::Role as _;
 use quorate_protocols::wire::Signed;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::workload::{VerticalSpec, VerticalTrees, Workload};
 
-use super::{TreePlan, TreeWorld, leaks};
+use super::{TreeParty, TreePlan, TreeWorld, leaks};
 
 /// An attack, which the check beside it stops.
 pub type TreeAttack = (Check, fn() -> Result<(), String>);
 
-pub const ATTACKS: [TreeAttack; 10] = [
+pub const ATTACKS: [TreeAttack; 11] = [
     (Check::OneShare, ask_twice),
     (Check::OneOpening, ask_for_an_earlier_tree),
     (Check::SameValues, average_the_noise),
     (Check::Floor, isolate_a_row),
     (Check::FreshMasks, join_two_trees),
+    (Check::LabelOnce, replay_a_batch_in_a_new_epoch),
     (Check::CheckSlot, damage_the_sum),
     (Check::OneSet, subtract_scoring_jobs),
     (Check::Minima, weaken_the_terms),
@@ -36,9 +40,13 @@ const ROWS: u32 = 400;
 const LAST: usize = 1;
 const OWNER: usize = 1;
 
-fn small_world() -> TreeWorld {
+fn small_plan(parties: usize) -> TreePlan {
     let trees = VerticalTrees { trees: 6, depth: 3, ..VerticalTrees::default() };
-    TreeWorld::new(1, TreePlan { trees, ..TreePlan::generate(1, (3, 1), ROWS) })
+    TreePlan { trees, ..TreePlan::generate(1, (parties, 1), ROWS) }
+}
+
+fn small_world() -> TreeWorld {
+    TreeWorld::new(1, small_plan(3))
 }
 
 /// Runs until the request for tree `number` is about to reach the last authority, and returns that request.
@@ -150,6 +158,39 @@ fn join_two_trees() -> Result<(), String> {
     } else {
         Err("the order of the rows by a column".to_owned())
     }
+}
+
+/// The label holder uploads for tree 2, and party 3 does not. In the next epoch, the aggregator shows the old batch again.
+///
+/// Two orders of the rows under one pad would give the aggregator and any party the differences between the labels.
+fn replay_a_batch_in_a_new_epoch() -> Result<(), String> {
+    let mut world = TreeWorld::new(1, small_plan(4));
+    let holder = world.parties[0].entry.party.clone();
+    world.run_until(|job| job.status().opened == 1);
+    world.absent.insert(3);
+    let last = world.manifest.deadlines.max_attempts - 1;
+    world.run_until(|job| job.status().attempt == last);
+    let old = world.aggregator.1.view(&holder).batch.unwrap();
+    world.run_until(|job| job.status().epoch > 0 && job.status().phase == "collecting");
+    let mut view = world.aggregator.1.view(&holder);
+    view.batch = Some(old);
+    let TreeParty { identity, machine, worker, .. } = &mut world.parties[0];
+    let own = Participant { me: &holder, identity, manifest: &world.manifest };
+    let mut cx = Context { now_ms: world.now_ms, identity: own.identity, rng: &mut world.rng };
+    let event = TreePartyEvent::View(Box::new(view));
+    let (_, outputs) = machine.take().unwrap().handle(&mut cx, event).unwrap();
+    let answer = outputs.into_iter().find_map(|output| match output {
+        Output::Work(TreePartyWork::Upload(at, nonce)) => Some(worker.encrypt(&own, &at, nonce)),
+        Output::Reject(rejection) => Some(Err(rejection)),
+        _ => None,
+    });
+    let answer = answer.unwrap();
+    if let Ok(second) = &answer {
+        // Equal check words show that the pads are equal.
+        let first = &world.uploads[&holder].1;
+        assert!(first != second && first.last_chunk::<4>() == second.last_chunk::<4>());
+    }
+    expect_rejection(answer, Code::WrongLabel, "two plaintexts under one pad")
 }
 
 fn damage_the_sum() -> Result<(), String> {
