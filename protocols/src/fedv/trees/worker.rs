@@ -20,7 +20,7 @@ use crate::fedv::messages::{
 };
 use crate::fedv::party::Mixed;
 use crate::fedv::work::{Order, Participant, entry};
-use crate::fedv::{authority_pair, seal, seal_info, spec, tree_spec};
+use crate::fedv::{allows_lone, authority_pair, seal, seal_info, spec, tree_spec};
 use crate::job::RosterEntry;
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::Signed;
@@ -199,7 +199,7 @@ impl TreeWorker {
     /// Returns this party's ciphertext for a step whose receiver is another party.
     ///
     /// # Errors
-    /// [`Code::BadRoster`] for a key of small order.
+    /// [`Code::BadRoster`] for a key of small order, and [`Code::BelowFloor`] for the scores of a party without a tree (T10).
     pub fn encrypt(
         &mut self,
         own: &Participant<'_>,
@@ -209,6 +209,12 @@ impl TreeWorker {
         let (manifest, spec) = (own.manifest, spec(own.manifest)?);
         let (roster, rows) = self.rows(own, at)?;
         let is_tree = at.fields.purpose == BatchPurpose::Train;
+        // T10. Authorities count a party when they answer for its tree, even if that tree never reaches the party.
+        if !holds(Check::Floor, is_tree || allows_lone(spec) || !self.grower.trees().is_empty()) {
+            let why = "this party has no tree, so its scores would not hide those of the other parties; train again, and keep \
+                       the party running from the first tree";
+            return Err(Rejection::new(Code::BelowFloor, why));
+        }
         let bits = if is_tree { residual_bits(spec, at.fields.rows)? } else { OPENED_BITS };
         let dither =
             is_tree.then(|| draw_dither(own, step(&at.fields), self.grower.scores().len()));

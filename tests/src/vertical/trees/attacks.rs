@@ -21,7 +21,7 @@ use super::{TreeParty, TreePlan, TreeWorld, leaks};
 /// An attack, which the check beside it stops.
 pub type TreeAttack = (Check, fn() -> Result<(), String>);
 
-pub const ATTACKS: [TreeAttack; 11] = [
+pub const ATTACKS: [TreeAttack; 13] = [
     (Check::OneShare, ask_twice),
     (Check::OneOpening, ask_for_an_earlier_tree),
     (Check::SameValues, average_the_noise),
@@ -29,6 +29,8 @@ pub const ATTACKS: [TreeAttack; 11] = [
     (Check::FreshMasks, join_two_trees),
     (Check::LabelOnce, replay_a_batch_in_a_new_epoch),
     (Check::CheckSlot, damage_the_sum),
+    (Check::Floor, leave_a_party_without_a_tree),
+    (Check::Floor, score_later_without_a_tree),
     (Check::OneSet, subtract_scoring_jobs),
     (Check::Minima, weaken_the_terms),
     (Check::Budget, leaks::solve_for_labels),
@@ -195,9 +197,38 @@ fn replay_a_batch_in_a_new_epoch() -> Result<(), String> {
 
 fn damage_the_sum() -> Result<(), String> {
     let mut world = small_world();
-    world.damages_sums = true;
+    world.damaged.extend(0..3);
     world.run_until(|job| job.status().opened == 2);
     if world.grown.is_empty() { Ok(()) } else { Err("a tree from a damaged sum".to_owned()) }
+}
+
+/// Runs a job in which party 2 has no tree, so that the sum of the scores would be party 1's own.
+fn expect_no_lone_scores(mut world: TreeWorld) -> Result<(), String> {
+    let outcome = world.run();
+    assert!(!world.trees(1).is_empty() && world.trees(2).is_empty());
+    if !world.opened.is_empty() {
+        return Err("one party's own scores, without its consent".to_owned());
+    }
+    assert_ne!(outcome, Outcome::Done);
+    assert_eq!(world.refusal.unwrap().code, Code::BelowFloor);
+    Ok(())
+}
+
+/// The aggregator damages every tree of party 2. The authorities have answered for these trees, so they count the party.
+fn leave_a_party_without_a_tree() -> Result<(), String> {
+    let mut world = small_world();
+    world.damaged.insert(2);
+    expect_no_lone_scores(world)
+}
+
+/// The parties agree to a training with `lone_changes`. A scoring job without that setting asks nobody for consent.
+fn score_later_without_a_tree() -> Result<(), String> {
+    let mut world = TreeWorld::new(1, TreePlan { lone_changes: true, ..small_plan(3) });
+    world.damaged.insert(2);
+    assert_eq!(world.run(), Outcome::Done);
+    world.assert_exact(&[1]);
+    world.plan.lone_changes = false;
+    expect_no_lone_scores(world.score_later())
 }
 
 /// Runs until the first authority is asked for the key of a batch of scores, and returns its answer.
@@ -234,7 +265,8 @@ fn weaken_the_terms() -> Result<(), String> {
     let unfinished = world.authorities[0].1.clone();
     assert_eq!(world.run(), Outcome::Done);
     let later = world.score_later();
-    let mut unbound = TreeWorld::new(1, later.plan.clone());
+    let mut unbound = world.score_later();
+    unbound.authorities = TreeWorld::new(1, later.plan.clone()).authorities;
     for training in [None, Some(&unfinished), Some(&later.authorities[0].1)] {
         assert_eq!(unbound.authorities[0].1.inherit(training).unwrap_err().code, Code::BadManifest);
     }

@@ -56,6 +56,7 @@ pub struct TreePlan {
     /// Scaled numbers with 16 fractional bits, which replace the classes as the target.
     pub numbers: Option<Vec<i64>>,
     pub labelled: u32,
+    pub lone_changes: bool,
     /// Percentage of lost messages, of repeated messages, and of restarts before a look.
     pub faults: u32,
 }
@@ -80,6 +81,7 @@ impl TreePlan {
             classes,
             numbers: None,
             labelled: rows,
+            lone_changes: false,
             faults: 0,
         }
     }
@@ -111,7 +113,7 @@ impl TreePlan {
             momentum: 0.0,
             labels: self.labels,
             static_features: false,
-            lone_changes: false,
+            lone_changes: self.lone_changes,
             max_rows: 1 << 20,
         };
         spec.with_trees(self.trees)
@@ -184,8 +186,10 @@ pub struct TreeWorld {
     requests: BTreeMap<Label, LeafRequest>,
     /// Parties that do not look at the aggregator.
     pub absent: BTreeSet<usize>,
-    /// Whether the aggregator changes the last byte of every sum.
-    pub damages_sums: bool,
+    /// The owners for whose trees the aggregator changes the check word of the sum.
+    damaged: BTreeSet<usize>,
+    /// The reason why a party refused to upload. That party is absent from then on.
+    refusal: Option<Rejection>,
     /// The scores that the label holder has opened.
     pub opened: Vec<i32>,
     /// The roles that have charged the label noise.
@@ -246,7 +250,8 @@ impl TreeWorld {
             grown: Vec::new(),
             requests: BTreeMap::new(),
             absent: BTreeSet::new(),
-            damages_sums: false,
+            damaged: BTreeSet::new(),
+            refusal: None,
             opened: Vec::new(),
             charged: BTreeSet::new(),
         }
@@ -448,8 +453,15 @@ impl TreeWorld {
                 if status.phase != "collecting" || !status.missing.contains(own.me) {
                     return;
                 }
-                let (label, bytes) =
-                    (at.fields.label(own.manifest), worker.encrypt(&own, &at, nonce).unwrap());
+                let bytes = match worker.encrypt(&own, &at, nonce) {
+                    Ok(bytes) => bytes,
+                    Err(rejection) => {
+                        self.refusal = Some(rejection);
+                        self.absent.insert(index);
+                        return;
+                    }
+                };
+                let label = at.fields.label(own.manifest);
                 let header = tags_header(&own, entry, label, nonce, fake_blob(bytes.len()));
                 if let Some((_, before)) = self.uploads.get(own.me).filter(|(of, _)| *of == label) {
                     assert!(*before == bytes, "two ciphertexts under one label");
@@ -469,8 +481,9 @@ impl TreeWorld {
                 for (party, _) in self.aggregator.1.uploads(&label).unwrap() {
                     add(Ring::Z32, &mut sum, &self.uploads[&party].1);
                 }
-                *sum.last_mut().unwrap() ^=
-                    u8::from(self.damages_sums && at.fields.purpose == BatchPurpose::Train);
+                if at.fields.purpose == BatchPurpose::Train {
+                    *sum.last_mut().unwrap() ^= u8::from(self.damaged.contains(&index));
+                }
                 match worker.open(&own, &at, (&freeze, &keys), sum).unwrap() {
                     OpenedStep::Tree(tree) => {
                         trees.push(tree);

@@ -242,7 +242,7 @@ impl<'a> TreeRun<'a> {
     /// In a training, warns of columns that the scores give away, and records with whom this party's scores are summed.
     ///
     /// # Errors
-    /// If this party has no tree, or if a later job sums the scores over other parties than the training did (T8).
+    /// If a later job sums the scores over other parties than the training did (T8).
     async fn agree_to_scores(&mut self, at: &TreeStep) -> Result<(), PartyError> {
         let (party, earlier) = (self.party, tree_spec(&self.manifest)?.trees_of);
         if earlier.is_none() && !core::mem::replace(&mut self.has_warned, true) {
@@ -251,18 +251,7 @@ impl<'a> TreeRun<'a> {
                 party.report(&PartyEvent::DataNote { detail: warn_of_revealed(column) })
             });
         }
-        let spec = spec(&self.manifest)?;
-        let holder = &spec.holder;
-        // Authorities count a party when they answer for its tree, even if that tree never reaches the party.
-        if earlier.is_none()
-            && *holder != party.name
-            && !(spec.lone_changes || spec.has_lone_scores())
-            && party.store.list_keys(TREES, &format!("{}/", self.job)).await?.is_empty()
-        {
-            let why = "this party has no tree, so its scores would not hide those of the other parties; train again, and keep \
-                       the party running from the first tree";
-            return Err(Rejection::new(Code::BelowFloor, why).into());
-        }
+        let holder = &spec(&self.manifest)?.holder;
         let roster = at.epoch.open.peek()?.roster;
         let roster: BTreeSet<Name> =
             roster.into_iter().map(|entry| entry.party).filter(|name| name != holder).collect();
