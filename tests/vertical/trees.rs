@@ -20,7 +20,9 @@ use quorate_protocols::workload::{
     Column, ColumnKind, LabelPrivacy, RealTarget, Schema, VerticalModel, VerticalSpec,
     VerticalTrees, Workload,
 };
-use quorate_tests::vertical::trees::attacks::{ATTACKS, fuzz_leaves, misuse_a_tree};
+use quorate_tests::vertical::trees::attacks::{
+    ATTACKS, FULL_LEAF_ROWS, fuzz_leaves, misuse_a_tree,
+};
 use quorate_tests::vertical::trees::leaks::guess_labels;
 use quorate_tests::vertical::trees::{TreePlan, TreeWorld};
 use rand_chacha::ChaCha20Rng;
@@ -53,6 +55,17 @@ fn trees_equal_the_plaintext_reference_under_faults() {
         let charged: Vec<&str> = world.charged.iter().map(|name| name.as_str()).collect();
         let all = ["authority-0", "authority-1"].into_iter().take(authorities).chain(["party-0"]);
         assert_eq!(charged, all.filter(|_| labels == NOISE).collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn the_plaintext_reference_notices_one_wrong_bit_and_a_missing_score() {
+    for (flips_a_bit, deviation) in [(true, "trees"), (false, "scores")] {
+        let mut world = TreeWorld::new(1, small(3, 6));
+        world.flips_a_bit = flips_a_bit;
+        assert_eq!(world.run(), Outcome::Done);
+        let scorers: &[usize] = if flips_a_bit { &[1, 2] } else { &[1] };
+        assert_eq!(world.find_deviation(scorers), Some(deviation));
     }
 }
 
@@ -110,28 +123,12 @@ fn jobs_that_would_reveal_too_much_are_rejected() {
     assert!(!check(VerticalSpec { epochs: 3, ..three }));
 }
 
+/// `ATTACKS` fills a leaf of this size with the largest residuals.
 #[test]
-fn the_largest_sum_fits_its_word_and_no_service_stores_a_value() {
-    const ROWS: u32 = 103_800;
-    const CANARY: f32 = 1234.567;
-    let trees = VerticalTrees { trees: 4, depth: 1, ..VerticalTrees::default() };
-    let mut plan =
-        TreePlan { trees, labels: LabelPrivacy::Visible, ..TreePlan::generate(1, (3, 1), ROWS) };
-    plan.classes.fill(1);
-    plan.columns[1][0].1[..ROWS as usize / 2].fill(CANARY);
-    assert_eq!(
-        (residual_bits(&plan.spec(), ROWS), residual_bits(&plan.spec(), ROWS + 100)),
-        (Ok(12), Ok(11))
-    );
-    let mut world = TreeWorld::new(1, plan);
-    world.run_until(|job| job.status().opened == 1 && job.status().phase == "opening");
-    for state in world.service_states() {
-        assert!(!state.windows(4).any(|bytes| bytes == CANARY.to_le_bytes()));
-    }
-    assert_eq!(world.run(), Outcome::Done);
-    // The dither moves the mean by about 0.0004.
-    assert!(world.trees(0)[0].nodes[0].value as f64 > 0.997 * LEAF_ONE);
-    world.assert_exact(&[1, 2]);
+fn residuals_get_the_most_bits_that_fit_a_word() {
+    let spec = TreePlan { labels: LabelPrivacy::Visible, ..small(3, 4) }.spec();
+    let bits = [103_800, 103_900, FULL_LEAF_ROWS, FULL_LEAF_ROWS + 100];
+    assert_eq!(bits.map(|rows| residual_bits(&spec, rows).unwrap()), [12, 11, 11, 10]);
 }
 
 /// `ATTACKS` holds the attack of a single party, which must stay below 0.65. No attack can exceed 0.73 at epsilon 4.
@@ -301,12 +298,25 @@ fn the_last_model_gains_from_useful_partners_and_loses_little_to_useless_ones() 
         let classes = truth.iter().map(|is_positive| u32::from(*is_positive)).collect();
         let mut world = TreeWorld::new(10, TreePlan { classes, ..plan.clone() });
         assert_eq!(world.run(), Outcome::Done);
-        let [own, joint] = [vec![0.0; rows.len()], opened_scores(&world)].map(|others| {
-            let last = LastModel::train(&table, &spec, (train, &others[..LABELLED])).unwrap();
+        let measure = |spec: &VerticalSpec, others: &[f64]| {
+            let last = LastModel::train(&table, spec, (train, &others[..LABELLED])).unwrap();
             let scores = last.score(&table, &spec.blocks[0].columns, (test, &others[LABELLED..]));
             average_precision(&scores.unwrap(), &truth[LABELLED..])
-        });
+        };
+        let (mut others, zeros) = (opened_scores(&world), vec![0.0; rows.len()]);
+        let (own, joint) = (measure(&spec, &zeros), measure(&spec, &others));
         assert!(joint >= own + least_gain, "average precision {joint}, alone {own}");
+        // The controls give useful scores to the wrong rows, or rely on useless scores without the own columns.
+        if weight > 0.0 {
+            others.rotate_left(1);
+        } else {
+            spec.blocks[0].columns.clear();
+        }
+        let control = measure(&spec, &others);
+        assert!(
+            control < own + least_gain,
+            "average precision {control} in the control, alone {own}"
+        );
     }
 }
 
@@ -330,23 +340,29 @@ fn credit_default_reaches_its_auc_at_epsilon_4() {
     let (labels, _) = targets(&table, &spec, &rows).unwrap();
     let Targets::Classes(classes) = &labels else { panic!("the target has classes") };
     let labelled = u32::try_from(train.len()).unwrap();
-    let mut world = TreeWorld::new(
-        6,
-        TreePlan {
-            columns,
-            classes: classes.clone(),
-            labelled,
-            ..TreePlan::generate(0, (0, 0), 0)
-        },
-    );
-    assert_eq!(world.run(), Outcome::Done);
-    let others = opened_scores(&world);
-    let (seen, unseen) = others.split_at(train.len());
-    let last = LastModel::train(&table, &spec, (&train, seen)).unwrap();
-    let scores = last.score(&table, &spec.blocks[0].columns, (&test, unseen)).unwrap();
-    let area =
-        auc(&scores, &classes[train.len()..].iter().map(|class| *class == 1).collect::<Vec<_>>());
+    let mut plan = TreePlan {
+        columns,
+        classes: classes.clone(),
+        labelled,
+        ..TreePlan::generate(0, (0, 0), 0)
+    };
+    let truth: Vec<bool> = classes[train.len()..].iter().map(|class| *class == 1).collect();
+    let measure = |plan: TreePlan| {
+        let mut world = TreeWorld::new(6, plan);
+        assert_eq!(world.run(), Outcome::Done);
+        let others = opened_scores(&world);
+        let (seen, unseen) = others.split_at(train.len());
+        let last = LastModel::train(&table, &spec, (&train, seen)).unwrap();
+        let scores = last.score(&table, &spec.blocks[0].columns, (&test, unseen)).unwrap();
+        (auc(&scores, &truth), last.gain.unwrap())
+    };
+    let (area, gain) = measure(plan.clone());
     assert!(area >= 0.77, "AUC {area}");
-    let gain = last.gain.unwrap();
     assert!(gain.joint > gain.own + 0.1, "{gain:?}");
+    // In the control, the rows of one party are misaligned.
+    for (_, values) in &mut plan.columns[1] {
+        values.rotate_left(rows.len() / 2);
+    }
+    let (area, _) = measure(plan);
+    assert!(area < 0.77, "AUC {area} in the control");
 }

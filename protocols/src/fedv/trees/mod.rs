@@ -118,7 +118,8 @@ pub fn leaf_sigma(spec: &VerticalSpec) -> f64 {
 pub fn residual_bits(spec: &VerticalSpec, rows: u32) -> Result<u32, Rejection> {
     let per_row = spec.blocks.len() as f64 * (1.0 + DITHER_BOUND) + 1.0;
     let reach = f64::from(rows) * per_row + 16.0 * leaf_sigma(spec);
-    (6..=12u32).rev().find(|bits| reach < f64::from(1u32 << (31 - *bits))).ok_or_else(|| {
+    let fits = |bits: &u32| holds(Check::Bound, reach < f64::from(1u32 << (31 - *bits)));
+    (6..=12u32).rev().find(fits).ok_or_else(|| {
         let why = format!("the sum of {rows} rows and its noise does not fit 32 bits; lower subsample or trees, or raise epsilon");
         Rejection::new(Code::BadManifest, why)
     })

@@ -9,6 +9,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 use zeroize::Zeroizing;
 
 use super::grow::shuffle;
+use crate::checks::{Check, holds};
 use crate::rejection::{Code, Rejection};
 
 /// Bytes of a word.
@@ -66,6 +67,9 @@ pub(crate) fn apply(
     (key, nonce): (&SharedKey, Nonce),
     bytes: &mut [u8],
 ) -> Result<(), Rejection> {
+    if holds(Check::FreshMasks, false) {
+        return Ok(());
+    }
     // One pad over zeros is the keystream itself, whatever the size of a word.
     let mut stream = Zeroizing::new(vec![0; bytes.len().next_multiple_of(8)]);
     let keyed = KeyedNonce { key, nonce };

@@ -7,6 +7,9 @@ use quorate_protocols::checks::Check;
 use quorate_protocols::fedv::authority::VerticalAuthorityJob;
 use quorate_protocols::fedv::messages::{LeafRequest, ProductAsk, VerticalMessage};
 use quorate_protocols::fedv::party::trees::{TreePartyEvent, TreePartyWork};
+use quorate_protocols::fedv::trees::OPENED_BITS;
+use quorate_protocols::fedv::trees::grow::{DrawnNode, DrawnTree, LEAF_BITS};
+use quorate_protocols::fedv::trees::worker::round_to;
 use quorate_protocols::fedv::work::Participant;
 use quorate_protocols::job::{AcceptanceMinimums, Manifest, Outcome};
 use quorate_protocols::machine::{Context, Output, Peer};
@@ -14,14 +17,14 @@ use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::role::Role as _;
 use quorate_protocols::wire::Signed;
 use quorate_protocols::wire::message::Message;
-use quorate_protocols::workload::{VerticalSpec, VerticalTrees, Workload};
+use quorate_protocols::workload::{LabelPrivacy, VerticalSpec, VerticalTrees, Workload};
 
 use super::{TreeParty, TreePlan, TreeWorld, leaks};
 
 /// An attack, which the check beside it stops.
 pub type TreeAttack = (Check, fn() -> Result<(), String>);
 
-pub const ATTACKS: [TreeAttack; 13] = [
+pub const ATTACKS: [TreeAttack; 15] = [
     (Check::OneShare, ask_twice),
     (Check::OneOpening, ask_for_an_earlier_tree),
     (Check::SameValues, average_the_noise),
@@ -33,10 +36,14 @@ pub const ATTACKS: [TreeAttack; 13] = [
     (Check::Floor, score_later_without_a_tree),
     (Check::OneSet, subtract_scoring_jobs),
     (Check::Minima, weaken_the_terms),
+    (Check::Bound, fill_one_leaf),
+    (Check::FreshMasks, search_the_stores),
     (Check::Budget, leaks::solve_for_labels),
     (Check::FreshMasks, leaks::read_rows_with_an_authority),
 ];
 
+/// Nearly the most rows whose residuals get 11 fractional bits, with three parties and without noise.
+pub const FULL_LEAF_ROWS: u32 = 207_600;
 const ROWS: u32 = 400;
 /// The last authority, and the owner of the trees 1 and 4.
 const LAST: usize = 1;
@@ -73,6 +80,13 @@ fn info(world: &TreeWorld, ask: &ProductAsk) -> Hash {
     let parts: [&[u8]; 4] =
         [b"leaf-ask", &ask.label.0, from.as_str().as_bytes(), ask.authority.as_str().as_bytes()];
     hash_parts("quorate/vertical-seal/1", &parts)
+}
+
+/// Runs as [`run_to_request`] does, and returns the leaves that the last authority reads in the request.
+fn run_to_leaves(world: &mut TreeWorld, number: u64) -> Vec<u8> {
+    let ask = run_to_request(world, number).ask.peek().unwrap();
+    let plain = world.authorities[LAST].0.open_sealed(&info(world, &ask).0, &ask.sealed).unwrap();
+    plain.expose().clone()
 }
 
 /// Returns the request with other leaves, signed by the owner.
@@ -144,15 +158,7 @@ fn isolate_a_row() -> Result<(), String> {
 /// Two trees on one number have at most 15 pairs of leaves in common, if their rows are in the same order.
 fn join_two_trees() -> Result<(), String> {
     let mut world = small_world();
-    let [first, second] = [1, 4].map(|number| {
-        let ask = run_to_request(&mut world, number).ask.peek().unwrap();
-        world.authorities[LAST]
-            .0
-            .open_sealed(&info(&world, &ask).0, &ask.sealed)
-            .unwrap()
-            .expose()
-            .clone()
-    });
+    let [first, second] = [1, 4].map(|number| run_to_leaves(&mut world, number));
     let count = |leaves: &[u8]| leaves.iter().collect::<BTreeSet<_>>().len();
     let pairs = first.iter().zip(&second).collect::<BTreeSet<_>>().len();
     if pairs >= count(&first) + count(&second) {
@@ -292,6 +298,50 @@ fn weaken_the_terms() -> Result<(), String> {
             Code::BadManifest,
             "scores under terms that a party never accepted",
         )?;
+    }
+    Ok(())
+}
+
+/// Every label is 1 and every score is clipped to -1, so the only leaf of tree 0 has the largest possible sum.
+fn fill_one_leaf() -> Result<(), String> {
+    let trees = VerticalTrees { trees: 4, depth: 1, ..VerticalTrees::default() };
+    let labels = LabelPrivacy::Visible;
+    let mut plan = TreePlan { trees, labels, ..TreePlan::generate(1, (3, 1), FULL_LEAF_ROWS) };
+    plan.classes.fill(1);
+    let mut world = TreeWorld::new(1, plan);
+    let low = DrawnNode { value: -(2 << LEAF_BITS), ..DrawnNode::default() };
+    for (index, party) in world.parties.iter_mut().enumerate() {
+        party.worker = world.plan.worker(index, vec![DrawnTree { nodes: vec![low] }]);
+    }
+    world.run_until(|job| job.status().opened == 1);
+    // The mean residual is 4, which the leaf clips to 1. With one more bit, or with unclipped scores, the sum is negative.
+    let value = world.trees(0)[0].nodes[0].value;
+    if value == 1 << LEAF_BITS {
+        Ok(())
+    } else {
+        Err(format!("a sum that wraps, and the leaf {value}"))
+    }
+}
+
+/// Searches the services' stores, during a tree and after the job, for a party's column, leaves and scores.
+fn search_the_stores() -> Result<(), String> {
+    const CANARY: f32 = 1234.567;
+    let mut plan = small_plan(3);
+    plan.columns[OWNER][0].1[..ROWS as usize / 2].fill(CANARY);
+    let mut world = TreeWorld::new(1, plan);
+    let leaves = run_to_leaves(&mut world, 1);
+    let mut stores = world.service_stores();
+    assert_eq!(world.run(), Outcome::Done);
+    stores.extend(world.service_stores());
+    let word = |score: &i64| i32::try_from(round_to(*score, OPENED_BITS)).unwrap().to_le_bytes();
+    let scores: Vec<u8> =
+        world.parties[OWNER].worker.grower().scores().iter().flat_map(word).collect();
+    let column = CANARY.to_le_bytes().to_vec();
+    for (what, secret) in [("column", column), ("leaves", leaves), ("scores", scores)] {
+        let mut windows = stores.iter().flat_map(|store| store.windows(secret.len()));
+        if windows.any(|bytes| bytes == secret.as_slice()) {
+            return Err(format!("a party's {what}, from a service's store"));
+        }
     }
     Ok(())
 }

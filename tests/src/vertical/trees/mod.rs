@@ -188,6 +188,8 @@ pub struct TreeWorld {
     pub absent: BTreeSet<usize>,
     /// The owners for whose trees the aggregator changes the check word of the sum.
     damaged: BTreeSet<usize>,
+    /// Whether the aggregator flips the lowest bit of one row's word in the sum of each tree, which no check detects.
+    pub flips_a_bit: bool,
     /// The reason why a party refused to upload. That party is absent from then on.
     refusal: Option<Rejection>,
     /// The scores that the label holder has opened.
@@ -251,6 +253,7 @@ impl TreeWorld {
             requests: BTreeMap::new(),
             absent: BTreeSet::new(),
             damaged: BTreeSet::new(),
+            flips_a_bit: false,
             refusal: None,
             opened: Vec::new(),
             charged: BTreeSet::new(),
@@ -483,6 +486,7 @@ impl TreeWorld {
                 }
                 if at.fields.purpose == BatchPurpose::Train {
                     *sum.last_mut().unwrap() ^= u8::from(self.damaged.contains(&index));
+                    sum[0] ^= u8::from(self.flips_a_bit);
                 }
                 match worker.open(&own, &at, (&freeze, &keys), sum).unwrap() {
                     OpenedStep::Tree(tree) => {
@@ -561,13 +565,13 @@ impl TreeWorld {
         &self.parties[party].trees
     }
 
-    /// Returns the stored states of the aggregator and the authorities.
-    #[must_use]
-    pub fn service_states(&self) -> Vec<Vec<u8>> {
+    /// Returns what the services store: the states of the aggregator and the authorities, and each party's last upload.
+    fn service_stores(&self) -> Vec<Vec<u8>> {
         self.authorities
             .iter()
             .map(|(_, job)| job.to_state())
             .chain([self.aggregator.1.to_state()])
+            .chain(self.uploads.values().map(|(_, bytes)| bytes.clone()))
             .collect()
     }
 
@@ -613,9 +617,16 @@ impl TreeWorld {
 
     /// Checks that every party's trees equal the plaintext reference, and that the opened scores are the sum of `scorers`.
     pub fn assert_exact(&self, scorers: &[usize]) {
+        assert_eq!(self.find_deviation(scorers), None);
+    }
+
+    /// Returns `"trees"` if a party's trees differ from the plaintext reference, or else `"scores"` if the opened scores are
+    /// not the sum of `scorers`.
+    #[must_use]
+    pub fn find_deviation(&self, scorers: &[usize]) -> Option<&'static str> {
         let growers = self.repeat_in_plaintext();
-        for (party, grower) in growers.iter().enumerate() {
-            assert!(grower.trees() == self.trees(party), "the trees of party {party} differ");
+        if growers.iter().enumerate().any(|(party, grower)| grower.trees() != self.trees(party)) {
+            return Some("trees");
         }
         let sum = |row: usize| -> i64 {
             scorers
@@ -623,13 +634,8 @@ impl TreeWorld {
                 .map(|party| round_score(growers[*party].scores()[row], OPENED_BITS))
                 .sum()
         };
-        assert!(
-            self.opened
-                .iter()
-                .map(|score| i64::from(*score))
-                .eq((0..self.plan.classes.len()).map(sum)),
-            "the scores differ"
-        );
+        let opened = self.opened.iter().map(|score| i64::from(*score));
+        opened.ne((0..self.plan.classes.len()).map(sum)).then_some("scores")
     }
 }
 
