@@ -131,7 +131,8 @@ pub const CARD: SecurityProperties = SecurityProperties {
         Guarantee {
             role: "leaf summer",
             learns: "with boosted trees, the last authority learns the sizes of unnamed leaves, over rows in an order \
-                     that it cannot link; the first of two authorities learns only sizes",
+                     that it cannot link; these sizes show how often the values of a party's discrete column occur; the \
+                     first of two authorities learns only sizes",
         },
     ],
     utility: "exact: training equals training on the joined rows in fixed point to the bit; one upload \
