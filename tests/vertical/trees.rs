@@ -277,8 +277,7 @@ fn the_last_model_gains_from_useful_partners_and_loses_little_to_useless_ones() 
     (plan.trees.trees, plan.labelled) = (30, u32::try_from(LABELLED).unwrap());
     let rows: Vec<usize> = (0..12_000).collect();
     let (train, test) = rows.split_at(LABELLED);
-    // On so few rows, the last model overrates scores that were fitted to them, and loses up to 0.03.
-    for (weight, least_gain) in [(1.0f32, 0.1), (0.0, -0.05)] {
+    for (weight, least_gain) in [(1.0f32, 0.1), (0.0, -0.01)] {
         let part = |party: usize, row: usize| {
             plan.columns[party][0].1[row] + plan.columns[party][1].1[row]
         };

@@ -1,6 +1,6 @@
 //! Boosted trees that one party trains on rows that it holds in full.
 
-use quorate_protocols::model::ModelState;
+use quorate_protocols::model::{ModelState, SCORE_BITS};
 use quorate_protocols::workload::{
     BoostSpec, Column, DEFAULT_CODE, MIN_TABLE_ROWS, RealTarget, Schema,
 };
@@ -10,9 +10,45 @@ use serde_json::Value;
 use super::LearnError;
 use super::boost::{BinnedRows, contributions, leanings, to_xgboost, trees, xgboost_names};
 use super::data::Dataset;
-use super::plaintext_reference::alone;
+use super::plaintext_reference::{alone, train_alone_until};
 
-/// A hundred cautious trees of four levels, for two classes or a number.
+/// Fewest columns of which a tree uses only a share.
+const SHARED_COLUMNS: usize = 5;
+
+/// The settings of [`LocalTrees`], with the meanings that they have in [`BoostSpec`].
+#[derive(Clone, Copy)]
+pub(crate) struct TreeShape {
+    pub(crate) trees: u32,
+    pub(crate) depth: u32,
+    pub(crate) learning_rate: f64,
+    pub(crate) l2: f64,
+    pub(crate) gamma: f64,
+    pub(crate) column_share: f64,
+}
+
+impl TreeShape {
+    /// A hundred cautious trees of four levels.
+    pub(crate) const CAUTIOUS: Self =
+        Self { trees: 100, depth: 4, learning_rate: 0.1, l2: 10.0, gamma: 1.0, column_share: 1.0 };
+
+    fn to_spec(self, schema: Schema, real: Option<RealTarget>, data: &Dataset) -> BoostSpec {
+        let is_narrow = schema.columns.len() < SHARED_COLUMNS;
+        BoostSpec {
+            real,
+            trees: self.trees,
+            depth: self.depth,
+            learning_rate: self.learning_rate,
+            l2: self.l2,
+            // The gains of a number depend on its range, so no minimum suits all of them.
+            gamma: if real.is_some() { 0.0 } else { self.gamma },
+            column_share: if is_narrow { 1.0 } else { self.column_share },
+            max_rows: (data.rows as u64).max(MIN_TABLE_ROWS),
+            ..BoostSpec::default_for(schema)
+        }
+    }
+}
+
+/// Boosted trees for two classes or a number.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct LocalTrees {
     spec: BoostSpec,
@@ -27,7 +63,7 @@ pub fn xgboost_features(columns: &[Column]) -> Vec<String> {
 }
 
 impl LocalTrees {
-    /// Trains on `data`. `real` is the range of a target that is a number.
+    /// Trains a hundred cautious trees of four levels on `data`. `real` is the range of a target that is a number.
     ///
     /// # Errors
     /// [`LearnError::State`] if the rows are of another schema.
@@ -36,19 +72,56 @@ impl LocalTrees {
         real: Option<RealTarget>,
         data: &Dataset,
     ) -> Result<Self, LearnError> {
-        // The gains of a number depend on its range, so no minimum suits all of them.
-        let gamma = if real.is_some() { 0.0 } else { 1.0 };
-        let max_rows = (data.rows as u64).max(MIN_TABLE_ROWS);
-        let spec = BoostSpec {
-            real,
-            depth: 4,
-            l2: 10.0,
-            gamma,
-            max_rows,
-            ..BoostSpec::default_for(schema)
-        };
+        Self::train_shape(schema, real, TreeShape::CAUTIOUS, data)
+    }
+
+    pub(crate) fn train_shape(
+        schema: Schema,
+        real: Option<RealTarget>,
+        shape: TreeShape,
+        data: &Dataset,
+    ) -> Result<Self, LearnError> {
+        let spec = shape.to_spec(schema, real, data);
         let state = alone(&spec.clone().into(), &DEFAULT_CODE, data)?;
         Ok(Self { spec, state })
+    }
+
+    /// Trains `first` trees, and doubles their number for as long as `loss` falls and `shape` allows.
+    ///
+    /// Returns the best trees, their shape and their loss.
+    pub(crate) fn train_while_better(
+        schema: Schema,
+        real: Option<RealTarget>,
+        (shape, first): (TreeShape, u32),
+        data: &Dataset,
+        loss: impl Fn(&Self) -> Result<f64, LearnError>,
+    ) -> Result<(Self, TreeShape, f64), LearnError> {
+        let spec = shape.to_spec(schema, real, data);
+        let (mut best, mut wanted) = (None::<(Self, TreeShape, f64)>, first.min(shape.trees));
+        train_alone_until(&spec.clone().into(), &DEFAULT_CODE, data, |state| {
+            if trees(state)?.chosen(&spec).len() < wanted as usize {
+                return Ok(false);
+            }
+            let model = Self { spec: spec.clone(), state: state.clone() };
+            let found = loss(&model)?;
+            if best.as_ref().is_some_and(|(.., least)| found >= *least) {
+                return Ok(true);
+            }
+            best = Some((model, TreeShape { trees: wanted, ..shape }, found));
+            let is_complete = wanted == shape.trees;
+            wanted = (2 * wanted).min(shape.trees);
+            Ok(is_complete)
+        })?;
+        best.ok_or(LearnError::State)
+    }
+
+    /// Returns each row's log-odds of the second class, or its number.
+    pub(crate) fn margins(&self, data: &Dataset) -> Result<Vec<f64>, LearnError> {
+        let boost = trees(&self.state)?;
+        let scores = BinnedRows::new(&self.spec, boost, data)?.scores(&self.spec, boost);
+        let start = self.spec.real.map_or(0.0, |target| target.offset);
+        let unit = self.spec.score_unit() / (1u64 << SCORE_BITS) as f64;
+        Ok(scores.into_iter().flatten().map(|score| start + unit * score as f64).collect())
     }
 
     /// Returns each row's probability of the second class, or its number.

@@ -58,6 +58,16 @@ pub fn alone(
     code: &FixedPoint,
     data: &Dataset,
 ) -> Result<ModelState, LearnError> {
+    train_alone_until(workload, code, data, |_| Ok(false))
+}
+
+/// Trains like [`alone`], but ends after the first round whose state `is_done` accepts.
+pub(super) fn train_alone_until(
+    workload: &Workload,
+    code: &FixedPoint,
+    data: &Dataset,
+    mut is_done: impl FnMut(&ModelState) -> Result<bool, LearnError>,
+) -> Result<ModelState, LearnError> {
     let mut state = ModelState::initial(workload, code, &Hash([0; 32]));
     let mut learner = None;
     for round in 0..workload.rounds() {
@@ -72,6 +82,9 @@ pub fn alone(
             break;
         }
         state = next;
+        if is_done(&state)? {
+            break;
+        }
     }
     Ok(state)
 }

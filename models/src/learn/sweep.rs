@@ -275,7 +275,7 @@ pub fn by_epsilon(
 }
 
 /// The results of `work` on each of `items`, in their order, computed on all cores.
-fn on_all_cores<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
+pub(crate) fn on_all_cores<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
     let next = AtomicUsize::new(0);
     let run = || {
         let mut own = Vec::new();

@@ -1,5 +1,6 @@
 //! A party's part of boosted trees over the columns of several parties: see `docs/vertical-trees.md`.
 
+mod blend;
 mod last;
 mod shapley;
 mod xgboost;
