@@ -27,6 +27,7 @@ mod services;
 mod stores;
 mod tables;
 mod traces;
+mod two_party_trees;
 mod unlearning;
 mod verify;
 mod vertical;

@@ -52,8 +52,14 @@ pub(super) struct CreateArgs {
     #[arg(long, value_name = "MODEL.json", conflicts_with_all = ["train", "vertical", "stats"])]
     from: Option<PathBuf>,
     /// Schema files for a training over columns that different parties hold. Name each file after its party.
-    #[arg(long, value_name = "PARTY.toml", num_args = 3..)]
+    ///
+    /// A job needs at least three parties, or two with --model boost and --lone-scores.
+    #[arg(long, value_name = "PARTY.toml", num_args = 2..)]
     vertical: Vec<PathBuf>,
+    /// Permission for the label holder to see the only other party's score of each row (with --vertical and two parties). That
+    /// party must also agree with --seen-alone.
+    #[arg(long)]
+    lone_scores: bool,
     /// Party that holds the labels (with --vertical). The default is the only party whose schema file has a target.
     #[arg(long, value_name = "PARTY", requires = "vertical", conflicts_with = "file", value_parser = parse_name)]
     label_holder: Option<Name>,
@@ -176,6 +182,11 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
         args.by.is_empty() || args.stats.is_some() || !args.evaluate.is_empty(),
         "--by requires --stats or --evaluate"
     );
+    ensure!(
+        !args.lone_scores || args.vertical.len() == 2,
+        "--lone-scores requires --vertical with exactly two schema files; remove the flag, or in a job file set \
+         model.boost.lone_scores"
+    );
     let earlier = args.from.as_deref().map(ModelFile::read).transpose()?;
     let spec = match (&args.file, &args.train, &earlier) {
         (Some(file), ..) => {
@@ -230,9 +241,12 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
             (None, []) if !args.audit.is_empty() => {
                 from_schema::audit(&args.audit, args.member.as_deref(), &args.settings)?
             }
-            (None, []) => {
-                from_schema::vertical(&args.vertical, args.label_holder.as_ref(), &args.settings)?
-            }
+            (None, []) => from_schema::vertical(
+                &args.vertical,
+                args.label_holder.as_ref(),
+                args.lone_scores,
+                &args.settings,
+            )?,
         },
     };
     submit(client, json, args.keys.apply(spec)?, earlier.as_ref()).await.map(drop)

@@ -300,10 +300,11 @@ pub(super) fn audit(
 /// A vertical job of the parties that the files are named after.
 ///
 /// # Errors
-/// When not exactly one file has a target, or a name is none.
+/// When not exactly one file has a target, a name is none, or two parties lack trees or `allows_lone_scores`.
 pub(super) fn vertical(
     files: &[PathBuf],
     label_holder: Option<&Name>,
+    allows_lone_scores: bool,
     settings: &JobFlags,
 ) -> anyhow::Result<JobSpec> {
     let (mut blocks, mut identifiers) = (Vec::new(), Vec::new());
@@ -360,6 +361,22 @@ pub(super) fn vertical(
         }
         _ => bail!("a vertical job supports only --model logistic, svm or boost"),
     };
+    if let [first, second] = blocks.as_slice() {
+        let other = if first.party == holder { &second.party } else { &first.party };
+        ensure!(
+            matches!(model, VerticalModel::Boost(_)),
+            "two parties can train only boosted trees; add --model boost and --lone-scores, or a third party's schema file"
+        );
+        ensure!(
+            allows_lone_scores,
+            "with two parties, {holder} sees the score that {other} gives to each row, and may infer columns from it; allow \
+             this with --lone-scores, or add a third party's schema file"
+        );
+        eprintln!(
+            "note: {holder} will see the score that {other} gives to each row, so {other} must agree with `quorate party \
+             --seen-alone`"
+        );
+    }
     let title = settings.title(&target);
     let parties = u32::try_from(blocks.len())?;
     let spec = VerticalSpec {
