@@ -1,9 +1,12 @@
 """Boosted trees over the columns of several parties through real services, beside XGBoost in one place.
 
 `quality` compares the joint model at epsilon 4 with XGBoost on the label holder's columns and on all columns. `speed`
-times 100 trees on 284,807 rows and 30 columns. With `--slow`, all links to and from the aggregator share one line.
+times 100 trees on 284,807 rows and 30 columns, with two and three parties and with one and two authorities.
 
-    vertical_trees.py target/release/quorate quality|speed [--slow] [--rows 284807] [--json]
+With `--slow`, all links to and from a job's aggregator share one line. The four jobs then run at the same time, each on
+its own line. They share the processor, so their times are upper bounds.
+
+    vertical_trees.py target/release/quorate quality|speed [--slow] [--rows N] [--json]
 """
 
 from __future__ import annotations
@@ -15,9 +18,10 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
-from contextlib import ExitStack
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import numpy as np
@@ -31,6 +35,10 @@ from tables import DATA, drawn, shifted
 RATE, DELAY = 10e6 / 8, 0.05
 #: Average precision by which the joint model may be below the label holder's own.
 TOLERANCE = 0.01
+#: Labelled rows of `speed`, and trees of every job.
+ROWS, TREES = 284_807, 100
+#: Held until a job has aligned its rows, which keeps the processor busy.
+ALIGNING = threading.Lock()
 
 Figures = dict[str, str | int | float | bool]
 
@@ -60,9 +68,10 @@ class Line:
         async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             try:
                 back, forth = await asyncio.open_connection("127.0.0.1", int(url.rsplit(":")[-1]))
-                await asyncio.gather(self.carry(reader, forth), self.carry(back, writer))
             except OSError:
                 writer.close()
+                return
+            await asyncio.gather(self.carry(reader, forth), self.carry(back, writer))
 
         port = free_port()
         started = asyncio.start_server(serve, "127.0.0.1", port)
@@ -71,20 +80,27 @@ class Line:
 
     async def carry(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """Passes on one direction of a connection."""
-        due = 0.0
-        while data := await reader.read(1 << 16):
-            self.bytes += len(data)
-            if self.is_slow:
-                self.free_at = max(self.free_at, self.loop.time()) + len(data) / RATE
-                due = self.free_at + DELAY
-                self.loop.call_at(due, writer.write, data)
-            else:
+
+        def deliver(data: bytes) -> None:
+            if not writer.is_closing():
                 writer.write(data)
+
+        due = 0.0
+        with suppress(OSError):
+            while data := await reader.read(1 << 16):
+                self.bytes += len(data)
+                if self.is_slow:
+                    self.free_at = max(self.free_at, self.loop.time()) + len(data) / RATE
+                    due = self.free_at + DELAY
+                    self.loop.call_at(due, deliver, data)
+                else:
+                    deliver(data)
         self.loop.call_at(due + 0.001, writer.close)
 
 
 def write_files(binary: Path, case: Case, folder: Path) -> list[Path]:
-    """Writes each party's table and infers its schema."""
+    """Writes each party's table into a new folder, and infers its schema."""
+    folder.mkdir()
     frame = case.frame.assign(id=[f"c{row}" for row in range(len(case.frame))])
     frame["y"] = frame.y.astype(str).where(np.arange(len(frame)) < case.labelled, "")
     files = []
@@ -99,54 +115,70 @@ def write_files(binary: Path, case: Case, folder: Path) -> list[Path]:
     return files
 
 
+def wait_until(is_done: Callable[[], bool], services: Services) -> None:
+    """Waits for a condition, and raises with the log of a process that fails before."""
+    deadline = time.monotonic() + PATIENCE
+    while True:
+        is_reached = is_done()
+        for name, process in services.running.items():
+            if process.poll():
+                raise RuntimeError(f"{name}: {(services.folder / f'{name}.log').read_text()}")
+        if is_reached:
+            return
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"the job has not continued within {PATIENCE} s")
+        time.sleep(0.05)
+
+
 def train(
-    binary: Path, case: Case, authorities: int, line: Line | None
+    binary: Path, files: list[Path], authorities: int, line: Line | None
 ) -> tuple[np.ndarray, Figures]:
     """Returns the scores of the rows without a label, and what the job took after the alignment of rows."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        files, services = write_files(binary, case, folder), Services(binary, folder)
+        services, scores = Services(binary, folder), folder / "scores.csv"
         stack.callback(services.__exit__)
         through = line.proxy if line else str
-        urls = [f"http://127.0.0.1:{free_port()}" for _ in range(authorities)]
-        services.urls["aggregator"] = f"http://127.0.0.1:{free_port()}"
-        for number, url in enumerate(urls):
-            name = f"authority-{number}"
-            start = [str(binary), "authority", "--name", name, "--store", str(folder / name)]
+
+        def start(role: str, name: str, arguments: list[str]) -> subprocess.Popen[bytes]:
+            command = [str(binary), role, "--name", name, "--store", str(folder / name), *arguments]
             log = stack.enter_context((folder / f"{name}.log").open("wb"))
-            start += ["--listen", url.removeprefix("http://")]
-            services.running[name] = subprocess.Popen(start, stdout=log, stderr=log)
-        services.start("aggregator", [f"--authority={through(url)}" for url in urls])
-        schemas = [str(file.with_suffix(".toml")) for file in files]
-        job = services.command(["job", "create", "--vertical", *schemas, "--model", "boost"])
-        begun, parties, address = time.monotonic(), [], through(services.urls["aggregator"])
-        for file in files:
-            start = [str(binary), "party", "--name", file.stem, "--store", str(folder / file.stem)]
-            start += ["--data", str(file), "--job", job, "--aggregator", address, "--seen-alone"]
-            start += [f"--authority={url}" for url in urls]
-            start += ["--scores", str(folder / f"{file.stem}-scores.csv")]
-            log = stack.enter_context(file.with_suffix(".log").open("wb"))
-            parties.append(subprocess.Popen(start, stdout=log, stderr=log))
-            services.running[file.stem] = parties[-1]
-        # The number of steps is known once the label holder has aligned its rows.
-        while services.read(f"/v1/jobs/{job}")["rounds"] == 0 and parties[0].poll() is None:
-            time.sleep(0.1)
-        aligned = time.monotonic()
-        if line:
-            line.bytes, line.is_slow = 0, True
-        for file, party in zip(files, parties, strict=True):
-            if party.wait(PATIENCE) != 0:
-                raise RuntimeError(file.with_suffix(".log").read_text())
+            services.running[name] = subprocess.Popen(command, stdout=log, stderr=log)
+            return services.running[name]
+
+        with ALIGNING:
+            urls = [f"http://127.0.0.1:{free_port()}" for _ in range(authorities)]
+            for number, url in enumerate(urls):
+                start("authority", f"authority-{number}", ["--listen", url.removeprefix("http://")])
+            services.urls["aggregator"] = f"http://127.0.0.1:{free_port()}"
+            services.start("aggregator", [f"--authority={through(url)}" for url in urls])
+            create = ["job", "create", "--model", "boost", "--rounds", str(TREES), "--vertical"]
+            create += [str(file.with_suffix(".toml")) for file in files]
+            is_pair = len(files) == 2
+            job = services.command([*create, *(["--lone-scores"] if is_pair else [])])
+            common = ["--job", job, "--aggregator", through(services.urls["aggregator"])]
+            common += [f"--authority={url}" for url in urls]
+            begun, parties = time.monotonic(), []
+            for file in files:
+                own = ["--seen-alone"] if is_pair else []
+                own = ["--scores", str(scores)] if file == files[0] else own
+                parties.append(start("party", file.stem, [*common, "--data", str(file), *own]))
+            # The number of steps is known once the label holder has aligned its rows.
+            wait_until(lambda: services.read(f"/v1/jobs/{job}")["rounds"] > 0, services)
+            aligned = time.monotonic()
+            if line:
+                line.bytes, line.is_slow = 0, True
+        wait_until(lambda: all(party.poll() is not None for party in parties), services)
         figures: Figures = {"align_s": aligned - begun, "train_s": time.monotonic() - aligned}
         if line:
             figures["megabytes"] = line.bytes / 1e6
-        return pd.read_csv(folder / "bank-0-scores.csv").sort_values("row")["1"].to_numpy(), figures
+        return pd.read_csv(scores).sort_values("row")["1"].to_numpy(), figures
 
 
 def in_one_place(case: Case, columns: list[str], depth: int) -> tuple[np.ndarray, float]:
     """Returns XGBoost's scores of the rows without a label, and the seconds of its training."""
     values = pd.get_dummies(case.frame[columns]).to_numpy(dtype=np.float32)
-    model = xgboost.XGBClassifier(n_estimators=100, max_depth=depth, learning_rate=0.1)
+    model = xgboost.XGBClassifier(n_estimators=TREES, max_depth=depth, learning_rate=0.1)
     begun = time.monotonic()
     model.fit(values[: case.labelled], case.frame.y[: case.labelled])
     seconds = time.monotonic() - begun
@@ -181,12 +213,18 @@ def quality_cases() -> Iterator[Case]:
     yield generate("141 columns", 50_000, (3, 47), 0.2, 1.0)
     yield generate("141 columns, 4 % positive", 50_000, (3, 47), 0.04, 1.0)
     yield generate("141 columns, useless partners", 50_000, (3, 47), 0.04, 0.0)
+    # Most of these rows have no label, so that the comparison is precise.
+    for name, weight in [("small", 1.0), ("small, useless partners", 0.0)]:
+        yield replace(generate(name, 25_000, (3, 20), 0.1, weight), labelled=5_000)
 
 
-def measure_quality(binary: Path) -> Iterator[Figures]:
-    """Yields the average precision of the three models for each table."""
-    for case in quality_cases():
-        truth, (scores, _) = case.frame.y[case.labelled :], train(binary, case, 2, None)
+def measure_quality(binary: Path, folder: Path, rows: int) -> Iterator[Figures]:
+    """Yields the average precision of the three models for each table. `rows` limits the rows with a label, and those without."""
+    for number, case in enumerate(quality_cases()):
+        labelled, unlabelled = case.frame[: case.labelled][:rows], case.frame[case.labelled :][:rows]
+        case.frame = pd.concat([labelled, unlabelled], ignore_index=True)
+        case.labelled, truth = len(labelled), unlabelled.y
+        scores, _ = train(binary, write_files(binary, case, folder / str(number)), 2, None)
         every = [column for block in case.blocks for column in block]
         own, pooled = (in_one_place(case, columns, 4)[0] for columns in (case.blocks[0], every))
         joint, alone, best = (
@@ -197,16 +235,27 @@ def measure_quality(binary: Path) -> Iterator[Figures]:
         yield figures | {"joint_ap": joint, "own_ap": alone, "pooled_ap": best, "holds": holds}
 
 
-def measure_speed(binary: Path, rows: int, is_slow: bool) -> Iterator[Figures]:
-    """Yields the times of three parties, with one and two authorities."""
-    parties = 3
-    case = generate("speed", rows + 1000, (parties, 30 // parties), 0.2, 1.0)
-    case.labelled = rows
-    seconds = in_one_place(case, [column for block in case.blocks for column in block], 6)[1]
-    for authorities in (1, 2):
-        taken = train(binary, case, authorities, Line() if is_slow else None)[1]
-        figures: Figures = {"parties": parties, "authorities": authorities}
-        yield figures | taken | {"xgboost_s": seconds}
+def measure_speed(binary: Path, folder: Path, rows: int, is_slow: bool) -> Iterator[Figures]:
+    """Yields the times of three and two parties, with two authorities and with one."""
+    jobs: list[tuple[list[Path], int, float]] = []
+    for parties in (3, 2):
+        case = generate("speed", rows + 1000, (parties, 30 // parties), 0.2, 1.0)
+        case.labelled = rows
+        seconds = in_one_place(case, [column for block in case.blocks for column in block], 6)[1]
+        files = write_files(binary, case, folder / str(parties))
+        jobs += [(files, authorities, seconds) for authorities in (2, 1)]
+
+    def run(job: tuple[list[Path], int, float]) -> Figures:
+        files, authorities, seconds = job
+        figures: Figures = {"parties": len(files), "authorities": authorities}
+        figures |= train(binary, files, authorities, Line() if is_slow else None)[1]
+        if is_slow:
+            row_bytes = 4 * len(files) + 2 + 8 * (authorities - 1)
+            figures["expected_megabytes"] = TREES * rows * row_bytes / 1e6
+        return figures | {"xgboost_s": seconds}
+
+    with ThreadPoolExecutor(len(jobs) if is_slow else 1) as pool:
+        yield from pool.map(run, jobs)
 
 
 def main() -> None:
@@ -215,17 +264,18 @@ def main() -> None:
     parser.add_argument("binary", type=Path)
     parser.add_argument("what", choices=["quality", "speed"])
     parser.add_argument("--slow", action="store_true", help="10 Mb/s, and 50 ms in each direction")
-    parser.add_argument("--rows", type=int, default=284_807)
+    parser.add_argument("--rows", type=int, default=ROWS, help="most labelled rows")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
-    if args.what == "quality":
-        results = measure_quality(args.binary)
-    else:
-        results = measure_speed(args.binary, args.rows, args.slow)
-    for figures in results:
-        shown = {k: round(v, 3) if isinstance(v, float) else v for k, v in figures.items()}
-        text = ", ".join(f"{key} {value}" for key, value in shown.items())
-        print(json.dumps(figures) if args.json else text, flush=True)
+    with tempfile.TemporaryDirectory() as folder:
+        if args.what == "quality":
+            results = measure_quality(args.binary, Path(folder), args.rows)
+        else:
+            results = measure_speed(args.binary, Path(folder), args.rows, args.slow)
+        for figures in results:
+            shown = {k: round(v, 3) if isinstance(v, float) else v for k, v in figures.items()}
+            text = ", ".join(f"{key} {value}" for key, value in shown.items())
+            print(json.dumps(figures) if args.json else text, flush=True)
 
 
 if __name__ == "__main__":
