@@ -292,8 +292,7 @@ impl Stored for AggregatorJob {
             }
             (StepKind::Result, _) => {
                 let result = self.results.iter().find(|result| result.round == step.round)?;
-                let (label, freeze) = (result.label, result.freeze);
-                Some(LoggedStep { label, freeze, value: result.hash(), ..step })
+                Some(LoggedStep::of_result(result, &result.hash()))
             }
             _ => None,
         }

@@ -16,7 +16,7 @@ use crate::tlog::policy::format_policy;
 use crate::tlog::tree::TreeNodes as _;
 use crate::tlog::verify::LogVerdict::{Contradiction, Incomplete, Proved};
 use crate::tlog::verify::{LogReport, LogVerdict, verify_logs};
-use crate::wire::Name;
+use crate::wire::{Name, Signed};
 
 const ALL: [u8; 4] = [10, 11, 12, 13];
 const VOTE_AND_RELEASE: [StepKind; 2] = [StepKind::Promise, StepKind::Release];
@@ -83,16 +83,27 @@ fn honest_logs_answer_the_four_questions() {
 }
 
 #[test]
+fn no_entry_shows_the_hash_that_hides_the_model_in_the_next_label() {
+    let mut world = LoggedWorld::new(10);
+    let hash = Signed::sign(world.run(0, &ALL), &keys(1)).hash();
+    let mut entries = world.logs.iter().flat_map(|log| &log.entries);
+    assert!(entries.all(|entry| entry.windows(32).all(|bytes| *bytes != hash.0)));
+}
+
+#[test]
 fn every_changed_byte_of_an_entry_is_found() {
     let world = honest();
-    let (exports, policy) = (world.export(), world.policy());
+    let (exports, mut policy) = (world.export(), world.policy());
+    // Without earlier checkpoints, audit events and jobs, only the root can show the change.
+    policy.seen.clear();
     for at in 0..world.logs[FIRST].entries[4].len() {
         let mut changed = world.logs[FIRST].clone();
         changed.entries[4][at] ^= 1;
         let mut files = exports[FIRST].clone();
         files.extend(changed.list_files());
-        let report = verify_logs(&[files], &policy, "", None);
-        assert_eq!((report.findings[0].check, report.verdict), (E2, Contradiction), "byte {at}");
+        files.remove("events");
+        let alone = [files];
+        assert_found(E2, Contradiction, || verify_logs(&alone, &policy, "no job", None));
     }
 }
 
@@ -263,7 +274,7 @@ fn a_bank_finds_a_broken_receipt_and_another_result() {
     });
     assert_lie(E9, Contradiction, |world| {
         let other = ResultRecord { previous: Hash([1; 32]), ..world.freeze(0, &ALL) };
-        let signed = crate::wire::Signed::sign(other, &keys(1)).signed().clone();
+        let signed = Signed::sign(other, &keys(1)).signed().clone();
         world.records.results.insert(world.manifest.hash(), vec![signed]);
     });
 }

@@ -262,7 +262,7 @@ impl LoggedWorld {
             StepKind::Promise => step.with_rho(self.noise().rho()),
             StepKind::Tombstone => bare.with_rho(self.noise().rho()),
             StepKind::Result => {
-                LoggedStep { value: Signed::sign(set.clone(), &keys(1)).hash(), ..step }
+                LoggedStep::of_result(set, &Signed::sign(set.clone(), &keys(1)).hash())
             }
             StepKind::Frozen | StepKind::Release => step,
         }

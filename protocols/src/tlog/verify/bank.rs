@@ -9,7 +9,7 @@ use super::report::{JobSummary, LogReport};
 use crate::policy::JobCharges;
 use crate::round::messages::ResultRecord;
 use crate::tlog::checks::LogCheck::{E9, E10};
-use crate::tlog::entry::StepKind;
+use crate::tlog::entry::{LoggedStep, StepKind};
 use crate::wire::{Name, Signed};
 
 /// What a bank stored about its jobs.
@@ -56,7 +56,8 @@ impl BankRecords {
             let Ok(result) = signed.peek() else { continue };
             let hash = logged.get(&result.round);
             missing += u32::from(hash.is_none());
-            let is_same = hash.is_none_or(|hash| *hash == signed.hash())
+            let is_same = hash
+                .is_none_or(|hash| *hash == LoggedStep::of_result(&result, &signed.hash()).value)
                 && members.get(&result.freeze).is_none_or(|members| **members == result.members);
             report.require(E9, is_same, || {
                 format!(
