@@ -1,18 +1,21 @@
 //! Reads what a party stored about the services' logs, for an auditor. The party may be running, and its store needs no key.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::RosterEntry;
+use quorate_protocols::round::party::PartyJob;
+use quorate_protocols::stored::Stored as _;
 use quorate_protocols::tlog::note::{LogCheckpoint, NoteKey};
-use quorate_protocols::tlog::policy::format_policy;
+use quorate_protocols::tlog::policy::{ConfirmedJob, format_policy};
 use quorate_protocols::tlog::verify::BankRecords;
 use quorate_protocols::wire::{Name, decode, decode_own};
 use serde::{Deserialize, Serialize};
 
 use super::PartyError;
-use super::run::RESULT;
+use super::run::{MACHINE, RESULT};
+use super::sums::SIGNED_MODEL;
 use crate::accountant::JOB_CHARGES;
 use crate::api::Hex32;
 use crate::store::{StoreError, folder};
@@ -58,13 +61,51 @@ async fn read_roster(dir: &Path, job: &str) -> Result<CosignerRoster, PartyError
     })
 }
 
+/// Returns the results that the party accepted in each job whose id begins with `job`.
+async fn read_confirmed(
+    dir: &Path,
+    job: &str,
+    wants_models: bool,
+) -> Result<Vec<ConfirmedJob>, PartyError> {
+    // The party may be running. The records are read after the machines, so that they cover the machines' results.
+    let states = folder::machine_states(dir, MACHINE).await?;
+    let results: BTreeMap<String, Vec<u8>> =
+        folder::records(dir, RESULT).await?.into_iter().collect();
+    let taken: BTreeSet<String> =
+        folder::records(dir, SIGNED_MODEL).await?.into_iter().map(|(id, _)| id).collect();
+    let mut jobs = Vec::new();
+    for machine in states.iter().filter_map(|state| PartyJob::from_state(state).ok()) {
+        let mut confirmed = ConfirmedJob::new(machine.manifest().hash(), machine.name().clone());
+        let id = confirmed.job.to_string();
+        if !id.starts_with(job) {
+            continue;
+        }
+        for round in 0..machine.next_round() {
+            let Some(record) = results.get(&format!("{id}/{round:010}")) else { break };
+            confirmed.push(&decode(record)?)?;
+        }
+        // The party cannot vouch for a model that it took from the aggregator.
+        let has_computed = confirmed.rounds == machine.next_round() && !taken.contains(&id);
+        confirmed.model = (wants_models && has_computed).then_some(machine.state());
+        if confirmed.rounds > 0 {
+            jobs.push(confirmed);
+        }
+    }
+    Ok(jobs)
+}
+
 /// Returns the policy file of the party whose store is in `dir`.
 ///
-/// The quorum is that of the newest job whose id begins with `job`, which may be empty.
+/// The policy confirms the results of the jobs whose ids begin with `job`, which may be empty. The quorum is that of the newest
+/// of these jobs. If `wants_models` is true, the policy also has the hash of each job's last model.
 ///
 /// # Errors
 /// [`PartyError::Config`] if the party cosigned nothing in such a job; failures of the store.
-pub async fn read_log_policy(dir: &Path, job: &str) -> Result<String, PartyError> {
+pub async fn read_log_policy(
+    dir: &Path,
+    job: &str,
+    wants_models: bool,
+) -> Result<String, PartyError> {
     let CosignerRoster { tenant, colluders, roster, .. } = read_roster(dir, job).await?;
     let (mut keys, mut seen) = (Vec::<NoteKey>::new(), Vec::new());
     for (key, _) in folder::records(dir, LOG_KEY).await? {
@@ -73,24 +114,22 @@ pub async fn read_log_policy(dir: &Path, job: &str) -> Result<String, PartyError
     for (_, note) in folder::records(dir, CHECKPOINT).await? {
         seen.push(LogCheckpoint::parse(&String::from_utf8_lossy(&note))?);
     }
-    Ok(format_policy((&keys, &seen), &tenant, (&roster, colluders)))
+    let mut policy = format_policy((&keys, &seen), &tenant, (&roster, colluders));
+    policy.extend(read_confirmed(dir, job, wants_models).await?.iter().map(ToString::to_string));
+    Ok(policy)
 }
 
 fn parse_job(id: Option<&str>) -> Result<Hash, StoreError> {
     id.and_then(|id| id.parse::<Hex32>().ok()).map(Hash::from).ok_or(StoreError::BadNumber)
 }
 
-/// Returns the receipts, results and charges of the party whose store is in `dir`.
+/// Returns the receipts and charges of the party whose store is in `dir`.
 ///
 /// # Errors
 /// [`PartyError::Config`] if the party never cosigned a log; failures of the store.
 pub async fn read_bank_records(dir: &Path) -> Result<BankRecords, PartyError> {
     let party = read_roster(dir, "").await?.party;
-    let (receipts, results, charges) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-    let mut bank = BankRecords { party, receipts, results, charges };
-    for (key, record) in folder::records(dir, RESULT).await? {
-        bank.results.entry(parse_job(key.split('/').next())?).or_default().push(decode(&record)?);
-    }
+    let mut bank = BankRecords { party, receipts: BTreeMap::new(), charges: BTreeMap::new() };
     for (key, record) in folder::records(dir, JOB_CHARGES).await? {
         bank.charges.insert(parse_job(key.rsplit('/').next())?, decode_own(&record)?);
     }

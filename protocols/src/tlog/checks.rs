@@ -21,7 +21,7 @@ pub enum LogCheck {
     E7,
     /// Each result belongs to one released set.
     E8,
-    /// The log agrees with a bank's own records.
+    /// The log and a model file agree with the banks' own records.
     E9,
     /// The logged charges agree with the manifest and the privacy accounts.
     E10,

@@ -1,24 +1,84 @@
 //! Implements C2SP's [`tlog-policy`](https://c2sp.org/tlog-policy): the keys of the logs, and the cosigners that a log needs.
 //!
-//! A line `#seen ORIGIN SIZE ROOT` holds a checkpoint that the policy's author cosigned. Other programs read it as a comment.
+//! Two kinds of lines are ours, and other programs read them as comments:
+//!
+//! - `#seen ORIGIN SIZE ROOT` holds a checkpoint that the policy's author cosigned.
+//! - `#job ID PARTY ROUNDS DIGEST`, optionally followed by the hash of a model, holds a [`ConfirmedJob`].
 
-use core::fmt::Write as _;
+use core::fmt::{self, Write as _};
 use core::str::FromStr;
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use quorate_crypto::merkle::{Hash, hash_parts};
 
 use super::cosigner::count_needed;
+use super::entry::LoggedStep;
 use super::note::{LogCheckpoint, NoteKey, malformed, parse_hash, parse_number};
 use crate::job::RosterEntry;
+use crate::json::Hex32;
 use crate::rejection::Rejection;
-use crate::wire::Name;
+use crate::round::messages::ResultRecord;
+use crate::wire::{Name, Signed, encode};
 
 /// The maximum size of a policy, in bytes.
 pub const MAX_POLICY_BYTES: usize = 4 << 20;
 /// The name of the quorum that needs no cosigner.
 const NONE: &str = "none";
+/// The digest of a job without results.
+pub(super) const NO_RESULTS: Hash = Hash([0; 32]);
+
+/// Returns the digest of a job's results after one more result.
+pub(super) fn link_result(digest: &Hash, step: &LoggedStep, members: &[Name]) -> Hash {
+    let result = encode(&(step.round, step.attempt, step.label, step.freeze, step.value, members));
+    hash_parts("quorate/confirmed-results/1", &[&digest.0, &result])
+}
+
+/// The results that a party accepted in one job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConfirmedJob {
+    pub job: Hash,
+    pub party: Name,
+    /// The number of results, from round 0 on.
+    pub rounds: u32,
+    /// The hash over the steps and the members of these results.
+    pub digest: Hash,
+    /// The hash of the model that the party computed from the results. A very small model can be guessed from it.
+    pub model: Option<Hash>,
+}
+
+impl ConfirmedJob {
+    /// Creates a confirmation of no result.
+    #[must_use]
+    pub const fn new(job: Hash, party: Name) -> Self {
+        Self { job, party, rounds: 0, digest: NO_RESULTS, model: None }
+    }
+
+    /// Confirms the next result.
+    ///
+    /// # Errors
+    /// A rejection if the record cannot be decoded.
+    pub fn push(&mut self, signed: &Signed<ResultRecord>) -> Result<(), Rejection> {
+        let record = signed.peek()?;
+        let step = LoggedStep::of_result(&record, &signed.hash());
+        self.digest = link_result(&self.digest, &step, &record.members);
+        self.rounds = self.rounds.saturating_add(1);
+        Ok(())
+    }
+}
+
+impl fmt::Display for ConfirmedJob {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { job, party, rounds, digest, model } = self;
+        let model = model.map(|hash| format!(" {hash}")).unwrap_or_default();
+        writeln!(f, "#job {job} {party} {rounds} {digest}{model}")
+    }
+}
+
+fn parse_hex(text: &str) -> Result<Hash, Rejection> {
+    text.parse::<Hex32>().map(Hash::from).map_err(|_| malformed("expected 64 hexadecimal digits"))
+}
 
 #[derive(Clone, Debug)]
 struct CosignerGroup {
@@ -35,12 +95,28 @@ pub struct LogPolicy {
     pub cosigners: BTreeMap<String, NoteKey>,
     /// The checkpoints that the policy's author cosigned last.
     pub seen: Vec<LogCheckpoint>,
+    pub jobs: Vec<ConfirmedJob>,
+    /// The cosigners of the policies that were [added](Self::add_evidence). They never count towards the quorum.
+    other_parties: Vec<NoteKey>,
     /// Each group names only cosigners and earlier groups.
     groups: Vec<CosignerGroup>,
     quorum: Option<String>,
 }
 
 impl LogPolicy {
+    /// Adds what the author of another policy saw. The keys of the logs and the quorum stay as they are.
+    pub fn add_evidence(&mut self, other: Self) {
+        self.seen.extend(other.seen);
+        self.jobs.extend(other.jobs);
+        self.other_parties.extend(other.cosigners.into_values());
+    }
+
+    /// Returns whether this policy or an added one lists a party with this key.
+    pub(super) fn lists_party(&self, tenant: &Name, entry: &RosterEntry) -> bool {
+        let key = NoteKey::of_party(tenant, &entry.party, entry.epoch, &entry.verify);
+        self.cosigners.values().chain(&self.other_parties).any(|known| *known == key)
+    }
+
     /// Returns whether these cosigners form a quorum.
     #[must_use]
     pub fn has_quorum<'a>(&'a self, mut present: BTreeSet<&'a str>) -> bool {
@@ -66,7 +142,16 @@ impl LogPolicy {
                 size: parse_number(size)?,
                 root: parse_hash(root)?,
             }),
-            [first, ..] if first.starts_with('#') && first != "#seen" => {}
+            ["#job", job, party, rounds, digest, ref model @ ..] if model.len() <= 1 => {
+                self.jobs.push(ConfirmedJob {
+                    job: parse_hex(job)?,
+                    party: Name::new(party)?,
+                    rounds: rounds.parse().map_err(|_| malformed("expected a number of rounds"))?,
+                    digest: parse_hex(digest)?,
+                    model: model.first().copied().map(parse_hex).transpose()?,
+                });
+            }
+            [first, ..] if first.starts_with('#') && !matches!(first, "#seen" | "#job") => {}
             ["witness" | "group", name, ..] if name == NONE || self.is_defined(name) => {
                 return Err(malformed(format!("the name {name:?} is already in use")));
             }

@@ -31,7 +31,7 @@ pub(super) enum LogCommand {
     Export(LogExportArgs),
     /// Print the proof that an audit event is in a service's log, or write it as a COSE receipt (RFC 9942).
     Receipt(LogReceiptArgs),
-    /// Print a party's policy for `quorate verify`: the keys that it trusts, and the checkpoints that it cosigned last.
+    /// Print a party's policy for `quorate verify`: the keys that it trusts, and the checkpoints and results that it saw.
     Policy(LogPolicyArgs),
 }
 
@@ -106,9 +106,14 @@ pub(super) struct LogPolicyArgs {
     /// Store folder of a party.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
-    /// Job whose parties form the quorum, by its id or the beginning of its id. The default is the party's newest job.
+    /// Only this job, by its id or the beginning of its id. By default, the policy confirms all jobs of the party, and the
+    /// parties of the newest job form the quorum.
     #[arg(long, value_parser = parse_job)]
     job: Option<String>,
+    /// The hash of each job's last model, for `quorate verify --model`. A very small model can be guessed from its hash, so give
+    /// such a policy only to readers who may know the results.
+    #[arg(long)]
+    with_models: bool,
     /// The policy as a JSON object with the key `policy`.
     #[arg(long)]
     json: bool,
@@ -288,8 +293,9 @@ pub(super) async fn run(command: LogCommand) -> anyhow::Result<()> {
     match command {
         LogCommand::Export(args) => export(args).await,
         LogCommand::Receipt(args) => receipt(args).await,
-        LogCommand::Policy(LogPolicyArgs { store, job, json }) => {
-            let policy = read_log_policy(&store, job.as_deref().unwrap_or_default()).await?;
+        LogCommand::Policy(LogPolicyArgs { store, job, with_models, json }) => {
+            let job = job.as_deref().unwrap_or_default();
+            let policy = read_log_policy(&store, job, with_models).await?;
             match json {
                 true => say!("{}", json!({ "policy": policy })),
                 false => say!("{}", policy.trim_end()),

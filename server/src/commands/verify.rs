@@ -5,9 +5,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
+use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::party::{read_bank_records, read_log_policy};
 use quorate_protocols::tlog::policy::LogPolicy;
-use quorate_protocols::tlog::verify::{ExportedFiles, LogVerdict, verify_logs};
+use quorate_protocols::tlog::verify::{
+    ClaimedModel, ExportedFiles, LogVerdict, verify_logs, verify_model,
+};
+use serde_json::Value;
 
 use super::dossier::{format_log_page, format_log_text};
 use super::log::parse_job;
@@ -30,7 +34,7 @@ pub(super) struct VerifyArgs {
     /// Policy file from `quorate log policy`. Take it from a bank, never from the operator of a service.
     #[arg(long, value_name = "FILE")]
     policy: PathBuf,
-    /// Policy file of another bank. The logs must also extend the checkpoints in it. Can be repeated.
+    /// Policy file of another bank. The logs must also agree with the checkpoints and results in it. Can be repeated.
     #[arg(long, value_name = "FILE")]
     seen: Vec<PathBuf>,
     /// Store folder of a bank. The logs must also agree with the bank's receipts, results and privacy accounts.
@@ -39,6 +43,9 @@ pub(super) struct VerifyArgs {
     /// Only this job, by its id or the beginning of its id.
     #[arg(long, value_parser = parse_job)]
     job: Option<String>,
+    /// Model file to check. It must hold the last model of its job, as a bank computed it. Only that job is verified.
+    #[arg(long, value_name = "FILE.json", conflicts_with = "job")]
+    model: Option<PathBuf>,
     /// Output file for the report: a self-contained, printable HTML page.
     #[arg(long, value_name = "FILE.html")]
     page: Option<PathBuf>,
@@ -50,6 +57,25 @@ pub(super) struct VerifyArgs {
 fn read_policy(path: &Path) -> anyhow::Result<LogPolicy> {
     let read = || anyhow::Ok(std::fs::read_to_string(path)?.parse::<LogPolicy>()?);
     read().with_context(|| format!("cannot read the policy {}", path.display()))
+}
+
+fn read_model(path: &Path) -> anyhow::Result<ClaimedModel> {
+    let model = ModelDocument::read(path)?;
+    let stored: Value = serde_json::from_slice(&std::fs::read(path)?)?;
+    // Other programs read copies of the parameters, such as the weights by column. A key is null if it needs the opened sum.
+    let mut derived = model.document(None)?;
+    derived.retain(|key, value| {
+        !value.is_null() && stored.get(key.as_str()).is_some_and(|own| *own != *value)
+    });
+    Ok(ClaimedModel {
+        job: model.job.into(),
+        state: model.hash(),
+        workload: model.workload.clone(),
+        code: model.code,
+        noise: model.noise.clone(),
+        history: model.history.iter().map(|round| round.members.clone()).collect(),
+        changed_keys: derived.keys().cloned().collect(),
+    })
 }
 
 /// Reads the files of one export. Links are not followed, because a stranger made the folder.
@@ -92,13 +118,15 @@ fn read_exports(dir: &Path) -> anyhow::Result<Vec<ExportedFiles>> {
 }
 
 pub(super) async fn run(args: VerifyArgs) -> anyhow::Result<()> {
-    let (mut policy, job) = (read_policy(&args.policy)?, args.job.as_deref().unwrap_or_default());
+    let mut policy = read_policy(&args.policy)?;
+    let model = args.model.as_deref().map(read_model).transpose()?;
+    let job = model.as_ref().map(|model| model.job.to_string()).or(args.job).unwrap_or_default();
     for other in &args.seen {
-        policy.seen.extend(read_policy(other)?.seen);
+        policy.add_evidence(read_policy(other)?);
     }
     let mut bank = None;
     if let Some(dir) = &args.store {
-        policy.seen.extend(read_log_policy(dir, "").await?.parse::<LogPolicy>()?.seen);
+        policy.add_evidence(read_log_policy(dir, "", true).await?.parse()?);
         bank = Some(read_bank_records(dir).await?);
     }
     let mut exports = Vec::new();
@@ -109,10 +137,13 @@ pub(super) async fn run(args: VerifyArgs) -> anyhow::Result<()> {
             exports.extend(read_exports(path).with_context(|| format!("cannot read {place}"))?);
         } else {
             ensure!(path.is_file() || place.contains("://"), "there is no folder {place}");
-            exports.push(DownloadedLog::fetch(&at(place)?, job, true).await?.files);
+            exports.push(DownloadedLog::fetch(&at(place)?, &job, true).await?.files);
         }
     }
-    let report = verify_logs(&exports, &policy, job, bank.as_ref());
+    let report = match &model {
+        Some(model) => verify_model(&exports, &policy, model, bank.as_ref()),
+        None => verify_logs(&exports, &policy, &job, bank.as_ref()),
+    };
     if let Some(page) = &args.page {
         let written = std::fs::write(page, format_log_page(&report));
         written.with_context(|| format!("cannot write {}", page.display()))?;

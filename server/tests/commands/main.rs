@@ -29,6 +29,7 @@ mod tables;
 mod traces;
 mod two_party_trees;
 mod unlearning;
+mod verified_models;
 mod verify;
 mod vertical;
 

@@ -3,20 +3,25 @@
 use std::collections::BTreeSet;
 
 use quorate_crypto::merkle::Hash;
+use quorate_crypto::sum::Label;
 
-use super::world::{AGGREGATOR, FIRST, LoggedWorld, SECOND, TestLog, bank, cosigner_key, keys};
+use super::world::{
+    AGGREGATOR, FIRST, LoggedWorld, MODEL, SECOND, TestLog, bank, cosigner_key, keys,
+};
+use crate::job::RosterEntry;
 use crate::round::messages::ResultRecord;
 use crate::tlog::checks::LogCheck::{E1, E2, E3, E4, E5, E6, E7, E8, E9, E10, E11, E14};
 use crate::tlog::checks::{DISABLED, LogCheck};
 use crate::tlog::cosigner::{AddCheckpoint, CosignError, KnownLog, cosign};
-use crate::tlog::entry::{EntryBody, LogStart, LoggedStep, StepKind};
+use crate::tlog::entry::{EntryBody, LogStart, StepKind};
 use crate::tlog::exchange::{LogUpdate, ProvedCosignature, ProvedRelease, ReleaseCheck};
 use crate::tlog::note::{CheckpointNote, GAP_SUFFIX};
-use crate::tlog::policy::format_policy;
+use crate::tlog::policy::{LogPolicy, format_policy};
 use crate::tlog::tree::TreeNodes as _;
 use crate::tlog::verify::LogVerdict::{Contradiction, Incomplete, Proved};
-use crate::tlog::verify::{LogReport, LogVerdict, verify_logs};
+use crate::tlog::verify::{ClaimedModel, LogReport, LogVerdict, verify_logs, verify_model};
 use crate::wire::{Name, Signed};
+use crate::workload::Workload;
 
 const ALL: [u8; 4] = [10, 11, 12, 13];
 const VOTE_AND_RELEASE: [StepKind; 2] = [StepKind::Promise, StepKind::Release];
@@ -258,6 +263,18 @@ fn false_manifests_sets_results_and_events_are_found() {
     assert_lie(E8, Incomplete, |world| {
         let set = world.freeze(1, &ALL);
         world.log(AGGREGATOR, &[StepKind::Result], &set);
+        world.results.push(set);
+    });
+    // The bank accepts a result under one label, but the keys were released under another one.
+    assert_lie(E8, Contradiction, |world| {
+        let set = world.freeze(1, &ALL);
+        world.log(FIRST, &VOTE_AND_RELEASE, &set);
+        world.log(SECOND, &VOTE_AND_RELEASE, &set);
+        let shown = ResultRecord { label: Label([1; 32]), ..set };
+        world.log(AGGREGATOR, &[StepKind::Result], &shown);
+        world.results.push(shown);
+        world.booked += 1;
+        world.records.party = bank(99).party;
     });
     assert_lie(E11, Contradiction, |world| {
         let event = &mut world.logs[FIRST].events[1];
@@ -272,11 +289,93 @@ fn a_bank_finds_a_broken_receipt_and_another_result() {
         let job = world.run(1, &ALL[1..]).manifest;
         world.records.receipts.insert(job, BTreeSet::from([(1, 0)]));
     });
+    assert_lie(E9, Contradiction, |world| world.results[0].previous = Hash([1; 32]));
+    // The record that the bank accepted is logged, but it omits a member of its set.
     assert_lie(E9, Contradiction, |world| {
-        let other = ResultRecord { previous: Hash([1; 32]), ..world.freeze(0, &ALL) };
-        let signed = Signed::sign(other, &keys(1)).signed().clone();
-        world.records.results.insert(world.manifest.hash(), vec![signed]);
+        let mut set = world.freeze(1, &ALL);
+        set.members.pop();
+        world.log(FIRST, &VOTE_AND_RELEASE, &set);
+        world.log(SECOND, &VOTE_AND_RELEASE, &set);
+        world.log(AGGREGATOR, &[StepKind::Result], &set);
+        world.results.push(set);
+        world.booked += 1;
+        world.records.party = bank(99).party;
     });
+}
+
+#[test]
+fn results_that_no_bank_confirms_are_not_proved() {
+    // The banks cosign a job, or a further round, that they never saw.
+    assert_lie(E9, Incomplete, |world| world.results.clear());
+    assert_lie(E9, Incomplete, |world| {
+        world.run(1, &ALL);
+        world.results.pop();
+    });
+    // The services log no step of a round that the bank saw.
+    assert_lie(E9, Incomplete, |world| {
+        let set = world.freeze(1, &ALL);
+        world.results.push(set);
+    });
+    let world = honest();
+    let mut policy = world.policy();
+    policy.jobs.clear();
+    assert_found(E9, Incomplete, || verify_logs(&world.export(), &policy, "", None));
+    policy.add_evidence(world.policy());
+    let report = verify_logs(&world.export(), &policy, "", None);
+    assert_eq!(report.findings, []);
+    assert_eq!(report.jobs[0].confirmed_by, BTreeSet::from([bank(10).party]));
+}
+
+#[test]
+fn a_member_whose_key_no_policy_lists_is_marked() {
+    let world = honest();
+    let (usual, mut roster) = (world.policy(), world.roster());
+    // The real owner of the last name has another key than the one that signed in the set.
+    roster[3] = RosterEntry::of(&bank(13).party, 0, &keys(99));
+    let text = format_policy((&usual.logs, &usual.seen), &world.manifest.tenant, (&roster, 0));
+    let mut policy: LogPolicy = text.parse().unwrap();
+    let list_unlisted = |policy: &LogPolicy| {
+        verify_logs(&world.export(), policy, "", None).jobs[0].sets[0].unlisted.clone()
+    };
+    assert_eq!(list_unlisted(&policy), [bank(13).party]);
+    policy.add_evidence(usual);
+    assert!(list_unlisted(&policy).is_empty());
+}
+
+#[test]
+fn a_model_file_must_hold_the_model_that_a_bank_computed() {
+    let world = honest();
+    let (exports, mut policy) = (world.export(), world.policy());
+    let model = ClaimedModel {
+        job: world.manifest.hash(),
+        state: MODEL,
+        workload: world.manifest.workload.clone(),
+        code: world.manifest.code,
+        noise: Some(world.noise().clone()),
+        history: vec![world.results[0].members.clone()],
+        changed_keys: Vec::new(),
+    };
+    let report = verify_model(&exports, &policy, &model, None);
+    assert_eq!((report.verdict, report.jobs[0].has_model), (Proved, Some(true)));
+
+    let workload = Workload::Sum { dim: 2, rounds: 3, max_abs: 9 };
+    let mut code = model.code;
+    code.frac_bits ^= 1;
+    for (verdict, changed) in [
+        (Contradiction, ClaimedModel { state: Hash([6; 32]), ..model.clone() }),
+        (Contradiction, ClaimedModel { workload, ..model.clone() }),
+        (Contradiction, ClaimedModel { code, ..model.clone() }),
+        (Contradiction, ClaimedModel { noise: None, ..model.clone() }),
+        (Contradiction, ClaimedModel { history: vec![vec![bank(10).party]], ..model.clone() }),
+        (Incomplete, ClaimedModel { history: Vec::new(), ..model.clone() }),
+        (Incomplete, ClaimedModel { changed_keys: vec!["params".to_owned()], ..model.clone() }),
+    ] {
+        let verify = || verify_model(&exports, &policy, &changed, None);
+        assert_eq!(verify().jobs[0].has_model, Some(false));
+        assert_found(E9, verdict, verify);
+    }
+    policy.jobs[0].model = None;
+    assert_found(E9, Incomplete, || verify_model(&exports, &policy, &model, None));
 }
 
 #[test]
@@ -429,20 +528,23 @@ fn a_release_without_a_set_and_a_policy_of_one_bank_prove_nothing() {
     });
     let world = honest();
     let (usual, tenant) = (world.policy(), Name::new("t").unwrap());
-    let alone =
+    let mut alone: LogPolicy =
         format_policy((&usual.logs, &usual.seen), &tenant, (&[bank(10)], 0)).parse().unwrap();
+    alone.jobs = usual.jobs;
     assert_found(E1, Incomplete, || verify_logs(&world.export(), &alone, "", None));
 }
 
 #[test]
-fn the_members_of_a_reused_sum_are_contributors() {
+fn the_members_of_a_reused_sum_are_listed_apart() {
     let mut world = honest();
     let set = world.freeze(1, &ALL[..3]);
     let release = EntryBody::Step(world.describe(StepKind::Release, &set));
     world.logs[FIRST].add(Some(Hash([7; 32])), "key.released", release);
-    world.log_step(AGGREGATOR, LoggedStep { round: 2, ..world.describe(StepKind::Result, &set) });
+    world.log(AGGREGATOR, &[StepKind::Result], &set);
+    world.results.push(set.clone());
     world.cosign(3);
     let report = verify_logs(&world.export(), &world.policy(), &set.manifest.to_string(), None);
-    assert_eq!((&report.findings, &report.jobs[0].reused_rounds), (&Vec::new(), &vec![2]));
-    assert_eq!(report.jobs[0].parties.values().collect::<Vec<_>>(), [&2, &2, &2, &1]);
+    assert_eq!((&report.findings, &report.jobs[0].reused_rounds), (&Vec::new(), &vec![1]));
+    assert_eq!(report.jobs[0].parties.values().collect::<Vec<_>>(), [&1; 4]);
+    assert_eq!(Vec::from_iter(report.jobs[0].reused_parties.clone()), set.members);
 }

@@ -81,6 +81,7 @@ fn a_policy_counts_nested_groups_and_no_key_twice() {
     for tail in [
         "",
         "quorum d",
+        "quorum a\n#job 00 bank 1 00",
         "group x 2 a a\nquorum x",
         "group x 0 a\nquorum x",
         "group a any b\nquorum a",

@@ -13,7 +13,7 @@ use crate::tlog::entry::{
     EntryBody, EventText, LogEntry, LogStart, LoggedStep, SaltedEvent, StepKind,
 };
 use crate::tlog::note::{CheckpointNote, LogCheckpoint, NoteKey};
-use crate::tlog::policy::{LogPolicy, format_policy};
+use crate::tlog::policy::{ConfirmedJob, LogPolicy, format_policy};
 use crate::tlog::receipt::EntryProof;
 use crate::tlog::tiles::{TilePath, encode_bundle};
 use crate::tlog::tree::{LogTree, TreeNodes as _};
@@ -24,6 +24,8 @@ use crate::workload::Workload;
 pub(super) const AGGREGATOR: usize = 0;
 pub(super) const FIRST: usize = 1;
 pub(super) const SECOND: usize = 2;
+/// The hash of the model that the first bank computed.
+pub(super) const MODEL: Hash = Hash([5; 32]);
 
 pub(super) fn keys(seed: u8) -> Identity {
     Identity::from_bytes(&[seed; 64])
@@ -141,6 +143,8 @@ pub(super) struct LoggedWorld {
     pub(super) booked: u32,
     /// The records of the first bank.
     pub(super) records: BankRecords,
+    /// The results that the first bank accepted.
+    pub(super) results: Vec<ResultRecord>,
     /// The checkpoints that the first bank cosigned last.
     pub(super) seen: Vec<LogCheckpoint>,
     pub(super) notes: Vec<CheckpointNote>,
@@ -180,14 +184,15 @@ impl LoggedWorld {
             .map(|(own, seed)| TestLog::begin(own, seed));
         logs[FIRST].add(None, "party.removed", EntryBody::Event);
         logs.iter_mut().for_each(|log| log.add(Some(job), "job.approved", EntryBody::Event));
-        let (receipts, results, charges) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let (receipts, charges) = (BTreeMap::new(), BTreeMap::new());
         Self {
             manifest,
             logs,
             banks: (first..first + 4).collect(),
             evidence: ExportedFiles::from([(format!("jobs/{job}"), encode(&package))]),
             booked: 0,
-            records: BankRecords { party: bank(first).party, receipts, results, charges },
+            records: BankRecords { party: bank(first).party, receipts, charges },
+            results: Vec::new(),
             seen: Vec::new(),
             notes: Vec::new(),
         }
@@ -287,11 +292,7 @@ impl LoggedWorld {
         self.log(SECOND, &[StepKind::Promise, StepKind::Release], &set);
         self.log(AGGREGATOR, &[StepKind::Frozen, StepKind::Result], &set);
         self.booked += 1;
-        self.records
-            .results
-            .entry(job)
-            .or_default()
-            .push(Signed::sign(set.clone(), &keys(1)).signed().clone());
+        self.results.push(set.clone());
         self.records.charges.insert(job, JobCharges::in_full(self.noise(), 0..self.booked));
         set
     }
@@ -331,9 +332,14 @@ impl LoggedWorld {
             .iter()
             .zip(1..)
             .map(|(seen, seed)| NoteKey::of_log(&seen.origin, &keys(seed).verify_key()));
-        format_policy((&logs.collect::<Vec<_>>(), &self.seen), &name("t"), (&self.roster(), 0))
-            .parse()
-            .unwrap()
+        let logs: Vec<NoteKey> = logs.collect();
+        let text = format_policy((&logs, &self.seen), &name("t"), (&self.roster(), 0));
+        let mut confirmed = ConfirmedJob::new(self.manifest.hash(), bank(self.banks[0]).party);
+        for result in &self.results {
+            confirmed.push(Signed::sign(result.clone(), &keys(1)).signed()).unwrap();
+        }
+        confirmed.model = Some(MODEL);
+        format!("{text}{confirmed}").parse().unwrap()
     }
 
     pub(super) fn verify_exports(&self, exports: &[ExportedFiles]) -> LogReport {

@@ -7,19 +7,15 @@ use quorate_crypto::merkle::Hash;
 use super::jobs::{JobAudit, count_charges};
 use super::report::{JobSummary, LogReport};
 use crate::policy::JobCharges;
-use crate::round::messages::ResultRecord;
 use crate::tlog::checks::LogCheck::{E9, E10};
-use crate::tlog::entry::{LoggedStep, StepKind};
-use crate::wire::{Name, Signed};
+use crate::wire::Name;
 
-/// What a bank stored about its jobs.
+/// What a bank stored about its jobs, besides the results that its policy confirms.
 #[derive(Clone, Debug)]
 pub struct BankRecords {
     pub party: Name,
     /// The rounds and attempts in which the aggregator confirmed the bank's submission, by job.
     pub receipts: BTreeMap<Hash, BTreeSet<(u32, u16)>>,
-    /// The results that the bank accepted, by job.
-    pub results: BTreeMap<Hash, Vec<Signed<ResultRecord>>>,
     /// The bank's own privacy accounts, by job.
     pub charges: BTreeMap<Hash, JobCharges>,
 }
@@ -44,31 +40,6 @@ impl BankRecords {
             });
         }
         job.unused_submissions = unused.into_iter().collect();
-        let logged: BTreeMap<u32, Hash> =
-            audit.list_steps(StepKind::Result).map(|(.., step)| (step.round, step.value)).collect();
-        let members: BTreeMap<Hash, &Vec<Name>> = job
-            .sets
-            .iter()
-            .filter_map(|set| Some((set.set.into(), set.members.as_ref()?)))
-            .collect();
-        let mut missing = 0;
-        for signed in self.results.get(&audit.job).into_iter().flatten() {
-            let Ok(result) = signed.peek() else { continue };
-            let hash = logged.get(&result.round);
-            missing += u32::from(hash.is_none());
-            let is_same = hash
-                .is_none_or(|hash| *hash == LoggedStep::of_result(&result, &signed.hash()).value)
-                && members.get(&result.freeze).is_none_or(|members| **members == result.members);
-            report.require(E9, is_same, || {
-                format!(
-                    "{name}, round {}: {party} accepted another result than the logs contain",
-                    result.round
-                )
-            });
-        }
-        report.want(E9, missing == 0, || {
-            format!("{name}: {party} accepted {missing} results that the aggregator's log lacks")
-        });
         if let Some(noise) = audit.manifest.as_ref().and_then(|manifest| manifest.privacy.noise())
             && !rounds.is_empty()
         {

@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::merkle::Hash;
+use quorate_crypto::sum::Label;
 
 use super::ExportedFiles;
+use super::confirmations::{ClaimedModel, ResultMembers};
 use super::history::{CheckedLog, JobEntries, list_pinned};
 use super::report::{JobSummary, LogReport, LogVerdict, ReleasedSetSummary, SpentNoise};
-use crate::job::{JobPackage, Manifest};
+use crate::job::{JobPackage, Manifest, RosterEntry};
 use crate::policy::{BudgetAccount, JobCharges, NoiseSpec};
 use crate::rejection::{Code, Rejection};
 use crate::round::messages::Freeze;
@@ -33,6 +35,7 @@ pub(super) struct JobAudit<'a> {
     pub(super) manifest: Option<Manifest>,
     /// The beginning of the job's id, for findings.
     pub(super) name: String,
+    pub(super) policy: &'a LogPolicy,
     exports: &'a [ExportedFiles],
     logs: &'a [CheckedLog<'a>],
 }
@@ -54,7 +57,7 @@ fn check_set(
     manifest: &Manifest,
     set: &Signed<Freeze>,
     step: &LoggedStep,
-) -> Result<Vec<Name>, Rejection> {
+) -> Result<Vec<RosterEntry>, Rejection> {
     let freeze = set.verify(&manifest.aggregator)?;
     let checked = check_open(manifest, &freeze.open)?;
     let fields = checked.open.fields;
@@ -66,7 +69,8 @@ fn check_set(
         let why = format!("{} members, but the minimum is {}", members.len(), manifest.floor());
         return Err(Rejection::new(manifest.floor_code(), why));
     }
-    Ok(members.into_iter().map(|member| member.party).collect())
+    let names: BTreeSet<Name> = members.into_iter().map(|member| member.party).collect();
+    Ok(checked.open.roster.iter().filter(|entry| names.contains(&entry.party)).cloned().collect())
 }
 
 impl<'a> JobAudit<'a> {
@@ -74,7 +78,7 @@ impl<'a> JobAudit<'a> {
     pub(super) fn new(
         job: Hash,
         (exports, logs): (&'a [ExportedFiles], &'a [CheckedLog<'a>]),
-        policy: &LogPolicy,
+        policy: &'a LogPolicy,
         report: &mut LogReport,
     ) -> Self {
         let name = format!("job {:.12}", job.to_string());
@@ -93,7 +97,7 @@ impl<'a> JobAudit<'a> {
         report.want(E4, manifest.is_some(), || {
             format!("{name}: no export contains the manifest; export each authority with --store")
         });
-        let audit = Self { job, manifest, name, exports, logs };
+        let audit = Self { job, manifest, name, policy, exports, logs };
         let (Some(manifest), name) = (&audit.manifest, &audit.name) else { return audit };
         let pinned =
             Name::new(AGGREGATOR_LOG).map(|own| list_pinned(policy, &manifest.tenant, &own));
@@ -137,7 +141,7 @@ impl<'a> JobAudit<'a> {
         steps.filter(move |(.., step)| step.kind == kind)
     }
 
-    pub(super) fn check(&self, report: &mut LogReport) -> JobSummary {
+    pub(super) fn check(&self, model: Option<&ClaimedModel>, report: &mut LogReport) -> JobSummary {
         let name = &self.name;
         let noise = self.manifest.as_ref().and_then(|manifest| manifest.privacy.noise());
         let (mut charged, mut aborted) = (None, BTreeSet::new());
@@ -172,23 +176,27 @@ impl<'a> JobAudit<'a> {
         }
         let mut sets = self.check_sets(report);
         let reused = self.check_results(&mut sets, report);
-        let mut members: Vec<Name> = sets
+        let mut members: ResultMembers = sets
             .values()
             .filter(|set| set.has_result)
-            .filter_map(|set| set.members.clone())
-            .flatten()
+            .filter_map(|set| Some((set.round, set.members.clone()?)))
             .collect();
+        let mut parties = BTreeMap::<Name, u32>::new();
+        for member in members.values().flatten() {
+            *parties.entry(member.clone()).or_default() += 1;
+        }
+        let mut reused_parties = BTreeSet::new();
         for (round, set) in &reused {
             let earlier = self.read_reused(*set);
             report.want(E7, earlier.is_some(), || {
                 format!("{name}, round {round}: the exports lack the reused set; export an authority with --with-sets and without --job")
             });
-            members.extend(earlier.into_iter().flatten());
+            reused_parties.extend(earlier.iter().flatten().cloned());
+            members.extend(earlier.map(|earlier| (*round, earlier)));
         }
-        let mut parties = BTreeMap::new();
-        for member in members {
-            *parties.entry(member).or_default() += 1;
-        }
+        let confirmed = self.check_confirmations(&members, report);
+        let has_model =
+            model.map(|model| self.check_model(model, (confirmed.as_slice(), &members), report));
         let spent = noise.zip(charged).map(|(noise, rounds)| {
             let epsilon = if rounds == 0 { 0.0 } else { noise.epsilon_of(rounds) };
             report.require(E10, epsilon <= noise.epsilon, || {
@@ -207,9 +215,12 @@ impl<'a> JobAudit<'a> {
                 .as_ref()
                 .is_some_and(|own| own.workload.continued().is_some()),
             parties,
+            confirmed_by: confirmed.iter().map(|own| own.party.clone()).collect(),
+            has_model,
             other_sets: sets.values().filter(|set| !set.has_result).count(),
             sets: sets.into_values().collect(),
             reused_rounds: reused.into_iter().map(|(round, _)| round).collect(),
+            reused_parties,
             aborted: aborted.into_iter().collect(),
             has_noise: self.manifest.as_ref().map(|_| noise.is_some()),
             noise: spent,
@@ -342,11 +353,19 @@ impl<'a> JobAudit<'a> {
                 let path = format!("sets/{}", step.freeze);
                 let bytes = self.exports.iter().find_map(|files| files.get(&path));
                 unknown += u32::from(bytes.is_none());
+                let members = bytes.and_then(|bytes| self.read_members(bytes, step, report));
+                let is_unlisted = |entry: &&RosterEntry| {
+                    let tenant = self.manifest.as_ref().map(|manifest| &manifest.tenant);
+                    tenant.is_none_or(|tenant| !self.policy.lists_party(tenant, entry))
+                };
+                let unlisted = members.iter().flatten().filter(is_unlisted);
+                let unlisted = unlisted.map(|entry| entry.party.clone()).collect();
                 ReleasedSetSummary {
                     round,
                     attempt: step.attempt,
                     set: step.freeze.into(),
-                    members: bytes.and_then(|bytes| self.read_members(bytes, step, report)),
+                    members: members.map(|all| all.into_iter().map(|entry| entry.party).collect()),
+                    unlisted,
                     has_result: false,
                     events: BTreeMap::new(),
                 }
@@ -364,7 +383,7 @@ impl<'a> JobAudit<'a> {
         bytes: &[u8],
         step: &LoggedStep,
         report: &mut LogReport,
-    ) -> Option<Vec<Name>> {
+    ) -> Option<Vec<RosterEntry>> {
         let (name, round) = (&self.name, step.round);
         let set = decode::<Signed<Freeze>>(bytes).ok().filter(|set| set.hash() == step.freeze);
         report.require(E7, set.is_some(), || {
@@ -405,6 +424,10 @@ impl<'a> JobAudit<'a> {
         let name = &self.name;
         let (mut rounds, mut reused) = (BTreeSet::new(), Vec::new());
         let released: BTreeSet<u32> = sets.keys().map(|(round, _)| *round).collect();
+        let labels: BTreeMap<Hash, Label> = self
+            .list_steps(StepKind::Release)
+            .map(|(.., step)| (step.freeze, step.label))
+            .collect();
         let authorities = || self.manifest.iter().flat_map(|manifest| &manifest.authorities);
         for (log, seq, step) in self.list_steps(StepKind::Result) {
             let round = step.round;
@@ -427,6 +450,10 @@ impl<'a> JobAudit<'a> {
                 }
                 continue;
             };
+            // A bank never sees the set. It knows only the label, which fixes the keys of the invited parties.
+            report.require(E8, labels.get(&step.freeze) == Some(&step.label), || {
+                format!("{name}, round {round}: the result has another label than its set")
+            });
             set.has_result = true;
             set.events.insert(log.service.clone(), seq);
             for authority in authorities().map(|authority| &authority.name) {

@@ -12,6 +12,7 @@
 //! | `accounts` | an authority's privacy accounts |
 
 mod bank;
+mod confirmations;
 mod history;
 mod jobs;
 mod report;
@@ -21,6 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_crypto::merkle::Hash;
 
 pub use bank::BankRecords;
+pub use confirmations::ClaimedModel;
 pub use report::{
     JobSummary, LogFinding, LogReport, LogSummary, LogVerdict, LoggedAct, ReleasedSetSummary,
     SpentNoise,
@@ -59,6 +61,26 @@ pub fn verify_logs(
     job: &str,
     bank: Option<&BankRecords>,
 ) -> LogReport {
+    verify_jobs(exports, policy, (job, None), bank)
+}
+
+/// Verifies the job of a model file as [`verify_logs`] does, and checks that the file holds the job's last model.
+#[must_use]
+pub fn verify_model(
+    exports: &[ExportedFiles],
+    policy: &LogPolicy,
+    model: &ClaimedModel,
+    bank: Option<&BankRecords>,
+) -> LogReport {
+    verify_jobs(exports, policy, (&model.job.to_string(), Some(model)), bank)
+}
+
+fn verify_jobs(
+    exports: &[ExportedFiles],
+    policy: &LogPolicy,
+    (job, model): (&str, Option<&ClaimedModel>),
+    bank: Option<&BankRecords>,
+) -> LogReport {
     let mut report = LogReport::default();
     let notes: Vec<CheckpointNote> =
         list_folder(exports, "cosigned/").filter_map(|(_, bytes)| parse_note(bytes)).collect();
@@ -88,14 +110,14 @@ pub fn verify_logs(
     let mut ids: BTreeSet<Hash> = logs.iter().flat_map(CheckedLog::list_jobs).collect();
     let packages = list_folder(exports, "jobs/");
     ids.extend(packages.filter_map(|(id, _)| id.parse::<Hex32>().ok().map(Hash::from)));
-    ids.extend(bank.into_iter().flat_map(|bank| bank.results.keys()));
+    ids.extend(policy.jobs.iter().map(|confirmed| confirmed.job));
     ids.retain(|id| id.to_string().starts_with(job));
     report.want(LogCheck::E14, job.is_empty() || !ids.is_empty(), || {
         format!("the exports contain no job whose id begins with {job:?}")
     });
     for id in ids {
         let audit = jobs::JobAudit::new(id, (exports, &logs), policy, &mut report);
-        let mut summary = audit.check(&mut report);
+        let mut summary = audit.check(model, &mut report);
         if let Some(bank) = bank {
             bank.check(&audit, &mut summary, &mut report);
         }

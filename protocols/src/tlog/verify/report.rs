@@ -55,6 +55,8 @@ pub struct ReleasedSetSummary {
     pub set: Hex32,
     /// The members, if the export contains the signed set.
     pub members: Option<Vec<Name>>,
+    /// The members that signed with a key that no policy lists. Only the services state whose key it is.
+    pub unlisted: Vec<Name>,
     /// Whether the aggregator logged a result for this set.
     pub has_result: bool,
     /// The number of the audit event that proves the release or the result, for each service.
@@ -79,13 +81,19 @@ pub struct JobSummary {
     pub title: Option<String>,
     /// Whether the job continues an earlier model, whose contributors are listed under the earlier job.
     pub is_continued: bool,
-    /// The number of results that each party contributed to.
+    /// The number of results for which each party signed a submission in this job.
     pub parties: BTreeMap<Name, u32>,
+    /// The parties whose policies confirm all logged results.
+    pub confirmed_by: BTreeSet<Name>,
+    /// Whether the model file holds the job's last model, if there is a file.
+    pub has_model: Option<bool>,
     pub sets: Vec<ReleasedSetSummary>,
     /// The number of released sets that have no result.
     pub other_sets: usize,
     /// The rounds whose result repeats the sum of an earlier job, without a new key.
     pub reused_rounds: Vec<u32>,
+    /// The members of those earlier sums. Only the aggregator states that they agreed to the reuse.
+    pub reused_parties: BTreeSet<Name>,
     /// The rounds and attempts that an authority aborted.
     pub aborted: Vec<(u32, u16)>,
     /// Whether the manifest asks for noise.

@@ -1,5 +1,7 @@
 //! Turns the services' logs into claims: the report of `quorate verify`, and a dossier's references to entries.
 
+use std::collections::BTreeSet;
+
 use quorate_client::payments::civil::format_time;
 use quorate_client::service::Service;
 use quorate_protocols::text::listed;
@@ -72,11 +74,18 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
     let has_no_set = job.sets.is_empty() && job.reused_rounds.is_empty();
     // Only complete logs show that something did not happen.
     let may_lack_entries = standing != ClaimSupport::Proved;
-    let results = job.sets.iter().filter(|set| set.has_result).count() + job.reused_rounds.len();
+    let results = job.sets.iter().filter(|set| set.has_result).count();
+    match job.has_model {
+        Some(true) => part.claim("Model file", "holds the last model of this job", standing, by),
+        Some(false) => part.unknown("Model file", "see the findings"),
+        None => {}
+    }
     if has_no_set {
         part.unknown("Contributors", NO_SET);
     } else if job.sets.iter().any(|set| set.members.is_none()) {
         part.unknown("Contributors", "the exports lack valid signed sets");
+    } else if job.parties.is_empty() && !job.reused_rounds.is_empty() {
+        part.unknown("Contributors", "all results reuse the sums of earlier jobs");
     } else if job.parties.is_empty() && may_lack_entries {
         part.unknown(
             "Contributors",
@@ -86,6 +95,21 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
         let parties =
             job.parties.iter().map(|(party, own)| format!("{party} ({own} of {results} sums)"));
         part.claim("Contributors", join(parties, "none"), standing, by);
+    }
+    let unlisted: BTreeSet<&Name> = job.sets.iter().flat_map(|set| &set.unlisted).collect();
+    for (name, parties, standing, by) in [
+        ("Results confirmed by", job.confirmed_by.iter().collect(), standing, by),
+        ("Members whose keys no policy lists", unlisted, ClaimSupport::Stated, "the authorities"),
+        (
+            "Members of reused sums",
+            job.reused_parties.iter().collect(),
+            ClaimSupport::Stated,
+            AGGREGATOR,
+        ),
+    ] {
+        if !parties.is_empty() {
+            part.claim(name, join(parties.into_iter().map(Name::to_string), ""), standing, by);
+        }
     }
     if job.is_continued {
         part.proved(
@@ -192,6 +216,7 @@ impl Dossier {
         ] {
             limits.unknown(name, "it leaves no entry");
         }
+        limits.unknown("A false sum from the aggregator", "parties cannot verify sums");
         parts.extend([describe_acts(&report.acts), limits]);
         Self { title: "Verification of the services' logs".to_owned(), parts }
     }
@@ -246,9 +271,12 @@ mod tests {
             title: None,
             is_continued: false,
             parties: BTreeMap::new(),
+            confirmed_by: BTreeSet::new(),
+            has_model: None,
             sets: Vec::new(),
             other_sets: 0,
             reused_rounds: Vec::new(),
+            reused_parties: BTreeSet::new(),
             aborted: Vec::new(),
             has_noise: Some(true),
             noise: None,
@@ -260,10 +288,20 @@ mod tests {
             attempt: 0,
             set: Hex32([2; 32]),
             members: Some(vec![Name::new("north").unwrap()]),
+            unlisted: Vec::new(),
             has_result: false,
             events: BTreeMap::new(),
         });
         assert_eq!(list_answers(&job, ClaimSupport::Stated)[0], "not known");
         assert_eq!(list_answers(&job, ClaimSupport::Proved)[0], "none");
+
+        job.sets[0].unlisted.push(Name::new("north").unwrap());
+        job.reused_parties.insert(Name::new("south").unwrap());
+        let claims = describe_job(&job, ClaimSupport::Proved).claims;
+        let stated = claims.iter().filter(|claim| claim.standing == ClaimSupport::Stated);
+        assert_eq!(
+            stated.map(|claim| claim.value.as_str()).collect::<Vec<_>>(),
+            ["north", "south"]
+        );
     }
 }

@@ -1,0 +1,118 @@
+//! Compares a job's logged results, and a model file, with what banks confirm in their policies (E9).
+//!
+//! # Security
+//! Banks cosign entries without reading them. Without a bank's confirmation, the services could therefore log a job that never ran.
+
+use std::collections::BTreeMap;
+
+use quorate_crypto::fixed::FixedPoint;
+use quorate_crypto::merkle::Hash;
+
+use super::jobs::JobAudit;
+use super::report::LogReport;
+use crate::policy::NoiseSpec;
+use crate::tlog::checks::LogCheck::E9;
+use crate::tlog::entry::{LoggedStep, StepKind};
+use crate::tlog::policy::{ConfirmedJob, NO_RESULTS, link_result};
+use crate::wire::Name;
+use crate::workload::Workload;
+
+/// The members behind a job's results, by round. It lacks a round if the exports lack its valid set.
+pub(super) type ResultMembers = BTreeMap<u32, Vec<Name>>;
+
+/// What a model file claims.
+#[derive(Clone, Debug)]
+pub struct ClaimedModel {
+    pub job: Hash,
+    /// The hash of the model's state, computed from the file's parameters.
+    pub state: Hash,
+    pub workload: Workload,
+    pub code: FixedPoint,
+    pub noise: Option<NoiseSpec>,
+    /// The members of each round.
+    pub history: Vec<Vec<Name>>,
+    /// The keys of the file that should follow from its parameters, but do not.
+    pub changed_keys: Vec<String>,
+}
+
+impl<'a> JobAudit<'a> {
+    /// Returns the confirmations that match all logged results of the job.
+    pub(super) fn check_confirmations(
+        &self,
+        members: &ResultMembers,
+        report: &mut LogReport,
+    ) -> Vec<&'a ConfirmedJob> {
+        let name = &self.name;
+        let logged: BTreeMap<u32, &LoggedStep> =
+            self.list_steps(StepKind::Result).map(|(.., step)| (step.round, step)).collect();
+        // The digests by their number of results. A result without members already has a finding.
+        let (mut digests, mut digest) = (BTreeMap::new(), NO_RESULTS);
+        for round in 0..u32::MAX {
+            let Some((step, parties)) = logged.get(&round).zip(members.get(&round)) else { break };
+            digest = link_result(&digest, step, parties);
+            digests.insert(round + 1, digest);
+        }
+        let (mut confirmed, mut is_covered) = (Vec::new(), logged.is_empty());
+        for own in self.policy.jobs.iter().filter(|own| own.job == self.job) {
+            let (party, digest) = (&own.party, digests.get(&own.rounds));
+            report.want(E9, (0..own.rounds).all(|round| logged.contains_key(&round)), || {
+                format!("{name}: {party} accepted results that the aggregator's log lacks")
+            });
+            report.require(E9, digest.is_none_or(|digest| *digest == own.digest), || {
+                format!("{name}: {party} accepted other results than the logs contain")
+            });
+            let has_all = logged.keys().next_back().is_some_and(|last| *last < own.rounds);
+            is_covered |= has_all;
+            if has_all && digest == Some(&own.digest) {
+                confirmed.push(own);
+            }
+        }
+        report.want(E9, is_covered, || {
+            format!("{name}: no policy confirms all results; add the policy of a bank that finished this job with --seen, or select another job with --job")
+        });
+        confirmed
+    }
+
+    /// Returns whether a model file holds the model that a bank computed from the job's last result.
+    pub(super) fn check_model(
+        &self,
+        model: &ClaimedModel,
+        (confirmed, members): (&[&ConfirmedJob], &ResultMembers),
+        report: &mut LogReport,
+    ) -> bool {
+        let (name, rounds) = (&self.name, model.history.len());
+        let computed: Vec<Hash> = confirmed
+            .iter()
+            .filter(|own| own.rounds as usize == rounds)
+            .filter_map(|own| own.model)
+            .collect();
+        let has_settings = self.manifest.as_ref().is_none_or(|manifest| {
+            *manifest.workload.whole() == model.workload
+                && manifest.code == model.code
+                && manifest.privacy.noise() == model.noise.as_ref()
+        });
+        let has_history = (0u32..)
+            .zip(&model.history)
+            .all(|(round, claimed)| members.get(&round).is_none_or(|logged| logged == claimed));
+        let passed = [
+            report.want(E9, !computed.is_empty(), || {
+                format!("{name}: no policy confirms a model after {rounds} rounds; pass the job's last model, and a policy from `quorate log policy --with-models`")
+            }),
+            report.require(E9, computed.iter().all(|hash| *hash == model.state), || {
+                format!("{name}: the model file has other parameters than a bank computed")
+            }),
+            report.require(E9, has_settings, || {
+                format!("{name}: the model file has other settings than the manifest")
+            }),
+            report.require(E9, has_history, || {
+                format!("{name}: the model file names other contributors than the logs")
+            }),
+            // Another version of the program may describe the same parameters differently.
+            report.want(E9, model.changed_keys.is_empty(), || {
+                let keys = &model.changed_keys;
+                format!("{name}: the keys {keys:?} of the model file do not follow from its parameters; the file was edited, or another version wrote it")
+            }),
+        ];
+        !passed.contains(&false)
+    }
+}

@@ -1,0 +1,75 @@
+//! `quorate verify --model` ties a model file to the logged job, and to the model that a bank computed.
+
+use serde_json::{Value, json};
+
+use super::{ChildProcess, ProcessDeployment, text};
+
+/// Trains a model with the three banks from `first` on, and returns the model's file.
+fn train(world: &ProcessDeployment, settings: &str, first: usize) -> Value {
+    let mut job = String::new();
+    world.until(|| {
+        let output = world.attempt(&format!("job create --train s.toml --parties 3 {settings}"));
+        job = text(&output.stdout).trim().to_owned();
+        output.status.success()
+    });
+    let start = |bank: usize| {
+        let data = world.path(&format!("{bank}.csv"));
+        world.spawn(&format!("bank-{bank}"), &data, &["--job", &job])
+    };
+    let mut running: Vec<ChildProcess> = (first..first + 3).map(start).collect();
+    assert!(running.iter_mut().all(ChildProcess::ends), "{}", world.status(&job));
+    serde_json::from_str(&world.run(&format!("job result {job} --json"))).unwrap()
+}
+
+#[track_caller]
+fn assert_verdict(world: &ProcessDeployment, flags: &str, status: i32, words: &str) {
+    let done = world.attempt(&format!("verify logs {flags}"));
+    let printed = text(&done.stdout) + &text(&done.stderr);
+    assert!(done.status.code() == Some(status) && printed.contains(words), "{flags}\n{printed}");
+}
+
+#[test]
+fn only_the_model_that_a_bank_computed_is_proved() {
+    let world = ProcessDeployment::start();
+    for bank in 0..6 {
+        let row =
+            |row: usize| format!("{},{}\n", (row * 7 + bank) % 100, ["no", "no", "yes"][row % 3]);
+        let rows: String = (0..300).map(row).collect();
+        world.write(&format!("{bank}.csv"), &format!("age,fraud\n{rows}"));
+    }
+    world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
+    let trees = train(&world, "--model boost --rounds 1", 0);
+    let weights = train(&world, "--model logistic --rounds 2", 3);
+    world.run("log export --store agg --out logs");
+    world.run("log export --store auth-1 --out logs --with-sets");
+    world.write("plain.txt", &world.run("log policy --store bank-3"));
+    for bank in [0, 3] {
+        let policy = world.run(&format!("log policy --store bank-{bank} --with-models"));
+        world.write(&format!("{bank}.txt"), &policy);
+    }
+
+    // A bank confirms only its own jobs.
+    assert_verdict(&world, "--policy 3.txt", 2, "no policy confirms all results");
+    assert_verdict(&world, "--policy 3.txt --seen 0.txt", 0, "Results confirmed by: bank-0");
+
+    let check = |model: &Value, flags: &str, status: i32, words: &str| {
+        world.write("model.json", &model.to_string());
+        assert_verdict(&world, &format!("--model model.json {flags}"), status, words);
+    };
+    let proved = "Model file: holds the last model of this job";
+    check(&trees, "--policy 0.txt", 0, proved);
+    check(&weights, "--policy 3.txt", 0, proved);
+    check(&weights, "--policy plain.txt", 2, "--with-models");
+    check(&weights, "--policy plain.txt --store bank-3", 0, proved);
+
+    let change = |model: &Value, pointer: &str, value: Value| {
+        let mut changed = model.clone();
+        *changed.pointer_mut(pointer).unwrap() = value;
+        changed
+    };
+    let other = json!(weights["state"]["params"][0].as_i64().unwrap() + 1);
+    check(&change(&weights, "/state/params/0", other), "--policy 3.txt", 1, "other parameters");
+    check(&change(&weights, "/params/0", json!(99.0)), "--policy 3.txt", 2, "[\"params\"]");
+    let renamed = change(&weights, "/job", trees["job"].clone());
+    check(&renamed, "--policy 0.txt", 1, "other settings");
+}
