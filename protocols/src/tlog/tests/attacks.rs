@@ -8,7 +8,7 @@ use quorate_crypto::sum::Label;
 use super::world::{
     AGGREGATOR, FIRST, LoggedWorld, MODEL, SECOND, TestLog, bank, cosigner_key, keys,
 };
-use crate::job::RosterEntry;
+use crate::job::{JobPackage, Manifest, RosterEntry};
 use crate::round::messages::ResultRecord;
 use crate::tlog::checks::LogCheck::{E1, E2, E3, E4, E5, E6, E7, E8, E9, E10, E11, E14};
 use crate::tlog::checks::{DISABLED, LogCheck};
@@ -20,7 +20,7 @@ use crate::tlog::policy::{LogPolicy, format_policy};
 use crate::tlog::tree::TreeNodes as _;
 use crate::tlog::verify::LogVerdict::{Contradiction, Incomplete, Proved};
 use crate::tlog::verify::{ClaimedModel, LogReport, LogVerdict, verify_logs, verify_model};
-use crate::wire::{Name, Signed};
+use crate::wire::{Name, Signed, encode};
 use crate::workload::Workload;
 
 const ALL: [u8; 4] = [10, 11, 12, 13];
@@ -532,6 +532,20 @@ fn a_release_without_a_set_and_a_policy_of_one_bank_prove_nothing() {
         format_policy((&usual.logs, &usual.seen), &tenant, (&[bank(10)], 0)).parse().unwrap();
     alone.jobs = usual.jobs;
     assert_found(E1, Incomplete, || verify_logs(&world.export(), &alone, "", None));
+}
+
+#[test]
+fn jobs_without_rounds_of_sums_are_marked_as_unchecked() {
+    assert!(!honest().verify().jobs[0].is_unchecked);
+    for protocol in [crate::fedv::PROTOCOL_ID, crate::pv4fad::PROTOCOL_ID] {
+        let mut world = honest();
+        let manifest = Manifest { protocol, ..world.manifest.clone() };
+        let job = manifest.hash();
+        let package = JobPackage { manifest, approvals: Vec::new() };
+        world.evidence.insert(format!("jobs/{job}"), encode(&package));
+        let report = verify_logs(&world.export(), &world.policy(), &job.to_string(), None);
+        assert!(report.jobs[0].is_unchecked);
+    }
 }
 
 #[test]

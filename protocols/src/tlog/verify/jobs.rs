@@ -210,6 +210,10 @@ impl<'a> JobAudit<'a> {
         JobSummary {
             job: self.job.into(),
             title: self.manifest.as_ref().map(|manifest| manifest.title.clone()),
+            is_unchecked: self
+                .manifest
+                .as_ref()
+                .is_some_and(|own| own.is_vertical() || own.is_payments()),
             is_continued: self
                 .manifest
                 .as_ref()
@@ -222,7 +226,7 @@ impl<'a> JobAudit<'a> {
             reused_rounds: reused.into_iter().map(|(round, _)| round).collect(),
             reused_parties,
             aborted: aborted.into_iter().collect(),
-            has_noise: self.manifest.as_ref().map(|_| noise.is_some()),
+            has_noise: self.manifest.as_ref().map(|own| own.epsilon().is_some()),
             noise: spent,
             unused_submissions: Vec::new(),
         }

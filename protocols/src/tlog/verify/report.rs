@@ -79,6 +79,8 @@ pub struct JobSummary {
     pub job: Hex32,
     /// The title, if the export contains the manifest.
     pub title: Option<String>,
+    /// Whether the job is a vertical or a payments job. The entries of such a job name no sets and no charges.
+    pub is_unchecked: bool,
     /// Whether the job continues an earlier model, whose contributors are listed under the earlier job.
     pub is_continued: bool,
     /// The number of results for which each party signed a submission in this job.

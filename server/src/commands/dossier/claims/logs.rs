@@ -80,6 +80,15 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
         Some(false) => part.unknown("Model file", "see the findings"),
         None => {}
     }
+    if job.is_unchecked && has_no_set {
+        for name in ["Contributors", "Other sets opened", "Privacy budget spent"] {
+            part.unknown(
+                name,
+                "the entries of vertical and payments jobs name no sets and no charges",
+            );
+        }
+        return part;
+    }
     if has_no_set {
         part.unknown("Contributors", NO_SET);
     } else if job.sets.iter().any(|set| set.members.is_none()) {
@@ -269,6 +278,7 @@ mod tests {
         let mut job = JobSummary {
             job: Hex32([1; 32]),
             title: None,
+            is_unchecked: false,
             is_continued: false,
             parties: BTreeMap::new(),
             confirmed_by: BTreeSet::new(),
@@ -283,6 +293,8 @@ mod tests {
             unused_submissions: Vec::new(),
         };
         assert_eq!(list_answers(&job, ClaimSupport::Stated), ["not known"; 3]);
+        let vertical = JobSummary { is_unchecked: true, has_noise: Some(false), ..job.clone() };
+        assert_eq!(list_answers(&vertical, ClaimSupport::Proved), ["not known"; 3]);
         job.sets.push(ReleasedSetSummary {
             round: 0,
             attempt: 0,
