@@ -15,7 +15,7 @@
 //! # Security
 //! An entry contains no name, note, sum or row count. The hashes of a frozen set and of a result cover a signature, so nobody
 //! without the aggregator's key can test a guess against them. A label covers the round's model, but also the secret hash of the
-//! previous result. So an entry must [never show that hash](LoggedStep::of_result).
+//! previous result. So an entry must [never show that hash](LoggedStep::with_result).
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::Label;
@@ -23,7 +23,6 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::json::Hex32;
-use crate::round::messages::ResultRecord;
 
 const VERSION: u8 = 1;
 const ZERO: Hash = Hash([0; 32]);
@@ -45,7 +44,7 @@ pub enum StepKind {
     Release = 4,
     /// An authority signed an abort certificate. The value is the refunded rho. The label and the set are zeros.
     Tombstone = 5,
-    /// The aggregator signed a result. The value [commits](LoggedStep::of_result) to the signed record.
+    /// The aggregator signed a result. The value [commits](LoggedStep::with_result) to the signed record.
     Result = 6,
 }
 
@@ -92,19 +91,14 @@ impl LoggedStep {
         Self { kind, round, attempt, label: Label(ZERO.0), freeze: ZERO, value: ZERO }
     }
 
-    /// Creates the step of a result. `signed` is the hash of the signed record.
+    /// Sets the value of a result's step. `signed` is the hash of the signed record.
     ///
     /// # Security
-    /// The step hashes `signed` once more. With `signed` itself, a reader could test guesses of a small model against the label
+    /// The value is another hash of `signed`. With `signed` itself, a reader could test guesses of a small model against the label
     /// of the next round.
     #[must_use]
-    pub fn of_result(record: &ResultRecord, signed: &Hash) -> Self {
-        Self {
-            label: record.label,
-            freeze: record.freeze,
-            value: hash_parts("quorate/logged-result/1", &[&signed.0]),
-            ..Self::new(StepKind::Result, record.round, record.attempt)
-        }
+    pub fn with_result(self, signed: &Hash) -> Self {
+        Self { value: hash_parts("quorate/logged-result/1", &[&signed.0]), ..self }
     }
 
     /// Sets the value to an amount of rho.

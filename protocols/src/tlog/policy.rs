@@ -14,7 +14,7 @@ use base64::engine::general_purpose::STANDARD;
 use quorate_crypto::merkle::{Hash, hash_parts};
 
 use super::cosigner::count_needed;
-use super::entry::LoggedStep;
+use super::entry::{LoggedStep, StepKind};
 use super::note::{LogCheckpoint, NoteKey, malformed, parse_hash, parse_number};
 use crate::job::RosterEntry;
 use crate::json::Hex32;
@@ -60,9 +60,10 @@ impl ConfirmedJob {
     /// # Errors
     /// A rejection if the record cannot be decoded.
     pub fn push(&mut self, signed: &Signed<ResultRecord>) -> Result<(), Rejection> {
-        let record = signed.peek()?;
-        let step = LoggedStep::of_result(&record, &signed.hash());
-        self.digest = link_result(&self.digest, &step, &record.members);
+        let ResultRecord { round, attempt, label, freeze, members, .. } = signed.peek()?;
+        let step =
+            LoggedStep { label, freeze, ..LoggedStep::new(StepKind::Result, round, attempt) };
+        self.digest = link_result(&self.digest, &step.with_result(&signed.hash()), &members);
         self.rounds = self.rounds.saturating_add(1);
         Ok(())
     }

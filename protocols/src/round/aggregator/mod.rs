@@ -292,7 +292,8 @@ impl Stored for AggregatorJob {
             }
             (StepKind::Result, _) => {
                 let result = self.results.iter().find(|result| result.round == step.round)?;
-                Some(LoggedStep::of_result(result, &result.hash()))
+                let (label, freeze) = (result.label, result.freeze);
+                Some(LoggedStep { label, freeze, ..step }.with_result(&result.hash()))
             }
             _ => None,
         }

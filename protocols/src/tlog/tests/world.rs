@@ -266,9 +266,7 @@ impl LoggedWorld {
         match kind {
             StepKind::Promise => step.with_rho(self.noise().rho()),
             StepKind::Tombstone => bare.with_rho(self.noise().rho()),
-            StepKind::Result => {
-                LoggedStep::of_result(set, &Signed::sign(set.clone(), &keys(1)).hash())
-            }
+            StepKind::Result => step.with_result(&Signed::sign(set.clone(), &keys(1)).hash()),
             StepKind::Frozen | StepKind::Release => step,
         }
     }
