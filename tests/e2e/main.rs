@@ -8,6 +8,7 @@ mod by_name;
 mod companions;
 mod differencing_guard;
 mod endings;
+mod exclusions;
 mod fit;
 mod harness;
 mod held_out;

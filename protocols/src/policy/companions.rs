@@ -19,6 +19,11 @@ use crate::round::messages::Freeze;
 /// Least number of organisations in a group.
 pub const LEAST_COMPANIONS: u32 = 3;
 
+/// Returns the least number of organisations in a group that a sum of this job creates.
+pub(crate) fn least_companions(manifest: &Manifest) -> u32 {
+    manifest.k_min.saturating_add(manifest.colluders).max(LEAST_COMPANIONS)
+}
+
 /// A data set of a party, as its submissions name it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct DataSet {
@@ -235,7 +240,7 @@ impl CompanionHistory {
                 .map(|data| data.party)
                 .fold(rejection, Rejection::concerning));
         }
-        let least = manifest.k_min.saturating_add(manifest.colluders).max(LEAST_COMPANIONS);
+        let least = least_companions(manifest);
         // An earlier submission speaks only for a party that is missing in this sum.
         let has_agreed = |data: &DataSet| {
             if tables.contains_key(data) {

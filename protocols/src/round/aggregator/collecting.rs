@@ -116,10 +116,12 @@ impl AggregatorJob {
         let (floor, set, lacks) = (self.floor(), self.set(), self.lacks_groups());
         let active = self.parties.values().filter(|joined| joined.active);
         let active: Vec<Name> = active.map(|joined| joined.entry.party.clone()).collect();
-        // An attempt that was given up needed them.
-        let resting = if attempt == 0 { self.resting(round, &active) } else { Vec::new() };
-        let is_recalling = self.recall_ends_ms().is_some_and(|end_ms| cx.now_ms < end_ms);
         let companions = self.with_companions(&active);
+        // Slow parties may pause only if enough others remain, and the companions of an absent party do not count.
+        let available = companions.as_deref().unwrap_or(&active);
+        // An attempt that was given up needed them.
+        let resting = if attempt == 0 { self.resting(round, available) } else { Vec::new() };
+        let is_recalling = self.recall_ends_ms().is_some_and(|end_ms| cx.now_ms < end_ms);
         let is_grouped = self.charter.manifest.workload.is_grouped();
         let is_masked = self.charter.manifest.is_masked();
         // Masks are in common with those who made them.

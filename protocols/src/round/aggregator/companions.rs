@@ -1,14 +1,16 @@
 //! Sums that the authorities reject because they would single out parties, and how the job continues.
 //!
 //! A party whose table has changed gives the table of before in the next attempt. A party that takes part for the first time
-//! is left out until its owner agrees. If a party is away that earlier sums include, a training continues without its two
+//! is left out until its owner agrees. If a party is away that earlier sums include, a training continues without its
 //! companions, and any other job waits for that party.
+
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use super::{AggregatorJob, AggregatorOutput, AggregatorPhase, Outcome};
 use crate::machine::{AuditEvent, Context, Output};
-use crate::policy::companions::LEAST_COMPANIONS;
+use crate::policy::companions::least_companions;
 use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
 
@@ -17,8 +19,8 @@ use crate::wire::Name;
 pub(super) struct Companionship {
     /// The answer that named parties without whom nothing is opened.
     needed: Option<Rejection>,
-    /// The parties of a training, sorted by name: each three rest and return together.
-    trios: Vec<Name>,
+    /// The parties of a training, sorted by name. Consecutive parties form groups that rest and return together.
+    grouped: Vec<Name>,
     /// Parties whose tables have changed while too few others have. They give the tables of before.
     changed: Vec<Name>,
 }
@@ -49,26 +51,34 @@ impl AggregatorJob {
             }
         }
         let is_full = self.parties.len() >= self.charter.manifest.max_parties as usize;
-        let makes_trios = self.trains(fields.round) && self.companionship.trios.is_empty();
+        // If a missing party was not invited, its group has rested already, and the authority needs more than that.
+        let (grouped, roster) = (&self.companionship.grouped, &frozen.attempt.open.roster);
+        let is_newly_away =
+            |name: &Name| grouped.contains(name) && roster.iter().any(|entry| entry.party == *name);
+        let can_rest = self.trains(fields.round)
+            && !missing.is_empty()
+            && (grouped.is_empty() || missing.iter().all(is_newly_away));
         // An excluded party is never asked for consent, so its companions rest until the end.
-        let is_excluded = |name: &Name| makes_trios && self.departures.is_excluded(name);
+        let is_excluded = |name: &Name| can_rest && self.departures.is_excluded(name);
         let can_come = |name: &Name| {
             !self.departures.is_gone(name) && (self.parties.contains_key(name) || !is_full)
         };
         if is_last || !missing.iter().all(|name| can_come(name) || is_excluded(name)) {
             return self.finish(cx, Outcome::Failed(rejection));
         }
-        let members: Vec<Name> = headers.keys().cloned().collect();
-        if !missing.is_empty() && makes_trios {
-            let mut all = [members.as_slice(), &missing].concat();
-            all.sort_unstable();
-            let stay: Vec<Name> = all.iter().filter(|name| !is_excluded(name)).cloned().collect();
-            let has_lost = stay.len() < all.len();
-            self.companionship.trios = all;
-            let left = self.with_companions(&stay).map_or(0, |left| left.len());
-            if has_lost && left < self.charter.manifest.floor() as usize {
+        if can_rest {
+            let members: Vec<Name> = headers.keys().cloned().collect();
+            if self.companionship.grouped.is_empty() {
+                self.companionship.grouped = [members.as_slice(), &missing].concat();
+                self.companionship.grouped.sort_unstable();
+            }
+            if self.has_excluded_too_many() {
                 return self.finish(cx, Outcome::Failed(rejection));
             }
+            // The authority also names the companions that a missing party leaves behind. Their tables have not changed.
+            let remaining = self.keep_whole_groups(&members);
+            changed.retain(|name| remaining.contains(name));
+            joining.retain(|name| remaining.contains(name));
         } else if !missing.is_empty() {
             self.companionship.needed = Some(rejection.clone());
         }
@@ -93,20 +103,35 @@ impl AggregatorJob {
 
     /// Returns those of `here` that may stand behind the next sum, or `None` if it has to wait for others.
     pub(super) fn with_companions(&self, here: &[Name]) -> Option<Vec<Name>> {
-        let Companionship { needed, trios, .. } = &self.companionship;
+        let Companionship { needed, grouped, .. } = &self.companionship;
         let needed = needed.iter().flat_map(|rejection| &rejection.concerns);
         if needed.into_iter().any(|name| !here.contains(name)) {
             return None;
         }
-        let size = LEAST_COMPANIONS as usize;
+        let (left, size) = (self.keep_whole_groups(here), least_companions(&self.charter.manifest));
+        (grouped.is_empty() || left.len() >= size as usize).then_some(left)
+    }
+
+    /// Returns the parties of `here` whose companions are all in `here` too.
+    fn keep_whole_groups(&self, here: &[Name]) -> Vec<Name> {
+        let grouped = &self.companionship.grouped;
+        let size = least_companions(&self.charter.manifest) as usize;
         // The last group takes the rest, so that none is smaller.
-        let groups = (trios.len() / size).max(1);
-        let group = |name: &Name| Some((trios.binary_search(name).ok()? / size).min(groups - 1));
+        let groups = (grouped.len() / size).max(1);
+        let group = |name: &Name| Some((grouped.binary_search(name).ok()? / size).min(groups - 1));
         let away: Vec<usize> =
-            trios.iter().filter(|name| !here.contains(name)).filter_map(group).collect();
+            grouped.iter().filter(|name| !here.contains(name)).filter_map(group).collect();
         let is_whole = |name: &&Name| group(name).is_none_or(|group| !away.contains(&group));
-        let left: Vec<Name> = here.iter().filter(is_whole).cloned().collect();
-        (trios.is_empty() || left.len() >= size).then_some(left)
+        here.iter().filter(is_whole).cloned().collect()
+    }
+
+    /// Returns whether too few parties remain without the excluded parties and their companions.
+    fn has_excluded_too_many(&self) -> bool {
+        let all: BTreeSet<&Name> = self.parties.keys().chain(&self.companionship.grouped).collect();
+        let allowed = all.iter().copied().filter(|name| !self.departures.is_excluded(name));
+        let allowed: Vec<Name> = allowed.cloned().collect();
+        let left = self.with_companions(&allowed).map_or(0, |left| left.len());
+        allowed.len() < all.len() && left < self.charter.manifest.floor() as usize
     }
 
     /// Returns the parties whose tables have changed while too few others have: they give the tables of before.
