@@ -15,7 +15,7 @@ use crate::policy::noise::{round_scale, sensitivity};
 use crate::policy::{Mechanism, NoiseSpec, Unit};
 use crate::rejection::{Code, Rejection};
 use crate::security_properties::{Guarantee, SecurityProperties};
-use crate::workload::Purpose;
+use crate::workload::{Purpose, Schema};
 
 /// Number of this protocol in manifests.
 pub const PROTOCOL_ID: u16 = 6;
@@ -114,7 +114,7 @@ impl Manifest {
         let words = payload.body_len();
         let rows = self.workload.max_rows();
         let head = [fixed(CHECK_SLOTS), BoundSegment::Count { most: rows }];
-        // A party checks these ranges before it encrypts, so no table can make its proof fail.
+        // A party clips every number to its column's range, so no table can make its proof fail.
         let sums = |words, bits: u32| {
             BoundSegment::cover(self.ring, words, rows.saturating_mul(1 << bits))
         };
@@ -135,11 +135,14 @@ impl Manifest {
             segments.extend((change.norms > 0).then(|| real(change.norms, 2f64.sqrt())));
             return Ok(segments);
         }
-        if let PayloadKind::Statistics { sums: products, cells } = payload.kind
+        if let PayloadKind::Statistics { sums: all, cells } = payload.kind
             && let Some(of_row) = self.workload.count_statistics_of_row()
         {
             let counts = norm(cells, rows as f64 * (of_row as f64).sqrt());
-            return Ok([head.to_vec(), sums(products, 2 * MOMENT_BITS), vec![counts]].concat());
+            // The sums of the numbers come first. Their unit is much smaller than the unit of their products.
+            let numbers = self.workload.schema().map_or(0, Schema::numeric_columns);
+            let products = sums(all.saturating_sub(numbers), 2 * MOMENT_BITS);
+            return Ok([head.to_vec(), sums(numbers, MOMENT_BITS), products, vec![counts]].concat());
         }
         match self.privacy.noise() {
             Some(noise) if noise.unit == Unit::Party && noise.mechanism == Mechanism::Gaussian => {
@@ -221,7 +224,7 @@ mod tests {
     use crate::job::{AuthorityKey, Privacy};
     use crate::wire::Name;
     use crate::workload::{
-        BayesSpec, Column, ColumnKind, ModelSpec, Robust, RobustBy, RobustSpec, Schema, StatsSpec,
+        BayesSpec, Column, ColumnKind, ModelSpec, Robust, RobustBy, RobustSpec, StatsSpec,
         TrainSpec, Workload,
     };
 
@@ -305,7 +308,8 @@ mod tests {
     #[test]
     fn statistics_are_bounded_by_the_rows_and_the_ranges() {
         let spec = StatsSpec { schema: numbers(3), by: Vec::new(), max_rows: 1000 };
-        assert_eq!(limits(&job(spec), 0), [0, 1000, 3000 << 38, 2001]);
+        // Three sums have at most √3 * 1000 * 2^19, and six sums of products √6 * 1000 * 2^38.
+        assert_eq!(limits(&job(spec), 0), [0, 1000, 908_093_454, 673_310_613_577_037, 2001]);
     }
 
     #[test]
