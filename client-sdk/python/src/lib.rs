@@ -30,7 +30,7 @@ mod _core {
     use super::service::PyService;
     #[pymodule_export]
     use super::specs::{
-        audit, comparison, continuation, drift, evaluation, finding, infer, job_schema, join,
-        read_job, renamed_keys, threshold, training, workloads,
+        audit, choose_edition, choose_proof, comparison, continuation, drift, evaluation, finding,
+        infer, job_schema, join, read_job, renamed_keys, threshold, training, workloads,
     };
 }

@@ -109,6 +109,21 @@ pub(crate) fn read_job(py: Python<'_>, text: &str) -> PyResult<(String, Option<S
     Ok((job, note.map(|note| note.to_string())))
 }
 
+/// Returns the default of `prove_bound`. `robust` is the value of that key as JSON, or `null`.
+#[pyfunction]
+#[pyo3(signature = (scheme, robust))]
+pub(crate) fn choose_proof(py: Python<'_>, scheme: Option<&str>, robust: &str) -> PyResult<bool> {
+    let robust = serde_json::from_str(robust).map_err(|error| misused(py, error))?;
+    Ok(JobSpec::choose_proof(scheme, robust))
+}
+
+/// Returns the default `edition` of boosted trees, or `None` to leave the key out.
+#[pyfunction]
+#[pyo3(signature = (scheme))]
+pub(crate) fn choose_edition(scheme: Option<&str>) -> Option<u8> {
+    JobFile::choose_edition(scheme)
+}
+
 /// A job that trains a model on tables with this schema, as JSON.
 #[pyfunction]
 pub(crate) fn training(

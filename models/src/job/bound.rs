@@ -1,17 +1,25 @@
 //! Carries the key `prove_bound` in a [`JobSpec`], which cannot gain a field.
 
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::workload::Robust;
 
 use super::defaults;
 use super::spec::{BOUNDED_SCHEME, JobSpec};
 
 impl JobSpec {
     /// Returns whether a client asks for the proof if the job's author has not set `prove_bound`.
+    #[must_use]
+    pub fn proves_bound_by_default(&self) -> bool {
+        Self::choose_proof(Some(&self.scheme), self.robust)
+    }
+
+    /// Returns a client's default of `prove_bound` for a job with these keys.
     ///
     /// Groups get no proof by default. Their median tolerates a liar, whereas an exclusion would end the job.
     #[must_use]
-    pub fn proves_bound_by_default(&self) -> bool {
-        self.scheme == defaults::scheme() && self.robust.is_some_and(|robust| robust.groups == 1)
+    pub fn choose_proof(scheme: Option<&str>, robust: Option<Robust>) -> bool {
+        scheme.is_none_or(|scheme| scheme == defaults::scheme())
+            && robust.is_some_and(|robust| robust.groups == 1)
     }
 
     /// Returns the job with `prove_bound = true`: each party must prove that its vector is within the job's bound.

@@ -104,18 +104,26 @@ impl JobFile {
             job.newer.positive = text_within(&table, "positive");
         }
         // The reader of a job file chooses the order of growth. So a client of an earlier version, whose parties cannot grow
-        // staggered trees, still creates jobs that they can run. Other schemes limit the length of a round more tightly.
-        if let Some(boost) = &mut job.spec.boost
+        // staggered trees, still creates jobs that they can run.
+        if let Some(edition) = Self::choose_edition(Some(&job.spec.scheme))
+            && let Some(boost) = &mut job.spec.boost
             && table.get("boost").is_some_and(|keys| keys.get("edition").is_none())
-            && job.spec.scheme == defaults::scheme()
         {
-            boost.edition = BOOST_EDITION;
+            boost.edition = edition;
         }
         // For the same reason, the reader chooses the proof.
         if job.newer.prove_bound.is_none() && job.spec.proves_bound_by_default() {
             job.newer.prove_bound = Some(true);
         }
         Ok(job)
+    }
+
+    /// Returns the `edition` that a client requests for boosted trees under this `scheme`, or `None` to leave the key out.
+    ///
+    /// Only the default scheme gets staggered trees, because other schemes limit the length of a round more tightly.
+    #[must_use]
+    pub fn choose_edition(scheme: Option<&str>) -> Option<u8> {
+        scheme.is_none_or(|scheme| scheme == defaults::scheme()).then_some(BOOST_EDITION)
     }
 
     /// Returns the text of a job file, with the standard names of all keys.

@@ -27,9 +27,9 @@ def _settle_bound(job: Mapping[str, Any]) -> dict[str, Any]:
     keys = dict(job)
     is_proved = keys.pop("prove_bound", None)
     if is_proved is None:
-        robust = keys.get("robust")
-        has_clip = isinstance(robust, Mapping) and robust.get("groups", 1) == 1
-        is_proved = has_clip and keys.get("scheme", "pad") == "pad"
+        is_proved = _core.choose_proof(
+            keys.get("scheme"), json.dumps(keys.get("robust"), default=dict)
+        )
     return keys if is_proved is False else keys | {"prove_bound": is_proved}
 
 

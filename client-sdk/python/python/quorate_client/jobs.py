@@ -282,8 +282,7 @@ class Boost(JobSpec):
             table["real"] = {"offset": (low + high) / 2, "scale_log2": half}
         preset = json.loads(_core.training(json.dumps(table["schema"]), "boost", self.parties))
         table |= {key: preset["boost"][key] for key in ("l2", "column_share")}
-        if self.settings.get("scheme", "pad") == "pad":
-            table["edition"] = preset["boost"]["edition"]
+        table |= _without_none(edition=_core.choose_edition(self.settings.get("scheme")))
         if self.number is None:
             # In a regression, `gamma` is in squared units of the target, so no default suits every target.
             table["gamma"] = preset["boost"]["gamma"]
