@@ -111,6 +111,8 @@ struct AttackSetup<'a> {
     liars: usize,
     groups: u32,
     defences: [(&'static str, Workload); 4],
+    /// A variant of the defence by groups, which only [`compare`] shows.
+    trimmed: (&'static str, Workload),
 }
 
 /// The accuracy and the backdoor's success after each step.
@@ -149,8 +151,9 @@ impl<'a> AttackSetup<'a> {
             ("median of groups", robust(groups, RobustBy::Median)),
             ("LEGATO", robust(1, RobustBy::Legato)),
         ];
+        let trimmed = ("trimmed mean of groups", robust(groups, RobustBy::TrimmedMean));
         let (title, pooled, test) = (source.input.title(), data.pooled.clone(), data.test.clone());
-        Ok(Self { options, title, out, pooled, test, liars, groups, defences })
+        Ok(Self { options, title, out, pooled, test, liars, groups, defences, trimmed })
     }
 
     /// Trains with one defence, on rows of which the share `unlike` is dealt by class.
@@ -264,7 +267,7 @@ pub fn compare(options: &AttackOptions) -> anyhow::Result<()> {
     let different = if options.unlike > 0.0 { options.unlike } else { USUAL_UNLIKE };
     let mut rows = Vec::new();
     for unlike in [0.0, different] {
-        for (defence, workload) in &setup.defences {
+        for (defence, workload) in setup.defences.iter().chain([&setup.trimmed]) {
             eprintln!("{defence}, {:.0} % of the rows by class", 100.0 * unlike);
             let accuracy = |conduct| {
                 setup.train(workload, conduct, unlike).map(|course| last(&course.accuracy))
