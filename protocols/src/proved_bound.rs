@@ -48,6 +48,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
         "for the bound, the aggregator and every authority follow the protocol",
         "parties may lie within the bound: wrong labels and backdoors are not detected",
         "in counts, means and variances, a liar can weigh as much as max_rows rows",
+        "without groups, false means and variances in the first round can ruin a robust training's model",
     ],
 };
 
