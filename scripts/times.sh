@@ -6,7 +6,7 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")/.." && pwd)
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
-unset CARGO_TARGET_DIR CARGO_INCREMENTAL
+unset CARGO_TARGET_DIR CARGO_BUILD_BUILD_DIR CARGO_INCREMENTAL
 
 timed() {
 	local name=$1 log=$place/log.txt
@@ -36,7 +36,7 @@ for one in "$@"; do
 			timed "make demo" make demo
 			timed "make test after it" make test
 			;;
-		ci) timed ".ci/run alone" .ci/run ;;
+		ci) timed ".ci/run alone" env CARGO_BUILD_BUILD_DIR="$PWD/target" .ci/run ;;
 		*)
 			echo "usage: times.sh [demo|ci]..." >&2
 			exit 2
