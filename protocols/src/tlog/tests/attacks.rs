@@ -549,6 +549,21 @@ fn jobs_without_rounds_of_sums_are_marked_as_unchecked() {
 }
 
 #[test]
+fn the_aggregators_log_does_not_count_for_an_authority_of_the_same_name() {
+    let mut world = honest();
+    let mut manifest = world.manifest.clone();
+    manifest.authorities.truncate(1);
+    manifest.authorities[0].name = Name::new("aggregator").unwrap();
+    let job = manifest.hash();
+    let package = JobPackage { manifest, approvals: Vec::new() };
+    world.evidence.insert(format!("jobs/{job}"), encode(&package));
+    world.logs[AGGREGATOR].add(Some(job), "job.approved", EntryBody::Event);
+    world.cosign(3);
+    let report = verify_logs(&world.export(), &world.policy(), &job.to_string(), None);
+    assert!(report.findings.iter().any(|finding| finding.check == E14), "{:#?}", report.findings);
+}
+
+#[test]
 fn the_members_of_a_reused_sum_are_listed_apart() {
     let mut world = honest();
     let set = world.freeze(1, &ALL[..3]);

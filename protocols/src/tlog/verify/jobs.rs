@@ -111,9 +111,14 @@ impl<'a> JobAudit<'a> {
             report.want(E4, has_approved, || {
                 format!("{name}: the exports contain no valid approval of {}", authority.name)
             });
-            let has_logged = audit.find_entries(&authority.name).is_some();
+            // The aggregator's log must not pass for that of an authority with the same name.
+            let has_logged = authority.name.as_str() != AGGREGATOR_LOG
+                && audit.find_entries(&authority.name).is_some();
             report.want(E14, has_logged, || {
-                format!("{name}: no exported log of {} contains the job", authority.name)
+                format!(
+                    "{name}: no exported log of the authority {} contains the job",
+                    authority.name
+                )
             });
         }
         audit
