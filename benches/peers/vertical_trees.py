@@ -261,7 +261,7 @@ def measure_speed(binary: Path, folder: Path, rows: int, is_slow: bool) -> Itera
 def main() -> None:
     """Prints one line for each job."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binary", type=Path)
+    parser.add_argument("binary", type=lambda path: Path(path).resolve())
     parser.add_argument("what", choices=["quality", "speed"])
     parser.add_argument("--slow", action="store_true", help="10 Mb/s, and 50 ms in each direction")
     parser.add_argument("--rows", type=int, default=ROWS, help="most labelled rows")
