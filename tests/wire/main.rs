@@ -1,6 +1,7 @@
 //! The wire format, and what hostile bytes may do to it: nothing.
 
 mod final_model;
+mod log_vectors;
 
 use proptest::prelude::*;
 use quorate_crypto::keys::{ExchangeKey, VerifyKey};

@@ -13,6 +13,7 @@ use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD as BASE64, BASE64_URL_SAFE_NO_PAD as BASE64URL};
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use quorate_client::store::{Batch, Store};
+use quorate_tests::testbed::wait_for_unlock;
 use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 use reqwest::redirect::Policy;
 use serde_json::{Value, json};
@@ -399,6 +400,7 @@ fn the_same_subject_of_another_issuer_owns_no_earlier_job() {
         store.commit(owner).await.unwrap();
         store.close().await;
     });
+    wait_for_unlock(&world.path("agg"));
     world.resume("agg", "--store agg");
     log_in(&mut world, &old);
     assert!(world.run("job --token token list").contains("earlier"));

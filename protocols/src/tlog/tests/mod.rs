@@ -1,4 +1,3 @@
 mod attacks;
 mod formats;
-mod vectors;
 mod world;

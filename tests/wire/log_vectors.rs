@@ -1,27 +1,53 @@
-//! Compares the formats with the public test vectors in `tests/vectors/tlog`.
+//! Compares the formats of the verifiable log with public test vectors.
+//!
+//! The vectors come from transparency-dev/merkle, transparency-dev/tessera and FiloSottile/torchwood. They are not part of this
+//! repository.
+
+use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::{Hash, leaf_hash};
+use quorate_protocols::json::Hex32;
+use quorate_protocols::tlog::cosigner::{KnownLog, cosign};
+use quorate_protocols::tlog::note::{CheckpointNote, NoteKey};
+use quorate_protocols::tlog::tiles::{TilePath, decode_bundle, encode_bundle};
+use quorate_protocols::tlog::tree::{LogTree, TreeNodes as _, is_consistent, is_included};
+use quorate_protocols::wire::Name;
+use quorate_tests::unchecked;
 use serde_json::Value;
 
-use crate::tlog::cosigner::{KnownLog, cosign};
-use crate::tlog::note::{CheckpointNote, NoteKey};
-use crate::tlog::tiles::{TilePath, decode_bundle, encode_bundle};
-use crate::tlog::tree::{LogTree, TreeNodes as _, is_consistent, is_included};
-use crate::wire::Name;
+const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../shared/data/tlog");
 
-macro_rules! vector {
-    ($($part:literal),*) => {
-        include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/vectors/tlog/", $($part),*)).as_slice()
-    };
+/// Returns whether the vectors are present. In CI, missing vectors fail the test.
+fn has_vectors() -> bool {
+    let is_present = Path::new(FOLDER).is_dir();
+    if !is_present {
+        unchecked("public vectors of the log", "../shared/data/tlog is missing");
+    }
+    is_present
 }
 
+fn read(file: &str) -> Vec<u8> {
+    std::fs::read(Path::new(FOLDER).join(file)).unwrap()
+}
+
+/// The exception expects that no tree extends the empty tree. C2SP's `tlog-witness` requires the opposite.
 #[test]
-fn tree_proofs_agree_except_for_one_whose_roots_are_not_hashes() {
-    let cases: Vec<Value> = serde_json::from_slice(vector!("proofs.json")).unwrap();
-    let hash = |text: &Value| STANDARD.decode(text.as_str()?).ok()?.try_into().ok().map(Hash);
+fn tree_proofs_agree_except_for_the_empty_tree() {
+    if !has_vectors() {
+        return;
+    }
+    let cases: Vec<Value> = serde_json::from_slice(&read("proofs.json")).unwrap();
+    let hash = |text: &Value| {
+        let bytes = STANDARD.decode(text.as_str()?).ok()?;
+        // Some vectors have a text in place of a root whose value does not matter.
+        if bytes.starts_with(b"don't care") {
+            return Some(leaf_hash(&bytes));
+        }
+        bytes.try_into().ok().map(Hash)
+    };
     let is_accepted = |case: &Value| {
         let proof = case["proof"].as_array().into_iter().flatten().map(hash);
         let proof = proof.collect::<Option<Vec<Hash>>>()?;
@@ -37,31 +63,27 @@ fn tree_proofs_agree_except_for_one_whose_roots_are_not_hashes() {
     let different: Vec<&str> =
         cases.iter().filter(differs).map(|case| case["case"].as_str().unwrap()).collect();
     assert_eq!(cases.len(), 196);
-    assert_eq!(different, ["consistency/additional/sizes-are-equal-one-and-proof-is-empty"]);
+    assert_eq!(different, ["consistency/additional/size1-is-zero-and-size2-is-not-zero"]);
 }
 
 #[test]
 fn tiles_and_notes_agree_at_every_size() {
-    macro_rules! sizes {
-        ($($size:literal)*) => {
-            [$((
-                vector!("log/checkpoint.", $size),
-                vector!("log/tile/entries/000.p/", $size),
-                vector!("log/tile/0/000.p/", $size),
-            )),*]
-        };
+    if !has_vectors() {
+        return;
     }
     let text = "example.com/log/testdata+33d7b496+AeHTu4Q3hEIMHNqc6fASMsq3rKNx280NI+oO5xCFkkSx";
     let key: NoteKey = text.parse().unwrap();
     assert_eq!(key.to_string(), text);
-    let empty = (vector!("log/checkpoint.0"), &[][..], &[][..]);
-    let logs = [empty].into_iter().chain(sizes!(1 2 3 4 5 6 7 8 9 10 11 12 13 14 15));
-    for ((text, bundle, hashes), size) in logs.zip(0..) {
-        let text = core::str::from_utf8(text).unwrap();
+    for size in 0..=15 {
+        let [bundle, hashes] = ["entries", "0"].map(|level| match size {
+            0 => Vec::new(),
+            _ => read(&format!("log/tile/{level}/000.p/{size}")),
+        });
+        let text = String::from_utf8(read(&format!("log/checkpoint.{size}"))).unwrap();
         let note: CheckpointNote = text.parse().unwrap();
-        assert_eq!((note.check(&key), note.to_string().as_str()), (Some(true), text));
+        assert_eq!((note.check(&key), note.to_string()), (Some(true), text));
         let entries: Vec<Vec<u8>> =
-            decode_bundle(bundle).unwrap().into_iter().map(<[u8]>::to_vec).collect();
+            decode_bundle(&bundle).unwrap().into_iter().map(<[u8]>::to_vec).collect();
         assert_eq!(encode_bundle(&entries).unwrap(), bundle);
         let tree: LogTree = entries.iter().map(|entry| leaf_hash(entry)).collect();
         assert_eq!(note.checkpoint().tree(), (size, tree.root(size).unwrap()));
@@ -76,9 +98,12 @@ fn tiles_and_notes_agree_at_every_size() {
 
 #[test]
 fn witness_requests_get_the_same_status() {
-    let file: Value = serde_json::from_slice(vector!("witness-requests.json")).unwrap();
-    let log_key = hex::decode(file["log_key_hex"].as_str().unwrap()).unwrap();
-    let mut log = KnownLog { keys: vec![VerifyKey(log_key.try_into().unwrap())], last: None };
+    if !has_vectors() {
+        return;
+    }
+    let file: Value = serde_json::from_slice(&read("witness-requests.json")).unwrap();
+    let log_key = Hash::from(file["log_key_hex"].as_str().unwrap().parse::<Hex32>().unwrap());
+    let mut log = KnownLog { keys: vec![VerifyKey(log_key.0)], last: None };
     let (identity, name) = (Identity::from_bytes(&[1; 64]), Name::new("bank").unwrap());
     let key = NoteKey::of_party(&name, &name, 0, &identity.verify_key());
     let requests = file["requests"].as_array().unwrap();
