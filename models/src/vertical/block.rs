@@ -191,6 +191,32 @@ pub fn targets(
     spec: &VerticalSpec,
     rows: &[usize],
 ) -> Result<(Targets, Vec<bool>), LearnError> {
+    read_targets(table, spec, rows, false)
+}
+
+/// Returns the targets that a job trains on. Unlike in [`targets`], an unreadable target counts as the first class, or as
+/// the offset of a number.
+///
+/// # Errors
+/// [`LearnError::Data`] if the column is absent, or if the format of its numbers is ambiguous.
+///
+/// # Security
+/// The job's creator chooses the classes. The other parties would notice a skipped row, a row without a label and a refusal,
+/// and so learn labels without noise.
+pub fn fill_targets(
+    table: &Table,
+    spec: &VerticalSpec,
+    rows: &[usize],
+) -> Result<(Targets, Vec<bool>), LearnError> {
+    read_targets(table, spec, rows, true)
+}
+
+fn read_targets(
+    table: &Table,
+    spec: &VerticalSpec,
+    rows: &[usize],
+    fills: bool,
+) -> Result<(Targets, Vec<bool>), LearnError> {
     let position = table.position(&spec.target)?;
     let trained: Vec<bool> =
         rows.iter().map(|row| !table.cell(*row, position).is_missing()).collect();
@@ -198,7 +224,8 @@ pub fn targets(
         TargetKind::Real { offset, scale } => {
             let numbers = table.numbers(position)?;
             let value = |(row, trained): (&usize, &bool)| {
-                if *trained { numbers.must(*row) } else { Ok(0.0) }
+                let value = if *trained { numbers.must(*row) } else { Ok(0.0) };
+                if fills && value.is_err() { Ok(*offset) } else { value }
             };
             let values = rows.iter().zip(&trained).map(value).collect::<Result<Vec<f64>, _>>()?;
             Targets::real(values.iter().map(|y| (y - offset) / scale))
@@ -208,7 +235,7 @@ pub fn targets(
             let class =
                 |(row, trained): (&usize, &bool)| match levels.find(table.cell(*row, position)) {
                     Some(class) => Ok(class),
-                    None if !trained => Ok(0),
+                    None if fills || !trained => Ok(0),
                     None => Err(table.at(
                         *row,
                         position,

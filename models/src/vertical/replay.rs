@@ -12,7 +12,7 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::VerticalSpec;
 use serde::{Deserialize, Serialize};
 
-use super::block::{model_features, targets};
+use super::block::{fill_targets, model_features};
 use super::identify::IdentifierRule;
 use super::plaintext_reference::{JoinedRows, Seeds};
 use crate::learn::LearnError;
@@ -141,7 +141,7 @@ pub fn repeat(
         blocks.push(model_features(table, spec, block, &rows)?);
     }
     let rows: Vec<usize> = holder.rows.iter().map(|row| *row as usize).collect();
-    let (targets, with_label) = targets(holder_table, spec, &rows)?;
+    let (targets, with_label) = fill_targets(holder_table, spec, &rows)?;
     let trained: Vec<u32> =
         (0u32..).zip(&with_label).filter(|(_, has)| **has).map(|(row, _)| row).collect();
     let batches = trained.len().checked_div(spec.batch as usize).unwrap_or(0);

@@ -1,15 +1,17 @@
 //! The rows of a party's table that a vertical job compares with those of others.
 //!
-//! As in [other jobs](crate::learn::fit) a row that cannot be read as the job asks is left out: it counts as one without
-//! an identifier, so that no other party finds it. Of more rows than `max_rows` those are compared whose identifiers have the
-//! lowest hashes. So all parties draw the same rows, and one more row in a table replaces at most one other.
+//! As in [other jobs](crate::learn::fit) a row whose columns cannot be read is left out: it counts as one without
+//! an identifier, so that no other party finds it. A row's target never decides this.
+//!
+//! Of more rows than `max_rows` those are compared whose identifiers have the lowest hashes. So all parties draw the same
+//! rows, and one more row in a table replaces at most one other.
 
 use quorate_crypto::merkle::hash_parts;
 use quorate_crypto::psi::IdentifierHash;
 use quorate_protocols::wire::{Name, encode};
-use quorate_protocols::workload::VerticalSpec;
+use quorate_protocols::workload::{Column, VerticalSpec};
 
-use super::block::targets;
+use super::block::{fill_targets, targets};
 use super::identify::IdentifierRule;
 use crate::learn::LearnError;
 use crate::learn::data::Table;
@@ -29,7 +31,7 @@ impl OwnRows {
     /// The rows of the party `name`.
     ///
     /// # Errors
-    /// [`LearnError::Data`] when a column is absent.
+    /// [`LearnError::Data`] when a column is absent, or when the job also reads the target as a feature or an identifier.
     pub fn new(table: &Table, spec: &VerticalSpec, name: &Name) -> Result<Self, LearnError> {
         let rule = IdentifierRule::of(spec);
         let mut identifiers = rule.identifiers(table)?;
@@ -39,12 +41,20 @@ impl OwnRows {
         }
         let columns = spec.block(name).map_or(&[][..], |block| &block.columns);
         let all: Vec<usize> = (0..identifiers.len()).collect();
-        // Nearly always all targets are right.
-        let all_targets =
-            spec.holder != *name || !spec.needs_target() || targets(table, spec, &all).is_ok();
+        let mut is_usable = true;
+        if spec.holder == *name && spec.needs_target() {
+            check_target_apart(table, spec, columns)?;
+            is_usable = fill_targets(table, spec, &[]).is_ok();
+            if is_usable && let Err(error) = targets(table, spec, &all) {
+                notes.push(format!(
+                    "{error}. Every such target counts as the first class, or as the offset of a number, because the other \
+                     parties would notice a skipped row"
+                ));
+            }
+        }
         let mut readable = vec![false; identifiers.len()];
         for row in readable_rows(table, columns)? {
-            readable[row] = all_targets || targets(table, spec, &[row]).is_ok();
+            readable[row] = is_usable;
         }
         let broken = readable.iter().filter(|readable| !**readable).count();
         if let Some(first) = readable.iter().position(|readable| !readable) {
@@ -80,11 +90,30 @@ impl OwnRows {
     }
 }
 
+/// Checks that no feature or identifier reads the target's column, where the label noise would not cover it.
+///
+/// The job's own check compares names exactly, but a table also finds a column under another spelling.
+fn check_target_apart(
+    table: &Table,
+    spec: &VerticalSpec,
+    columns: &[Column],
+) -> Result<(), LearnError> {
+    let Ok(target) = table.position(&spec.target) else { return Ok(()) };
+    let mut names = columns.iter().map(|column| &column.name).chain(&spec.identifiers);
+    let alias = names.find(|name| table.source_position(name).is_ok_and(|place| place == target));
+    alias.map_or(Ok(()), |name| {
+        Err(LearnError::Data(format!(
+            "the job's column {name:?} is the target {:?}, so the job would reveal labels without noise; remove that column \
+             from the job",
+            spec.target
+        )))
+    })
+}
+
 #[cfg(test)]
 mod tests {
-    use quorate_protocols::workload::{
-        Block, Column, ColumnKind, LabelPrivacy, TargetKind, VerticalModel,
-    };
+    use quorate_protocols::fedv::linear::Targets;
+    use quorate_protocols::workload::{Block, ColumnKind, LabelPrivacy, TargetKind, VerticalModel};
 
     use super::*;
 
@@ -109,6 +138,41 @@ mod tests {
             static_features: false,
             lone_changes: false,
             max_rows,
+        }
+    }
+
+    fn holder_spec() -> VerticalSpec {
+        VerticalSpec { holder: Name::new("a").unwrap(), ..spec(100) }
+    }
+
+    /// Other parties see which rows are aligned and which have a label, so neither may depend on a label's value.
+    #[test]
+    fn a_target_outside_the_job_keeps_its_row_and_its_label() {
+        let table = Table::parse(b"id,x,t\na,1,1\nb,2,high\nc,3,\n").unwrap();
+        let classes = TargetKind::Classes(vec!["absent".into(), "1".into()]);
+        for target_kind in [classes, TargetKind::Real { offset: 0.0, scale: 1.0 }] {
+            let spec = VerticalSpec { target_kind, ..holder_spec() };
+            let own = OwnRows::new(&table, &spec, &spec.holder).unwrap();
+            assert_eq!(own.identifiers.iter().flatten().count(), 3);
+            assert!(own.notes.iter().any(|note| note.contains("counts as the first class")));
+            let (labels, has_label) = fill_targets(&table, &spec, &[0, 1, 2]).unwrap();
+            assert_eq!(has_label, [true, true, false]);
+            match &labels {
+                Targets::Classes(classes) => assert_eq!(*classes, [1, 0, 0]),
+                Targets::Real(values) => assert_eq!(*values, [1 << 16, 0, 0]),
+            }
+        }
+    }
+
+    #[test]
+    fn the_target_is_no_feature_or_identifier_under_another_spelling() {
+        let table = Table::parse(b"id,x,t\na,1,1\nb,2,0\n").unwrap();
+        let mut as_feature = holder_spec();
+        as_feature.blocks[0].columns[0].name = "T".into();
+        let identifiers = vec!["id".into(), "T".into()];
+        for spec in [as_feature, VerticalSpec { identifiers, ..holder_spec() }] {
+            let error = OwnRows::new(&table, &spec, &spec.holder).err().unwrap();
+            assert!(error.to_string().contains("is the target"), "{error}");
         }
     }
 

@@ -222,7 +222,7 @@ impl<'a> VerticalRun<'a> {
         let features = block::model_features(table, spec, block, &own).map_err(learn)?;
         let holder = spec.holder == party.name;
         let targets = match holder {
-            true => Some(block::targets(table, spec, &own).map_err(learn)?.0),
+            true => Some(block::fill_targets(table, spec, &own).map_err(learn)?.0),
             false => None,
         };
         let id = job.to_string();

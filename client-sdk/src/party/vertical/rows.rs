@@ -223,7 +223,7 @@ pub(super) async fn aligned(
         row_bits(rows.iter().map(|_| false))
     } else if spec.holder == party.name {
         let own: Vec<usize> = rows.iter().map(|row| *row as usize).collect();
-        let (_, trained) = block::targets(table, spec, &own).map_err(learn)?;
+        let (_, trained) = block::fill_targets(table, spec, &own).map_err(learn)?;
         row_bits(trained.into_iter())
     } else {
         Vec::new()

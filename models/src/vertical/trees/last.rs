@@ -19,7 +19,7 @@ use super::blend::{BlendTrainer, TreeBlend};
 use crate::learn::LearnError;
 use crate::learn::data::{ColumnReader, Dataset, Table, real_value};
 use crate::learn::metrics::average_precision;
-use crate::vertical::block::targets;
+use crate::vertical::block::fill_targets;
 use crate::vertical::fit::explained;
 
 /// Name of the feature that holds the other parties' summed score.
@@ -88,7 +88,7 @@ fn read_labels(
     spec: &VerticalSpec,
     rows: &[usize],
 ) -> Result<(Vec<u32>, Option<RealTarget>), LearnError> {
-    match (&targets(table, spec, rows)?.0, &spec.target_kind) {
+    match (&fill_targets(table, spec, rows)?.0, &spec.target_kind) {
         (Targets::Classes(classes), _) => Ok((classes.clone(), None)),
         (Targets::Real(values), TargetKind::Real { offset, scale }) => {
             #[expect(clippy::cast_possible_truncation, reason = "the scale is within 10^15")]

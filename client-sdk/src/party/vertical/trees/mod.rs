@@ -164,7 +164,7 @@ async fn prepare(
         let labels = trained
             .as_ref()
             .filter(|_| spec.needs_target())
-            .map(|_| block::targets(&table, &spec, &rows))
+            .map(|_| block::fill_targets(&table, &spec, &rows))
             .transpose()?;
         let warning = labels
             .as_ref()
