@@ -113,8 +113,9 @@ pub const CARD: SecurityProperties = SecurityProperties {
         Guarantee {
             role: "label holder",
             learns: "the summed score of every row in every epoch, and from these over the epochs the \
-                     Gram matrix of the passive parties' joint features; no party's own score, \
-                     weight, feature or gradient",
+                     Gram matrix of the passive parties' joint features; it receives no party's own \
+                     score, weight, feature or gradient, but if it knows the features of a few rows, it \
+                     can compute the discrete features of other rows",
         },
         Guarantee {
             role: "passive party",
