@@ -80,7 +80,11 @@ impl Browser {
         wait_until(url, || {
             self.holds("(window.before = true)");
             self.answer(Method::POST, "/url", &json!({ "url": url }));
-            let ok = self.holds(IS_NEW_PAGE); if !ok { eprintln!("RETRY {url} {}", self.run("location.href")); } ok
+            let ok = self.holds(IS_NEW_PAGE);
+            if !ok {
+                eprintln!("RETRY {url} {}", self.run("location.href"));
+            }
+            ok
         });
     }
 
