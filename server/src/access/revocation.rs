@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::extract::{RawPathParams, Request};
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderMap, StatusCode};
@@ -11,6 +11,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::{StreamExt as _, stream};
 use quorate_crypto::keys::VerifyKey;
+use tokio::sync::mpsc;
 
 use super::rights::{Right, allowed};
 use super::{AccessGuard, Principal, reject_unknown};
@@ -102,17 +103,41 @@ impl AdmittedCaller {
 
     /// Checks the credential after events were read and before they are sent, and while there are no events.
     fn guard_events(self, events: Body) -> Body {
-        let batches = events.into_data_stream().ready_chunks(EVENTS_PER_CHECK).boxed();
-        let checked = stream::unfold((self, batches), |(caller, mut batches)| async move {
-            let batch = tokio::select! {
-                batch = batches.next() => batch?,
-                _ = caller.wait_for_revocation() => return None,
-            };
-            // A revocation holds this lock from before its commit until the tokens in memory are updated.
-            drop(caller.guard.naming.lock().await);
-            caller.confirm_now().await.ok()?;
-            Some((stream::iter(batch), (caller, batches)))
-        });
+        let checked =
+            stream::unfold((self, read_ahead(events)), |(caller, mut queue)| async move {
+                let mut batch = Vec::new();
+                tokio::select! {
+                    count = queue.recv_many(&mut batch, EVENTS_PER_CHECK) => if count == 0 {
+                        return None;
+                    },
+                    _ = caller.wait_for_revocation() => return None,
+                }
+                // A revocation holds this lock from before its commit until the tokens in memory are updated.
+                drop(caller.guard.naming.lock().await);
+                caller.confirm_now().await.ok()?;
+                Some((stream::iter(batch), (caller, queue)))
+            });
         Body::from_stream(checked.flatten())
     }
+}
+
+/// Reads `events` in a task of its own, until they end or the receiver is dropped.
+///
+/// The stream can hold the store's only connection between two polls. Without the task, a check of the credential would wait
+/// for that connection for ever, and a client that stops reading would block the whole service.
+fn read_ahead(events: Body) -> mpsc::Receiver<Result<Bytes, axum::Error>> {
+    let (sender, receiver) = mpsc::channel(EVENTS_PER_CHECK);
+    let mut events = events.into_data_stream();
+    quorate_client::ports::spawn(async move {
+        let forward = async {
+            while let Some(event) = events.next().await
+                && sender.send(event).await.is_ok()
+            {}
+        };
+        tokio::select! {
+            () = forward => {}
+            () = sender.closed() => {}
+        }
+    });
+    receiver
 }

@@ -11,10 +11,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
-use super::{ChildProcess, PATIENCE, ProcessDeployment, quorate, text, wait_until};
-
-/// A script that is true once a page without the mark `before` has loaded completely.
-const IS_NEW_PAGE: &str = "window.before === undefined && document.readyState === 'complete'";
+use super::{ChildProcess, PATIENCE, ProcessDeployment, quorate, text};
 
 /// A browser under control of W3C WebDriver.
 pub(super) struct Browser {
@@ -76,30 +73,14 @@ impl Browser {
     }
 
     pub(super) fn open(&self, url: &str) {
-        // The driver can mistake the end of an earlier navigation for the end of this one, or lose this one to it.
-        wait_until(url, || {
-            self.holds("(window.before = true)");
-            self.answer(Method::POST, "/url", &json!({ "url": url }));
-            let ok = self.holds(IS_NEW_PAGE);
-            if !ok {
-                eprintln!("RETRY {url} {}", self.run("location.href"));
-            }
-            ok
-        });
-    }
-
-    /// Returns whether a script's value is true. A script that meets a navigation fails, and counts as false.
-    fn holds(&self, script: &str) -> bool {
-        let script = json!({ "script": format!("return {script}"), "args": [] });
-        self.answer(Method::POST, "/execute/sync", &script) == json!(true)
+        self.ask(Method::POST, "/url", &json!({ "url": url }));
     }
 
     /// Does something with the first element of a selector.
     fn on(&self, selector: &str, action: &str, with: &Value) {
         let by = json!({ "using": "css selector", "value": selector });
         let found = self.answer(Method::POST, "/element", &by);
-        let page = || self.run("location.href + '\\n' + document.body.innerText");
-        assert!(found["error"].is_null(), "no {selector} in {}", page());
+        assert!(found["error"].is_null(), "no {selector} in {}", self.text());
         let id = found.as_object().unwrap().values().next().unwrap().as_str().unwrap();
         self.ask(Method::POST, &format!("/element/{id}/{action}"), with);
     }
@@ -108,7 +89,13 @@ impl Browser {
         // What is asked before the next page is there would be asked of this one.
         self.run("window.before = 1");
         self.on(selector, "click", &json!({}));
-        wait_until(&format!("the page after {selector}"), || self.holds(IS_NEW_PAGE));
+        let there = "return window.before === undefined && document.readyState === 'complete'";
+        let there = json!({ "script": there, "args": [] });
+        let start = Instant::now();
+        while self.answer(Method::POST, "/execute/sync", &there) != json!(true) {
+            assert!(start.elapsed() < PATIENCE, "{selector} leads nowhere");
+            std::thread::sleep(Duration::from_millis(20));
+        }
     }
 
     pub(super) fn write(&self, selector: &str, text: &str) {
@@ -129,8 +116,10 @@ impl Browser {
     /// Waits until the page says something.
     pub(super) fn reads(&self, what: &str) {
         let start = Instant::now();
-        let shows = format!("{IS_NEW_PAGE} && document.body.innerText.includes({})", json!(what));
-        while !self.holds(&shows) {
+        // A script fails if it meets a navigation, such as the one after a login.
+        let script = "return document.body.innerText.includes(arguments[0])";
+        let shows = json!({ "script": script, "args": [what] });
+        while self.answer(Method::POST, "/execute/sync", &shows) != json!(true) {
             assert!(start.elapsed() < PATIENCE, "no {what:?} in {}", self.text());
             std::thread::sleep(Duration::from_millis(50));
         }

@@ -23,7 +23,7 @@ use tokio::task::JoinHandle;
 
 use super::console::Browser;
 use super::neighbours::start_service;
-use super::{ProcessDeployment, quorate, text};
+use super::{PATIENCE, ProcessDeployment, quorate, text};
 
 type FormFields = BTreeMap<String, String>;
 
@@ -252,6 +252,28 @@ fn people_and_programs_come_with_the_logins_of_their_organisation() {
     assert_eq!(ask(&good), 200);
     browser.open(&console);
     assert!(browser.text().contains("ours"), "{}", browser.text());
+}
+
+/// Checking a login reads the store, and so does the stream that the check guards.
+#[test]
+fn streams_of_a_login_do_not_block_the_store() {
+    let provider = TestProvider::start("none");
+    let known = ["--oidc-issuer", &provider.known.url, "--oidc-client", "quorate"];
+    let world =
+        ProcessDeployment::start_with(&[&known[..], &["--oidc-role", "operator=staff"]].concat());
+    let token = provider.known.token(&json!({}));
+    let get = async |path: &str| {
+        let ask = reqwest::Client::new().get(format!("{}{path}", world.aggregator));
+        let answer = ask.bearer_auth(&token).timeout(PATIENCE).send().await.unwrap();
+        answer.error_for_status().unwrap()
+    };
+    provider.runtime.block_on(async {
+        for path in ["/v1/events", "/console/changes"].repeat(10) {
+            let mut events = get(path).await;
+            while !events.chunk().await.unwrap().unwrap().windows(5).any(|text| text == b"data:") {}
+            get("/v1/jobs").await;
+        }
+    });
 }
 
 #[test]
