@@ -393,12 +393,15 @@ mod tests {
 
     #[test]
     fn useless_partners_do_not_harm_the_last_model() {
-        let mut avoided = 0.0;
+        let (mut lost, mut avoided) = (0.0, 0.0);
         for seed in 0..3 {
             let [last, own, plain] = PartnerCase::generate(seed, 0.0, false).measure();
-            assert!(last >= own - 0.01, "seed {seed}: average precision {last}, alone {own}");
+            // With 3,000 labelled rows, the choice of depth and length alone moves a single result by about 0.01.
+            assert!(last >= own - 0.015, "seed {seed}: average precision {last}, alone {own}");
+            lost += (own - last) / 3.0;
             avoided += (last - plain) / 3.0;
         }
+        assert!(lost < 0.01, "the last model loses {lost} on average");
         assert!(avoided > 0.005, "plain trees on the others' score lose only {avoided}");
     }
 
