@@ -6,14 +6,18 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::learn::model_document::ModelDocument;
+use quorate_client::learn::model_file::ModelFile;
 use quorate_client::party::{read_bank_records, read_log_policy};
+use quorate_protocols::job::{JobPackage, Manifest};
 use quorate_protocols::tlog::policy::LogPolicy;
 use quorate_protocols::tlog::verify::{
     ClaimedModel, ExportedFiles, LogVerdict, verify_logs, verify_model,
 };
-use serde_json::Value;
+use quorate_protocols::wire::decode;
+use serde_json::{Value, json};
 
 use super::dossier::{format_log_page, format_log_text};
+use super::job::result::sigma_total;
 use super::log::parse_job;
 use super::log_export::DownloadedLog;
 use super::operator_args::at;
@@ -59,14 +63,39 @@ fn read_policy(path: &Path) -> anyhow::Result<LogPolicy> {
     read().with_context(|| format!("cannot read the policy {}", path.display()))
 }
 
-fn read_model(path: &Path) -> anyhow::Result<ClaimedModel> {
-    let model = ModelDocument::read(path)?;
+/// Returns the values that a model file must repeat from its job's manifest, by their place in the file.
+fn list_manifest_values(manifest: &Manifest, model: &ModelDocument) -> [(&'static str, Value); 5] {
+    let file = ModelFile::new(manifest, model.state.clone(), model.history.clone());
+    let expected = ModelDocument::new(file, manifest);
+    let last = model.history.last();
+    let sigma = last.and_then(|last| sigma_total(manifest, last.round, last.members.len()));
+    [
+        ("title", json!(expected.title)),
+        ("authorities", json!(expected.authorities)),
+        ("bound_proved", json!(expected.provenance.bound_proved)),
+        ("sigma_total", json!(sigma)),
+        ("row_limit/max_rows", json!(expected.workload.max_table_rows())),
+    ]
+}
+
+/// Collects what the model file at `path` claims.
+fn read_claims(
+    path: &Path,
+    model: &ModelDocument,
+    exports: &[ExportedFiles],
+) -> anyhow::Result<ClaimedModel> {
     let stored: Value = serde_json::from_slice(&std::fs::read(path)?)?;
     // Other programs read copies of the parameters, such as the weights by column. A key is null if it needs the opened sum.
     let mut derived = model.document(None)?;
-    derived.retain(|key, value| {
-        !value.is_null() && stored.get(key.as_str()).is_some_and(|own| *own != *value)
-    });
+    derived.retain(|_, value| !value.is_null());
+    // Check E4 reports a missing or false manifest.
+    let packages = exports.iter().filter_map(|files| files.get(&format!("jobs/{}", model.job)));
+    let mut packages = packages.filter_map(|bytes| decode::<JobPackage>(bytes).ok());
+    if let Some(package) = packages.find(|package| package.manifest.hash() == model.job.into()) {
+        let values = list_manifest_values(&package.manifest, model);
+        derived.extend(values.map(|(key, value)| (key.to_owned(), value)));
+    }
+    derived.retain(|key, value| stored.pointer(&format!("/{key}")).is_some_and(|own| own != value));
     Ok(ClaimedModel {
         job: model.job.into(),
         state: model.hash(),
@@ -119,7 +148,7 @@ fn read_exports(dir: &Path) -> anyhow::Result<Vec<ExportedFiles>> {
 
 pub(super) async fn run(args: VerifyArgs) -> anyhow::Result<()> {
     let mut policy = read_policy(&args.policy)?;
-    let model = args.model.as_deref().map(read_model).transpose()?;
+    let model = args.model.as_deref().map(ModelDocument::read).transpose()?;
     let job = model.as_ref().map(|model| model.job.to_string()).or(args.job).unwrap_or_default();
     for other in &args.seen {
         policy.add_evidence(read_policy(other)?);
@@ -140,8 +169,10 @@ pub(super) async fn run(args: VerifyArgs) -> anyhow::Result<()> {
             exports.push(DownloadedLog::fetch(&at(place)?, &job, true).await?.files);
         }
     }
-    let report = match &model {
-        Some(model) => verify_model(&exports, &policy, model, bank.as_ref()),
+    let report = match args.model.as_deref().zip(model.as_ref()) {
+        Some((path, model)) => {
+            verify_model(&exports, &policy, &read_claims(path, model, &exports)?, bank.as_ref())
+        }
         None => verify_logs(&exports, &policy, &job, bank.as_ref()),
     };
     if let Some(page) = &args.page {
@@ -156,7 +187,7 @@ pub(super) async fn run(args: VerifyArgs) -> anyhow::Result<()> {
         LogVerdict::Proved => Ok(()),
         LogVerdict::Incomplete => std::process::exit(INCOMPLETE),
         LogVerdict::Contradiction => {
-            bail!("the logs contain a contradiction; keep the exports and the policy as evidence")
+            bail!("the evidence contains a contradiction; keep all files that you have checked")
         }
     }
 }

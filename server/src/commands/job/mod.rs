@@ -5,7 +5,7 @@ mod budget;
 pub(super) mod create;
 pub(super) mod from_schema;
 pub(super) mod opened;
-mod result;
+pub(super) mod result;
 mod unlearn;
 mod watch;
 

@@ -109,7 +109,11 @@ pub(super) async fn result(
 
 /// Standard deviation of the noise in each value of a sum of `members` parties, in units of the
 /// values: h parts are what its privacy rests on, and every member added one.
-fn sigma_total(manifest: &Manifest, round: u32, members: usize) -> Option<f64> {
+pub(in crate::commands) fn sigma_total(
+    manifest: &Manifest,
+    round: u32,
+    members: usize,
+) -> Option<f64> {
     let noise = manifest.privacy.noise()?;
     let parts = manifest.noise_divisor().max(1);
     let workload = &manifest.workload;
