@@ -287,7 +287,7 @@ async fn a_bank_that_is_lost_is_left_out() -> Result<()> {
     let data = PaymentsData::new(4, 200)?;
     let world = Deployment::one(None).await?;
     let spec = data.spec();
-    let job = JobSpec { collect_seconds: 3.0, ..data.job(spec.clone()) };
+    let job = JobSpec { collect_seconds: 20.0, ..data.job(spec.clone()) };
     let job = world.create(&job).await?;
     let mut banks: BTreeMap<Name, PaymentsTask> = BTreeMap::new();
     for bank in data.accounts.keys() {

@@ -37,8 +37,11 @@ const ANOMALY_RATE: f64 = 0.01;
 /// Later payments that are scored, at most.
 const SCORED: usize = 2000;
 
-/// How long a bank may take before it is left out: far above what an answer takes here.
-const BANK_SECONDS: f64 = 10.0;
+/// How long a bank may take before it is left out, if the demo stops a bank and has to wait for this timeout.
+const LOST_BANK_SECONDS: f64 = 10.0;
+
+/// How long a bank may take in every other run. It suffices on a slow and busy machine.
+const BANK_SECONDS: f64 = 180.0;
 
 /// After this long without any progress the demo gives up: the authority checks all proofs at one go.
 const STALL: Duration = Duration::from_secs(240);
@@ -198,13 +201,14 @@ fn spec(options: &PaymentsOptions, members: &[DemoParty]) -> PaymentsJobSpec {
 
 fn job_spec(options: &PaymentsOptions, spec: &PaymentsJobSpec) -> JobSpec {
     let title = format!("demo on {} generated payments", options.rows);
+    let loses_bank = options.faults && options.banks > K_MIN + COLLUDERS;
     JobSpec {
         quorum: K_MIN + COLLUDERS,
         k_min: K_MIN,
         colluders: COLLUDERS,
         threshold: Some(ThresholdTable { holders: None, threshold: Some(K_MIN + COLLUDERS) }),
         grace_seconds: 1.0,
-        collect_seconds: BANK_SECONDS,
+        collect_seconds: if loses_bank { LOST_BANK_SECONDS } else { BANK_SECONDS },
         ..JobSpec::of_workload(&title, options.banks + 1, Workload::Payments(spec.clone()))
     }
 }
