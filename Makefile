@@ -25,13 +25,13 @@ PYTHON_PROFILE ?= release
 LEAN := --workspace --bin quorate --no-default-features --locked
 STEP := scripts/step.sh
 
-.PHONY: help demo python test test-all rest others tfhe lint bench bench-peers soak drills upgrade mutant fuzz deb image times clean setup setup-dev
+.PHONY: help demo python test test-all rest others tfhe tfhe-lint lint bench bench-peers soak drills upgrade mutant fuzz deb image times clean setup setup-dev
 
 help:
 	@echo "make demo    five banks train one model through key authorities and an aggregator"
 	@echo "             (DEMO_ARGS='--rounds 5 --no-faults' passes options on)"
 	@echo "make test    all tests in Rust: simulation, attacks, mutants, crashes, services, the manual"
-	@echo "make test-all   and lints, documents, benches once, the Python package, tfhe: what CI runs"
+	@echo "make test-all   and lints, documents, benches once, the Python package, tfhe"
 	@echo "make python  the wheel of the package quorate-client, installed and tested"
 	@echo "make tfhe    lints and tests of quorate-tfhe"
 	@echo "make lint    layers, licences, format and lints"
@@ -105,11 +105,13 @@ others: setup-dev
 
 # A workspace of its own, which is never built with the others; the folder is shared, because most of its
 # dependencies are the same.
-tfhe: setup-dev
-	$(CARGO) fmt --manifest-path tfhe/Cargo.toml --check
-	$(CARGO) clippy $(TFHE) --all-targets -- -D warnings
+tfhe: tfhe-lint
 	$(CARGO) test $(TFHE)
 	$(CARGO) doc $(TFHE) --no-deps
+
+tfhe-lint: setup-dev
+	$(CARGO) fmt --manifest-path tfhe/Cargo.toml --check
+	$(CARGO) clippy $(TFHE) --all-targets -- -D warnings
 
 # The wheel of the package quorate-client in target/wheels/release, installed alone and tested. Profile `dev` takes
 # what the tests have built.
