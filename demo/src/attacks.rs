@@ -16,15 +16,15 @@ use quorate_client::learn::plaintext_reference::FrozenSet;
 use quorate_client::table::ReadOptions;
 use quorate_crypto::bound::{Sketcher, is_within_bound};
 use quorate_crypto::keys::Identity;
-use quorate_crypto::merkle::hash_parts;
+use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::{OpenedSum, plaintext_bytes};
+use quorate_protocols::proved_bound;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     DEFAULT_CODE, ModelSpec, Robust, RobustBy, RobustSpec, TrainSpec, Workload,
 };
-use quorate_protocols::{hybrid_alpha, proved_bound};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
@@ -166,7 +166,7 @@ impl<'a> AttackSetup<'a> {
         let (options, trigger) = (self.options, triggered(&self.test));
         let parties = dealt(&self.pooled, options, unlike);
         let liars = if conduct == LiarConduct::Honest { 0 } else { self.liars };
-        let manifest = simulated_job(workload, conduct)?;
+        let manifest = simulated_job(workload)?;
         let attacked =
             Attacked { options, liars, conduct, parties: &parties, workload, manifest: &manifest };
         let mut course = AttackCourse { accuracy: Vec::new(), success: Vec::new() };
@@ -189,13 +189,11 @@ impl<'a> AttackSetup<'a> {
     }
 }
 
-/// Returns a job that proves its bound if the workload has one, unless the liars go unchecked. Its keys are never used.
-fn simulated_job(workload: &Workload, conduct: LiarConduct) -> anyhow::Result<Manifest> {
-    let is_proved = workload.is_robust() && conduct != LiarConduct::Unchecked;
-    let protocol = if is_proved { proved_bound::PROTOCOL_ID } else { hybrid_alpha::PROTOCOL_ID };
+/// Returns a job that proves its bound if the workload has one. Its keys are never used.
+fn simulated_job(workload: &Workload) -> anyhow::Result<Manifest> {
     let (name, keys) = (Name::new("simulated")?, Identity::from_bytes(&[0; 64]));
     let (aggregator, authorities) = (keys.verify_key(), vec![AuthorityKey::of(&name, 0, &keys)]);
-    Ok(Manifest::plain(name, aggregator, authorities, protocol, workload.clone()))
+    Ok(Manifest::plain(name, aggregator, authorities, proved_bound::PROTOCOL_ID, workload.clone()))
 }
 
 fn write_summary(options: &AttackOptions, out: &Path, summary: &str) -> anyhow::Result<()> {
@@ -346,7 +344,8 @@ impl Attacked<'_> {
         mut tell: impl FnMut(u32, &ModelState) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
         let groups = self.workload.groups();
-        let mut state = ModelState::of_job(self.manifest);
+        let job = Hash([0; 32]);
+        let mut state = ModelState::initial(self.workload, &DEFAULT_CODE, &job);
         let poisoned: Vec<Dataset> =
             self.parties.iter().take(self.liars).map(|own| self.poisoned(own)).collect();
         let mut kept: Vec<Option<Box<dyn Learner>>> = self.parties.iter().map(|_| None).collect();
@@ -396,6 +395,9 @@ impl Attacked<'_> {
 
     /// Returns whether the services would accept a contribution.
     fn passes(&self, turn: &RoundInput<'_>, rows: u64, body: &[i64]) -> anyhow::Result<bool> {
+        if !self.workload.is_robust() || self.conduct == LiarConduct::Unchecked {
+            return Ok(true);
+        }
         let (job, round) = (self.manifest, turn.round);
         let Some(shape) = job.bound_shape(round)? else { return Ok(true) };
         let parts: [&[u8]; 3] =

@@ -48,7 +48,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
         "for the bound, the aggregator and every authority follow the protocol",
         "parties may lie within the bound: wrong labels and backdoors are not detected",
         "in counts, means and variances, a liar can weigh as much as max_rows rows",
-        "a robust training without groups ignores the parties' means and variances, and scales by the schema's ranges",
+        "without groups, false means and variances in the first round can ruin a robust training's model",
     ],
 };
 
@@ -77,13 +77,6 @@ impl Manifest {
     #[must_use]
     pub const fn proves_bound(&self) -> bool {
         self.protocol == PROTOCOL_ID
-    }
-
-    /// Returns whether a robust training scales its features by the declared ranges, and ignores the sum of round 0.
-    ///
-    /// No norm bound stops false means and variances, with which one party could ruin the model. Groups use their median instead.
-    pub(crate) const fn scales_by_ranges(&self) -> bool {
-        self.proves_bound() && self.workload.is_robust() && !self.workload.is_grouped()
     }
 
     /// Returns what a party must prove in a round, or `None` if the job has no proofs.
@@ -230,8 +223,6 @@ mod tests {
 
     use super::*;
     use crate::job::{AuthorityKey, Privacy};
-    use crate::model::{Moment, MomentTable, TABLE_BITS};
-    use crate::payload::OpenedSum;
     use crate::wire::Name;
     use crate::workload::{
         BayesSpec, Column, ColumnKind, ModelSpec, Robust, RobustBy, RobustSpec, StatsSpec,
@@ -302,37 +293,11 @@ mod tests {
     }
 
     #[test]
-    fn false_moments_leave_the_model_unchanged() {
-        let train = TrainSpec::default_for(numbers(1), ModelSpec::LOGISTIC);
-        let proved = job(RobustSpec { train, robust: Robust::of_groups(1) });
-        let advance = |job: &Manifest, rows: u64, body: [i64; 2]| {
-            let sum = OpenedSum { rows, body: body.to_vec() };
-            ModelState::of_job(job).advance(&job.workload, 0, &sum)
-        };
-        let honest = advance(&proved, 100, [0, 25 << 38]).unwrap();
-        let columns = vec![Moment { mean: 0, std: 1 << TABLE_BITS }];
-        assert_eq!(honest.moments, Some(MomentTable { rows: 0, columns }));
-        // A false row count, a false mean, a variance of 0, and a negative variance.
-        let lies =
-            [(100_000, [0, 25 << 38]), (100, [40 << 19, 25 << 38]), (100, [0, 0]), (100, [1, 0])];
-        let unproved = Manifest { protocol: 1, ..proved.clone() };
-        for (rows, body) in lies {
-            assert_eq!(advance(&proved, rows, body).unwrap(), honest);
-            assert_ne!(advance(&unproved, rows, body), advance(&unproved, 100, [0, 25 << 38]));
-        }
-        // A repeated state would end the job.
-        assert_ne!(honest.hash(), ModelState::of_job(&proved).hash());
-        let weights = OpenedSum { rows: 2, body: vec![0, 6, -8] };
-        assert_eq!(honest.advance(&proved.workload, 1, &weights).unwrap().params, [3, -4]);
-    }
-
-    #[test]
     fn the_moments_of_every_group_are_bounded_by_the_rows() {
         let train = TrainSpec::default_for(numbers(1024), ModelSpec::LOGISTIC);
         let train = TrainSpec { max_rows: 1 << 20, ..train };
         let job = job(RobustSpec { train, robust: Robust::of_groups(3) });
         let job = Manifest { max_parties: 9, quorum: 9, ..job };
-        assert!(!job.scales_by_ranges());
         for round in 0..3 {
             assert_eq!(
                 limits(&job, round),

@@ -1,14 +1,11 @@
 //! Runs jobs with `prove_bound` through real services: a liar is excluded and named, and honest parties never are.
 
-use std::collections::BTreeMap;
 use std::fs;
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::PartyError;
 use quorate_client::api::{FrozenRound, JobSpec, PartyView, PrivacyTable};
 use quorate_client::blob::UploadStart;
-use quorate_client::learn::data::{Dataset, Table};
-use quorate_client::learn::plaintext_reference::{FrozenSet, replay_job};
 use quorate_client::trainer::{CsvTrainer, LocalTraining};
 use quorate_crypto::merkle::{Hash, leaf_hash};
 use quorate_protocols::job::{JobPackage, Manifest};
@@ -27,7 +24,7 @@ use crate::endings::training;
 use crate::harness::{Deployment, HttpAnswer, PATIENCE, all_equal, logged, name, spec, until};
 use crate::hostile::RawParty;
 
-/// Sends false moments in round 0, and from round 2 on moves one weight by seven times the clip.
+/// Trains honestly, and from round 2 on moves one weight by seven times the clip.
 struct UnboundedTrainer(CsvTrainer);
 
 impl LocalTraining for UnboundedTrainer {
@@ -38,9 +35,7 @@ impl LocalTraining for UnboundedTrainer {
         state: &ModelState,
     ) -> Result<Contribution> {
         let mut given = self.0.contribution(job, round, state)?;
-        if round == 0 {
-            given.body.fill(0);
-        } else if round >= 2 {
+        if round >= 2 {
             given.body[1] += 7 << 20;
         }
         Ok(given)
@@ -79,11 +74,9 @@ async fn a_party_beyond_the_clip_is_excluded_and_the_others_go_on() -> Result<()
     if let Err(error) = liar {
         ensure!(matches!(&error, PartyError::Call(call) if call.is(Code::OutOfBound)), "{error}");
     }
-    let mut models = Vec::new();
     for task in running {
         let finished = tokio::time::timeout(PATIENCE, task).await???;
         assert_eq!((finished.outcome, finished.rounds), (Outcome::Done, 4));
-        models.push(finished.model.hash());
     }
     let url = format!("{}/v1/jobs/{job}/frozen", world.aggregator.url());
     let frozen: Vec<FrozenRound> = reqwest::get(url).await?.json().await?;
@@ -92,26 +85,6 @@ async fn a_party_beyond_the_clip_is_excluded_and_the_others_go_on() -> Result<()
     let left: Vec<_> = left.iter().map(|left| (left.party.as_str(), left.code.as_str())).collect();
     assert_eq!(left, [("p0", "OUT_OF_BOUND")]);
     ensure!(logged(&world.aggregator.url(), "OUT_OF_BOUND").await?, "the liar is not in the log");
-
-    // The plaintext reference sums true moments, so the false ones have had no effect.
-    let url = format!("{}/v1/jobs/{job}/package", world.aggregator.url());
-    let package = reqwest::get(url).await?.bytes().await?;
-    let manifest = decode::<JobPackage>(&package)?.manifest;
-    let schema = manifest.workload.schema().context("a table")?;
-    let mut datasets = BTreeMap::new();
-    for party in 0..7 {
-        let path = dir.path().join(format!("{party}.csv"));
-        let table = Table::read(&path)?;
-        let all: Vec<usize> = (0..table.rows()).collect();
-        datasets.insert(format!("p{party}"), Dataset::new(&table, schema, &all)?);
-    }
-    let set = |set: FrozenRound| FrozenSet {
-        round: set.round,
-        attempt: set.attempt.into(),
-        members: set.members.iter().map(ToString::to_string).collect(),
-    };
-    let sets: Vec<FrozenSet> = frozen.into_iter().map(set).collect();
-    assert_eq!(models, [replay_job(&manifest, &sets, &datasets)?.hash(); 6]);
     Ok(())
 }
 

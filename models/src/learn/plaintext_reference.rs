@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::job::Manifest;
 use quorate_protocols::model::{ModelError, ModelState};
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::workload::Workload;
@@ -27,7 +26,7 @@ pub struct FrozenSet {
     pub members: Vec<String>,
 }
 
-/// Retrains over the recorded sets and returns the final state. A job with `prove_bound` needs [`replay_job`] instead.
+/// Retrains over the recorded sets and returns the final state.
 ///
 /// # Errors
 /// [`LearnError`] when a set is of an unknown party or out of order, or training fails.
@@ -38,28 +37,7 @@ pub fn replay(
     frozen_sets: &[FrozenSet],
     datasets: &BTreeMap<String, Dataset>,
 ) -> Result<ModelState, LearnError> {
-    replay_from(ModelState::initial(workload, code, job), workload, code, frozen_sets, datasets)
-}
-
-/// Retrains like [`replay`], but also follows the manifest in how features are scaled.
-///
-/// # Errors
-/// As [`replay`].
-pub fn replay_job(
-    job: &Manifest,
-    frozen_sets: &[FrozenSet],
-    datasets: &BTreeMap<String, Dataset>,
-) -> Result<ModelState, LearnError> {
-    replay_from(ModelState::of_job(job), &job.workload, &job.code, frozen_sets, datasets)
-}
-
-fn replay_from(
-    mut state: ModelState,
-    workload: &Workload,
-    code: &FixedPoint,
-    frozen_sets: &[FrozenSet],
-    datasets: &BTreeMap<String, Dataset>,
-) -> Result<ModelState, LearnError> {
+    let mut state = ModelState::initial(workload, code, job);
     let mut kept = Learners::new();
     for (expected, set) in (0..).zip(frozen_sets) {
         if set.round != expected {

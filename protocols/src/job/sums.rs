@@ -116,11 +116,6 @@ impl ModelState {
     /// The state before round 0 of the job of `manifest`.
     #[must_use]
     pub fn of_job(manifest: &Manifest) -> Self {
-        let state = Self::initial(&manifest.workload, &manifest.code, &manifest.hash());
-        if manifest.scales_by_ranges() {
-            state.with_declared_ranges(&manifest.workload)
-        } else {
-            state
-        }
+        Self::initial(&manifest.workload, &manifest.code, &manifest.hash())
     }
 }

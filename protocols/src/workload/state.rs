@@ -133,7 +133,7 @@ pub(super) fn narrow(value: i128) -> Result<i64, ModelError> {
 }
 
 impl ModelState {
-    /// The state before round 0 of job `job`. A job with `prove_bound` needs [`ModelState::of_job`] instead.
+    /// The state before round 0 of job `job`.
     #[must_use]
     pub fn initial(workload: &Workload, code: &FixedPoint, job: &Hash) -> Self {
         each!(workload, spec => spec.initial(code, job), alone _ => Self::default())

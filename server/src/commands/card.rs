@@ -30,8 +30,7 @@ pub(super) fn run(args: &CardArgs) -> anyhow::Result<()> {
 /// Returns the job's row limit. `job result` stores its effect in the file; otherwise the effect follows from the row count.
 fn read_row_limit(file: &Path, model: &ModelDocument) -> Option<RowLimit> {
     // A continued training has the moments of an earlier job.
-    let has_own = model.provenance.origin.is_none() && !is_scaled_by_ranges(model);
-    let moments = model.state.moments.as_ref().filter(|_| has_own);
+    let moments = model.state.moments.as_ref().filter(|_| model.provenance.origin.is_none());
     let mut limit = RowLimit::of_result(model, moments.map_or(u64::MAX, |moments| moments.rows))?;
     let keys: serde_json::Value = std::fs::read(file)
         .ok()
@@ -62,9 +61,7 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     writeln!(out, "- Kind: {}", model.workload.name())?;
     let rounds = model.history.len();
     writeln!(out, "- Opened sums: {rounds}")?;
-    if is_scaled_by_ranges(model) {
-        writeln!(out, "- Scaling of numbers: by the schema's declared ranges")?;
-    } else if let Some(moments) = &model.state.moments {
+    if let Some(moments) = &model.state.moments {
         writeln!(out, "- Rows used for means and variances: {}", moments.rows)?;
     }
     if let Some(limit) = limit.filter(|limit| limit.cut != RowCut::No) {
@@ -176,12 +173,6 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
         writeln!(out, "| {} | {} |", plain(&column.name), plain(&holds(&column.kind, model)))?;
     }
     Ok(out)
-}
-
-/// Returns whether the training ignored the parties' means and variances because it proved its bound.
-fn is_scaled_by_ranges(model: &ModelDocument) -> bool {
-    let is_proved = model.provenance.bound_proved == Some(true);
-    is_proved && model.workload.is_robust() && !model.workload.is_grouped()
 }
 
 /// Returns whether the bound was proved, in words, or `None` if the job relied on no bound.

@@ -16,8 +16,6 @@ fn the_model_its_card_and_its_retraining_show_whether_the_bound_was_proved() {
         assert_eq!(result["bound_proved"], json!(is_proved));
         let card = world.run("card model.json");
         assert!(card.contains(words), "{card}");
-        assert_eq!(card.contains("by the schema's declared ranges"), is_proved, "{card}");
-        assert_eq!(result["state"]["moments"]["rows"] == 0, is_proved, "{result}");
         world.run(&format!("job unlearn {job} --party bank-0 --retrain exact --out next.toml"));
         let written = std::fs::read_to_string(world.path("next.toml")).unwrap();
         assert!(written.contains(&format!("prove_bound = {is_proved}\n")), "{written}");

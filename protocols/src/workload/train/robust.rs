@@ -17,7 +17,7 @@ use super::{
 };
 use crate::payload::{OpenedSum, PayloadKind};
 use crate::policy::NoiseSpec;
-use crate::workload::{DEFAULT_CODE, TABLE_BITS, Workload};
+use crate::workload::{DEFAULT_CODE, Workload};
 
 /// Most groups.
 const MAX_GROUPS: u32 = 64;
@@ -38,7 +38,7 @@ pub struct RobustSpec {
 /// What is known in the middle of a step, and of the steps before.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gathered {
-    /// What each group has said in this step. Before round 0, an entry is a moment table that replaces that round's sum.
+    /// What each group has said in this step.
     pub groups: Vec<Vec<i64>>,
     /// Of the last steps the change of the weights, and what parties said of the norms of their layers.
     pub log: Vec<(Vec<i64>, Vec<i64>)>,
@@ -136,19 +136,6 @@ impl Workload {
         let Self::Robust(spec) = self else { return None };
         let (clip, weights) = (spec.robust.clip, spec.train.params());
         Some(ClippedChange { clip, weights, norms: spec.norms() })
-    }
-}
-
-impl ModelState {
-    /// Makes the initial state of a robust training without groups ignore the sum of round 0.
-    ///
-    /// Round 0 then sets every mean to 0 and every deviation to 1, so a number's feature is its position in its declared range.
-    pub(crate) fn with_declared_ranges(self, workload: &Workload) -> Self {
-        let count = workload.schema().map_or(0, |schema| schema.numeric_columns());
-        let unscaled = Moment { mean: 0, std: 1 << TABLE_BITS };
-        let declared = MomentTable { rows: 0, columns: (0..count).map(|_| unscaled).collect() };
-        let known = Gathered { groups: vec![flat(&declared)], log: Vec::new() };
-        Self { progress: Progress::Robust(known), ..self }
     }
 }
 
@@ -255,13 +242,6 @@ impl Summed for RobustSpec {
     ) -> Result<ModelState, ModelError> {
         let Progress::Robust(known) = &state.progress else { return Err(ModelError::Round(round)) };
         let mut known = known.clone();
-        // The job scales by the declared ranges, so not even the row count of this sum enters the state.
-        if round == 0
-            && let Some(declared) = known.groups.pop()
-        {
-            let (moments, params) = (Some(table(&declared)), state.params.clone());
-            return Ok(ModelState { moments, params, progress: Progress::Robust(known) });
-        }
         if known.groups.len() != (round % self.robust.groups) as usize {
             return Err(ModelError::Round(round));
         }
