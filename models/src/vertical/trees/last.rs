@@ -7,9 +7,10 @@
 //! by a covariance penalty (Efron 2004, "The estimation of prediction error").
 
 use quorate_protocols::fedv::linear::{RESIDUAL_BITS, TARGET_CLIP, Targets};
+use quorate_protocols::fedv::trees::grow::estimate_tree_fit;
 use quorate_protocols::fedv::trees::leaf_sigma;
 use quorate_protocols::workload::{
-    Column, ColumnKind, RealTarget, Schema, TargetKind, VerticalSpec, VerticalTrees,
+    Column, ColumnKind, RealTarget, Schema, TargetKind, VerticalSpec,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -114,30 +115,11 @@ fn read_labels(
     }
 }
 
-/// Returns how many leaves a node of `rows` rows gets in a typical drawn tree. A leaf counts as far as it is not shrunk.
-///
-/// This follows "Drawing a tree" and "Leaf values" in `docs/vertical-trees.md`, with two fixed cuts in place of a random one.
-fn count_leaves(trees: &VerticalTrees, sigma: f64, rows: f64, (levels, reach): (u32, f64)) -> f64 {
-    let sides = [0.25, 0.75].map(|x| rows / (1.0 + libm::exp(reach * x)));
-    let cuts = sides.iter().filter(|side| levels > 0 && **side >= f64::from(trees.min_rows));
-    let below = |rows: f64| count_leaves(trees, sigma, rows, (levels - 1, reach));
-    let counts: Vec<f64> = cuts.map(|side| below(*side) + below(rows - side)).collect();
-    if counts.is_empty() {
-        return rows / (rows + trees.l2 + sigma * sigma / (0.01 * rows));
-    }
-    counts.iter().sum::<f64>() / counts.len() as f64
-}
-
 /// Estimates the share of its own label that the others' summed score of a labelled row contains.
 fn estimate_leverage(spec: &VerticalSpec, labelled: usize) -> f64 {
     let Some(trees) = spec.trees() else { return 0.0 };
     let (sigma, rows) = (leaf_sigma(spec), trees.row_share * labelled as f64);
-    let drawn = [2.0, 5.0].map(|reach| count_leaves(trees, sigma, rows, (trees.depth, reach)));
-    let most = f64::from((1u32 << trees.depth).min(12));
-    let quantiles = (rows / f64::from(trees.min_rows)).clamp(1.0, most);
-    let single = quantiles * count_leaves(trees, sigma, rows / quantiles, (0, 0.0));
-    // Every second tree cuts a single column, at twice the learning rate.
-    let of_tree = trees.learning_rate * ((drawn[0] + drawn[1]) / 4.0 + single);
+    let of_tree = estimate_tree_fit(trees, sigma, rows);
     let of_others = f64::from(trees.trees) * (1.0 - 1.0 / spec.blocks.len() as f64);
     NEW_FIT * of_others * of_tree / labelled as f64
 }
@@ -254,7 +236,7 @@ mod tests {
 
     use quorate_protocols::fedv::trees::grow::{LEAF_ONE, TreeColumn, TreeGrower};
     use quorate_protocols::wire::Name;
-    use quorate_protocols::workload::{Block, LabelPrivacy, VerticalModel};
+    use quorate_protocols::workload::{Block, LabelPrivacy, VerticalModel, VerticalTrees};
     use rand_chacha::ChaCha20Rng;
     use rand_core::{Rng as _, SeedableRng as _};
 

@@ -22,6 +22,10 @@ const SAMPLE: usize = 2048;
 const NUMBER_LEAVES: u32 = 12;
 /// Leaves of a tree that cuts a single category. A path then has at most 8 distinct features.
 const LEVEL_LEAVES: u32 = 9;
+/// Largest log-odds of a cut's quantile. The trees that cut several columns use these values in turn.
+const REACHES: [f64; 2] = [2.0, 5.0];
+/// Factor on the learning rate of a tree that cuts a single column.
+const SINGLE_RATE: f64 = 2.0;
 /// Share of a column's importance that remains after each of the party's trees.
 const DECAY: f64 = 0.95;
 /// Assumed variance of the true mean residual of a leaf. A leaf shrinks where the noise outweighs it.
@@ -149,7 +153,7 @@ impl TreeGrower {
         let (turn, most) = (self.trees.len(), 1u32 << self.settings.depth);
         let is_mean = number == 0 || self.columns.is_empty();
         let single = (turn % 2 == 1 && !is_mean).then(|| self.draw_column(rng));
-        let reach = if turn / 2 % 2 == 1 { 5.0 } else { 2.0 };
+        let reach = if turn / 2 % 2 == 1 { REACHES[1] } else { REACHES[0] };
         let budget = match single.and_then(|column| self.columns.get(column)) {
             _ if is_mean => 1,
             Some(column) if column.is_category => most.min(LEVEL_LEAVES),
@@ -200,7 +204,7 @@ impl TreeGrower {
         let tree = DrawnTree { nodes };
         let leaf = |row| names.get(tree.find_leaf(&self.columns, row)).copied().unwrap_or(0);
         let leaves = Zeroizing::new((0..self.scores.len()).map(leaf).collect());
-        let factor = if single.is_some() { 2.0 } else { 1.0 };
+        let factor = if single.is_some() { SINGLE_RATE } else { 1.0 };
         let rate = (number > 0).then_some((factor * self.settings.learning_rate).min(1.0));
         TreeDraft { tree, names, rate, leaves }
     }
@@ -297,8 +301,8 @@ impl TreeGrower {
                 [sum_a + sum_b, rows, noise_a + noise_b]
             } else {
                 let sum = sums.get(name).copied().unwrap_or(0.0);
-                let damping = self.settings.l2 + sigma * sigma / (LEAF_VARIANCE * rows);
-                let value = rate.map_or(sum / rows, |rate| rate * sum / (rows + damping));
+                let divisor = damp_rows(&self.settings, sigma, rows);
+                let value = rate.map_or(sum / rows, |rate| rate * sum / divisor);
                 #[expect(clippy::cast_possible_truncation, reason = "at most 2^30")]
                 let value = (value.clamp(-1.0, 1.0) * LEAF_ONE).round_ties_even() as i64;
                 node.value = value;
@@ -328,6 +332,38 @@ impl TreeGrower {
         }
         self.trees.push(tree);
     }
+}
+
+/// Returns the divisor of the sum of a leaf with `rows` rows. It exceeds `rows`, so that the leaf shrinks.
+fn damp_rows(settings: &VerticalTrees, sigma: f64, rows: f64) -> f64 {
+    rows + (settings.l2 + sigma * sigma / (LEAF_VARIANCE * rows))
+}
+
+/// Returns how many leaves a node of `rows` rows gets in a typical drawn tree. A leaf counts as far as it is not shrunk.
+///
+/// Two fixed cuts replace the random one.
+fn count_leaves(trees: &VerticalTrees, sigma: f64, rows: f64, (levels, reach): (u32, f64)) -> f64 {
+    let sides = [0.25, 0.75].map(|x| rows / (1.0 + libm::exp(reach * x)));
+    let cuts = sides.iter().filter(|side| levels > 0 && **side >= f64::from(trees.min_rows));
+    let below = |rows: f64| count_leaves(trees, sigma, rows, (levels - 1, reach));
+    let counts: Vec<f64> = cuts.map(|side| below(*side) + below(rows - side)).collect();
+    if counts.is_empty() {
+        return rows / damp_rows(trees, sigma, rows);
+    }
+    counts.iter().sum::<f64>() / counts.len() as f64
+}
+
+/// Estimates the degrees of freedom of an average tree on `rows` rows: its leaves, weighted by shrinkage and learning rate.
+///
+/// `sigma` is the standard deviation of the noise in a leaf's sum.
+#[must_use]
+pub fn estimate_tree_fit(trees: &VerticalTrees, sigma: f64, rows: f64) -> f64 {
+    let drawn = REACHES.map(|reach| count_leaves(trees, sigma, rows, (trees.depth, reach)));
+    let most = f64::from((1u32 << trees.depth).min(NUMBER_LEAVES));
+    let quantiles = (rows / f64::from(trees.min_rows)).clamp(1.0, most);
+    let single = quantiles * count_leaves(trees, sigma, rows / quantiles, (0, 0.0));
+    // Every second tree cuts a single column.
+    trees.learning_rate * ((drawn[0] + drawn[1]) / 4.0 + SINGLE_RATE * single / 2.0)
 }
 
 fn count(number: usize) -> u32 {
