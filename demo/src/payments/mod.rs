@@ -70,6 +70,13 @@ pub struct PaymentsOptions {
     pub keep: bool,
 }
 
+impl PaymentsOptions {
+    /// Returns the number of the bank that the demo stops, if any. The last bank is the smallest, and three banks can spare none.
+    fn lost_bank(&self) -> Option<usize> {
+        (self.faults && self.banks > K_MIN + COLLUDERS).then_some(self.banks as usize)
+    }
+}
+
 /// A party and its folder in the output folder.
 #[derive(Clone, Debug)]
 pub(super) struct DemoParty {
@@ -131,9 +138,7 @@ async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
 
     let mut faults = FaultSchedule::default();
     if options.faults {
-        // The last bank is the smallest; with three, none can be spared.
-        let lost = (banks > floor).then_some(banks as usize);
-        faults = FaultSchedule::payments(lost);
+        faults = FaultSchedule::payments(options.lost_bank());
     }
     start_parties(&mut fleet, &faults, &followed).await?;
     let mut course = PaymentsProgress::new(followed);
@@ -201,7 +206,7 @@ fn spec(options: &PaymentsOptions, members: &[DemoParty]) -> PaymentsJobSpec {
 
 fn job_spec(options: &PaymentsOptions, spec: &PaymentsJobSpec) -> JobSpec {
     let title = format!("demo on {} generated payments", options.rows);
-    let loses_bank = options.faults && options.banks > K_MIN + COLLUDERS;
+    let loses_bank = options.lost_bank().is_some();
     JobSpec {
         quorum: K_MIN + COLLUDERS,
         k_min: K_MIN,
