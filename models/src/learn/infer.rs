@@ -382,7 +382,9 @@ fn infer_within(
                     "{what}, and no schema may name them: predict a column of groups"
                 )));
             }
-            notes.push(format!("{what} and are no classes: rows with them do not count"));
+            notes.push(format!(
+                "{what} and are not classes. Rows with them count as the first class in vertical jobs, and do not count in other jobs"
+            ));
         }
     }
     let least = if range == RangeRequest::Sent { 1 } else { 2 };
