@@ -214,14 +214,11 @@ fn read_from(path: &Path, from: u64) -> anyhow::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// The first complete address after [`LISTENING`], with or without `http://` before it.
+/// Returns the address in the first complete line that ends with [`LISTENING`] and an address.
 fn listening_in(log: &str) -> Option<SocketAddr> {
-    log.split_inclusive('\n').filter(|line| line.ends_with('\n')).find_map(|line| {
-        let (_, after) = line.split_once(LISTENING)?;
-        let after = after.strip_prefix("http://").unwrap_or(after);
-        let legal = |c: &char| c.is_ascii_hexdigit() || ".:[]".contains(*c);
-        after.chars().take_while(legal).collect::<String>().parse().ok()
-    })
+    // Standard error shares the file, so an unfinished line of it may come first.
+    let mut lines = log.split_inclusive('\n');
+    lines.find_map(|line| line.split_once(LISTENING)?.1.strip_suffix('\n')?.parse().ok())
 }
 
 /// Runs `work` until it ends or the process is asked to.
@@ -256,11 +253,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_address_is_read_from_a_whole_line_of_text_or_json() {
+    fn the_address_is_read_from_a_whole_line_and_never_from_a_sentence() {
         let expected = Some(SocketAddr::from(([127, 0, 0, 1], 4711)));
         assert_eq!(listening_in("x\nlistening on 127.0.0.1:4711\n"), expected);
-        assert_eq!(listening_in("INFO listening on http://127.0.0.1:4711 as a\n"), expected);
-        assert_eq!(listening_in("{\"message\":\"listening on 127.0.0.1:4711\"}\n"), expected);
+        assert_eq!(listening_in("INFO listening on http://127.0.0.1:4711 as a\n"), None);
+        assert_eq!(listening_in("{\"message\":\"listening on 127.0.0.1:4711\"}\n"), None);
         assert_eq!(listening_in("listening on 127.0.0.1:47"), None);
         assert_eq!(listening_in("not listening\n"), None);
     }

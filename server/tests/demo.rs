@@ -139,7 +139,7 @@ fn an_interrupted_demo_leaves_no_process_behind() {
     let mut lines = BufReader::new(demo.stdout.take().unwrap()).lines();
     assert!(lines.any(|line| line.unwrap().contains("run on loopback")));
     let log = std::fs::read_to_string(out.join("aggregator/log.txt")).unwrap();
-    let address = log.split("listening on ").nth(1).unwrap().lines().next().unwrap();
+    let address = quorate_tests::testbed::find_address(&log).unwrap();
     assert!(std::net::TcpStream::connect(address).is_ok());
     let pid = demo.id().to_string();
     assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::Stdio;
 
-use quorate_tests::testbed::LoggedService;
+use quorate_tests::testbed::{LoggedService, find_address};
 
 use super::{ChildProcess, PATIENCE, ProcessDeployment, quorate, text};
 
@@ -49,7 +49,7 @@ fn a_service_whose_log_nobody_reads_goes_on() {
     command.current_dir(dir.path()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let (mut running, mut line) = (ChildProcess(command.spawn().unwrap()), String::new());
     BufReader::new(running.0.stdout.take().unwrap()).read_line(&mut line).unwrap();
-    let address = line.trim().strip_prefix("listening on ").unwrap().to_owned();
+    let address = find_address(&line).unwrap().to_string();
     drop(running.0.stderr.take());
     let answers = || {
         for _ in 0..20 {

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-pub use process::{ChildProcess, LoggedService};
+pub use process::{ChildProcess, LoggedService, find_address};
 
 /// Far longer than any step takes, so that only a hang reaches it.
 pub const PATIENCE: Duration = Duration::from_secs(300);

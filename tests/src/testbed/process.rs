@@ -98,7 +98,8 @@ pub(super) fn read_log(log: &Path, start: usize) -> String {
     super::text(bytes.get(start..).unwrap_or_default())
 }
 
-fn find_address(log: &str) -> Option<SocketAddr> {
+/// Returns the address of the documented line `listening on ADDRESS`, once that line is complete.
+pub fn find_address(log: &str) -> Option<SocketAddr> {
     let mut lines = log.split_inclusive('\n');
     lines.find_map(|line| line.strip_prefix("listening on ")?.strip_suffix('\n')?.parse().ok())
 }
