@@ -14,7 +14,7 @@ use zeroize::Zeroizing;
 use super::field::{ELEMENT_BYTES, FieldElement};
 use super::shape::{BoundError, BoundShape};
 use super::sketch::VectorSketch;
-use super::squares::{self, CALLS, Elements, PROOF_LEN};
+use super::squares::{self, CALLS, PROOF_LEN, SecretElements};
 use crate::fe::keystream::Keystream;
 use crate::merkle::{Hash, hash_parts};
 use crate::secret::Secret;
@@ -51,20 +51,20 @@ pub struct ProvedVector {
 
 /// A share of everything that the party adds to the sketch.
 struct AdviceShare {
-    witness: Elements,
-    blinds: Elements,
-    polynomial: Elements,
+    witness: SecretElements,
+    blinds: SecretElements,
+    polynomial: SecretElements,
 }
 
 fn wires(shape: &BoundShape) -> usize {
     (shape.values() + shape.witness_bits()).div_ceil(CALLS)
 }
 
-fn zeros(count: usize) -> Elements {
+fn zeros(count: usize) -> SecretElements {
     Zeroizing::new(vec![FieldElement::ZERO; count])
 }
 
-fn draw(stream: &mut Keystream, count: usize) -> Result<Elements, BoundError> {
+fn draw(stream: &mut Keystream, count: usize) -> Result<SecretElements, BoundError> {
     let mut bytes = Zeroizing::new(vec![0; count * ELEMENT_BYTES]);
     stream.write(&mut bytes).map_err(|_| BoundError::Malformed)?;
     Ok(Zeroizing::new(bytes.as_chunks().0.iter().map(FieldElement::from_random).collect()))
@@ -74,7 +74,7 @@ fn encode(elements: &[FieldElement]) -> Vec<u8> {
     elements.iter().flat_map(|element| element.to_bytes()).collect()
 }
 
-fn decode(bytes: &[u8], count: usize) -> Result<Elements, BoundError> {
+fn decode(bytes: &[u8], count: usize) -> Result<SecretElements, BoundError> {
     if bytes.len() != count * ELEMENT_BYTES {
         return Err(BoundError::Malformed);
     }
@@ -133,14 +133,14 @@ fn shift(shape: &BoundShape, word: u64) -> u64 {
 }
 
 /// Returns the aggregator's share of the values, without the carries.
-fn lift_ciphertext(shape: &BoundShape, sketch: &VectorSketch) -> Elements {
+fn lift_ciphertext(shape: &BoundShape, sketch: &VectorSketch) -> SecretElements {
     let half = FieldElement::new(1 << (shape.ring.bits() - 1));
     let lift = |word: &u64| FieldElement::new(shift(shape, *word).into()) - half;
     Zeroizing::new(sketch.0.iter().map(lift).collect())
 }
 
 /// Returns an authority's share of the values, without the carries.
-fn lift_pad(sketch: &VectorSketch) -> Elements {
+fn lift_pad(sketch: &VectorSketch) -> SecretElements {
     let lift = |word: &u64| FieldElement::ZERO - FieldElement::new((*word).into());
     Zeroizing::new(sketch.0.iter().map(lift).collect())
 }
@@ -156,7 +156,7 @@ fn run_circuit(
     rho: FieldElement,
     (lifted, witness): (&[FieldElement], &[FieldElement]),
     one: FieldElement,
-) -> Result<(Elements, FieldElement), BoundError> {
+) -> Result<(SecretElements, FieldElement), BoundError> {
     if lifted.len() != shape.values() {
         return Err(BoundError::Malformed);
     }
@@ -196,8 +196,8 @@ pub(super) fn find_witness(
     shape: &BoundShape,
     ciphertext: &VectorSketch,
     pads: &[PadShare],
-) -> (Elements, bool) {
-    let push_bits = |witness: &mut Elements, number: i128, count: usize| {
+) -> (SecretElements, bool) {
+    let push_bits = |witness: &mut SecretElements, number: i128, count: usize| {
         witness.extend((0..count).map(|at| FieldElement::new(number.cast_unsigned() >> at & 1)));
     };
     let shifted = ciphertext.0.iter().map(|word| i128::from(shift(shape, *word)));

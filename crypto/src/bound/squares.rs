@@ -20,7 +20,7 @@ pub(super) const CALLS: usize = 32;
 pub(super) const PROOF_LEN: usize = 2 * CALLS + 1;
 
 /// Secret field elements.
-pub(super) type Elements = Zeroizing<Vec<FieldElement>>;
+pub(super) type SecretElements = Zeroizing<Vec<FieldElement>>;
 
 /// Interpolates polynomials that are given by their values at 0, 1, 2 and so on.
 struct LagrangeBasis {
@@ -82,7 +82,7 @@ fn evaluate_wires<'a>(
 }
 
 /// Returns the proof for `terms`, with one blind for each wire.
-pub(super) fn prove(blinds: &[FieldElement], terms: &[FieldElement]) -> Elements {
+pub(super) fn prove(blinds: &[FieldElement], terms: &[FieldElement]) -> SecretElements {
     let mut proof = Zeroizing::new(vec![FieldElement::ZERO; PROOF_LEN]);
     for (blind, wire) in blinds.iter().zip(terms.chunks(CALLS)) {
         for (sum, value) in proof.iter_mut().zip(core::iter::once(blind).chain(wire)) {

@@ -39,7 +39,7 @@ pub enum Cell<'a> {
 /// The cells of a column.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct CellStore {
-    cells: ColumnCells,
+    cells: StoredCells,
     /// The first row whose point is surely one of decimals: beside it `1.234` is no thousand.
     decimals: Option<usize>,
     /// The declared decimal mark, if each cell is read [by itself](super::fixed).
@@ -50,7 +50,7 @@ pub(super) struct CellStore {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-enum ColumnCells {
+enum StoredCells {
     Numbers(PlainNumbers),
     Texts(TextCells),
 }
@@ -135,9 +135,9 @@ impl PlainNumbers {
 impl CellStore {
     pub(super) fn new(texts: bool) -> Self {
         let cells = if texts {
-            ColumnCells::Texts(TextCells::default())
+            StoredCells::Texts(TextCells::default())
         } else {
-            ColumnCells::Numbers(PlainNumbers::default())
+            StoredCells::Numbers(PlainNumbers::default())
         };
         Self { cells, decimals: None, by_cell: None, open: None, uneven: None }
     }
@@ -155,7 +155,7 @@ impl CellStore {
     /// Whether all cells are empty or plain numbers.
     pub(super) fn is_plain(&self) -> bool {
         self.open.is_none()
-            && matches!(&self.cells, ColumnCells::Numbers(numbers) if numbers.others.is_empty())
+            && matches!(&self.cells, StoredCells::Numbers(numbers) if numbers.others.is_empty())
     }
 
     pub(super) const fn decimals(&self) -> Option<usize> {
@@ -170,8 +170,8 @@ impl CellStore {
 
     pub(super) fn push(&mut self, text: &str) {
         let numbers = match &mut self.cells {
-            ColumnCells::Texts(texts) => return texts.push(text),
-            ColumnCells::Numbers(numbers) => numbers,
+            StoredCells::Texts(texts) => return texts.push(text),
+            StoredCells::Numbers(numbers) => numbers,
         };
         if text.is_empty() {
             return numbers.number(f64::NAN);
@@ -202,7 +202,7 @@ impl CellStore {
 
     /// Adds a text that is no plain number to a column of numbers.
     fn other(&mut self, text: &str) {
-        let ColumnCells::Numbers(numbers) = &mut self.cells else { return };
+        let StoredCells::Numbers(numbers) = &mut self.cells else { return };
         numbers.others.push((numbers.rows, text.into()));
         numbers.number(f64::NAN);
         if numbers.others.len() > FEW && numbers.others.len() > numbers.rows / 8 {
@@ -218,7 +218,7 @@ impl CellStore {
         // A text shows no negative zero.
         let value = if self.by_cell.is_some() { value + 0.0 } else { value };
         match &mut self.cells {
-            ColumnCells::Numbers(numbers) if value.is_finite() => numbers.number(value),
+            StoredCells::Numbers(numbers) if value.is_finite() => numbers.number(value),
             _ if value.is_nan() => self.push(""),
             _ => self.push(&self.printed(value)),
         }
@@ -249,20 +249,20 @@ impl CellStore {
             Cell::Number(value) => texts.push(&self.printed(value)),
             _ => texts.push(&self.text(row)),
         });
-        self.cells = ColumnCells::Texts(texts);
+        self.cells = StoredCells::Texts(texts);
     }
 
     pub(super) const fn rows(&self) -> usize {
         match &self.cells {
-            ColumnCells::Numbers(numbers) => numbers.rows,
-            ColumnCells::Texts(texts) => texts.rows,
+            StoredCells::Numbers(numbers) => numbers.rows,
+            StoredCells::Texts(texts) => texts.rows,
         }
     }
 
     pub(super) fn get(&self, row: usize) -> Cell<'_> {
         match &self.cells {
-            ColumnCells::Numbers(numbers) => numbers.get(row),
-            ColumnCells::Texts(texts) => match texts.get(row) {
+            StoredCells::Numbers(numbers) => numbers.get(row),
+            StoredCells::Texts(texts) => match texts.get(row) {
                 "" => Cell::Empty,
                 // A column turns to texts because of its other cells, which may not show in this one.
                 text => match self.by_cell.and_then(|decimal| lone_number(text, decimal)) {
@@ -303,8 +303,8 @@ impl CellStore {
             }
         }
         match &mut self.cells {
-            ColumnCells::Texts(texts) => texts.pop(),
-            ColumnCells::Numbers(numbers) => {
+            StoredCells::Texts(texts) => texts.pop(),
+            StoredCells::Numbers(numbers) => {
                 if let Some(piece) = numbers.pieces.last_mut() {
                     piece.pop();
                     numbers.rows -= 1;
