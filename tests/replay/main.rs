@@ -1,7 +1,7 @@
 //! The shipped services and parties in a simulated world: what they do follows from a seed, crashes included.
 //!
 //! Each world has a process of its own, because tokio draws the order in which `select!` looks at its branches from a counter
-//! of the process. To see the log of one world: `QUORATE_WORLD=SEED[:PROCESS:POINT[:early]] cargo test --workspace --test replay
+//! of the process. To see the log of one world: `QUORATE_WORLD=SEED[:PROCESS:POINT[:MUTANT]] cargo test --workspace --test replay
 //! -- --exact one_world --nocapture`.
 
 mod libc;
@@ -22,13 +22,18 @@ const AT_ONCE: usize = 12;
 /// Worlds that run side by side.
 const AT_A_TIME: usize = 2;
 
+/// The mutant that reports transactions before they are written.
+const EARLY: &str = "early";
+/// Audit events of steps whose event is sent only once. Each names the mutant in which that step waits for the next write.
+const SENT_ONCE: [&str; 2] = ["party.left", "job.cancelled"];
+
 /// A world: its seed, the process that crashes and when, and its flags.
 #[derive(Clone, Debug, PartialEq)]
 struct ReplayWorld {
     seed: u64,
     crash: Option<(String, u64)>,
-    /// `early`: transactions are reported before they are written.
-    reports_early: bool,
+    /// [`EARLY`] or one of [`SENT_ONCE`].
+    mutant: Option<&'static str>,
     kind: WorldKind,
 }
 
@@ -49,7 +54,7 @@ pub(crate) enum WorldKind {
 
 impl ReplayWorld {
     const fn new(seed: u64) -> Self {
-        Self { seed, crash: None, reports_early: false, kind: WorldKind::Sums }
+        Self { seed, crash: None, mutant: None, kind: WorldKind::Sums }
     }
 
     /// One in which some process crashes at some transaction, both by the seed.
@@ -60,7 +65,7 @@ impl ReplayWorld {
 
     fn name(&self) -> String {
         let crash = self.crash.as_ref().map_or(String::new(), |(who, at)| format!(":{who}:{at}"));
-        let early = if self.reports_early { ":early" } else { "" };
+        let mutant = self.mutant.map_or(String::new(), |mutant| format!(":{mutant}"));
         let kind = match self.kind {
             WorldKind::Sums => "",
             WorldKind::Threshold => ":threshold",
@@ -68,7 +73,7 @@ impl ReplayWorld {
             WorldKind::Payments => ":payments",
             WorldKind::EndsEarly => ":once",
         };
-        format!("{}{crash}{early}{kind}", self.seed)
+        format!("{}{crash}{mutant}{kind}", self.seed)
     }
 
     fn read(name: &str) -> Result<Self> {
@@ -86,18 +91,20 @@ impl ReplayWorld {
             Some(&"once") => WorldKind::EndsEarly,
             _ => WorldKind::Sums,
         };
-        Ok(Self { seed: number(0)?, crash, reports_early: parts.contains(&"early"), kind })
+        let mutant = SENT_ONCE.into_iter().chain([EARLY]).find(|name| parts.contains(name));
+        Ok(Self { seed: number(0)?, crash, mutant, kind })
     }
 
     fn plan(self) -> WorldPlan {
-        let Self { seed, crash, reports_early, kind } = self;
+        let Self { seed, crash, mutant, kind } = self;
         let loss = if seed.is_multiple_of(3) { 15 } else { 0 };
         WorldPlan {
             seed,
             latency_us: 3000,
             loss,
             crash,
-            reports_early,
+            reports_early: mutant == Some(EARLY),
+            deferred_event: mutant.filter(|name| *name != EARLY),
             computations_read: kind == WorldKind::Payments,
         }
     }
@@ -227,24 +234,33 @@ fn what_is_said_only_once_survives_a_crash() -> Result<()> {
 /// The simulation finds drivers that send messages before the state behind them is durable.
 #[test]
 fn messages_that_leave_too_early_are_found() -> Result<()> {
-    let found =
-        [ReplayWorld::with_crash, with_threshold, vertical, payments, ending_early].map(find_early);
+    let found = [ReplayWorld::with_crash, with_threshold, vertical, payments, ending_early]
+        .map(|world| find_mutant(EARLY, world));
     let found = found.into_iter().collect::<Result<Vec<_>>>()?;
     println!("found by {found:?}");
     Ok(())
 }
 
-fn find_early(world: impl Fn(u64) -> ReplayWorld) -> Result<String> {
+#[test]
+fn a_deferred_step_whose_event_is_sent_only_once_is_found() -> Result<()> {
+    for mutant in SENT_ONCE {
+        println!("found by {}", find_mutant(mutant, ending_early).context(mutant)?);
+    }
+    Ok(())
+}
+
+/// Returns the name of a world that fails only with `mutant`, and in the same way twice.
+fn find_mutant(mutant: &'static str, world: impl Fn(u64) -> ReplayWorld) -> Result<String> {
     for first in (100..2100).step_by(AT_ONCE) {
         let worlds = (first..first + AT_ONCE as u64)
-            .map(|seed| ReplayWorld { reports_early: true, ..world(seed) });
+            .map(|seed| ReplayWorld { mutant: Some(mutant), ..world(seed) });
         let found = look_at(worlds, |world| {
             let log = world.log()?;
             if is_good(&log) {
                 return Ok(None);
             }
             ensure!(
-                is_good(&ReplayWorld { reports_early: false, ..world.clone() }.log()?),
+                is_good(&ReplayWorld { mutant: None, ..world.clone() }.log()?),
                 "it fails without the mutant, too"
             );
             // The seed replays it.

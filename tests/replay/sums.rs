@@ -238,11 +238,14 @@ impl ReplayedServices {
         Ok(())
     }
 
-    /// The state of the job once the aggregator has had time to crash.
+    /// Returns the state of the job after a crash of the idle aggregator, which loses every step that waits for a write.
     async fn status(&self, http: &Transport, place: &str) -> Result<JobStatus> {
         for _ in 0..20 {
             self.wait(None).await?;
         }
+        let aggregator = self.processes.iter().find(|(_, name)| *name == "aggregator");
+        world::crash(aggregator.context("an aggregator")?.0);
+        self.wait(None).await?;
         loop {
             if let Ok(answer) = http.once("aggregator", &Ask::get(place.to_owned()), 1 << 20).await
             {

@@ -72,6 +72,13 @@ impl<M, S, W> HostStep<M, S, W> {
 
     /// Returns when the step has to be written.
     fn due(&self, store: &Store) -> Durability {
+        #[cfg(feature = "simulation")]
+        for output in &self.outputs {
+            if matches!(output, Output::Log(event) if crate::ports::world::is_deferred(&event.what))
+            {
+                return Durability::WithNextStep;
+            }
+        }
         let is_local = |output: &Output<S, W>| matches!(output, Output::Log(_) | Output::Work(_));
         if store.is_shared() || !self.outputs.iter().all(is_local) {
             return Durability::Now;

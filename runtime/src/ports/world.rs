@@ -50,6 +50,8 @@ pub struct WorldPlan {
     pub crash: Option<(String, u64)>,
     /// A mutant: transactions are reported as durable before they are written.
     pub reports_early: bool,
+    /// A mutant: a step that logs the audit event of this name waits for the job's next write.
+    pub deferred_event: Option<&'static str>,
     /// Whether computations read the store. On one thread they cannot wait for a write, so they begin between writes.
     pub computations_read: bool,
 }
@@ -122,14 +124,20 @@ impl WorldState {
         }
         let when = if point % 2 == 1 { "before" } else { "after" };
         self.note(process, &format!("CRASH {when} transaction {}", point.div_ceil(2)));
+        self.kill(process);
+        true
+    }
+
+    fn kill(&mut self, process: ProcessId) {
         self.services.retain(|_, (of, _)| *of != process);
         if let Some(crashed) = self.processes.get_mut(process) {
             crashed.life += 1;
             crashed.free_since = Some(Instant::now());
             crashed.tasks.drain(..).for_each(|task| task.abort());
         }
-        self.crashed.push(process);
-        true
+        if !self.crashed.contains(&process) {
+            self.crashed.push(process);
+        }
     }
 
     /// Whether nobody has the store of the calling process. Tasks that waited for a write have run before the clock moves on.
@@ -183,6 +191,14 @@ pub fn add_process(name: &str) -> ProcessId {
         world.processes.len() - 1
     });
     added.unwrap_or(0)
+}
+
+/// Crashes a process now, whatever the plan says.
+pub fn crash(process: ProcessId) {
+    with(|world| {
+        world.note(process, "CRASH on request");
+        world.kill(process);
+    });
 }
 
 /// Returns the processes that have crashed since the last call.
@@ -301,6 +317,11 @@ pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
 /// Whether transactions are reported before they are written, which is a mutant.
 pub(crate) fn reports_early() -> bool {
     with(|world| world.plan.reports_early).unwrap_or(false)
+}
+
+/// Returns whether a step that logs the audit event `what` waits for the next write, which is a mutant.
+pub(crate) fn is_deferred(what: &str) -> bool {
+    with(|world| world.plan.deferred_event == Some(what)).unwrap_or(false)
 }
 
 pub(super) async fn before_write() {
