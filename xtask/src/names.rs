@@ -116,9 +116,11 @@ fn read(root: &Path, folder: &str, sources: &mut BTreeMap<String, String>) -> Re
     Ok(())
 }
 
-/// A source without tests and comments.
+/// Returns a source without comments and its inline tests. Code may follow the declaration `mod tests;`.
 fn code(text: &str) -> String {
-    let code = text.split("#[cfg(test)]\nmod").next().unwrap_or_default();
+    let is_inline = |at: &usize| text[*at..].lines().nth(1).is_some_and(|line| line.contains('{'));
+    let tests = text.match_indices("#[cfg(test)]\nmod").map(|(at, _)| at).find(is_inline);
+    let code = &text[..tests.unwrap_or(text.len())];
     let lines = code.lines().filter(|line| !line.trim_start().starts_with("//"));
     lines.collect::<Vec<_>>().join("\n")
 }
@@ -158,6 +160,14 @@ mod tests {
                     #[cfg(test)]\nmod tests { use payments; }\n";
         assert_eq!(named("protocols/src/fedv/order.rs", &code(text)), BTreeMap::new());
         assert_eq!(named("protocols/src/job/mod.rs", &code(text)), BTreeMap::from([("fedv", 2)]));
+    }
+
+    #[test]
+    fn code_after_the_declaration_of_a_test_file_is_read() {
+        let text =
+            "#[cfg(test)]\nmod tests;\nuse shipped;\n#[cfg(test)]\nmod more {\nuse tested;\n}\n";
+        let read = code(text);
+        assert!(read.contains("shipped") && !read.contains("tested"), "{read}");
     }
 
     #[test]
