@@ -5,6 +5,7 @@
 pub mod accountant;
 pub mod api;
 pub mod blob;
+mod chunk_hash;
 pub mod clock;
 pub mod host;
 pub mod identity;

@@ -16,9 +16,10 @@ mod stream;
 mod writer;
 
 use bytes::Bytes;
-use quorate_crypto::merkle::{CHUNK_BYTES, Hash, chunk_count, leaf_hash, root};
+use quorate_crypto::merkle::{CHUNK_BYTES, Hash, chunk_count, root};
 use serde::{Deserialize, Serialize};
 
+use crate::chunk_hash::hash_chunk;
 use crate::store::StoreError;
 
 pub use client::{
@@ -229,7 +230,7 @@ impl Blob {
         if !(1..=WHOLE_BYTES).contains(&bytes.len()) {
             return Err(BlobError::OutOfRange);
         }
-        let (len, leaf) = (bytes.len() as u64, leaf_hash(&bytes));
+        let (len, leaf) = (bytes.len() as u64, hash_chunk(&bytes));
         Ok(Self { info: BlobInfo { len, root: leaf }, leaves: vec![leaf], whole: Some(bytes) })
     }
 

@@ -14,12 +14,13 @@ use futures_util::{StreamExt as _, TryStreamExt as _};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as ObjectPath;
 use object_store::{ObjectStore, ObjectStoreExt as _};
-use quorate_crypto::merkle::{CHUNK_BYTES, Hash, leaf_hash};
+use quorate_crypto::merkle::{CHUNK_BYTES, Hash};
 use tokio::sync::Mutex;
 
 #[cfg(feature = "shared")]
 use super::pairing::Pairing;
 use super::{StoreError, blocking, make_dir, sync_dir};
+use crate::chunk_hash::hash_chunk;
 
 /// Longest time for a first look at a bucket.
 #[cfg(feature = "shared")]
@@ -237,11 +238,9 @@ impl Blobs {
             return Err(StoreError::Damaged(*hash));
         }
         let (bytes, hash) = (found.bytes().await?, *hash);
-        blocking(
-            move || {
-                if leaf_hash(&bytes) == hash { Ok(bytes) } else { Err(StoreError::Damaged(hash)) }
-            },
-        )
+        blocking(move || {
+            if hash_chunk(&bytes) == hash { Ok(bytes) } else { Err(StoreError::Damaged(hash)) }
+        })
         .await
     }
 

@@ -6,7 +6,6 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use quorate_crypto::merkle::leaf_hash;
 use rand_core::Rng as _;
 
 use super::blobs::PROBED;
@@ -16,6 +15,7 @@ use super::{
     Batch, Blobs, LongFile, MOVED, Places, Store, StoreError, blocking, open_private, prepare,
     rollback_guard, sync_dir,
 };
+use crate::chunk_hash::hash_chunk;
 use crate::clock::os_rng;
 
 /// Kind of the record that is there until a copy has ended.
@@ -262,7 +262,7 @@ impl Store {
         if path.extension().is_some_and(|extension| extension == "chunk") {
             let from = path.clone();
             let bytes = blocking(move || fs::read(&from).map_err(StoreError::io(&from))).await?;
-            return blobs.put_chunk(&namespace, &leaf_hash(&bytes), bytes.into()).await;
+            return blobs.put_chunk(&namespace, &hash_chunk(&bytes), bytes.into()).await;
         }
         let file = LongFile::open(&path)?;
         for index in 0.. {
@@ -270,7 +270,7 @@ impl Store {
             let Some(chunk) = blocking(move || file.next(index)).await? else { break };
             // An upload that was under way has gaps, which its sender fills.
             if let Some(chunk) = chunk {
-                blobs.put_chunk(&namespace, &leaf_hash(&chunk), chunk).await?;
+                blobs.put_chunk(&namespace, &hash_chunk(&chunk), chunk).await?;
             }
         }
         Ok(())
