@@ -15,7 +15,7 @@ use axum::response::{IntoResponse, Response};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use quorate_client::store::Store;
 use tracing::Instrument;
-use tracing_appender::non_blocking::WorkerGuard;
+use tracing_appender::non_blocking::{NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::EnvFilter;
 
 use super::Problem;
@@ -105,6 +105,9 @@ pub enum LogFormat {
 /// What writes the log; it ends with [`end_logs`].
 static WRITER: Mutex<Option<WorkerGuard>> = Mutex::new(None);
 
+/// Lines that may wait for standard error. Every process fills the memory for them at its start.
+const QUEUED_LINES: usize = 16_384;
+
 /// Writes what the log still has to say. To be called at the end of the process.
 pub fn end_logs() {
     drop(WRITER.lock().unwrap_or_else(PoisonError::into_inner).take());
@@ -120,7 +123,8 @@ pub fn init_logs(format: LogFormat, filter: &str) -> anyhow::Result<()> {
     // What a certificate lacks is said by the error of its request, with a remedy.
     let filter = EnvFilter::try_new(with_moved_modules(filter))?
         .add_directive("rustls_platform_verifier=off".parse()?);
-    let (writer, guard) = tracing_appender::non_blocking(std::io::stderr());
+    let queue = NonBlockingBuilder::default().buffered_lines_limit(QUEUED_LINES);
+    let (writer, guard) = queue.finish(std::io::stderr());
     *WRITER.lock().unwrap_or_else(PoisonError::into_inner) = Some(guard);
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
