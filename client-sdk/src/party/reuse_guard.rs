@@ -107,12 +107,9 @@ impl JobRun<'_> {
             let key = format!("{}/{round:010}", self.id);
             batch = batch.put_record(ROUND_PLAINTEXT, &key, root.as_bytes().to_vec());
         }
-        let mut before = store.get_record(PLAINTEXT, &name).await?;
-        if before.is_none() && numbers.is_some() {
-            // Of an earlier version.
-            before = store.get_record(PLAINTEXT, root).await?;
-        }
-        let Some(before) = before else {
+        // Earlier versions knew a plaintext only by its root.
+        let known = store.get_records(&[(PLAINTEXT, &name), (PLAINTEXT, root)]).await?;
+        let Some(before) = known.into_iter().flatten().next() else {
             if trains && empty {
                 return Ok(Use::Submit(given(batch)));
             }

@@ -1,5 +1,7 @@
 //! Table `records`: small keyed values.
 
+use sqlx::AssertSqlSafe;
+
 use super::db::{Conn, end_of, on};
 use super::{Batch, Store, StoreError, seal};
 
@@ -12,6 +14,38 @@ impl Store {
     pub async fn get_record(&self, kind: &str, key: &str) -> Result<Option<Vec<u8>>, StoreError> {
         let value = read(&mut self.db().await?.conn(), kind, key).await?;
         value.map(|value| seal::opened((self.dir(), self.key()), kind, key, value)).transpose()
+    }
+
+    /// Returns the values of a few records, each named by kind and key, in their order. It takes one query, which costs little more
+    /// than that for one record.
+    ///
+    /// # Errors
+    ///
+    /// Failures of the database.
+    pub async fn get_records(
+        &self,
+        names: &[(&str, &str)],
+    ) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+        if names.is_empty() {
+            return Ok(Vec::new());
+        }
+        let select = |index: usize| {
+            let (kind, key) = (2 * index + 1, 2 * index + 2);
+            format!("SELECT kind, key, value FROM records WHERE kind = ${kind} AND key = ${key}")
+        };
+        let sql = (0..names.len()).map(select).collect::<Vec<_>>().join(" UNION ALL ");
+        let mut rows: Vec<(String, String, Vec<u8>)> = on!(self.db().await?.conn(), |db| {
+            let query = sqlx::query_as(AssertSqlSafe(sql));
+            let query = names.iter().fold(query, |query, (kind, key)| query.bind(kind).bind(key));
+            query.fetch_all(db).await?
+        });
+        let mut values = Vec::with_capacity(names.len());
+        for &(kind, key) in names {
+            let found = rows.iter().position(|row| row.0 == kind && row.1 == key);
+            let open = |at| seal::opened((self.dir(), self.key()), kind, key, rows.remove(at).2);
+            values.push(found.map(open).transpose()?);
+        }
+        Ok(values)
     }
 
     /// The record of this name, or `value` where there is none yet: of several who make one the first wins.
@@ -71,6 +105,33 @@ impl Store {
         Ok(on!(self.db().await?.conn(), |db| {
             sqlx::query_scalar(sql).bind(kind).bind(prefix).bind(&end).fetch_all(db).await?
         }))
+    }
+
+    /// As [`Store::list_keys`] for several kinds in one query. Returns kinds and keys, sorted.
+    ///
+    /// # Errors
+    ///
+    /// Failures of the database.
+    pub async fn list_keys_of_kinds(
+        &self,
+        kinds: &[&str],
+        prefix: &str,
+    ) -> Result<Vec<(String, String)>, StoreError> {
+        if kinds.is_empty() {
+            return Ok(Vec::new());
+        }
+        let select = |index: usize| {
+            let kind = index + 3;
+            format!("SELECT kind, key FROM records WHERE key >= $1 AND key < $2 AND kind = ${kind}")
+        };
+        let sql = (0..kinds.len()).map(select).collect::<Vec<_>>().join(" UNION ALL ");
+        let end = end_of(prefix);
+        let mut rows: Vec<(String, String)> = on!(self.db().await?.conn(), |db| {
+            let query = sqlx::query_as(AssertSqlSafe(sql)).bind(prefix).bind(&end);
+            kinds.iter().fold(query, |query, kind| query.bind(kind)).fetch_all(db).await?
+        });
+        rows.sort();
+        Ok(rows)
     }
 }
 

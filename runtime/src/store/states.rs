@@ -31,8 +31,11 @@ impl Store {
         records: &[Record],
         machine: &mut M,
     ) -> Result<(), StoreError> {
-        for record in records {
-            if self.get_record(record.kind, &key(job, &record.key)).await?.is_some() {
+        let keys: Vec<String> = records.iter().map(|record| key(job, &record.key)).collect();
+        let names: Vec<(&str, &str)> =
+            records.iter().zip(&keys).map(|(record, key)| (record.kind, key.as_str())).collect();
+        for (record, value) in records.iter().zip(self.get_records(&names).await?) {
+            if value.is_some() {
                 machine.recall(record);
             }
         }

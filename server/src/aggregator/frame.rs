@@ -273,11 +273,10 @@ async fn ask<M: ServedMachine>(aggregator: &Aggregator, job: Hash, to: &Name, re
 async fn sweep<M: ServedMachine>(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
     let store = M::driver(aggregator).store();
     let mut listed = Vec::new();
-    for kind in [BOUND, UPLOAD, FUNCTIONAL_KEY, PARTIAL] {
-        for key in store.list_keys(kind, &format!("{job}/")).await? {
-            let label = key.split('/').nth(1).and_then(|text| routes::label_id(text).ok());
-            listed.extend(label.map(|label| (kind, key, label)));
-        }
+    let kinds = [BOUND, UPLOAD, FUNCTIONAL_KEY, PARTIAL];
+    for (kind, key) in store.list_keys_of_kinds(&kinds, &format!("{job}/")).await? {
+        let label = key.split('/').nth(1).and_then(|text| routes::label_id(text).ok());
+        listed.extend(label.map(|label| (kind, key, label)));
     }
     // Read after the listing: a label listed before and not live now is never live again.
     let live = M::driver(aggregator).read(job, AggregatorMachine::live_labels).await?;
@@ -291,7 +290,7 @@ async fn sweep<M: ServedMachine>(aggregator: &Aggregator, job: &Hash) -> Result<
     }
     let mut batch = Batch::new();
     for (kind, key, _) in listed {
-        batch = batch.del_record(kind, &key);
+        batch = batch.del_record(&kind, &key);
     }
     if !batch.is_empty() {
         // Their room is free for the next round's within one transaction; what a crash leaves, the next start erases.

@@ -344,6 +344,29 @@ async fn batches_that_wait_together_are_refused_alone() {
 }
 
 #[tokio::test]
+async fn one_query_for_several_records_equals_one_query_for_each() {
+    for place in StoreFixture::each() {
+        let store = place.open().await;
+        let stored = [("a", "j/1"), ("a", "j/2"), ("a", "k/1"), ("b", "j/1"), ("c", "j/1")];
+        let put = |batch: Batch, (kind, key): &(&str, &str)| {
+            batch.put_record(kind, key, format!("{kind} {key}").into_bytes())
+        };
+        store.commit(stored.iter().fold(Batch::new(), put)).await.unwrap();
+        let names = [("b", "j/1"), ("b", "j/2"), ("a", "j/2"), ("b", "j/1"), ("d", "j/1")];
+        let mut expected = Vec::new();
+        for len in 0..=names.len() {
+            assert_eq!(store.get_records(&names[..len]).await.unwrap(), expected);
+            if let Some((kind, key)) = names.get(len) {
+                expected.push(store.get_record(kind, key).await.unwrap());
+            }
+        }
+        let listed = store.list_keys_of_kinds(&["b", "d", "a"], "j/").await.unwrap();
+        let expected = [stored[0], stored[1], stored[3]];
+        assert_eq!(listed, expected.map(|(kind, key)| (kind.to_owned(), key.to_owned())));
+    }
+}
+
+#[tokio::test]
 async fn what_can_wait_is_written_before_the_next_batch() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path()).await.unwrap();
