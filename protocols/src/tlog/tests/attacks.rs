@@ -197,6 +197,16 @@ fn a_log_needs_its_pinned_key_and_a_quorum() {
 }
 
 #[test]
+fn a_cosigned_empty_checkpoint_proves_nothing() {
+    let mut world = honest();
+    let empty = TestLog { entries: Vec::new(), ..world.logs[FIRST].clone() };
+    world.notes.retain(|note| note.checkpoint().origin != empty.origin);
+    world.notes.extend(ALL.map(|own| empty.cosign(own)));
+    world.seen[FIRST] = empty.sign().checkpoint().clone();
+    assert_found(E1, Incomplete, || world.verify());
+}
+
+#[test]
 fn a_second_set_is_found_in_every_form() {
     // The aggregator logs neither set, and the verifying bank is in neither, so that no other check shows the lie.
     let hidden = |world: &mut LoggedWorld| {

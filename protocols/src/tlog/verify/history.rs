@@ -245,7 +245,8 @@ impl<'a> CheckedLog<'a> {
             policy.has_quorum(present.map(|(name, _)| name.as_str()).collect())
         };
         let sizes: BTreeSet<u64> = cosigners.values().copied().chain([self.tree.size()]).collect();
-        let cosigned = sizes.into_iter().rfind(has_quorum);
+        // Every history extends the empty checkpoint, so its cosignatures prove nothing.
+        let cosigned = sizes.into_iter().filter(|size| *size > 0).rfind(has_quorum);
         report.want(E1, cosigned.is_some(), || {
             let names: Vec<&str> = cosigners.keys().map(String::as_str).collect();
             format!(
