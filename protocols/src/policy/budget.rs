@@ -66,6 +66,11 @@ impl JobCharges {
         Self { rounds: rounds.into_iter().collect(), ..Self::new(noise) }
     }
 
+    /// Returns the charged rounds, or `None` if their cost, mechanism, epsilon or delta differs from that of `noise`.
+    pub(crate) fn list_rounds(&self, noise: &NoiseSpec) -> Option<&BTreeSet<u32>> {
+        (Self { rounds: BTreeSet::new(), ..*self } == Self::new(noise)).then_some(&self.rounds)
+    }
+
     /// Adds the rounds of another account of the same job.
     pub fn merge(&mut self, other: &Self) {
         self.rho = self.rho.max(other.rho);

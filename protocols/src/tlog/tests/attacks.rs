@@ -1,6 +1,6 @@
 //! Runs attacks on the logs. Each attack must be found, and must succeed against the mutant that lacks the check.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
@@ -9,6 +9,7 @@ use super::world::{
     AGGREGATOR, FIRST, LoggedWorld, MODEL, SECOND, TestLog, bank, cosigner_key, keys,
 };
 use crate::job::{JobPackage, Manifest, RosterEntry};
+use crate::policy::{JobCharges, Mechanism, NoiseSpec};
 use crate::round::messages::ResultRecord;
 use crate::tlog::checks::LogCheck::{E1, E2, E3, E4, E5, E6, E7, E8, E9, E10, E11, E14};
 use crate::tlog::checks::{DISABLED, LogCheck};
@@ -401,6 +402,29 @@ fn a_miscounted_budget_is_found() {
         let set = world.freeze(1, &ALL);
         world.log(FIRST, &[StepKind::Tombstone], &set);
     });
+}
+
+#[test]
+fn accounts_must_have_the_terms_of_the_manifest_and_the_rounds_of_the_log() {
+    let world = honest();
+    let (job, noise) = (world.manifest.hash(), world.noise());
+    for (terms, round) in [
+        (NoiseSpec { epsilon: f64::INFINITY, ..noise.clone() }, 0),
+        (NoiseSpec { delta: 0.5, ..noise.clone() }, 0),
+        (NoiseSpec { multiplier: 80.0, ..noise.clone() }, 0),
+        (NoiseSpec { mechanism: Mechanism::Laplace, ..noise.clone() }, 0),
+        (noise.clone(), 1),
+    ] {
+        let charges = BTreeMap::from([(job, JobCharges::in_full(&terms, [round]))]);
+        let accounts = BTreeMap::from([(noise.data_set.clone(), charges.clone())]);
+        let mut exports = world.export();
+        exports[FIRST].insert("accounts".to_owned(), encode(&accounts));
+        assert_found(E10, Contradiction, || world.verify_exports(&exports));
+
+        let mut at_bank = world.clone();
+        at_bank.records.charges = charges;
+        assert_found(E10, Contradiction, || at_bank.verify());
+    }
 }
 
 #[test]

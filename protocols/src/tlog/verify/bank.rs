@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::merkle::Hash;
 
-use super::jobs::{JobAudit, count_charges};
+use super::jobs::{JobAudit, list_charged};
 use super::report::{JobSummary, LogReport};
 use crate::policy::JobCharges;
 use crate::tlog::checks::LogCheck::{E9, E10};
@@ -43,12 +43,9 @@ impl BankRecords {
         if let Some(noise) = audit.manifest.as_ref().and_then(|manifest| manifest.privacy.noise())
             && !rounds.is_empty()
         {
-            let (has_rho, booked) = count_charges(self.charges.get(&audit.job), noise);
-            report.require(E10, has_rho && booked >= rounds.len() as u64, || {
-                format!(
-                    "{name}: {party} is in {} released sets, but its own accounts charge less",
-                    rounds.len()
-                )
+            let booked = list_charged(self.charges.get(&audit.job), noise);
+            report.require(E10, booked.is_some_and(|booked| rounds.is_subset(&booked)), || {
+                format!("{name}: the accounts of {party} do not charge its released rounds as the manifest specifies")
             });
         }
     }

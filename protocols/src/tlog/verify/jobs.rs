@@ -10,7 +10,7 @@ use super::confirmations::{ClaimedModel, ResultMembers};
 use super::history::{CheckedLog, JobEntries, list_pinned};
 use super::report::{JobSummary, LogReport, LogVerdict, ReleasedSetSummary, SpentNoise};
 use crate::job::{JobPackage, Manifest, RosterEntry};
-use crate::policy::{BudgetAccount, JobCharges, NoiseSpec};
+use crate::policy::{JobCharges, NoiseSpec};
 use crate::rejection::{Code, Rejection};
 use crate::round::messages::Freeze;
 use crate::round::{check_members, check_open};
@@ -44,12 +44,15 @@ fn is_aggregator(log: &CheckedLog<'_>) -> bool {
     log.service.as_str() == AGGREGATOR_LOG
 }
 
-/// Returns whether `charges` cost as much in each round as `noise`, and their number of rounds.
-pub(super) fn count_charges(charges: Option<&JobCharges>, noise: &NoiseSpec) -> (bool, u64) {
-    let spend = |charges| BudgetAccount::of(charges).spent(noise.data_set.clone(), noise.delta);
-    let spent = spend(charges);
-    let expected = JobCharges::in_full(noise, 0..u32::try_from(spent.rounds).unwrap_or(0));
-    (spent.rho.to_bits() == spend(Some(&expected)).rho.to_bits(), spent.rounds)
+/// Returns the rounds in a job's account, or `None` if the account has other terms than `noise`.
+///
+/// # Security
+/// The epsilon in an account limits later jobs on the same data set, so it must be the one in the manifest.
+pub(super) fn list_charged(
+    charges: Option<&JobCharges>,
+    noise: &NoiseSpec,
+) -> Option<BTreeSet<u32>> {
+    charges.map_or(Some(BTreeSet::new()), |charges| charges.list_rounds(noise).cloned())
 }
 
 /// Repeats an authority's checks A1 and A3 to A6 of a set, except for enrolment. Returns the members.
@@ -320,15 +323,20 @@ impl<'a> JobAudit<'a> {
         });
         let Some(accounts) = accounts else { return };
         let charges = accounts.get(&noise.data_set).and_then(|jobs| jobs.get(&self.job));
-        let (has_rho, booked) = count_charges(charges, noise);
-        let released = rounds.values().filter(|own| own.is_released).count() as u64;
-        let charged = rounds.values().filter(|own| own.vote.is_some()).count() as u64;
+        let booked = list_charged(charges, noise);
+        report.require(E10, booked.is_some(), || {
+            format!("{name}: the accounts of {service} have another cost, epsilon or delta than the manifest")
+        });
+        let Some(booked) = booked else { return };
+        let has_releases =
+            rounds.iter().all(|(round, own)| !own.is_released || booked.contains(round));
+        let charged = rounds.iter().filter(|(_, own)| own.vote.is_some()).map(|(round, _)| round);
         // The accounts are read after the checkpoint, so a running job can differ. A release is never refunded.
-        if report.require(E10, has_rho && booked >= released, || {
-            format!("{name}: {service} released {released} rounds, but its accounts charge less")
+        if report.require(E10, has_releases, || {
+            format!("{name}: {service} released a round that its accounts do not charge")
         }) {
-            report.want(E10, booked == charged, || {
-                format!("{name}: {service} logged {charged} charged rounds, but its accounts have {booked}")
+            report.want(E10, charged.eq(&booked), || {
+                format!("{name}: the accounts of {service} charge other rounds than its log")
             });
         }
     }
