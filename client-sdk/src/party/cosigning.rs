@@ -1,10 +1,11 @@
 //! Cosigns the [logs](quorate_protocols::tlog) of all services while a party takes part in a job.
 //!
 //! The exchanges run beside the job, so no round waits for them. There is one after a new result, at most every [`INTERVAL`],
-//! and one when the job has ended.
+//! and one when the job has ended or the party leaves it.
 //!
 //! # Security
-//! Only results and the end of the job trigger an exchange, so its timing reveals nothing about the party's data.
+//! Only results, the end of the job and a departure trigger an exchange. The aggregator sees all three anyway, so the timing
+//! reveals nothing further about the party's data.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -80,9 +81,15 @@ impl PartyCore {
             JobCosigner { party: self, job, next_round: 0, roster: None, awaited, misses: 0 };
         let done = tokio::select! {
             biased;
-            done = self.telling(job, work) => done?,
+            done = self.telling(job, work) => done,
             error = Box::pin(cosigner.follow()) => return Err(error),
         };
+        // After any other error, the party can start again and cosign then.
+        let has_ended = matches!(done, Ok(_) | Err(PartyError::Ended(_)));
+        let is_leaving = done.as_ref().err().and_then(PartyError::parting).is_some();
+        if !(has_ended || (is_leaving && cosigner.has_result(0).await)) {
+            return done;
+        }
         let mut last = Box::pin(cosigner.finish());
         match timeout(SILENCE, &mut last).await {
             Ok(exchanged) => exchanged?,
@@ -93,7 +100,7 @@ impl PartyCore {
                 last.await?;
             }
         }
-        Ok(done)
+        done
     }
 }
 
@@ -102,13 +109,15 @@ impl JobCosigner<'_> {
         format!("{}/{round:010}", self.job)
     }
 
+    async fn has_result(&self, round: u32) -> bool {
+        matches!(self.party.store.get_record(RESULT, &self.result_key(round)).await, Ok(Some(_)))
+    }
+
     /// Cosigns after new results. Returns only if the party must leave the job.
     async fn follow(&mut self) -> PartyError {
         loop {
             sleep(INTERVAL).await;
-            let result =
-                self.party.store.get_record(RESULT, &self.result_key(self.next_round)).await;
-            if matches!(result, Ok(Some(_)))
+            if self.has_result(self.next_round).await
                 && let Err(error) = self.exchange(false).await
             {
                 return error;

@@ -90,6 +90,27 @@ fn the_manual_answers_an_auditors_four_questions() {
 }
 
 #[test]
+fn banks_that_leave_a_job_cosign_its_results() {
+    let world = ProcessDeployment::start();
+    run_job(&world, "totals");
+    // After the first job, this budget has room for only one of the two rounds.
+    let job = world.create_sum("fails", 3, &NOISE.replace("epsilon = 3.0", "epsilon = 1.05"));
+    let data = world.write("other.csv", "7,8,9\n3,2,1\n");
+    let banks =
+        ["bank-1", "bank-2", "bank-3"].map(|name| world.spawn(name, &data, &["--job", &job]));
+    for mut bank in banks {
+        assert!(!bank.ends());
+    }
+    let status = world.status(&job);
+    assert_eq!(status["opened"], 1, "{status}");
+    for block in &list_blocks("sh")[..2] {
+        run_shell(&world, block);
+    }
+    let (_, checks, report) = verify(&world);
+    assert!(!checks.contains(&"E1".to_owned()), "{report}");
+}
+
+#[test]
 fn banks_continue_after_a_restore_and_the_auditor_sees_the_gap() {
     let mut world = ProcessDeployment::start();
     world.kill("agg");

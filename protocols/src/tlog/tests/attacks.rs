@@ -14,7 +14,7 @@ use crate::round::messages::ResultRecord;
 use crate::tlog::checks::LogCheck::{E1, E2, E3, E4, E5, E6, E7, E8, E9, E10, E11, E14};
 use crate::tlog::checks::{DISABLED, LogCheck};
 use crate::tlog::cosigner::{AddCheckpoint, CosignError, KnownLog, cosign};
-use crate::tlog::entry::{EntryBody, LogStart, StepKind};
+use crate::tlog::entry::{EntryBody, LogStart, LoggedStep, StepKind};
 use crate::tlog::exchange::{LogUpdate, ProvedCosignature, ProvedRelease, ReleaseCheck};
 use crate::tlog::note::{CheckpointNote, GAP_SUFFIX};
 use crate::tlog::policy::{LogPolicy, format_policy};
@@ -204,6 +204,24 @@ fn a_cosigned_empty_checkpoint_proves_nothing() {
     world.notes.retain(|note| note.checkpoint().origin != empty.origin);
     world.notes.extend(ALL.map(|own| empty.cosign(own)));
     world.seen[FIRST] = empty.sign().checkpoint().clone();
+    assert_found(E1, Incomplete, || world.verify());
+}
+
+#[test]
+fn an_abort_needs_cosignatures_only_if_it_follows_a_vote() {
+    let mut world = honest();
+    world.log_step(FIRST, LoggedStep::new(StepKind::Tombstone, 1, 0));
+    let report = world.verify();
+    assert!(report.findings.is_empty() && report.jobs[0].aborted.is_empty(), "{report:#?}");
+    world.cosign(3);
+    assert_eq!(world.verify().jobs[0].aborted, [(1, 0)]);
+
+    // This abort could have replaced a release.
+    world = honest();
+    let set = world.freeze(1, &ALL);
+    world.log(FIRST, &[StepKind::Promise], &set);
+    world.cosign(3);
+    world.log(FIRST, &[StepKind::Tombstone], &set);
     assert_found(E1, Incomplete, || world.verify());
 }
 

@@ -44,6 +44,20 @@ fn is_aggregator(log: &CheckedLog<'_>) -> bool {
     log.service.as_str() == AGGREGATOR_LOG
 }
 
+/// Returns the steps that the report relies on: all except aborts that follow no vote and come after `cosigned` entries.
+///
+/// Such an abort refunds nothing. An authority logs one after the banks have left a job, so they cannot cosign it.
+fn list_relevant(entries: &JobEntries, cosigned: u64) -> Vec<&(u64, LoggedStep)> {
+    let votes = entries.steps.iter().filter(|(_, step)| step.kind == StepKind::Promise);
+    let votes: BTreeSet<(u32, u16)> = votes.map(|(_, step)| (step.round, step.attempt)).collect();
+    let is_relevant = |(seq, step): &&(u64, LoggedStep)| {
+        *seq <= cosigned
+            || step.kind != StepKind::Tombstone
+            || votes.contains(&(step.round, step.attempt))
+    };
+    entries.steps.iter().filter(is_relevant).collect()
+}
+
 /// Returns the rounds in a job's account, or `None` if the account has other terms than `noise`.
 ///
 /// # Security
@@ -158,7 +172,8 @@ impl<'a> JobAudit<'a> {
             report.want(E14, !entries.has_stated, || {
                 format!("{name}: {service} stored some events of this job without a log, so they are only stated")
             });
-            let last = entries.steps.last().map(|(seq, _)| *seq).max(entries.approval);
+            let steps = list_relevant(entries, log.cosigned);
+            let last = steps.last().map(|(seq, _)| *seq).max(entries.approval);
             // A log without any quorum already has a finding.
             report.want(E1, log.cosigned == 0 || last.is_none_or(|last| last <= log.cosigned), || {
                 let cosigned = log.cosigned;
@@ -173,9 +188,8 @@ impl<'a> JobAudit<'a> {
                 });
             }
             let rounds = self.replay(log, entries, report);
-            for (round, decisions) in &rounds {
-                aborted.extend(decisions.aborted.iter().map(|attempt| (*round, *attempt)));
-            }
+            let aborts = steps.iter().filter(|(_, step)| step.kind == StepKind::Tombstone);
+            aborted.extend(aborts.map(|(_, step)| (step.round, step.attempt)));
             let count = rounds.values().filter(|own| own.vote.is_some() || own.is_released).count();
             charged = charged.max(Some(u32::try_from(count).unwrap_or(u32::MAX)));
             if let Some(noise) = noise {
