@@ -5,15 +5,16 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
+use quorate_client::learn::absence::find_absent;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
+use quorate_client::learn::row_limit::RowLimit;
 use quorate_client::party::{read_bank_records, read_log_policy};
-use quorate_protocols::job::{JobPackage, Manifest};
+use quorate_protocols::job::Manifest;
 use quorate_protocols::tlog::policy::LogPolicy;
 use quorate_protocols::tlog::verify::{
     ClaimedModel, ExportedFiles, LogVerdict, verify_logs, verify_model,
 };
-use quorate_protocols::wire::decode;
 use serde_json::{Value, json};
 
 use super::dossier::{format_log_page, format_log_text};
@@ -28,6 +29,10 @@ const MAX_EXPORT_BYTES: u64 = 4 << 30;
 const MAX_DEPTH: usize = 10;
 /// The exit status if the evidence is incomplete.
 const INCOMPLETE: i32 = 2;
+/// The keys of a model file that only the opened sum can confirm.
+const SUM_KEYS: [&str; 2] = ["rows", "loss_before_round"];
+/// The keys that `quorate job result` adds to a model file.
+const RESULT_KEYS: [&str; 2] = ["row_limit", "sigma_total"];
 
 /// Arguments of `quorate verify`.
 #[derive(Debug, Args)]
@@ -63,47 +68,68 @@ fn read_policy(path: &Path) -> anyhow::Result<LogPolicy> {
     read().with_context(|| format!("cannot read the policy {}", path.display()))
 }
 
-/// Returns the values that a model file must repeat from its job's manifest, by their place in the file.
-fn list_manifest_values(manifest: &Manifest, model: &ModelDocument) -> [(&'static str, Value); 5] {
-    let file = ModelFile::new(manifest, model.state.clone(), model.history.clone());
-    let expected = ModelDocument::new(file, manifest);
-    let last = model.history.last();
-    let sigma = last.and_then(|last| sigma_total(manifest, last.round, last.members.len()));
-    [
-        ("title", json!(expected.title)),
-        ("authorities", json!(expected.authorities)),
-        ("bound_proved", json!(expected.provenance.bound_proved)),
-        ("sigma_total", json!(sigma)),
-        ("row_limit/max_rows", json!(expected.workload.max_table_rows())),
-    ]
+/// Returns the keys of a model file that do not follow from its parameters. `stored` is the file as it was read.
+fn list_underived_keys(model: &ModelDocument, stored: &Value) -> anyhow::Result<Vec<String>> {
+    // Other programs read copies of the parameters, such as the weights by column.
+    let derived = model.document(None)?;
+    let is_changed = |(key, value): &(&String, &Value)| match derived.get(key.as_str()) {
+        Some(Value::Null) if SUM_KEYS.contains(&key.as_str()) => false,
+        Some(expected) => expected != *value,
+        None => !RESULT_KEYS.contains(&key.as_str()),
+    };
+    let keys = stored.as_object().into_iter().flatten();
+    Ok(keys.filter(is_changed).map(|(key, _)| key.clone()).collect())
 }
 
-/// Collects what the model file at `path` claims.
+/// Returns the keys of a model file that contradict its job's manifest.
+fn list_false_keys(manifest: &Manifest, model: &ModelDocument, stored: &Value) -> Vec<String> {
+    let file = ModelFile::new(manifest, model.state.clone(), model.history.clone());
+    let expected = ModelDocument::new(file, manifest);
+    let (claimed, due) = (&model.provenance, &expected.provenance);
+    let last = model.history.last();
+    let sigma = last.and_then(|last| sigma_total(manifest, last.round, last.members.len()));
+    let sampled = RowLimit::of_result(&expected, 0).and_then(|limit| limit.sampled_rows);
+    let may_have = |key: &'static str, value: Value| {
+        (key, stored.pointer(&format!("/{key}")).is_none_or(|own| *own == value))
+    };
+    // Only the job's creator states which job the earlier model came from.
+    let origins = [claimed, due].map(|own| own.origin.map(|origin| (origin.rounds, origin.trees)));
+    // The aggregator may add parties that joined and never contributed.
+    let absent = &claimed.absent_parties;
+    let has_absent =
+        *absent == due.absent_parties || *absent == find_absent(&model.history, absent);
+    let checks = [
+        ("title", model.title == expected.title),
+        ("authorities", model.authorities == expected.authorities),
+        ("bound_proved", claimed.bound_proved == due.bound_proved),
+        ("origin", origins[0] == origins[1]),
+        ("absent_parties", has_absent),
+        may_have("sigma_total", json!(sigma)),
+        may_have("row_limit/max_rows", json!(expected.workload.max_table_rows())),
+        may_have("row_limit/sampled_rows", json!(sampled)),
+    ];
+    checks.into_iter().filter(|(_, holds)| !holds).map(|(key, _)| key.to_owned()).collect()
+}
+
+/// Reads the model file at `path`. Returns a function that collects the file's claims, given the job's manifest.
 fn read_claims(
     path: &Path,
     model: &ModelDocument,
-    exports: &[ExportedFiles],
-) -> anyhow::Result<ClaimedModel> {
+) -> anyhow::Result<impl Fn(Option<&Manifest>) -> ClaimedModel> {
     let stored: Value = serde_json::from_slice(&std::fs::read(path)?)?;
-    // Other programs read copies of the parameters, such as the weights by column. A key is null if it needs the opened sum.
-    let mut derived = model.document(None)?;
-    derived.retain(|_, value| !value.is_null());
-    // Check E4 reports a missing or false manifest.
-    let packages = exports.iter().filter_map(|files| files.get(&format!("jobs/{}", model.job)));
-    let mut packages = packages.filter_map(|bytes| decode::<JobPackage>(bytes).ok());
-    if let Some(package) = packages.find(|package| package.manifest.hash() == model.job.into()) {
-        let values = list_manifest_values(&package.manifest, model);
-        derived.extend(values.map(|(key, value)| (key.to_owned(), value)));
-    }
-    derived.retain(|key, value| stored.pointer(&format!("/{key}")).is_some_and(|own| own != value));
-    Ok(ClaimedModel {
-        job: model.job.into(),
-        state: model.hash(),
-        workload: model.workload.clone(),
-        code: model.code,
-        noise: model.noise.clone(),
-        history: model.history.iter().map(|round| round.members.clone()).collect(),
-        changed_keys: derived.keys().cloned().collect(),
+    let underived = list_underived_keys(model, &stored)?;
+    Ok(move |manifest: Option<&Manifest>| {
+        // Check E4 reports a missing manifest.
+        let contradicted = manifest.map(|manifest| list_false_keys(manifest, model, &stored));
+        let history = model.history.iter().map(|own| (own.round, own.attempt, own.members.clone()));
+        ClaimedModel {
+            state: model.hash(),
+            workload: model.workload.clone(),
+            code: model.code,
+            noise: model.noise.clone(),
+            history: history.collect(),
+            changed_keys: [underived.clone(), contradicted.unwrap_or_default()].concat(),
+        }
     })
 }
 
@@ -170,9 +196,13 @@ pub(super) async fn run(args: VerifyArgs) -> anyhow::Result<()> {
         }
     }
     let report = match args.model.as_deref().zip(model.as_ref()) {
-        Some((path, model)) => {
-            verify_model(&exports, &policy, &read_claims(path, model, &exports)?, bank.as_ref())
-        }
+        Some((path, model)) => verify_model(
+            &exports,
+            &policy,
+            model.job.into(),
+            read_claims(path, model)?,
+            bank.as_ref(),
+        ),
         None => verify_logs(&exports, &policy, &job, bank.as_ref()),
     };
     if let Some(page) = &args.page {

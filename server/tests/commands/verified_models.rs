@@ -70,15 +70,23 @@ fn only_the_model_that_a_bank_computed_is_proved() {
     let other = json!(weights["state"]["params"][0].as_i64().unwrap() + 1);
     check(&change(&weights, "/state/params/0", other), "--policy 3.txt", 1, "other parameters");
     check(&change(&weights, "/params/0", json!(99.0)), "--policy 3.txt", 2, "[\"params\"]");
-    for key in ["title", "authorities/0", "row_limit/max_rows"] {
+    for key in ["title", "authorities/0", "row_limit/max_rows", "row_limit/sampled_rows"] {
         let changed = change(&trees, &format!("/{key}"), json!("other"));
         check(&changed, "--policy 0.txt", 2, key.trim_end_matches("/0"));
     }
-    for (key, value) in [("bound_proved", json!(true)), ("sigma_total", json!(5.0))] {
+    for (key, value) in [
+        ("bound_proved", json!(true)),
+        ("sigma_total", json!(5.0)),
+        ("weights", json!([[1.0]])),
+        ("origin", json!({ "rounds": 3, "trees": 1 })),
+        ("absent_parties", json!(["bank-1"])),
+    ] {
         let mut added = trees.clone();
         added[key] = value;
         check(&added, "--policy 0.txt", 2, key);
     }
+    check(&change(&weights, "/hidden", json!([1.0])), "--policy 3.txt", 2, "[\"hidden\"]");
+    check(&change(&weights, "/history/0/attempt", json!(99)), "--policy 3.txt", 1, "other rounds");
     let renamed = change(&weights, "/job", trees["job"].clone());
     check(&renamed, "--policy 0.txt", 1, "other settings");
 }

@@ -375,16 +375,20 @@ fn a_member_whose_key_no_policy_lists_is_marked() {
 fn a_model_file_must_hold_the_model_that_a_bank_computed() {
     let world = honest();
     let (exports, mut policy) = (world.export(), world.policy());
+    let (job, members) = (world.manifest.hash(), &world.results[0].members);
     let model = ClaimedModel {
-        job: world.manifest.hash(),
         state: MODEL,
         workload: world.manifest.workload.clone(),
         code: world.manifest.code,
         noise: Some(world.noise().clone()),
-        history: vec![world.results[0].members.clone()],
+        history: vec![(0, 0, members.clone())],
         changed_keys: Vec::new(),
     };
-    let report = verify_model(&exports, &policy, &model, None);
+    let read_claims = |manifest: Option<&Manifest>| {
+        assert_eq!(manifest.map(Manifest::hash), Some(job));
+        model.clone()
+    };
+    let report = verify_model(&exports, &policy, job, read_claims, None);
     assert_eq!((report.verdict, report.jobs[0].has_model), (Proved, Some(true)));
 
     let workload = Workload::Sum { dim: 2, rounds: 3, max_abs: 9 };
@@ -395,16 +399,21 @@ fn a_model_file_must_hold_the_model_that_a_bank_computed() {
         (Contradiction, ClaimedModel { workload, ..model.clone() }),
         (Contradiction, ClaimedModel { code, ..model.clone() }),
         (Contradiction, ClaimedModel { noise: None, ..model.clone() }),
-        (Contradiction, ClaimedModel { history: vec![vec![bank(10).party]], ..model.clone() }),
+        (
+            Contradiction,
+            ClaimedModel { history: vec![(0, 0, vec![bank(10).party])], ..model.clone() },
+        ),
+        (Contradiction, ClaimedModel { history: vec![(7, 0, members.clone())], ..model.clone() }),
+        (Contradiction, ClaimedModel { history: vec![(0, 1, members.clone())], ..model.clone() }),
         (Incomplete, ClaimedModel { history: Vec::new(), ..model.clone() }),
         (Incomplete, ClaimedModel { changed_keys: vec!["params".to_owned()], ..model.clone() }),
     ] {
-        let verify = || verify_model(&exports, &policy, &changed, None);
+        let verify = || verify_model(&exports, &policy, job, |_| changed.clone(), None);
         assert_eq!(verify().jobs[0].has_model, Some(false));
         assert_found(E9, verdict, verify);
     }
     policy.jobs[0].model = None;
-    assert_found(E9, Incomplete, || verify_model(&exports, &policy, &model, None));
+    assert_found(E9, Incomplete, || verify_model(&exports, &policy, job, |_| model.clone(), None));
 }
 
 #[test]

@@ -23,14 +23,13 @@ pub(super) type ResultMembers = BTreeMap<u32, Vec<Name>>;
 /// What a model file claims.
 #[derive(Clone, Debug)]
 pub struct ClaimedModel {
-    pub job: Hash,
     /// The hash of the model's state, computed from the file's parameters.
     pub state: Hash,
     pub workload: Workload,
     pub code: FixedPoint,
     pub noise: Option<NoiseSpec>,
-    /// The members of each round.
-    pub history: Vec<Vec<Name>>,
+    /// The round, the attempt and the members of each result.
+    pub history: Vec<(u32, u16, Vec<Name>)>,
     /// The keys of the file that should follow from its parameters, but do not.
     pub changed_keys: Vec<String>,
 }
@@ -91,9 +90,15 @@ impl<'a> JobAudit<'a> {
                 && manifest.code == model.code
                 && manifest.privacy.noise() == model.noise.as_ref()
         });
-        let has_history = (0u32..)
-            .zip(&model.history)
-            .all(|(round, claimed)| members.get(&round).is_none_or(|logged| logged == claimed));
+        let attempts: BTreeMap<u32, u16> = self
+            .list_steps(StepKind::Result)
+            .map(|(.., step)| (step.round, step.attempt))
+            .collect();
+        let has_history = (0u32..).zip(&model.history).all(|(index, (round, attempt, claimed))| {
+            *round == index
+                && attempts.get(round).is_none_or(|logged| logged == attempt)
+                && members.get(round).is_none_or(|logged| logged == claimed)
+        });
         let passed = [
             report.want(E9, !computed.is_empty(), || {
                 format!("{name}: no policy confirms a model after {rounds} rounds; pass the job's last model, and a policy from `quorate log policy --with-models`")
@@ -105,7 +110,7 @@ impl<'a> JobAudit<'a> {
                 format!("{name}: the model file has other settings than the manifest")
             }),
             report.require(E9, has_history, || {
-                format!("{name}: the model file names other contributors than the logs")
+                format!("{name}: the model file names other rounds or contributors than the logs")
             }),
             // Another version of the program may describe the same parameters differently.
             report.want(E9, model.changed_keys.is_empty(), || {

@@ -31,11 +31,15 @@ pub use report::{
 use super::checks::LogCheck;
 use super::note::{CheckpointNote, parse_origin};
 use super::policy::LogPolicy;
+use crate::job::Manifest;
 use crate::json::Hex32;
 use history::CheckedLog;
 
 /// The files of one service's export, by their relative paths.
 pub type ExportedFiles = BTreeMap<String, Vec<u8>>;
+
+/// Returns the claims of a model file, given the manifest of its job.
+type ClaimReader<'a> = &'a dyn Fn(Option<&Manifest>) -> ClaimedModel;
 
 /// Returns the files in a folder of all exports, each with its name inside the folder.
 fn list_folder<'a>(
@@ -65,20 +69,24 @@ pub fn verify_logs(
 }
 
 /// Verifies the job of a model file as [`verify_logs`] does, and checks that the file holds the job's last model.
+///
+/// `read_claims` receives the job's manifest, or `None` if the exports contain no valid one.
 #[must_use]
 pub fn verify_model(
     exports: &[ExportedFiles],
     policy: &LogPolicy,
-    model: &ClaimedModel,
+    job: Hash,
+    read_claims: impl Fn(Option<&Manifest>) -> ClaimedModel,
     bank: Option<&BankRecords>,
 ) -> LogReport {
-    verify_jobs(exports, policy, (&model.job.to_string(), Some(model)), bank)
+    let read_claims: ClaimReader<'_> = &read_claims;
+    verify_jobs(exports, policy, (&job.to_string(), Some(read_claims)), bank)
 }
 
 fn verify_jobs(
     exports: &[ExportedFiles],
     policy: &LogPolicy,
-    (job, model): (&str, Option<&ClaimedModel>),
+    (job, read_claims): (&str, Option<ClaimReader<'_>>),
     bank: Option<&BankRecords>,
 ) -> LogReport {
     let mut report = LogReport::default();
@@ -117,7 +125,8 @@ fn verify_jobs(
     });
     for id in ids {
         let audit = jobs::JobAudit::new(id, (exports, &logs), policy, &mut report);
-        let mut summary = audit.check(model, &mut report);
+        let model = read_claims.map(|read| read(audit.manifest.as_ref()));
+        let mut summary = audit.check(model.as_ref(), &mut report);
         if let Some(bank) = bank {
             bank.check(&audit, &mut summary, &mut report);
         }
