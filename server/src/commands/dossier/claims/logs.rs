@@ -66,11 +66,18 @@ fn describe_checks(report: &LogReport) -> ClaimSection {
     part
 }
 
-/// Describes a job. Unless every check passed, its claims are only stated.
+/// Describes a job. Unless every check passed and a bank confirms the job, its claims are only stated.
 fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
     let title = job.title.as_deref().unwrap_or("unknown title");
     let mut part = ClaimSection::new(&format!("Job {:.12} ({title})", job.job.to_string()));
-    let by = if standing == ClaimSupport::Proved { LOGS } else { "the services; see the findings" };
+    let (standing, by) = match standing {
+        // The services could have shown the job's results to its banks in another version of the logs.
+        ClaimSupport::Proved if job.confirmed_by.is_empty() => {
+            (ClaimSupport::Stated, "the services; no policy confirms this job")
+        }
+        ClaimSupport::Proved => (standing, LOGS),
+        _ => (standing, "the services; see the findings"),
+    };
     let has_no_set = job.sets.is_empty() && job.reused_rounds.is_empty();
     // Only complete logs show that something did not happen.
     let may_lack_entries = standing != ClaimSupport::Proved;
@@ -293,6 +300,8 @@ mod tests {
             unused_submissions: Vec::new(),
         };
         assert_eq!(list_answers(&job, ClaimSupport::Stated), ["not known"; 3]);
+        // No bank confirms that the job had no result.
+        assert_eq!(list_answers(&job, ClaimSupport::Proved), ["not known"; 3]);
         let vertical = JobSummary { is_unchecked: true, has_noise: Some(false), ..job.clone() };
         assert_eq!(list_answers(&vertical, ClaimSupport::Proved), ["not known"; 3]);
         job.sets.push(ReleasedSetSummary {
@@ -305,6 +314,8 @@ mod tests {
             events: BTreeMap::new(),
         });
         assert_eq!(list_answers(&job, ClaimSupport::Stated)[0], "not known");
+        assert_eq!(list_answers(&job, ClaimSupport::Proved)[0], "not known");
+        job.confirmed_by.insert(Name::new("west").unwrap());
         assert_eq!(list_answers(&job, ClaimSupport::Proved)[0], "none");
 
         job.sets[0].unlisted.push(Name::new("north").unwrap());
