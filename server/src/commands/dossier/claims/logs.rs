@@ -272,12 +272,30 @@ mod tests {
     use std::collections::BTreeMap;
 
     use quorate_protocols::json::Hex32;
-    use quorate_protocols::tlog::verify::ReleasedSetSummary;
+    use quorate_protocols::tlog::verify::{LogSummary, ReleasedSetSummary};
 
     use super::*;
 
     fn list_answers(job: &JobSummary, standing: ClaimSupport) -> Vec<String> {
         describe_job(job, standing).claims.into_iter().map(|claim| claim.value).collect()
+    }
+
+    #[test]
+    fn the_report_names_the_events_that_are_only_stated() {
+        let log = LogSummary {
+            service: Name::new("north").unwrap(),
+            origin: "north".to_owned(),
+            entries: 40,
+            last_at_ms: 0,
+            cosigned: 40,
+            cosigners: BTreeMap::new(),
+            stated: vec![[1, 22], [30, 31]],
+            unopened: 0,
+        };
+        let part = describe_checks(&LogReport { logs: vec![log], ..LogReport::default() });
+        let table = &part.tables[0];
+        assert_eq!(table.header.last().unwrap(), "events that are only stated");
+        assert_eq!(table.rows[0].last().unwrap(), "1 to 22, 30 to 31");
     }
 
     #[test]
