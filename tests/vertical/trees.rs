@@ -21,7 +21,7 @@ use quorate_protocols::workload::{
     VerticalTrees, Workload,
 };
 use quorate_tests::vertical::trees::attacks::{
-    ATTACKS, FULL_LEAF_ROWS, fuzz_leaves, misuse_a_tree,
+    ATTACKS, FULL_LEAF_ROWS, download_single_uploads, fuzz_leaves, misuse_a_tree,
 };
 use quorate_tests::vertical::trees::leaks::guess_labels;
 use quorate_tests::vertical::trees::{TreePlan, TreeWorld};
@@ -104,6 +104,11 @@ fn the_checks_stop_their_attacks() {
     for len in [0, 1, 3, 7, 399, 400, 401] {
         fuzz_leaves(&(0..len).map(|_| rng.next_u32().to_le_bytes()[0] % 10).collect::<Vec<u8>>());
     }
+}
+
+#[test]
+fn the_aggregator_serves_no_single_upload() {
+    assert_eq!(download_single_uploads(), [false; 4]);
 }
 
 #[test]

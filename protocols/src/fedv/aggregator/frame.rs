@@ -94,8 +94,9 @@ impl AggregatorMachine for VerticalAggregatorJob {
         self.admit(header)
     }
 
-    /// Uniform words to everybody but the label holder.
+    /// The uploads of a linear model are uniform words to everybody but the label holder. A job of trees serves only their
+    /// sum, because a tree's owner and the first authority together can decrypt a single upload.
     fn is_shown(&self, label: &Label, party: &Name) -> bool {
-        self.is_frozen(label, party)
+        !self.has_trees() && self.is_frozen(label, party)
     }
 }

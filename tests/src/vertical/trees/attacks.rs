@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_protocols::aggregator::AggregatorMachine;
 use quorate_protocols::checks::Check;
 use quorate_protocols::fedv::authority::VerticalAuthorityJob;
 use quorate_protocols::fedv::messages::{LeafRequest, ProductAsk, VerticalMessage};
@@ -359,6 +360,22 @@ pub fn misuse_a_tree() -> [Code; 3] {
         ask(&mut world, LeafRequest { relay: None, ..request.clone() }).unwrap_err().code,
         ask(&mut world, LeafRequest { ask: foreign, ..request }).unwrap_err().code,
     ]
+}
+
+/// Returns, for each upload of a frozen tree and then of frozen scores, whether the aggregator serves it by itself.
+#[must_use]
+pub fn download_single_uploads() -> Vec<bool> {
+    let mut world = small_world();
+    let mut served = Vec::new();
+    for step in [1, 6] {
+        world.run_until(|job| job.status().opened == step && job.status().phase == "opening");
+        let job = &world.aggregator.1;
+        let label = job.live_labels()[0];
+        for (party, _) in job.uploads(&label).unwrap() {
+            served.push(AggregatorMachine::is_shown(job, &label, &party));
+        }
+    }
+    served
 }
 
 /// Gives the last authority bytes as the leaves of a tree, as they are and repeated to the right length.
