@@ -86,7 +86,7 @@ impl VerticalAuthorityJob {
             .blaming(Culprit::Aggregator));
         }
         let owner = entry(roster, receiver(spec, roster, &fields))?;
-        let request = leaves.map_or_else(|| freeze.hash(), |leaves| leaves.ask.hash());
+        let request = leaves.map_or_else(|| freeze.hash(), hash_request);
         // T2, T4
         let last = self.issued.as_ref();
         let is_repeated = last.is_some_and(|last| last.freeze.signed() == freeze)
@@ -257,6 +257,16 @@ impl VerticalAuthorityJob {
     ) -> Option<Secret<Vec<u8>>> {
         cx.identity.open_sealed(&seal_info(kind, &label.0, from, &self.me).0, sealed)
     }
+}
+
+/// Returns the hash by which a repeated request is recognised (T2).
+///
+/// # Security
+/// The hash covers the relay. Equal sums are sealed to equal bytes, so answers to altered relays would show which rows share
+/// a leaf.
+fn hash_request(request: &LeafRequest) -> Hash {
+    let relay = request.relay.as_ref().map_or(Hash([0; 32]), Signed::hash);
+    hash_parts("quorate/leaf-request/1", &[&request.ask.hash().0, &relay.0])
 }
 
 /// Returns a random hash, with which the mutant `SameValues` draws new noise for a repeated request.

@@ -8,7 +8,8 @@
 //!
 //! # The numbered checks
 //! - T1, all roles: V1 to V4 and V9 to V12 of FedV.
-//! - T2, authorities: the request is signed by the tree's owner. A step is answered once, and a repetition gets the same bytes.
+//! - T2, authorities: the request is signed by the tree's owner. A step is answered once, for one relay. A repetition gets the
+//!   same bytes.
 //! - T3, last authority: the request names one leaf for each row, and every leaf is empty or has `min_rows` rows.
 //! - T4, authorities: steps only increase, so at most `trees` sums are opened. The job is charged before the first one.
 //! - T5, authorities: every party but the owner has uploaded, and the relay is the first authority's for this batch.

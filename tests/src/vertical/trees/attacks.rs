@@ -6,7 +6,7 @@ use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::aggregator::AggregatorMachine;
 use quorate_protocols::checks::Check;
 use quorate_protocols::fedv::authority::VerticalAuthorityJob;
-use quorate_protocols::fedv::messages::{LeafRequest, ProductAsk, VerticalMessage};
+use quorate_protocols::fedv::messages::{LeafRequest, ProductAsk, ScoreKey, VerticalMessage};
 use quorate_protocols::fedv::party::trees::{TreePartyEvent, TreePartyWork};
 use quorate_protocols::fedv::trees::OPENED_BITS;
 use quorate_protocols::fedv::trees::grow::{DrawnNode, DrawnTree, LEAF_BITS};
@@ -25,8 +25,9 @@ use super::{TreeParty, TreePlan, TreeWorld, leaks};
 /// An attack, which the check beside it stops.
 pub type TreeAttack = (Check, fn() -> Result<(), String>);
 
-pub const ATTACKS: [TreeAttack; 15] = [
+pub const ATTACKS: [TreeAttack; 16] = [
     (Check::OneShare, ask_twice),
+    (Check::OneShare, probe_with_altered_relays),
     (Check::OneOpening, ask_for_an_earlier_tree),
     (Check::SameValues, average_the_noise),
     (Check::Floor, isolate_a_row),
@@ -101,6 +102,22 @@ fn with_leaves(world: &mut TreeWorld, request: &LeafRequest, leaves: &[u8]) -> L
     LeafRequest { ask, ..request.clone() }
 }
 
+/// Returns the request with a relay whose word at `place` is higher by 1, signed by the first authority.
+fn with_raised_word(world: &mut TreeWorld, request: &LeafRequest, place: usize) -> LeafRequest {
+    let relay = request.relay.as_ref().unwrap().peek().unwrap();
+    let last = &world.manifest.authorities[LAST];
+    let (from, to) = (relay.authority.as_str().as_bytes(), last.name.as_str().as_bytes());
+    let parts: [&[u8]; 4] = [b"leaf-relay", &relay.label.0, from, to];
+    let info = hash_parts("quorate/vertical-seal/1", &parts);
+    let plain = world.authorities[LAST].0.open_sealed(&info.0, &relay.sealed).unwrap();
+    let mut words = plain.expose().clone();
+    let word = &mut words.as_chunks_mut::<4>().0[place];
+    *word = u32::from_le_bytes(*word).wrapping_add(1).to_le_bytes();
+    let sealed = last.exchange.seal(&info.0, &words, &mut world.rng).unwrap();
+    let relay = Signed::sign(ScoreKey { sealed, ..relay }, &world.authorities[0].0);
+    LeafRequest { relay: Some(relay.signed().clone()), ..request.clone() }
+}
+
 fn ask(world: &mut TreeWorld, request: LeafRequest) -> Result<Vec<u8>, Rejection> {
     let message = Message::Vertical(VerticalMessage::Leaves(Box::new(request)));
     world.at_authority(LAST, message).map(|answer| answer.to_wire())
@@ -122,6 +139,24 @@ fn ask_twice() -> Result<(), String> {
     let other = with_leaves(&mut world, &request, &[0; ROWS as usize]);
     ask(&mut world, request).unwrap();
     expect_rejection(ask(&mut world, other), Code::LabelUsed, "two sets of sums under one label")
+}
+
+/// The first authority raises one row's word at a time, and the aggregator compares the last authority's sealed answers.
+fn probe_with_altered_relays() -> Result<(), String> {
+    let mut world = small_world();
+    let leaves = run_to_leaves(&mut world, 1);
+    let request = run_to_request(&mut world, 1);
+    let inside = leaves.iter().rposition(|leaf| *leaf == leaves[0]).unwrap();
+    let outside = leaves.iter().position(|leaf| *leaf != leaves[0]).unwrap();
+    let [first, same, other] = [0, inside, outside].map(|place| {
+        let altered = with_raised_word(&mut world, &request, place);
+        ask(&mut world, altered)
+    });
+    let first = first.unwrap();
+    if let (Ok(same), Ok(other)) = (&same, &other) {
+        assert!(*same == first && *other != first);
+    }
+    expect_rejection(same, Code::LabelUsed, "which rows share a leaf")
 }
 
 fn ask_for_an_earlier_tree() -> Result<(), String> {
