@@ -7,6 +7,7 @@ use quorate_client::api::JobSpec;
 use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
 use quorate_client::party::{PartyError, VerticalTreesFinished};
+use quorate_client::store::{Batch, Store};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::Code;
@@ -14,7 +15,7 @@ use quorate_protocols::workload::{LabelPrivacy, VerticalTrees, Workload};
 use quorate_tests::vertical::trees::TreePlan;
 use tokio::task::JoinHandle;
 
-use crate::harness::{Deployment, PATIENCE, until};
+use crate::harness::{Deployment, PATIENCE, unlocked, until};
 
 const ROWS: u32 = 500;
 /// The rows from this one on have no label.
@@ -125,6 +126,34 @@ async fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<
     }
     assert_eq!(by_row(&end(running).await?[0], LABELLED), scores);
     assert_eq!(world.status(job).await?.opened, 1);
+    Ok(())
+}
+
+/// Otherwise the party would score later with fewer trees than in the training, and the difference would be its own score.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_party_keeps_no_trees_for_scoring_if_the_job_ends_before_its_scores() -> Result<()> {
+    const PART: &str = "vertical-tree-part";
+    let (world, plan) = (Deployment::one(None).await?, plan(3));
+    let job = create(&world, &plan).await?;
+    let mut running = Vec::new();
+    for party in 0..3 {
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), false).await?);
+    }
+    end(running).await?;
+    let folder = world.config("party-2")?.store;
+    unlocked(&folder).await?;
+    let store = Store::open(&folder).await?;
+    assert_eq!(store.list_records(PART, "").await?.len(), 1);
+    // Without these records, the party has not sent a score when the aggregator announces the end.
+    let forget = Batch::new().del_records(PART, "").del_records("vertical-tree-rosters", "");
+    store.commit(forget).await?;
+    store.close().await;
+
+    end(vec![start(&world, job, (2, table(&plan, 2, 0)?), false).await?]).await?;
+    unlocked(&folder).await?;
+    let store = Store::open(&folder).await?;
+    assert!(store.list_records(PART, "").await?.is_empty());
+    store.close().await;
     Ok(())
 }
 

@@ -123,6 +123,17 @@ async fn list<T: DeserializeOwned>(
     Ok(records.iter().map(|(_, bytes)| decode_own(bytes)).collect::<Result<Vec<T>, Rejection>>()?)
 }
 
+/// Returns whether this party has reached the scores of a `training`, after which it grows no more trees. The label holder
+/// counts, because it keeps no part without all scores.
+async fn has_reached_scores(
+    party: &PartyCore,
+    spec: &VerticalSpec,
+    training: &Hex32,
+) -> Result<bool, PartyError> {
+    Ok(spec.holder == party.name
+        || load::<BTreeSet<Name>>(party, ROSTERS, &training.to_string()).await?.is_some())
+}
+
 /// Returns this party's part of the earlier job whose trees a job scores with, if it names one.
 async fn load_earlier(
     party: &PartyCore,
@@ -132,8 +143,7 @@ async fn load_earlier(
     let refuse = |why: String| PartyError::from(Rejection::new(Code::BadManifest, why));
     let part = load::<TreePart>(party, PART, &job.to_string()).await?;
     // The last model knows nothing of a party that was away when the training's rows were scored.
-    let was_scored = spec(manifest)?.holder == party.name
-        || load::<BTreeSet<Name>>(party, ROSTERS, &job.to_string()).await?.is_some();
+    let was_scored = has_reached_scores(party, spec(manifest)?, &job).await?;
     let part = part.filter(|_| was_scored).ok_or_else(|| {
         refuse(format!("this store has no finished trees of job {job}; start the party on the --store that took part until the end"))
     })?;
@@ -298,7 +308,9 @@ async fn finish(
         finished = off_thread(move || score(finished, &table, &rows, (split, others)))
             .await?
             .map_err(learn)?;
-        if is_new {
+        // Only the aggregator says that the job is done. If the training then continued, a scoring job would use fewer of this
+        // party's trees, and the difference of the two sums would be this party's alone.
+        if is_new && has_reached_scores(party, job_spec, &run.job).await? {
             party.store.commit(Batch::new().put_record(PART, &id, encode(&finished.part))).await?;
         }
     }
