@@ -57,6 +57,8 @@ struct TreeTurn {
     nonce: Nonce,
     /// The receiver's message that it has opened the step.
     done: Option<Signed<BatchScored>>,
+    /// Whether the owner has released its requests for the tree's leaves.
+    has_asked: bool,
 }
 
 /// One job of trees at one party.
@@ -181,7 +183,10 @@ impl TreePartyJob {
         let is_tree = fields.purpose == BatchPurpose::Train;
         let relays = if is_tree { manifest.authorities.len().saturating_sub(1) } else { 0 };
         if keys.len() + relays != manifest.authorities.len() {
-            outputs.extend(is_tree.then_some(Output::Work(TreePartyWork::Ask(at))));
+            if is_tree && let Some(turn) = &mut self.turn {
+                turn.has_asked = true;
+                outputs.push(Output::Work(TreePartyWork::Ask(at)));
+            }
             return Ok(outputs);
         }
         for (authority, key) in manifest.authorities.iter().skip(relays).zip(&keys) {
@@ -231,8 +236,9 @@ impl TreePartyJob {
                 }
             }
         };
+        // T4. With a subsample, each attempt has other rows. The leaves' sizes over many known sets of rows give a column away.
         let first_open = self.turn.as_ref().map_or(0, |turn| {
-            step(&turn.open.fields).saturating_add(u32::from(turn.done.is_some()))
+            step(&turn.open.fields).saturating_add(u32::from(turn.has_asked || turn.done.is_some()))
         });
         if !holds(
             Check::OneOpening,
@@ -242,7 +248,7 @@ impl TreePartyJob {
         }
         let mut nonce = Nonce([0; 16]);
         cx.rng.fill_bytes(&mut nonce.0);
-        self.turn = Some(TreeTurn { open, epoch, label, nonce, done: None });
+        self.turn = Some(TreeTurn { open, epoch, label, nonce, done: None, has_asked: false });
         Ok(epoch_charge(self.manifest(), &fields)
             .filter(|_| self.epochs.is_holder())
             .map(Output::Charge))

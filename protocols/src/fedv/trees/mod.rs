@@ -12,6 +12,7 @@
 //!   same bytes.
 //! - T3, last authority: the request names one leaf for each row, and every leaf is empty or has `min_rows` rows.
 //! - T4, authorities: steps only increase, so at most `trees` sums are opened. The job is charged before the first one.
+//!   The owner sends its leaves for only one attempt of a step.
 //! - T5, authorities: every party but the owner has uploaded, and the relay is the first authority's for this batch.
 //! - T6, owner: the check words open to their known sum. Otherwise the tree is discarded.
 //! - T7, all roles: without label noise, there are at least four labelled rows for each leaf of one party.

@@ -5,17 +5,21 @@ use std::collections::BTreeSet;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::aggregator::AggregatorMachine;
 use quorate_protocols::checks::Check;
+use quorate_protocols::fedv::align::tags_header;
 use quorate_protocols::fedv::authority::VerticalAuthorityJob;
-use quorate_protocols::fedv::messages::{LeafRequest, ProductAsk, ScoreKey, VerticalMessage};
-use quorate_protocols::fedv::party::trees::{TreePartyEvent, TreePartyWork};
+use quorate_protocols::fedv::messages::{
+    BatchFreeze, BatchOpen, LeafRequest, ProductAsk, ScoreKey, VerticalMessage,
+};
+use quorate_protocols::fedv::party::trees::{TreePartyEvent, TreePartyJob, TreePartyWork};
 use quorate_protocols::fedv::trees::OPENED_BITS;
 use quorate_protocols::fedv::trees::grow::{DrawnNode, DrawnTree, LEAF_BITS};
-use quorate_protocols::fedv::trees::worker::round_to;
+use quorate_protocols::fedv::trees::worker::{TreeStep, round_to};
 use quorate_protocols::fedv::work::Participant;
 use quorate_protocols::job::{AcceptanceMinimums, Manifest, Outcome};
 use quorate_protocols::machine::{Context, Output, Peer};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::role::Role as _;
+use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::Signed;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::workload::{LabelPrivacy, VerticalSpec, VerticalTrees, Workload};
@@ -25,10 +29,11 @@ use super::{TreeParty, TreePlan, TreeWorld, leaks};
 /// An attack, which the check beside it stops.
 pub type TreeAttack = (Check, fn() -> Result<(), String>);
 
-pub const ATTACKS: [TreeAttack; 16] = [
+pub const ATTACKS: [TreeAttack; 17] = [
     (Check::OneShare, ask_twice),
     (Check::OneShare, probe_with_altered_relays),
     (Check::OneOpening, ask_for_an_earlier_tree),
+    (Check::OneOpening, count_leaves_over_other_rows),
     (Check::SameValues, average_the_noise),
     (Check::Floor, isolate_a_row),
     (Check::FreshMasks, join_two_trees),
@@ -168,6 +173,66 @@ fn ask_for_an_earlier_tree() -> Result<(), String> {
         ask(&mut world, other),
         Code::LabelUsed,
         "more sums than the job is charged for",
+    )
+}
+
+/// Restarts a party, shows it a batch of the aggregator's choice, and returns the work that follows.
+fn show_batch(
+    world: &mut TreeWorld,
+    index: usize,
+    open: &Signed<BatchOpen>,
+    freeze: Option<Signed<BatchFreeze>>,
+) -> Result<TreePartyWork, Rejection> {
+    let party = &world.parties[index];
+    let mut view = world.aggregator.1.view(&party.entry.party);
+    (view.batch, view.freeze) = (Some(open.clone()), freeze);
+    let machine = TreePartyJob::from_state(&party.machine.as_ref().unwrap().to_state()).unwrap();
+    let mut cx = Context { now_ms: world.now_ms, identity: &party.identity, rng: &mut world.rng };
+    let (_, outputs) = machine.handle(&mut cx, TreePartyEvent::View(Box::new(view))).unwrap();
+    let answer = outputs.into_iter().find_map(|output| match output {
+        Output::Work(work) => Some(Ok(work)),
+        Output::Reject(rejection) => Some(Err(rejection)),
+        _ => None,
+    });
+    answer.unwrap()
+}
+
+/// The aggregator repeats a tree whose leaves the owner has already sent, and each attempt has another half of the rows.
+///
+/// The last authority reads the sizes of the leaves, and any party knows the rows. So each attempt gives them an exact count.
+fn count_leaves_over_other_rows() -> Result<(), String> {
+    let mut plan = small_plan(3);
+    plan.trees.row_share = 0.5;
+    let mut world = TreeWorld::new(1, plan);
+    let first = run_to_request(&mut world, 1).freeze.peek().unwrap();
+    let mut open = first.open.peek().unwrap();
+    let fields = open.fields;
+    open.fields.attempt += 1;
+    let label = open.fields.label(&world.manifest);
+    let open = Signed::sign(open, &world.aggregator.0).signed().clone();
+    let mut members = Vec::new();
+    for (index, header) in [0, 2].into_iter().zip(&first.members) {
+        let Ok(TreePartyWork::Upload(_, nonce)) = show_batch(&mut world, index, &open, None) else {
+            panic!("party {index} does not upload again")
+        };
+        let (own, blob) = (world.participant(index), header.peek().unwrap().ciphertext);
+        members.push(tags_header(&own, &world.parties[index].entry, label, nonce, blob));
+    }
+    let freeze = BatchFreeze { open: open.clone(), members, ..first };
+    let freeze = Signed::sign(freeze, &world.aggregator.0).signed().clone();
+    let answer = show_batch(&mut world, OWNER, &open, Some(freeze));
+    if let Ok(work) = &answer {
+        let TreePartyWork::Ask(second) = work else { panic!("the owner does not ask") };
+        let TreeParty { entry, identity, worker, .. } = &mut world.parties[OWNER];
+        let own = Participant { me: &entry.party, identity, manifest: &world.manifest };
+        let earlier = TreeStep { epoch: second.epoch.clone(), fields };
+        let [before, now] = [&earlier, second].map(|at| worker.rows(&own, at).unwrap().1);
+        assert!(now.iter().any(|row| !before.contains(row)));
+    }
+    expect_rejection(
+        answer.map(|_| Vec::new()),
+        Code::OutOfOrder,
+        "the sizes of one tree's leaves over any number of sets of rows",
     )
 }
 
