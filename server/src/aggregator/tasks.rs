@@ -1,13 +1,13 @@
 //! What the machine of a job waits for: requests to authorities and work outside the machine, each a task
 //! of its own while the stored machine still wants it.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::time::Duration;
 
+use bytes::Bytes;
 use quorate_client::clock::now_ms;
 use quorate_client::ports::in_process;
-use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::machine::{Output, Peer};
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Name, encode};
@@ -33,18 +33,20 @@ pub(super) enum JobTask<W> {
     Work(W),
 }
 
-/// Tasks by a name that is the same after a restart.
-pub(super) type WantedTasks<W> = HashMap<Hash, JobTask<W>>;
+/// The authority that a task asks, if any, and the task's encoding. Comparing a long request is much cheaper than hashing it.
+type TaskKey = (Option<Name>, Bytes);
+
+pub(super) type WantedTasks<W> = BTreeMap<TaskKey, JobTask<W>>;
 
 /// The tasks behind a machine's outputs.
 pub(super) fn wanted<W: Serialize>(outputs: Vec<Output<Message, W>>) -> WantedTasks<W> {
     let errand = |output: Output<Message, W>| match output {
         Output::Send { to: Peer::Authority(to), message } => {
-            let key = hash_parts("errand", &[to.as_str().as_bytes(), &message.to_wire()]);
+            let key = (Some(to.clone()), message.to_wire().into());
             Some((key, JobTask::Ask { to, request: message }))
         }
         // All of it: after a wrong share the same sum is opened with others.
-        Output::Work(work) => Some((hash_parts("errand", &[&encode(&work)]), JobTask::Work(work))),
+        Output::Work(work) => Some(((None, encode(&work).into()), JobTask::Work(work))),
         _ => None,
     };
     outputs.into_iter().filter_map(errand).collect()
@@ -53,8 +55,8 @@ pub(super) fn wanted<W: Serialize>(outputs: Vec<Output<Message, W>>) -> WantedTa
 /// The tasks of one job under way; all end when this value is dropped.
 #[derive(Default)]
 pub(super) struct JobTasks {
-    tasks: JoinSet<Hash>,
-    running: HashMap<Hash, AbortHandle>,
+    tasks: JoinSet<TaskKey>,
+    running: BTreeMap<TaskKey, AbortHandle>,
 }
 
 impl JobTasks {
@@ -71,7 +73,7 @@ impl JobTasks {
             keep
         });
         for (key, errand) in wanted {
-            self.running.entry(key).or_insert_with(|| {
+            self.running.entry(key.clone()).or_insert_with(|| {
                 let errand = pursue(errand);
                 self.tasks.spawn(in_process(async move {
                     errand.await;
