@@ -91,6 +91,7 @@ pub struct SeedShare {
     /// Who can open it.
     pub to: Name,
     /// HPKE to the receiver's exchange key: an [`EpochSecret`].
+    #[serde(with = "serde_bytes")]
     pub sealed: Vec<u8>,
 }
 postcard_body!(SeedShare, "quorate/seed-share/1");
@@ -101,6 +102,7 @@ pub struct EpochSecret {
     /// The sender's contribution to the order.
     pub contribution: [u8; 32],
     /// The label holder's: one bit per aligned row, 1 for rows to train on. Empty from others.
+    #[serde(with = "serde_bytes")]
     pub trained: Vec<u8>,
     /// The label holder's salt of the hash of these bits.
     pub salt: [u8; 32],
@@ -131,6 +133,7 @@ pub struct Evaluate {
     /// Number of the batch, from 0: it is answered for one content only.
     pub batch: u32,
     /// Blinded identifiers, 32 bytes each.
+    #[serde(with = "serde_bytes")]
     pub blinded: Vec<u8>,
 }
 postcard_body!(Evaluate, "quorate/evaluate/1");
@@ -238,6 +241,7 @@ pub struct ScoreKey {
     /// Hash of the signed [`BatchFreeze`].
     pub freeze: Hash,
     /// HPKE to the label holder: little-endian words.
+    #[serde(with = "serde_bytes")]
     pub sealed: Vec<u8>,
 }
 postcard_body!(ScoreKey, "quorate/score-key/1");
@@ -251,6 +255,7 @@ pub struct ProductAsk {
     pub label: Label,
     /// HPKE to the authority: with stored features, the batch's rows; then for every passive party, in
     /// order, outputs x rows masked words.
+    #[serde(with = "serde_bytes")]
     pub sealed: Vec<u8>,
 }
 postcard_body!(ProductAsk, "quorate/product-ask/1");
@@ -265,6 +270,7 @@ pub struct ProductKey {
     /// Hash of the signed [`ProductAsk`].
     pub ask: Hash,
     /// HPKE to the label holder: for every passive party, in order, columns x outputs words.
+    #[serde(with = "serde_bytes")]
     pub sealed: Vec<u8>,
 }
 postcard_body!(ProductKey, "quorate/product-key/1");
@@ -277,6 +283,7 @@ pub struct Gradient {
     /// Who can open it.
     pub to: Name,
     /// HPKE to the party: columns x outputs words, under the party's own masks.
+    #[serde(with = "serde_bytes")]
     pub sealed: Vec<u8>,
 }
 postcard_body!(Gradient, "quorate/gradient/1");

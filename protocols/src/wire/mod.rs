@@ -159,14 +159,14 @@ impl<T: Body> fmt::Debug for Signed<T> {
 
 impl<T> Serialize for Signed<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        (&self.body, &self.signature).serialize(serializer)
+        (serde_bytes::Bytes::new(&self.body), &self.signature).serialize(serializer)
     }
 }
 
 impl<'de, T> Deserialize<'de> for Signed<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (body, signature) = <(Vec<u8>, Signature)>::deserialize(deserializer)?;
-        Ok(Self { body, signature, signer: OnceLock::new(), kind: PhantomData })
+        let (body, signature) = <(serde_bytes::ByteBuf, Signature)>::deserialize(deserializer)?;
+        Ok(Self { body: body.into_vec(), signature, signer: OnceLock::new(), kind: PhantomData })
     }
 }
 
