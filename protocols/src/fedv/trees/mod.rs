@@ -24,6 +24,8 @@ pub mod grow;
 pub(super) mod pads;
 pub mod worker;
 
+use std::sync::{Mutex, PoisonError};
+
 use quorate_crypto::dp::account::sigma_for_zcdp;
 use quorate_crypto::dp::{DiscreteGaussian, Ratio};
 use quorate_crypto::keys::Identity;
@@ -107,10 +109,24 @@ pub fn receiver<'a>(
 pub fn leaf_sigma(spec: &VerticalSpec) -> f64 {
     match (spec.labels, spec.trees().map(VerticalTrees::count)) {
         (LabelPrivacy::Noise { epsilon, delta }, Some(trees @ 1..)) => {
-            sigma_for_zcdp(epsilon, u64::from(trees), delta)
+            recall_sigma(epsilon, trees, delta)
         }
         _ => 0.0,
     }
+}
+
+/// Returns [`sigma_for_zcdp`], and remembers the latest result. The search is slow, and every role needs it for every tree.
+fn recall_sigma(epsilon: f64, trees: u32, delta: f64) -> f64 {
+    static LATEST: Mutex<Option<([u64; 3], f64)>> = Mutex::new(None);
+    let lock = || LATEST.lock().unwrap_or_else(PoisonError::into_inner);
+    let settings = [epsilon.to_bits(), u64::from(trees), delta.to_bits()];
+    let latest = *lock();
+    if let Some((_, sigma)) = latest.filter(|(known, _)| *known == settings) {
+        return sigma;
+    }
+    let sigma = sigma_for_zcdp(epsilon, u64::from(trees), delta);
+    *lock() = Some((settings, sigma));
+    sigma
 }
 
 /// Returns the fractional bits of the residuals of a tree over `rows` rows: the most with which no sum wraps.
@@ -177,4 +193,18 @@ pub(super) fn check_rows(spec: &VerticalSpec, epoch: &EpochOpen) -> Result<(), R
         return Err(Rejection::new(Code::BelowFloor, why));
     }
     residual_bits(spec, rows).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_remembered_sigma_serves_only_its_own_settings() {
+        let settings = [(4.0, 100, 1e-5), (2.0, 100, 1e-5), (2.0, 50, 1e-5), (2.0, 50, 1e-6)];
+        for (epsilon, trees, delta) in settings.into_iter().flat_map(|own| [own; 2]) {
+            let expected = sigma_for_zcdp(epsilon, u64::from(trees), delta);
+            assert_eq!(recall_sigma(epsilon, trees, delta).to_bits(), expected.to_bits());
+        }
+    }
 }
