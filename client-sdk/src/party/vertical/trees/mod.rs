@@ -329,7 +329,6 @@ async fn finish(
         rounds: u32::try_from(finished.part.trees.len()).unwrap_or(u32::MAX),
         state: finished.part.hash().into(),
     });
-    party.store.blobs().delete_namespace(&run.upload_space()).await?;
     Ok(finished)
 }
 

@@ -22,7 +22,6 @@ use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::{Name, Signed, encode};
 
 use super::super::service::{look, mark, submit, tell};
-use super::super::write;
 use super::{OTHERS, ROSTERS, TREES, load, measure_revealed};
 use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::backoff::Backoff;
@@ -71,10 +70,6 @@ impl<'a> TreeRun<'a> {
             sent: HashSet::new(),
             has_warned: false,
         }
-    }
-
-    pub(super) fn upload_space(&self) -> String {
-        format!("{}/vertical/own", self.job)
     }
 
     /// Runs `work` off the event loop.
@@ -201,16 +196,15 @@ impl<'a> TreeRun<'a> {
 
     async fn upload(&self, at: TreeStep, label: Label, nonce: Nonce) -> Result<bool, PartyError> {
         let words = self.compute(move |worker, own| worker.encrypt(own, &at, nonce)).await?;
-        let (party, space) = (self.party, self.upload_space());
-        party.store.blobs().delete_namespace(&space).await?;
-        let blob = write(party, &space, &words).await?;
+        // The ciphertext is not stored, because the stored nonce gives the same bytes after a restart.
+        let (party, space) = (self.party, format!("{}/vertical/own", self.job));
+        let reader = BlobReader::in_memory(party.store.blobs(), &space, words.into()).await?;
         let own = Participant {
             me: &party.name,
             identity: &party.keys.identity,
             manifest: &self.manifest,
         };
-        let header = tags_header(&own, &party.entry, label, nonce, bulk_ref(&blob));
-        let reader = BlobReader::new(party.store.blobs(), &space, blob);
+        let header = tags_header(&own, &party.entry, label, nonce, bulk_ref(reader.bulk()));
         submit(party, &self.job, &header, &reader).await
     }
 
