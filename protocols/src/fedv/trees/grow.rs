@@ -161,9 +161,11 @@ impl TreeGrower {
             None => most,
         };
         let mut nodes = vec![DrawnNode::default()];
+        let (mut values, mut spare) = (Zeroizing::new(Vec::with_capacity(rows.len())), Vec::new());
         // Each entry is a node, its rows, and the number of leaves that it may still have.
         let mut waiting = vec![(0, rows.as_mut_slice(), budget)];
-        let mut spare = Vec::new();
+        // The position of each row's leaf, or 0 where it is not known.
+        let mut places = Zeroizing::new(vec![0u16; self.scores.len()]);
         while let Some((place, rows, budget)) = waiting.pop() {
             let left = count(nodes.len());
             let tries = if budget > 1 && rows.len() / 2 >= self.settings.min_rows as usize {
@@ -179,13 +181,25 @@ impl TreeGrower {
                         1.0 / (1.0 + libm::exp(reach * (2.0 * uniform(rng) - 1.0))),
                     ),
                 };
-                self.find_split(column, rows, (quantile, left), rng)
+                let own = self.columns.get(column)?;
+                let read = |row: &u32| own.values.get(*row as usize).copied();
+                values.clear();
+                values.extend(rows.iter().map(|row| read(row).unwrap_or(f32::NEG_INFINITY)));
+                let cut = self.find_cut(&values, own.is_category, quantile, rng)?;
+                Some(DrawnSplit { column: count(column), is_level: own.is_category, cut, left })
             });
             if let Some(node) = nodes.get_mut(place) {
                 *node = DrawnNode { split, rows: count(rows.len()), ..DrawnNode::default() };
             }
-            let Some(split) = split else { continue };
-            let (all, middle) = (rows.len(), self.partition(&split, rows, &mut spare));
+            let Some(split) = split else {
+                for row in rows.iter() {
+                    if let Some(own) = places.get_mut(*row as usize) {
+                        *own = u16::try_from(place).unwrap_or(0);
+                    }
+                }
+                continue;
+            };
+            let (all, middle) = (rows.len(), partition(&split, rows, &values, &mut spare));
             let share = match single {
                 None => budget / 2,
                 Some(_) if split.is_level => budget - 1,
@@ -202,8 +216,12 @@ impl TreeGrower {
             |node: &DrawnNode| if node.split.is_none() { free.pop().unwrap_or(0) } else { 0 };
         let names: Vec<u8> = nodes.iter().map(name).collect();
         let tree = DrawnTree { nodes };
-        let leaf = |row| names.get(tree.find_leaf(&self.columns, row)).copied().unwrap_or(0);
-        let leaves = Zeroizing::new((0..self.scores.len()).map(leaf).collect());
+        let leaf = |(row, place): (usize, &u16)| {
+            let place =
+                if *place == 0 { tree.find_leaf(&self.columns, row) } else { usize::from(*place) };
+            names.get(place).copied().unwrap_or(0)
+        };
+        let leaves = Zeroizing::new(places.iter().enumerate().map(leaf).collect());
         let factor = if single.is_some() { SINGLE_RATE } else { 1.0 };
         let rate = (number > 0).then_some((factor * self.settings.learning_rate).min(1.0));
         TreeDraft { tree, names, rate, leaves }
@@ -223,25 +241,21 @@ impl TreeGrower {
         self.importance.iter().position(is_reached).unwrap_or(0)
     }
 
-    /// Returns a split near a quantile of a number, or by the level of a random row, if both sides have enough rows.
-    fn find_split(
+    /// Returns a cut near a quantile of a node's `values`, or the level of a random row, if both sides have enough rows.
+    fn find_cut(
         &self,
-        column: usize,
-        rows: &[u32],
-        (quantile, left): (f64, u32),
+        values: &[f32],
+        is_category: bool,
+        quantile: f64,
         rng: &mut ChaCha20Rng,
-    ) -> Option<DrawnSplit> {
-        let own = self.columns.get(column)?;
-        let values = || rows.iter().filter_map(|row| own.values.get(*row as usize).copied());
-        let least = self.settings.min_rows as usize;
-        let fits = |side: usize| side >= least && rows.len() - side >= least;
-        let split =
-            |cut| DrawnSplit { column: count(column), is_level: own.is_category, cut, left };
-        if own.is_category {
-            let level = *own.values.get(*rows.get(below(rng, rows.len()))? as usize)?;
-            return fits(values().filter(|value| *value == level).count()).then(|| split(level));
+    ) -> Option<f32> {
+        let (rows, least) = (values.len(), self.settings.min_rows as usize);
+        let fits = |side: usize| side >= least && rows - side >= least;
+        if is_category {
+            let level = *values.get(below(rng, rows))?;
+            return fits(values.iter().filter(|value| **value == level).count()).then_some(level);
         }
-        let mut sample = Zeroizing::new(values().take(SAMPLE).collect::<Vec<f32>>());
+        let mut sample = Zeroizing::new(values.get(..SAMPLE).unwrap_or(values).to_vec());
         #[expect(
             clippy::cast_possible_truncation,
             clippy::cast_sign_loss,
@@ -249,37 +263,18 @@ impl TreeGrower {
         )]
         let place = ((quantile * sample.len() as f64) as usize).min(sample.len().checked_sub(1)?);
         let pivot = *sample.select_nth_unstable_by(place, f32::total_cmp).1;
-        let (mut less, mut more, mut next) = (0, 0, f32::MAX);
-        for value in values() {
-            less += usize::from(value < pivot);
-            more += usize::from(value > pivot);
-            next = next.min(if value > pivot { value } else { f32::MAX });
-        }
+        let less = values.iter().filter(|value| **value < pivot).count();
+        let more = values.iter().filter(|value| **value > pivot).count();
         // Rows that equal the pivot go to the side that keeps the split closer to the quantile.
-        let miss = |side: usize| (side as f64 - quantile * rows.len() as f64).abs();
+        let miss = |side: usize| (side as f64 - quantile * rows as f64).abs();
         let sides =
-            [(less, pivot), (rows.len() - more, next)].into_iter().filter(|(side, _)| fits(*side));
-        sides.min_by(|a, b| miss(a.0).total_cmp(&miss(b.0))).map(|(_, cut)| split(cut))
-    }
-
-    /// Moves the rows that go left to the front, keeps the order on both sides, and returns their number.
-    fn partition(&self, split: &DrawnSplit, rows: &mut [u32], spare: &mut Vec<u32>) -> usize {
-        let values =
-            self.columns.get(split.column as usize).map_or(&[][..], |own| own.values.as_slice());
-        spare.resize(spare.len().max(rows.len()), 0);
-        let (mut left, mut right) = (0, 0);
-        for place in 0..rows.len() {
-            let row = rows.get(place).copied().unwrap_or(0);
-            let goes_right = values.get(row as usize).is_some_and(|value| split.goes_right(*value));
-            // Both places are written, because a branch on the side would be unpredictable.
-            if let (Some(first), Some(second)) = (rows.get_mut(left), spare.get_mut(right)) {
-                (*first, *second) = (row, row);
-            }
-            left += usize::from(!goes_right);
-            right += usize::from(goes_right);
+            [(less, false), (rows - more, true)].into_iter().filter(|(side, _)| fits(*side));
+        let (_, is_pivot_left) = sides.min_by(|a, b| miss(a.0).total_cmp(&miss(b.0)))?;
+        if !is_pivot_left {
+            return Some(pivot);
         }
-        rows.iter_mut().skip(left).zip(spare.iter()).for_each(|(row, moved)| *row = *moved);
-        left
+        let larger = values.iter().map(|value| if *value > pivot { *value } else { f32::MAX });
+        Some(larger.fold(f32::MAX, |next, value| if value < next { value } else { next }))
     }
 
     /// Sets the leaves from the `sums` of their residuals, by leaf name, and adds the tree. `sigma` is the standard
@@ -332,6 +327,26 @@ impl TreeGrower {
         }
         self.trees.push(tree);
     }
+}
+
+/// Moves the rows that go left to the front, keeps the order on both sides, and returns their number.
+///
+/// `values` holds each of these rows' value in the split's column.
+fn partition(split: &DrawnSplit, rows: &mut [u32], values: &[f32], spare: &mut Vec<u32>) -> usize {
+    spare.resize(spare.len().max(rows.len()), 0);
+    let (mut left, mut right) = (0, 0);
+    for (place, value) in values.iter().enumerate() {
+        let row = rows.get(place).copied().unwrap_or(0);
+        let goes_right = split.goes_right(*value);
+        // Both places are written, because a branch on the side would be unpredictable.
+        if let (Some(first), Some(second)) = (rows.get_mut(left), spare.get_mut(right)) {
+            (*first, *second) = (row, row);
+        }
+        left += usize::from(!goes_right);
+        right += usize::from(goes_right);
+    }
+    rows.iter_mut().skip(left).zip(spare.iter()).for_each(|(row, moved)| *row = *moved);
+    left
 }
 
 /// Returns the divisor of the sum of a leaf with `rows` rows. It exceeds `rows`, so that the leaf shrinks.
@@ -390,5 +405,40 @@ fn below(rng: &mut ChaCha20Rng, bound: usize) -> usize {
 pub(super) fn shuffle<T>(items: &mut [T], rng: &mut ChaCha20Rng) {
     for last in (1..items.len()).rev() {
         items.swap(last, below(rng, last + 1));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rand_core::SeedableRng as _;
+
+    use super::*;
+
+    #[test]
+    fn every_row_gets_the_leaf_to_which_the_splits_lead() {
+        const ROWS: usize = 3000;
+        let mut rng = ChaCha20Rng::seed_from_u64(1);
+        let draw_values = |(levels, is_category): (usize, bool)| {
+            let values: Vec<f32> = (0..ROWS).map(|_| below(&mut rng, levels) as f32).collect();
+            TreeColumn { is_category, values: Zeroizing::new(values) }
+        };
+        let columns = Vec::from([(100_000, false), (5, false), (4, true)].map(draw_values));
+        let mut grower = TreeGrower::new(VerticalTrees::default(), columns, ROWS, Vec::new());
+        for number in 0..12 {
+            // Every third row is not one of the tree's.
+            let rows: Vec<u32> = (0..count(ROWS)).filter(|row| row % 3 > 0).collect();
+            let draft = grower.draw(number, rows, &mut rng);
+            assert!(number % 2 == 1 || (draft.tree.nodes.len() > 1) == (number > 0));
+            let mut sizes = vec![0u32; draft.tree.nodes.len()];
+            for (row, name) in draft.leaves.iter().enumerate() {
+                let place = draft.tree.find_leaf(grower.columns(), row);
+                assert_eq!(*name, draft.names[place]);
+                sizes[place] += u32::from(row % 3 > 0);
+            }
+            for (node, size) in draft.tree.nodes.iter().zip(sizes) {
+                assert!(node.split.is_some() || (node.rows == size && size >= 20));
+            }
+            grower.grow(draft, &[], 0.0);
+        }
     }
 }
