@@ -49,15 +49,29 @@ struct EpochRows {
     order: Order,
 }
 
-/// What an owner keeps between its request and the answer.
+/// What an owner computes for its tree before it knows any upload.
 struct AskedTree {
-    label: Label,
+    at: TreeStep,
+    /// Number of the owner's earlier trees, on which all of this depends.
+    earlier: usize,
     draft: TreeDraft,
-    /// The tree's rows, in the order of the uploads.
-    rows: Zeroizing<Vec<u32>>,
-    relay: RelayOrder,
-    /// The name of each row's leaf, in the order of the relay.
+    /// The name of each row's leaf, in the order of the uploads.
     leaves: Zeroizing<Vec<u8>>,
+    /// For each leaf and for the check word: the sum of the masks and of the owner's parts.
+    own_sums: Zeroizing<Vec<u32>>,
+    asks: Vec<Signed<ProductAsk>>,
+}
+
+/// The part of an upload that depends on neither the party's scores nor its nonce.
+struct StartedUpload {
+    at: TreeStep,
+    roster: Vec<RosterEntry>,
+    /// The step's rows, in the order of the uploads.
+    rows: Zeroizing<Vec<u32>>,
+    /// Fractional bits of a word.
+    bits: u32,
+    /// Each row's dither, or 0 if the rows are scored. The check word follows.
+    bytes: Zeroizing<Vec<u8>>,
 }
 
 /// A party's rows and trees in one job.
@@ -69,6 +83,7 @@ pub struct TreeWorker {
     trained: Option<Vec<u8>>,
     epoch: Option<EpochRows>,
     asked: Option<AskedTree>,
+    upload: Option<StartedUpload>,
 }
 
 /// Returns a party's dither for each of the `rows` aligned rows in tree `number`, at scale 2^30.
@@ -125,7 +140,8 @@ impl TreeWorker {
     /// Creates a worker. The label holder passes its targets and the bits of its labelled rows.
     #[must_use]
     pub fn new(grower: TreeGrower, targets: Option<&Targets>, trained: Option<Vec<u8>>) -> Self {
-        Self { grower, labels: targets.map(scale_labels), trained, epoch: None, asked: None }
+        let labels = targets.map(scale_labels);
+        Self { grower, labels, trained, epoch: None, asked: None, upload: None }
     }
 
     #[must_use]
@@ -189,11 +205,40 @@ impl TreeWorker {
         Ok((roster, rows))
     }
 
-    /// Returns this party's part of a row's residual.
-    fn residual(&self, row: u32, bits: u32) -> i64 {
-        let at = |values: &[i64]| round_to(values.get(row as usize).copied().unwrap_or(0), bits);
-        // The label is rounded by itself, so that it moves a sum by at most 2^bits.
-        self.labels.as_ref().map_or(0, |labels| at(labels)) - at(self.grower.scores())
+    /// Returns this party's part of each aligned row's residual. The narrow type keeps the parts in the processor's cache.
+    fn round_parts(&self, bits: u32) -> Zeroizing<Vec<i16>> {
+        #[expect(clippy::cast_possible_truncation, reason = "at most 2^12")]
+        let round = |value: &i64| round_to(*value, bits) as i16;
+        let scores = self.grower.scores().iter();
+        let mut parts = Zeroizing::new(scores.map(|score| -round(score)).collect::<Vec<i16>>());
+        if let Some(labels) = &self.labels {
+            // The label is rounded by itself, so that it moves a sum by at most 2^bits.
+            parts.iter_mut().zip(labels.iter()).for_each(|(part, label)| *part += round(label));
+        }
+        parts
+    }
+
+    fn start_upload(
+        &mut self,
+        own: &Participant<'_>,
+        at: &TreeStep,
+    ) -> Result<StartedUpload, Rejection> {
+        if let Some(known) = self.upload.take().filter(|known| known.at == *at) {
+            return Ok(known);
+        }
+        let (roster, rows) = self.rows(own, at)?;
+        let (bits, dither) = if at.fields.purpose == BatchPurpose::Train {
+            let bits = residual_bits(spec(own.manifest)?, at.fields.rows)?;
+            (bits, draw_dither(own, step(&at.fields), self.grower.scores().len()))
+        } else {
+            (OPENED_BITS, Zeroizing::new(Vec::new()))
+        };
+        let values = rows.iter().map(|row| {
+            let dither = dither.get(*row as usize).copied().unwrap_or(0);
+            to_word(round_to(i64::from(dither), bits))
+        });
+        let bytes = to_bytes(rows.len() + 1, values.chain([CHECK_WORD]));
+        Ok(StartedUpload { at: at.clone(), roster, rows, bits, bytes })
     }
 
     /// Returns this party's ciphertext for a step whose receiver is another party.
@@ -207,7 +252,7 @@ impl TreeWorker {
         nonce: Nonce,
     ) -> Result<Vec<u8>, Rejection> {
         let (manifest, spec) = (own.manifest, spec(own.manifest)?);
-        let (roster, rows) = self.rows(own, at)?;
+        let StartedUpload { roster, rows, bits, mut bytes, .. } = self.start_upload(own, at)?;
         let is_tree = at.fields.purpose == BatchPurpose::Train;
         // T10. Authorities count a party when they answer for its tree, even if that tree never reaches the party.
         if !holds(Check::Floor, is_tree || allows_lone(spec) || !self.grower.trees().is_empty()) {
@@ -215,21 +260,12 @@ impl TreeWorker {
                        the party running from the first tree";
             return Err(Rejection::new(Code::BelowFloor, why));
         }
-        let bits = if is_tree { residual_bits(spec, at.fields.rows)? } else { OPENED_BITS };
-        let dither =
-            is_tree.then(|| draw_dither(own, step(&at.fields), self.grower.scores().len()));
-        let values = rows.iter().map(|row| {
-            let residual = self.residual(*row, bits);
-            to_word(match &dither {
-                Some(dither) => {
-                    let dither = dither.get(*row as usize).copied().unwrap_or(0);
-                    residual + round_to(i64::from(dither), bits)
-                }
-                // A party without labels has the residual -score, and the label holder never uploads scores.
-                None => -residual,
-            })
-        });
-        let mut bytes = to_bytes(rows.len() + 1, values.chain([CHECK_WORD]));
+        // A party without labels has the part -score, and the label holder never uploads scores.
+        let (parts, sign) = (self.round_parts(bits), if is_tree { 1 } else { -1 });
+        for (word, row) in bytes.as_chunks_mut::<4>().0.iter_mut().zip(rows.iter()) {
+            let part = i64::from(parts.get(*row as usize).copied().unwrap_or(0));
+            *word = u32::from_le_bytes(*word).wrapping_add(to_word(sign * part)).to_le_bytes();
+        }
         let (context, me) = (own.context(at.fields.label(manifest)), entry(&roster, own.me)?);
         for authority in manifest.authorities.iter().take(if is_tree { 1 } else { usize::MAX }) {
             let by = (&authority.name, authority.exchange);
@@ -243,8 +279,10 @@ impl TreeWorker {
     }
 
     fn draw(&mut self, own: &Participant<'_>, at: &TreeStep) -> Result<AskedTree, Rejection> {
-        let label = at.fields.label(own.manifest);
-        if let Some(known) = self.asked.take().filter(|known| known.label == label) {
+        let earlier = self.grower.trees().len();
+        if let Some(known) =
+            self.asked.take().filter(|known| known.at == *at && known.earlier == earlier)
+        {
             return Ok(known);
         }
         let (_, rows) = self.rows(own, at)?;
@@ -259,12 +297,33 @@ impl TreeWorker {
         let number = step(&at.fields);
         let mut rng = ChaCha20Rng::from_seed(*own.tree_seed(number).expose());
         let draft = self.grower.draw(number, ascending.collect(), &mut rng);
+        let leaf = |row: &u32| draft.leaves.get(*row as usize).copied().unwrap_or(0);
+        let leaves = Zeroizing::new(rows.iter().map(leaf).collect::<Vec<u8>>());
+
+        let label = at.fields.label(own.manifest);
         let seed = relay_seed(own, &label);
         let relay = RelayOrder::new(seed.as_ref().map(Secret::expose), at.fields.rows);
-        let leaf = |place: &u32| draft.leaves.get(*rows.get(*place as usize)? as usize).copied();
-        let mut leaves = Zeroizing::new(Vec::with_capacity(rows.len()));
-        leaves.extend(relay.places.iter().filter_map(leaf));
-        Ok(AskedTree { label, draft, rows, relay, leaves })
+        let mut relayed = Zeroizing::new(Vec::<u8>::with_capacity(rows.len()));
+        relayed.extend(relay.places.iter().filter_map(|place| leaves.get(*place as usize)));
+        let contents = seed.iter().map(|seed| seed.expose().as_slice()).chain([relayed.as_slice()]);
+        let mut asks = Vec::new();
+        for (authority, plain) in own.manifest.authorities.iter().zip(contents) {
+            let info = seal_info("leaf-ask", &label.0, own.me, &authority.name);
+            let sealed = seal(own.identity, &authority.exchange, &info, plain)?;
+            let ask = ProductAsk { authority: authority.name.clone(), label, sealed };
+            asks.push(Signed::sign(ask, own.identity).signed().clone());
+        }
+
+        // A leaf's sum does not depend on the order of its terms, so each kind of term is summed in its own order.
+        let count = 1usize << tree_spec(own.manifest)?.depth;
+        let mut own_sums = pads::sum_leaves(&relay.mask, &relayed, count);
+        let parts = self.round_parts(residual_bits(spec(own.manifest)?, at.fields.rows)?);
+        for ((part, leaf), is_used) in parts.iter().zip(draft.leaves.iter()).zip(is_used.iter()) {
+            if let Some(sum) = own_sums.get_mut(usize::from(*leaf)) {
+                *sum = sum.wrapping_add(to_word(i64::from(*part) * i64::from(*is_used)));
+            }
+        }
+        Ok(AskedTree { at: at.clone(), earlier, draft, leaves, own_sums, asks })
     }
 
     /// Draws this party's tree, and returns one request for each authority.
@@ -277,16 +336,7 @@ impl TreeWorker {
         at: &TreeStep,
     ) -> Result<Vec<Signed<ProductAsk>>, Rejection> {
         let asked = self.draw(own, at)?;
-        let (label, seed) = (asked.label, relay_seed(own, &asked.label));
-        let contents =
-            seed.iter().map(|seed| seed.expose().as_slice()).chain([asked.leaves.as_slice()]);
-        let mut asks = Vec::new();
-        for (authority, plain) in own.manifest.authorities.iter().zip(contents) {
-            let info = seal_info("leaf-ask", &label.0, own.me, &authority.name);
-            let sealed = seal(own.identity, &authority.exchange, &info, plain)?;
-            let ask = ProductAsk { authority: authority.name.clone(), label, sealed };
-            asks.push(Signed::sign(ask, own.identity).signed().clone());
-        }
+        let asks = asked.asks.clone();
         self.asked = Some(asked);
         Ok(asks)
     }
@@ -338,15 +388,11 @@ impl TreeWorker {
             .ok_or_else(|| Rejection::new(Code::NotFrozen, "no authority has answered"))?;
         let key = open_key(own, key, "leaf-key", pads::WORD * (count + 1))?;
         let (asked, bits) = (self.draw(own, at)?, residual_bits(spec, rows)?);
-        for (word, row) in sum.as_chunks_mut::<4>().0.iter_mut().zip(asked.rows.iter()) {
-            *word = u32::from_le_bytes(*word)
-                .wrapping_add(to_word(self.residual(*row, bits)))
-                .to_le_bytes();
+        let mut sums = pads::sum_leaves(&sum, &asked.leaves, count);
+        for ((sum, own), key) in sums.iter_mut().zip(asked.own_sums.iter()).zip(words(key.expose()))
+        {
+            *sum = sum.wrapping_add(*own).wrapping_sub(key);
         }
-        let mut sums = pads::sum_leaves(&asked.relay.reorder(&sum), &asked.leaves, count);
-        sums.iter_mut()
-            .zip(words(key.expose()))
-            .for_each(|(sum, key)| *sum = sum.wrapping_sub(key));
         if !holds(Check::CheckSlot, sums.last() == Some(&check)) {
             return Ok(OpenedStep::Discarded);
         }
