@@ -59,6 +59,14 @@ fn trees_equal_the_plaintext_reference_under_faults() {
 }
 
 #[test]
+fn parties_prepare_every_tree_but_the_first() {
+    let mut world = TreeWorld::new(1, small(3, 6));
+    assert_eq!(world.run(), Outcome::Done);
+    world.assert_exact(&[1, 2]);
+    assert_eq!(world.unpredicted_trees(), [0]);
+}
+
+#[test]
 fn the_plaintext_reference_notices_one_wrong_bit_and_a_missing_score() {
     for (flips_a_bit, deviation) in [(true, "trees"), (false, "scores")] {
         let mut world = TreeWorld::new(1, small(3, 6));

@@ -10,12 +10,12 @@ use serde::{Deserialize, Serialize};
 use super::{Mixed, VerticalPartyJob, VerticalPartyOutput};
 use crate::checks::{Check, holds};
 use crate::fedv::messages::{
-    BatchFreeze, BatchOpen, BatchPurpose, BatchScored, ScoreKey, VerticalMessage,
+    BatchFields, BatchFreeze, BatchOpen, BatchPurpose, BatchScored, ScoreKey, VerticalMessage,
     VerticalPartyView, root_of,
 };
 use crate::fedv::trees::worker::TreeStep;
 use crate::fedv::trees::{receiver, step};
-use crate::fedv::{check_batch, check_members, epoch_charge};
+use crate::fedv::{check_batch, check_members, epoch_charge, tree_spec};
 use crate::job::Manifest;
 use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
 use crate::rejection::{Code, Culprit, Rejection};
@@ -136,6 +136,19 @@ impl TreePartyJob {
             .as_ref()
             .map(|current| &current.mixed)
             .filter(|mixed| !mixed.shares.is_empty())
+    }
+
+    /// Returns the tree that follows the latest step if no party fails or returns.
+    ///
+    /// The step is a guess that no check has passed. Use it only to [prepare](crate::fedv::trees::worker::TreeWorker::prepare).
+    #[must_use]
+    pub fn predict_step(&self) -> Option<TreeStep> {
+        let turn = self.turn.as_ref()?;
+        let epoch = self.epoch().filter(|mixed| mixed.open.hash() == turn.epoch)?;
+        let (counter, previous) = (turn.open.fields.counter.checked_add(1)?, turn.open.hash());
+        let fields = BatchFields { counter, attempt: 0, previous, ..turn.open.fields };
+        let trees = tree_spec(self.manifest()).ok()?.count();
+        (step(&fields) < trees).then(|| TreeStep { epoch: epoch.clone(), fields })
     }
 
     /// Checks that the party continues with the rows that it began with (V12).

@@ -326,6 +326,24 @@ impl TreeWorker {
         Ok(AskedTree { at: at.clone(), earlier, draft, leaves, own_sums, asks })
     }
 
+    /// Does in advance what it can for a step that has not begun. No later result depends on whether this was called.
+    ///
+    /// # Errors
+    /// As [`TreeWorker::rows`] and [`TreeWorker::ask`].
+    ///
+    /// # Security
+    /// Nothing leaves the worker, and no pad is used. The work serves only a step that equals `at` in every field.
+    pub fn prepare(&mut self, own: &Participant<'_>, at: &TreeStep) -> Result<(), Rejection> {
+        let roster = &self.enter(own, &at.epoch)?.open.roster;
+        if receiver(spec(own.manifest)?, roster, &at.fields) != own.me {
+            self.upload = Some(self.start_upload(own, at)?);
+        } else if self.asked.is_none() {
+            // An owner of two trees in a row must open the first one before it draws the second.
+            self.asked = Some(self.draw(own, at)?);
+        }
+        Ok(())
+    }
+
     /// Draws this party's tree, and returns one request for each authority.
     ///
     /// # Errors

@@ -182,6 +182,8 @@ pub struct TreeWorld {
     parties: Vec<TreeParty>,
     uploads: BTreeMap<Name, (Label, Vec<u8>)>,
     grown: Vec<GrownStep>,
+    /// The labels of the steps that a party has prepared.
+    predicted: BTreeSet<Label>,
     /// The requests to the last authority, by label.
     requests: BTreeMap<Label, LeafRequest>,
     /// Parties that do not look at the aggregator.
@@ -250,6 +252,7 @@ impl TreeWorld {
             parties,
             uploads: BTreeMap::new(),
             grown: Vec::new(),
+            predicted: BTreeSet::new(),
             requests: BTreeMap::new(),
             absent: BTreeSet::new(),
             damaged: BTreeSet::new(),
@@ -437,7 +440,13 @@ impl TreeWorld {
         for output in outputs {
             match output {
                 Output::Send { message, .. } => self.send(&message),
-                Output::Work(work) => self.work(index, work),
+                Output::Work(work) => {
+                    let is_waiting = !matches!(work, TreePartyWork::Open(..));
+                    self.work(index, work);
+                    if is_waiting {
+                        self.prepare_next(index);
+                    }
+                }
                 Output::Charge(_) => {
                     self.charged.insert(self.parties[index].entry.party.clone());
                 }
@@ -445,6 +454,22 @@ impl TreeWorld {
                 _ => {}
             }
         }
+    }
+
+    fn prepare_next(&mut self, index: usize) {
+        let TreeParty { entry, identity, worker, machine, .. } = &mut self.parties[index];
+        let own = Participant { me: &entry.party, identity, manifest: &self.manifest };
+        if let Some(next) = machine.as_ref().and_then(TreePartyJob::predict_step) {
+            worker.prepare(&own, &next).unwrap();
+            self.predicted.insert(next.fields.label(own.manifest));
+        }
+    }
+
+    /// Returns the numbers of the grown trees whose step no party predicted.
+    #[must_use]
+    pub fn unpredicted_trees(&self) -> Vec<u32> {
+        let missed = self.grown.iter().filter(|grown| !self.predicted.contains(&grown.label));
+        missed.map(|grown| grown.number).collect()
     }
 
     fn work(&mut self, index: usize, work: TreePartyWork) {

@@ -157,6 +157,7 @@ impl<'a> TreeRun<'a> {
                 if !self.upload(at, label, nonce).await? {
                     return Ok(false);
                 }
+                self.prepare_next().await?;
             }
             TreePartyWork::Ask(at) => {
                 let asks = self.compute(move |worker, own| worker.ask(own, &at)).await?;
@@ -166,6 +167,7 @@ impl<'a> TreeRun<'a> {
                     return Ok(false);
                 }
                 self.sum = sum.map(|sum| (label, sum));
+                self.prepare_next().await?;
             }
             TreePartyWork::Open(at, freeze, keys) => {
                 let sum = match self.sum.take().filter(|(of, _)| *of == label) {
@@ -192,6 +194,12 @@ impl<'a> TreeRun<'a> {
         }
         self.delivered = Some(label);
         Ok(true)
+    }
+
+    /// Prepares the next tree while the authorities work on this one.
+    async fn prepare_next(&self) -> Result<(), PartyError> {
+        let Some(next) = self.machine.predict_step() else { return Ok(()) };
+        self.compute(move |worker, own| worker.prepare(own, &next)).await
     }
 
     async fn upload(&self, at: TreeStep, label: Label, nonce: Nonce) -> Result<bool, PartyError> {
