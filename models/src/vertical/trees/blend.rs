@@ -64,7 +64,7 @@ impl BlendTrainer {
     ) -> Result<(TreeBlend, Vec<TreeShape>), LearnError> {
         if validation.rows == 0 {
             let shapes = vec![TreeShape::CAUTIOUS];
-            return Ok((self.train(&[(1.0, shapes.as_slice(), training)])?, shapes));
+            return Ok((self.blend(vec![(1.0, self.train(&shapes, training)?)]), shapes));
         }
         let (shapes, first, slack) = if self.is_large {
             (LARGE_SHAPES.to_vec(), u32::MAX, 1.0)
@@ -92,21 +92,26 @@ impl BlendTrainer {
         Ok((TreeBlend { members, is_number: self.real.is_some() }, shapes))
     }
 
-    /// Trains a blend of `groups`. Each group is a weight, the shapes that share it equally, and their rows.
+    /// Trains one model of each shape.
     pub(super) fn train(
         &self,
-        groups: &[(f64, &[TreeShape], &Dataset)],
-    ) -> Result<TreeBlend, LearnError> {
-        let mut plan: Vec<(f64, TreeShape, &Dataset)> = Vec::new();
-        for &(weight, shapes, data) in groups {
-            plan.extend(shapes.iter().map(|shape| (weight / shapes.len() as f64, *shape, data)));
-        }
-        let members = on_all_cores(&plan, |&(weight, shape, data)| {
-            let trees = LocalTrees::train_shape(self.schema.clone(), self.real, shape, data);
-            trees.map(|trees| (weight, trees))
+        shapes: &[TreeShape],
+        data: &Dataset,
+    ) -> Result<Vec<LocalTrees>, LearnError> {
+        let models = on_all_cores(shapes, |shape| {
+            LocalTrees::train_shape(self.schema.clone(), self.real, *shape, data)
         });
-        let members = members.into_iter().collect::<Result<_, _>>()?;
-        Ok(TreeBlend { members, is_number: self.real.is_some() })
+        models.into_iter().collect()
+    }
+
+    /// Returns the blend of `groups`. Each group is a weight and the models that share it equally.
+    pub(super) fn blend(&self, groups: Vec<(f64, Vec<LocalTrees>)>) -> TreeBlend {
+        let mut members = Vec::new();
+        for (weight, models) in groups {
+            let share = weight / models.len() as f64;
+            members.extend(models.into_iter().map(|trees| (share, trees)));
+        }
+        TreeBlend { members, is_number: self.real.is_some() }
     }
 }
 

@@ -137,6 +137,14 @@ fn weigh_others(truth: &[f64], own: &[f64], others: &[f64], leverage: f64) -> f6
     if real >= FULL_WEIGHT { 1.0 } else { real.max(LEAST_WEIGHT) }
 }
 
+/// Runs two computations at the same time.
+fn run_both<A: Send, B>(first: impl FnOnce() -> A + Send, second: impl FnOnce() -> B) -> (A, B) {
+    std::thread::scope(|scope| {
+        let (first, second) = (scope.spawn(first), second());
+        (first.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)), second)
+    })
+}
+
 impl LastModel {
     /// Trains on the labelled `rows` of the label holder's table, and on the `others`' summed score of each.
     ///
@@ -166,19 +174,28 @@ impl LastModel {
         let seen = if end / 5 < LEAST_VALIDATION_ROWS { end } else { end - end / 5 };
         let select = |from: usize, to: usize| all.select(&(from..to).collect::<Vec<_>>());
         let (training, validation) = (select(0, seen), select(seen, end));
-        let (alone, own_shapes) = trainer.search(&hide_others(&training), &validation)?;
         let (joint, joint_shapes) = trainer.search(&training, &validation)?;
 
         let leverage = estimate_leverage(spec, rows.len()) / unit;
-        let weigh = |data: &Dataset| -> Result<f64, LearnError> {
+        let weigh = |alone: &TreeBlend, data: &Dataset| -> Result<f64, LearnError> {
             let count = data.rows;
             Ok(weigh_others(&truth[..count], &alone.score(data)?, &others[..count], leverage))
         };
-        let mut weight = weigh(&select(0, end))?;
-        // With a rare class, the sample only suffices to recognize a clear gain.
-        if weight < 1.0 && trainer.is_large {
-            weight = weigh(&all)?;
-        }
+        // The trees with the others' score take longest and need no weight, so all else is done meanwhile.
+        let (with_others, rest) = run_both(
+            || trainer.train(&joint_shapes, &all),
+            || -> Result<_, LearnError> {
+                let (alone, shapes) = trainer.search(&hide_others(&training), &validation)?;
+                let mut weight = weigh(&alone, &select(0, end))?;
+                // With a rare class, the sample only suffices to recognize a clear gain.
+                if weight < 1.0 && trainer.is_large {
+                    weight = weigh(&alone, &all)?;
+                }
+                let without = (weight < 1.0).then(|| trainer.train(&shapes, &hide_others(&all)));
+                Ok((alone, weight, without.transpose()?))
+            },
+        );
+        let (alone, weight, without) = rest?;
 
         let measure = |trees: &TreeBlend| -> Result<f64, LearnError> {
             let (scores, truth) = (trees.score(&validation)?, &truth[seen..end]);
@@ -196,10 +213,9 @@ impl LastModel {
             gain = Some(found).filter(|found| found.own.is_finite() && found.joint.is_finite());
         }
 
-        let hidden = (weight < 1.0).then(|| hide_others(&all));
-        let mut groups = vec![(weight, joint_shapes.as_slice(), &all)];
-        groups.extend(hidden.as_ref().map(|data| (1.0 - weight, own_shapes.as_slice(), data)));
-        Ok(Self { trees: trainer.train(&groups)?, gain })
+        let mut groups = vec![(weight, with_others?)];
+        groups.extend(without.map(|trees| (1.0 - weight, trees)));
+        Ok(Self { trees: trainer.blend(groups), gain })
     }
 
     /// Returns each row's probability of the positive class, or its number. `columns` are the label holder's.
