@@ -78,12 +78,19 @@ pub(crate) fn apply(
         PadUse::Cover | PadUse::Uncover => context.cover(&keyed, &mut stream),
     }
     .map_err(|error| Rejection::new(Code::Malformed, error.to_string()))?;
-    let stream = stream.get(..bytes.len()).unwrap_or_default();
+    let used = stream.get(..bytes.len()).unwrap_or_default();
     match how {
-        PadUse::Pad | PadUse::Cover => add(Ring::Z32, bytes, stream),
-        PadUse::Uncover => sub(Ring::Z32, bytes, stream),
+        PadUse::Pad | PadUse::Cover => add(Ring::Z32, bytes, used),
+        PadUse::Uncover => sub(Ring::Z32, bytes, used),
     }
+    wipe(stream);
     Ok(())
+}
+
+/// Zeroizes long bytes with one fill, which is faster than dropping them. The spare capacity must hold no secret.
+pub(crate) fn wipe(mut bytes: Zeroizing<Vec<u8>>) {
+    let mut taken = core::mem::take(&mut *bytes);
+    zeroize::zeroize_bytes(&mut taken);
 }
 
 /// What the owner of a tree shares with the first of two authorities.

@@ -407,6 +407,7 @@ impl TreeWorker {
         let key = open_key(own, key, "leaf-key", pads::WORD * (count + 1))?;
         let (asked, bits) = (self.draw(own, at)?, residual_bits(spec, rows)?);
         let mut sums = pads::sum_leaves(&sum, &asked.leaves, count);
+        pads::wipe(sum);
         for ((sum, own), key) in sums.iter_mut().zip(asked.own_sums.iter()).zip(words(key.expose()))
         {
             *sum = sum.wrapping_add(*own).wrapping_sub(key);
