@@ -5,11 +5,11 @@
 pub mod accountant;
 pub mod api;
 pub mod blob;
-mod chunk_hash;
 pub mod clock;
 pub mod host;
 pub mod identity;
 pub mod kept;
+mod leaf;
 pub mod machine;
 pub mod pace;
 pub mod ports;

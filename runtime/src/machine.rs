@@ -10,10 +10,10 @@ use quorate_protocols::stored::Stored;
 use serde_json::json;
 
 use crate::accountant::{Accountant, BudgetError};
-use crate::chunk_hash::hash_chunk;
 use crate::clock::{now_ms, os_rng};
 use crate::host::Host;
 pub use crate::host::Host as StoredMachine;
+use crate::leaf::leaf_hash;
 use crate::store::{AuditRecord, Batch, Store, StoreError};
 
 /// Runs a transition with what a machine may use: the time, the system's randomness, and `identity`.
@@ -109,7 +109,7 @@ impl StoredVersion {
     /// What was loaded.
     #[must_use]
     pub fn loaded(version: u64, state: &[u8]) -> Self {
-        Self { version, state: Some(hash_chunk(state)) }
+        Self { version, state: Some(leaf_hash(state)) }
     }
 
     /// The version.
@@ -149,7 +149,7 @@ impl StoredVersion {
     ) -> Option<(Self, Batch)> {
         let rows = rows.with_archive(job, machine);
         let state = machine.to_state();
-        let next = Self { version: self.version + 1, state: Some(hash_chunk(&state)) };
+        let next = Self { version: self.version + 1, state: Some(leaf_hash(&state)) };
         let silent =
             outputs.iter().all(|output| matches!(output, Output::Send { .. } | Output::Work(_)));
         if silent && rows.is_empty() && next.state == self.state {

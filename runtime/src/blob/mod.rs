@@ -19,7 +19,7 @@ use bytes::Bytes;
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, chunk_count, root};
 use serde::{Deserialize, Serialize};
 
-use crate::chunk_hash::hash_chunk;
+use crate::leaf::leaf_hash;
 use crate::store::StoreError;
 
 pub use client::{
@@ -230,7 +230,7 @@ impl Blob {
         if !(1..=WHOLE_BYTES).contains(&bytes.len()) {
             return Err(BlobError::OutOfRange);
         }
-        let (len, leaf) = (bytes.len() as u64, hash_chunk(&bytes));
+        let (len, leaf) = (bytes.len() as u64, leaf_hash(&bytes));
         Ok(Self { info: BlobInfo { len, root: leaf }, leaves: vec![leaf], whole: Some(bytes) })
     }
 

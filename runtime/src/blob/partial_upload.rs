@@ -7,7 +7,7 @@ use tokio::sync::OnceCell;
 
 use super::writer::hash_chunk;
 use super::{Blob, BlobError, BlobReader};
-use crate::chunk_hash::hash_chunk;
+use crate::leaf::leaf_hash;
 use crate::store::{Blobs, LongFile, StoreError};
 
 /// Collects the chunks of an object in any order; clones share the progress.
@@ -136,7 +136,7 @@ impl PartialUpload {
             (0..).zip(self.bulk.leaves()).filter(|(_, l)| **l == leaf).map(|(i, _)| i).collect();
         let (to, written) = (file.clone(), places.clone());
         let write = crate::ports::compute(move || {
-            if hash_chunk(&chunk) != leaf {
+            if leaf_hash(&chunk) != leaf {
                 return Err(BlobError::WrongChunk { index });
             }
             Ok(written.into_iter().try_for_each(|place| to.write(place, &chunk))?)

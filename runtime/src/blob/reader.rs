@@ -8,7 +8,7 @@ use quorate_crypto::merkle::{CHUNK_BYTES, Hash, root};
 use tokio::sync::OnceCell;
 
 use super::{Blob, BlobError, BlobInfo, WHOLE_BYTES};
-use crate::chunk_hash::hash_chunk;
+use crate::leaf::leaf_hash;
 use crate::store::{Blobs, LongFile, StoreError};
 
 /// Reads a bulk object; every chunk is checked each time.
@@ -45,7 +45,7 @@ impl BlobReader {
             return Ok(Self::new(blobs, namespace, Blob::of_shared(bytes)?));
         }
         let shared = bytes.clone();
-        let hash = move || shared.chunks(CHUNK_BYTES).map(hash_chunk).collect::<Vec<Hash>>();
+        let hash = move || shared.chunks(CHUNK_BYTES).map(leaf_hash).collect::<Vec<Hash>>();
         let leaves = crate::ports::compute(hash).await.map_err(|_| StoreError::Interrupted)?;
         let info = BlobInfo { len: bytes.len() as u64, root: root(&leaves) };
         let blob = Blob { info, leaves, whole: None };

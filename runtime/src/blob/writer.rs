@@ -5,7 +5,7 @@ use quorate_crypto::merkle::{CHUNK_BYTES, Hash, root};
 use tokio::task::JoinSet;
 
 use super::{Blob, BlobError, BlobInfo, BlobReader, WHOLE_BYTES};
-use crate::chunk_hash::hash_chunk;
+use crate::leaf::leaf_hash;
 use crate::store::{Blobs, LongFile, StoreError};
 
 /// Cuts a stream of bytes into chunks and stores each; holds one chunk in memory, or a few on their way into a bucket.
@@ -186,7 +186,7 @@ impl BlobWriter {
         self.file = Some(file.clone());
         self.len += chunk.len() as u64;
         let index = self.leaves.len() as u64;
-        let work = move || file.write(index, &chunk).map(|()| hash_chunk(&chunk));
+        let work = move || file.write(index, &chunk).map(|()| leaf_hash(&chunk));
         let leaf = crate::ports::compute(work).await.map_err(|_| StoreError::Interrupted)??;
         self.leaves.push(leaf);
         Ok(())
@@ -212,5 +212,5 @@ impl BlobWriter {
 
 /// Hashes on the blocking pool: a chunk takes half a millisecond or more.
 pub(super) async fn hash_chunk(chunk: Bytes) -> Result<Hash, StoreError> {
-    crate::ports::compute(move || hash_chunk(&chunk)).await.map_err(|_| StoreError::Interrupted)
+    crate::ports::compute(move || leaf_hash(&chunk)).await.map_err(|_| StoreError::Interrupted)
 }

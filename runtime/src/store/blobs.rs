@@ -20,7 +20,7 @@ use tokio::sync::Mutex;
 #[cfg(feature = "shared")]
 use super::pairing::Pairing;
 use super::{StoreError, blocking, make_dir, sync_dir};
-use crate::chunk_hash::hash_chunk;
+use crate::leaf::leaf_hash;
 
 /// Longest time for a first look at a bucket.
 #[cfg(feature = "shared")]
@@ -238,9 +238,11 @@ impl Blobs {
             return Err(StoreError::Damaged(*hash));
         }
         let (bytes, hash) = (found.bytes().await?, *hash);
-        blocking(move || {
-            if hash_chunk(&bytes) == hash { Ok(bytes) } else { Err(StoreError::Damaged(hash)) }
-        })
+        blocking(
+            move || {
+                if leaf_hash(&bytes) == hash { Ok(bytes) } else { Err(StoreError::Damaged(hash)) }
+            },
+        )
         .await
     }
 

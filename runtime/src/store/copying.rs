@@ -15,8 +15,8 @@ use super::{
     Batch, Blobs, LongFile, MOVED, Places, Store, StoreError, blocking, open_private, prepare,
     rollback_guard, sync_dir,
 };
-use crate::chunk_hash::hash_chunk;
 use crate::clock::os_rng;
+use crate::leaf::leaf_hash;
 
 /// Kind of the record that is there until a copy has ended.
 const COPYING: &str = "copying";
@@ -262,7 +262,7 @@ impl Store {
         if path.extension().is_some_and(|extension| extension == "chunk") {
             let from = path.clone();
             let bytes = blocking(move || fs::read(&from).map_err(StoreError::io(&from))).await?;
-            return blobs.put_chunk(&namespace, &hash_chunk(&bytes), bytes.into()).await;
+            return blobs.put_chunk(&namespace, &leaf_hash(&bytes), bytes.into()).await;
         }
         let file = LongFile::open(&path)?;
         for index in 0.. {
@@ -270,7 +270,7 @@ impl Store {
             let Some(chunk) = blocking(move || file.next(index)).await? else { break };
             // An upload that was under way has gaps, which its sender fills.
             if let Some(chunk) = chunk {
-                blobs.put_chunk(&namespace, &hash_chunk(&chunk), chunk).await?;
+                blobs.put_chunk(&namespace, &leaf_hash(&chunk), chunk).await?;
             }
         }
         Ok(())

@@ -5,7 +5,7 @@ use quorate_crypto::merkle::Hash;
 
 /// Returns the same as [`quorate_crypto::merkle::leaf_hash`]. On processors without SHA instructions, the vector code of the TLS
 /// library is faster than the portable code of `sha2`.
-pub(crate) fn hash_chunk(bytes: &[u8]) -> Hash {
+pub(crate) fn leaf_hash(bytes: &[u8]) -> Hash {
     let mut context = Context::new(&SHA256);
     context.update(&[0]);
     context.update(bytes);
@@ -16,15 +16,15 @@ pub(crate) fn hash_chunk(bytes: &[u8]) -> Hash {
 
 #[cfg(test)]
 mod tests {
-    use quorate_crypto::merkle::{CHUNK_BYTES, leaf_hash};
+    use quorate_crypto::merkle::{self, CHUNK_BYTES};
 
-    use super::hash_chunk;
+    use super::leaf_hash;
 
     #[test]
-    fn it_equals_the_leaf_hash_at_every_padding() {
+    fn both_implementations_agree_at_every_padding() {
         let bytes: Vec<u8> = (0..=250).cycle().take(CHUNK_BYTES).collect();
         for len in (0..300).chain([CHUNK_BYTES - 1, CHUNK_BYTES]) {
-            assert_eq!(hash_chunk(&bytes[..len]), leaf_hash(&bytes[..len]), "{len} bytes");
+            assert_eq!(leaf_hash(&bytes[..len]), merkle::leaf_hash(&bytes[..len]), "{len} bytes");
         }
     }
 }
