@@ -12,7 +12,7 @@ use quorate_client::vectors::{
     Advanced, EngineError, advance, bulk_info, bulk_ref, open_to_bulk, opening_context,
 };
 use quorate_crypto::merkle::{Hash, chunk_count};
-use quorate_crypto::sum::SchemeError;
+use quorate_crypto::sum::{Label, SchemeError};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::{Bug, Output};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
@@ -256,17 +256,7 @@ async fn decrypt(
     let store = aggregator.driver.store();
     let mut ciphertexts = Vec::with_capacity(work.ciphertexts.len());
     for (party, reference) in &work.ciphertexts {
-        let space = upload_space(job, &work.label, party);
-        let known = aggregator.at_hand.find(store, &space);
-        if let Some(known) = known.filter(|known| known.bulk().info() == bulk_info(reference)) {
-            ciphertexts.push(known);
-            continue;
-        }
-        let record = store.get_record(UPLOAD, &upload_key(job, &work.label, party)).await?;
-        let record = record.with_context(|| format!("no upload of {party} is stored"))?;
-        let (_, blob) =
-            split_record(&record).map_err(|problem| anyhow::anyhow!("{}", problem.code()))?;
-        ciphertexts.push(stored(store, &space, blob, reference)?);
+        ciphertexts.push(find_upload(aggregator, (job, &work.label, party), reference).await?);
     }
     let mut keys = Vec::with_capacity(work.keys.len());
     for (authority, reference) in &work.keys {
@@ -294,6 +284,24 @@ async fn decrypt(
     let space = result_space(job, work.round);
     let output = (store.blobs(), space.as_str());
     Ok(open_to_bulk(scheme, context, &ciphertexts, &keys, &partials, output).await?)
+}
+
+/// Returns a party's upload, from memory if it is still there.
+pub(super) async fn find_upload(
+    aggregator: &Aggregator,
+    (job, label, party): (&Hash, &Label, &Name),
+    reference: &BlobRef,
+) -> anyhow::Result<BlobReader> {
+    let (store, space) = (aggregator.store(), upload_space(job, label, party));
+    let known = aggregator.at_hand.find(store, &space);
+    if let Some(known) = known.filter(|known| known.bulk().info() == bulk_info(reference)) {
+        return Ok(known);
+    }
+    let record = store.get_record(UPLOAD, &upload_key(job, label, party)).await?;
+    let record = record.with_context(|| format!("no upload of {party} is stored"))?;
+    let (_, blob) =
+        split_record(&record).map_err(|problem| anyhow::anyhow!("{}", problem.code()))?;
+    stored(store, &space, blob, reference)
 }
 
 fn stored(

@@ -1,10 +1,9 @@
 //! The common rows of a vertical job: its parties' tags are compared.
 
-use anyhow::Context as _;
 use quorate_client::backoff::Backoff;
-use quorate_client::blob::{BlobReader, BlobWriter};
+use quorate_client::blob::BlobWriter;
 use quorate_client::store::Batch;
-use quorate_client::vectors::{bulk_info, bulk_ref};
+use quorate_client::vectors::bulk_ref;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::psi::{TAG_BYTES, TagList, common, encode_tags};
 use quorate_crypto::sum::Label;
@@ -13,10 +12,10 @@ use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::wire::submission::BlobRef;
 
+use crate::aggregator::Aggregator;
 use crate::aggregator::authorities::MAX_DELAY;
-use crate::aggregator::records::{COMMON_TAGS, UPLOAD, common_space};
-use crate::aggregator::submissions::{split_record, upload_key};
-use crate::aggregator::{Aggregator, upload_space};
+use crate::aggregator::opening::find_upload;
+use crate::aggregator::records::{COMMON_TAGS, common_space};
 
 /// Compares the parties' tags; repeats after failures of this side.
 pub(super) async fn intersect(aggregator: &Aggregator, job: Hash, work: Intersect) {
@@ -68,12 +67,6 @@ pub(super) async fn read_upload(
     party: &Name,
     reference: &BlobRef,
 ) -> anyhow::Result<Vec<u8>> {
-    let store = aggregator.vertical.store();
-    let record = store.get_record(UPLOAD, &upload_key(job, label, party)).await?;
-    let record = record.with_context(|| format!("no upload of {party} is stored"))?;
-    let (_, blob) =
-        split_record(&record).map_err(|problem| anyhow::anyhow!("{}", problem.code()))?;
-    anyhow::ensure!(blob.info() == bulk_info(reference), "another object is stored");
-    let reader = BlobReader::new(store.blobs(), &upload_space(job, label, party), blob);
+    let reader = find_upload(aggregator, (job, label, party), reference).await?;
     Ok(reader.read_range(0..reference.len).await?)
 }
