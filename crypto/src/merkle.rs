@@ -13,8 +13,10 @@ pub struct Hash(pub [u8; 32]);
 
 impl core::fmt::Debug for Hash {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        // One write: keys of records, paths and lines of the log are full of hashes.
-        f.write_str(&hex::encode(self.0))
+        // One write and no allocation: keys of records, paths and lines of the log are full of hashes.
+        let mut digits = [0; 64];
+        hex::encode_to_slice(self.0, &mut digits).map_err(|_| core::fmt::Error)?;
+        f.write_str(str::from_utf8(&digits).map_err(|_| core::fmt::Error)?)
     }
 }
 

@@ -66,7 +66,7 @@ pub(crate) const VERTICAL_JOB: &str = "vertical-aggregator-job";
 
 /// The first half of a label's hex: enough to tell labels apart in a path of limited length.
 fn short(label: &Label) -> String {
-    label.0.iter().take(16).map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&label.0[..16])
 }
 
 /// Chunks of the ciphertexts of one label, by party.
@@ -77,7 +77,7 @@ pub(crate) fn uploads_space(job: &Hash, label: &Label) -> String {
 /// Chunks of one party's ciphertext.
 pub(crate) fn upload_space(job: &Hash, label: &Label, party: &Name) -> String {
     let party = hash_parts("upload-space", &[party.as_str().as_bytes()]);
-    let party: String = party.0.iter().take(12).map(|byte| format!("{byte:02x}")).collect();
+    let party = hex::encode(&party.0[..12]);
     format!("{}/{party}", uploads_space(job, label))
 }
 
