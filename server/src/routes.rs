@@ -4,7 +4,6 @@ use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderValue};
-use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use percent_encoding::percent_decode_str;
 use quorate_crypto::merkle::Hash;
@@ -22,7 +21,7 @@ use crate::http::problem::Answer;
 pub(crate) const MESSAGE_BYTES: usize = quorate_protocols::wire::MAX_MESSAGE_BYTES + 3;
 
 /// Refuses a body declared longer than any that a service takes, before a byte of it is read.
-pub(crate) async fn refuse_long(request: Request, next: Next) -> Response {
+pub(crate) fn check_length(request: &Request) -> Answer<()> {
     let declared = request.headers().get(CONTENT_LENGTH);
     let declared = declared.and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
     // A submission is as long as its job requires, and its route checks that.
@@ -32,10 +31,9 @@ pub(crate) async fn refuse_long(request: Request, next: Next) -> Response {
             .is_some_and(|rest| rest.starts_with("submissions/") && rest.split('/').count() == 3);
     if !is_submission && declared.is_some_and(|bytes| bytes > MESSAGE_BYTES as u64) {
         let detail = format!("no body here is longer than {MESSAGE_BYTES} bytes");
-        return Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "BODY_TOO_LARGE", detail)
-            .into_response();
+        return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "BODY_TOO_LARGE", detail));
     }
-    next.run(request).await
+    Ok(())
 }
 
 /// The job named in a path.

@@ -50,8 +50,8 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
 use anyhow::bail;
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::middleware::{Next, from_fn, from_fn_with_state};
-use axum::response::Response;
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::MethodFilter;
 use quorate_client::blob::PartialUpload;
 use quorate_client::clock::os_rng;
@@ -414,20 +414,24 @@ fn router(aggregator: &SharedAggregator, is_log_public: bool) -> Router {
         .merge(console::pages(aggregator))
         .merge(token_routes(guard))
         .merge(openapi::routes(guard))
-        .layer(from_fn_with_state(Arc::clone(aggregator), suspension::reject_contributions))
-        .layer(from_fn(routes::refuse_long))
-        .layer(from_fn_with_state(Arc::clone(aggregator), unmeasured))
+        .layer(from_fn_with_state(Arc::clone(aggregator), wrap_route))
 }
 
-/// Keeps sizes and times of requests out of the metrics where they tell how many rows a party has.
-async fn unmeasured(
+/// Runs the steps that all routes share.
+async fn wrap_route(
     State(aggregator): State<SharedAggregator>,
     request: Request,
     next: Next,
 ) -> Response {
     let job = routes::split_job_path(request.uri().path()).map(|(job, _)| job);
-    let mut answer = next.run(request).await;
-    // By now every process on a shared store knows it.
+    let mut answer = match routes::check_length(&request) {
+        Ok(()) => {
+            suspension::reject_contributions(&aggregator, request, next).await.into_response()
+        }
+        Err(problem) => problem.into_response(),
+    };
+    // Sizes and times stay out of the metrics if they reveal how many rows a party has. By now, every process on a shared store
+    // knows the job's kind.
     if job.and_then(|job| aggregator.known(&job)).is_some_and(MachineKind::tells_rows) {
         answer.extensions_mut().insert(Unmeasured);
     }

@@ -86,7 +86,7 @@ impl Aggregator {
 
 /// Keeps parties from contributing to a suspended job. They retry.
 pub(super) async fn reject_contributions(
-    State(aggregator): State<SharedAggregator>,
+    aggregator: &Aggregator,
     request: Request,
     next: Next,
 ) -> Answer<Response> {

@@ -37,8 +37,10 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
 
 use anyhow::bail;
 use axum::Router;
+use axum::extract::{Request, State};
 use axum::http::StatusCode;
-use axum::middleware::from_fn;
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::Response;
 use axum::routing::MethodFilter;
 use futures_util::future::BoxFuture;
 use quorate_client::accountant::Accountant;
@@ -70,6 +72,7 @@ use crate::audit_log::log_routes;
 use crate::audit_log::service_log::ServiceLog;
 use crate::authority::records::{IDENTITY, NAME, TENANT};
 use crate::driver::Driver;
+use crate::http::problem::Answer;
 use crate::http::{self, Access, Limits, Problem, Readiness, Server};
 use crate::retention::RetentionClock;
 use crate::{audit_log, openapi, routes};
@@ -395,8 +398,17 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
         .merge(log_routes::routes(guard, &authority.log, is_log_public))
         .merge(token_routes(guard))
         .merge(openapi::routes(guard))
-        .layer(axum::middleware::from_fn_with_state(Arc::clone(authority), revocations::report))
-        .layer(from_fn(routes::refuse_long))
+        .layer(from_fn_with_state(Arc::clone(authority), wrap_route))
+}
+
+/// Runs the steps that all routes share.
+async fn wrap_route(
+    State(authority): State<SharedAuthority>,
+    request: Request,
+    next: Next,
+) -> Answer<Response> {
+    routes::check_length(&request)?;
+    Ok(revocations::report(&authority, request, next).await)
 }
 
 /// One store holds the keys and promises of one authority: under a second name the same keys would

@@ -1,6 +1,6 @@
 //! Reports removals of parties and replacements of their keys in every response to the aggregator about a job.
 
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::HeaderValue;
 use axum::middleware::Next;
 use axum::response::Response;
@@ -14,11 +14,7 @@ use crate::access::{NO_REVOCATIONS, REVOCATIONS_HEADER};
 use crate::http::observe::Asker;
 
 /// Adds [`REVOCATIONS_HEADER`] after the handler has run, so that the header covers every revocation before a key's release.
-pub(super) async fn report(
-    State(authority): State<SharedAuthority>,
-    request: Request,
-    next: Next,
-) -> Response {
+pub(super) async fn report(authority: &SharedAuthority, request: Request, next: Next) -> Response {
     let is_about_job = request.uri().path().starts_with("/v1/jobs");
     let mut response = next.run(request).await;
     let asker = response.extensions().get::<Asker>().and_then(|asker| asker.0.as_deref());

@@ -15,10 +15,10 @@ mod stall;
 pub mod tls;
 
 use axum::Router;
-use axum::extract::DefaultBodyLimit;
+use axum::extract::{DefaultBodyLimit, Request};
 use axum::http::HeaderValue;
 use axum::http::header::CACHE_CONTROL;
-use axum::middleware::{from_fn, from_fn_with_state, map_response};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::get;
 
@@ -62,14 +62,15 @@ pub(crate) fn guarded_app(
         .fallback(problem::not_found)
         .method_not_allowed_fallback(problem::method_not_allowed)
         .layer(from_fn_with_state(access.into(), peer_filter::admit))
-        .layer(from_fn(problem::normalise))
-        .layer(from_fn(problem::catch_panic))
+        .layer(from_fn(finish_answer))
         .layer(from_fn(observe::observe))
-        .layer(map_response(forbid_caching))
 }
 
-/// Forbids caches to store an answer, because proxies such as nginx would serve it to callers without a token.
-async fn forbid_caching(mut response: Response) -> Response {
+/// Turns errors and panics into problems, and forbids caching. These steps share a layer, because every layer copies all inner
+/// layers for each request.
+async fn finish_answer(request: Request, next: Next) -> Response {
+    let mut response = problem::catch_panic(problem::normalise(request, next)).await;
+    // Proxies such as nginx would serve a stored answer to callers without a token.
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     response
 }

@@ -212,8 +212,8 @@ async fn short_text(body: Body) -> String {
 }
 
 /// Turns a panic of a handler into a problem; the process goes on.
-pub(super) async fn catch_panic(request: Request, next: Next) -> Response {
-    match AssertUnwindSafe(next.run(request)).catch_unwind().await {
+pub(super) async fn catch_panic(handler: impl Future<Output = Response>) -> Response {
+    match AssertUnwindSafe(handler).catch_unwind().await {
         Ok(response) => response,
         // The panic hook has written the message.
         Err(_) => Problem::internal(&"a handler panicked").into_response(),

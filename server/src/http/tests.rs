@@ -255,7 +255,9 @@ async fn a_slow_handler_is_the_services_fault() {
 
 #[tokio::test]
 async fn a_refused_long_body_does_not_hide_the_refusal() {
-    let refuse = axum::middleware::from_fn(crate::routes::refuse_long);
+    let refuse = axum::middleware::map_request(|request: axum::extract::Request| async {
+        crate::routes::check_length(&request).map(|()| request)
+    });
     let server = ServedApp::start(routes().layer(refuse), Limits::default()).await;
     let mut stream = TcpStream::connect(server.addr).await.unwrap();
     let bytes = 20 << 20;
