@@ -78,6 +78,8 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
         ClaimSupport::Proved => (standing, LOGS),
         _ => (standing, "the services; see the findings"),
     };
+    // Anybody can put a manifest into an export, so it proves nothing unless the checks passed.
+    let by_manifest = if standing == ClaimSupport::Proved { MANIFEST } else { by };
     let has_no_set = job.sets.is_empty() && job.reused_rounds.is_empty();
     // Only complete logs show that something did not happen.
     let may_lack_entries = standing != ClaimSupport::Proved;
@@ -128,10 +130,11 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
         }
     }
     if job.is_continued {
-        part.proved(
+        part.claim(
             "Earlier model",
             "the job continues a model, whose contributors also stand behind the result",
-            MANIFEST,
+            standing,
+            by_manifest,
         );
     }
     let others = job.sets.iter().filter(|set| !set.has_result);
@@ -152,7 +155,7 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
             part.claim("Privacy budget spent", spent, standing, by);
         }
         (None, Some(false)) => {
-            part.proved("Privacy budget spent", "none: the sums are exact", MANIFEST)
+            part.claim("Privacy budget spent", "none: the sums are exact", standing, by_manifest);
         }
         (None, _) => {
             part.unknown("Privacy budget spent", "the exports lack the manifest or the charges")
@@ -344,5 +347,19 @@ mod tests {
             stated.map(|claim| claim.value.as_str()).collect::<Vec<_>>(),
             ["north", "south"]
         );
+
+        let list_proved = |job: &JobSummary, standing| -> Vec<String> {
+            let claims = describe_job(job, standing).claims.into_iter();
+            let proved = claims.filter(|claim| claim.standing == ClaimSupport::Proved);
+            proved.map(|claim| claim.name).collect()
+        };
+        (job.is_continued, job.has_noise) = (true, Some(false));
+        let proved = list_proved(&job, ClaimSupport::Proved);
+        for name in ["Earlier model", "Privacy budget spent"] {
+            assert!(proved.iter().any(|own| own == name), "{proved:?}");
+        }
+        assert!(list_proved(&job, ClaimSupport::Stated).is_empty());
+        job.confirmed_by.clear();
+        assert!(list_proved(&job, ClaimSupport::Proved).is_empty());
     }
 }
