@@ -91,16 +91,23 @@ impl PartyCore {
             return done;
         }
         let mut last = Box::pin(cosigner.finish());
-        match timeout(SILENCE, &mut last).await {
-            Ok(exchanged) => exchanged?,
+        let exchanged = match timeout(SILENCE, &mut last).await {
+            Ok(exchanged) => exchanged,
             Err(_) => {
                 self.report(&PartyEvent::Waiting {
                     why: "cosigning the services' logs".to_owned(),
                 });
-                last.await?;
+                last.await
             }
+        };
+        match exchanged {
+            // Only a fork matters more than the error with which the party leaves anyway.
+            Err(PartyError::Refused(why)) if why.code == Code::LogUnseen && done.is_err() => {
+                tracing::warn!(%job, "the services' logs are not confirmed");
+                done
+            }
+            other => other.and(done),
         }
-        done
     }
 }
 

@@ -168,6 +168,25 @@ fn start_proxy(upstream: &str, hides: &Arc<AtomicBool>) -> String {
     url
 }
 
+#[test]
+fn missing_proofs_do_not_replace_the_error_of_a_bank_that_leaves() {
+    let (mut world, hides) = (ProcessDeployment::start(), Arc::new(AtomicBool::new(false)));
+    world.aggregator = start_proxy(&world.aggregator, &hides);
+    run_job(&world, "totals");
+    // After the first job, this budget has room for only one of the two rounds.
+    let job = world.create_sum("fails", 3, &NOISE.replace("epsilon = 3.0", "epsilon = 1.05"));
+    let data = world.write("other.csv", "7,8,9\n3,2,1\n");
+    hides.store(true, Ordering::Relaxed);
+    let names = ["bank-1", "bank-2", "bank-3"];
+    let flags = ["--job", &job, "--cosigned", "required"];
+    for mut bank in names.map(|name| world.spawn(name, &data, &flags)) {
+        assert!(!bank.ends());
+    }
+    let said = names.map(|name| world.log(name)).concat();
+    assert!(said.contains("the services' logs are not confirmed"), "{said}");
+    assert!(said.contains("BUDGET_SPENT") && !said.contains("LOG_UNSEEN"), "{said}");
+}
+
 /// Restarts a service with a changed time in the first entry of its log. The database file keeps its location.
 fn edit_history(world: &mut ProcessDeployment, name: &str) {
     world.kill(name);
