@@ -8,13 +8,15 @@ use clap::Args;
 use quorate_client::learn::absence::find_absent;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
-use quorate_client::learn::row_limit::RowLimit;
+use quorate_client::learn::row_limit::{RowCut, RowLimit};
 use quorate_client::party::{read_bank_records, read_log_policy};
 use quorate_protocols::job::Manifest;
+use quorate_protocols::model::ModelState;
 use quorate_protocols::tlog::policy::LogPolicy;
 use quorate_protocols::tlog::verify::{
     ClaimedModel, ExportedFiles, LogVerdict, verify_logs, verify_model,
 };
+use quorate_protocols::workload::Workload;
 use serde_json::{Value, json};
 
 use super::dossier::{format_log_page, format_log_text};
@@ -73,12 +75,25 @@ fn list_underived_keys(model: &ModelDocument, stored: &Value) -> anyhow::Result<
     // Other programs read copies of the parameters, such as the weights by column.
     let derived = model.document(None)?;
     let is_changed = |(key, value): &(&String, &Value)| match derived.get(key.as_str()) {
-        Some(Value::Null) if SUM_KEYS.contains(&key.as_str()) => false,
+        Some(Value::Null) if SUM_KEYS.contains(&key.as_str()) && value.is_number() => false,
         Some(expected) => expected != *value,
         None => !RESULT_KEYS.contains(&key.as_str()),
     };
     let keys = stored.as_object().into_iter().flatten();
     Ok(keys.filter(is_changed).map(|(key, _)| key.clone()).collect())
+}
+
+/// Returns whether a model's state has only the parts that its job produces.
+///
+/// # Security
+/// The hash of boosted trees ignores the other parts of a state, but a model card prints them.
+fn is_state_plain(model: &ModelFile) -> bool {
+    match (&model.workload, model.state.boost()) {
+        (Workload::Boost(spec), Some(boost)) if spec.edition > 1 => {
+            ModelState::of_trees(spec, boost.clone()).unnamed() == model.state
+        }
+        _ => true,
+    }
 }
 
 /// Returns the keys of a model file that contradict its job's manifest.
@@ -88,10 +103,14 @@ fn list_false_keys(manifest: &Manifest, model: &ModelDocument, stored: &Value) -
     let (claimed, due) = (&model.provenance, &expected.provenance);
     let last = model.history.last();
     let sigma = last.and_then(|last| sigma_total(manifest, last.round, last.members.len()));
-    let sampled = RowLimit::of_result(&expected, 0).and_then(|limit| limit.sampled_rows);
-    let may_have = |key: &'static str, value: Value| {
-        (key, stored.pointer(&format!("/{key}")).is_none_or(|own| *own == value))
-    };
+    // Only the sums show whether the limit has left rows out.
+    let limits = [RowCut::No, RowCut::Possible, RowCut::Likely].map(|cut| {
+        let mut limit = RowLimit::of_result(&expected, 0);
+        if let Some(limit) = &mut limit {
+            limit.cut = cut;
+        }
+        json!(limit)
+    });
     // Only the job's creator states which job the earlier model came from.
     let origins = [claimed, due].map(|own| own.origin.map(|origin| (origin.rounds, origin.trees)));
     // The aggregator may add parties that joined and never contributed.
@@ -99,16 +118,18 @@ fn list_false_keys(manifest: &Manifest, model: &ModelDocument, stored: &Value) -
     let has_absent =
         *absent == due.absent_parties || *absent == find_absent(&model.history, absent);
     let checks = [
+        ("state", is_state_plain(model)),
         ("title", model.title == expected.title),
         ("authorities", model.authorities == expected.authorities),
         ("bound_proved", claimed.bound_proved == due.bound_proved),
         ("origin", origins[0] == origins[1]),
         ("absent_parties", has_absent),
-        may_have("sigma_total", json!(sigma)),
-        may_have("row_limit/max_rows", json!(expected.workload.max_table_rows())),
-        may_have("row_limit/sampled_rows", json!(sampled)),
+        ("sigma_total", stored["sigma_total"] == json!(sigma)),
+        ("row_limit", limits.contains(&stored["row_limit"])),
     ];
-    checks.into_iter().filter(|(_, holds)| !holds).map(|(key, _)| key.to_owned()).collect()
+    // A missing key claims nothing, and earlier versions write fewer keys.
+    let failed = checks.into_iter().filter(|(key, holds)| !holds && stored.get(*key).is_some());
+    failed.map(|(key, _)| key.to_owned()).collect()
 }
 
 /// Reads the model file at `path`. Returns a function that collects the file's claims, given the job's manifest.

@@ -8,7 +8,7 @@ use super::{ChildProcess, ProcessDeployment, text};
 fn train(world: &ProcessDeployment, settings: &str, first: usize) -> Value {
     let mut job = String::new();
     world.until(|| {
-        let output = world.attempt(&format!("job create --train s.toml --parties 3 {settings}"));
+        let output = world.attempt(&format!("job create --parties 3 {settings}"));
         job = text(&output.stdout).trim().to_owned();
         output.status.success()
     });
@@ -38,8 +38,8 @@ fn only_the_model_that_a_bank_computed_is_proved() {
         world.write(&format!("{bank}.csv"), &format!("age,fraud\n{rows}"));
     }
     world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
-    let trees = train(&world, "--model boost --rounds 1", 0);
-    let weights = train(&world, "--model logistic --rounds 2", 3);
+    let trees = train(&world, "--train s.toml --model boost --rounds 1", 0);
+    let weights = train(&world, "--train s.toml --model logistic --rounds 2", 3);
     world.run("log export --store agg --out logs");
     world.run("log export --store auth-1 --out logs --with-sets");
     world.write("plain.txt", &world.run("log policy --store bank-3"));
@@ -72,11 +72,18 @@ fn only_the_model_that_a_bank_computed_is_proved() {
     check(&change(&weights, "/params/0", json!(99.0)), "--policy 3.txt", 2, "[\"params\"]");
     for key in ["title", "authorities/0", "row_limit/max_rows", "row_limit/sampled_rows"] {
         let changed = change(&trees, &format!("/{key}"), json!("other"));
-        check(&changed, "--policy 0.txt", 2, key.trim_end_matches("/0"));
+        check(&changed, "--policy 0.txt", 2, key.split('/').next().unwrap());
     }
+    let mut annotated = trees.clone();
+    annotated["row_limit"]["approved_by"] = json!("the supervisor");
+    check(&annotated, "--policy 0.txt", 2, "[\"row_limit\"]");
+    check(&change(&trees, "/state/params", json!([1])), "--policy 0.txt", 2, "[\"state\"]");
+    let annotated = change(&weights, "/rows", json!({ "approved_by": "the supervisor" }));
+    check(&annotated, "--policy 3.txt", 2, "[\"rows\"]");
     for (key, value) in [
         ("bound_proved", json!(true)),
         ("sigma_total", json!(5.0)),
+        ("row_limit", json!("none")),
         ("weights", json!([[1.0]])),
         ("origin", json!({ "rounds": 3, "trees": 1 })),
         ("absent_parties", json!(["bank-1"])),
@@ -89,4 +96,17 @@ fn only_the_model_that_a_bank_computed_is_proved() {
     check(&change(&weights, "/history/0/attempt", json!(99)), "--policy 3.txt", 1, "other rounds");
     let renamed = change(&weights, "/job", trees["job"].clone());
     check(&renamed, "--policy 0.txt", 1, "other settings");
+
+    // Earlier versions do not write the origin of a continued model.
+    world.write("trees.json", &trees.to_string());
+    let mut continued = train(&world, "--from trees.json --rounds 1", 0);
+    std::fs::remove_dir_all(world.path("logs")).unwrap();
+    world.run("log export --store agg --out logs");
+    world.run("log export --store auth-1 --out logs --with-sets");
+    world.write("0.txt", &world.run("log policy --store bank-0 --with-models"));
+    check(&continued, "--policy 0.txt", 0, proved);
+    for key in ["origin", "row_limit"] {
+        continued.as_object_mut().unwrap().remove(key).unwrap();
+    }
+    check(&continued, "--policy 0.txt", 0, "Earlier model");
 }
