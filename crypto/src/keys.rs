@@ -81,8 +81,9 @@ impl VerifyKey {
     /// Returns whether `signature` comes from [`Identity::sign_for_log`] of this key.
     #[must_use]
     pub fn verify_for_log(&self, message: &[u8], signature: &[u8; 64]) -> bool {
-        VerifyingKey::from_bytes(&self.0)
-            .is_ok_and(|key| key.verify_strict(message, &Signature::from_bytes(signature)).is_ok())
+        self.decompress().is_some_and(|key| {
+            key.verify_strict(message, &Signature::from_bytes(signature)).is_ok()
+        })
     }
 
     /// Whether `signature` is this key's over `domain` and `message`.
@@ -91,10 +92,25 @@ impl VerifyKey {
     /// `verify_strict`: small-order keys and malleable signatures are refused.
     #[must_use]
     pub fn verify(&self, domain: &str, message: &[u8], signature: &[u8; 64]) -> bool {
-        let Ok(key) = VerifyingKey::from_bytes(&self.0) else {
+        let Some(key) = self.decompress() else {
             return false;
         };
         key.verify_strict(&digest(domain, message), &Signature::from_bytes(signature)).is_ok()
+    }
+
+    /// Returns the key as a point. This is about a tenth of a verification, and the same few keys sign in every round, so recent
+    /// points are remembered.
+    fn decompress(&self) -> Option<VerifyingKey> {
+        static RECENT: [Mutex<Option<VerifyingKey>>; 256] = [const { Mutex::new(None) }; 256];
+        let slot = RECENT.get(usize::from(self.0[0]))?;
+        let lock = || slot.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = *lock();
+        if let Some(known) = known.filter(|known| *known.as_bytes() == self.0) {
+            return Some(known);
+        }
+        let key = VerifyingKey::from_bytes(&self.0).ok()?;
+        *lock() = Some(key);
+        Some(key)
     }
 }
 
@@ -338,6 +354,22 @@ mod tests {
     fn identities() -> [Identity; 2] {
         let mut rng = ChaCha20Rng::seed_from_u64(1);
         [(); 2].map(|()| Identity::generate(&mut rng))
+    }
+
+    #[test]
+    fn a_remembered_point_serves_only_its_own_key() {
+        // There are more keys than places for them.
+        let mut rng = ChaCha20Rng::seed_from_u64(2);
+        let mut earlier: HashMap<u8, Identity> = HashMap::new();
+        for _ in 0..300 {
+            let identity = Identity::generate(&mut rng);
+            let (key, signature) = (identity.verify_key(), identity.sign("test", b"text"));
+            assert!(key.verify("test", b"text", &signature));
+            if let Some(other) = earlier.insert(key.0[0], identity) {
+                assert!(!other.verify_key().verify("test", b"text", &signature));
+                assert!(!key.verify("test", b"text", &other.sign("test", b"text")));
+            }
+        }
     }
 
     fn binding<'a>(authority: &Identity, party: &Identity) -> KeyBinding<'a> {
