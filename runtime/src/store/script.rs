@@ -3,6 +3,8 @@
 //! For SQLite the statements of a whole transaction are one text with all their values: each on its own would
 //! cost two changes of threads. PostgreSQL takes them one by one.
 
+use std::fmt::Write as _;
+
 use quorate_protocols::tlog::entry::EntryBody;
 use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, AssertSqlSafe, Encode, Type};
@@ -302,7 +304,8 @@ fn numbered(sql: &mut String, text: &str, before: usize) {
     for part in letters {
         let letter = part.bytes().next().unwrap_or(b'a').wrapping_sub(b'a');
         let number = before + usize::from(letter) + 1;
-        sql.push_str(&format!("${number}{}", part.get(1..).unwrap_or_default()));
+        // Writing to a string cannot fail.
+        let _ = write!(sql, "${number}{}", part.get(1..).unwrap_or_default());
     }
 }
 
