@@ -184,7 +184,8 @@ pub(super) async fn check_standbys(db: &mut PgConnection) -> Result<(), sqlx::Er
         sqlx::query_scalar::<_, String>("SELECT current_setting('synchronous_standby_names')");
     if names.fetch_one(db).await?.is_empty() {
         tracing::warn!(
-            "the database address has {SYNCHRONOUS_KEY}=true, but PostgreSQL's synchronous_standby_names is empty; set it, or              remove {SYNCHRONOUS_KEY} unless the storage is replicated synchronously"
+            "the database address has {SYNCHRONOUS_KEY}=true, but PostgreSQL's synchronous_standby_names is empty; set it, or \
+             remove {SYNCHRONOUS_KEY} unless the storage is replicated synchronously"
         );
     }
     Ok(())
