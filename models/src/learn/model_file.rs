@@ -89,6 +89,20 @@ impl ModelFile {
         }
     }
 
+    /// Returns whether the state has only the parts that its job produces.
+    ///
+    /// # Security
+    /// The hash of boosted trees ignores the other parts of a state, but a model card prints them.
+    #[must_use]
+    pub fn is_state_plain(&self) -> bool {
+        match (&self.workload, self.state.boost()) {
+            (Workload::Boost(spec), Some(boost)) if spec.edition > 1 => {
+                ModelState::of_trees(spec, boost.clone()).unnamed() == self.state
+            }
+            _ => true,
+        }
+    }
+
     /// Reads a file.
     ///
     /// # Errors

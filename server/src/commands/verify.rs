@@ -11,12 +11,10 @@ use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::row_limit::{RowCut, RowLimit};
 use quorate_client::party::{read_bank_records, read_log_policy};
 use quorate_protocols::job::Manifest;
-use quorate_protocols::model::ModelState;
 use quorate_protocols::tlog::policy::LogPolicy;
 use quorate_protocols::tlog::verify::{
     ClaimedModel, ExportedFiles, LogVerdict, verify_logs, verify_model,
 };
-use quorate_protocols::workload::Workload;
 use serde_json::{Value, json};
 
 use super::dossier::{format_log_page, format_log_text};
@@ -83,19 +81,6 @@ fn list_underived_keys(model: &ModelDocument, stored: &Value) -> anyhow::Result<
     Ok(keys.filter(is_changed).map(|(key, _)| key.clone()).collect())
 }
 
-/// Returns whether a model's state has only the parts that its job produces.
-///
-/// # Security
-/// The hash of boosted trees ignores the other parts of a state, but a model card prints them.
-fn is_state_plain(model: &ModelFile) -> bool {
-    match (&model.workload, model.state.boost()) {
-        (Workload::Boost(spec), Some(boost)) if spec.edition > 1 => {
-            ModelState::of_trees(spec, boost.clone()).unnamed() == model.state
-        }
-        _ => true,
-    }
-}
-
 /// Returns the keys of a model file that contradict its job's manifest.
 fn list_false_keys(manifest: &Manifest, model: &ModelDocument, stored: &Value) -> Vec<String> {
     let file = ModelFile::new(manifest, model.state.clone(), model.history.clone());
@@ -118,7 +103,7 @@ fn list_false_keys(manifest: &Manifest, model: &ModelDocument, stored: &Value) -
     let has_absent =
         *absent == due.absent_parties || *absent == find_absent(&model.history, absent);
     let checks = [
-        ("state", is_state_plain(model)),
+        ("state", model.is_state_plain()),
         ("title", model.title == expected.title),
         ("authorities", model.authorities == expected.authorities),
         ("bound_proved", claimed.bound_proved == due.bound_proved),
