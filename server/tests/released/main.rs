@@ -44,6 +44,11 @@ fn jobs_of_format_2_go_on() -> Result<()> {
 }
 
 #[test]
+fn jobs_of_format_4_go_on() -> Result<()> {
+    go_on(4, |_| true)
+}
+
+#[test]
 fn jobs_of_format_5_go_on() -> Result<()> {
     go_on(5, |_| true)
 }
