@@ -48,7 +48,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
         "for the bound, the aggregator and every authority follow the protocol",
         "parties may lie within the bound: wrong labels and backdoors are not detected",
         "in counts, means and variances, a liar can weigh as much as max_rows rows",
-        "without groups, false means and variances in the first round can ruin a robust training's model",
+        "without groups or the key scaling, false means and variances in the first round can ruin a robust training's model",
     ],
 };
 
@@ -212,6 +212,19 @@ impl Manifest {
             "the bound robust.clip is not proved, so a party with a modified program can ignore it; only the \
              scheme pad supports prove_bound"
         })
+    }
+
+    /// Returns a warning if one party can decide how a robust training scales its features. Groups rely on their median.
+    #[must_use]
+    pub fn warn_of_undeclared_scaling(&self) -> Option<&'static str> {
+        let workload = &self.workload;
+        let has_numbers = workload.schema().is_some_and(|schema| schema.numeric_columns() > 0);
+        let is_exposed =
+            workload.is_robust() && !workload.is_grouped() && workload.scaling().is_none();
+        (has_numbers && is_exposed).then_some(
+            "one party can ruin this model with false means and variances; declare them with the key `scaling` \
+             in a job file. `quorate schema scaling` prints that key for a table",
+        )
     }
 }
 

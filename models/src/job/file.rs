@@ -2,6 +2,7 @@
 
 use core::ops::{Deref, DerefMut};
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::job::{AuthorityKey, Manifest};
@@ -9,7 +10,8 @@ use quorate_protocols::json::JobRequest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
-    BOOST_EDITION, ByName, NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload, WorkloadTable,
+    BOOST_EDITION, ByName, ColumnScaling, NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload,
+    WorkloadTable, add_schemas,
 };
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeSeed, Error as _, IntoDeserializer as _, MapAccess, Visitor};
@@ -55,6 +57,13 @@ pub struct NewerKeys {
     /// the scheme `pad`, and with `robust`, Gaussian noise for the unit `party`, `[stats]`, or exact counts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub prove_bound: Option<bool>,
+    /// Public `mean` and `deviation` of each numeric column, in the column's unit, such as
+    /// `{ age = { mean = 40, deviation = 12 } }`. Dates count as days since 1970-01-01. The training then has no round for means
+    /// and variances, in which one party could ruin the model. `quorate schema scaling` prints the values for a table. Parties and
+    /// services from before this key reject such a job. Limits: only with `robust` without groups; all numeric columns and no
+    /// others; `mean` within the column's range; `deviation` from 2^-24 to 2^24 times half the width of that range.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scaling: Option<BTreeMap<String, ColumnScaling>>,
     /// The workload, if [`JobSpec`] has no field for its table.
     #[serde(skip)]
     pub workload: Option<Workload>,
@@ -148,6 +157,9 @@ impl JobFile {
         }
         if self.newer.prove_bound == Some(true) {
             self.spec = self.spec.with_proved_bound()?;
+        }
+        if let Some(scaling) = self.newer.scaling.take() {
+            self.spec = self.spec.with_scaling(scaling)?;
         }
         if self.newer.match_names == Some(true) {
             let by_name =
@@ -316,6 +328,7 @@ impl<'de, M: MapAccess<'de>> MapAccess<'de> for NewerKeysFilter<'_, M> {
                 Some(Key::Positive) => self.newer.positive = self.map.next_value()?,
                 Some(Key::ProveBound) => self.newer.prove_bound = self.map.next_value()?,
                 Some(Key::MatchNames) => self.newer.match_names = self.map.next_value()?,
+                Some(Key::Scaling) => self.newer.scaling = self.map.next_value()?,
                 Some(Key::Table(table)) => {
                     if self.newer.workload.replace(self.map.next_value_seed(table)?).is_some() {
                         return Err(M::Error::custom(one_workload_required()));
@@ -335,6 +348,7 @@ enum Key<K> {
     Positive,
     ProveBound,
     MatchNames,
+    Scaling,
     /// A workload table that has no field in [`JobSpec`].
     Table(&'static WorkloadTable),
     /// A field of [`JobSpec`].
@@ -352,6 +366,7 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeySeed<'_, K> {
             "positive" => return Ok(Key::Positive),
             "prove_bound" => return Ok(Key::ProveBound),
             "match_names" => return Ok(Key::MatchNames),
+            "scaling" => return Ok(Key::Scaling),
             _ => {}
         }
         if let Some(table) = newer_tables().find(|table| table.key == key) {
@@ -361,7 +376,7 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeySeed<'_, K> {
         if !SPEC_FIELDS.iter().any(|known| known == field) {
             let known = SPEC_FIELDS.iter().map(|field| standard_key(field));
             let known = known
-                .chain(["positive", "prove_bound", "match_names"])
+                .chain(["positive", "prove_bound", "match_names", "scaling"])
                 .chain(newer_tables().map(|table| table.key));
             let known = known.collect::<Vec<_>>().join("`, `");
             return Err(D::Error::custom(format!(
@@ -414,6 +429,7 @@ impl ToSchema for JobFile {
     fn schemas(schemas: &mut NamedSchemas) {
         let mut own = Vec::new();
         JobSpec::schemas(&mut own);
+        add_schemas::<ColumnScaling>(&mut own);
         for table in WORKLOAD_TABLES {
             (table.add_schemas)(&mut own);
         }

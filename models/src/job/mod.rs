@@ -6,6 +6,7 @@ mod file;
 mod keys;
 #[cfg(test)]
 mod reference_tests;
+mod scaling;
 mod spec;
 mod status;
 mod tables;

@@ -419,6 +419,7 @@ impl JobSpec {
                     Some(next)
                         if next.continued().is_some()
                             || next.matches_names()
+                            || next.scaling().is_some()
                             || matches!(next, Workload::FullAudit(_))
                             || has_newer_table(&next) =>
                     {

@@ -58,6 +58,14 @@ pub enum WorkloadError {
     /// A group of columns with one that has no values to count.
     #[error("rows are counted by {0:?}, which is not a category of the schema")]
     Group(String),
+    /// A column whose entry in the job key `scaling` is missing or wrong.
+    #[error("scaling: column {column:?} {fault}")]
+    Scaling {
+        /// Name of the column.
+        column: String,
+        /// What is wrong, and the remedy.
+        fault: String,
+    },
     /// The same name twice.
     #[error("{what} {name:?} appears twice")]
     Repeated {

@@ -38,6 +38,7 @@ macro_rules! list_workloads {
             AverageByName(ByName<AverageSpec>) is Average, vectors;
             Histogram(HistogramSpec) is Stats, rows mod histogram(HistogramTable);
             FullAudit(FullAuditSpec) is Audit, rows;
+            Scaled(ScaledSpec) is Train, rows;
         }
     };
 }

@@ -79,9 +79,9 @@ pub use sum::SumSpec;
 pub use summed::JobTerms;
 pub use table::{MAX_BINS, TableSpec};
 pub use train::{
-    EvaluatedSpec, FairBy, FairSpec, Fairness, Gathered, LocalSpec, MAX_CLIP, MAX_STEP_ROWS,
-    MIN_CLIP, ModelSpec, Newton, Robust, RobustBy, RobustSpec, SCORE_BINS, SCORE_LIMIT, StepSpec,
-    Steps, TrainSpec, factor, reaches, rotation_seed, solve,
+    ColumnScaling, EvaluatedSpec, FairBy, FairSpec, Fairness, Gathered, LocalSpec, MAX_CLIP,
+    MAX_STEP_ROWS, MIN_CLIP, ModelSpec, Newton, Robust, RobustBy, RobustSpec, SCORE_BINS,
+    SCORE_LIMIT, ScaledSpec, StepSpec, Steps, TrainSpec, factor, reaches, rotation_seed, solve,
 };
 pub use tree::{MAX_DEPTH, MAX_FRONTIER, Tree, TreeNode, TreeSpec, TreeTable};
 pub use tune::{LOSS_STEPS, MOST_LOSS, TuneKey, TuneSpec};
@@ -243,6 +243,7 @@ impl Workload {
             | Self::Evaluated(EvaluatedSpec { train: spec, .. })
             | Self::Fair(FairSpec { train: spec, .. })
             | Self::Robust(RobustSpec { train: spec, .. }) => Some(spec),
+            Self::Scaled(spec) => Some(&spec.workload.train),
             _ => None,
         }
     }
@@ -295,7 +296,16 @@ impl Workload {
     /// Whether no party has more than a bounded influence.
     #[must_use]
     pub const fn is_robust(&self) -> bool {
-        matches!(self, Self::Robust(_))
+        self.robust().is_some()
+    }
+
+    /// Returns the settings of a robust training, with or without a declared scaling.
+    const fn robust(&self) -> Option<&RobustSpec> {
+        match self {
+            Self::Robust(spec) => Some(spec),
+            Self::Scaled(spec) => Some(&spec.workload),
+            _ => None,
+        }
     }
 
     /// Whether it works with the usual code of real numbers alone.
@@ -320,11 +330,13 @@ impl Workload {
         self.groups() > 1
     }
 
-    /// The number of a round in the whole training, some of whose rounds may have been an earlier job's.
+    /// The number of a round in the whole training, some of whose rounds may have been an earlier job's. A declared
+    /// scaling takes the place of round 0.
     #[must_use]
     pub const fn whole_round(&self, round: u32) -> u32 {
         match self {
             Self::Next(next) => next.whole(round),
+            Self::Scaled(_) => round.saturating_add(1),
             _ => round,
         }
     }
@@ -469,6 +481,7 @@ impl Workload {
             Self::Fair(FairSpec { train, .. }) | Self::Robust(RobustSpec { train, .. }) => {
                 Self::Train(train.clone())
             }
+            Self::Scaled(spec) => Self::Train(spec.workload.train.clone()),
             other => other.clone(),
         }
     }
@@ -598,6 +611,7 @@ impl Workload {
             Self::Tree(TreeSpec { table, .. }) | Self::Bayes(BayesSpec { table, .. }) => {
                 Some(&mut table.max_rows)
             }
+            Self::Scaled(spec) => Some(&mut spec.workload.train.max_rows),
             Self::Stats(spec) => Some(&mut spec.max_rows),
             Self::Evaluate(spec) => Some(&mut spec.max_rows),
             Self::Audit(spec) => Some(&mut spec.max_rows),
@@ -621,8 +635,8 @@ impl Workload {
             ));
         }
         let least = colluders.saturating_add(LEGATO_PARTIES);
-        match self {
-            Self::Robust(spec) if spec.norms() > 0 && floor < least => Some(format!(
+        match self.robust() {
+            Some(spec) if spec.norms() > 0 && floor < least => Some(format!(
                 "robust.by = \"legato\" sums how much each party changes the model, and the squares of that: {floor} \
                  parties are too few to hide what one of them adds. Set quorum to at least {least}, or remove robust.by"
             )),

@@ -30,7 +30,7 @@ pub(super) enum Detail {
 pub(super) struct Facts<'a> {
     /// Secure sums.
     pub rounds: u32,
-    /// How many an earlier job has opened: of the whole training the first is number 0.
+    /// Rounds of the whole training that precede this job's first round.
     pub before: u32,
     /// What the sums are for, but for those that the next two name.
     pub purpose: Purpose,

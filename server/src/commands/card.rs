@@ -61,7 +61,9 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     writeln!(out, "- Kind: {}", model.workload.name())?;
     let rounds = model.history.len();
     writeln!(out, "- Opened sums: {rounds}")?;
-    if let Some(moments) = &model.state.moments {
+    if model.workload.scaling().is_some() {
+        writeln!(out, "- Means and variances: declared in the job")?;
+    } else if let Some(moments) = &model.state.moments {
         writeln!(out, "- Rows used for means and variances: {}", moments.rows)?;
     }
     if let Some(limit) = limit.filter(|limit| limit.cut != RowCut::No) {

@@ -1,10 +1,11 @@
 //! `quorate schema`: what a party tells of its columns, and what several of them agree on.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
 use clap::{Args, Subcommand};
-use quorate_client::learn::data::{Hints, LeftOut, Table};
+use quorate_client::learn::data::{Dataset, Hints, LeftOut, Table};
+use quorate_client::learn::train::features::draft_scaling;
 use quorate_client::schema_file::{AgreedSchema, PartySchema, agree_on};
 use quorate_client::table::args::TableArgs;
 use serde_json::json;
@@ -57,6 +58,20 @@ enum SchemaAction {
         /// Conflicts as JSON.
         #[arg(long)]
         json: bool,
+    },
+    /// Print the job key `scaling` for a robust training: the rounded mean and deviation of each numeric column. Everyone
+    /// who can read the job learns these figures of the table.
+    Scaling {
+        /// Table in CSV, xlsx or Parquet format, with the schema's column names and units.
+        file: PathBuf,
+        /// Schema of the job, as `quorate schema check` prints it.
+        #[arg(long, value_name = "SCHEMA.toml")]
+        schema: PathBuf,
+        /// Output as a JSON object with the key `scaling`.
+        #[arg(long)]
+        json: bool,
+        #[command(flatten)]
+        table: TableArgs,
     },
 }
 
@@ -112,7 +127,31 @@ pub(super) fn run(args: SchemaArgs) -> anyhow::Result<()> {
             Ok(())
         }
         SchemaAction::Check { files, json } => check(&files, json),
+        SchemaAction::Scaling { file, schema, json, table } => {
+            print_scaling(&Table::read_with(&file, &table.options())?, &schema, json)
+        }
     }
+}
+
+fn print_scaling(table: &Table, schema: &Path, json: bool) -> anyhow::Result<()> {
+    let (schema, _) = PartySchema::read(schema)?.to_schema()?;
+    let rows: Vec<usize> = (0..table.rows()).collect();
+    let (data, losses) = Dataset::to_score(table, &schema, &rows)?;
+    losses.iter().for_each(|loss| eprintln!("warning: {loss}"));
+    let scaling = draft_scaling(&schema, &data)?;
+    eprintln!(
+        "note: these values disclose the rough means and deviations of this table to everyone who can read the job"
+    );
+    if json {
+        say!("{}", json!({ "scaling": scaling }));
+        return Ok(());
+    }
+    say!("[scaling]");
+    for (name, own) in &scaling {
+        // A JSON string is also a quoted key in TOML.
+        say!("{} = {{ mean = {:?}, deviation = {:?} }}", json!(name), own.mean, own.deviation);
+    }
+    Ok(())
 }
 
 fn check(files: &[PathBuf], json: bool) -> anyhow::Result<()> {

@@ -21,3 +21,31 @@ fn the_model_its_card_and_its_retraining_show_whether_the_bound_was_proved() {
         assert!(written.contains(&format!("prove_bound = {is_proved}\n")), "{written}");
     }
 }
+
+#[test]
+fn a_job_with_a_drafted_scaling_has_no_round_of_moments_and_its_retraining_keeps_the_key() {
+    let world = ProcessDeployment::start();
+    let job = "title = 't'\nmax_parties = 3\nquorum = 3\nrobust = {}\n[train]\nrounds = 2\nmodel.logistic.l2 = 0.0\n";
+    let schema = "target = 'fraud'\nclasses = ['no', 'yes']\n\
+                  columns = [{ name = 'age', kind.numeric = { offset = 50.0, scale_log2 = 6 } }]\n";
+    world.write("ages.toml", schema);
+    world.write("ages.csv", "age\n25\n77\n");
+    let scaling = world.run("schema scaling ages.csv --schema ages.toml");
+    assert_eq!(scaling.trim(), "[scaling]\n\"age\" = { mean = 50.0, deviation = 28.0 }");
+    world.write("summed.toml", &format!("{job}[train.schema]\n{schema}"));
+    world.write("declared.toml", &format!("{job}[train.schema]\n{schema}{scaling}"));
+    let (job, result) = run_job(&world, "declared.toml");
+    assert_eq!(result["bound_proved"], json!(true));
+    assert_eq!(result["row_limit"]["cut"], json!("possible"));
+    let card = world.run("card model.json");
+    assert!(card.contains("Opened sums: 2\n- Means and variances: declared"), "{card}");
+    world.run(&format!("job unlearn {job} --party bank-0 --retrain exact --out next.toml"));
+    let written = std::fs::read_to_string(world.path("next.toml")).unwrap();
+    assert!(written.contains("[scaling.age]\nmean = 50.0\ndeviation = 28.0\n"), "{written}");
+    for (file, is_warned) in [("summed.toml", true), ("next.toml", false)] {
+        let output = world.attempt(&format!("job create {file}"));
+        let notes = super::text(&output.stderr);
+        assert!(output.status.success(), "{notes}");
+        assert_eq!(notes.contains("the key `scaling`"), is_warned, "{notes}");
+    }
+}

@@ -1,8 +1,10 @@
 //! Features: standardised numbers and one-hot categories, from rows and the shared moments.
 
+use std::collections::BTreeMap;
+
 use quorate_protocols::model::{ModelState, Moment, MomentTable, TABLE_BITS};
-use quorate_protocols::payload::MOMENT_BITS;
-use quorate_protocols::workload::{Column, ColumnPart, Schema, TrainSpec};
+use quorate_protocols::payload::{MOMENT_BITS, OpenedSum};
+use quorate_protocols::workload::{Column, ColumnPart, ColumnScaling, Schema, TrainSpec};
 
 use super::super::LearnError;
 use super::super::data::Dataset;
@@ -12,6 +14,24 @@ const TABLE_UNIT: f64 = (1u64 << TABLE_BITS) as f64;
 
 /// 2^[`MOMENT_BITS`]: the unit of a moments payload.
 const MOMENT_UNIT: f64 = (1u64 << MOMENT_BITS) as f64;
+
+/// Returns the job key `scaling` for these rows, rounded as [`MomentTable::draft_scaling`] describes.
+///
+/// # Errors
+/// [`LearnError::Data`] if no row counts.
+pub fn draft_scaling(
+    schema: &Schema,
+    data: &Dataset,
+) -> Result<BTreeMap<String, ColumnScaling>, LearnError> {
+    if data.count() == 0 {
+        return Err(LearnError::Data("the table has no rows; choose another table".to_owned()));
+    }
+    // Sums of squares over more rows could overflow.
+    let step = data.rows.div_ceil(1 << 24);
+    let data = data.select(&(0..data.rows).step_by(step).collect::<Vec<_>>());
+    let sum = OpenedSum { rows: data.count() as u64, body: local_moments(schema, &data) };
+    Ok(MomentTable::from_sum(&sum)?.draft_scaling(schema))
+}
 
 /// n rows of F features in compact form: a few dense values, and the positions of the ones.
 #[derive(Clone)]

@@ -20,8 +20,8 @@ use quorate_crypto::fixed::FixedPoint;
 use quorate_protocols::model::{ModelState, Moment, Progress, TABLE_BITS};
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::workload::{
-    ColumnPart, EvaluatedSpec, FairBy, FairSpec, ModelSpec, Purpose, RobustSpec, Schema, TrainSpec,
-    Workload,
+    ColumnPart, EvaluatedSpec, FairBy, FairSpec, ModelSpec, Purpose, RobustSpec, ScaledSpec,
+    Schema, TrainSpec, Workload,
 };
 use serde_json::{Map, Value, json};
 
@@ -191,6 +191,12 @@ impl NewLearner for FairSpec {
 impl NewLearner for RobustSpec {
     fn new_learner(&self) -> Box<dyn Learner> {
         Box::new(TrainLearner::robust(self.clone()))
+    }
+}
+
+impl NewLearner for ScaledSpec {
+    fn new_learner(&self) -> Box<dyn Learner> {
+        self.workload.new_learner()
     }
 }
 

@@ -6,6 +6,7 @@ mod fairness;
 mod newton;
 mod robust;
 mod robustness;
+mod scaled;
 mod steps;
 
 use quorate_crypto::fixed::FixedPoint;
@@ -21,6 +22,7 @@ pub use fairness::{FairBy, Fairness};
 pub use newton::{Newton, factor, reaches, solve};
 pub use robust::{Gathered, RobustSpec};
 pub use robustness::{Robust, RobustBy};
+pub use scaled::{ColumnScaling, ScaledSpec};
 pub use steps::{MAX_CLIP, MAX_STEP_ROWS, MIN_CLIP, StepSpec, Steps, rotation_seed};
 
 use steps::biases;

@@ -133,7 +133,7 @@ impl Workload {
     /// Returns the limit on a party's change of the weights, or `None` unless the training is robust.
     #[must_use]
     pub fn clipped_change(&self) -> Option<ClippedChange> {
-        let Self::Robust(spec) = self else { return None };
+        let spec = self.robust()?;
         let (clip, weights) = (spec.robust.clip, spec.train.params());
         Some(ClippedChange { clip, weights, norms: spec.norms() })
     }

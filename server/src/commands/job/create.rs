@@ -298,7 +298,8 @@ async fn preflight(client: &Service, spec: JobSpec) -> anyhow::Result<()> {
     let Ok(manifest) = spec.into_manifest(info.tenant, info.verify.into(), keys, [0; 16]) else {
         return Ok(());
     };
-    if let Some(warning) = manifest.warn_of_unproved_bound() {
+    let warnings = [manifest.warn_of_unproved_bound(), manifest.warn_of_undeclared_scaling()];
+    for warning in warnings.into_iter().flatten() {
         eprintln!("warning: {warning}");
     }
     asked::foretell(client, &manifest).await;

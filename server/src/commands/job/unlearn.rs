@@ -129,7 +129,7 @@ fn list_exact_ways(status: &JobStatus, args: &UnlearnArgs) -> String {
 
 /// Returns the job that repeats the training with `parties` parties.
 fn build_exact_job(manifest: &Manifest, title: &str, parties: u32) -> anyhow::Result<JobSpec> {
-    let job = JobSpec::of_workload(title, parties, manifest.workload.whole().clone());
+    let job = JobSpec::of_workload(title, parties, manifest.workload.whole().without_scaling());
     let mut job = JobSpec { quorum: manifest.quorum.min(parties), ..job };
     if let Some(robust) = job.robust.as_mut().filter(|robust| robust.groups > 1) {
         robust.groups = robust.groups.min(parties / manifest.floor());
@@ -260,6 +260,7 @@ pub(super) async fn unlearn(
             // A job that declined the proof may have parties that cannot give one.
             let has_key = is_proved || job.proves_bound_by_default();
             job.newer.prove_bound = has_key.then_some(is_proved);
+            job.newer.scaling = manifest.workload.scaling().cloned();
             write(&args.out, &job.to_toml()?)?;
             format!("quorate job create {}", args.out.display())
         }
