@@ -13,6 +13,7 @@ use anyhow::{Context as _, ensure};
 use quorate_client::learn::data::Dataset;
 use quorate_client::learn::learner::{Learner, Model, RoundInput, contribute, learner};
 use quorate_client::learn::plaintext_reference::FrozenSet;
+use quorate_client::learn::train::features::draft_scaling;
 use quorate_client::table::ReadOptions;
 use quorate_crypto::bound::{Sketcher, is_within_bound};
 use quorate_crypto::keys::Identity;
@@ -23,7 +24,7 @@ use quorate_protocols::payload::{OpenedSum, plaintext_bytes};
 use quorate_protocols::proved_bound;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
-    DEFAULT_CODE, ModelSpec, Robust, RobustBy, RobustSpec, TrainSpec, Workload,
+    DEFAULT_CODE, ModelSpec, Robust, RobustBy, RobustSpec, ScaledSpec, TrainSpec, Workload,
 };
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
@@ -141,9 +142,14 @@ impl<'a> AttackSetup<'a> {
         };
         // Groups of three or more, as many as withstand the liars.
         let groups = u32::try_from((2 * liars + 1).min(options.parties / 3)).unwrap_or(3).max(3);
+        let scaling = draft_scaling(&data.schema, &data.pooled)?;
         let robust = |groups, by| {
-            let robust = Robust { clip: CLIP, groups, by };
-            Workload::Robust(RobustSpec { train: spec.clone(), robust })
+            let workload =
+                RobustSpec { train: spec.clone(), robust: Robust { clip: CLIP, groups, by } };
+            match groups {
+                1 => Workload::Scaled(ScaledSpec { workload, scaling: scaling.clone() }),
+                _ => Workload::Robust(workload),
+            }
         };
         let defences = [
             ("none", Workload::Train(spec.clone())),
@@ -351,6 +357,7 @@ impl Attacked<'_> {
         let mut kept: Vec<Option<Box<dyn Learner>>> = self.parties.iter().map(|_| None).collect();
         let mut excluded = Vec::new();
         for round in 0..self.workload.rounds() {
+            let step = self.workload.whole_round(round) / groups;
             let own =
                 (0..self.parties.len()).skip((round % groups) as usize).step_by(groups as usize);
             let set = FrozenSet {
@@ -370,7 +377,7 @@ impl Attacked<'_> {
                     party: name,
                     round,
                 };
-                let (rows, body) = match poisoned.get(party).filter(|_| round >= groups) {
+                let (rows, body) = match poisoned.get(party).filter(|_| step > 0) {
                     Some(_) => self.lie(&turn, &self.parties[party])?,
                     None => contribute(&mut kept[party], self.workload, &turn)?,
                 };
@@ -386,8 +393,8 @@ impl Attacked<'_> {
                     .for_each(|(sum, value)| *sum = sum.saturating_add(*value));
             }
             state = state.advance(self.workload, round, &sum)?;
-            if round >= groups && (round + 1).is_multiple_of(groups) {
-                tell(round / groups, &state)?;
+            if step > 0 && (round + 1).is_multiple_of(groups) {
+                tell(step, &state)?;
             }
         }
         Ok(())

@@ -64,7 +64,7 @@ const LEGEND: &str = "\
 The liars run their own programs. If the job proves its bound (prove_bound), they send the longest
 vector that passes. Unbounded liars fail the proof and are excluded; a job with groups then ends,
 and the figure is for a training without them. If the bound is not proved, they ignore it.
-They report true means and variances. Without groups, false ones can ruin the model despite the proof.";
+The defences without groups declare the means and variances (scaling). In other jobs, liars report true ones.";
 
 /// The accuracy of every defence, with alike and with different parties, with and without liars.
 #[derive(Clone, Debug, Serialize)]
