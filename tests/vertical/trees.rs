@@ -227,6 +227,24 @@ fn a_party_finds_a_column_that_only_equal_scores_give_away() {
 }
 
 #[test]
+fn a_party_finds_a_category_whose_revealed_levels_are_rare() {
+    let names = [Column { name: "region".into(), kind: ColumnKind::Weekday }];
+    let count = |level: fn(u16) -> u16, score: fn(u16) -> u16| {
+        let values: Vec<f32> = (0..5000).map(|row| f32::from(level(row))).collect();
+        let columns = [TreeColumn { is_category: true, values: values.into() }];
+        let scores: Vec<i64> =
+            (0..5000).map(|row| i64::from(score(row)) << (30 - OPENED_BITS)).collect();
+        find_revealed(&names, &columns, &scores).len()
+    };
+    // Each of 50 levels has its own score.
+    assert_eq!(count(|row| row % 50, |row| row % 50), 1);
+    // The score identifies a level of 20 rows, and does not separate the two common levels.
+    assert_eq!(count(|row| if row < 20 { 2 } else { row % 2 }, |row| u16::from(row < 20)), 1);
+    // The score is independent of the level.
+    assert_eq!(count(|row| row % 50, |row| row / 50), 0);
+}
+
+#[test]
 fn a_numeric_target_is_learnt_from_a_fresh_half_of_the_rows_for_each_tree() {
     let trees = VerticalTrees {
         trees: 30,

@@ -29,6 +29,8 @@ use crate::learn::local_trees::xgboost_features;
 const REVEALING: f64 = 0.5;
 /// Groups of equal size into which rows are sorted by their score.
 const SCORE_GROUPS: usize = 32;
+/// Fewest rows of such a group, and of a level that is measured.
+const MIN_GROUP_ROWS: usize = 20;
 /// Most rows on which a party measures what its score reveals.
 const MEASURED_ROWS: usize = 20_000;
 
@@ -92,7 +94,7 @@ pub fn find_revealed(
         scores[..count].iter().map(|score| round_to(*score, OPENED_BITS)).collect();
     let mut order: Vec<usize> = (0..count).collect();
     order.sort_by_key(|row| scores[*row]);
-    let size = count.div_ceil(SCORE_GROUPS).max(20);
+    let size = count.div_ceil(SCORE_GROUPS).max(MIN_GROUP_ROWS);
     let explained = |value: &dyn Fn(usize) -> f64| {
         let mean = (0..count).map(value).sum::<f64>() / count as f64;
         let total: f64 = (0..count).map(|row| (value(row) - mean).powi(2)).sum();
@@ -119,7 +121,8 @@ pub fn find_revealed(
         let mut sorted = values.to_vec();
         sorted.sort_unstable_by(f32::total_cmp);
         if column.is_category {
-            let common = sorted.chunk_by(|a, b| a == b).filter(|level| level.len() >= size);
+            let common =
+                sorted.chunk_by(|a, b| a == b).filter(|level| level.len() >= MIN_GROUP_ROWS);
             return common
                 .map(|level| explained(&|row| f64::from(u8::from(values[row] == level[0]))))
                 .fold(0.0, f64::max);
