@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use zeroize::Zeroizing;
 
 /// Bytes of one chunk; the last one may be shorter.
 pub const CHUNK_BYTES: usize = 1 << 20;
@@ -73,9 +74,29 @@ pub fn hash_parts(domain: &str, parts: &[&[u8]]) -> Hash {
     Hash(hash.finalize().into())
 }
 
+/// Returns the BLAKE3 hash of `bytes` under a fixed `domain`.
+///
+/// On processors without SHA instructions, this is about ten times as fast as [`hash_parts`] for long input. Released formats
+/// use SHA-256, so only new ones can use this function.
+#[must_use]
+pub fn hash_long(domain: &'static str, bytes: &[u8]) -> Hash {
+    let mut hasher = Zeroizing::new(blake3::Hasher::new_derive_key(domain));
+    Hash(hasher.update(bytes).finalize().into())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The expected values are `derive_key` of BLAKE3's official test vectors, for 0 and 1,025 bytes.
+    #[test]
+    fn long_hashes_are_blake3_in_its_mode_for_domains() {
+        let domain = "BLAKE3 2019-12-27 16:29:52 test vectors context";
+        let bytes: Vec<u8> = (0..251).cycle().take(1025).collect();
+        let [empty, long] = [&[], bytes.as_slice()].map(|own| hash_long(domain, own).to_string());
+        assert_eq!(empty, "2cc39783c223154fea8dfb7c1b1660f2ac2dcbd1c1de8277b0b0dd39b7e50d7d");
+        assert_eq!(long, "effaa245f065fbf82ac186839a249707c3bddf6d3fdda22d1b95a3c970379bcb");
+    }
 
     /// The eight leaves that Certificate Transparency implementations share, and their roots.
     #[test]

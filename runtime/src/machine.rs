@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use quorate_crypto::keys::Identity;
-use quorate_crypto::merkle::Hash;
+use quorate_crypto::merkle::{Hash, hash_long};
 use quorate_protocols::machine::{self, Bug, Context, Output};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::stored::Stored;
@@ -13,7 +13,6 @@ use crate::accountant::{Accountant, BudgetError};
 use crate::clock::{now_ms, os_rng};
 use crate::host::Host;
 pub use crate::host::Host as StoredMachine;
-use crate::leaf::leaf_hash;
 use crate::store::{AuditRecord, Batch, Store, StoreError};
 
 /// Runs a transition with what a machine may use: the time, the system's randomness, and `identity`.
@@ -98,6 +97,11 @@ impl Recorder<'_> {
     }
 }
 
+/// Returns the hash by which an unchanged state is recognised. It is never stored.
+fn hash_state(state: &[u8]) -> Hash {
+    hash_long("quorate/machine-state/1", state)
+}
+
 /// What a store has of a machine: its version, and the hash of its state.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct StoredVersion {
@@ -109,7 +113,7 @@ impl StoredVersion {
     /// What was loaded.
     #[must_use]
     pub fn loaded(version: u64, state: &[u8]) -> Self {
-        Self { version, state: Some(leaf_hash(state)) }
+        Self { version, state: Some(hash_state(state)) }
     }
 
     /// The version.
@@ -149,7 +153,7 @@ impl StoredVersion {
     ) -> Option<(Self, Batch)> {
         let rows = rows.with_archive(job, machine);
         let state = machine.to_state();
-        let next = Self { version: self.version + 1, state: Some(leaf_hash(&state)) };
+        let next = Self { version: self.version + 1, state: Some(hash_state(&state)) };
         let silent =
             outputs.iter().all(|output| matches!(output, Output::Send { .. } | Output::Work(_)));
         if silent && rows.is_empty() && next.state == self.state {
