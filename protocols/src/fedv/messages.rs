@@ -7,7 +7,7 @@
 //! after the score keys.
 //!
 //! A tree: `BatchOpen` -> `SubmitHeader` (all but the owner) -> `BatchFreeze` -> `ProductAsk` (the owner, for each authority) ->
-//! `LeafRequest` and `ScoreKey` (each authority in turn) -> `Scored`.
+//! `LeafRequest` (each authority in turn), answered by `LeafRelay` and by the last one's `ScoreKey` -> `Scored`.
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::Label;
@@ -296,6 +296,18 @@ pub struct BatchScored {
 }
 postcard_body!(BatchScored, "quorate/scored/1");
 
+/// The first authority's answer for a tree, which the aggregator forwards to the second one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeafRelay {
+    pub label: Label,
+    /// Hash of the signed [`BatchFreeze`].
+    pub freeze: Hash,
+    /// HPKE to the second authority: one masked word for each row, and the check word.
+    #[serde(with = "serde_bytes")]
+    pub sealed: Vec<u8>,
+}
+postcard_body!(LeafRelay, "quorate/leaf-relay/1", prehashed = true);
+
 /// The aggregator asks an authority for its part in opening the leaves of a tree.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeafRequest {
@@ -304,7 +316,7 @@ pub struct LeafRequest {
     /// The owner's request. It holds a seed for the first of two authorities, and each row's leaf for the last one.
     pub ask: Signed<ProductAsk>,
     /// The first authority's answer, which is sealed to the second one.
-    pub relay: Option<Signed<ScoreKey>>,
+    pub relay: Option<Signed<LeafRelay>>,
 }
 
 /// Every control message that only vertical jobs have.
@@ -339,6 +351,8 @@ pub enum VerticalMessage {
     Scored(Signed<BatchScored>),
     /// Aggregator to authority, in jobs of trees.
     Leaves(Box<LeafRequest>),
+    /// First of two authorities to aggregator, in jobs of trees.
+    Relay(Signed<LeafRelay>),
 }
 
 /// What the aggregator shows one party.

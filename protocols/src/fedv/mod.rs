@@ -67,7 +67,7 @@ use std::collections::BTreeSet;
 use quorate_crypto::dp::account::sigma_for_zcdp;
 use quorate_crypto::fe::product::ProductShape;
 use quorate_crypto::keys::{ExchangeKey, Identity, KeyBinding, SharedKey, ZeroSharedSecret};
-use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_crypto::merkle::{Hash, hash_long, hash_parts};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::Label;
 use rand_chacha::ChaCha20Rng;
@@ -688,6 +688,28 @@ pub(crate) fn seal(
 ) -> Result<Vec<u8>, Rejection> {
     let message = Zeroizing::new([&info.0, &to.0, plain].concat());
     let seed = identity.derive_seed("quorate/vertical-seal-randomness/1", &message);
+    seal_with_seed(&seed, to, info, plain)
+}
+
+/// As [`seal`], with a faster hash of the plaintext. Jobs of trees use it, because they have no released format.
+pub(crate) fn seal_long(
+    identity: &Identity,
+    to: &ExchangeKey,
+    info: &Hash,
+    plain: &[u8],
+) -> Result<Vec<u8>, Rejection> {
+    let digest = Zeroizing::new(hash_long("quorate/vertical-sealed/1", plain).0);
+    let message = Zeroizing::new([info.0, to.0, *digest].concat());
+    let seed = identity.derive_seed("quorate/vertical-seal-randomness/2", &message);
+    seal_with_seed(&seed, to, info, plain)
+}
+
+fn seal_with_seed(
+    seed: &Secret<[u8; 32]>,
+    to: &ExchangeKey,
+    info: &Hash,
+    plain: &[u8],
+) -> Result<Vec<u8>, Rejection> {
     let mut rng = ChaCha20Rng::from_seed(*seed.expose());
     to.seal(&info.0, plain, &mut rng)
         .ok_or_else(|| Rejection::new(Code::BadRoster, "an exchange key of small order"))

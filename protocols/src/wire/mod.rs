@@ -7,10 +7,11 @@ pub mod submission;
 
 use core::fmt;
 use core::marker::PhantomData;
+use std::borrow::Cow;
 use std::sync::OnceLock;
 
 use quorate_crypto::keys::{Identity, VerifyKey};
-use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_crypto::merkle::{Hash, hash_long, hash_parts};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -55,6 +56,9 @@ impl<'de> Deserialize<'de> for Signature {
 pub trait Body: Sized {
     /// Domain of its signature, with a version.
     const DOMAIN: &'static str;
+
+    /// Whether signatures and hashes cover the body's [`hash_long`] instead of its bytes, which is faster for long bodies.
+    const IS_PREHASHED: bool = false;
 
     /// Its bytes.
     fn to_bytes(&self) -> Vec<u8>;
@@ -107,9 +111,10 @@ pub fn decode_own<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Rejection> {
 /// Implements [`Body`] with postcard.
 #[macro_export]
 macro_rules! postcard_body {
-    ($type:ty, $domain:literal) => {
+    ($type:ty, $domain:literal $(, prehashed = $is_prehashed:literal)?) => {
         impl $crate::wire::Body for $type {
             const DOMAIN: &'static str = $domain;
+            $(const IS_PREHASHED: bool = $is_prehashed;)?
 
             fn to_bytes(&self) -> Vec<u8> {
                 $crate::wire::encode(self)
@@ -171,11 +176,16 @@ impl<'de, T> Deserialize<'de> for Signed<T> {
 }
 
 impl<T: Body> Signed<T> {
+    /// Returns the bytes that a signature of `body` covers.
+    fn covered(body: &[u8]) -> Cow<'_, [u8]> {
+        if T::IS_PREHASHED { hash_long(T::DOMAIN, body).0.to_vec().into() } else { body.into() }
+    }
+
     /// Signs `value` with `identity`.
     #[must_use]
     pub fn sign(value: T, identity: &Identity) -> Verified<T> {
         let body = value.to_bytes();
-        let signature = Signature(identity.sign(T::DOMAIN, &body));
+        let signature = Signature(identity.sign(T::DOMAIN, &Self::covered(&body)));
         Verified { value, signed: Self::from_parts(body, signature) }
     }
 
@@ -217,7 +227,7 @@ impl<T: Body> Signed<T> {
     /// [`Code::BadSignature`], [`Code::Malformed`].
     pub fn verify(&self, key: &VerifyKey) -> Result<Verified<T>, Rejection> {
         let known = self.signer.get() == Some(key);
-        let good = known || key.verify(T::DOMAIN, &self.body, &self.signature.0);
+        let good = known || key.verify(T::DOMAIN, &Self::covered(&self.body), &self.signature.0);
         if !crate::checks::holds(crate::checks::Check::Signature, good) {
             return Err(Rejection::new(Code::BadSignature, "the signature does not verify"));
         }
@@ -231,7 +241,8 @@ impl<T: Body> Signed<T> {
     /// Hash of body and signature.
     #[must_use]
     pub fn hash(&self) -> Hash {
-        hash_parts("quorate/signed/1", &[T::DOMAIN.as_bytes(), &self.body, &self.signature.0])
+        let body = Self::covered(&self.body);
+        hash_parts("quorate/signed/1", &[T::DOMAIN.as_bytes(), &body, &self.signature.0])
     }
 }
 

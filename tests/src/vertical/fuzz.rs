@@ -46,6 +46,7 @@ const fn kind(message: &VerticalMessage) -> &'static str {
         VerticalMessage::Gradient(_) => "vertical-gradient",
         VerticalMessage::Scored(_) => "vertical-scored",
         VerticalMessage::Leaves(_) => "vertical-leaves",
+        VerticalMessage::Relay(_) => "vertical-relay",
     }
 }
 

@@ -130,7 +130,7 @@ impl VerticalAggregatorJob {
     pub(super) fn waits_for_holder(&self, bound: &FrozenBatch) -> bool {
         let authorities = self.charter.manifest.authorities.len();
         if self.is_tree(&bound.batch) {
-            return bound.asks.len() < authorities || bound.score_keys.len() == authorities;
+            return bound.asks.len() < authorities || self.receiver_keys(bound).is_some();
         }
         bound.score_keys.len() == authorities && bound.product_keys.len() == bound.asks.len()
     }

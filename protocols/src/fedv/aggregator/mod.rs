@@ -23,6 +23,7 @@ mod submissions;
 mod trees;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
@@ -30,8 +31,8 @@ use quorate_crypto::sum::Label;
 use serde::{Deserialize, Serialize};
 
 use super::messages::{
-    BatchFreeze, BatchOpen, Commit, EpochOpen, Gradient, ProductAsk, ProductKey, Ready, ScoreKey,
-    SeedShare, VerticalMessage, root_of,
+    BatchFreeze, BatchOpen, Commit, EpochOpen, Gradient, LeafRelay, ProductAsk, ProductKey, Ready,
+    ScoreKey, SeedShare, VerticalMessage, root_of,
 };
 use super::{ScoreExposure, spec};
 use crate::aggregator::{ApprovedManifest, Departures};
@@ -157,6 +158,9 @@ struct FrozenBatch {
     asks: BTreeMap<Name, Verified<ProductAsk>>,
     product_keys: BTreeMap<Name, Verified<ProductKey>>,
     gradients: BTreeMap<Name, Verified<Gradient>>,
+    /// A tree's relay. It is long and is not stored, because the first authority repeats it after a restart.
+    #[serde(skip)]
+    relay: Option<Arc<Verified<LeafRelay>>>,
 }
 
 impl FrozenBatch {
@@ -166,7 +170,8 @@ impl FrozenBatch {
         let asks = self.asks.values().map(|ask| ask.sealed.len());
         let products = self.product_keys.values().map(|key| key.sealed.len());
         let gradients = self.gradients.values().map(|gradient| gradient.sealed.len());
-        scores.chain(asks).chain(products).chain(gradients).sum()
+        let relay = self.relay.iter().map(|relay| relay.sealed.len());
+        scores.chain(asks).chain(products).chain(gradients).chain(relay).sum()
     }
 }
 
@@ -368,6 +373,7 @@ impl VerticalAggregatorJob {
                 VerticalMessage::Commit(commit) => self.commit(&commit),
                 VerticalMessage::SeedShare(share) => self.seed_share(cx, &share),
                 VerticalMessage::ScoreKey(key) => self.score_key(cx, &key),
+                VerticalMessage::Relay(relay) => self.take_relay(&relay),
                 VerticalMessage::ProductAsk(ask) if self.has_trees() => self.leaf_ask(&ask),
                 VerticalMessage::Scored(done) if self.has_trees() => self.step_done(cx, &done),
                 VerticalMessage::ProductAsk(ask) => self.product_ask(&ask),

@@ -265,7 +265,7 @@ impl VerticalAggregatorJob {
                 if self.receiver(&bound.batch) == Some(party) {
                     view.freeze = Some(bound.freeze.signed().clone());
                     if let Some(keys) = self.receiver_keys(bound) {
-                        view.score_keys = keys.map(|key| key.signed().clone()).collect();
+                        view.score_keys = keys.iter().map(|key| key.signed().clone()).collect();
                     }
                     if bound.product_keys.len() == authorities {
                         let keys = bound.product_keys.values();

@@ -182,6 +182,7 @@ impl VerticalAggregatorJob {
             asks: BTreeMap::new(),
             product_keys: BTreeMap::new(),
             gradients: BTreeMap::new(),
+            relay: None,
         });
         outputs.extend(self.requests());
         Ok(outputs)

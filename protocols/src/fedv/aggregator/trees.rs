@@ -1,5 +1,7 @@
 //! The aggregator in a job of [trees](crate::fedv::trees): it passes on the owner's requests, and outlasts absent parties.
 
+use std::sync::Arc;
+
 use quorate_crypto::sum::Label;
 
 use super::{
@@ -7,7 +9,8 @@ use super::{
     check_sealed, in_roster,
 };
 use crate::fedv::messages::{
-    BatchFields, BatchPurpose, BatchScored, LeafRequest, ProductAsk, ScoreKey, VerticalMessage,
+    BatchFields, BatchPurpose, BatchScored, LeafRelay, LeafRequest, ProductAsk, ScoreKey,
+    VerticalMessage,
 };
 use crate::fedv::trees::{receiver, step};
 use crate::fedv::{spec, tree_spec};
@@ -54,11 +57,13 @@ impl VerticalAggregatorJob {
     pub(super) fn receiver_keys<'a>(
         &self,
         bound: &'a FrozenBatch,
-    ) -> Option<impl Iterator<Item = &'a Verified<ScoreKey>> + use<'a>> {
-        let authorities = self.charter.manifest.authorities.len();
-        // The first of two keys of a tree is the relay.
-        let relays = if self.is_tree(&bound.batch) { authorities.saturating_sub(1) } else { 0 };
-        (bound.score_keys.len() == authorities).then(|| bound.score_keys.values().skip(relays))
+    ) -> Option<Vec<&'a Verified<ScoreKey>>> {
+        let authorities = &self.charter.manifest.authorities;
+        // For a tree, only the last authority sends a key.
+        let first =
+            if self.is_tree(&bound.batch) { authorities.len().saturating_sub(1) } else { 0 };
+        let senders = authorities.iter().skip(first);
+        senders.map(|authority| bound.score_keys.get(&authority.name)).collect()
     }
 
     fn of_receiver<T: Body>(
@@ -97,17 +102,37 @@ impl VerticalAggregatorJob {
         Ok(self.requests())
     }
 
-    /// Returns the request to the next authority of a tree, once the owner has asked all of them.
+    /// Keeps the first authority's relay for the request to the second one.
+    pub(super) fn take_relay(
+        &mut self,
+        relay: &Signed<LeafRelay>,
+    ) -> Result<Vec<VerticalAggregatorOutput>, Rejection> {
+        let ([first, _], true) = (self.charter.manifest.authorities.as_slice(), self.has_trees())
+        else {
+            return Err(Rejection::new(Code::WrongState, "this job has no relays"));
+        };
+        let (relay, sender) = (relay.verify(&first.verify)?, first.name.clone());
+        check_sealed(&relay.sealed)?;
+        let Some(bound) = self.bound(&relay.label) else { return Ok(Vec::new()) };
+        if relay.freeze != bound.freeze.hash() {
+            return Err(Rejection::new(Code::NotFrozen, "the relay is for another frozen batch")
+                .blaming(Culprit::Authority(sender)));
+        }
+        bound.relay.get_or_insert_with(|| Arc::new(relay));
+        Ok(Vec::new())
+    }
+
+    /// Returns the request to the next authority of a tree, once the owner has asked that authority.
     pub(super) fn leaf_request(&self, bound: &FrozenBatch) -> Option<VerticalAggregatorOutput> {
-        if bound.asks.len() < self.charter.manifest.authorities.len() {
+        if self.receiver_keys(bound).is_some() {
             return None;
         }
-        let (to, ask) =
-            bound.asks.iter().find(|(name, _)| !bound.score_keys.contains_key(*name))?;
+        let to = &self.charter.manifest.authorities.get(usize::from(bound.relay.is_some()))?.name;
+        let ask = bound.asks.get(to)?;
         let request = LeafRequest {
             freeze: bound.freeze.signed().clone(),
             ask: ask.signed().clone(),
-            relay: bound.score_keys.values().next().map(|relay| relay.signed().clone()),
+            relay: bound.relay.as_ref().map(|relay| relay.signed().clone()),
         };
         let message = Message::Vertical(VerticalMessage::Leaves(Box::new(request)));
         Some(Output::Send { to: Peer::Authority(to.clone()), message })

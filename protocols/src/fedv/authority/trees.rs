@@ -7,12 +7,15 @@ use zeroize::Zeroizing;
 
 use super::{Issued, VerticalAuthorityJob, VerticalAuthorityOutput, reply};
 use crate::checks::{Check, holds};
-use crate::fedv::messages::{BatchFreeze, BatchPurpose, LeafRequest, ScoreKey, VerticalMessage};
+use crate::fedv::messages::{
+    BatchFreeze, BatchPurpose, LeafRelay, LeafRequest, ScoreKey, VerticalMessage,
+};
 use crate::fedv::trees::pads::{self, PadUse, RelayOrder, batch_bytes, to_bytes, to_word};
 use crate::fedv::trees::{leaf_noise, receiver, residual_bits, step};
 use crate::fedv::work::entry;
 use crate::fedv::{
-    ScoreExposure, authority_pair, epoch_charge, label_charge, seal, seal_info, spec, tree_spec,
+    ScoreExposure, authority_pair, epoch_charge, label_charge, seal_info, seal_long, spec,
+    tree_spec,
 };
 use crate::job::{Manifest, RosterEntry};
 use crate::json::Hex32;
@@ -86,6 +89,7 @@ impl VerticalAuthorityJob {
             .blaming(Culprit::Aggregator));
         }
         let owner = entry(roster, receiver(spec, roster, &fields))?;
+        let leaves = leaves.map(|request| (request, request.ask.hash()));
         let request = leaves.map_or_else(|| freeze.hash(), hash_request);
         // T2, T4
         let last = self.issued.as_ref();
@@ -113,22 +117,12 @@ impl VerticalAuthorityJob {
             None => self.with_columns.clone(),
         };
         shown.check_organisations(&self.manifest, directory, roster, &behind)?;
-        let sealed = match leaves {
+        let key = reply(Message::Vertical(match leaves {
             Some(leaves) => self.answer_tree(cx, &issued, owner, leaves)?,
             None => {
-                let info = seal_info("score-key", &issued.label.0, &self.me, &owner.party);
-                seal(cx.identity, &owner.exchange, &info, &self.sum_pads(cx, &issued)?)?
+                self.seal_key(cx, &issued, ("score-key", owner), &self.sum_pads(cx, &issued)?)?
             }
-        };
-        let key = ScoreKey {
-            authority: self.me.clone(),
-            label: issued.label,
-            freeze: freeze.hash(),
-            sealed,
-        };
-        let key = reply(Message::Vertical(VerticalMessage::ScoreKey(
-            Signed::sign(key, cx.identity).signed().clone(),
-        )));
+        }));
         if is_repeated {
             return Ok(vec![key]);
         }
@@ -154,6 +148,21 @@ impl VerticalAuthorityJob {
         Ok(outputs)
     }
 
+    /// Returns the signed key that holds `words` for the receiver of a batch.
+    fn seal_key(
+        &self,
+        cx: &Context<'_>,
+        issued: &Issued,
+        (kind, receiver): (&str, &RosterEntry),
+        words: &[u8],
+    ) -> Result<VerticalMessage, Rejection> {
+        let info = seal_info(kind, &issued.label.0, &self.me, &receiver.party);
+        let sealed = seal_long(cx.identity, &receiver.exchange, &info, words)?;
+        let (authority, freeze) = (self.me.clone(), issued.freeze.hash());
+        let key = ScoreKey { authority, label: issued.label, freeze, sealed };
+        Ok(VerticalMessage::ScoreKey(Signed::sign(key, cx.identity).signed().clone()))
+    }
+
     /// Returns the sum of the pads that this authority shares with the uploaders.
     fn sum_pads(&self, cx: &Context<'_>, issued: &Issued) -> Result<Zeroizing<Vec<u8>>, Rejection> {
         let mut sum = Zeroizing::new(vec![0; batch_bytes(issued.open.fields.rows)]);
@@ -173,8 +182,8 @@ impl VerticalAuthorityJob {
         cx: &mut Context<'_>,
         issued: &Issued,
         owner: &RosterEntry,
-        request: &LeafRequest,
-    ) -> Result<Vec<u8>, Rejection> {
+        (request, ask_hash): (&LeafRequest, Hash),
+    ) -> Result<VerticalMessage, Rejection> {
         let (spec, trees) = (spec(&self.manifest)?, tree_spec(&self.manifest)?);
         let (label, rows) = (&issued.label, issued.open.fields.rows);
         // T2
@@ -198,7 +207,12 @@ impl VerticalAuthorityJob {
                 let seed = seed.map_err(|_| malformed("the request holds no seed"))?;
                 let relay = RelayOrder::new(Some(seed), rows).reorder(&self.sum_pads(cx, issued)?);
                 let info = seal_info("leaf-relay", &label.0, &self.me, &second.name);
-                return seal(cx.identity, &second.exchange, &info, &relay);
+                let sealed = seal_long(cx.identity, &second.exchange, &info, &relay)?;
+                pads::wipe(relay);
+                let relay = LeafRelay { label: *label, freeze: issued.freeze.hash(), sealed };
+                return Ok(VerticalMessage::Relay(
+                    Signed::sign(relay, cx.identity).signed().clone(),
+                ));
             }
             [first, _] => {
                 // T5
@@ -239,14 +253,13 @@ impl VerticalAuthorityJob {
                 Rejection::new(Code::BelowFloor, why).blaming(Culprit::Party(owner.party.clone()))
             );
         }
-        let seed = if holds(Check::SameValues, false) { fresh_hash(cx) } else { ask.hash() };
+        let seed = if holds(Check::SameValues, false) { fresh_hash(cx) } else { ask_hash };
         let noise = leaf_noise(cx.identity, spec, &seed, (count, residual_bits(spec, rows)?))?;
         let mut sums = pads::sum_leaves(pads, leaves, count);
         sums.iter_mut()
             .zip(noise.iter())
             .for_each(|(sum, noise)| *sum = sum.wrapping_sub(to_word(*noise)));
-        let info = seal_info("leaf-key", &label.0, &self.me, &owner.party);
-        seal(cx.identity, &owner.exchange, &info, &to_bytes(sums.len(), sums.iter().copied()))
+        self.seal_key(cx, issued, ("leaf-key", owner), &to_bytes(sums.len(), sums.iter().copied()))
     }
 
     fn open_sealed(
@@ -264,9 +277,9 @@ impl VerticalAuthorityJob {
 /// # Security
 /// The hash covers the relay. Equal sums are sealed to equal bytes, so answers to altered relays would show which rows share
 /// a leaf.
-fn hash_request(request: &LeafRequest) -> Hash {
+fn hash_request((request, ask_hash): (&LeafRequest, Hash)) -> Hash {
     let relay = request.relay.as_ref().map_or(Hash([0; 32]), Signed::hash);
-    hash_parts("quorate/leaf-request/1", &[&request.ask.hash().0, &relay.0])
+    hash_parts("quorate/leaf-request/1", &[&ask_hash.0, &relay.0])
 }
 
 /// Returns a random hash, with which the mutant `SameValues` draws new noise for a repeated request.

@@ -20,7 +20,7 @@ use crate::fedv::messages::{
 };
 use crate::fedv::party::Mixed;
 use crate::fedv::work::{Order, Participant, entry};
-use crate::fedv::{allows_lone, authority_pair, seal, seal_info, spec, tree_spec};
+use crate::fedv::{allows_lone, authority_pair, seal_info, seal_long, spec, tree_spec};
 use crate::job::RosterEntry;
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::Signed;
@@ -309,7 +309,7 @@ impl TreeWorker {
         let mut asks = Vec::new();
         for (authority, plain) in own.manifest.authorities.iter().zip(contents) {
             let info = seal_info("leaf-ask", &label.0, own.me, &authority.name);
-            let sealed = seal(own.identity, &authority.exchange, &info, plain)?;
+            let sealed = seal_long(own.identity, &authority.exchange, &info, plain)?;
             let ask = ProductAsk { authority: authority.name.clone(), label, sealed };
             asks.push(Signed::sign(ask, own.identity).signed().clone());
         }

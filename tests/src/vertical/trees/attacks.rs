@@ -8,7 +8,7 @@ use quorate_protocols::checks::Check;
 use quorate_protocols::fedv::align::tags_header;
 use quorate_protocols::fedv::authority::VerticalAuthorityJob;
 use quorate_protocols::fedv::messages::{
-    BatchFreeze, BatchOpen, LeafRequest, ProductAsk, ScoreKey, VerticalMessage,
+    BatchFreeze, BatchOpen, LeafRelay, LeafRequest, ProductAsk, VerticalMessage,
 };
 use quorate_protocols::fedv::party::trees::{TreePartyEvent, TreePartyJob, TreePartyWork};
 use quorate_protocols::fedv::trees::OPENED_BITS;
@@ -111,7 +111,8 @@ fn with_leaves(world: &mut TreeWorld, request: &LeafRequest, leaves: &[u8]) -> L
 fn with_raised_word(world: &mut TreeWorld, request: &LeafRequest, place: usize) -> LeafRequest {
     let relay = request.relay.as_ref().unwrap().peek().unwrap();
     let last = &world.manifest.authorities[LAST];
-    let (from, to) = (relay.authority.as_str().as_bytes(), last.name.as_str().as_bytes());
+    let first = &world.manifest.authorities[0];
+    let (from, to) = (first.name.as_str().as_bytes(), last.name.as_str().as_bytes());
     let parts: [&[u8]; 4] = [b"leaf-relay", &relay.label.0, from, to];
     let info = hash_parts("quorate/vertical-seal/1", &parts);
     let plain = world.authorities[LAST].0.open_sealed(&info.0, &relay.sealed).unwrap();
@@ -119,7 +120,7 @@ fn with_raised_word(world: &mut TreeWorld, request: &LeafRequest, place: usize) 
     let word = &mut words.as_chunks_mut::<4>().0[place];
     *word = u32::from_le_bytes(*word).wrapping_add(1).to_le_bytes();
     let sealed = last.exchange.seal(&info.0, &words, &mut world.rng).unwrap();
-    let relay = Signed::sign(ScoreKey { sealed, ..relay }, &world.authorities[0].0);
+    let relay = Signed::sign(LeafRelay { sealed, ..relay }, &world.authorities[0].0);
     LeafRequest { relay: Some(relay.signed().clone()), ..request.clone() }
 }
 
