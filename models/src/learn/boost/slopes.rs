@@ -37,9 +37,10 @@ pub(super) fn compute_slopes(
         return vec![rows.zip(scores).map(of_row).collect()];
     }
     if spec.outputs() == 1 {
-        let chances: Vec<f64> = scores.iter().map(|score| chance(*score)).collect();
-        let of_row = |((row, label), chance)| rule.round(of_class(label, 1, chance, 1.0), key(row));
-        return vec![rows.zip(chances).map(of_row).collect()];
+        let mut slopes = vec![[0; 2]; scores.len().min(data.labels.len())];
+        let weights = [0, 1].map(|class| weights.get(class).copied().unwrap_or(1.0));
+        fill_binary_slopes(&rule, weights, &data.labels, (scores, keys), &mut slopes);
+        return vec![slopes];
     }
     let mut slopes = vec![Vec::new(); spec.outputs()];
     for ((row, label), scores) in rows.zip(scores.chunks_exact(spec.outputs())) {
@@ -49,6 +50,41 @@ pub(super) fn compute_slopes(
     }
     slopes
 }
+
+/// Writes the slopes of two classes with the widest vector instructions. All operations are exact or correctly rounded, so every
+/// processor finds the same slopes.
+#[pulp::with_simd(fill_binary_slopes = pulp::Arch::new())]
+#[inline(always)]
+fn fill_with_simd<'a, S: pulp::Simd>(
+    _: S,
+    rule: &'a Rounding,
+    weights: [f64; 2],
+    labels: &'a [u32],
+    (scores, keys): (&'a [i64], &'a [u64]),
+    slopes: &'a mut [RowSlopes],
+) {
+    let rows = slopes.iter_mut().zip(scores.iter().zip(labels));
+    if rule.bits == 0 {
+        for (slopes, (score, label)) in rows {
+            *slopes = rule.round(derive_binary(*score, *label, weights), 0);
+        }
+    } else {
+        for ((slopes, (score, label)), key) in rows.zip(keys) {
+            *slopes = rule.round(derive_binary(*score, *label, weights), *key);
+        }
+    }
+}
+
+/// Returns the gradient and the second derivative of a row's loss with two classes.
+#[inline(always)]
+fn derive_binary(score: i64, label: u32, weights: [f64; 2]) -> [f64; 2] {
+    let (truth, weight) = if label == 1 { (1.0, weights[1]) } else { (0.0, weights[0]) };
+    let chance = chance(score);
+    [weight * (chance - truth), weight * (chance * (1.0 - chance))]
+}
+
+/// Adding this number rounds half to even, and leaves the whole number in the lowest bits.
+const WHOLE: f64 = 6_755_399_441_055_744.0;
 
 /// 1 / n!: the series of e^x, of which so many terms are enough where |x| <= ln 2 / 2.
 const SERIES: [f64; 11] = {
@@ -62,15 +98,17 @@ const SERIES: [f64; 11] = {
 
 /// The probability of the second of two classes, as [`positive`](super::positive) to eleven digits: without a call or a
 /// branch, so that processors work out several at a time. Every party finds the same to the bit.
+#[inline(always)]
 pub(super) fn chance(score: i64) -> f64 {
-    // Adding it leaves a whole number in the lowest bits.
-    const WHOLE: f64 = 6_755_399_441_055_744.0;
     const LN_2: [f64; 2] = [0.693_147_180_369_123_8, 1.908_214_929_270_587_7e-10];
     let power = (-(score as f64) * SCORE_UNIT).clamp(-700.0, 700.0);
     let shifted = power * core::f64::consts::LOG2_E + WHOLE;
     let whole = shifted - WHOLE;
     let rest = power - whole * LN_2[0] - whole * LN_2[1];
-    let series = SERIES.iter().rev().fold(0.0, |sum, factor| sum * rest + factor);
+    let mut series = 0.0;
+    for factor in SERIES.iter().rev() {
+        series = series * rest + factor;
+    }
     let scale = f64::from_bits((shifted.to_bits().wrapping_add(1023)) << 52);
     1.0 / (1.0 + series * scale)
 }
@@ -95,12 +133,13 @@ impl Rounding {
     }
 
     /// Rounds the slopes of a row, each at most 1.
-    #[inline]
+    #[inline(always)]
     #[expect(clippy::cast_possible_truncation, reason = "derivatives are at most 1")]
     fn round(&self, slopes: [f64; 2], key: u64) -> RowSlopes {
-        let scaled = slopes.map(|slope| slope * self.unit);
+        let scaled = [slopes[0] * self.unit, slopes[1] * self.unit];
         if self.bits == 0 {
-            return scaled.map(|slope| slope.round_ties_even() as i32);
+            let nearest = |slope: f64| ((slope + WHOLE).to_bits() as u32).cast_signed();
+            return [nearest(scaled[0]), nearest(scaled[1])];
         }
         let drawn = mixed(key ^ self.tree);
         let lot = |bits: u64| f64::from(bits as u32) / (1u64 << 32) as f64;
