@@ -1,7 +1,7 @@
 //! Logs, metrics and health. No payload, header value, query string or secret is ever written.
 
 use std::future::Future;
-use std::io::IsTerminal as _;
+use std::io::{BufWriter, IsTerminal as _};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
@@ -107,6 +107,25 @@ static WRITER: Mutex<Option<WorkerGuard>> = Mutex::new(None);
 
 /// Lines that may wait for standard error. Every process fills the memory for them at its start.
 const QUEUED_LINES: usize = 16_384;
+/// Most bytes that a pipe takes in one piece, so that no other process can write into the middle of a line.
+const PIPE_BYTES: usize = 4096;
+/// Time in which lines gather after a write. Waking the writer costs more than formatting a line.
+const LOG_PAUSE: Duration = Duration::from_millis(10);
+
+/// Standard error, for the thread that writes logs. That thread flushes whenever its queue is empty.
+struct BatchedStderr(BufWriter<std::io::Stderr>);
+
+impl std::io::Write for BatchedStderr {
+    fn write(&mut self, line: &[u8]) -> std::io::Result<usize> {
+        self.0.write(line)
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        let flushed = self.0.flush();
+        std::thread::sleep(LOG_PAUSE);
+        flushed
+    }
+}
 
 /// Writes what the log still has to say. To be called at the end of the process.
 pub fn end_logs() {
@@ -124,7 +143,8 @@ pub fn init_logs(format: LogFormat, filter: &str) -> anyhow::Result<()> {
     let filter = EnvFilter::try_new(with_moved_modules(filter))?
         .add_directive("rustls_platform_verifier=off".parse()?);
     let queue = NonBlockingBuilder::default().buffered_lines_limit(QUEUED_LINES);
-    let (writer, guard) = queue.finish(std::io::stderr());
+    let (writer, guard) =
+        queue.finish(BatchedStderr(BufWriter::with_capacity(PIPE_BYTES, std::io::stderr())));
     *WRITER.lock().unwrap_or_else(PoisonError::into_inner) = Some(guard);
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
