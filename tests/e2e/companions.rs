@@ -110,6 +110,12 @@ impl Consortium {
         Ok((job, self.take_part(job, banks, agreed).await?))
     }
 
+    /// Creates a job of statistics with `prove_bound`.
+    async fn create_proved_job(&self, parties: u32, quorum: u32) -> Result<Hash> {
+        let job = JobSpec::of_workload("proved", parties, Workload::Stats(self.spec.clone()));
+        self.world.create(&JobSpec { quorum, ..job }.with_proved_bound()?).await
+    }
+
     /// Runs some banks in an existing job until it ends.
     async fn take_part(
         &self,
@@ -370,6 +376,34 @@ async fn a_change_that_no_sum_has_shown_waits_again() -> Result<()> {
     let (_, ends) = banks.job("not agreed", &four, 4, &[]).await?;
     assert_eq!(notes(&ends), [0]);
     agree(&ends, &four, &before)
+}
+
+/// A job with `prove_bound` never adopts an earlier sum, but that does not mean that it has opened one.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_that_no_proved_sum_has_shown_waits_again() -> Result<()> {
+    let mut banks = Consortium::of(4).await?;
+    let four = [0, 1, 2, 3];
+    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
+    banks.job("first", &four, 4, &[]).await?;
+    banks.tables[0][5].0 += 1;
+    // This job fails, because it would expose bank 3.
+    let job = banks.create_proved_job(3, 3).await?;
+    agree(&banks.take_part(job, &[0, 1, 2], &[0]).await?, &[], &before)?;
+    let (_, ends) = banks.job("not agreed", &four, 4, &[]).await?;
+    assert_eq!(notes(&ends), [0]);
+    agree(&ends, &four, &before)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lone_newcomer_hears_that_a_proved_job_leaves_it_out() -> Result<()> {
+    let banks = Consortium::of(4).await?;
+    let three = [0, 1, 2];
+    let before = banks.pooled(&banks.tables.iter().take(3).collect::<Vec<_>>())?;
+    banks.job("first", &three, 3, &[]).await?;
+    let job = banks.create_proved_job(4, 3).await?;
+    let ends = banks.take_part(job, &[0, 1, 2, 3], &[]).await?;
+    ensure!(matches!(&ends[3].finished, Err(PartyError::LeftOut { .. })), "{:?}", ends[3].finished);
+    agree(&ends, &three, &before)
 }
 
 /// A column that takes the place of another one must enter the copy, or its changes would never be noticed.

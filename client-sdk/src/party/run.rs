@@ -226,7 +226,7 @@ impl<'a> JobRun<'a> {
                 }
                 let rounds = self.machine.next_round();
                 if let Some(memory) = &memory {
-                    let has_shown = !self.machine.takes_over();
+                    let has_shown = self.machine.has_opened_sum();
                     memory.end_job(has_shown).await.map_err(PartyError::Training)?;
                 }
                 self.sweep().await?;

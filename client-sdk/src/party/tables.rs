@@ -225,8 +225,7 @@ impl JobRun<'_> {
     /// Ends the run of a party that the job continues without, because the results would show its figures.
     pub(super) async fn check_left_out(&self) -> Result<(), PartyError> {
         let has_entered = self.machine.undecided().is_some() || self.machine.next_round() > 0;
-        // No sum that includes this party was opened.
-        let may_be = self.given.is_some() && self.machine.takes_over() && has_entered;
+        let may_be = self.given.is_some() && !self.machine.has_opened_sum() && has_entered;
         if !may_be || self.party.is_seen_alone() {
             return Ok(());
         }

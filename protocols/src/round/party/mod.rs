@@ -394,6 +394,12 @@ impl PartyJob {
         Some((task.open.fields, &task.open.roster))
     }
 
+    /// Returns whether this job has opened a sum that contains this party's values.
+    #[must_use]
+    pub const fn has_opened_sum(&self) -> bool {
+        self.opened
+    }
+
     /// Whether an earlier job's sum may still be taken over: not once one of this job was opened, and never in a job
     /// with a proved bound.
     #[must_use]
