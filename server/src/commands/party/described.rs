@@ -5,7 +5,9 @@ use std::collections::HashMap;
 use quorate_client::api::RENAMED_KEYS;
 use quorate_client::learn::identifiers::IdentifierKind;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity, TargetKind, Workload};
+use quorate_protocols::workload::{
+    Column, ColumnKind, ColumnPart, ColumnScaling, Missing, Quantity, TargetKind, Workload,
+};
 use serde_json::Value;
 
 /// Most texts of a list that is shown as it is.
@@ -49,7 +51,13 @@ pub(super) fn quoted(text: &str) -> String {
 
 /// Returns what a job asks of the tables of the party `me`, the target first.
 pub(super) fn asked_columns(workload: &Workload, me: &Name, whole: bool) -> Vec<Described> {
-    let column = |column: &Column| describe(&column.name, &column.kind, whole);
+    let column = |column: &Column| {
+        let described = describe(&column.name, &column.kind, whole);
+        match workload.scaling().and_then(|scaling| scaling.get(&column.name)) {
+            Some(scaling) => add_scaling(described, &column.kind, *scaling),
+            None => described,
+        }
+    };
     let target = |name: &str, classes: &[String]| {
         let found = classes.last().filter(|_| classes.len() == 2);
         let (classes, is_unusual) = list(classes, whole);
@@ -116,6 +124,21 @@ fn describe(name: &str, kind: &ColumnKind, whole: bool) -> Described {
         name: visible(name),
         what,
         is_unusual: is_unusual || IdentifierKind::like(name).is_some(),
+    }
+}
+
+/// Adds a column's declared scaling. A deviation far below the width of the range is unusual, because it can single out the
+/// rows beyond the mean.
+fn add_scaling(column: Described, kind: &ColumnKind, scaling: ColumnScaling) -> Described {
+    let ColumnScaling { mean, deviation } = scaling;
+    let is_sharp = kind.parts().any(|part| match part {
+        ColumnPart::Number { scale_log2, .. } => 2f64.powi(scale_log2.into()) > 64.0 * deviation,
+        ColumnPart::Levels(_) => false,
+    });
+    Described {
+        what: format!("{}; declared mean {mean:?}, deviation {deviation:?}", column.what),
+        is_unusual: column.is_unusual || is_sharp,
+        name: column.name,
     }
 }
 
@@ -190,7 +213,7 @@ fn form(text: &str) -> [usize; 5] {
 /// Returns the settings of a job's table but its columns, by the names that a job file has for them.
 pub(super) fn settings(workload: &Workload) -> String {
     let mut found = Vec::new();
-    if let Ok(Value::Object(table)) = serde_json::to_value(workload) {
+    if let Ok(Value::Object(table)) = serde_json::to_value(workload.without_scaling()) {
         table.iter().for_each(|(_, table)| collect("", table, &mut found));
     }
     // The bound on rows says how many of the party's count.

@@ -233,6 +233,29 @@ mod tests {
         }
     }
 
+    /// The list of settings skips keys such as `state`, which is also a plausible name of a column.
+    #[test]
+    fn a_declared_scaling_is_shown_beside_its_column() {
+        let (mut columns, mut scaling) = (Vec::new(), Vec::new());
+        for at in 0..30 {
+            let (name, deviation) =
+                if at == 29 { ("state".to_owned(), 2) } else { (format!("c{at}"), 100) };
+            columns.push(format!(
+                "{{ name = '{name}', kind.numeric = {{ offset = 0.0, scale_log2 = 9 }} }}"
+            ));
+            scaling.push(format!("{name} = {{ mean = 400, deviation = {deviation} }}"));
+        }
+        let (columns, scaling) = (columns.join(", "), scaling.join(", "));
+        let job = format!(
+            "title = 't'\nmax_parties = 3\nquorum = 3\nrobust = {{}}\nscaling = {{ {scaling} }}\n[train]\nmodel.logistic.l2 = 0.0\n\
+             [train.schema]\ntarget = 't'\nclasses = ['0', '1']\ncolumns = [{columns}]\n"
+        );
+        let text = request(&job, "bank-1").text(false);
+        let line = "state numbers from -512 to 512; declared mean 400.0, deviation 2.0";
+        assert!(text.contains(line) && text.contains("and 7 more columns"), "{text}");
+        assert!(text.contains("robust.clip") && !text.contains("scaling."), "{text}");
+    }
+
     #[test]
     fn texts_of_others_stay_texts_on_a_terminal() {
         let text =
