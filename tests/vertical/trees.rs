@@ -240,8 +240,23 @@ fn a_party_finds_a_category_whose_revealed_levels_are_rare() {
     assert_eq!(count(|row| row % 50, |row| row % 50), 1);
     // The score identifies a level of 20 rows, and does not separate the two common levels.
     assert_eq!(count(|row| if row < 20 { 2 } else { row % 2 }, |row| u16::from(row < 20)), 1);
+    // A level of 40 rows has the highest scores, and no two of them are equal.
+    assert_eq!(
+        count(|row| u16::from(row < 40), |row| if row < 40 { 100 + row } else { row % 50 }),
+        1
+    );
+    // Among the highest scores, the rare level alternates with the common one.
+    assert_eq!(
+        count(
+            |row| u16::from(row < 80 && row % 2 == 1),
+            |row| if row < 80 { 100 + row } else { row % 50 }
+        ),
+        0
+    );
     // The score is independent of the level.
     assert_eq!(count(|row| row % 50, |row| row / 50), 0);
+    // The column has only one level.
+    assert_eq!(count(|_| 0, |row| row % 50), 0);
 }
 
 #[test]

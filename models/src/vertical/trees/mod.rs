@@ -82,7 +82,8 @@ pub fn hash_rows(columns: &[TreeColumn], targets: Option<&Targets>) -> Hash {
 /// Returns the columns that a party's `scores` give away, each with the share of its variance that they explain (R^2).
 ///
 /// The guess of a column is its mean among rows with a similar score, or among the other rows with the same uploaded score,
-/// whichever explains more. Numbers count by their rank, and a category by its most revealed level.
+/// whichever explains more. Numbers count by their rank, and a category by its most revealed level. A level can also be
+/// guessed from one range of scores, because a rare level fills only a small part of a group of similar scores.
 #[must_use]
 pub fn find_revealed(
     names: &[Column],
@@ -123,9 +124,14 @@ pub fn find_revealed(
         if column.is_category {
             let common =
                 sorted.chunk_by(|a, b| a == b).filter(|level| level.len() >= MIN_GROUP_ROWS);
-            return common
-                .map(|level| explained(&|row| f64::from(u8::from(values[row] == level[0]))))
-                .fold(0.0, f64::max);
+            let of_level = |level: &[f32]| {
+                let has_level = |row: usize| values[row] == level[0];
+                let places: Vec<usize> =
+                    (0..count).filter(|place| has_level(order[*place])).collect();
+                explained(&|row| f64::from(u8::from(has_level(row))))
+                    .max(measure_range(&places, count))
+            };
+            return common.map(of_level).fold(0.0, f64::max);
         }
         let rank = |value: &f32| {
             sorted.partition_point(|other| other < value)
@@ -137,6 +143,20 @@ pub fn find_revealed(
     let measured =
         names.iter().zip(columns).map(|(name, column)| (name.name.clone(), of_column(column)));
     measured.filter(|(_, share)| *share > REVEALING).collect()
+}
+
+/// Returns the share of a level's variance that the best range of scores explains. The range has as many rows as the level.
+///
+/// `places` holds the ascending positions of the level's rows among `count` rows, which are sorted by their score.
+fn measure_range(places: &[usize], count: usize) -> f64 {
+    let rows = places.len();
+    let count_inside = |(skipped, first): (usize, &usize)| {
+        places.partition_point(|place| *place < first + rows) - skipped
+    };
+    let inside = places.iter().enumerate().map(count_inside).max().unwrap_or(0);
+    let covariance = (inside * count).saturating_sub(rows * rows);
+    let variance = (rows * (count - rows)).max(1);
+    (covariance as f64 / variance as f64).powi(2)
 }
 
 /// Returns the warning about a column that [`find_revealed`] has found.
