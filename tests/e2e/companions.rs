@@ -340,11 +340,8 @@ async fn a_bank_hears_that_its_earlier_table_is_that_of_the_training() -> Result
     Ok(())
 }
 
-/// The aggregator reports its own version, so a party that has used the differencing guard must not drop it on that word.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_party_rejects_an_aggregator_that_turns_old() -> Result<()> {
-    let banks = Consortium::of(3).await?;
-    banks.job("first", &[0, 1, 2], 3, &[]).await?;
+/// Returns the error with which bank 0 rejects this job, while the aggregator claims to be old.
+async fn reject_old_aggregator(banks: &Consortium, spec: &JobSpec) -> Result<String> {
     let claim_old = |bytes: &mut [u8]| {
         let current = br#""submit_header":2"#;
         if let Some(at) = bytes.windows(current.len()).position(|window| window == current) {
@@ -355,11 +352,29 @@ async fn a_party_rejects_an_aggregator_that_turns_old() -> Result<()> {
     let mut config = banks.world.config("bank-0")?;
     config.aggregator = url;
     let party = banks.world.connect(config).await?;
-    let spec = JobSpec::of_workload("second", 3, Workload::Stats(banks.spec.clone()));
-    let job = banks.world.create(&spec).await?;
+    let job = banks.world.create(spec).await?;
     let brought = party.bring(job, DataSource::from(TableOrigin::File(banks.file(0)?))).await;
-    let error = brought.err().context("the party takes part")?.to_string();
+    Ok(brought.err().context("the party takes part")?.to_string())
+}
+
+/// The aggregator reports its own version, so a party that has used the differencing guard must not drop it on that word.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_party_rejects_an_aggregator_that_turns_old() -> Result<()> {
+    let banks = Consortium::of(3).await?;
+    banks.job("first", &[0, 1, 2], 3, &[]).await?;
+    let spec = JobSpec::of_workload("second", 3, Workload::Stats(banks.spec.clone()));
+    let error = reject_old_aggregator(&banks, &spec).await?;
     ensure!(error.contains("reports an older version"), "{error}");
+    Ok(())
+}
+
+/// No old aggregator knows the proof, so even a party without earlier jobs can tell that the claim is false.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_party_rejects_an_old_aggregator_in_a_job_with_a_proved_bound() -> Result<()> {
+    let banks = Consortium::of(3).await?;
+    let spec = JobSpec::of_workload("first", 3, Workload::Stats(banks.spec.clone()));
+    let error = reject_old_aggregator(&banks, &spec.with_proved_bound()?).await?;
+    ensure!(error.contains("cannot run a job with prove_bound"), "{error}");
     Ok(())
 }
 

@@ -45,6 +45,7 @@ impl PartyCore {
     /// Whether the authorities compare a job's tables with those of earlier sums. Jobs that this party joined with an earlier
     /// version end by its rules.
     pub(super) async fn is_guarded(&self, manifest: &Manifest) -> Result<bool, PartyError> {
+        self.check_version_fits(manifest)?;
         let job = manifest.hash().to_string();
         if !manifest.needs_companions() {
             return Ok(false);
@@ -70,6 +71,20 @@ impl PartyCore {
         }
         let why = "the aggregator reports an older version than in this party's earlier jobs, so the authorities cannot protect \
                    changes of the table; ask its operator to upgrade it, or accept the risk with --seen-alone";
+        Err(PartyError::Config(why.to_owned()))
+    }
+
+    /// Rejects an aggregator that claims to be too old for table versions, but runs a job that no such version knows.
+    ///
+    /// # Security
+    /// The false claim would switch off the differencing guard, and the blind that hides a ciphertext's hash from the authorities.
+    fn check_version_fits(&self, manifest: &Manifest) -> Result<(), PartyError> {
+        let is_recent = manifest.proves_bound() || manifest.workload.scaling().is_some();
+        if self.takes_extensions() || !is_recent {
+            return Ok(());
+        }
+        let why = "the aggregator reports a version that cannot run a job with prove_bound or scaling, so the authorities \
+                   cannot protect this party's data; report this to its operator";
         Err(PartyError::Config(why.to_owned()))
     }
 
@@ -169,6 +184,7 @@ pub(super) fn ended(job: &str) -> Batch {
 impl JobRun<'_> {
     /// What this party says beside the headers of its submissions, if the aggregator takes it.
     pub(super) async fn extension(&mut self) -> Result<Option<SubmitExtension>, PartyError> {
+        self.party.check_version_fits(&self.manifest)?;
         let seen_alone = self.party.is_seen_alone();
         let is_read = self.given.is_none_or(GivenTable::is_read);
         if !is_read && self.manifest.shows_changes() {
