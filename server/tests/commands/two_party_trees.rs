@@ -48,3 +48,41 @@ fn two_parties_train_trees_only_with_consent() {
     assert!(parties.iter_mut().all(ChildProcess::ends), "{}", world.log("lender"));
     assert_eq!(std::fs::read_to_string(scores).unwrap().lines().count(), 41);
 }
+
+/// If the format were inferred from the column, the label `1,5` would turn every other label, such as `2.037`, into thousands.
+#[test]
+fn one_label_does_not_change_how_the_other_noised_labels_are_read() {
+    let world = ProcessDeployment::start();
+    let (mut lender, mut others) = ("id;x;loss\nc0;1;1,5\n".to_owned(), "id,x\nc0,1\n".to_owned());
+    for row in 1..220 {
+        let loss = if row < 200 { format!("2.{:03}", row * 37 % 1000) } else { String::new() };
+        lender += &format!("c{row};{};{loss}\n", row % 53);
+        others += &format!("c{row},{}\n", row % 41);
+    }
+    let (lender, others) = (world.write("lender.csv", &lender), world.write("others.csv", &others));
+    let mut job = "title = 'losses'\nmax_parties = 3\nquorum = 2\nk_min = 2\nscheme = 'pad'\ncolluders = 0\n\
+         [vertical]\nlabel_holder = 'lender'\ntarget = 'loss'\nidentifiers = ['id']\nmax_rows = 1000\n\
+         target_kind = { real = { offset = 0.0, scale = 2500.0 } }\n\
+         model = { boost = { trees = 4, depth = 2 } }\n\
+         labels = { noise = { epsilon = 4.0, delta = 1e-5 } }\n"
+        .to_owned();
+    for party in ["bureau", "lender", "shop"] {
+        job += &format!("[[vertical.blocks]]\nparty = '{party}'\n");
+        job +=
+            "columns = [{ name = 'x', kind = { numeric = { offset = 0.0, scale_log2 = 7 } } }]\n";
+    }
+    world.write("job.toml", &job);
+    let (job, scores) = (world.run("job create job.toml"), world.path("scores.csv"));
+    let flags = ["--job", job.trim(), "--scores", scores.to_str().unwrap()];
+    let mut parties = [
+        world.spawn("lender", &lender, &flags),
+        world.spawn("bureau", &others, &flags[..2]),
+        world.spawn("shop", &others, &flags[..2]),
+    ];
+    assert!(parties.iter_mut().all(ChildProcess::ends), "{}", world.log("lender"));
+    let scores = std::fs::read_to_string(scores).unwrap();
+    let read = |line: &str| line.split(',').nth(1).unwrap().parse::<f64>().unwrap();
+    let losses: Vec<f64> = scores.lines().skip(1).map(read).collect();
+    assert!(losses.len() == 20 && losses.iter().all(|loss| *loss < 100.0), "{scores}");
+    assert!(world.said("lender", "--decimal comma"), "{}", world.log("lender"));
+}
