@@ -129,6 +129,23 @@ async fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_party_cosigns_the_logs_at_the_end_of_a_job_of_trees() -> Result<()> {
+    let (world, plan) = (Deployment::one(None).await?, plan(3));
+    let job = create(&world, &plan).await?;
+    let mut running = Vec::new();
+    for party in 0..3 {
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), false).await?);
+    }
+    end(running).await?;
+    let folder = world.config("party-2")?.store;
+    unlocked(&folder).await?;
+    let store = Store::open(&folder).await?;
+    assert!(!store.list_records("log-checkpoint", "").await?.is_empty());
+    store.close().await;
+    Ok(())
+}
+
 /// Otherwise the party would score later with fewer trees than in the training, and the difference would be its own score.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_party_keeps_no_trees_for_scoring_if_the_job_ends_before_its_scores() -> Result<()> {

@@ -81,7 +81,7 @@ impl Party {
         table: Table,
     ) -> Result<VerticalTreesFinished, PartyError> {
         let running = run(&self.inner, job.into(), Arc::new(table));
-        self.inner.or_leave(job, self.inner.telling(job, Box::pin(running)).await).await
+        self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(running)).await).await
     }
 }
 
