@@ -7,7 +7,7 @@ use crate::learn::data::Table;
 use crate::learn::data::UnusableValues;
 use crate::payments::bank::AccountBook;
 use crate::payments::record::{accounts_of, payments_of};
-use crate::table::{OwnColumns, ReadOptions, Reading, TableOrigin, VectorFile};
+use crate::table::{OwnColumns, ReadOptions, TableOrigin, VectorFile};
 use crate::table_memory::TableMemory;
 use crate::trainer::{
     CsvTrainer, LocalTraining as _, MOST_LOST, OTHERWISE, find_names, refuse_lost,
@@ -175,16 +175,12 @@ impl DataSource {
             names.push(&spec.target);
         }
         let mut options = self.options.clone();
-        let has_noise = match workload {
-            Workload::Vertical(spec) => holds_noised_labels(spec, name),
-            _ => workload.schema().is_some() && manifest.privacy.noise().is_some(),
-        };
-        if has_noise {
+        if workload.schema().is_some() && manifest.privacy.noise().is_some() {
             // As the rows are read later: no row decides which line has the names.
             let names: Vec<&str> = names.iter().map(|name| name.as_str()).collect();
             let names = find_names(&self.origin, &self.options, &self.own, &names);
             let names = names.iter().map(String::as_str);
-            options = options.expecting(Reading::ByCell, names);
+            options = options.expecting(crate::table::Reading::ByCell, names);
         }
         let mut columns = self.origin.columns(&options)?;
         columns.adapt(&self.own.for_table(&columns))?;
@@ -240,14 +236,6 @@ impl DataSource {
                 // Identifiers are compared as texts, whatever they look like.
                 let mut options = self.options.clone().keeping(&spec.identifiers);
                 options.rowless = true;
-                if holds_noised_labels(spec, name) {
-                    let columns = spec.block(name).into_iter().flat_map(|block| &block.columns);
-                    let target = spec.needs_target().then_some(&spec.target);
-                    let names = columns.map(|column| &column.name).chain(&spec.identifiers);
-                    let names: Vec<&str> = names.chain(target).map(String::as_str).collect();
-                    let names = find_names(&self.origin, &self.options, &self.own, &names);
-                    options = options.expecting(Reading::ByCell, names.iter().map(String::as_str));
-                }
                 let mut table = self.origin.read(&options)?;
                 let units = self.own.warn_of_units(&table);
                 table.adapt(&self.own.for_table(&table))?;
@@ -284,25 +272,19 @@ impl DataSource {
         refuse_lost(&losses, self.most_lost)?;
         let zeros = spec.identifiers.iter().filter_map(|column| lost_zeros(table, column));
         let notes = table.notes().iter().cloned().chain(own.notes).chain(zeros);
-        let mut notes: Vec<String> = notes.collect();
-        if holds_noised_labels(spec, name) {
-            let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
-            let target = matches!(spec.target_kind, TargetKind::Real { .. })
-                .then(|| Column { name: spec.target.clone(), kind });
-            let columns = spec.block(name).into_iter().flat_map(|block| &block.columns);
-            notes.extend(columns.chain(&target).filter_map(|column| table.doubt(column)));
-        }
+        let notes: Vec<String> = notes.chain(doubt_labels(table, spec, name)).collect();
         Ok(notes_of(&notes).chain(notes_of_losses(&losses)).collect())
     }
 }
 
-/// Returns whether the party `name` is the label holder of a job with label noise, and so must read each cell on its own.
-///
-/// # Security
-/// The noise is sized for one label. With inferred formats, one label's decimal mark could change all other labels, or make
-/// them unreadable. A scoring job keeps the setting `labels` of its training, so it reads the columns in the same way.
-fn holds_noised_labels(spec: &VerticalSpec, name: &Name) -> bool {
-    spec.holder == *name && spec.labels != LabelPrivacy::Visible
+/// Returns a warning if the label holder's numeric labels, which are read cell by cell under noise, may be misread.
+fn doubt_labels(table: &Table, spec: &VerticalSpec, name: &Name) -> Option<String> {
+    let is_numeric = matches!(spec.target_kind, TargetKind::Real { .. });
+    if spec.holder != *name || spec.labels == LabelPrivacy::Visible || !is_numeric {
+        return None;
+    }
+    let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+    table.doubt(&Column { name: spec.target.clone(), kind })
 }
 
 fn notes_of(notes: &[String]) -> impl Iterator<Item = PartyEvent> {

@@ -22,7 +22,7 @@ use quorate_protocols::workload::{Column, ColumnKind, Quantity};
 use super::column::{Cell, CellStore};
 use super::dates::{AMBIGUOUS_ZONE, has_ambiguous_zone, is_open};
 use super::numbers::{Decimal, Style};
-use super::{ReadOptions, Table, TimePart, name_key, one_line};
+use super::{ColumnNumbers, ReadOptions, Table, TimePart, name_key, one_line};
 
 /// How much of a table follows from its rows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -94,6 +94,12 @@ impl ReadOptions {
 }
 
 impl Table {
+    /// Returns the numbers of one column, each read by the fixed rules, however the rest of the table is read.
+    pub(crate) fn read_by_cell(&self, position: usize) -> ColumnNumbers<'_> {
+        let style = Style::by_cell(self.options.decimal.unwrap_or(Decimal::Point));
+        ColumnNumbers { table: self, position, style }
+    }
+
     /// What the owner should declare or correct in a column of a job, because the fixed rules may not read it as it is meant:
     /// a sentence with a line and a remedy.
     pub fn doubt(&self, column: &Column) -> Option<String> {

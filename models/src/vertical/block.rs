@@ -2,7 +2,9 @@
 //! targets.
 
 use quorate_protocols::fedv::linear::{PartyFeatures, Targets};
-use quorate_protocols::workload::{Block, Column, ColumnPart, TargetKind, VerticalSpec};
+use quorate_protocols::workload::{
+    Block, Column, ColumnPart, LabelPrivacy, TargetKind, VerticalSpec,
+};
 
 use crate::learn::LearnError;
 use crate::learn::data::{ColumnReader, Table, UnusableValues};
@@ -222,7 +224,11 @@ fn read_targets(
         rows.iter().map(|row| !table.cell(*row, position).is_missing()).collect();
     let targets = match &spec.target_kind {
         TargetKind::Real { offset, scale } => {
-            let numbers = table.numbers(position)?;
+            // Label noise is sized for one label, so one label's decimal mark must not change how the others are read.
+            let numbers = match spec.labels {
+                LabelPrivacy::Visible => table.numbers(position)?,
+                _ => table.read_by_cell(position),
+            };
             let value = |(row, trained): (&usize, &bool)| {
                 let value = if *trained { numbers.must(*row) } else { Ok(0.0) };
                 if fills && value.is_err() { Ok(*offset) } else { value }
