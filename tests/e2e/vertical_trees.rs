@@ -146,6 +146,34 @@ async fn a_party_cosigns_the_logs_at_the_end_of_a_job_of_trees() -> Result<()> {
     Ok(())
 }
 
+/// Otherwise the cosignature's time would show how long the last model took, which depends on the labels without noise.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_label_holder_cosigns_before_it_trains_the_last_model() -> Result<()> {
+    const CHECKPOINT: &str = "log-checkpoint";
+    let (world, plan) = (Deployment::one(None).await?, plan(3));
+    let job = create(&world, &plan).await?;
+    let mut running = Vec::new();
+    for party in 0..3 {
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), false).await?);
+    }
+    end(running).await?;
+    let folder = world.config("party-0")?.store;
+    unlocked(&folder).await?;
+    let store = Store::open(&folder).await?;
+    // Without the other parties' scores, the label holder fails before it reaches the last model.
+    let forget = Batch::new().del_records("vertical-tree-scores", "").del_records(CHECKPOINT, "");
+    store.commit(forget).await?;
+    store.close().await;
+
+    let again = start(&world, job, (0, table(&plan, 0, 0)?), false).await?;
+    assert!(tokio::time::timeout(PATIENCE, again).await??.is_err());
+    unlocked(&folder).await?;
+    let store = Store::open(&folder).await?;
+    assert!(!store.list_records(CHECKPOINT, "").await?.is_empty());
+    store.close().await;
+    Ok(())
+}
+
 /// Otherwise the party would score later with fewer trees than in the training, and the difference would be its own score.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_party_keeps_no_trees_for_scoring_if_the_job_ends_before_its_scores() -> Result<()> {

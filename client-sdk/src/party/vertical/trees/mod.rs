@@ -80,8 +80,12 @@ impl Party {
         job: Hash,
         table: Table,
     ) -> Result<VerticalTreesFinished, PartyError> {
-        let running = run(&self.inner, job.into(), Arc::new(table));
-        self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(running)).await).await
+        let table = Arc::new(table);
+        let running = run(&self.inner, job.into(), Arc::clone(&table));
+        let EndedTreeRun { steps, outcome, rows, earlier } =
+            self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(running)).await).await?;
+        // The last model's training time depends on the labels without noise, and a cosignature would publish that time.
+        Box::pin(finish(&steps, outcome, (table, rows), earlier)).await
     }
 }
 
@@ -191,11 +195,21 @@ async fn prepare(
     Ok((worker, Hash(*party.keys.identity.derive_seed("quorate/tree-rows/1", &hash.0).expose())))
 }
 
+/// A job whose remaining work needs no service.
+struct EndedTreeRun<'a> {
+    steps: TreeRun<'a>,
+    outcome: Outcome,
+    /// The aligned rows, by their position in the party's table.
+    rows: Vec<u32>,
+    /// In a scoring job, this party's part of the training.
+    earlier: Option<TreePart>,
+}
+
 async fn run(
     party: &PartyCore,
     job: Hex32,
     table: Arc<Table>,
-) -> Result<VerticalTreesFinished, PartyError> {
+) -> Result<EndedTreeRun<'_>, PartyError> {
     let id = job.to_string();
     let (machine, worker, rows, earlier) =
         match Host::<TreePartyJob>::load(&party.store, TREE_MACHINE, &id).await? {
@@ -249,9 +263,9 @@ async fn run(
                 )
             }
         };
-    let mut run = TreeRun::new(party, job, machine, worker);
-    let outcome = run.until_end().await?;
-    finish(&run, outcome, (table, rows), earlier).await
+    let mut steps = TreeRun::new(party, job, machine, worker);
+    let outcome = steps.until_end().await?;
+    Ok(EndedTreeRun { steps, outcome, rows, earlier })
 }
 
 /// Returns the columns of a passive party that its scores give away.
