@@ -14,7 +14,7 @@ use crate::trainer::{
 };
 use crate::vertical::block::losses;
 use crate::vertical::identify::lost_zeros;
-use crate::vertical::rows::OwnRows;
+use crate::vertical::rows::{OwnRows, isolate_labels};
 use anyhow::Context as _;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
@@ -239,6 +239,7 @@ impl DataSource {
                 let mut table = self.origin.read(&options)?;
                 let units = self.own.warn_of_units(&table);
                 table.adapt(&self.own.for_table(&table))?;
+                isolate_labels(&mut table, spec, name);
                 let mut notes = self.notes_of_columns(&table, spec, name)?;
                 notes.extend(notes_of(&units));
                 Ok((PartyData::Columns(Box::new(spec.clone()), table), notes))

@@ -197,6 +197,8 @@ struct TableColumn {
     store: CellStore,
     /// By what its numbers are multiplied.
     unit: f64,
+    /// Whether its decimal mark is ignored when other columns are read.
+    is_isolated: bool,
     evidence: OnceLock<NumberFormatEvidence>,
     printed: OnceLock<TextCells>,
 }
@@ -513,6 +515,13 @@ impl Table {
         Ok(ColumnNumbers { table: self, position, style })
     }
 
+    /// Stops the decimal mark of a column from deciding how other columns are read.
+    pub(crate) fn isolate(&mut self, position: usize) {
+        if let Some(column) = self.columns.get_mut(position) {
+            column.is_isolated = true;
+        }
+    }
+
     /// How the numbers of a column are written, by all of its cells; or the row that leaves it open, and why.
     fn inferred_style(&self, position: usize) -> Result<Style, (usize, String)> {
         let asked = self.options.decimal;
@@ -521,7 +530,8 @@ impl Table {
             return Ok(Style::of(asked.unwrap_or(Decimal::Point)));
         }
         let elsewhere = || {
-            let others = self.columns.iter().filter_map(|other| other.evidence().sure());
+            let others = self.columns.iter().filter(|other| !other.is_isolated);
+            let others = others.filter_map(|other| other.evidence().sure());
             let mut others = others.collect::<Vec<_>>();
             others.dedup();
             if let [sure] = others.as_slice() { Some(*sure) } else { None }
@@ -735,7 +745,13 @@ impl Table {
 
 impl TableColumn {
     fn new(store: CellStore) -> Self {
-        Self { store, unit: 1.0, evidence: OnceLock::new(), printed: OnceLock::new() }
+        Self {
+            store,
+            is_isolated: false,
+            unit: 1.0,
+            evidence: OnceLock::new(),
+            printed: OnceLock::new(),
+        }
     }
 
     /// Drops what was derived from the store, which has changed.
