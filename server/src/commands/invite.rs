@@ -32,7 +32,7 @@ pub(super) struct InviteArgs {
     /// One invitation for each enrolled party, for example after a service has moved to another address.
     #[arg(long, conflicts_with_all = ["name", "organisation"])]
     all: bool,
-    /// Invitation for the aggregator. From then on the authority accepts no other aggregator.
+    /// Invitation for the aggregator. Once it is used, the authority accepts no other aggregator.
     #[arg(long, conflicts_with_all = ["name", "organisation", "all", "replace"])]
     aggregator: bool,
     /// Output as JSON.
