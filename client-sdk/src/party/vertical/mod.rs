@@ -218,7 +218,7 @@ impl<'a> VerticalRun<'a> {
         let block = spec.block(&party.name).ok_or_else(|| {
             Rejection::new(Code::UnknownParty, "the job names no columns of mine")
         })?;
-        // Standardised over all aligned rows: a party does not know which have a label.
+        // The features are standardised over all aligned rows, with or without a label.
         let features = block::model_features(table, spec, block, &own).map_err(learn)?;
         let holder = spec.holder == party.name;
         let targets = match holder {
