@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use anyhow::Result;
-use quorate_client::api::JobSpec;
+use quorate_client::api::{Hex32, JobSpec};
 use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
 use quorate_client::party::{PartyError, VerticalTreesFinished};
@@ -11,11 +11,12 @@ use quorate_client::store::{Batch, Store};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::Code;
+use quorate_protocols::wire::encode;
 use quorate_protocols::workload::{LabelPrivacy, VerticalTrees, Workload};
 use quorate_tests::vertical::trees::TreePlan;
 use tokio::task::JoinHandle;
 
-use crate::harness::{Deployment, PATIENCE, unlocked, until};
+use crate::harness::{Deployment, PATIENCE, name, unlocked, until};
 
 const ROWS: u32 = 500;
 /// The rows from this one on have no label.
@@ -199,6 +200,38 @@ async fn a_party_keeps_no_trees_for_scoring_if_the_job_ends_before_its_scores() 
     let store = Store::open(&folder).await?;
     assert!(store.list_records(PART, "").await?.is_empty());
     store.close().await;
+    Ok(())
+}
+
+/// Otherwise the remaining authority, the aggregator and the label holder could decrypt the party's own scores.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_party_rejects_a_scoring_job_that_lacks_an_authority_of_the_training() -> Result<()> {
+    let (world, plan) = (Deployment::one(None).await?, plan(3));
+    let job = create(&world, &plan).await?;
+    let mut running = Vec::new();
+    for party in 0..3 {
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), false).await?);
+    }
+    let mut part = end(running).await?.remove(2).part;
+    assert_eq!(part.authorities, [name("a0")]);
+    // An honest authority would not approve such a job, so the test changes the party's record of the training.
+    part.authorities.push(name("a1"));
+    let (folder, id) = (world.config("party-2")?.store, Hex32::from(job));
+    unlocked(&folder).await?;
+    let store = Store::open(&folder).await?;
+    store
+        .commit(Batch::new().put_record("vertical-tree-part", &id.to_string(), encode(&part)))
+        .await?;
+    store.close().await;
+
+    let trees = VerticalTrees { trees_of: Some(id), ..plan.trees };
+    let later = create(&world, &TreePlan { trees, ..plan.clone() }).await?;
+    let task = start(&world, later, (2, table(&plan, 2, LABELLED)?), false).await?;
+    let Err(PartyError::Refused(rejection)) = tokio::time::timeout(PATIENCE, task).await?? else {
+        panic!("the party does not reject the job")
+    };
+    assert_eq!(rejection.code, Code::BadManifest);
+    assert!(rejection.detail.contains("had a0, a1"), "{rejection}");
     Ok(())
 }
 

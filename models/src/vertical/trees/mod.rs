@@ -205,6 +205,8 @@ pub struct TreePart {
     /// The job that grew the trees.
     pub spec: VerticalSpec,
     pub party: Name,
+    /// The authorities of that job, sorted by name.
+    pub authorities: Vec<Name>,
     pub trees: Vec<DrawnTree>,
     /// The result of [`find_revealed`].
     pub revealed: Vec<(String, f64)>,

@@ -18,6 +18,7 @@
 //! - T7, all roles: without label noise, there are at least four labelled rows for each leaf of one party.
 //! - T8, authorities and uploaders: all scores of one training's trees are summed over the same parties, in every job.
 //! - T9, authorities: a job that scores with earlier trees keeps the training's parties, authorities and minimums.
+//!   Each party also compares the parties' columns and the authorities.
 //! - T10, uploaders: a party without a tree uploads no scores, unless the job allows a party's own scores to be seen.
 
 pub mod grow;

@@ -138,6 +138,10 @@ async fn has_reached_scores(
         || load::<BTreeSet<Name>>(party, ROSTERS, &training.to_string()).await?.is_some())
 }
 
+fn list_authorities(manifest: &Manifest) -> Vec<Name> {
+    manifest.authorities.iter().map(|key| key.name.clone()).collect()
+}
+
 /// Returns this party's part of the earlier job whose trees a job scores with, if it names one.
 async fn load_earlier(
     party: &PartyCore,
@@ -157,6 +161,16 @@ async fn load_earlier(
     {
         return Err(refuse(format!(
             "the blocks, identifiers, label holder or target_kind differ from those of job {job}; copy them from its job file"
+        )));
+    }
+    // Keys may have been rotated since the training. The store binds each name to one authority's succession of keys.
+    let authorities = list_authorities(manifest);
+    if authorities != part.authorities {
+        let join = |names: &[Name]| names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
+        return Err(refuse(format!(
+            "the job has the authorities {}, but job {job} had {}; score with the training's authorities, or train again",
+            join(&authorities),
+            join(&part.authorities)
         )));
     }
     Ok(Some(part))
@@ -302,6 +316,7 @@ async fn finish(
             TreePart {
                 spec: job_spec.clone(),
                 party: party.name.clone(),
+                authorities: list_authorities(&run.manifest),
                 trees,
                 revealed,
                 last: None,
