@@ -8,20 +8,26 @@ use quorate_client::learn::metrics::{auc, average_precision};
 use quorate_client::vertical::block::targets;
 use quorate_client::vertical::fit::explained;
 use quorate_client::vertical::trees::{LastModel, find_revealed, read_columns};
+use quorate_crypto::keys::Identity;
+use quorate_protocols::fedv::PROTOCOL_ID;
+use quorate_protocols::fedv::authority::VerticalAuthorityJob;
 use quorate_protocols::fedv::linear::Targets;
 use quorate_protocols::fedv::messages::{LeafRequest, VerticalMessage};
 use quorate_protocols::fedv::trees::grow::{DrawnTree, LEAF_ONE, TreeColumn};
 use quorate_protocols::fedv::trees::{OPENED_BITS, residual_bits};
-use quorate_protocols::job::Outcome;
+use quorate_protocols::job::{AcceptanceMinimums, AuthorityKey, Manifest, Outcome};
+use quorate_protocols::machine::Context;
 use quorate_protocols::rejection::Code;
+use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::message::Message;
-use quorate_protocols::wire::{Signature, Signed};
+use quorate_protocols::wire::{Name, Signature, Signed, encode};
 use quorate_protocols::workload::{
     Column, ColumnKind, LabelPrivacy, RealTarget, Schema, VerticalModel, VerticalSpec,
     VerticalTrees, Workload,
 };
 use quorate_tests::vertical::trees::attacks::{
-    ATTACKS, FULL_LEAF_ROWS, download_single_uploads, fuzz_leaves, misuse_a_tree,
+    ATTACKS, FULL_LEAF_ROWS, count_steered_trees, download_single_uploads, fuzz_leaves,
+    misuse_a_tree,
 };
 use quorate_tests::vertical::trees::leaks::guess_labels;
 use quorate_tests::vertical::trees::{TreePlan, TreeWorld};
@@ -134,6 +140,44 @@ fn jobs_that_would_reveal_too_much_are_rejected() {
     assert!(check(two.clone()) && check(three.clone()));
     assert!(!check(VerticalSpec { model: three.model, ..two }));
     assert!(!check(VerticalSpec { epochs: 3, ..three }));
+}
+
+/// T7 requires 32 labelled rows for each tree of depth 3.
+#[test]
+fn an_owner_gets_as_many_exact_trees_as_the_labelled_rows_allow() {
+    let counts = [128, 191, 192].map(|rows| count_steered_trees(1, LabelPrivacy::Visible, rows));
+    assert_eq!(counts, [4, 5, 6]);
+    // Tree 0 does not count against the label holder.
+    assert_eq!(count_steered_trees(0, LabelPrivacy::Visible, 128), 5);
+    assert_eq!(count_steered_trees(1, NOISE, 128), 6);
+}
+
+/// Released versions must still read the state of a linear job, which never has a count of trees.
+#[test]
+fn an_authority_without_a_count_of_trees_stores_the_released_format() {
+    let spec = small(3, 6).spec();
+    let mut rng = ChaCha20Rng::seed_from_u64(1);
+    let (identity, me) = (Identity::generate(&mut rng), Name::new("authority").unwrap());
+    let keys = vec![AuthorityKey::of(&me, 1, &identity)];
+    let aggregator = Identity::generate(&mut rng).verify_key();
+    let plain = Manifest::plain(
+        Name::new("lab").unwrap(),
+        aggregator,
+        keys,
+        PROTOCOL_ID,
+        Workload::Vertical(spec),
+    );
+    let manifest = Manifest { max_parties: 3, ..plain };
+    let cx = Context { now_ms: 0, identity: &identity, rng: &mut rng };
+    let (job, _) =
+        VerticalAuthorityJob::register(&cx, &me, 1, &AcceptanceMinimums::default(), manifest)
+            .unwrap();
+    let bytes = encode(&job);
+    let released = bytes.strip_suffix(&[0u8]).unwrap();
+    assert_eq!(job.to_state(), [&[0u8, 2][..], released].concat());
+    for state in [released.to_vec(), job.to_state()] {
+        assert_eq!(encode(&VerticalAuthorityJob::from_state(&state).unwrap()), bytes);
+    }
 }
 
 /// `ATTACKS` fills a leaf of this size with the largest residuals.

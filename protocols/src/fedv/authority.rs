@@ -95,9 +95,16 @@ pub struct VerticalAuthorityJob {
     /// that was answered for each party.
     stored: BTreeMap<Name, Hash>,
     evaluations: BTreeMap<Name, Evaluations>,
+    // Since format 6; see `SINCE_5`.
+    /// In a job of trees without label noise, the number of trees that were answered for each owner (T7).
+    exact_trees: BTreeMap<Name, u32>,
 }
 
-impl Stored for VerticalAuthorityJob {}
+impl Stored for VerticalAuthorityJob {
+    const SINCE_1: usize = 1;
+    const SINCE_3: usize = 1;
+    const SINCE_5: usize = 1;
+}
 
 impl VerticalAuthorityJob {
     /// Checks a manifest and signs it off (V2).
@@ -127,6 +134,7 @@ impl VerticalAuthorityJob {
             with_columns: BTreeSet::new(),
             stored: BTreeMap::new(),
             evaluations: BTreeMap::new(),
+            exact_trees: BTreeMap::new(),
         };
         Ok((job, outputs))
     }

@@ -11,7 +11,7 @@ use crate::fedv::messages::{
     BatchFreeze, BatchPurpose, LeafRelay, LeafRequest, ScoreKey, VerticalMessage,
 };
 use crate::fedv::trees::pads::{self, PadUse, RelayOrder, batch_bytes, to_bytes, to_word};
-use crate::fedv::trees::{leaf_noise, receiver, residual_bits, step};
+use crate::fedv::trees::{check_exact_sums, leaf_noise, receiver, residual_bits, step};
 use crate::fedv::work::entry;
 use crate::fedv::{
     ScoreExposure, authority_pair, epoch_charge, label_charge, seal_info, seal_long, spec,
@@ -24,6 +24,7 @@ use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::authority::Directory;
 use crate::wire::message::Message;
 use crate::wire::{Name, Signed};
+use crate::workload::LabelPrivacy;
 
 impl VerticalAuthorityJob {
     /// Binds a new job that names `trees_of` to the parties whose scores that `training` has opened (T9). Without this call,
@@ -102,6 +103,13 @@ impl VerticalAuthorityJob {
                 "a key of this step, or of a later one, was released",
             ));
         }
+        // T7. The aggregator chooses the rosters, and so the owners. Tree 0 is not one of the turns that `check_rows` counts.
+        let is_counted =
+            spec.labels == LabelPrivacy::Visible && leaves.is_some() && step(&fields) > 0;
+        let owned = self.exact_trees.get(&owner.party).map_or(1, |count| count.saturating_add(1));
+        if is_counted && !is_repeated {
+            check_exact_sums(&issued.epoch, u64::from(owned) << trees.depth)?;
+        }
         // T8. A tree opens no row, so only scores count towards what the label holder can subtract.
         let shown = ScoreExposure::default().with(&self.manifest, roster)?;
         let is_first = trees.trees_of.is_none() && self.shown == ScoreExposure::default();
@@ -142,6 +150,9 @@ impl VerticalAuthorityJob {
             self.with_columns.insert(owner.party.clone());
         } else {
             self.shown = shown;
+        }
+        if is_counted {
+            self.exact_trees.insert(owner.party.clone(), owned);
         }
         self.stored.insert(owner.party.clone(), request);
         self.issued = Some(issued);

@@ -16,6 +16,7 @@
 //! - T5, authorities: every party but the owner has uploaded, and the relay is the first authority's for this batch.
 //! - T6, owner: the check words open to their known sum. Otherwise the tree is discarded.
 //! - T7, all roles: without label noise, there are at least four labelled rows for each leaf of one party.
+//!   Authorities also count each owner's trees, because a change of the roster shifts the turns.
 //! - T8, authorities and uploaders: all scores of one training's trees are summed over the same parties, in every job.
 //! - T9, authorities: a job that scores with earlier trees keeps the training's parties, authorities and minimums.
 //!   Each party also compares the parties' columns and the authorities.
@@ -183,17 +184,23 @@ pub(super) fn check_rows(spec: &VerticalSpec, epoch: &EpochOpen) -> Result<(), R
         return Err(Rejection::new(Code::BelowFloor, why));
     }
     let leaves = u64::from(trees.count()).div_ceil(epoch.roster.len().max(1) as u64) << trees.depth;
-    if spec.labels == LabelPrivacy::Visible && u64::from(epoch.split.0) < BATCH_PER_FEATURE * leaves
-    {
-        let why = format!(
-            "{} common rows have a label, but exact sums over {leaves} leaves per party require {}; lower trees or depth, \
-             or give labels an epsilon",
-            epoch.split.0,
-            BATCH_PER_FEATURE * leaves
-        );
-        return Err(Rejection::new(Code::BelowFloor, why));
+    if spec.labels == LabelPrivacy::Visible {
+        check_exact_sums(epoch, leaves)?;
     }
     residual_bits(spec, rows).map(drop)
+}
+
+/// Checks that there are enough labelled rows for one party to learn exact sums over `leaves` leaves (T7).
+pub(super) fn check_exact_sums(epoch: &EpochOpen, leaves: u64) -> Result<(), Rejection> {
+    let (labelled, required) = (u64::from(epoch.split.0), BATCH_PER_FEATURE * leaves);
+    if holds(Check::Floor, labelled >= required) {
+        return Ok(());
+    }
+    let why = format!(
+        "{labelled} common rows have a label, but exact sums over {leaves} leaves of one party require {required}; lower \
+         trees or depth, or give labels an epsilon"
+    );
+    Err(Rejection::new(Code::BelowFloor, why))
 }
 
 #[cfg(test)]

@@ -3,19 +3,21 @@
 use std::collections::BTreeSet;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_crypto::sum::Nonce;
 use quorate_protocols::aggregator::AggregatorMachine;
 use quorate_protocols::checks::Check;
 use quorate_protocols::fedv::align::tags_header;
 use quorate_protocols::fedv::authority::VerticalAuthorityJob;
 use quorate_protocols::fedv::messages::{
-    BatchFreeze, BatchOpen, LeafRelay, LeafRequest, ProductAsk, VerticalMessage,
+    BatchFields, BatchFreeze, BatchOpen, EpochOpen, LeafRelay, LeafRequest, ProductAsk,
+    VerticalMessage,
 };
 use quorate_protocols::fedv::party::trees::{TreePartyEvent, TreePartyJob, TreePartyWork};
 use quorate_protocols::fedv::trees::OPENED_BITS;
 use quorate_protocols::fedv::trees::grow::{DrawnNode, DrawnTree, LEAF_BITS};
 use quorate_protocols::fedv::trees::worker::{TreeStep, round_to};
 use quorate_protocols::fedv::work::Participant;
-use quorate_protocols::job::{AcceptanceMinimums, Manifest, Outcome};
+use quorate_protocols::job::{AcceptanceMinimums, Manifest, Outcome, roster_root};
 use quorate_protocols::machine::{Context, Output, Peer};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::role::Role as _;
@@ -24,18 +26,19 @@ use quorate_protocols::wire::Signed;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::workload::{LabelPrivacy, VerticalSpec, VerticalTrees, Workload};
 
-use super::{TreeParty, TreePlan, TreeWorld, leaks};
+use super::{TreeParty, TreePlan, TreeWorld, fake_blob, leaks};
 
 /// An attack, which the check beside it stops.
 pub type TreeAttack = (Check, fn() -> Result<(), String>);
 
-pub const ATTACKS: [TreeAttack; 17] = [
+pub const ATTACKS: [TreeAttack; 18] = [
     (Check::OneShare, ask_twice),
     (Check::OneShare, probe_with_altered_relays),
     (Check::OneOpening, ask_for_an_earlier_tree),
     (Check::OneOpening, count_leaves_over_other_rows),
     (Check::SameValues, average_the_noise),
     (Check::Floor, isolate_a_row),
+    (Check::Floor, give_one_party_more_trees),
     (Check::FreshMasks, join_two_trees),
     (Check::LabelOnce, replay_a_batch_in_a_new_epoch),
     (Check::CheckSlot, damage_the_sum),
@@ -255,6 +258,77 @@ fn isolate_a_row() -> Result<(), String> {
         assert_eq!(rejection.culprits, [Culprit::Party(world.parties[OWNER].entry.party.clone())]);
     }
     expect_rejection(answer, Code::BelowFloor, "the residual of one row")
+}
+
+/// Returns how many of six trees the only authority answers for one `owner`, which must be party 0 or 1.
+///
+/// The job has 12 trees of depth 3, so equal turns give a party at most four. The aggregator starts an epoch for each tree,
+/// with three or four parties, whichever makes that party the owner.
+#[must_use]
+pub fn count_steered_trees(owner: usize, labels: LabelPrivacy, rows: u32) -> usize {
+    let trees = VerticalTrees { trees: 12, depth: 3, ..VerticalTrees::default() };
+    let plan = TreePlan { trees, labels, authorities: 1, ..TreePlan::generate(1, (4, 1), rows) };
+    let mut world = TreeWorld::new(1, plan);
+    world.run_until(|job| job.status().phase == "collecting");
+    let from = world.parties[owner].entry.party.clone();
+    let view = world.aggregator.1.view(&from);
+    let (epoch, open) = (view.epoch.unwrap().peek().unwrap(), view.batch.unwrap().peek().unwrap());
+    let authority = world.manifest.authorities[0].clone();
+    let mut answered = 0;
+    for step in 0..12u32 {
+        let Some(size) = [3, 4].into_iter().find(|size| step as usize % *size == owner) else {
+            continue;
+        };
+        let steered =
+            EpochOpen { epoch: step, roster: epoch.roster[..size].to_vec(), ..epoch.clone() };
+        let fields =
+            BatchFields { epoch: step, roster_root: roster_root(&steered.roster), ..open.fields };
+        let (label, blob) = (fields.label(&world.manifest), fake_blob(4 * (rows as usize + 1)));
+        let upload = |index: usize| {
+            tags_header(
+                &world.participant(index),
+                &world.parties[index].entry,
+                label,
+                Nonce([0; 16]),
+                blob,
+            )
+        };
+        let aggregator = &world.aggregator.0;
+        let freeze = BatchFreeze {
+            epoch: Signed::sign(steered, aggregator).signed().clone(),
+            open: Signed::sign(BatchOpen { fields, deadline_ms: open.deadline_ms }, aggregator)
+                .signed()
+                .clone(),
+            members: (0..size).filter(|index| *index != owner).map(upload).collect(),
+            features: Vec::new(),
+        };
+        let freeze = Signed::sign(freeze, aggregator).signed().clone();
+        let parts: [&[u8]; 4] =
+            [b"leaf-ask", &label.0, from.as_str().as_bytes(), authority.name.as_str().as_bytes()];
+        let (info, leaves) =
+            (hash_parts("quorate/vertical-seal/1", &parts), vec![0u8; rows as usize]);
+        let sealed = authority.exchange.seal(&info.0, leaves.as_slice(), &mut world.rng).unwrap();
+        let ask = ProductAsk { authority: authority.name.clone(), label, sealed };
+        let ask = Signed::sign(ask, &world.parties[owner].identity).signed().clone();
+        let request = LeafRequest { freeze, ask, relay: None };
+        let message = Message::Vertical(VerticalMessage::Leaves(Box::new(request)));
+        if let Err(rejection) = world.at_authority(0, message.clone()) {
+            assert_eq!(rejection.code, Code::BelowFloor, "{rejection}");
+            break;
+        }
+        // A repeated request is not another tree.
+        world.at_authority(0, message).unwrap();
+        answered += 1;
+    }
+    answered
+}
+
+/// T7 allows exact sums over four trees of depth 3 if 128 rows have a label.
+fn give_one_party_more_trees() -> Result<(), String> {
+    match count_steered_trees(OWNER, LabelPrivacy::Visible, 128) {
+        0..=4 => Ok(()),
+        trees => Err(format!("exact sums over the leaves of {trees} trees")),
+    }
 }
 
 /// Two trees on one number have at most 15 pairs of leaves in common, if their rows are in the same order.
