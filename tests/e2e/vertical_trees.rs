@@ -125,7 +125,10 @@ async fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<
     for party in 0..3 {
         running.push(start(&world, job, (party, table(&plan, party, LABELLED)?), false).await?);
     }
-    assert_eq!(by_row(&end(running).await?[0], LABELLED), scores);
+    let holder = end(running).await?.remove(0);
+    assert_eq!(by_row(&holder, LABELLED), scores);
+    // The result alone suffices for the model file, so no request follows the last model.
+    assert_eq!(holder.part.document(&holder.manifest)?["job"], Hex32::from(job).to_string());
     assert_eq!(world.status(job).await?.opened, 1);
     Ok(())
 }

@@ -217,7 +217,7 @@ async fn take_part(
         PartyData::Columns(spec, table) if spec.trees().is_some() => {
             let finished = party.run_vertical_trees(job.into(), table.clone()).await?;
             is_done(&finished.outcome)?;
-            let model = finished.part.document(&party.manifest(job.into()).await?)?;
+            let model = finished.part.document(&finished.manifest)?;
             let scored = finished.scored.iter().zip(&finished.scores);
             let scores: Vec<(usize, [f64; 1])> =
                 scored.map(|(row, score)| (*row, [*score])).collect();

@@ -32,8 +32,8 @@ pub(super) async fn until_end(
         )?;
     }
     if let Some(file) = &args.model {
-        let manifest = party.manifest(job.into()).await?;
-        keep_result(party, job, file, finished.part.document(&manifest)?.to_string().as_bytes())?;
+        let model = finished.part.document(&finished.manifest)?;
+        keep_result(party, job, file, model.to_string().as_bytes())?;
     }
     Ok(finished.outcome)
 }

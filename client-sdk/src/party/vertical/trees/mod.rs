@@ -49,6 +49,8 @@ const PART: &str = "vertical-tree-part";
 pub struct VerticalTreesFinished {
     /// How the job ended.
     pub outcome: Outcome,
+    /// The job's manifest, for [`TreePart::document`]. A request for it would show the aggregator when the last model was ready.
+    pub manifest: Arc<Manifest>,
     /// The party's trees, and at the label holder the last model.
     pub part: TreePart,
     /// The common rows without a label, from 0 in the party's table. Empty unless the job is done.
@@ -325,6 +327,7 @@ async fn finish(
     };
     let mut finished = VerticalTreesFinished {
         outcome,
+        manifest: Arc::clone(&run.manifest),
         part,
         scored: Vec::new(),
         scores: Vec::new(),
