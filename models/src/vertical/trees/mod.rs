@@ -5,6 +5,8 @@ mod last;
 mod shapley;
 mod xgboost;
 
+use std::ops::Range;
+
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::fedv::linear::Targets;
 use quorate_protocols::fedv::trees::grow::{DrawnSplit, DrawnTree, LEAF_ONE, TreeColumn};
@@ -90,59 +92,103 @@ pub fn find_revealed(
     columns: &[TreeColumn],
     scores: &[i64],
 ) -> Vec<(String, f64)> {
-    let count = scores.len().min(MEASURED_ROWS);
-    let scores: Vec<i64> =
-        scores[..count].iter().map(|score| round_to(*score, OPENED_BITS)).collect();
-    let mut order: Vec<usize> = (0..count).collect();
-    order.sort_by_key(|row| scores[*row]);
-    let size = count.div_ceil(SCORE_GROUPS).max(MIN_GROUP_ROWS);
-    let explained = |value: &dyn Fn(usize) -> f64| {
-        let mean = (0..count).map(value).sum::<f64>() / count as f64;
-        let total: f64 = (0..count).map(|row| (value(row) - mean).powi(2)).sum();
-        let between = |group: &[usize]| {
-            group.iter().map(|row| value(*row) - mean).sum::<f64>().powi(2) / group.len() as f64
-        };
-        // A row does not count towards its own guess, so a unique score explains nothing.
-        let missed = |group: &[usize]| {
-            let sum: f64 = group.iter().map(|row| value(*row) - mean).sum();
-            let others = (group.len() - 1).max(1) as f64;
-            let miss = |row: &usize| {
-                let own = value(*row) - mean;
-                (own - (sum - own) / others).powi(2)
-            };
-            group.iter().map(miss).sum::<f64>()
-        };
-        let similar: f64 = order.chunks(size).map(between).sum();
-        let equal =
-            total - order.chunk_by(|a, b| scores[*a] == scores[*b]).map(missed).sum::<f64>();
-        if total > 0.0 { similar.max(equal) / total } else { 0.0 }
-    };
+    let groups = ScoreGroups::new(scores);
+    let count = groups.order.len();
     let of_column = |column: &TreeColumn| {
-        let values = &column.values[..count];
-        let mut sorted = values.to_vec();
-        sorted.sort_unstable_by(f32::total_cmp);
+        let values: Vec<f32> = groups.order.iter().map(|row| column.values[*row]).collect();
+        // The sort is stable, so the places of each value stay in ascending order.
+        let mut places: Vec<usize> = (0..count).collect();
+        places.sort_by(|a, b| values[*a].total_cmp(&values[*b]));
+        let levels = places.chunk_by(|a, b| values[*a] == values[*b]);
         if column.is_category {
-            let common =
-                sorted.chunk_by(|a, b| a == b).filter(|level| level.len() >= MIN_GROUP_ROWS);
-            let of_level = |level: &[f32]| {
-                let has_level = |row: usize| values[row] == level[0];
-                let places: Vec<usize> =
-                    (0..count).filter(|place| has_level(order[*place])).collect();
-                explained(&|row| f64::from(u8::from(has_level(row))))
-                    .max(measure_range(&places, count))
-            };
+            let common = levels.filter(|level| level.len() >= MIN_GROUP_ROWS);
+            let of_level =
+                |level: &[usize]| groups.measure_level(level).max(measure_range(level, count));
             return common.map(of_level).fold(0.0, f64::max);
         }
-        let rank = |value: &f32| {
-            sorted.partition_point(|other| other < value)
-                + sorted.partition_point(|other| other <= value)
-        };
-        let ranks: Vec<usize> = values.iter().map(rank).collect();
-        explained(&|row| ranks[row] as f64)
+        let (mut ranks, mut below) = (vec![0.0f64; count], 0usize);
+        for level in levels {
+            for place in level {
+                ranks[*place] = (2 * below + level.len()) as f64;
+            }
+            below += level.len();
+        }
+        groups.measure(&ranks)
     };
     let measured =
         names.iter().zip(columns).map(|(name, column)| (name.name.clone(), of_column(column)));
     measured.filter(|(_, share)| *share > REVEALING).collect()
+}
+
+/// The measured rows, grouped by their uploaded score. A row's *place* is its position in `order`.
+struct ScoreGroups {
+    /// The rows, sorted by their score.
+    order: Vec<usize>,
+    /// Number of rows in each group of similar scores but the last.
+    size: usize,
+    /// For each place, the range of places that have the same score.
+    ties: Vec<Range<usize>>,
+    /// Number of rows whose score no other row has.
+    unique: usize,
+}
+
+impl ScoreGroups {
+    fn new(scores: &[i64]) -> Self {
+        let scores: Vec<i64> =
+            scores.iter().take(MEASURED_ROWS).map(|score| round_to(*score, OPENED_BITS)).collect();
+        let mut order: Vec<usize> = (0..scores.len()).collect();
+        order.sort_by_key(|row| scores[*row]);
+        let mut ties: Vec<Range<usize>> = Vec::with_capacity(order.len());
+        for rows in order.chunk_by(|a, b| scores[*a] == scores[*b]) {
+            let (start, end) = (ties.len(), ties.len() + rows.len());
+            ties.resize(end, start..end);
+        }
+        let size = order.len().div_ceil(SCORE_GROUPS).max(MIN_GROUP_ROWS);
+        let unique = ties.iter().filter(|tie| tie.len() == 1).count();
+        Self { order, size, ties, unique }
+    }
+
+    /// Returns the share of the variance of `values`, one for each place, that similar or equal scores explain.
+    fn measure(&self, values: &[f64]) -> f64 {
+        let mean = values.iter().sum::<f64>() / values.len() as f64;
+        let centred: Vec<f64> = values.iter().map(|value| value - mean).collect();
+        let total: f64 = centred.iter().map(|value| value.powi(2)).sum();
+        let between = |group: &[f64]| group.iter().sum::<f64>().powi(2) / group.len() as f64;
+        let similar: f64 = centred.chunks(self.size).map(between).sum();
+        // A row does not count towards its own guess, so a unique score explains nothing.
+        let miss = |tie: &[Range<usize>]| {
+            let group = &centred[tie[0].clone()];
+            let (sum, others) = (group.iter().sum::<f64>(), (group.len() - 1).max(1) as f64);
+            group.iter().map(|own| (own - (sum - own) / others).powi(2)).sum::<f64>()
+        };
+        let missed: f64 = self.ties.chunk_by(|a, b| a == b).map(miss).sum();
+        if total > 0.0 { similar.max(total - missed) / total } else { 0.0 }
+    }
+
+    /// Returns [`Self::measure`] of values that are 1 at the ascending `places` and 0 elsewhere. Visits only these places.
+    fn measure_level(&self, places: &[usize]) -> f64 {
+        let (rows, count) = (places.len() as f64, self.order.len());
+        let mean = rows / count as f64;
+        let total = rows * (1.0 - mean);
+        let between = |hits: &[usize]| {
+            let first = hits[0] - hits[0] % self.size;
+            (hits.len() as f64).powi(2) / self.size.min(count - first) as f64
+        };
+        let groups = places.chunk_by(|a, b| *a / self.size == *b / self.size);
+        let similar = groups.map(between).sum::<f64>() - rows * mean;
+        // A row with a unique score is missed by mean^2, or by (1 - mean)^2 if it has the level. Other rows are missed only
+        // if their score occurs both with and without the level.
+        let miss = |hits: &[usize]| match self.ties[hits[0]].len() {
+            1 => 1.0 - 2.0 * mean,
+            all => {
+                let (with, all) = (hits.len() as f64, all as f64);
+                with * (all - with) * all / (all - 1.0).powi(2)
+            }
+        };
+        let ties = places.chunk_by(|a, b| self.ties[*a] == self.ties[*b]);
+        let missed = self.unique as f64 * mean.powi(2) + ties.map(miss).sum::<f64>();
+        if total > 0.0 { similar.max(total - missed) / total } else { 0.0 }
+    }
 }
 
 /// Returns the share of a level's variance that the best range of scores explains. The range has as many rows as the level.
@@ -305,5 +351,37 @@ impl TreePart {
             "last_model": self.last.as_ref().map(LastModel::to_xgboost).transpose()?,
             "gain": self.last.as_ref().and_then(|last| last.gain.as_ref()),
         }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rows_of_a_level_give_the_same_share_as_a_pass_over_all_rows() {
+        // The scores are constant, tied, partly unique and all unique. The last group of similar scores is short.
+        for distinct in [1, 7, 150, 250] {
+            let scores: Vec<i64> =
+                (0..250i64).map(|row| (row % distinct) << (30 - OPENED_BITS)).collect();
+            let groups = ScoreGroups::new(&scores);
+            let levels: [fn(usize) -> bool; 5] = [
+                |row| row % 7 < 2,
+                |row| row % 150 < 30,
+                |row| row % 150 > 90,
+                |row| row > 225,
+                |_| true,
+            ];
+            for has_level in levels {
+                let hits: Vec<bool> = groups.order.iter().map(|row| has_level(*row)).collect();
+                let places: Vec<usize> = (0..hits.len()).filter(|place| hits[*place]).collect();
+                let values: Vec<f64> = hits.iter().map(|hit| f64::from(u8::from(*hit))).collect();
+                let (share, expected) = (groups.measure_level(&places), groups.measure(&values));
+                assert!(
+                    (share - expected).abs() < 1e-9,
+                    "{share}, {expected} with {distinct} scores"
+                );
+            }
+        }
     }
 }
