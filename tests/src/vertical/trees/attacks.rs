@@ -281,8 +281,12 @@ pub fn count_steered_trees(owner: usize, labels: LabelPrivacy, rows: u32) -> usi
         };
         let steered =
             EpochOpen { epoch: step, roster: epoch.roster[..size].to_vec(), ..epoch.clone() };
-        let fields =
-            BatchFields { epoch: step, roster_root: roster_root(&steered.roster), ..open.fields };
+        let fields = BatchFields {
+            epoch: step,
+            counter: 0,
+            roster_root: roster_root(&steered.roster),
+            ..open.fields
+        };
         let (label, blob) = (fields.label(&world.manifest), fake_blob(4 * (rows as usize + 1)));
         let upload = |index: usize| {
             tags_header(
