@@ -63,6 +63,8 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     writeln!(out, "- Opened sums: {rounds}")?;
     if model.workload.scaling().is_some() {
         writeln!(out, "- Means and variances: declared in the job")?;
+    } else if has_inherited_scaling(model) {
+        writeln!(out, "- Means and variances: declared in an earlier job")?;
     } else if let Some(moments) = &model.state.moments {
         writeln!(out, "- Rows used for means and variances: {}", moments.rows)?;
     }
@@ -175,6 +177,15 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
         writeln!(out, "| {} | {} |", plain(&column.name), plain(&holds(&column.kind, model)))?;
     }
     Ok(out)
+}
+
+/// Returns whether the model continues a training that declared its means and deviations.
+fn has_inherited_scaling(model: &ModelDocument) -> bool {
+    // An empty sum also has no rows, but its deviations are 0, which no job can declare.
+    let moments = model.state.moments.as_ref().filter(|_| model.provenance.origin.is_some());
+    moments.is_some_and(|moments| {
+        moments.rows == 0 && moments.columns.iter().all(|column| column.std > 0)
+    })
 }
 
 /// Returns whether the bound was proved, in words, or `None` if the job relied on no bound.

@@ -49,3 +49,20 @@ fn a_job_with_a_drafted_scaling_has_no_round_of_moments_and_its_retraining_keeps
         assert_eq!(notes.contains("the key `scaling`"), is_warned, "{notes}");
     }
 }
+
+#[test]
+fn the_card_of_a_continued_model_shows_that_its_scaling_was_declared() {
+    let world = ProcessDeployment::start();
+    world.write(
+        "declared.toml",
+        "title = 't'\nmax_parties = 3\nquorum = 3\nrobust = {}\nprove_bound = false\n\
+         scaling.age = { mean = 50.0, deviation = 28.0 }\n[train]\nrounds = 2\nmodel.logistic.l2 = 0.0\n\
+         [train.schema]\ntarget = 'fraud'\nclasses = ['no', 'yes']\n\
+         columns = [{ name = 'age', kind.numeric = { offset = 50.0, scale_log2 = 6 } }]\n",
+    );
+    run_job(&world, "declared.toml");
+    run_job(&world, "--from model.json --rounds 1 --parties 3");
+    let card = world.run("card model.json");
+    assert!(card.contains("- Means and variances: declared in an earlier job\n"), "{card}");
+    assert!(!card.contains("Rows used for means"), "{card}");
+}
