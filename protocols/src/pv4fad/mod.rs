@@ -131,7 +131,10 @@ pub const CARD: SecurityProperties = SecurityProperties {
         "the authority and T banks do not collude: together they read every flag",
         "the network and the authority do not collude: together they know the rows behind a ciphertext, and \
          have any sum released, a single flag too, that T honest banks then help to open",
-        "at most c banks collude with the network; the noise of h = max(quorum, k_min + c) - c - 1 other banks hides an account",
+        "at most c + 1 banks collude with the network: the noise of h = max(quorum, k_min + c) - c - 1 other \
+         banks then hides an account in training",
+        "at most c banks are dishonest: only then is a model version sure to have noise shares of k_min honest \
+         banks, and a decryption sure to need an honest bank",
         "a bank that sends false flags is not detected: a proof says that a bit is a bit",
         "every store is durable and is not rolled back behind its process",
     ],
