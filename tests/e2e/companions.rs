@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
 use anyhow::{Context as _, Result, ensure};
-use quorate_client::api::JobSpec;
+use quorate_client::api::{JobFile, JobSpec};
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::stats;
 use quorate_client::party::{DataSource, Finished, PartyData, PartyError, PartyEvent};
@@ -13,8 +13,8 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{
-    BayesSpec, Column, ColumnKind, DEFAULT_CODE, EvaluateSpec, Schema, ScoredModel, StatsSpec,
-    Workload,
+    BayesSpec, BoostSpec, Column, ColumnKind, DEFAULT_CODE, EvaluateSpec, Schema, ScoredModel,
+    StatsSpec, Workload,
 };
 
 use crate::harness::{Deployment, PATIENCE, name};
@@ -375,6 +375,31 @@ async fn a_new_party_rejects_an_old_aggregator_in_a_job_with_a_proved_bound() ->
     let spec = JobSpec::of_workload("first", 3, Workload::Stats(banks.spec.clone()));
     let error = reject_old_aggregator(&banks, &spec.with_proved_bound()?).await?;
     ensure!(error.contains("cannot run a job with prove_bound"), "{error}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_party_rejects_an_old_aggregator_in_a_job_with_a_declared_scaling() -> Result<()> {
+    let banks = Consortium::of(3).await?;
+    // Without the proof, only the scaling contradicts the claim.
+    let job = JobFile::read(
+        "title = 't'\nmax_parties = 3\nquorum = 3\nrobust = {}\nprove_bound = false\n\
+         scaling.amount = { mean = 512.0, deviation = 256.0 }\n[train]\nrounds = 2\nmodel.logistic.l2 = 0.0\n\
+         [train.schema]\ntarget = 'fraud'\nclasses = ['no', 'yes']\n\
+         columns = [{ name = 'amount', kind.numeric = { offset = 512.0, scale_log2 = 9 } }]\n",
+    )?;
+    let error = reject_old_aggregator(&banks, &job.into_spec()?).await?;
+    ensure!(error.contains("cannot run a job with prove_bound, scaling"), "{error}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_party_rejects_an_old_aggregator_in_a_job_with_staggered_trees() -> Result<()> {
+    let banks = Consortium::of(3).await?;
+    let defaults = BoostSpec::default_for(banks.spec.schema.clone());
+    let workload = Workload::Boost(BoostSpec { trees: 3, depth: 3, bins: 16, ..defaults });
+    let error = reject_old_aggregator(&banks, &JobSpec::of_workload("trees", 3, workload)).await?;
+    ensure!(error.contains("boosted trees of edition 3"), "{error}");
     Ok(())
 }
 

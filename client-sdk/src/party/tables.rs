@@ -79,12 +79,14 @@ impl PartyCore {
     /// # Security
     /// The false claim would switch off the differencing guard, and the blind that hides a ciphertext's hash from the authorities.
     fn check_version_fits(&self, manifest: &Manifest) -> Result<(), PartyError> {
-        let is_recent = manifest.proves_bound() || manifest.workload.scaling().is_some();
+        let workload = &manifest.workload;
+        let is_recent =
+            manifest.proves_bound() || workload.scaling().is_some() || workload.erases_sums();
         if self.takes_extensions() || !is_recent {
             return Ok(());
         }
-        let why = "the aggregator reports a version that cannot run a job with prove_bound or scaling, so the authorities \
-                   cannot protect this party's data; report this to its operator";
+        let why = "the aggregator reports a version that cannot run a job with prove_bound, scaling or boosted trees of \
+                   edition 3, so the authorities cannot protect this party's data; report this to its operator";
         Err(PartyError::Config(why.to_owned()))
     }
 
