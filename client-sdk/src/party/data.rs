@@ -3,18 +3,19 @@
 //! What others see of a party before the first sum depends on the names of its columns alone: it joins before its rows
 //! are read, and goes on whatever stands in them. Its owner is told what does not fit.
 
+use crate::learn::LearnError;
 use crate::learn::data::Table;
 use crate::learn::data::UnusableValues;
 use crate::payments::bank::AccountBook;
 use crate::payments::record::{accounts_of, payments_of};
-use crate::table::{OwnColumns, ReadOptions, TableOrigin, VectorFile};
+use crate::table::{OwnColumns, ReadOptions, Reading, TableOrigin, VectorFile};
 use crate::table_memory::TableMemory;
 use crate::trainer::{
     CsvTrainer, LocalTraining as _, MOST_LOST, OTHERWISE, find_names, refuse_lost,
 };
 use crate::vertical::block::losses;
 use crate::vertical::identify::lost_zeros;
-use crate::vertical::rows::{OwnRows, isolate_labels};
+use crate::vertical::rows::OwnRows;
 use anyhow::Context as _;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
@@ -158,29 +159,25 @@ impl DataSource {
                 return Err(NoColumn(why).into());
             }
         }
-        let mut names: Vec<&String> = match (workload, workload.schema()) {
+        let names: Vec<&String> = match (workload, workload.schema()) {
             (_, Some(schema)) => schema.column_names().collect(),
             (Workload::Vertical(spec), _) => {
-                let block = spec.block(name);
-                let block = block
+                spec.block(name)
                     .with_context(|| format!("the job names no columns of {name}: check --name"))?;
-                block.columns.iter().map(|column| &column.name).chain(&spec.identifiers).collect()
+                vertical_names(spec, name).collect()
             }
             _ => return Ok(()),
         };
-        if let Workload::Vertical(spec) = workload
-            && spec.holder == *name
-            && spec.needs_target()
-        {
-            names.push(&spec.target);
-        }
+        let has_noise = match workload {
+            Workload::Vertical(spec) => hides_labels(spec, name),
+            _ => manifest.privacy.noise().is_some(),
+        };
         let mut options = self.options.clone();
-        if workload.schema().is_some() && manifest.privacy.noise().is_some() {
+        if has_noise {
             // As the rows are read later: no row decides which line has the names.
             let names: Vec<&str> = names.iter().map(|name| name.as_str()).collect();
             let names = find_names(&self.origin, &self.options, &self.own, &names);
-            let names = names.iter().map(String::as_str);
-            options = options.expecting(crate::table::Reading::ByCell, names);
+            options = options.expecting(Reading::ByCell, names.iter().map(String::as_str));
         }
         let mut columns = self.origin.columns(&options)?;
         columns.adapt(&self.own.for_table(&columns))?;
@@ -233,13 +230,7 @@ impl DataSource {
                 Ok((PartyData::Payments(PaymentsPart::Bank(book)), Vec::new()))
             }
             Workload::Vertical(spec) => {
-                // Identifiers are compared as texts, whatever they look like.
-                let mut options = self.options.clone().keeping(&spec.identifiers);
-                options.rowless = true;
-                let mut table = self.origin.read(&options)?;
-                let units = self.own.warn_of_units(&table);
-                table.adapt(&self.own.for_table(&table))?;
-                isolate_labels(&mut table, spec, name);
+                let (table, units) = self.read_vertical(spec, name)?;
                 let mut notes = self.notes_of_columns(&table, spec, name)?;
                 notes.extend(notes_of(&units));
                 Ok((PartyData::Columns(Box::new(spec.clone()), table), notes))
@@ -255,6 +246,36 @@ impl DataSource {
                 Ok((PartyData::Rounds(Box::new(trainer)), notes))
             }
         }
+    }
+
+    /// Returns the table of the party `name` with the job's names and units, and the warnings about these units.
+    ///
+    /// # Security
+    /// With label noise, one label must not change how any other cell is read. So the job's column names determine the
+    /// header, the separator and the sheet, and the target is isolated before the first row is parsed.
+    fn read_vertical(
+        &self,
+        spec: &VerticalSpec,
+        name: &Name,
+    ) -> Result<(Table, Vec<String>), LearnError> {
+        // Identifiers are compared as texts, whatever they look like.
+        let mut options = self.options.clone().keeping(&spec.identifiers);
+        options.rowless = true;
+        if hides_labels(spec, name) {
+            let names: Vec<&str> = vertical_names(spec, name).map(String::as_str).collect();
+            let names = find_names(&self.origin, &self.options, &self.own, &names);
+            options = options.expecting(Reading::ByRow, names.iter().map(String::as_str));
+            let own = if self.own.rename.is_empty() {
+                OwnColumns::default()
+            } else {
+                self.own.for_table(&self.origin.columns(&options)?)
+            };
+            options = options.isolating([own.name_in_table(&spec.target)]);
+        }
+        let mut table = self.origin.read(&options)?;
+        let units = self.own.warn_of_units(&table);
+        table.adapt(&self.own.for_table(&table))?;
+        Ok((table, units))
     }
 
     /// What the owner of a table should know of it in a vertical job. What is in the columns counts only for the rows
@@ -278,10 +299,25 @@ impl DataSource {
     }
 }
 
+/// Returns the names of the columns that a vertical job reads from the table of the party `name`.
+fn vertical_names<'a>(
+    spec: &'a VerticalSpec,
+    name: &Name,
+) -> impl Iterator<Item = &'a String> + use<'a> {
+    let columns = spec.block(name).map_or(&[][..], |block| &block.columns);
+    let target = (spec.holder == *name && spec.needs_target()).then_some(&spec.target);
+    columns.iter().map(|column| &column.name).chain(&spec.identifiers).chain(target)
+}
+
+/// Returns whether the party `name` holds labels that the job protects with noise.
+fn hides_labels(spec: &VerticalSpec, name: &Name) -> bool {
+    spec.holder == *name && spec.labels != LabelPrivacy::Visible
+}
+
 /// Returns a warning if the label holder's numeric labels, which are read cell by cell under noise, may be misread.
 fn doubt_labels(table: &Table, spec: &VerticalSpec, name: &Name) -> Option<String> {
     let is_numeric = matches!(spec.target_kind, TargetKind::Real { .. });
-    if spec.holder != *name || spec.labels == LabelPrivacy::Visible || !is_numeric {
+    if !hides_labels(spec, name) || !is_numeric {
         return None;
     }
     let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
@@ -302,4 +338,111 @@ fn notes_of_losses(losses: &[UnusableValues]) -> impl Iterator<Item = PartyEvent
         ),
     });
     losses.iter().map(PartyEvent::from).chain(much)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use quorate_protocols::fedv::linear::Targets;
+    use quorate_protocols::workload::{Block, VerticalModel};
+
+    use super::*;
+    use crate::table::Decimal;
+    use crate::vertical::block::fill_targets;
+
+    const ROWS: usize = 80;
+
+    fn spec() -> VerticalSpec {
+        let holder = Name::new("a").unwrap();
+        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 12 };
+        let columns = vec![Column { name: "x".into(), kind }];
+        VerticalSpec {
+            blocks: vec![Block { party: holder.clone(), columns }],
+            holder,
+            target: "t".into(),
+            target_kind: TargetKind::Real { offset: 0.0, scale: 16_384.0 },
+            identifiers: vec!["id".into()],
+            model: VerticalModel::Linear,
+            l2: 0.0,
+            selection: 0.0,
+            epochs: 1,
+            batch: 8,
+            learning_rate: 0.1,
+            momentum: 0.0,
+            labels: LabelPrivacy::Noise { epsilon: 1.0, delta: 1e-5 },
+            static_features: false,
+            lone_changes: false,
+            max_rows: 1000,
+        }
+    }
+
+    /// Returns a file with an ambiguous feature and a row of totals. Every label is `6.000`, except in the row `changed`.
+    fn source(changed: usize, label: &[u8], decimal: Option<Decimal>, adapts: bool) -> DataSource {
+        let mut file = format!("{};id;x;count;town\n", if adapts { "y" } else { "t" }).into_bytes();
+        for row in 0..ROWS {
+            file.extend_from_slice(if row == changed { label } else { b"6.000".as_slice() });
+            file.extend_from_slice(format!(";c{row};2.{};1;Köln\n", 101 + row).as_bytes());
+        }
+        file.extend_from_slice(format!("{};total;;{ROWS};\n", 6000 * ROWS).as_bytes());
+        let parse = move |options: &ReadOptions| Table::parse_with(&file, options);
+        let mut source = DataSource::from(TableOrigin::Program(Arc::new(parse)));
+        source.options.decimal = decimal;
+        if adapts {
+            source.own.rename.insert("y".into(), "t".into());
+            source.own.values.insert("t".into(), [("high".to_owned(), "7.5".to_owned())].into());
+        }
+        source
+    }
+
+    /// Returns the features as the job reads them, and the labels of all rows except `changed`, as numbers and as classes.
+    fn read_others(source: &DataSource, changed: usize) -> (Vec<String>, Vec<String>) {
+        let numeric = spec();
+        let (table, _) = source.read_vertical(&numeric, &numeric.holder).unwrap();
+        let own = OwnRows::new(&table, &numeric, &numeric.holder).unwrap();
+        let numbers = table.numbers(2).ok();
+        let describe = |row: usize| {
+            let number = numbers.map(|numbers| numbers.get(row));
+            format!("{} {number:?} {}", own.identifiers[row].is_some(), table.text(row, 4))
+        };
+        let features = (0..table.rows()).map(describe).collect();
+        let others: Vec<usize> = (0..table.rows()).filter(|row| *row != changed).collect();
+        let target_kind = TargetKind::Classes(vec!["0".into(), "6".into(), "6000".into()]);
+        let labels = [numeric, VerticalSpec { target_kind, ..spec() }].map(|spec| {
+            match &fill_targets(&table, &spec, &others).unwrap().0 {
+                Targets::Classes(classes) => format!("{classes:?}"),
+                Targets::Real(values) => format!("{values:?}"),
+            }
+        });
+        (features, labels.into())
+    }
+
+    #[test]
+    fn one_noised_label_changes_no_other_cell() {
+        let texts = "2|2.5|2,5|2,500|1.234,5|1,234.5|5 %|€ 5|1e3|\"2;5\"|high|total|t|";
+        let mut labels: Vec<&[u8]> = texts.split('|').map(str::as_bytes).collect();
+        labels.push(b"gr\xfcn");
+        for decimal in [None, Some(Decimal::Point), Some(Decimal::Comma)] {
+            for (row, adapts) in [(0, false), (0, true), (40, true), (ROWS - 1, false)] {
+                let read = |label: &[u8]| read_others(&source(row, label, decimal, adapts), row);
+                let expected = read(b"6.000");
+                for label in &labels {
+                    let shown = String::from_utf8_lossy(label);
+                    assert_eq!(
+                        read(label),
+                        expected,
+                        "{shown:?} in row {row}, {decimal:?}, {adapts}"
+                    );
+                }
+            }
+        }
+        // The declared mark still decides the features and the labels.
+        let [point, comma] = [Decimal::Point, Decimal::Comma]
+            .map(|decimal| read_others(&source(0, b"2.5", Some(decimal), true), 0));
+        assert_eq!(
+            (point.0[1].as_str(), comma.0[1].as_str()),
+            ("true Some(Number(2.102)) Köln", "true Some(Number(2102.0)) Köln")
+        );
+        assert_ne!(point.1, comma.1);
+    }
 }

@@ -559,6 +559,10 @@ impl Party {
     ///
     /// Dropped or killed at any point, a later call with the same table goes on where this one stopped.
     ///
+    /// # Security
+    /// With label noise, the label holder must get `table` from [`Party::bring`] or [`DataSource::read`]. In a table that
+    /// was read without the job, one label can change how other cells are read, and the noise does not cover that.
+    ///
     /// # Errors
     /// As [`Party::run`]; [`PartyError::Training`] when the table does not fit the job.
     pub async fn run_vertical(

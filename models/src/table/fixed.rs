@@ -50,6 +50,26 @@ impl ReadOptions {
         self
     }
 
+    /// Reads the cells of these columns by the fixed rules, and lets them decide nothing about other columns or rows.
+    ///
+    /// # Security
+    /// Label noise is sized for one label, so one label must not change how any other cell is read.
+    #[must_use]
+    pub fn isolating<'a>(mut self, names: impl IntoIterator<Item = &'a str>) -> Self {
+        self.isolated.extend(names.into_iter().map(name_key));
+        self
+    }
+
+    /// Returns whether the column of this name is [isolated](Self::isolating).
+    pub(super) fn isolates(&self, name: &str) -> bool {
+        !self.isolated.is_empty() && self.isolated.contains(&name_key(&one_line(name)))
+    }
+
+    /// Returns the mark before a fraction under the fixed rules.
+    pub(super) fn fixed_decimal(&self) -> Decimal {
+        self.decimal.unwrap_or(Decimal::Point)
+    }
+
     /// Reads the column names alone, which do not depend on what stands in rows.
     pub(super) fn of_columns(self) -> Self {
         let by_row = self.reading == Reading::Whole;
@@ -80,23 +100,24 @@ impl ReadOptions {
 
     /// Returns an empty column for the cells under a name.
     pub(super) fn store(&self, name: &str) -> CellStore {
-        match self.style() {
-            Some(style) if !self.keeps_text(name) => CellStore::by_cell(style.decimal()),
-            _ => CellStore::new(self.keeps_text(name)),
+        let is_text = self.keeps_text(name);
+        if !is_text && (self.reading == Reading::ByCell || self.isolates(name)) {
+            CellStore::by_cell(self.fixed_decimal())
+        } else {
+            CellStore::new(is_text)
         }
     }
 
     /// Returns how all numbers are written, if each cell is read by the fixed rules.
     pub(super) fn style(&self) -> Option<Style> {
-        let decimal = self.decimal.unwrap_or(Decimal::Point);
-        (self.reading == Reading::ByCell).then(|| Style::by_cell(decimal))
+        (self.reading == Reading::ByCell).then(|| Style::by_cell(self.fixed_decimal()))
     }
 }
 
 impl Table {
     /// Returns the numbers of one column, each read by the fixed rules, however the rest of the table is read.
     pub(crate) fn read_by_cell(&self, position: usize) -> ColumnNumbers<'_> {
-        let style = Style::by_cell(self.options.decimal.unwrap_or(Decimal::Point));
+        let style = Style::by_cell(self.options.fixed_decimal());
         ColumnNumbers { table: self, position, style }
     }
 

@@ -87,6 +87,8 @@ pub struct ReadOptions {
     /// Whether the cells of a workbook are read as they are stored, not as they are shown.
     #[doc(hidden)]
     pub is_stored: bool,
+    /// Keys of the names of the [isolated](Self::isolating) columns.
+    pub(crate) isolated: Vec<String>,
 }
 
 impl ReadOptions {
@@ -197,7 +199,7 @@ struct TableColumn {
     store: CellStore,
     /// By what its numbers are multiplied.
     unit: f64,
-    /// Whether its decimal mark is ignored when other columns are read.
+    /// Whether the column is [isolated](ReadOptions::isolating).
     is_isolated: bool,
     evidence: OnceLock<NumberFormatEvidence>,
     printed: OnceLock<TextCells>,
@@ -435,7 +437,11 @@ impl Table {
         options: ReadOptions,
     ) -> Self {
         let rows = stores.first().map_or(0, CellStore::rows);
-        let columns = stores.into_iter().map(TableColumn::new).collect();
+        let column = |(store, name): (CellStore, &String)| TableColumn {
+            is_isolated: options.isolates(name),
+            ..TableColumn::new(store)
+        };
+        let columns = stores.into_iter().zip(&header).map(column).collect();
         Self { name, header, columns, lines: RowLines::default(), rows, notes: Vec::new(), options }
     }
 
@@ -515,13 +521,6 @@ impl Table {
         Ok(ColumnNumbers { table: self, position, style })
     }
 
-    /// Stops the decimal mark of a column from deciding how other columns are read.
-    pub(crate) fn isolate(&mut self, position: usize) {
-        if let Some(column) = self.columns.get_mut(position) {
-            column.is_isolated = true;
-        }
-    }
-
     /// How the numbers of a column are written, by all of its cells; or the row that leaves it open, and why.
     fn inferred_style(&self, position: usize) -> Result<Style, (usize, String)> {
         let asked = self.options.decimal;
@@ -530,8 +529,7 @@ impl Table {
             return Ok(Style::of(asked.unwrap_or(Decimal::Point)));
         }
         let elsewhere = || {
-            let others = self.columns.iter().filter(|other| !other.is_isolated);
-            let others = others.filter_map(|other| other.evidence().sure());
+            let others = self.deciding_columns().filter_map(|other| self.evidence(other).sure());
             let mut others = others.collect::<Vec<_>>();
             others.dedup();
             if let [sure] = others.as_slice() { Some(*sure) } else { None }
@@ -650,7 +648,7 @@ impl Table {
             "sum total",
         ];
         let Some(last) = self.rows.checked_sub(1).filter(|last| *last > 1) else { return };
-        let word = (0..self.columns.len()).find_map(|column| match self.cell(last, column) {
+        let word = self.deciding_columns().find_map(|column| match self.cell(last, column) {
             Cell::Text(text) => Some(folded(text)),
             _ => None,
         });
@@ -674,10 +672,15 @@ impl Table {
         self.notes.push(format!("line {line} holds the totals of the columns and is left out"));
     }
 
+    /// Returns the positions of the columns that may decide how the rest of the table is read.
+    fn deciding_columns(&self) -> impl Iterator<Item = usize> {
+        (0..self.columns.len()).filter(|position| !self.columns[*position].is_isolated)
+    }
+
     /// Whether every number of a row is the sum of those above it, and there is one.
     fn sums_up(&self, last: usize) -> bool {
         let mut any = false;
-        for position in 0..self.columns.len() {
+        for position in self.deciding_columns() {
             let Ok(numbers) = self.numbers(position) else { return false };
             let CellValue::Number(total) = numbers.get(last) else { continue };
             let values = (0..last).map(|row| match numbers.get(row) {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::column::CellStore;
 use super::words::{meaning, name_key};
 use super::{Cell, Table, shown};
 use crate::learn::LearnError;
@@ -73,14 +74,19 @@ impl Table {
             let position = self.position(name)?;
             let texts: BTreeMap<String, &str> =
                 texts.iter().map(|(own, theirs)| (meaning(own), theirs.as_str())).collect();
-            let mut store = self.columns[position].store.emptied();
+            let mut store = if self.columns[position].is_isolated {
+                CellStore::by_cell(self.options.fixed_decimal())
+            } else {
+                self.columns[position].store.emptied()
+            };
             for row in 0..self.rows {
                 match self.cell(row, position) {
                     Cell::Empty => store.push(""),
-                    cell => {
-                        let text = shown(cell);
-                        store.push(texts.get(&meaning(&text)).copied().unwrap_or(&text));
-                    }
+                    cell => match texts.get(&meaning(&shown(cell))) {
+                        Some(text) => store.push(text),
+                        // As a text, the number 2.125 could be read as a thousand.
+                        None => store.push_cell(cell),
+                    },
                 }
             }
             let column = &mut self.columns[position];

@@ -95,9 +95,14 @@ fn of_book(
             Percent::of_styles(&styles, &sheet)
         }
     };
-    let shares = if options.reading == Reading::ByCell { shares.by_cell() } else { shares };
     let point = if options.decimal == Some(Decimal::Comma) { ',' } else { '.' };
     let (top, left) = sheet.start().unwrap_or((0, 0));
+    let is_isolated = |column: u32| {
+        let lines = sheet.rows().filter(|row| !row.iter().all(is_blank)).take(HEAD);
+        let cells = lines.filter_map(|row| row.get(column.saturating_sub(left) as usize));
+        cells.filter_map(text).any(|name| options.isolates(&name))
+    };
+    let shares = shares.by_cell(|column| options.reading == Reading::ByCell || is_isolated(column));
     let mut duration_columns = BTreeSet::new();
     for (number, row) in (top..).zip(sheet.rows()) {
         if row.iter().all(is_blank) {

@@ -9,7 +9,7 @@
 use quorate_crypto::merkle::hash_parts;
 use quorate_crypto::psi::IdentifierHash;
 use quorate_protocols::wire::{Name, encode};
-use quorate_protocols::workload::{Column, LabelPrivacy, VerticalSpec};
+use quorate_protocols::workload::{Column, VerticalSpec};
 
 use super::block::{fill_targets, targets};
 use super::identify::IdentifierRule;
@@ -90,20 +90,6 @@ impl OwnRows {
     }
 }
 
-/// Stops noised labels from deciding how the other columns of the party `name` are read.
-///
-/// # Security
-/// A feature column such as `1.234` takes its decimal mark from the other columns, and is unreadable if they show none or
-/// both. One label could thus decide whether any row is aligned, which every role sees.
-pub fn isolate_labels(table: &mut Table, spec: &VerticalSpec, name: &Name) {
-    if spec.holder == *name
-        && spec.labels != LabelPrivacy::Visible
-        && let Ok(target) = table.position(&spec.target)
-    {
-        table.isolate(target);
-    }
-}
-
 /// Checks that no feature or identifier reads the target's column, where the label noise would not cover it.
 ///
 /// The job's own check compares names exactly, but a table also finds a column under another spelling.
@@ -127,7 +113,7 @@ fn check_target_apart(
 #[cfg(test)]
 mod tests {
     use quorate_protocols::fedv::linear::Targets;
-    use quorate_protocols::workload::{Block, ColumnKind, TargetKind, VerticalModel};
+    use quorate_protocols::workload::{Block, ColumnKind, LabelPrivacy, TargetKind, VerticalModel};
 
     use super::*;
 
@@ -176,27 +162,6 @@ mod tests {
                 Targets::Real(values) => assert_eq!(*values, [1 << 16, 0, 0]),
             }
         }
-    }
-
-    #[test]
-    fn one_noised_label_does_not_decide_whether_rows_are_aligned() {
-        let noise = LabelPrivacy::Noise { epsilon: 1.0, delta: 1e-5 };
-        let count = |labels: LabelPrivacy, label: &str, other: &str| {
-            let line = |row: u32| {
-                let label = if row == 5 { label } else { "2" };
-                format!("c{row};1.{};{other};{label}\n", 100 + row)
-            };
-            let text = format!("id;x;other;t\n{}", (0..30).map(line).collect::<String>());
-            let mut table = Table::parse(text.as_bytes()).unwrap();
-            let spec = VerticalSpec { labels, ..holder_spec() };
-            isolate_labels(&mut table, &spec, &spec.holder);
-            OwnRows::new(&table, &spec, &spec.holder).unwrap().identifiers.iter().flatten().count()
-        };
-        for label in ["2", "2,5", "2.5"] {
-            assert_eq!((count(noise, label, "7"), count(noise, label, "7.5")), (0, 30), "{label}");
-        }
-        // Without noise, the label settles the feature's decimal mark.
-        assert_eq!(count(LabelPrivacy::Visible, "2,5", "7"), 30);
     }
 
     #[test]

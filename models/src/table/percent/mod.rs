@@ -69,9 +69,10 @@ impl Percent {
         Self { cells, mixed }
     }
 
-    /// The same where no cell depends on the others of its column: a percentage is the number before its sign.
-    pub(super) fn by_cell(self) -> Self {
-        Self { mixed: HashSet::new(), ..self }
+    /// Reads each percentage in the chosen columns as the number before its sign, whatever the other cells show.
+    pub(super) fn by_cell(mut self, is_chosen: impl Fn(u32) -> bool) -> Self {
+        self.mixed.retain(|column| !is_chosen(*column));
+        self
     }
 
     /// What a cell with the number `value` shows, if that is a percentage. `point` is the mark before a fraction.
@@ -145,7 +146,7 @@ fn word(bytes: &[u8], at: usize) -> Option<u16> {
 mod tests {
     use std::io::{Cursor, Write as _};
 
-    use super::super::Table;
+    use super::super::{Cell, ReadOptions, Table};
     use super::*;
 
     #[test]
@@ -299,6 +300,18 @@ mod tests {
             ("xl/worksheets/a.bin", &empty),
             ("xl/worksheets/b.bin", &sheet),
         ])
+    }
+
+    #[test]
+    fn one_cell_of_an_isolated_column_does_not_change_its_percentages() {
+        let options = ReadOptions::default().isolating(["r"]);
+        for write in [xls, xlsb, ods] {
+            for style in [0, 1] {
+                let table =
+                    Table::parse_with(&write(&[(0.05, 1), (0.1, style)]), &options).unwrap();
+                assert_eq!(table.cell(0, 1), Cell::Number(5.0));
+            }
+        }
     }
 
     #[test]

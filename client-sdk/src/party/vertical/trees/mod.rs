@@ -74,6 +74,9 @@ impl VerticalTreesFinished {
 impl Party {
     /// Takes part in a vertical job whose model is `boost`, as [`Party::run_vertical`] does in the other vertical jobs.
     ///
+    /// # Security
+    /// With label noise, the label holder must read `table` as [`Party::run_vertical`] describes.
+    ///
     /// # Errors
     /// As [`Party::run_vertical`]; [`PartyError::Refused`] if the job needs a consent that the owner has not given, or trees
     /// that this party's store lacks.
