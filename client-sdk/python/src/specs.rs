@@ -56,8 +56,14 @@ pub(crate) fn infer(
 ) -> PyResult<String> {
     let origin = TableOrigin::from(frame);
     let found = py.detach(|| {
-        let table = origin.read(&ReadOptions::default().keeping(&identifiers))?;
         let hints = Hints { categorical, ignored };
+        let options = PartySchema::prepare_reading(
+            ReadOptions::default(),
+            target.as_deref(),
+            &identifiers,
+            &hints,
+        );
+        let table = origin.read(&options)?;
         PartySchema::infer_keeping(&table, target.as_deref(), &identifiers, &hints, &kept)
     });
     let (schema, left_out, mut notes) = found.map_err(|error| misused(py, error))?;

@@ -23,7 +23,9 @@ use crate::learn::infer::{
     Hints, InferredColumns, LeftOut, infer_features_keeping, infer_to_send_keeping, power_above,
 };
 use crate::learn::positive::{PositiveClass, choose_positive};
-use crate::table::{OwnColumns, Table, TimePart, meaning, name_key, one_line};
+use crate::table::{
+    OwnColumns, ReadOptions, Reading, Table, TimePart, meaning, name_key, one_line,
+};
 use agreement::OPEN;
 pub use agreement::agree_on;
 pub use released::{SchemaFile, agree};
@@ -143,6 +145,29 @@ impl PartySchema {
             }
         }
         Ok(file)
+    }
+
+    /// Returns the options with which to read a table for [`PartySchema::infer`].
+    ///
+    /// # Security
+    /// A schema with identifiers is for vertical jobs, in which no label may decide a feature's public range. A numeric
+    /// target has no classes and is passed as an ignored column, so ignored columns are isolated too.
+    #[must_use]
+    pub fn prepare_reading(
+        options: ReadOptions,
+        target: Option<&str>,
+        identifiers: &[String],
+        hints: &Hints,
+    ) -> ReadOptions {
+        if identifiers.is_empty() {
+            return options;
+        }
+        let ignored = hints.ignored.iter().map(String::as_str);
+        let options = options.keeping(identifiers).isolating(ignored.chain(target));
+        if target.is_none() {
+            return options;
+        }
+        options.expecting(Reading::ByRow, identifiers.iter().map(String::as_str).chain(target))
     }
 
     /// What a party may tell of its table, the columns that are no features, and notes for its owner. Without a

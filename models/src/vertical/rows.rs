@@ -116,6 +116,9 @@ mod tests {
     use quorate_protocols::workload::{Block, ColumnKind, LabelPrivacy, TargetKind, VerticalModel};
 
     use super::*;
+    use crate::learn::infer::Hints;
+    use crate::schema_file::PartySchema;
+    use crate::table::{Decimal, ReadOptions};
 
     fn spec(max_rows: u64) -> VerticalSpec {
         let name = |text| Name::new(text).unwrap();
@@ -160,6 +163,32 @@ mod tests {
             match &labels {
                 Targets::Classes(classes) => assert_eq!(*classes, [1, 0, 0]),
                 Targets::Real(values) => assert_eq!(*values, [1 << 16, 0, 0]),
+            }
+        }
+    }
+
+    #[test]
+    fn one_label_does_not_decide_the_range_of_a_feature() {
+        let identifiers = ["id".to_owned()];
+        let ignoring = Hints { ignored: vec!["t".into()], ..Hints::default() };
+        for (target, hints) in [(Some("t"), Hints::default()), (None, ignoring)] {
+            let infer = |label: &str, decimal: Option<Decimal>| {
+                let line = |row: u32| {
+                    let label = if row == 5 { label } else { ["0", "1"][row as usize % 2] };
+                    format!("c{row};2.{};{label}\n", 101 + row * 7 % 31)
+                };
+                let text = format!("id;x;t\n{}", (0..60).map(line).collect::<String>());
+                let options = ReadOptions { decimal, ..ReadOptions::default() };
+                let options = PartySchema::prepare_reading(options, target, &identifiers, &hints);
+                let table = Table::parse_with(text.as_bytes(), &options).unwrap();
+                let inferred = PartySchema::infer(&table, target, &identifiers, &hints);
+                inferred.ok().map(|(schema, ..)| schema.columns)
+            };
+            assert!(infer("1", Some(Decimal::Comma)).is_some());
+            for decimal in [None, Some(Decimal::Point), Some(Decimal::Comma)] {
+                for label in ["2,5", "2.5"] {
+                    assert_eq!(infer(label, decimal), infer("1", decimal), "{label} {decimal:?}");
+                }
             }
         }
     }

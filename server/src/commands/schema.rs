@@ -97,8 +97,14 @@ pub(super) fn run(args: SchemaArgs) -> anyhow::Result<()> {
                 "specify the column to predict (--target), or for a vertical job the column that identifies a \
                  row (--identifier)"
             );
-            let table = Table::read_with(&file, &table.options().keeping(&identifiers))?;
             let hints = Hints { categorical, ignored: ignore };
+            let options = PartySchema::prepare_reading(
+                table.options(),
+                target.as_deref(),
+                &identifiers,
+                &hints,
+            );
+            let table = Table::read_with(&file, &options)?;
             let (mut schema, left_out, notes) =
                 PartySchema::infer_keeping(&table, target.as_deref(), &identifiers, &hints, &keep)?;
             if let Some(positive) = &positive {
