@@ -30,6 +30,10 @@ use crate::checks::{Check, holds};
 /// Words that every party sets to 0.
 pub const CHECK_SLOTS: u64 = 4;
 
+/// Histograms are [trimmed](crate::job::Manifest::trim) by multiples of this many words. It exceeds the length of the blind that
+/// can follow a ciphertext, so the length of a submission always shows how much is left out.
+pub const TRIM_WORDS: u64 = 64;
+
 /// Fractional bits of a numeric column's value u in [-1, 1] in a moments payload.
 ///
 /// Squares take twice as many, so a 64-bit ring holds 2^25 rows (64 parties of half a million) and
@@ -266,6 +270,20 @@ impl PayloadSpec {
         self.body_len().saturating_add(self.head_words())
     }
 
+    /// Returns the number of words of gradients and second derivatives at the start of the body.
+    pub(crate) const fn histogram_words(&self) -> u64 {
+        match self.kind {
+            PayloadKind::Slopes { sums, .. } | PayloadKind::Pairs { sums, .. } => sums,
+            _ => 0,
+        }
+    }
+
+    /// Returns the number of histogram words that a vector of about `words` words leaves out, or 0 if it is too short for that.
+    pub(crate) fn count_trimmed_words(&self, words: u64) -> u64 {
+        let lacking = self.dim().saturating_sub(words).checked_next_multiple_of(TRIM_WORDS);
+        lacking.filter(|lacking| *lacking <= self.histogram_words()).unwrap_or(0)
+    }
+
     /// The payload's number in a label.
     #[must_use]
     pub const fn type_id(&self) -> u16 {
@@ -414,14 +432,14 @@ impl PayloadSpec {
         // Most words of long vectors are bounded alike.
         let alike = match self.kind {
             PayloadKind::Vector { .. } | PayloadKind::Means { .. } => body.len() as u64,
-            PayloadKind::Slopes { sums, .. } | PayloadKind::Pairs { sums, .. } => sums,
-            _ => 0,
+            _ => self.histogram_words(),
         };
         let alike = body.get(..usize::try_from(alike).unwrap_or(0)).unwrap_or_default();
         let most = i64::try_from(unit.saturating_mul(rows).saturating_add(noise));
-        let most = most.unwrap_or(i64::MAX).unsigned_abs();
-        // Without a way out of the loop it takes several words at a time.
-        let fit = alike.iter().fold(true, |all, value| all & (value.unsigned_abs() <= most));
+        let most = most.unwrap_or(i64::MAX).min(i64::MAX / 2);
+        // A value beyond `most` makes one of the two terms negative. Every processor computes them for several words at a time.
+        let margins = |value: &i64| most.wrapping_sub(*value) | most.wrapping_add(*value);
+        let fit = alike.iter().fold(0, |all, value| all | margins(value)) >= 0;
         let known = if fit { alike.len() } else { 0 };
         for (index, value) in (0u64..).zip(body).skip(known) {
             let (low, high) = self.row_range(index, unit);
@@ -490,7 +508,8 @@ pub fn plaintext_bytes(
     Ok(out)
 }
 
-/// Reads the sum of the contributions of `members` parties from little-endian ring words.
+/// Reads the sum of the contributions of `members` parties from little-endian ring words. The words that a
+/// [trimmed](crate::job::Manifest::trim) sum leaves out are 0.
 ///
 /// # Errors
 /// [`PayloadError::CheckSlot`] when the sum was opened with a wrong pad, and otherwise
@@ -505,7 +524,8 @@ pub fn read_sum(
 ) -> Result<OpenedSum, PayloadError> {
     spec.check_ring(ring, members, code, max_rows)?;
     let got = (bytes.len() / ring.word_bytes()) as u64;
-    if got != spec.dim() || !bytes.len().is_multiple_of(ring.word_bytes()) {
+    let trimmed = spec.count_trimmed_words(got);
+    if got + trimmed != spec.dim() || !bytes.len().is_multiple_of(ring.word_bytes()) {
         return Err(PayloadError::Length { expected: spec.dim(), got });
     }
     let mut words = bytes.chunks_exact(ring.word_bytes()).map(read_word);
@@ -521,7 +541,12 @@ pub fn read_sum(
         .ok()
         .filter(|rows| *rows <= max)
         .ok_or(PayloadError::Rows { rows: signed_rows, max })?;
-    let body: Vec<i64> = words.collect();
+    let [sent, histograms, all] =
+        [spec.histogram_words() - trimmed, spec.histogram_words(), spec.body_len()]
+            .map(|words| usize::try_from(words).unwrap_or(0));
+    let mut body = Vec::with_capacity(all);
+    body.extend(words);
+    body.splice(sent..sent, core::iter::repeat_n(0, histograms - sent));
     check_part(spec, code, max_rows, (members, rows), &body)?;
     Ok(OpenedSum { rows, body })
 }

@@ -2,6 +2,7 @@
 
 use quorate_crypto::keys::ExchangeKey;
 use quorate_protocols::enrol::{Enroll, EnrollRequest};
+use quorate_protocols::payload::TRIM_WORDS;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::{RoundOpen, SubmitHeader};
 use quorate_protocols::wire::Signed;
@@ -45,6 +46,45 @@ fn a_skipped_round_is_refused() {
     let mut stage = self::stage();
     let first = stage.sign(stage.opening(0, 0, &ALL));
     assert_eq!(promise(&mut stage, &first), None);
+}
+
+/// The words beyond a shorter vector would be a sum over fewer parties.
+#[test]
+fn the_members_of_a_set_leave_out_the_same_words() {
+    let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+    let columns = ["x", "y", "z"].map(|name| Column { name: name.into(), kind: kind.clone() });
+    let classes = vec!["0".into(), "1".into()];
+    let spec =
+        BoostSpec::default_for(Schema { columns: columns.into(), target: "t".into(), classes });
+    let (step, wrong) = (8 * TRIM_WORDS, Some(Code::WrongLength));
+    // The histograms have 390 words.
+    for (edition, left_out, expected) in [
+        (3, [0, 0, 0], None),
+        (3, [6 * step; 3], None),
+        (3, [step, step, 0], wrong),
+        (3, [2 * step, step, step], wrong),
+        (3, [step - 8; 3], wrong),
+        (3, [step + 1; 3], wrong),
+        (2, [step; 3], wrong),
+    ] {
+        let mut lab = Lab::new(5, &LabSize { parties: 4, colluders: 0, ..size(SumKind::Sum, 1) });
+        lab.manifest.workload =
+            Workload::Boost(BoostSpec { sketch: false, edition, ..spec.clone() });
+        (lab.manifest.max_parties, lab.manifest.quorum) = (3, 3);
+        let mut stage = HonestSide::of(lab, 5);
+        let open = stage.sign(stage.opening(0, 0, &ALL[..3]));
+        let mut members = stage.submit_all(&ALL[..3], &open).unwrap();
+        for ((party, member), left_out) in stage.lab.parties.iter().zip(&mut members).zip(left_out)
+        {
+            let mut header = member.header.peek().unwrap();
+            header.ciphertext.len -= left_out;
+            member.header = Signed::sign(header, &party.identity).signed().clone();
+        }
+        let freeze = stage.freeze(&open, &members);
+        let y = indicator(&open.peek().unwrap().roster, &members);
+        let refused = stage.promise(0, &freeze, &y).err().map(|rejection| rejection.code);
+        assert_eq!(refused, expected, "edition {edition}, {left_out:?}");
+    }
 }
 
 /// Two levels of a tree over other parties would show what the one adds that is in the first alone.

@@ -6,7 +6,7 @@ use std::time::Instant;
 use quorate_crypto::keys::{KeyBinding, SharedKey};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::secret::Secret;
-use quorate_crypto::sum::{Label, Nonce};
+use quorate_crypto::sum::{Label, Nonce, SumContext};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Output;
 use quorate_protocols::model::ModelState;
@@ -181,7 +181,11 @@ pub(super) fn plaintext(
     let is_exact = job.privacy.noise().is_none() && job.workload.vector_len().is_some();
     let error = match numbers(trainer, (job, round), model, rng) {
         Err(error) if is_exact => error,
-        made => return made,
+        made => {
+            let mut made = made?;
+            job.trim(round, model, &mut made.bytes);
+            return Ok(made);
+        }
     };
     let (numbers, root) = match error.downcast_ref::<Unfit>() {
         Some(unfit) => (Some(unfit.numbers), unfit.root),
@@ -454,7 +458,7 @@ impl JobRun<'_> {
         let held = self.plaintext.take().filter(|(known, _)| known == plaintext);
         let Some((_, bytes)) = held else { return Ok(None) };
         let (scheme, space) = (self.manifest.sum_scheme()?, self.round_space(round));
-        let context = sum_context(&self.manifest, None, round, label)?;
+        let context = self.context(round, label, plaintext)?;
         if !can_encrypt_in_place(scheme, &context, &bytes.0) {
             return Ok(None);
         }
@@ -462,6 +466,17 @@ impl JobRun<'_> {
         let (pads, blind) = ((self.shared_keys()?, nonce), self.blind(label, nonce, is_extended));
         let output = (self.party.store.blobs(), space.as_str());
         Ok(Some(encrypt_in_place(scheme, context, pads, bytes, blind, output).await?))
+    }
+
+    /// Returns the context in which a plaintext is encrypted.
+    fn context(
+        &self,
+        round: u32,
+        label: Label,
+        plaintext: &BlobRef,
+    ) -> Result<SumContext, Rejection> {
+        let context = sum_context(&self.manifest, self.machine.job_key(), round, label)?;
+        Ok(SumContext { shape: self.manifest.trimmed_shape(round, plaintext.len)?, ..context })
     }
 
     /// Returns the secret that follows a ciphertext. Authorities know the pads and see the hash of what is sent, so the hash must
@@ -482,7 +497,7 @@ impl JobRun<'_> {
     ) -> Result<Blob, PartyError> {
         self.note_counted().await?;
         let (scheme, space) = (self.manifest.sum_scheme()?, self.round_space(round));
-        let context = sum_context(&self.manifest, self.machine.job_key(), round, label)?;
+        let context = self.context(round, label, plaintext)?;
         let plain = self.reader(&space, plaintext).await?;
         let output = (self.party.store.blobs(), space.as_str());
         let identity = &self.party.keys.identity;

@@ -48,7 +48,8 @@ impl JobRun<'_> {
         sum: &BlobRef,
     ) -> Result<BlobReader, PartyError> {
         let width = self.manifest.ring.word_bytes() as u64;
-        if Some(sum.len) != self.manifest.payload(round)?.dim().checked_mul(width) {
+        let full = sum.len + self.manifest.count_trimmed_bytes(round, sum.len);
+        if Some(full) != self.manifest.payload(round)?.dim().checked_mul(width) {
             let why = "the result's sum has another length than the job fixes";
             return Err(Rejection::new(Code::WrongLength, why).into());
         }

@@ -125,6 +125,11 @@ pub async fn advance(
         return Ok(Advanced { hash: state.hash(), state, rows, loss: None, evaluation: None });
     }
     let opened = read_sum(manifest, round, members, sum).await?;
+    let full = spec.dim().saturating_mul(manifest.ring.word_bytes() as u64);
+    if sum.bulk().info().len < full - manifest.count_unused_bytes(round, state) {
+        let why = "the opened sum leaves out cells that can hold rows";
+        return Err(Rejection::new(Code::CheckSlot, why).into());
+    }
     let (manifest, state) = (Arc::clone(manifest), Arc::clone(state));
     blocking(move || {
         let next = state

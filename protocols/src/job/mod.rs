@@ -8,6 +8,7 @@ mod manifest;
 mod outcome;
 mod roster;
 mod sums;
+mod trimming;
 
 pub use acceptance_policy::{AcceptanceMinimums, AcceptancePolicy};
 pub use approval::{Approval, JobPackage, evaluation_key};

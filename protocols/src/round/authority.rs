@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::keys::ExchangeKey;
 use quorate_crypto::merkle::Hash;
-use quorate_crypto::sum::{Label, Nonce};
+use quorate_crypto::sum::{Label, Nonce, SumShape};
 use quorate_crypto::threshold::{AUTHORITY, KeyPost};
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +19,7 @@ use super::messages::{
     AbortCertificate, AbortRequest, FuncKey, KeyPosted, KeyRequest, KeyTranscript, PrepareRequest,
     PrepareVote, request_hash, y_hash,
 };
-use super::{STEP_KEY, check_members, check_open, check_rounds, indicator, promises_agree};
+use super::{check_members, check_open, check_rounds, indicator, promises_agree};
 use crate::checks::{Check, holds};
 use crate::continuity::check_own_keys;
 use crate::job::{AcceptanceMinimums, Approval, Manifest, RosterEntry};
@@ -107,6 +107,21 @@ pub struct ComputeKey {
     pub label: Label,
     /// Members in roster order.
     pub members: Vec<KeyMember>,
+}
+
+impl ComputeKey {
+    /// Returns the shape of the sum that the key opens.
+    ///
+    /// # Errors
+    /// As [`Manifest::shape`].
+    pub fn shape(&self, manifest: &Manifest) -> Result<SumShape, Rejection> {
+        manifest.trimmed_shape(self.round, submitted_bytes(&self.members))
+    }
+}
+
+/// Returns the length of one member's submission. All members of a frozen set have left out the same words.
+fn submitted_bytes(members: &[KeyMember]) -> u64 {
+    members.first().map_or(0, |member| member.ciphertext.len)
 }
 
 /// What an authority handles.
@@ -764,7 +779,8 @@ impl AuthorityJob {
         let Some((round, released)) = found else {
             return Err(Bug("a key was computed for a label that was not released".into()));
         };
-        let expected = self.manifest.step_bytes(round, STEP_KEY).unwrap_or(0);
+        let submitted = submitted_bytes(&released.promised.members);
+        let expected = self.manifest.key_bytes(round, submitted).unwrap_or(0);
         if key.len != expected {
             return Err(Bug(format!("a key of {} bytes, {expected} expected", key.len)));
         }

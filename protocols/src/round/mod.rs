@@ -190,6 +190,14 @@ pub(crate) fn check_members(
             ciphertext: header.ciphertext,
         });
     }
+    let lens = members.iter().map(|member| member.ciphertext.len);
+    if !manifest.are_trimmed_alike(open.fields.round, lens) {
+        return Err(Rejection::new(
+            Code::WrongLength,
+            "the members' vectors have different lengths",
+        )
+        .blaming(Culprit::Aggregator));
+    }
     Ok(members)
 }
 
@@ -241,11 +249,12 @@ pub(crate) fn check_header(
     {
         return Err(blame(Code::WrongLabel, "the submission is of another job, epoch or scheme"));
     }
-    let expected = manifest.submission_bytes(open.fields.round, header.signed().is_extended())?;
-    if header.ciphertext.len != expected {
+    let (round, len) = (open.fields.round, header.ciphertext.len);
+    let expected = manifest.submission_bytes(round, header.signed().is_extended())?;
+    if len != expected - manifest.count_trimmed_bytes(round, len) {
         return Err(blame(
             Code::WrongLength,
-            &format!("the ciphertext has {} bytes, {expected} expected", header.ciphertext.len),
+            &format!("the ciphertext has {len} bytes, {expected} expected"),
         ));
     }
     Ok(header)

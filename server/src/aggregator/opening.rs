@@ -280,7 +280,9 @@ async fn decrypt(
     }
     let scheme = manifest.sum_scheme()?;
     let members = work.ciphertexts.iter().map(|(party, _)| party);
-    let context = opening_context(manifest, key, work.round, work.label, members)?;
+    let mut context = opening_context(manifest, key, work.round, work.label, members)?;
+    let submitted = work.ciphertexts.first().map_or(0, |(_, ciphertext)| ciphertext.len);
+    context.shape = manifest.trimmed_shape(work.round, submitted)?;
     let space = result_space(job, work.round);
     let output = (store.blobs(), space.as_str());
     Ok(open_to_bulk(scheme, context, &ciphertexts, &keys, &partials, output).await?)

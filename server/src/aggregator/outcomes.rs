@@ -54,9 +54,10 @@ pub(crate) async fn report(
     let times = times(aggregator.driver.store(), &job).await?;
     let manifest = aggregator.driver.read(&job, |machine| machine.manifest().clone()).await?;
     let rows = results(&aggregator, &job).await?.into_iter().map(|result| {
-        let ciphertext = manifest.step_bytes(result.round, STEP_SUBMIT).unwrap_or(0);
         let members = result.members.len() as u64;
         let BlobRef { len, .. } = result.sum;
+        let full = manifest.step_bytes(result.round, STEP_SUBMIT).unwrap_or(0);
+        let ciphertext = full.saturating_sub(manifest.count_trimmed_bytes(result.round, len));
         let up = OPENING_BYTES + 32 * chunk_count(ciphertext) + ciphertext;
         RoundReport {
             round: result.round,

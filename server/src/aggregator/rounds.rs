@@ -9,7 +9,6 @@ use quorate_client::vectors::bulk_info;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::machine::Peer;
-use quorate_protocols::round::STEP_KEY;
 use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, OpenSum};
 use quorate_protocols::round::messages::FuncKey;
 use quorate_protocols::wire::message::Message;
@@ -55,9 +54,8 @@ impl ServedMachine for AggregatorJob {
 
     async fn at_once(aggregator: &Aggregator, job: Hash, to: &Name, request: &Message) -> bool {
         let look = |machine: &Self| {
-            let (manifest, (open, label)) = (machine.manifest(), machine.live_attempt()?);
-            let len = manifest.step_bytes(open.fields.round, STEP_KEY).ok()?;
-            (manifest.has_one_key() && len > 0).then_some((label, len))
+            let ((_, label), len) = (machine.live_attempt()?, machine.key_bytes()?);
+            (machine.manifest().has_one_key() && len > 0).then_some((label, len))
         };
         if !matches!(request, Message::PromiseRequest(_)) {
             return false;
@@ -128,10 +126,8 @@ async fn fetch_key(
     signed: &Signed<FuncKey>,
 ) -> anyhow::Result<Batch> {
     let look = |machine: &AggregatorJob| {
-        let (open, live) = machine.live_attempt()?;
-        let manifest = machine.manifest();
-        let expected = manifest.step_bytes(open.fields.round, STEP_KEY).ok()?;
-        let key = signed.verify(&manifest.authority(from)?.verify).ok()?;
+        let ((_, live), expected) = (machine.live_attempt()?, machine.key_bytes()?);
+        let key = signed.verify(&machine.manifest().authority(from)?.verify).ok()?;
         (key.label == live && key.key.len == expected).then_some((live, key.key))
     };
     let Some((label, reference)) = aggregator.driver.read(&job, look).await? else {

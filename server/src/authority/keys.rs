@@ -12,7 +12,7 @@ use quorate_client::store::{Batch, Store};
 use quorate_client::vectors::{bulk_ref, key_to_bulk, sum_context};
 use quorate_crypto::keys::{KeyBinding, SharedKey};
 use quorate_crypto::merkle::Hash;
-use quorate_crypto::sum::{Label, Nonce};
+use quorate_crypto::sum::{Label, Nonce, SumContext};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Context;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -141,11 +141,17 @@ pub(super) async fn functional(
 ) -> Result<Blob, Problem> {
     let members =
         if manifest.is_masked() { Vec::new() } else { shared_keys(authority, manifest, work)? };
-    let context = sum_context(manifest, None, work.round, work.label)?;
+    let context = key_context(manifest, work)?;
     let space = namespace(job, &work.label);
     let output = (authority.driver.store().blobs(), space.as_str());
     let made = key_to_bulk(manifest.sum_scheme()?, context, members, output).await;
     made.map_err(|error| Problem::internal(&error))
+}
+
+/// Returns the context in which the functional key of a released set is computed.
+pub(super) fn key_context(manifest: &Manifest, work: &ComputeKey) -> Result<SumContext, Rejection> {
+    let context = sum_context(manifest, None, work.round, work.label)?;
+    Ok(SumContext { shape: work.shape(manifest)?, ..context })
 }
 
 /// The functional key of a label that is stored here.

@@ -7,7 +7,7 @@ use axum::extract::{Path, State};
 use quorate_client::blob::{Blob, BlobReader, UploadStart};
 use quorate_client::machine::{in_context, rejected};
 use quorate_client::store::Batch;
-use quorate_client::vectors::{bulk_ref, key_to_reader, sum_context};
+use quorate_client::vectors::{bulk_ref, key_to_reader};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::{Context, Output};
@@ -78,7 +78,7 @@ async fn compute(
     work: &ComputeKey,
 ) -> Result<BlobReader, Problem> {
     let members = keys::shared_keys(authority, manifest, work)?;
-    let context = sum_context(manifest, None, work.round, work.label)?;
+    let context = keys::key_context(manifest, work)?;
     let space = keys::namespace(job, &work.label);
     let output = (authority.driver.store().blobs(), space.as_str());
     let made = key_to_reader(manifest.sum_scheme()?, context, members, output).await;

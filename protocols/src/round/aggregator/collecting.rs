@@ -349,6 +349,19 @@ impl AggregatorJob {
         let AggregatorPhase::Collecting(attempt) = &self.phase else {
             return Vec::new();
         };
+        let lens = attempt.headers.values().map(|header| header.ciphertext.len);
+        if !self.charter.manifest.are_trimmed_alike(attempt.open.fields.round, lens) {
+            // The right length follows from the model, which this machine does not have.
+            let sent = attempt.headers.iter();
+            let sent: Vec<String> = sent
+                .map(|(party, header)| format!("{party} {} bytes", header.ciphertext.len))
+                .collect();
+            let why = format!(
+                "the parties sent vectors of different lengths ({}); let all parties run the same version, and create a new job",
+                sent.join(", ")
+            );
+            return self.finish(cx, Outcome::Failed(Rejection::new(Code::WrongLength, why)));
+        }
         let (attempt, open_for) = (attempt.clone(), self.open_for_ms(cx.now_ms));
         let trains = self.trains(attempt.open.fields.round);
         for (name, joined) in &mut self.parties {

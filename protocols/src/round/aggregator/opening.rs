@@ -11,7 +11,6 @@ use super::{
 };
 use crate::machine::{AuditEvent, Bug, Context, Output};
 use crate::rejection::{Code, Culprit, Rejection};
-use crate::round::STEP_KEY;
 use crate::round::messages::{
     FuncKey, PrepareVote, ResultRecord, RoundFields, request_hash, y_hash,
 };
@@ -78,6 +77,7 @@ impl AggregatorJob {
         let claimed = key.peek()?;
         let verify = self.charter.authority_key(&claimed.authority)?;
         let key = key.verify(&verify)?;
+        let key_bytes = self.key_bytes();
         let AggregatorPhase::Releasing(bound) = &mut self.phase else {
             return Ok(Vec::new());
         };
@@ -85,12 +85,9 @@ impl AggregatorJob {
         if key.label != attempt.label {
             return Ok(Vec::new());
         }
-        let fields = attempt.open.fields;
         let expected =
             request_hash(&key.label, &bound.frozen.freeze.hash(), &y_hash(&bound.frozen.y));
-        if key.request != expected
-            || key.key.len != self.charter.manifest.step_bytes(fields.round, STEP_KEY)?
-        {
+        if key.request != expected || Some(key.key.len) != key_bytes {
             return Err(Rejection::new(Code::BadPromises, "a functional key for another request")
                 .blaming(Culprit::Authority(key.authority.clone())));
         }

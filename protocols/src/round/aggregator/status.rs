@@ -77,6 +77,14 @@ impl AggregatorJob {
         self.attempt().map(|attempt| (&attempt.open, attempt.label))
     }
 
+    /// Returns the length of an authority's key for the live attempt, once a party has submitted.
+    #[must_use]
+    pub fn key_bytes(&self) -> Option<u64> {
+        let attempt = self.attempt()?;
+        let submitted = attempt.headers.values().next()?.ciphertext.len;
+        self.charter.manifest.key_bytes(attempt.open.fields.round, submitted).ok()
+    }
+
     /// Results so far.
     #[must_use]
     pub fn result_count(&self) -> u32 {

@@ -682,7 +682,8 @@ impl PartyJob {
             return Ok(Vec::new());
         }
         let round = sealing.task.open.fields.round;
-        if self.manifest.submission_bytes(round, extension.is_some()) != Ok(ciphertext.len) {
+        let full = ciphertext.len + self.manifest.count_trimmed_bytes(round, ciphertext.len);
+        if self.manifest.submission_bytes(round, extension.is_some()) != Ok(full) {
             return Err(Bug("the ciphertext has another length than the job fixes".into()));
         }
         let header = SubmitHeader {

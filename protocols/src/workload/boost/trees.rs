@@ -6,7 +6,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 use serde::{Deserialize, Serialize};
 
 use super::splits::{GradientSums, SplitRule};
-use super::{BoostSpec, BoostStep, Buckets, ModelError, Splits};
+use super::{BoostSpec, BoostStep, Buckets, HistogramLayout, ModelError, Splits};
 use crate::payload::OpenedSum;
 
 /// Fractional bits of leaves and scores.
@@ -199,6 +199,18 @@ impl Boost {
         let first = self.first_open_tree(spec);
         let nodes = self.open.iter().filter(|(_, node)| *node != NO_NODE);
         nodes.map(move |(tree, node)| (first + *tree as usize, *node))
+    }
+
+    /// Returns the number of words that the histograms of the [open nodes](Self::open_nodes) take.
+    pub(crate) fn count_open_words(&self, spec: &BoostSpec) -> u64 {
+        let iterations: Vec<usize> =
+            self.open_nodes(spec).map(|(tree, _)| tree / spec.outputs()).collect();
+        let count_words = |nodes: &[usize]| {
+            let iteration = nodes.first().and_then(|first| u32::try_from(*first).ok());
+            let layout = HistogramLayout::new(spec, &self.cuts, iteration.unwrap_or(0));
+            (nodes.len() * layout.cells * spec.pair_words()) as u64
+        };
+        iterations.chunk_by(PartialEq::eq).map(count_words).sum()
     }
 
     /// Returns the tree that has number 0 in [`Self::open`].
