@@ -240,11 +240,20 @@ impl Blob {
     ///
     /// [`BlobError::ChunkLength`], [`BlobError::WrongChunk`], [`BlobError::OutOfRange`].
     pub fn parse_whole(info: BlobInfo, bytes: &[u8]) -> Result<Self, BlobError> {
+        Self::parse_shared(info, Bytes::from_owner(WipedBytes(bytes.to_vec())))
+    }
+
+    /// As [`Blob::parse_whole`], without a copy. If the bytes are secret, their owner wipes them.
+    ///
+    /// # Errors
+    ///
+    /// As [`Blob::parse_whole`].
+    pub fn parse_shared(info: BlobInfo, bytes: Bytes) -> Result<Self, BlobError> {
         if bytes.len() as u64 != info.len {
             let (found, expected) = (bytes.len() as u64, info.len);
             return Err(BlobError::ChunkLength { index: 0, found, expected });
         }
-        let blob = Self::of_whole(bytes)?;
+        let blob = Self::of_shared(bytes)?;
         if blob.info == info { Ok(blob) } else { Err(BlobError::WrongChunk { index: 0 }) }
     }
 
@@ -297,8 +306,14 @@ impl Blob {
     /// The value to store as a record: length in 8 bytes, root, leaves, and the bytes of a short object.
     #[must_use]
     pub fn to_record(&self) -> Vec<u8> {
+        self.append_record(Vec::new())
+    }
+
+    /// Returns `record`, followed by [`Blob::to_record`].
+    #[must_use]
+    pub fn append_record(&self, mut record: Vec<u8>) -> Vec<u8> {
         let whole = self.whole.as_deref().unwrap_or_default();
-        let mut record = Vec::with_capacity(40 + 32 * self.leaves.len() + whole.len());
+        record.reserve_exact(40 + 32 * self.leaves.len() + whole.len());
         record.extend(self.info.len.to_le_bytes());
         record.extend(self.info.root.0);
         record.extend(self.leaf_bytes());
