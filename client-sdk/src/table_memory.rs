@@ -107,6 +107,9 @@ pub struct TableMemory {
     pub(crate) use_of: TableUse,
     /// Whether the owner only asks which table the job would get. Then nothing is stored.
     pub(crate) is_preview: bool,
+    /// Whether the job gets the rows in the order of the copy, as it does after a restart, even if the table has the same rows.
+    /// The rounding of a sum can depend on that order.
+    pub(crate) keeps_order: bool,
 }
 
 /// A table as a job gets it, and what its owner should know.
@@ -291,7 +294,12 @@ impl TableMemory {
                     let wider = self.read(&known.all[near.at], &table).await?;
                     self.replace(&mut known, near.at, &wider).await?;
                 }
-                (known.all[near.at].number, (table, None))
+                let version = &known.all[near.at];
+                let table = match self.keeps_order && version.hash != hash {
+                    true => self.read_instead(version, table).await?,
+                    false => table,
+                };
+                (version.number, (table, None))
             }
             Some(near) if !self.seen_alone => {
                 let version = &mut known.all[near.at];
@@ -336,7 +344,7 @@ impl TableMemory {
             }
             None => {
                 let has_lost = known.all.is_empty() && self.known.is_some() && !self.seen_alone;
-                known.all.push(self.keep(next, &table, false).await?);
+                known.all.push(self.keep_hashed(next, (&table, hash), false).await?);
                 (next, (table, has_lost.then(|| NO_COPIES.to_owned())))
             }
         };
@@ -528,7 +536,16 @@ impl TableMemory {
     }
 
     async fn keep(&self, number: u32, copy: &Table, erases: bool) -> anyhow::Result<TableVersion> {
-        let (hash, columns, rows) = (copy.hash_copy(), copy.header().len(), copy.rows());
+        self.keep_hashed(number, (copy, copy.hash_copy()), erases).await
+    }
+
+    async fn keep_hashed(
+        &self,
+        number: u32,
+        (copy, hash): (&Table, Hash),
+        erases: bool,
+    ) -> anyhow::Result<TableVersion> {
+        let (columns, rows) = (copy.header().len(), copy.rows());
         let version = TableVersion {
             number,
             columns,

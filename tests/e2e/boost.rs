@@ -1,12 +1,15 @@
 //! Boosted trees over three banks, through real services.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::learn::boost::Booster;
 use quorate_client::learn::data::{Dataset, Table};
+use quorate_client::table_memory::TableMemory;
 use quorate_client::trainer::{CsvTrainer, LocalTraining};
+use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::{Contribution, OpenedSum, unpair};
@@ -34,6 +37,10 @@ impl LocalTraining for PausedTrainer {
         self.gates.iter().filter(|(of, _)| *of == round).for_each(|(_, gate)| gate.pass());
         self.trainer.contribution(job, round, state)
     }
+
+    fn remember(&mut self, memory: TableMemory) {
+        self.trainer.remember(memory);
+    }
 }
 
 /// Whatever is killed in the middle of a tree, whose sums no role stores, the trees are the same.
@@ -46,8 +53,8 @@ async fn every_role_restarts_in_the_middle_of_a_tree() -> Result<()> {
     let shape = BoostSpec { trees: 18, depth: 4, bins: 16, ..BoostSpec::default_for(schema) };
     // What three parties have room for.
     let spec = BoostSpec { pair_bits: 9, ..shape };
-    let workload = Workload::Boost(spec.clone());
-    let job = world.create(&JobSpec::of_workload("trees", 3, workload.clone())).await?;
+    let job =
+        world.create(&JobSpec::of_workload("trees", 3, Workload::Boost(spec.clone()))).await?;
     // Rounds 0 and 1 are the sketches; the last state that is stored before round 20 is that of round 16.
     let gates = [(7, TrainingGate::default()), (20, TrainingGate::default())];
     let mut running = Vec::new();
@@ -79,22 +86,32 @@ async fn every_role_restarts_in_the_middle_of_a_tree() -> Result<()> {
     ensure!((outcome, rounds) == (Outcome::Done, 23), "{rounds} rounds");
     ensure!(world.count("round.result").await? == 23, "a round was opened again");
 
+    assert_eq!(train_in_the_clear(&spec, &job, &files)?.hash(), model);
+    Ok(())
+}
+
+/// Returns the model that the plain sums of three banks' full vectors give.
+pub(crate) fn train_in_the_clear(
+    spec: &BoostSpec,
+    job: &Hash,
+    files: &[PathBuf],
+) -> Result<ModelState> {
+    let workload = Workload::Boost(spec.clone());
     let (mut state, mut kept) =
-        (ModelState::initial(&workload, &DEFAULT_CODE, &job), [(); 3].map(|()| None));
-    let banks = files.iter().map(|file| read(&spec, &Table::read(file)?));
+        (ModelState::initial(&workload, &DEFAULT_CODE, job), [(); 3].map(|()| None));
+    let banks = files.iter().map(|file| read(spec, &Table::read(file)?));
     let banks = banks.collect::<Result<Vec<_>>>()?;
     for round in 0..spec.rounds() {
         let mut sum = OpenedSum { rows: 0, body: Vec::new() };
         for (bank, kept) in banks.iter().zip(&mut kept) {
-            let own = Booster::contribution(kept, &spec, &state, bank)?;
+            let own = Booster::contribution(kept, spec, &state, bank)?;
             sum.rows += bank.rows as u64;
             sum.body.resize(own.len(), 0);
             sum.body.iter_mut().zip(&own).for_each(|(sum, own)| *sum += own);
         }
         state = state.advance(&workload, round, &sum)?;
     }
-    assert_eq!(state.hash(), model);
-    Ok(())
+    Ok(state)
 }
 
 /// All rows of a table, as a job reads them.

@@ -28,6 +28,7 @@ mod threshold_lies;
 mod threshold_noise;
 mod threshold_shares;
 mod transfers;
+mod trimming;
 mod uploads;
 mod vertical;
 mod vertical_trees;

@@ -26,7 +26,7 @@ use super::calls::CallReply;
 use super::reuse_guard::{NUMBERS, Use};
 use super::run::{JobRun, elapsed_ms, keep};
 use super::{PartyError, PartyEvent};
-use crate::blob::{Blob, BlobReader};
+use crate::blob::{Blob, BlobReader, WipedBytes};
 use crate::clock::{noise_rng, now_ms};
 use crate::learn::progress::observe;
 use crate::numbers::{VectorDigest, plaintext_root};
@@ -293,7 +293,13 @@ impl JobRun<'_> {
         let RoundPlaintext { round, start, plaintext } = trained;
         let waits = |output: &_| matches!(output, Output::Work(PartyWork::Train { round: next, .. }) if *next == round);
         if !self.machine.requests().iter().any(waits) {
-            return Ok(());
+            return self.take_recomputed(round, plaintext.bytes).await;
+        }
+        if self.can_recompute() {
+            let plaintext = self.hold(plaintext.bytes);
+            let event = RoundPartyEvent::Trained { round, plaintext };
+            let applied = self.take_trained(event, true, (Batch::new(), start)).await?;
+            return applied.map_or(Ok(()), |rejection| Err(rejection.into()));
         }
         let space = self.round_space(round);
         let empty = self.is_empty(round, &plaintext)?;
@@ -326,7 +332,8 @@ impl JobRun<'_> {
         let bytes = bytes.filter(|_| !self.manifest.makes_keys());
         self.plaintext = bytes.map(|bytes| (bulk_ref(&blob), bytes));
         let rows = keep(&space, &blob).and(records);
-        let applied = match self.take_trained(event, &blob, (rows, start)).await {
+        let is_short = blob.whole().is_some() && !self.manifest.makes_keys();
+        let applied = match self.take_trained(event, is_short, (rows, start)).await {
             Err(PartyError::Store(StoreError::Exists { .. })) => {
                 let why = "another job of this party, at the same time".to_owned();
                 return Err(self.repeated(round, why).await?);
@@ -354,18 +361,17 @@ impl JobRun<'_> {
         Ok(payload.noise == 0 && body.is_some_and(|body| body.iter().all(|byte| *byte == 0)))
     }
 
-    /// Commits a plaintext, with `rows`. A short one is encrypted before: one sync is enough for both, since nothing of
-    /// either has left.
+    /// Commits a plaintext, with `rows`. If `seals`, the plaintext is encrypted first: one sync is enough for both, since nothing
+    /// of either has left.
     async fn take_trained(
         &mut self,
         event: RoundPartyEvent,
-        plain: &Blob,
+        seals: bool,
         (rows, start): (Batch, Instant),
     ) -> Result<Option<Rejection>, PartyError> {
         let round = self.machine.next_round();
         let mut step = self.ahead(PartyJob::clone(&self.machine), event)?.with_rows(rows);
         let mut done = vec![PartyEvent::Trained { round, ms: elapsed_ms(start) }];
-        let is_short = plain.whole().is_some() && !self.manifest.makes_keys();
         let seal = step.next.requests().into_iter().find_map(|output| match output {
             Output::Work(PartyWork::Seal { label, nonce, plaintext, .. }) => {
                 Some((label, nonce, plaintext))
@@ -373,7 +379,7 @@ impl JobRun<'_> {
             _ => None,
         });
         if let Some((label, nonce, plaintext)) = seal
-            && is_short
+            && seals
             && self.open == Some((label, true))
         {
             let (event, kept, sealed) = self.sealed(round, (label, nonce), &plaintext).await?;
@@ -447,7 +453,7 @@ impl JobRun<'_> {
         Ok((event, rows, PartyEvent::Sealed { round, bytes, ms }))
     }
 
-    /// Encrypts a long plaintext that is still in memory, in place. Returns `None` if the stored plaintext has to be read.
+    /// Encrypts a plaintext that is still in memory, in place. Returns `None` if the stored plaintext has to be read.
     async fn encrypt_held(
         &mut self,
         round: u32,
@@ -457,6 +463,9 @@ impl JobRun<'_> {
     ) -> Result<Option<BlobReader>, PartyError> {
         let held = self.plaintext.take().filter(|(known, _)| known == plaintext);
         let Some((_, bytes)) = held else { return Ok(None) };
+        // It may not be stored, and a further attempt needs it.
+        self.plaintext =
+            self.manifest.trims_vectors().then(|| (*plaintext, WipedBytes(bytes.0.clone())));
         let (scheme, space) = (self.manifest.sum_scheme()?, self.round_space(round));
         let context = self.context(round, label, plaintext)?;
         if !can_encrypt_in_place(scheme, &context, &bytes.0) {
@@ -515,7 +524,7 @@ impl JobRun<'_> {
 
     /// The ciphertext behind a header: in memory, stored, or made again from the same plaintext, label and nonce.
     async fn load_ciphertext(
-        &self,
+        &mut self,
         round: u32,
         header: &SubmitHeader,
         is_extended: bool,
@@ -530,11 +539,18 @@ impl JobRun<'_> {
             return Ok(known);
         }
         let plaintext = self.machine.plaintext().ok_or(StoreError::BadNumber)?;
-        let blob = self.encrypt(round, *label, *nonce, &plaintext, is_extended).await?;
-        if bulk_ref(&blob) != *ciphertext {
-            return Err(StoreError::Damaged(blob.info().root).into());
+        let made = match self.encrypt_held(round, (*label, *nonce), &plaintext, is_extended).await?
+        {
+            Some(made) => made,
+            None => {
+                let blob = self.encrypt(round, *label, *nonce, &plaintext, is_extended).await?;
+                BlobReader::new(self.party.store.blobs(), &space, blob)
+            }
+        };
+        if bulk_ref(made.bulk()) != *ciphertext {
+            return Err(StoreError::Damaged(made.bulk().info().root).into());
         }
-        Ok(BlobReader::new(self.party.store.blobs(), &space, blob))
+        Ok(made)
     }
 
     /// Keys shared with the authorities, in manifest order.

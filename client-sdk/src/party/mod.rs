@@ -45,6 +45,7 @@ mod holder;
 mod leaving;
 mod log_records;
 mod payments;
+mod recomputing;
 mod reuse_guard;
 mod rounds;
 mod run;

@@ -148,7 +148,7 @@ impl JobRun<'_> {
     }
 
     /// Whether the authorities compare the tables behind exact sums, so that no plaintext need be known again.
-    fn has_compared_tables(&self) -> bool {
+    pub(super) fn has_compared_tables(&self) -> bool {
         let is_exact = self.manifest.privacy.noise().is_none();
         is_exact && self.given.is_some() && self.manifest.workload.schema().is_some()
     }

@@ -52,6 +52,9 @@ pub(super) const GARBAGE: &str = "garbage";
 const FRESH: Duration = Duration::from_millis(500);
 /// How long a contribution is waited for before that.
 const QUICK: Duration = Duration::from_millis(50);
+/// The same for the histograms of exact trees, whose round cannot end without this party. A request for news that the finished
+/// contribution interrupts closes its connection, and the upload then waits for a new one.
+const QUICK_TREES: Duration = Duration::from_secs(2);
 
 pub(super) const AGGREGATOR: &str = "the aggregator";
 
@@ -83,7 +86,7 @@ pub(super) struct JobRun<'a> {
     pub(super) backoff: Backoff,
     /// The last vectors that were stored.
     pub(super) recent: Vec<Blob>,
-    /// The stored plaintext of this round, if it is long and was not encrypted yet.
+    /// The plaintext of this round, if it is not stored, or if it is long and was not encrypted yet.
     pub(super) plaintext: Option<(BlobRef, WipedBytes)>,
     /// The ciphertext that waits for its receipt.
     pub(super) ciphertext: Option<BlobReader>,
@@ -187,10 +190,11 @@ impl<'a> JobRun<'a> {
         let memory = self.party.memory(&self.manifest).await?;
         let mut training = TrainerSlot::new(trainer, memory.clone());
         let (mut known, mut busy, mut seen) = (None, true, Instant::now());
+        let quick = if self.manifest.trims_vectors() { QUICK_TREES } else { QUICK };
         loop {
             // What is quickly made needs no look at the job meanwhile.
             if training.is_under_way()
-                && let Ok(done) = timeout(QUICK, training.done()).await
+                && let Ok(done) = timeout(quick, training.done()).await
             {
                 self.trained(done?).await?;
                 busy = self.work_on(&mut training, known.map(Label::from), seen).await?;
@@ -325,7 +329,7 @@ impl<'a> JobRun<'a> {
         if let Some(last) = view.results.last().filter(|_| !sum.is_empty()) {
             let of = last.peek().map_err(|e| bad(&e))?.sum;
             // A damaged sum is left out here, and downloaded when it is needed.
-            if let Ok(blob) = Blob::parse_whole(bulk_info(&of), sum) {
+            if let Ok(blob) = Blob::parse_shared(bulk_info(&of), answer.slice_ref(sum)) {
                 self.have_at_hand(&blob);
             }
         }
@@ -558,6 +562,13 @@ impl<'a> JobRun<'a> {
                 }
                 Output::Work(PartyWork::Train { round, .. }) if entered => {
                     self.train(training, round).await?;
+                    false
+                }
+                Output::Work(PartyWork::Seal { .. })
+                | Output::Send { message: Message::Submit(_), .. }
+                    if entered && self.lacks_plaintext(&output).await? =>
+                {
+                    self.train(training, self.machine.next_round()).await?;
                     false
                 }
                 Output::Work(PartyWork::Seal { round, label, nonce, plaintext }) if entered => {

@@ -133,6 +133,7 @@ impl PartyCore {
             seen_alone: self.is_seen_alone(),
             use_of: TableUse::of(manifest),
             is_preview: false,
+            keeps_order: manifest.trims_vectors(),
         }))
     }
 
@@ -210,7 +211,9 @@ impl JobRun<'_> {
         training: &mut TrainerSlot,
     ) -> Result<(), PartyError> {
         let is_retry = self.machine.undecided().is_some_and(|(_, attempt)| attempt > 0);
-        if !is_retry || !self.given.is_some_and(GivenTable::is_new) {
+        // Once a sum over the new table is open, only a lying aggregator asks for the earlier one.
+        if !is_retry || self.machine.has_opened_sum() || !self.given.is_some_and(GivenTable::is_new)
+        {
             return Ok(());
         }
         let companions = self.party.companions(&self.id).await?;
