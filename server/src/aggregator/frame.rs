@@ -279,7 +279,8 @@ async fn sweep<M: ServedMachine>(aggregator: &Aggregator, job: &Hash) -> Result<
         listed.extend(label.map(|label| (kind, key, label)));
     }
     // Read after the listing: a label listed before and not live now is never live again.
-    let live = M::driver(aggregator).read(job, AggregatorMachine::live_labels).await?;
+    let look = |machine: &M| (machine.live_labels(), machine.manifest().trims_vectors());
+    let (live, has_histograms) = M::driver(aggregator).read(job, look).await?;
     listed.retain(|(.., label)| !live.contains(label));
     let over: HashSet<Label> = listed.iter().map(|(.., label)| *label).collect();
     for label in over {
@@ -288,10 +289,18 @@ async fn sweep<M: ServedMachine>(aggregator: &Aggregator, job: &Hash) -> Result<
             aggregator.at_hand.forget(&space);
         }
     }
-    let mut batch = Batch::new();
+    let (mut batch, mut uploads) = (Batch::new(), Vec::new());
     for (kind, key, _) in listed {
-        batch = batch.del_record(&kind, &key);
+        if kind == UPLOAD {
+            uploads.push(key);
+        } else {
+            batch = batch.del_record(&kind, &key);
+        }
     }
+    if has_histograms && !live.is_empty() && !store.is_shared() {
+        uploads = aggregator.spent_uploads.defer(job, uploads);
+    }
+    let batch = uploads.iter().fold(batch, |batch, key| batch.del_record(UPLOAD, key));
     if !batch.is_empty() {
         // Their room is free for the next round's within one transaction; what a crash leaves, the next start erases.
         drop(store.commit_soon(batch));
@@ -305,6 +314,7 @@ async fn sweep<M: ServedMachine>(aggregator: &Aggregator, job: &Hash) -> Result<
 async fn erase(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
     let store = aggregator.store();
     aggregator.at_hand.forget(&job.to_string());
+    aggregator.spent_uploads.forget(job);
     submission_queue::forget(&aggregator.arriving, job);
     store.blobs().delete_namespace(&format!("{job}/up")).await?;
     store.blobs().delete_namespace(&format!("{job}/keys")).await?;

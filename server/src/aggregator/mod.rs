@@ -33,6 +33,7 @@ pub(crate) mod rotation;
 mod rounds;
 mod running;
 mod shares;
+mod spent_uploads;
 mod states;
 mod submission_queue;
 mod submissions;
@@ -136,6 +137,7 @@ pub(crate) struct Aggregator {
     arriving: SubmissionQueues,
     /// Ciphertexts of live attempts, and each job's newest sum.
     at_hand: at_hand::AtHand,
+    spent_uploads: spent_uploads::SpentUploads,
     /// Models in the middle of a tree.
     passing: states::Passing,
     sum_readers: sum_erasure::SumReaders,
@@ -225,6 +227,7 @@ impl Aggregator {
         }
         self.shown_keys.forget(job);
         self.at_hand.forget(&job.to_string());
+        self.spent_uploads.forget(job);
         submission_queue::forget(&self.arriving, job);
     }
 }
@@ -294,6 +297,7 @@ pub async fn serve(
         spools: Mutex::default(),
         arriving: SubmissionQueues::default(),
         at_hand: at_hand::AtHand::default(),
+        spent_uploads: spent_uploads::SpentUploads::default(),
         passing: states::Passing::default(),
         sum_readers: sum_erasure::SumReaders::default(),
         starting,

@@ -124,7 +124,8 @@ pub(crate) async fn whole(
         let reply = reply.map_err(stream_problem)?;
         // The machine takes one header of a party, and its record with it.
         let key = upload_key(&at.0, &at.1, &at.2);
-        let rows = Batch::new().put_record(UPLOAD, &key, record(&header, reply.bulk()));
+        let rows = aggregator.spent_uploads.erase_one(&at.0);
+        let rows = rows.put_record(UPLOAD, &key, record(&header, reply.bulk()));
         return receive(aggregator, header, reply, at, rows).await;
     }
     let blob = stream.read_leaves(info).await.map_err(stream_problem)?;
@@ -180,7 +181,7 @@ fn incomplete() -> Problem {
 
 /// The record of an upload.
 fn record(header: &Signed<SubmitHeader>, blob: &Blob) -> Vec<u8> {
-    [record_start(header), blob.to_record()].concat()
+    blob.append_record(record_start(header))
 }
 
 /// What the record of an upload with this header begins with.
