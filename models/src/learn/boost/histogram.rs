@@ -84,11 +84,7 @@ impl TrainingRows {
 
     /// Returns the first value that goes right, and the number of values that do.
     pub(super) fn right_values(&self, split: &BoostSplit) -> (u32, u32) {
-        let count = match self.cells.bins[split.column as usize] {
-            Some(bins) => (bins + u32::from(!split.missing_left)).saturating_sub(split.value),
-            None => 1,
-        };
-        (split.value, count)
+        self.cells.right_values(split)
     }
 
     /// Writes the histogram of some rows to `histogram`. `scratch` holds only zeros before and after the call.

@@ -6,11 +6,12 @@ mod growing;
 mod histogram;
 mod learner;
 mod portable;
+mod scoring;
 mod shapley;
 mod slopes;
 mod xgboost;
 
-use quorate_protocols::model::{Boost, BoostNode, BoostTree, ModelState, SCORE_BITS};
+use quorate_protocols::model::{Boost, BoostNode, BoostSplit, BoostTree, ModelState, SCORE_BITS};
 use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, ColumnPart, Missing, Workload};
 
 pub use booster::{Booster, split};
@@ -142,20 +143,25 @@ impl BinnedRows {
         &self.values[row as usize * self.columns..][..self.columns]
     }
 
-    fn rows(&self) -> impl Iterator<Item = &[u16]> {
+    fn rows(&self) -> impl ExactSizeIterator<Item = &[u16]> {
         self.values.chunks_exact(self.columns.max(1))
     }
 
     /// Of each row a score for each output, in units of 2^-[`SCORE_BITS`].
     #[must_use]
     pub fn scores(&self, spec: &BoostSpec, boost: &Boost) -> Vec<Vec<i64>> {
-        let trees = boost.chosen(spec);
-        let of_row = |row| {
-            let mut scores = vec![boost.base; spec.outputs()];
-            self.add(trees, row, &mut scores);
-            scores
+        let mut scores = vec![boost.base; self.rows().len() * spec.outputs()];
+        scoring::add_trees(self, boost.chosen(spec), &mut scores, spec.outputs());
+        scores.chunks_exact(spec.outputs()).map(<[i64]>::to_vec).collect()
+    }
+
+    /// Returns the first value that goes right at a split, and the number of values that do.
+    fn right_values(&self, split: &BoostSplit) -> (u32, u32) {
+        let count = match self.bins.get(split.column as usize).copied().flatten() {
+            Some(bins) => (bins + u32::from(!split.missing_left)).saturating_sub(split.value),
+            None => 1,
         };
-        self.rows().map(of_row).collect()
+        (split.value, count)
     }
 
     /// Adds what trees say of a row to its scores. The trees of all outputs follow one another.

@@ -70,6 +70,26 @@ fn all_states(spec: &BoostSpec, data: &Dataset) -> Vec<ModelState> {
     states
 }
 
+#[test]
+fn blocks_of_rows_get_the_scores_of_single_rows() {
+    let table = credit_table();
+    // The last block is not full.
+    let (spec, mut data) = credit(&table, 1000);
+    data.numeric.iter_mut().step_by(11).for_each(|value| *value = f64::NAN);
+    for splits in [Splits::Best, Splits::Random] {
+        let spec = BoostSpec { splits, ..spec.clone() };
+        let state = all_states(&spec, &data).pop().unwrap();
+        let boost = trees(&state).unwrap();
+        let rows = BinnedRows::new(&spec, boost, &data).unwrap();
+        let score_alone = |row| {
+            let mut scores = vec![boost.base];
+            rows.add(boost.chosen(&spec), row, &mut scores);
+            scores
+        };
+        assert_eq!(rows.scores(&spec, boost), rows.rows().map(score_alone).collect::<Vec<_>>());
+    }
+}
+
 fn credit_table() -> Table {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../data/credit_default.csv.gz");
     Table::read(&path).unwrap()

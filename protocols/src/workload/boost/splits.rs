@@ -94,15 +94,6 @@ impl<'a> SplitRule<'a> {
         -(2.0 * g * step + all * step * step)
     }
 
-    /// Returns whether two leaves with unbounded steps would be worth `bar`. This test needs no division and rules out nearly
-    /// all splits.
-    #[inline]
-    fn can_reach(&self, sides: [GradientSums; 2], bar: f64) -> bool {
-        let real = |GradientSums(g, h)| (g as f64 / UNIT, self.curvature(h as f64 / UNIT));
-        let ((left, left_all), (right, right_all)) = (real(sides[0]), real(sides[1]));
-        left * left * right_all + right * right * left_all >= bar * left_all * right_all
-    }
-
     pub(super) fn node(&self, GradientSums(g, h): GradientSums) -> BoostNode {
         let (first, second) = (g as f64 / UNIT, h as f64 / UNIT);
         // As XGBoost: few rows have no weight. Noise can leave less than none.
@@ -189,6 +180,35 @@ impl<'a> SplitRule<'a> {
     }
 }
 
+/// A test without division that rules out nearly all splits, but none whose leaves are worth a given amount.
+///
+/// Let a and b be the curvatures of two leaves, and T = a + b. With unbounded steps, the leaves are worth G^2 / T + D^2 / (T a b),
+/// where D = G_left T - G a. Bounded steps are worth less. All numbers are in the units of the sums.
+struct SplitBar {
+    gradient: f64,
+    l2: f64,
+    /// T.
+    curvature: f64,
+    /// The least D^2 / (a b).
+    least: f64,
+}
+
+impl SplitBar {
+    fn new(rule: &SplitRule<'_>, all: GradientSums, worth: f64) -> Self {
+        let (gradient, l2) = (all.0 as f64, rule.spec.l2 * UNIT);
+        let curvature = all.1 as f64 + 2.0 * l2;
+        let least = worth * BELOW_ROUNDING * UNIT * curvature - gradient * gradient;
+        Self { gradient, l2, curvature, least }
+    }
+
+    #[inline(always)]
+    fn can_be_reached(&self, [left, right]: [GradientSums; 2]) -> bool {
+        let (a, b) = (left.1 as f64 + self.l2, right.1 as f64 + self.l2);
+        let apart = left.0 as f64 * self.curvature - self.gradient * a;
+        apart * apart >= self.least * a * b
+    }
+}
+
 /// The best split of a node so far.
 struct SplitSearch<'a> {
     rule: &'a SplitRule<'a>,
@@ -197,21 +217,20 @@ struct SplitSearch<'a> {
     before: f64,
     /// The gain that a split must exceed.
     gain: f64,
-    /// A lower bound on the worth of two leaves with that gain.
-    bar: f64,
+    bar: SplitBar,
     best: Option<(BoostSplit, [GradientSums; 2])>,
 }
 
 impl<'a> SplitSearch<'a> {
     fn new(rule: &'a SplitRule<'a>, all: GradientSums) -> Self {
         let (before, gain) = (rule.worth(all), rule.spec.gamma / rule.spec.score_unit().powi(2));
-        Self { rule, all, before, gain, bar: (before + gain) * BELOW_ROUNDING, best: None }
+        Self { rule, all, before, gain, bar: SplitBar::new(rule, all, before + gain), best: None }
     }
 
     #[inline(always)]
     fn consider(&mut self, place: (usize, usize), missing_left: bool, left: GradientSums) {
         let sides = [left, self.all.less(left)];
-        if self.rule.can_reach(sides, self.bar) {
+        if self.bar.can_be_reached(sides) {
             self.judge(place, missing_left, sides);
         }
     }
@@ -229,7 +248,52 @@ impl<'a> SplitSearch<'a> {
             let split =
                 BoostSplit { column: number(column), value: number(value), missing_left, first: 0 };
             (self.best, self.gain) = (Some((split, sides)), gain);
-            self.bar = (self.before + gain) * BELOW_ROUNDING;
+            self.bar = SplitBar::new(self.rule, self.all, self.before + gain);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rand_chacha::ChaCha20Rng;
+    use rand_core::{Rng as _, SeedableRng as _};
+
+    use super::*;
+    use crate::workload::{Column, ColumnKind, Schema};
+
+    #[test]
+    fn the_bar_rules_out_no_split_that_reaches_it() {
+        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+        let columns = vec![Column { name: "x".into(), kind }];
+        let plain = BoostSpec::default_for(Schema {
+            columns,
+            target: "t".into(),
+            classes: vec!["0".into(), "1".into()],
+        });
+        let mut rng = ChaCha20Rng::seed_from_u64(1);
+        let mut ruled_out = 0;
+        for (l2, max_step) in [(0.0, 0.0), (5.0, 4.0), (1e6, 0.1)] {
+            let spec = BoostSpec { l2, max_step, ..plain.clone() };
+            let rule = SplitRule::new(&spec, &[], 0);
+            for _ in 0..20_000 {
+                // Sums of one row to 2^30 rows.
+                let mut draw = || rng.next_u64().cast_signed() >> (13 + rng.next_u32() % 31);
+                let sides = [(); 2].map(|()| GradientSums(draw(), rule.least + draw().abs()));
+                let worth = rule.worth(sides[0]) + rule.worth(sides[1]);
+                let reaches = |worth| {
+                    SplitBar::new(&rule, sides[0].and(sides[1]), worth).can_be_reached(sides)
+                };
+                assert!(
+                    reaches(worth),
+                    "{} {} {} {}",
+                    sides[0].0,
+                    sides[0].1,
+                    sides[1].0,
+                    sides[1].1
+                );
+                ruled_out += usize::from(!reaches(worth * 1.001));
+            }
+        }
+        assert!(ruled_out >= 20_000, "{ruled_out}");
     }
 }
