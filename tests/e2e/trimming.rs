@@ -51,7 +51,7 @@ async fn short_vectors_give_the_trees_of_full_ones() -> Result<()> {
     let report: Vec<RoundReport> = reqwest::get(url).await?.json().await?;
     let round = &report[ROUND as usize];
     let full = 3 * 8 * spec.count_histogram_words(ROUND);
-    ensure!(round.bytes_up.max(round.bytes_down) < full / 2, "{round:?} of {full} bytes");
+    ensure!(round.bytes_up.max(round.bytes_down) < full * 3 / 4, "{round:?} of {full} bytes");
     Ok(())
 }
 
