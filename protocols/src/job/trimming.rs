@@ -16,30 +16,21 @@ use crate::model::ModelState;
 use crate::payload::TRIM_WORDS;
 use crate::rejection::Rejection;
 use crate::round::STEP_KEY;
-use crate::workload::{BoostSpec, Workload};
 
 impl Manifest {
     /// Returns whether the parties of this job leave out the unused end of their histograms.
     #[must_use]
     pub fn trims_vectors(&self) -> bool {
-        self.trimmed_trees().is_some()
-    }
-
-    fn trimmed_trees(&self) -> Option<&BoostSpec> {
-        let Workload::Boost(spec) = self.workload.whole() else { return None };
         let is_exact = self.privacy.noise().is_none() && !self.proves_bound();
-        (spec.is_staggered() && is_exact && self.scheme == Pad.info().id).then_some(spec)
+        self.workload.has_staggered_trees() && is_exact && self.scheme == Pad.info().id
     }
 
     /// Returns the number of bytes that parties leave out in the round that follows `state`.
     #[must_use]
     pub fn count_unused_bytes(&self, round: u32, state: &ModelState) -> u64 {
-        let (Some(spec), Some(boost), Ok(payload)) =
-            (self.trimmed_trees(), state.boost(), self.payload(round))
-        else {
-            return 0;
-        };
-        let unused = payload.histogram_words().saturating_sub(boost.count_open_words(spec));
+        let used = self.trims_vectors().then(|| state.count_open_words(&self.workload)).flatten();
+        let (Some(used), Ok(payload)) = (used, self.payload(round)) else { return 0 };
+        let unused = payload.histogram_words().saturating_sub(used);
         (unused - unused % TRIM_WORDS) * self.ring.word_bytes() as u64
     }
 
@@ -64,7 +55,7 @@ impl Manifest {
     #[must_use]
     pub fn count_trimmed_bytes(&self, round: u32, len: u64) -> u64 {
         let word = self.ring.word_bytes() as u64;
-        let payload = self.trimmed_trees().and_then(|_| self.payload(round).ok());
+        let payload = self.trims_vectors().then(|| self.payload(round).ok()).flatten();
         payload.map_or(0, |payload| payload.count_trimmed_words(len / word) * word)
     }
 

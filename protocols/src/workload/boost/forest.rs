@@ -79,7 +79,20 @@ impl Forest {
     }
 }
 
+impl Workload {
+    /// Returns whether this workload grows several boosted trees at the same time.
+    pub(crate) const fn has_staggered_trees(&self) -> bool {
+        matches!(self.whole(), Self::Boost(spec) if spec.is_staggered())
+    }
+}
+
 impl ModelState {
+    /// Returns the number of words that the histograms of the next round take, or `None` for any other model than boosted trees.
+    pub(crate) fn count_open_words(&self, workload: &Workload) -> Option<u64> {
+        let Workload::Boost(spec) = workload.whole() else { return None };
+        Some(self.boost()?.count_open_words(spec))
+    }
+
     /// Boosted trees in the middle of a training.
     #[must_use]
     pub fn of_trees(spec: &BoostSpec, boost: Boost) -> Self {
