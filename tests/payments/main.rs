@@ -71,6 +71,11 @@ fn asked(sim: &Sim, payment: &PaymentSides, scores: &[f64]) -> PaymentQuery {
     PaymentQuery { accounts: payment.accounts.clone(), scores: table }
 }
 
+/// Returns one of the spellings under which the simulator's banks find an account.
+fn respell(account: &Account, spelling: usize) -> Account {
+    Account { account: account.account.clone() + &" ".repeat(spelling), name: account.name.clone() }
+}
+
 #[test]
 fn without_noise_every_count_is_the_plain_one() {
     for (bits, banks, threshold, seed) in [(2, 5, 3, 1), (1, 4, 2, 2), (3, 3, 2, 3)] {
@@ -86,7 +91,7 @@ fn without_noise_every_count_is_the_plain_one() {
 }
 
 #[test]
-fn an_account_counts_in_k_rows_of_both_sides() {
+fn an_account_counts_in_k_rows_of_both_sides_however_it_is_spelled() {
     let terms = with(terms(3, 2), |figures| figures.rows_per_account = 2);
     let (mut accountant, mut made, cells) = payments(&terms, 12, 4);
     let flagged = Account { account: "x".into(), name: "n".into() };
@@ -104,7 +109,7 @@ fn an_account_counts_in_k_rows_of_both_sides() {
             _ => [(2, &clean), (0, &clean)],
         };
         payment.banks = sides.map(|(number, _)| bank(number));
-        payment.accounts = sides.map(|(_, account)| account.clone());
+        payment.accounts = sides.map(|(_, account)| respell(account, i));
     }
     // The clean account is capped too, which shows nothing.
     let mut sim = Sim::with(terms, accountant, made, cells, 0);
@@ -1193,6 +1198,21 @@ fn no_account_is_in_either_services_sight() {
     let shown = format!("{:?} {:?}", sim.payments, sim.seen);
     assert!(!holds(shown.as_bytes()));
     assert!(!sim.banks.values().any(|bank| holds(&encode(bank))));
+}
+
+#[test]
+fn a_new_spelling_of_an_account_gets_no_further_query() {
+    let mut sim = trained();
+    let payment = sim.payments[0].clone();
+    let pair = [&payment.banks[0], &payment.banks[1]];
+    let mut is_answered = Vec::new();
+    for (query, spelling) in (0..4).zip(0..) {
+        let mut row = asked(&sim, &payment, &[0.0, 0.5, 1.0]);
+        row.accounts = payment.accounts.each_ref().map(|account| respell(account, spelling));
+        is_answered.push(sim.query(query, pair, vec![row]).unwrap().is_some());
+    }
+    assert_eq!(is_answered, [true, true, true, false]);
+    assert_eq!(only_reject(&sim), (pair[0].as_str(), Code::BudgetSpent, &[][..]));
 }
 
 #[test]

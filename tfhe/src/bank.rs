@@ -7,6 +7,7 @@ use std::path::Path;
 use quorate_client::payments::bank::AccountBook;
 use quorate_crypto::secret::Secret;
 use quorate_protocols::pv4fad::Side;
+use quorate_protocols::pv4fad::bank::Accounts as _;
 use quorate_protocols::refusal::{Code, Refusal};
 use rand_core::CryptoRng;
 use sha2::{Digest as _, Sha256};
@@ -265,8 +266,8 @@ impl TfheBank {
         if self.answered.bits_in_all.saturating_add(in_all) > self.limits.bits_in_all {
             return Err(spent("this bank"));
         }
-        let tags: Vec<[u8; 16]> =
-            accounts.iter().map(|account| tag(&self.tag_key, account)).collect();
+        let numbers = accounts.iter().map(|account| self.book.normalise_number(account));
+        let tags: Vec<[u8; 16]> = numbers.map(|number| tag(&self.tag_key, &number)).collect();
         let mut more: HashMap<[u8; 16], u32> = HashMap::new();
         for tag in &tags {
             let before = self.answered.bits.get(tag).copied().unwrap_or(0);

@@ -446,6 +446,21 @@ fn so_many_labels_of_a_deviating_network_are_the_whole_key() {
 }
 
 #[test]
+fn a_new_spelling_of_an_account_gets_no_further_answer() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut bank = bank(folder.path(), Answers::Labels, BankLimits { bits_per_account: 2, ..FREE });
+    let mut ask = |id: u8, number: &str| {
+        let mut row = row(2, 0, AnswerTable::labels(&SCORES, 45));
+        number.clone_into(&mut row.sides[0].account.account);
+        bank.answer(&query(id, vec![row]).asks().unwrap().remove(0).2)
+    };
+    ask(1, "A-hard").unwrap();
+    ask(2, "a hard").unwrap();
+    assert_eq!(code(ask(3, "AHARD")), Code::BudgetSpent);
+    ask(4, "A-soft").unwrap();
+}
+
+#[test]
 fn a_bank_answers_a_query_once_and_an_account_so_often() {
     let folder = tempfile::tempdir().unwrap();
     let limits = BankLimits { bits_per_account: 2, bits_in_all: 5 };

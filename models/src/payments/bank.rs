@@ -82,6 +82,10 @@ impl Accounts for AccountBook {
         };
         u8::try_from(finding.severity().class()).unwrap_or(u8::MAX)
     }
+
+    fn normalise_number(&self, number: &str) -> Zeroizing<String> {
+        Zeroizing::new(code_key(number))
+    }
 }
 
 /// A name without what people write differently.
@@ -126,5 +130,22 @@ mod tests {
             [known(6, false), known(7, true)].map(AccountFinding::severity),
             [Severity::Hard; 2]
         );
+    }
+
+    #[test]
+    fn exactly_the_spellings_that_find_an_account_count_as_that_account() {
+        let row = AccountRow {
+            account: "DE12 34".to_owned(),
+            name: String::new(),
+            address: String::new(),
+            flag: HARD_FLAG,
+        };
+        let book = AccountBook::new(&[row]);
+        let spellings =
+            ["DE1234", "de-12.34/", "\u{ff24}E1234\u{7}", " dE\u{a0}1234", "DE123", "DE_1234", ""];
+        let is_found = spellings.map(|number| book.ordering(number) != AccountFinding::Unknown);
+        assert_eq!(is_found, [true, true, true, true, false, false, false]);
+        let counted = book.normalise_number("DE12 34");
+        assert_eq!(spellings.map(|number| book.normalise_number(number) == counted), is_found);
     }
 }

@@ -122,19 +122,23 @@ pub fn noise(multiplier: f64) -> NoiseSpec {
     }
 }
 
-/// A bank's accounts: severity of their flags and their holder's name.
+/// A bank's accounts: severity of their flags and their holder's name. Spaces after a number do not matter.
 #[derive(Clone, Debug, Default)]
 pub struct BankAccounts(pub BTreeMap<String, (u8, String)>);
 
 impl Accounts for BankAccounts {
     fn severity(&self, side: Side, account: &Account) -> u8 {
-        match self.0.get(&account.account) {
+        match self.0.get(self.normalise_number(&account.account).as_str()) {
             None => 2,
             Some((flags, holder)) => {
                 let mismatch = side == Side::Beneficiary && *holder != account.name;
                 (*flags).max(u8::from(mismatch))
             }
         }
+    }
+
+    fn normalise_number(&self, number: &str) -> zeroize::Zeroizing<String> {
+        number.trim_end().to_owned().into()
     }
 }
 

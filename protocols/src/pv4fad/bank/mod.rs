@@ -41,6 +41,15 @@ pub trait Accounts {
     /// name that does not match; L for an account that the bank does not have, or as its own rules
     /// say.
     fn severity(&self, side: Side, account: &Account) -> u8;
+
+    /// Returns the spelling of an account's number under which the bank counts its rows and queries.
+    ///
+    /// # Security
+    /// The network chooses the spelling. If [`Accounts::severity`] finds one account under several spellings, this method must
+    /// return the same text for all of them. Otherwise the network can exceed the limits for each account, on which the noise relies.
+    fn normalise_number(&self, number: &str) -> Zeroizing<String> {
+        Zeroizing::new(number.to_owned())
+    }
 }
 
 /// What a bank uses besides its state.
@@ -272,7 +281,7 @@ impl BankJob {
                 if !seen.insert((*side, row.row)) {
                     return Err(self.blame(Code::Duplicate, "a row is twice in the join list"));
                 }
-                let rows = rows_of.entry(keyed(cx, &row.account)).or_default();
+                let rows = rows_of.entry(keyed(cx, world, &row.account)).or_default();
                 *rows = rows.saturating_add(1);
                 let most = u8::try_from(self.job.class_bits).unwrap_or(u8::MAX);
                 let severity = world.accounts.severity(*side, &row.account).min(most);
@@ -462,7 +471,7 @@ impl BankJob {
             let picked = decode::<Signed<PickedRows>>(&world.world.blob(&answer)?)?;
             return Ok(vec![self.to_network(RelayedMessage::Picked(picked))]);
         }
-        self.count_accounts(cx, &accounts.accounts)?;
+        self.count_accounts(cx, world, &accounts.accounts)?;
         let (mut ciphers, mut proofs) = (Vec::new(), Vec::new());
         let each =
             fields.rows.iter().zip(&accounts.accounts).zip(candidates.chunks(row_bytes.max(1)));
@@ -507,14 +516,19 @@ impl BankJob {
 
     /// W13: no account is asked about more often than the job says, nor more rows on both sides than
     /// all its queries can have.
-    fn count_accounts(&mut self, cx: &Context<'_>, accounts: &[Account]) -> Result<(), Rejection> {
+    fn count_accounts(
+        &mut self,
+        cx: &Context<'_>,
+        world: &BankTools<'_>,
+        accounts: &[Account],
+    ) -> Result<(), Rejection> {
         self.rows = self.rows.saturating_add(accounts.len() as u64);
         if self.rows > self.job.queries.total.saturating_mul(2) {
             let why = "more rows were asked about than the job's queries can have";
             return Err(Rejection::new(Code::BudgetSpent, why));
         }
         for account in accounts {
-            let times = self.asked.entry(keyed(cx, account)).or_default();
+            let times = self.asked.entry(keyed(cx, world, account)).or_default();
             *times = times.saturating_add(1);
             if *times > self.job.queries.per_account {
                 return Err(Rejection::new(
@@ -619,8 +633,9 @@ impl BankJob {
 }
 
 /// An account's number under a key that only this bank has.
-fn keyed(cx: &Context<'_>, account: &Account) -> Hash {
-    Hash(*seed(cx.identity, "quorate/pv-account/1", &[account.account.as_bytes()]).expose())
+fn keyed(cx: &Context<'_>, world: &BankTools<'_>, account: &Account) -> Hash {
+    let number = world.accounts.normalise_number(&account.account);
+    Hash(*seed(cx.identity, "quorate/pv-account/1", &[number.as_bytes()]).expose())
 }
 
 /// A kept part of the join list.
