@@ -240,6 +240,7 @@ impl Blob {
     ///
     /// [`BlobError::ChunkLength`], [`BlobError::WrongChunk`], [`BlobError::OutOfRange`].
     pub fn parse_whole(info: BlobInfo, bytes: &[u8]) -> Result<Self, BlobError> {
+        check_whole_len(info, bytes)?;
         Self::parse_shared(info, Bytes::from_owner(WipedBytes(bytes.to_vec())))
     }
 
@@ -249,10 +250,7 @@ impl Blob {
     ///
     /// As [`Blob::parse_whole`].
     pub fn parse_shared(info: BlobInfo, bytes: Bytes) -> Result<Self, BlobError> {
-        if bytes.len() as u64 != info.len {
-            let (found, expected) = (bytes.len() as u64, info.len);
-            return Err(BlobError::ChunkLength { index: 0, found, expected });
-        }
+        check_whole_len(info, &bytes)?;
         let blob = Self::of_shared(bytes)?;
         if blob.info == info { Ok(blob) } else { Err(BlobError::WrongChunk { index: 0 }) }
     }
@@ -339,6 +337,15 @@ impl Blob {
             _ => Self::parse(info, len, leaves),
         }
     }
+}
+
+/// Checks that `bytes` have the length of the short object `info`.
+fn check_whole_len(info: BlobInfo, bytes: &[u8]) -> Result<(), BlobError> {
+    let (found, expected) = (bytes.len() as u64, info.len);
+    if found != expected {
+        return Err(BlobError::ChunkLength { index: 0, found, expected });
+    }
+    if info.is_short() { Ok(()) } else { Err(BlobError::OutOfRange) }
 }
 
 #[cfg(test)]

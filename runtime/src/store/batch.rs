@@ -204,8 +204,7 @@ impl Batch {
 
 impl Op {
     fn write(&self, script: &mut Script, with: Option<&StoreKey>) -> Result<(), StoreError> {
-        let sealed =
-            |kind: &str, key: &str, value: &[u8]| seal::closed(with, kind, key, value.to_vec());
+        let sealed = |kind: &str, key: &str, value| seal::closed(with, kind, key, value);
         match self {
             Self::PutMachine { kind, id, expected, state } => {
                 script.put_machine((kind, id), *expected, state)

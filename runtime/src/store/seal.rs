@@ -1,6 +1,7 @@
 //! Secrets at rest: identities, shares of keys, a service's certificate key and the secrets of invitations are
 //! sealed under a key that does not lie in the store.
 
+use std::borrow::Cow;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -70,10 +71,15 @@ impl StoreKey {
 }
 
 /// The value as it is stored.
-pub(super) fn closed(with: Option<&StoreKey>, kind: &str, key: &str, value: Vec<u8>) -> Vec<u8> {
+pub(super) fn closed<'a>(
+    with: Option<&StoreKey>,
+    kind: &str,
+    key: &str,
+    value: &'a [u8],
+) -> Cow<'a, [u8]> {
     match with {
-        Some(with) if SECRETS.contains(&kind) => with.seal(kind, key, &value),
-        _ => value,
+        Some(with) if SECRETS.contains(&kind) => with.seal(kind, key, value).into(),
+        _ => value.into(),
     }
 }
 
