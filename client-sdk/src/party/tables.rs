@@ -80,8 +80,9 @@ impl PartyCore {
     /// The false claim would switch off the differencing guard, and the blind that hides a ciphertext's hash from the authorities.
     fn check_version_fits(&self, manifest: &Manifest) -> Result<(), PartyError> {
         let workload = &manifest.workload;
-        let is_recent =
-            manifest.proves_bound() || workload.scaling().is_some() || workload.erases_sums();
+        let is_recent = manifest.proves_bound()
+            || workload.scaling().is_some()
+            || workload.has_staggered_trees();
         if self.takes_extensions() || !is_recent {
             return Ok(());
         }

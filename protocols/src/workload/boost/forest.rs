@@ -81,7 +81,8 @@ impl Forest {
 
 impl Workload {
     /// Returns whether this workload grows several boosted trees at the same time.
-    pub(crate) const fn has_staggered_trees(&self) -> bool {
+    #[must_use]
+    pub const fn has_staggered_trees(&self) -> bool {
         matches!(self.whole(), Self::Boost(spec) if spec.is_staggered())
     }
 }
