@@ -34,11 +34,15 @@ pub(super) fn run(args: &DriftArgs) -> anyhow::Result<()> {
     let Drift { changes, doubts } = compare(&before, &after)?;
     let better =
         if before.workload.trains_on_tables() { None } else { better_evaluated(&before, &after)? };
+    let possible_drift = describe_unlisted(&after).filter(|_| changes.is_empty());
     if args.json {
         let mut told =
             json!({ "alarm": !changes.is_empty(), "changes": changes, "doubts": doubts });
         if let Some(better) = better {
             told["better"] = json!(better);
+        }
+        if let Some(possible_drift) = possible_drift {
+            told["possible_drift"] = json!(possible_drift);
         }
         say!("{told}");
         return Ok(());
@@ -48,8 +52,8 @@ pub(super) fn run(args: &DriftArgs) -> anyhow::Result<()> {
     }
     changes.iter().for_each(|change| say!("{change}"));
     doubts.iter().for_each(|doubt| say!("not certain: {doubt}"));
-    if let Some(unlisted) = describe_unlisted(&after).filter(|_| changes.is_empty()) {
-        say!("verdict: {unlisted}");
+    if let Some(possible_drift) = possible_drift {
+        say!("verdict: {possible_drift}");
         return Ok(());
     }
     match (changes.is_empty(), doubts.is_empty()) {

@@ -236,6 +236,9 @@ fn a_column_of_by_keeps_its_note_and_drift_ends_with_a_verdict() {
     let drift = world.run("drift model.json m2.json");
     assert!(drift.contains("now: column channel: 3"), "{drift}");
     assert!(drift.lines().last().unwrap().starts_with("verdict: drift is possible"), "{drift}");
+    let json = world.run("drift model.json m2.json --json");
+    assert!(json.contains(r#""possible_drift":"drift is possible"#), "{json}");
+    assert!(!world.run("drift m1.json m2.json --json").contains("possible_drift"));
 }
 
 #[test]
