@@ -11,11 +11,14 @@ DOCS = Path(__file__).parents[3] / "docs"
 
 
 @pytest.mark.filterwarnings("ignore")
-@pytest.mark.parametrize("page", ["python.md", "guide.md"])
+@pytest.mark.parametrize("page", ["python", "guide"])
 def test_the_manuals_examples_run(page, monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     names = {"__name__": "manual"}
-    examples = re.findall(r"^```python\n(.*?)^```", (DOCS / page).read_text(), re.M | re.S)
+    # The examples of the topic pages continue from those of the main page.
+    files = [DOCS / f"{page}.md", *sorted((DOCS / page).glob("*.md"))]
+    text = "".join(file.read_text() for file in files)
+    examples = re.findall(r"^```python\n(.*?)^```", text, re.M | re.S)
     assert len(examples) > 5
     try:
         for number, code in enumerate(examples):

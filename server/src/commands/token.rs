@@ -274,7 +274,7 @@ fn report_remaining_access(person: &str, tokens: &[TokenDetails]) {
     }
     eprintln!(
         "note: if {person} could read the store or a backup key, also review `quorate log --person operator` and replace \
-         the keys; see \"Remove a person who leaves\" in docs/operations.md"
+         the keys; see \"Remove a person who leaves\" in docs/operations/access.md"
     );
 }
 

@@ -7,7 +7,16 @@ use quorate_client::learn::portfolio;
 use super::*;
 
 const TUTORIAL: &str = include_str!("../../../docs/tutorial.md");
-const GUIDE: &str = include_str!("../../../docs/guide.md");
+
+/// Returns the guide, followed by its topic pages, whose examples continue from those of the guide.
+fn read_guide() -> String {
+    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
+    let topics = docs.join("guide").read_dir().unwrap();
+    let mut pages: Vec<PathBuf> = topics.map(|entry| entry.unwrap().path()).collect();
+    pages.sort();
+    pages.insert(0, docs.join("guide.md"));
+    pages.iter().map(|page| std::fs::read_to_string(page).unwrap()).collect()
+}
 
 /// Joins all `sh` blocks of a page into one script.
 fn extract_script(page: &str) -> String {
@@ -66,7 +75,7 @@ fn the_tutorial_and_the_guide_run_as_written() {
     assert!(card.contains("Predicts fraud (0, 1)") && card.contains("- AUC: 0."), "{card}");
 
     // The guide continues in the tutorial's folder, and leaves it to the reader to stop the servers.
-    let guide = extract_script(GUIDE);
+    let guide = extract_script(&read_guide());
     let script = format!("trap 'kill $servers; wait' EXIT\n{guide}\nquorate job list >jobs.txt");
     run_script(&script, folder);
     let jobs = read("jobs.txt");

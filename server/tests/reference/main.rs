@@ -1,8 +1,9 @@
-//! Generates `docs/reference.md` and `docs/old-names.md`, and checks the names in help texts and docs.
+//! Generates `docs/reference.md` and `docs/old-names.md`, and checks the names and links in help texts and docs.
 //!
 //! To rewrite the pages, run `QUORATE_BLESS=1 cargo test --workspace --test reference`.
 
 mod commands;
+mod links;
 mod old_names;
 mod page;
 mod sources;
@@ -17,6 +18,20 @@ fn repository_path(path: &str) -> PathBuf {
 fn read_file(path: impl AsRef<Path>) -> String {
     let path = repository_path("").join(path);
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// Returns the paths of all Markdown files in a folder of the repository and its subfolders.
+fn list_pages(folder: &str) -> Vec<String> {
+    let mut pages = Vec::new();
+    for entry in repository_path(folder).read_dir().unwrap().map(Result::unwrap) {
+        let path = format!("{folder}/{}", entry.file_name().display());
+        if entry.path().is_dir() {
+            pages.extend(list_pages(&path));
+        } else if entry.path().extension().is_some_and(|extension| extension == "md") {
+            pages.push(path);
+        }
+    }
+    pages
 }
 
 /// Checks that a stored page equals the generated text, after rewriting it if `QUORATE_BLESS` is set.

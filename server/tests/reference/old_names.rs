@@ -8,7 +8,7 @@ use quorate_server::commands::Cli;
 use quorate_server::http::observe::METRICS;
 
 use crate::commands::list_commands;
-use crate::{check_page, format_code, format_table, read_file, repository_path};
+use crate::{check_page, format_code, format_table, list_pages, read_file};
 
 /// Coined terms that have no ordinary meaning in the docs, each with its standard term.
 const OLD_TERMS: &[(&str, &str)] = &[
@@ -221,9 +221,7 @@ fn help_texts_use_no_old_name() {
 
 #[test]
 fn the_docs_use_no_old_name() {
-    let pages = repository_path("docs").read_dir().unwrap();
-    let pages = pages.map(|entry| format!("docs/{}", entry.unwrap().file_name().to_string_lossy()));
-    let pages = pages.filter(|page| page.ends_with(".md") && page != "docs/old-names.md");
+    let pages = list_pages("docs").into_iter().filter(|page| page != "docs/old-names.md");
     let pages = pages.chain(["README.md", "SECURITY.md"].map(str::to_owned));
     assert_no_old_names(pages.map(|page| (page.clone(), read_file(page))));
 }

@@ -1,4 +1,4 @@
-"""Secure averaging for Flower apps. The section "Flower" of docs/python.md lists what the server learns.
+"""Secure averaging for Flower apps. docs/python/flower.md lists what the server learns.
 
 ```python
 app = ClientApp(mods=[quorate_client.flower.secure])                # flwr.clientapp
