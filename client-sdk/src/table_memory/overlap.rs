@@ -64,7 +64,7 @@ impl TableMemory {
             decoder.push(&reader.chunk(index).await?);
         }
         let copy = decoder.finish(table.options())?;
-        let common = copy.header().iter().filter(|name| table.header().contains(name)).count();
+        let common = copy.count_shared_columns(table);
         let is_comparable = 2 * common > copy.header().len().min(table.header().len());
         Ok(if is_comparable { copy.count_shared_rows(table) } else { 0 })
     }

@@ -2,6 +2,7 @@
 //!
 //! A table can fill a third of a party's memory. So a copy is encoded, decoded and compared column by column.
 
+use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::ops::Range;
 
@@ -10,11 +11,36 @@ use quorate_protocols::wire::{decode_first, decode_own, encode};
 use sha2::{Digest as _, Sha256};
 
 use super::column::{Cell, CellStore};
-use super::{ReadOptions, Table, TableColumn};
+use super::{ReadOptions, Table, TableColumn, name_key};
 use crate::learn::LearnError;
 
 /// Share of a table's rows from which on shared rows are reported.
 const MANY_SHARED: f64 = 0.1;
+
+/// Returns the position in `others` of each of `names`.
+///
+/// A job [finds a column](Table::position) under another spelling too, so `Income` and `income` must be compared as one column.
+/// Two spellings count as one column unless a header has several of them.
+fn match_columns(names: &[String], others: &[String]) -> Vec<Option<usize>> {
+    let unique_keys = |header: &[String]| {
+        let mut positions = HashMap::new();
+        for (at, name) in header.iter().enumerate() {
+            positions.entry(name_key(name)).and_modify(|found| *found = None).or_insert(Some(at));
+        }
+        positions
+    };
+    let exact: HashMap<&String, usize> = others.iter().zip(0..).collect();
+    let mut found: Vec<Option<usize>> = names.iter().map(|name| exact.get(name).copied()).collect();
+    if found.contains(&None) {
+        let other_keys = unique_keys(others);
+        for (key, at) in unique_keys(names) {
+            if let (Some(at), Some(Some(other))) = (at, other_keys.get(&key)) {
+                found[at] = Some(*other);
+            }
+        }
+    }
+    found
+}
 
 /// A decoder for the bytes of [`Table::encode_copy`], which can arrive in chunks of any size.
 #[derive(Default)]
@@ -43,7 +69,7 @@ impl TableCopyDecoder {
 
     /// Returns whether the bytes so far show that the copy has every column of `table`.
     pub fn has_columns_of(&self, table: &Table) -> bool {
-        let has_all = |names: &[String]| table.header.iter().all(|name| names.contains(name));
+        let has_all = |names: &[String]| !match_columns(&table.header, names).contains(&None);
         self.header.as_ref().is_some_and(|(names, _)| has_all(names))
     }
 
@@ -143,9 +169,11 @@ impl<'a> CopyComparison<'a> {
     /// Takes the decoded columns from the decoder, and applies the current pass to them.
     fn compare_columns(&mut self) {
         let (later, columns) = (self.later, std::mem::take(&mut self.decoder.columns));
-        let names = self.decoder.header.iter().flat_map(|(names, _)| names);
-        for (name, (store, unit)) in names.skip(self.decoder.decoded - columns.len()).zip(columns) {
-            let Some(new) = later.header.iter().position(|own| own == name) else { continue };
+        let Some((names, _)) = &self.decoder.header else { return };
+        let names = names.iter().zip(match_columns(names, &later.header));
+        let names = names.skip(self.decoder.decoded - columns.len());
+        for ((name, new), (store, unit)) in names.zip(columns) {
+            let Some(new) = new else { continue };
             let rows = store.rows();
             let mut old =
                 Table::new(String::new(), vec![name.clone()], vec![store], later.options.clone());
@@ -232,8 +260,13 @@ impl Table {
 
     /// The columns that both tables have, by their positions.
     fn in_common(&self, other: &Self) -> Vec<(usize, usize)> {
-        let place = |name| other.header.iter().position(|known| known == name);
-        (0..).zip(&self.header).filter_map(|(at, name)| Some((at, place(name)?))).collect()
+        let positions = match_columns(&self.header, &other.header);
+        (0..).zip(positions).filter_map(|(at, other)| Some((at, other?))).collect()
+    }
+
+    /// Counts the columns that both tables have, under any spelling.
+    pub fn count_shared_columns(&self, other: &Self) -> usize {
+        self.in_common(other).len()
     }
 
     /// Compares this earlier table with a later one by the columns that both have, whatever the order of rows.
@@ -291,9 +324,9 @@ impl Table {
     ///
     /// An hour or a weekday comes from this table's own timestamps, because an earlier job may have derived it from them.
     pub fn complete(&mut self, later: &Self) {
-        let missing: Vec<usize> = (0..later.header.len())
-            .filter(|at| !self.header.contains(&later.header[*at]))
-            .collect();
+        let positions = match_columns(&later.header, &self.header);
+        let missing: Vec<usize> =
+            (0..positions.len()).filter(|at| positions[*at].is_none()).collect();
         if missing.is_empty() {
             return;
         }
@@ -619,6 +652,36 @@ mod tests {
             rows.iter_mut().for_each(|row| row.3 = if row.3 == "ok" { "fraud" } else { "ok" });
         };
         assert_eq!(changed(&turned).0, 2500);
+    }
+
+    #[test]
+    fn a_new_spelling_of_a_column_hides_no_change() {
+        let old = rows(500, 1);
+        let mut new = old.clone();
+        new[9].0 += 1;
+        let (old, plain) = (table(&old), table(&new));
+        let expected = old.difference(&plain);
+        assert_eq!(expected.rows, 1);
+        for header in ["Amount,region,hour,label", "AMOUNT,Re gion,ho_ur,la-bel"] {
+            let new =
+                Table { header: header.split(',').map(str::to_owned).collect(), ..plain.clone() };
+            assert_eq!(old.difference(&new), expected);
+            assert_eq!(compare_copy(&old, &new), ComparisonStep::Done(expected, 500));
+            assert_eq!((old.count_shared_columns(&new), old.count_shared_rows(&new)), (4, 499));
+            // A job that names the new spelling must read the earlier values from the copy.
+            let mut copy = old.clone();
+            copy.complete(&new);
+            assert_eq!(copy.hash_copy(), old.hash_copy());
+            assert_eq!(copy.position(&new.header[0]).unwrap(), 0);
+        }
+    }
+
+    #[test]
+    fn two_spellings_in_one_table_are_two_columns() {
+        let mut copy = Table::parse(b"id,a\n1,x\n2,y\n").unwrap();
+        copy.complete(&Table::parse(b"id,A,a\n1,v,x\n2,w,y\n").unwrap());
+        let first = |name| copy.text(0, copy.position(name).unwrap());
+        assert_eq!((first("a"), first("A")), ("x", "v"));
     }
 
     #[test]
