@@ -40,6 +40,7 @@ impl OwnRows {
             notes.push(format!("no row has an identifier ({})", spec.identifiers.join(", ")));
         }
         let columns = spec.block(name).map_or(&[][..], |block| &block.columns);
+        check_identifiers_apart(table, spec, columns)?;
         let all: Vec<usize> = (0..identifiers.len()).collect();
         let mut is_usable = true;
         if spec.holder == *name && spec.needs_target() {
@@ -106,6 +107,23 @@ fn check_target_apart(
             "the job's column {name:?} is the target {:?}, so the job would reveal labels without noise; remove that column \
              from the job",
             spec.target
+        )))
+    })
+}
+
+/// Checks that no feature is an identifier under another spelling, because a model's scores can reveal its features.
+fn check_identifiers_apart(
+    table: &Table,
+    spec: &VerticalSpec,
+    columns: &[Column],
+) -> Result<(), LearnError> {
+    let identifiers: Vec<usize> =
+        spec.identifiers.iter().filter_map(|name| table.position(name).ok()).collect();
+    let is_identifier = |name| table.position(name).is_ok_and(|place| identifiers.contains(&place));
+    let alias = columns.iter().map(|column| column.name.as_str()).find(|name| is_identifier(*name));
+    alias.map_or(Ok(()), |name| {
+        Err(LearnError::Data(format!(
+            "the job's column {name:?} is an identifier, so it cannot be a feature; remove that column from the job"
         )))
     })
 }
@@ -203,6 +221,15 @@ mod tests {
             let error = OwnRows::new(&table, &spec, &spec.holder).err().unwrap();
             assert!(error.to_string().contains("is the target"), "{error}");
         }
+    }
+
+    #[test]
+    fn an_identifier_is_no_feature_under_another_spelling() {
+        let table = Table::parse(b"id,x\n1,1\n2,2\n").unwrap();
+        let mut spec = spec(100);
+        spec.blocks[0].columns[0].name = "ID".into();
+        let error = OwnRows::new(&table, &spec, &spec.blocks[0].party).err().unwrap();
+        assert!(error.to_string().contains("is an identifier"), "{error}");
     }
 
     /// The numbers of the people whose rows are compared.
