@@ -14,6 +14,7 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use quorate_client::api::{Hex32, JobStatus, WorkloadKind};
 use quorate_client::clock::now_ms;
+use quorate_client::party::DEFAULT_DATA_SET;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::wire::Name;
 use serde::{Deserialize, Serialize};
@@ -122,7 +123,14 @@ impl PendingJob {
 #[derive(Serialize, Deserialize)]
 struct StartedJob {
     at_ms: u64,
+    /// Empty where an earlier version ran without `--data-set`.
     data_set: String,
+}
+
+impl StartedJob {
+    fn uses(&self, data_set: &str) -> bool {
+        self.data_set == data_set || (self.data_set.is_empty() && data_set == DEFAULT_DATA_SET)
+    }
 }
 
 /// What the owner says of a job.
@@ -153,7 +161,7 @@ impl OwnerConsent {
     ) -> anyhow::Result<Self> {
         let folder = folder(store)?;
         write(&folder.join(TAKES), &serde_json::to_vec(allowed)?)?;
-        let data_set = data_set.unwrap_or_default().to_owned();
+        let data_set = data_set.unwrap_or(DEFAULT_DATA_SET).to_owned();
         Ok(Self { folder, allowed: allowed.clone(), me: me.clone(), data_set })
     }
 
@@ -176,7 +184,7 @@ impl OwnerConsent {
             return Ok((OwnerDecision::Yes, None));
         }
         let since = now_ms().saturating_sub(MONTH_MS);
-        let counts = |begun: &&StartedJob| begun.at_ms >= since && begun.data_set == self.data_set;
+        let counts = |begun: &&StartedJob| begun.at_ms >= since && begun.uses(&self.data_set);
         let begun = begun.values().filter(counts).count();
         let outside = self.allowed.outside(manifest, &self.me, begun);
         if outside.is_empty() {
@@ -448,6 +456,18 @@ mod tests {
         assert_eq!(with(|a| a.allow_noised = true), "sums without noise");
         assert_eq!(with(|a| a.allow_monthly = Some(3)), "");
         assert!(with(|a| a.allow_monthly = Some(2)).contains("more than 2 jobs"));
+    }
+
+    #[test]
+    fn the_default_data_set_has_one_monthly_count() {
+        let store = tempfile::tempdir().unwrap();
+        let consent =
+            OwnerConsent::new(store.path(), &Allowed::default(), (&name("p"), None)).unwrap();
+        consent.begin(Hex32([1; 32])).unwrap();
+        let mut jobs: Vec<StartedJob> = consent.begun().unwrap().into_values().collect();
+        jobs.push(StartedJob { at_ms: 0, data_set: String::new() });
+        let count = |data_set| jobs.iter().filter(|job| job.uses(data_set)).count();
+        assert_eq!((count(DEFAULT_DATA_SET), count("other")), (2, 0));
     }
 
     #[test]
