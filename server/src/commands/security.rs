@@ -68,11 +68,15 @@ fn as_text() -> String {
     out
 }
 
-/// A label and a text beside it, folded at 100 columns.
+/// A label and a text beside it, folded at 100 columns. A label that fills the margin gets its own line.
 fn paragraph(label: &str, text: &str) -> String {
     const MARGIN: usize = 22;
     const WIDTH: usize = 78;
     let mut out = format!("{label:MARGIN$}");
+    if label.chars().count() >= MARGIN {
+        out.push('\n');
+        out.push_str(&" ".repeat(MARGIN));
+    }
     let mut column = 0;
     for word in text.split_whitespace() {
         if column > 0 && column + word.len() >= WIDTH {
@@ -108,6 +112,7 @@ mod tests {
         for word in ["hybrid-alpha", "authority learns", "utility", "scheme ddh-mcfe"] {
             assert!(text.contains(word), "{word}");
         }
+        assert!(text.contains("  passive party learns\n"), "{text}");
         assert!(text.lines().all(|line| line.len() <= 100));
     }
 }
