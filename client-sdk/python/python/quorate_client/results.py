@@ -77,7 +77,8 @@ class Number:
     mean: float
     #: Standard deviation of the population.
     std: float
-    #: One value per bucket, within 1 % of every value in the bucket, in ascending order.
+    #: One value per bucket, in ascending order. It differs from each value in the bucket by at most 1 % of that
+    #: value's distance from the centre of the column's range.
     values: npt.NDArray[np.float64]
     #: Rows in each bucket.
     counts: npt.NDArray[np.int64]
@@ -86,7 +87,7 @@ class Number:
         return f"{self.name}: {self.rows} rows, mean {self.mean:.6g}, std {self.std:.6g}"
 
     def quantile(self, share: float) -> float:
-        """Returns a quantile, accurate to 1 %."""
+        """Returns a quantile. The error is at most 1 % of its distance from the centre of the column's range."""
         below = np.cumsum(self.counts)
         place = int(np.searchsorted(below, share * max(self.rows - 1, 0), side="right"))
         return float(self.values[min(place, len(self.values) - 1)])
