@@ -115,8 +115,8 @@ impl AlertChoice {
         let (Some(known), [first, ..]) = (known, curve) else {
             return Err(LearnError::Data(
                 "the model does not say how precise it is, because its training held no rows or too few cases out. Train it with \
-                 `--held-out 0.2`. Without such rows, `quorate predict` chooses alerts by number (`--alerts 100`), and an evaluation \
-                 by their score (`--alert-at 0.2`)"
+                 `--validation-fraction 0.2`. Without such rows, `quorate predict` chooses alerts by number (`--alerts 100`), and an \
+                 evaluation by their score (`--alert-at 0.2`)"
                     .to_owned(),
             ));
         };
@@ -293,7 +293,7 @@ mod tests {
             assert_eq!(found.to_string().contains("interpolated"), found.is_between);
         }
         let none = AlertChoice::Precision(0.5).find_threshold(None).unwrap_err().to_string();
-        assert!(none.contains("--held-out 0.2"), "{none}");
+        assert!(none.contains("--validation-fraction 0.2"), "{none}");
     }
 
     /// Whoever reads the curve learns no more of a single row than from ten.

@@ -56,6 +56,8 @@ fn flags_set_the_standard_keys_and_written_files_use_them() {
         let error = world.fail(&format!("job create --train s.toml --parties 3 {flag}"));
         assert!(error.contains(key), "{flag}: {error}");
     }
+    let error = world.fail("job create --audit model.json --member trained --parties 3");
+    assert!(error.contains("`validation_fraction`"), "{error}");
     let help = world.run("job create --help");
     for (old, new) in RENAMED_KEYS {
         let is_listed = |key: &str| help.contains(&format!("--{} ", key.replace('_', "-")));

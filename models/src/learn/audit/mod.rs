@@ -109,8 +109,8 @@ fn plan(files: &[ModelFile], member: Option<&str>) -> Result<AuditSpec, LearnErr
             Some(name)
         }
         _ => {
-            let why = "say which rows were in the training, by a column of the parties' tables: --member trained=yes. Only a \
-                       training that held rows out (held_out) knows it by itself";
+            let why = "name the column and value that mark the training rows, as in `--member trained=yes`; you may \
+                       omit `--member` only if the training had validation rows (`validation_fraction`)";
             return Err(LearnError::Data(why.to_owned()));
         }
     };
