@@ -79,6 +79,8 @@ fn a_histogram_has_a_result_and_a_card() {
         shown.lines().any(|line| line.starts_with("25..") && line.ends_with(" 675")),
         "{shown}"
     );
+    let error = world.fail(&format!("job result {job} --round 9"));
+    assert!(error.contains(&format!("choose a round from 0 to {}", result["round"])), "{error}");
     let card = world.run("card model.json");
     assert!(card.contains("Kind: histogram") && !card.contains("Predicts"), "{card}");
 }

@@ -105,8 +105,10 @@ impl<'a> OpenedJob<'a> {
     /// The record of a round.
     pub(super) fn record(&self, round: u32) -> anyhow::Result<&Verified<ResultRecord>> {
         let found = usize::try_from(round).ok().and_then(|index| self.chain.get(index));
-        let all = self.chain.len();
-        found.with_context(|| format!("round {round} is not opened; {all} rounds are"))
+        let last = self.last();
+        found.with_context(|| {
+            format!("round {round} is not opened; choose a round from 0 to {last}")
+        })
     }
 
     /// Downloads the opened sum of a round.
