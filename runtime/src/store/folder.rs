@@ -1,6 +1,6 @@
 //! A store's folder while a service may have it open: what takes its room, and a copy of it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -107,6 +107,8 @@ pub async fn machine_states(dir: &Path, kind: &str) -> Result<Vec<Vec<u8>>, Stor
 pub async fn contents(dir: &Path) -> Result<Contents, StoreError> {
     let mut db = connect(dir, true).await?;
     let mut all = Contents::default();
+    // A record's key can be any hash, such as that of a frozen set, so a record alone does not identify a job.
+    let mut known_jobs = BTreeSet::new();
     for (rows, kind, job, bytes) in [
         ("machines", "kind", "id", "length(state)"),
         ("records", "kind", "key", "length(value)"),
@@ -119,6 +121,9 @@ pub async fn contents(dir: &Path) -> Result<Contents, StoreError> {
             sqlx::query_as(sqlx::AssertSqlSafe(sql)).fetch_all(&mut db).await?;
         for (kind, job, count, bytes) in found {
             all.add(kind, &job, from_db(count)?, from_db(bytes)?);
+            if rows != "records" {
+                known_jobs.insert(job);
+            }
         }
     }
     db.close().await?;
@@ -135,7 +140,9 @@ pub async fn contents(dir: &Path) -> Result<Contents, StoreError> {
     });
     for (job, bytes) in files.await? {
         all.add("vectors".to_owned(), &job, 1, bytes);
+        known_jobs.insert(job);
     }
+    all.jobs.retain(|job, _| known_jobs.contains(job));
     Ok(all)
 }
 
@@ -320,12 +327,14 @@ mod tests {
         let hash = leaf_hash(&chunk);
         store.blobs().put_chunk(&job, &hash, chunk.clone()).await.unwrap();
         let row = |value: u8| Batch::new().put_record("sum", &format!("{job}/1"), vec![value; 100]);
-        store.commit(row(1)).await.unwrap();
+        store.commit(row(1).put_record("freeze", &"cd".repeat(32), vec![0; 10])).await.unwrap();
 
         let all = contents(&dir).await.unwrap();
         assert_eq!(all.kinds["sum"], Room { count: 1, bytes: 100 });
         assert_eq!(all.kinds["vectors"], Room { count: 1, bytes: 5000 });
         assert_eq!(all.jobs[&job], Room { count: 2, bytes: 5100 });
+        assert_eq!(all.kinds["freeze"], Room { count: 1, bytes: 10 });
+        assert_eq!(all.jobs.len(), 1);
 
         let to = folder.path().join("copy");
         copy(&dir, &to).await.unwrap();
