@@ -586,7 +586,7 @@ impl Summed for BoostSpec {
 
     fn tells(&self) -> String {
         format!(
-            "a histogram of each numeric column; then the distribution of the rows in every node of {} trees. \
+            "a histogram of each numeric column; then the distribution of the rows in every node of up to {} trees. \
              Over all parties, each bin has at least {} rows and each leaf at least 4, but other cells may have \
              fewer",
             self.trees, self.min_rows
