@@ -1,12 +1,18 @@
 //! Tree hash of a long byte string over 1 MiB chunks (RFC 6962 hashing), so that each chunk of an
 //! upload is checked as it arrives.
 
+#[cfg(target_arch = "x86_64")]
+mod avx512;
+
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
 /// Bytes of one chunk; the last one may be shorter.
 pub const CHUNK_BYTES: usize = 1 << 20;
+
+/// Most leaves that [`hash_leaves_together`] takes.
+pub const LANES: usize = 16;
 
 /// A SHA-256 value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -34,6 +40,27 @@ pub fn leaf_hash(bytes: &[u8]) -> Hash {
     hash.update([0]);
     hash.update(bytes);
     Hash(hash.finalize().into())
+}
+
+/// Returns whether [`hash_leaves_together`] pays: the processor has AVX-512 but no SHA instructions.
+#[must_use]
+pub fn prefers_lanes() -> bool {
+    #[cfg(target_arch = "x86_64")]
+    return pulp::x86::V4::is_available() && !is_x86_feature_detected!("sha");
+    #[cfg(not(target_arch = "x86_64"))]
+    false
+}
+
+/// Returns the [`leaf_hash`] of each leaf, in about the time that two leaves take without SHA instructions.
+///
+/// Returns `None` unless the processor has AVX-512, and there are 1 to [`LANES`] leaves of one length of at least 63 bytes.
+#[must_use]
+#[cfg_attr(not(target_arch = "x86_64"), expect(unused_variables))]
+pub fn hash_leaves_together(leaves: &[&[u8]]) -> Option<Vec<Hash>> {
+    #[cfg(target_arch = "x86_64")]
+    return avx512::hash_leaves(leaves);
+    #[cfg(not(target_arch = "x86_64"))]
+    None
 }
 
 /// Root over leaf hashes; SHA-256 of nothing when there is none.
