@@ -27,7 +27,7 @@ fn keep_chunks() {
     // SAFETY: sets parameters of the allocator, before there is a second thread.
     unsafe {
         libc::mallopt(libc::M_MMAP_THRESHOLD, 4 << 20);
-        libc::mallopt(libc::M_TRIM_THRESHOLD, 16 << 20);
+        libc::mallopt(libc::M_TRIM_THRESHOLD, 32 << 20);
         // Every long allocation would first merge the short blocks of the fast bins. The threads' own caches suffice.
         libc::mallopt(libc::M_MXFAST, 0);
     }

@@ -3,11 +3,12 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use quorate_crypto::merkle::Hash;
 use tokio::sync::OnceCell;
 
 use super::writer::hash_chunk;
 use super::{Blob, BlobError, BlobReader};
-use crate::leaf::leaf_hash;
+use crate::leaf::{leaf_hash, leaf_hashes};
 use crate::store::{Blobs, LongFile, StoreError};
 
 /// Collects the chunks of an object in any order; clones share the progress.
@@ -110,6 +111,34 @@ impl PartialUpload {
     /// [`BlobError::OutOfRange`], [`BlobError::ChunkLength`], [`BlobError::WrongChunk`], failures
     /// of the store.
     pub async fn put(&self, index: u64, chunk: Bytes) -> Result<(), BlobError> {
+        self.put_hashed(index, chunk, None).await
+    }
+
+    /// As [`PartialUpload::put`] for chunk `first` and its successors, which are hashed together.
+    pub(super) async fn put_batch(&self, first: u64, chunks: Vec<Bytes>) -> Result<(), BlobError> {
+        if let [chunk] = chunks.as_slice() {
+            return self.put(first, chunk.clone()).await;
+        }
+        let hashed = crate::ports::compute(move || (leaf_hashes(&chunks), chunks));
+        let (hashes, chunks) = hashed.await.map_err(|_| StoreError::Interrupted)?;
+        for (index, (chunk, hash)) in (first..).zip(chunks.into_iter().zip(hashes)) {
+            self.put_hashed(index, chunk, Some(hash)).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the chunks go into one file.
+    pub(super) fn has_file(&self) -> bool {
+        self.bulk.leaves().len() > 1 && self.blobs.root().is_some()
+    }
+
+    /// As [`PartialUpload::put`]. `hash` is the chunk's hash, if this process has computed it already.
+    async fn put_hashed(
+        &self,
+        index: u64,
+        chunk: Bytes,
+        hash: Option<Hash>,
+    ) -> Result<(), BlobError> {
         let (expected, leaf) = (self.bulk.chunk_len(index)?, self.bulk.leaf(index)?);
         if chunk.len() != expected {
             let (found, expected) = (chunk.len() as u64, expected as u64);
@@ -118,7 +147,7 @@ impl PartialUpload {
         if self.has(index) {
             return Ok(());
         }
-        if self.bulk.leaves().len() == 1 || self.blobs.root().is_none() {
+        if !self.has_file() {
             if hash_chunk(chunk.clone()).await? != leaf {
                 return Err(BlobError::WrongChunk { index });
             }
@@ -136,7 +165,7 @@ impl PartialUpload {
             (0..).zip(self.bulk.leaves()).filter(|(_, l)| **l == leaf).map(|(i, _)| i).collect();
         let (to, written) = (file.clone(), places.clone());
         let write = crate::ports::compute(move || {
-            if leaf_hash(&chunk) != leaf {
+            if hash.unwrap_or_else(|| leaf_hash(&chunk)) != leaf {
                 return Err(BlobError::WrongChunk { index });
             }
             Ok(written.into_iter().try_for_each(|place| to.write(place, &chunk))?)

@@ -4,11 +4,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_crypto::merkle::{CHUNK_BYTES, Hash, root};
+use quorate_crypto::merkle::{CHUNK_BYTES, root};
 use tokio::sync::OnceCell;
 
 use super::{Blob, BlobError, BlobInfo, WHOLE_BYTES};
-use crate::leaf::leaf_hash;
+use crate::leaf::leaf_hashes;
 use crate::store::{Blobs, LongFile, StoreError};
 
 /// Reads a bulk object; every chunk is checked each time.
@@ -45,7 +45,7 @@ impl BlobReader {
             return Ok(Self::new(blobs, namespace, Blob::of_shared(bytes)?));
         }
         let shared = bytes.clone();
-        let hash = move || shared.chunks(CHUNK_BYTES).map(leaf_hash).collect::<Vec<Hash>>();
+        let hash = move || leaf_hashes(&shared.chunks(CHUNK_BYTES).collect::<Vec<_>>());
         let leaves = crate::ports::compute(hash).await.map_err(|_| StoreError::Interrupted)?;
         let info = BlobInfo { len: bytes.len() as u64, root: root(&leaves) };
         let blob = Blob { info, leaves, whole: None };

@@ -1,11 +1,12 @@
 //! Blobs of any length in the body of one request or response.
 //!
 //! A *streamed blob* is the leaf list, if there is more than one chunk, followed by all bytes. A *streamed message* puts a
-//! header in front, as [`UploadStart`](super::UploadStart) does. Sender and receiver hold a few chunks at a time.
+//! header in front, as [`UploadStart`](super::UploadStart) does. Sender and receiver hold a few chunks at a time, or one batch.
 
 use std::collections::VecDeque;
 use std::fmt::Display;
 use std::future::ready;
+use std::pin::pin;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
@@ -14,9 +15,11 @@ use futures_util::{Stream, StreamExt as _};
 use quorate_crypto::merkle::chunk_count;
 use reqwest::Response;
 use serde::Deserialize;
+use tokio::task::JoinHandle;
 use utoipa::IntoParams;
 
 use super::{Blob, BlobError, BlobInfo, BlobReader, BlobWriter, PartialUpload};
+use crate::leaf::BatchLimit;
 use crate::store::{Blobs, StoreError};
 
 /// The response header that gives the length of a message that is followed by a streamed blob.
@@ -25,6 +28,8 @@ pub const MESSAGE_BYTES_HEADER: &str = "quorate-message-bytes";
 const STALL: Duration = Duration::from_secs(15);
 /// Most chunks that are checked and stored while the next one arrives.
 const UNDERWAY: usize = 3;
+/// Longest time that a batch waits for its next chunk. On a slow line, chunks are thus stored one by one.
+const BATCH_WAIT: Duration = Duration::from_millis(250);
 
 /// The query that asks for a long vector in the same response. Earlier versions ignore it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, IntoParams)]
@@ -130,32 +135,33 @@ impl BlobStream {
     /// # Errors
     /// As [`PartialUpload::put`]; [`BlobError::BadOpening`] if more bytes follow; [`BlobError::Transport`].
     pub async fn store(mut self, upload: &PartialUpload) -> Result<(), BlobError> {
-        let mut underway = VecDeque::new();
-        let mut outcome = Ok(());
-        for index in 0..chunk_count(upload.bulk().info().len) {
-            match self.read(upload.bulk().chunk_len(index)?).await {
-                Ok(chunk) => {
-                    // A task outlives this request, so the last chunk is synced even if the sender hangs up.
-                    let upload = upload.clone();
-                    let put = async move { upload.put(index, chunk).await };
-                    underway.push_back(crate::ports::spawn(put));
-                }
-                Err(error) => outcome = Err(error),
-            }
-            if underway.len() >= UNDERWAY
-                && let Some(oldest) = underway.pop_front()
-            {
-                outcome = outcome.and(oldest.await.map_err(|_| StoreError::Interrupted)?);
-            }
-            if outcome.is_err() {
-                break;
-            }
-        }
-        for put in underway {
+        let mut chunks = ArrivingChunks::new(upload);
+        let mut outcome = self.read_chunks(&mut chunks).await;
+        outcome = outcome.and(chunks.flush().await);
+        for put in chunks.underway {
             outcome = outcome.and(put.await.map_err(|_| StoreError::Interrupted)?);
         }
         outcome?;
         self.finish().await
+    }
+
+    async fn read_chunks(&mut self, chunks: &mut ArrivingChunks<'_>) -> Result<(), BlobError> {
+        let blob = chunks.upload.bulk();
+        for index in 0..chunk_count(blob.info().len) {
+            let mut next = pin!(self.read(blob.chunk_len(index)?));
+            let chunk = match tokio::time::timeout(BATCH_WAIT, &mut next).await {
+                Ok(chunk) => chunk?,
+                Err(_) => {
+                    chunks.flush().await?;
+                    next.await?
+                }
+            };
+            chunks.batch.push(chunk);
+            if chunks.batch.len() >= chunks.limit.chunks() {
+                chunks.flush().await?;
+            }
+        }
+        Ok(())
     }
 
     /// Reads a streamed blob into memory.
@@ -190,6 +196,43 @@ impl BlobStream {
         }
         self.finish().await?;
         check_leaves(&expected, writer.into_reader().await?)
+    }
+}
+
+/// The chunks of a stream on their way into an upload.
+struct ArrivingChunks<'a> {
+    upload: &'a PartialUpload,
+    /// Chunks that wait to be hashed together.
+    batch: Vec<Bytes>,
+    /// The index of the batch's first chunk.
+    first: u64,
+    limit: BatchLimit,
+    underway: VecDeque<JoinHandle<Result<(), BlobError>>>,
+}
+
+impl<'a> ArrivingChunks<'a> {
+    fn new(upload: &'a PartialUpload) -> Self {
+        let limit = if upload.has_file() { BatchLimit::reserve() } else { BatchLimit::default() };
+        Self { upload, batch: Vec::new(), first: 0, limit, underway: VecDeque::new() }
+    }
+
+    /// Starts to store the batch, and waits until there is room for the next one.
+    async fn flush(&mut self) -> Result<(), BlobError> {
+        if self.batch.is_empty() {
+            return Ok(());
+        }
+        let (upload, first, batch) =
+            (self.upload.clone(), self.first, std::mem::take(&mut self.batch));
+        self.first += batch.len() as u64;
+        // A task outlives this request, so the last chunk is synced even if the sender hangs up.
+        let put = async move { upload.put_batch(first, batch).await };
+        self.underway.push_back(crate::ports::spawn(put));
+        if self.underway.len() * self.limit.chunks() >= UNDERWAY
+            && let Some(oldest) = self.underway.pop_front()
+        {
+            oldest.await.map_err(|_| StoreError::Interrupted)??;
+        }
+        Ok(())
     }
 }
 

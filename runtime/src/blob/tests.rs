@@ -259,6 +259,48 @@ async fn a_broken_stream_keeps_its_complete_chunks() {
     assert!(resumed.complete().unwrap().read_range(0..info.len).await.unwrap() == bytes);
 }
 
+#[tokio::test]
+async fn a_wrong_chunk_is_named_and_not_stored_at_any_place_in_a_batch() {
+    let (_dir, store) = open().await;
+    let bytes = sample(19 * CHUNK_BYTES + 5, 3);
+    let (info, mut body) = streamed(&store, &bytes).await;
+    let leaves: Vec<_> = bytes.chunks(CHUNK_BYTES).map(quorate_crypto::merkle::leaf_hash).collect();
+    assert_eq!(info.root, quorate_crypto::merkle::root(&leaves));
+    for wrong in [0, 9, 15, 16, 19] {
+        let at = body.len() - bytes.len() + wrong * CHUNK_BYTES;
+        body[at] ^= 1;
+        let mut stream = arriving(&body, CHUNK_BYTES).await;
+        body[at] ^= 1;
+        let blob = stream.read_leaves(info).await.unwrap();
+        let upload = PartialUpload::open(store.blobs(), &format!("in{wrong}"), blob).await.unwrap();
+        let (stored, wrong) = (stream.store(&upload).await, wrong as u64);
+        assert!(matches!(stored, Err(BlobError::WrongChunk { index }) if index == wrong));
+        assert!((0..wrong).all(|earlier| upload.has(earlier)) && !upload.has(wrong));
+    }
+}
+
+#[tokio::test]
+async fn a_slow_stream_stores_its_chunks_while_it_waits() {
+    let (_dir, store) = open().await;
+    let (info, body) = streamed(&store, &sample(4 * CHUNK_BYTES, 4)).await;
+    let start = Bytes::copy_from_slice(&body[..5 * CHUNK_BYTES / 2]);
+    let parts = futures_util::stream::iter([Ok::<_, BlobError>(start)]);
+    let mut stream =
+        BlobStream::new(futures_util::StreamExt::chain(parts, futures_util::stream::pending()));
+    stream.read_header(4).await.unwrap();
+    let blob = stream.read_leaves(info).await.unwrap();
+    let upload = PartialUpload::open(store.blobs(), "in", blob).await.unwrap();
+    let stored = async {
+        while upload.missing(9) != [(2, 4)] {
+            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+        }
+    };
+    tokio::select! {
+        () = stored => {}
+        ended = stream.store(&upload) => panic!("{ended:?}"),
+    }
+}
+
 async fn read_message(store: &Store, info: BlobInfo, body: Vec<u8>) -> Result<Bytes, BlobError> {
     let mut stream = BlobStream::of_bytes(body.into());
     let header = stream.read_header(4).await?;

@@ -5,10 +5,10 @@ use quorate_crypto::merkle::{CHUNK_BYTES, Hash, root};
 use tokio::task::JoinSet;
 
 use super::{Blob, BlobError, BlobInfo, BlobReader, WHOLE_BYTES};
-use crate::leaf::leaf_hash;
+use crate::leaf::{BatchLimit, leaf_hash, leaf_hashes};
 use crate::store::{Blobs, LongFile, StoreError};
 
-/// Cuts a stream of bytes into chunks and stores each; holds one chunk in memory, or a few on their way into a bucket.
+/// Cuts a stream of bytes into chunks and stores each; holds one batch of chunks in memory, or a few on their way into a bucket.
 pub struct BlobWriter {
     blobs: Blobs,
     namespace: String,
@@ -19,6 +19,9 @@ pub struct BlobWriter {
     buffer: BytesMut,
     /// A chunk that waits for what follows it.
     last: Bytes,
+    /// Chunks for the file that wait to be hashed together.
+    batch: Vec<Bytes>,
+    batch_limit: BatchLimit,
     leaves: Vec<Hash>,
     len: u64,
     /// Where the chunks are, once there is more than one.
@@ -41,6 +44,8 @@ impl BlobWriter {
             is_transient: false,
             buffer: BytesMut::new(),
             last: Bytes::new(),
+            batch: Vec::new(),
+            batch_limit: BatchLimit::default(),
             leaves: Vec::new(),
             len: 0,
             file: None,
@@ -140,10 +145,11 @@ impl BlobWriter {
             self.last = self.buffer.split().freeze();
         }
         let last = std::mem::take(&mut self.last);
-        if self.leaves.is_empty() {
+        if self.len == 0 {
             return self.one(last).await;
         }
         self.append(last).await?;
+        self.write_batch().await?;
         let info = BlobInfo { len: self.len, root: root(&self.leaves) };
         if let Some(file) = self.file.take_if(|_| !self.is_transient) {
             file.finish(info.root).await?;
@@ -174,6 +180,22 @@ impl BlobWriter {
         if self.blobs.root().is_none() {
             return self.send(chunk).await;
         }
+        if self.len == 0 {
+            self.batch_limit = BatchLimit::reserve();
+        }
+        self.len += chunk.len() as u64;
+        self.batch.push(chunk);
+        if self.batch.len() >= self.batch_limit.chunks() {
+            self.write_batch().await?;
+        }
+        Ok(())
+    }
+
+    /// Hashes the waiting chunks, and writes them to the file.
+    async fn write_batch(&mut self) -> Result<(), BlobError> {
+        if self.batch.is_empty() {
+            return Ok(());
+        }
         let file = match &self.file {
             Some(file) => file.clone(),
             None if self.is_transient => {
@@ -184,11 +206,14 @@ impl BlobWriter {
             None => self.blobs.begin_long(&self.namespace).await?,
         };
         self.file = Some(file.clone());
-        self.len += chunk.len() as u64;
-        let index = self.leaves.len() as u64;
-        let work = move || file.write(index, &chunk).map(|()| leaf_hash(&chunk));
-        let leaf = crate::ports::compute(work).await.map_err(|_| StoreError::Interrupted)??;
-        self.leaves.push(leaf);
+        let (first, chunks) = (self.leaves.len() as u64, std::mem::take(&mut self.batch));
+        let work = move || {
+            let written =
+                (first..).zip(&chunks).try_for_each(|(index, chunk)| file.write(index, chunk));
+            written.map(|()| leaf_hashes(&chunks))
+        };
+        let leaves = crate::ports::compute(work).await.map_err(|_| StoreError::Interrupted)??;
+        self.leaves.extend(leaves);
         Ok(())
     }
 }
