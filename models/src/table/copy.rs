@@ -343,8 +343,13 @@ impl Table {
             sources[row as usize] = added.get(at).copied().or(other).unwrap_or(NO_ROW);
         }
         // A source column that the loop adds is not one of this table's own, so the parts are read first.
-        let parts: Vec<Option<TableColumn>> =
-            missing.iter().map(|at| self.read_time_part(&later.header[*at])).collect();
+        let parts: Vec<Option<TableColumn>> = missing
+            .iter()
+            .map(|at| {
+                self.read_time_part(&later.header[*at])
+                    .or_else(|| self.find_respelled(later, *at, &sources))
+            })
+            .collect();
         for (at, part) in missing.into_iter().zip(parts) {
             self.header.push(later.header[at].clone());
             if let Some(column) = part {
@@ -359,6 +364,20 @@ impl Table {
             self.columns
                 .push(TableColumn { unit: later.columns[at].unit, ..TableColumn::new(store) });
         }
+    }
+
+    /// Returns this table's column that a `later` column repeats under another spelling, with the same value in most rows. An
+    /// earlier job may have read it by that spelling. `sources` has the later row for each row of this table.
+    fn find_respelled(&self, later: &Self, new: usize, sources: &[u32]) -> Option<TableColumn> {
+        let key = name_key(&later.header[new]);
+        let is_repeated = |old: &usize| {
+            let agrees = |(row, source): &(usize, &u32)| {
+                **source != NO_ROW && self.value(*row, *old) == later.value(**source as usize, new)
+            };
+            name_key(&self.header[*old]) == key
+                && sources.iter().enumerate().filter(agrees).count() * 2 > self.rows
+        };
+        (0..self.header.len()).rfind(is_repeated).map(|old| self.columns[old].clone())
     }
 
     /// Leaves out the rows that a later table does not have, and `others` more, which hide them.
@@ -673,6 +692,20 @@ mod tests {
             copy.complete(&new);
             assert_eq!(copy.hash_copy(), old.hash_copy());
             assert_eq!(copy.position(&new.header[0]).unwrap(), 0);
+        }
+    }
+
+    #[test]
+    fn a_further_spelling_of_a_column_hides_no_change() {
+        for (old, new) in [
+            ("id,ab\n1,4\n2,5\n3,6\n", "id,ab,Ab\n1,4,4\n2,5,5\n3,6,9\n"),
+            ("id,ab,Ab\n1,4,4\n2,5,5\n3,6,6\n", "id,AB\n1,4\n2,5\n3,9\n"),
+        ] {
+            let [mut copy, new] = [old, new].map(|text| Table::parse(text.as_bytes()).unwrap());
+            assert_eq!(compare_copy(&copy, &new), ComparisonStep::NeedsWholeCopy);
+            copy.complete(&new);
+            assert_eq!(copy.difference(&new).rows, 1);
+            assert_eq!(copy.text(2, copy.header.len() - 1), "6");
         }
     }
 
