@@ -16,6 +16,11 @@ pub(crate) struct BatchLimit(Option<SemaphorePermit<'static>>);
 impl BatchLimit {
     /// Reserves memory for a batch, if that pays on this processor. It never waits: the stream then hashes single chunks.
     pub(crate) fn reserve() -> Self {
+        // A seed must replay in the same way on every processor.
+        #[cfg(feature = "simulation")]
+        if crate::ports::world::is_running() {
+            return Self::default();
+        }
         Self(BATCHES.try_acquire().ok().filter(|_| prefers_lanes()))
     }
 

@@ -130,7 +130,8 @@ impl BlobStream {
         if self.is_ended().await? { Ok(()) } else { Err(BlobError::BadOpening) }
     }
 
-    /// Stores the chunks that follow the leaf list. The chunks before a failure remain in `upload`.
+    /// Stores the chunks that follow the leaf list. The chunks before a failure remain in `upload`. If the caller drops the
+    /// future, the chunks of the current batch must be sent again.
     ///
     /// # Errors
     /// As [`PartialUpload::put`]; [`BlobError::BadOpening`] if more bytes follow; [`BlobError::Transport`].
