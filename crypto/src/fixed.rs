@@ -122,7 +122,7 @@ impl FixedPoint {
     #[must_use]
     pub fn try_encode_into(
         self,
-        values: impl Iterator<Item = f64>,
+        values: impl ExactSizeIterator<Item = f64>,
         factor: i64,
         out: &mut Vec<i64>,
     ) -> bool {
@@ -131,19 +131,27 @@ impl FixedPoint {
         if self.check().is_err() || most * factor.abs().max(1.0) >= SMALL {
             return false;
         }
-        let mut is_within = true;
-        out.extend(values.map(|value| {
-            // NaN is within nothing.
-            is_within &= value.abs() <= clip;
-            // The bounds are whole, so clamping before the rounding equals clamping after it.
-            let scaled = value * scale;
-            let scaled = if scaled < most { scaled } else { most };
-            let scaled = if scaled > -most { scaled } else { -most };
-            // The product is exact. Beside LARGE, the low bits of a real are those of the whole number.
-            let product = ((scaled + LARGE) - LARGE) * factor;
-            (product + LARGE).to_bits().wrapping_sub(LARGE.to_bits()).cast_signed()
-        }));
-        is_within
+        let start = out.len();
+        out.resize(start + values.len(), 0);
+        let (_, codes) = out.split_at_mut(start);
+        pulp::Arch::new().dispatch(
+            #[inline(always)]
+            move || {
+                let mut is_within = true;
+                for (code, value) in codes.iter_mut().zip(values) {
+                    // NaN is within nothing.
+                    is_within &= value.abs() <= clip;
+                    // The bounds are whole, so clamping before the rounding equals clamping after it.
+                    let scaled = value * scale;
+                    let scaled = if scaled < most { scaled } else { most };
+                    let scaled = if scaled > -most { scaled } else { -most };
+                    // The product is exact. Beside LARGE, the low bits of a real are those of the whole number.
+                    let product = ((scaled + LARGE) - LARGE) * factor;
+                    *code = (product + LARGE).to_bits().wrapping_sub(LARGE.to_bits()).cast_signed();
+                }
+                is_within
+            },
+        )
     }
 
     /// Encodes one value, clipped to +-clip.
