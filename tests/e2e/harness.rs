@@ -142,13 +142,22 @@ impl Deployment {
 
     /// One authority behind a proxy that changes what passes, and the bytes that it has seen.
     pub(crate) async fn one_behind(alter: fn(&mut [u8])) -> Result<(Self, Arc<Mutex<Vec<u8>>>)> {
-        let mut world = Self::one(None).await?;
-        let (via, tape) = altered(world.authorities[0].addr(), alter).await?;
-        let service = &mut world.aggregator;
+        Self::one(None).await?.behind(alter).await
+    }
+
+    /// Replaces the aggregator by one that reaches the first authority through a proxy. Also returns the proxy's recording.
+    pub(crate) async fn behind(
+        mut self,
+        alter: fn(&mut [u8]),
+    ) -> Result<(Self, Arc<Mutex<Vec<u8>>>)> {
+        let (via, tape) = altered(self.authorities[0].addr(), alter).await?;
+        let others = self.authorities[1..].iter().map(TestService::url);
+        let authorities = [via].into_iter().chain(others).collect();
+        let service = &mut self.aggregator;
         (service.role, service.store) =
-            (ServiceRole::Aggregator { authorities: vec![via] }, world.dir.path().join("new"));
+            (ServiceRole::Aggregator { authorities }, self.dir.path().join("new"));
         service.restart().await?;
-        Ok((world, tape))
+        Ok((self, tape))
     }
 
     /// One authority that was not told where its aggregator is.

@@ -3,6 +3,7 @@
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{FinalModel, JobSpec};
+use quorate_client::blob::MESSAGE_BYTES_HEADER;
 use quorate_client::store::Batch;
 use quorate_client::trainer::CsvTrainer;
 use quorate_protocols::job::JobPackage;
@@ -63,6 +64,39 @@ async fn long_messages_take_one_request_each_or_travel_in_chunks() -> Result<()>
             let was_sent = holds(&tape.lock().unwrap(), request.as_bytes());
             ensure!(was_sent != is_streamed, "{request}: sent {was_sent}, streamed {is_streamed}");
         }
+    }
+    Ok(())
+}
+
+/// Damages every response that has a key appended to its message, in the last byte that arrives with the headers.
+fn damage_streams(bytes: &mut [u8]) {
+    if holds(&bytes[..bytes.len().min(1000)], MESSAGE_BYTES_HEADER.as_bytes())
+        && let Some(last) = bytes.last_mut()
+    {
+        *last ^= 1;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_of_two_authorities_appends_its_key_or_stores_it_for_download() -> Result<()> {
+    let proxies =
+        [((|_| {}) as fn(&mut [u8]), true), (hide_streams, false), (damage_streams, false)];
+    for (dim, (alter, is_streamed)) in
+        [12, DIM].into_iter().flat_map(|dim| proxies.map(|proxy| (dim, proxy)))
+    {
+        let (world, tape) = Deployment::start().await?.behind(alter).await?;
+        let job = world.create(&spec(3, 3, dim, 2)).await?;
+        let mut running = Vec::new();
+        for party in PARTIES {
+            running.push(world.sum(party, job, dim, |_| Ok(())).await?);
+        }
+        check_exact(&all_equal(running).await?, 2, dim, 3)?;
+        let events = world.facts(&world.authorities[0]).await?;
+        assert_eq!(events.iter().filter(|event| event["predicate"] == "key.released").count(), 2);
+        let was_downloaded =
+            holds(&tape.lock().unwrap(), format!("GET /v1/jobs/{job}/keys/").as_bytes());
+        let is_stored = !world.records(0, "key").await?.is_empty();
+        assert_eq!((was_downloaded, is_stored), (!is_streamed, !is_streamed), "{dim} values");
     }
     Ok(())
 }

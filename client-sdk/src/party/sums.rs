@@ -13,9 +13,7 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, encode};
 use super::run::{AGGREGATOR, BULK, JobRun, RESULT, sum_space};
 use super::{PartyError, PartyEvent};
 use crate::api::{FinalModel, MAX_FINAL_MODEL_BYTES, ViewQuery};
-use crate::blob::{
-    BlobError, BlobReader, BlobStream, DAMAGED_ATTEMPTS, PartialUpload, Transfer, download,
-};
+use crate::blob::{BlobError, BlobReader, BlobStream, DAMAGED_ATTEMPTS, Transfer, download};
 use crate::host::RoleStep;
 use crate::machine::rejected;
 use crate::store::Batch;
@@ -126,7 +124,7 @@ impl JobRun<'_> {
     /// Reads the sum that follows a view. Only sums of vectors are stored: any other sum lives on in the model.
     async fn receive_sum(
         &self,
-        mut stream: BlobStream,
+        stream: BlobStream,
         sum: &BlobRef,
         space: &str,
     ) -> Result<BlobReader, BlobError> {
@@ -134,10 +132,7 @@ impl JobRun<'_> {
         if self.manifest.workload.vector_len().is_none() {
             return stream.into_memory(bulk_info(sum), (blobs, space)).await;
         }
-        let blob = stream.read_leaves(bulk_info(sum)).await?;
-        let upload = PartialUpload::open(blobs, space, blob).await?;
-        stream.store(&upload).await?;
-        upload.complete().ok_or(BlobError::BadAnswer)
+        stream.into_stored(bulk_info(sum), (blobs, space)).await
     }
 
     /// Recovers from `error` if the job has ended and its sums are erased: checks the remaining result records, and stores the

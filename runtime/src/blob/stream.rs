@@ -71,6 +71,12 @@ impl BlobStream {
         Self::new(response.bytes_stream().map(|part| part.map_err(reqwest::Error::without_url)))
     }
 
+    /// Returns the length of the message at the start of a response, if a streamed blob follows that message.
+    #[must_use]
+    pub fn read_message_len(response: &Response) -> Option<usize> {
+        response.headers().get(MESSAGE_BYTES_HEADER)?.to_str().ok()?.parse().ok()
+    }
+
     /// Waits for more bytes, and returns whether the body has ended instead.
     async fn is_ended(&mut self) -> Result<bool, BlobError> {
         while self.rest.is_empty() {
@@ -178,6 +184,24 @@ impl BlobStream {
         let bytes = self.read(to_usize(info.len)?).await?;
         self.finish().await?;
         check_leaves(&expected, BlobReader::in_memory(blobs, namespace, bytes).await?)
+    }
+
+    /// Reads a streamed blob that must survive a crash. A short blob stays in memory, because the caller stores it in its record.
+    /// After a failure, a [download](super::download) fetches only the missing chunks.
+    ///
+    /// # Errors
+    /// As [`BlobStream::into_memory`] and [`BlobStream::store`].
+    pub async fn into_stored(
+        mut self,
+        info: BlobInfo,
+        (blobs, namespace): (&Blobs, &str),
+    ) -> Result<BlobReader, BlobError> {
+        if info.is_short() {
+            return self.into_memory(info, (blobs, namespace)).await;
+        }
+        let upload = PartialUpload::open(blobs, namespace, self.read_leaves(info).await?).await?;
+        self.store(&upload).await?;
+        upload.complete().ok_or(BlobError::BadAnswer)
     }
 
     /// Reads a streamed blob that need not survive a crash: see [`BlobWriter::transient`].

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use super::foreign::{FOREIGN_ANSWER, is_foreign, is_page};
 use crate::api::{JobCreated, ProblemBody, ViewQuery};
 use crate::backoff::{Backoff, chance};
-use crate::blob::{BlobError, BlobStream, MESSAGE_BYTES_HEADER};
+use crate::blob::{BlobError, BlobStream};
 use crate::connections::{Connections, Requests as _, advice};
 
 /// The longest wait that a peer can ask for.
@@ -452,8 +452,7 @@ impl Transport {
             let wait = asked_wait(response.headers()).min(self.patience);
             self.rest(service, wait);
         }
-        let message_len = response.headers().get(MESSAGE_BYTES_HEADER);
-        let message_len = message_len.and_then(|len| len.to_str().ok()?.parse::<usize>().ok());
+        let message_len = BlobStream::read_message_len(&response);
         if let Some(len) = message_len.filter(|len| status.is_success() && *len <= max) {
             let mut stream = BlobStream::of_response(response);
             let message = stream.read(len).await.map_err(|error| CallError::Unreachable {

@@ -27,7 +27,7 @@ use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Name, decode, encode};
-use reqwest::Method;
+use reqwest::{Method, Response};
 
 use crate::access::AccessGuard;
 use crate::aggregator::records::{AUTHORITY, AUTHORITY_LINE, REMOVED_PARTY};
@@ -466,9 +466,48 @@ impl AuthorityClients {
         request: &Message,
         (len, namespace): (u64, &str),
     ) -> anyhow::Result<([Message; 2], BlobReader)> {
-        let url = self.url(to).context("its address is not known")?;
         // An earlier version would compute a long key before it fails, but it rejects an unknown route at once.
         let route = if len > WHOLE_BYTES as u64 { "releases/long" } else { "releases" };
+        let answer = self.post(to, job, route, request).await?;
+        let mut stream = BlobStream::of_response(answer);
+        let header = stream.read_header(MESSAGE_BYTES).await?;
+        let (promise, key): (Vec<u8>, Vec<u8>) = decode(&header)?;
+        let (promise, key) = (Message::from_wire(&promise)?, Message::from_wire(&key)?);
+        let Message::FuncKey(signed) = &key else { bail!("no functional key") };
+        let info = bulk_info(&signed.peek()?.key);
+        if info.len != len {
+            bail!("the functional key has {} bytes; the job requires {len}", info.len);
+        }
+        let reader = stream.into_transient(info, (self.store.blobs(), namespace)).await?;
+        Ok(([promise, key], reader))
+    }
+
+    /// Requests a functional key, and returns the authority's message and the key's bytes that follow it. No bytes follow if the
+    /// authority has stored the key, as earlier versions always do.
+    pub(super) async fn request_key(
+        &self,
+        to: &Name,
+        job: &Hash,
+        request: &Message,
+    ) -> anyhow::Result<(Message, Option<BlobStream>)> {
+        let answer = self.post(to, job, "keys?chunks=true", request).await?;
+        let Some(len) = BlobStream::read_message_len(&answer).filter(|len| *len <= MESSAGE_BYTES)
+        else {
+            return Ok((Message::from_wire(&bounded(answer, MESSAGE_BYTES).await?)?, None));
+        };
+        let mut stream = BlobStream::of_response(answer);
+        Ok((Message::from_wire(&stream.read(len).await?)?, Some(stream)))
+    }
+
+    /// Sends a request to a route of a job once, and returns the response if it reports success.
+    async fn post(
+        &self,
+        to: &Name,
+        job: &Hash,
+        route: &str,
+        request: &Message,
+    ) -> anyhow::Result<Response> {
+        let url = self.url(to).context("its address is not known")?;
         let path = format!("{url}/v1/jobs/{job}/{route}");
         let asked = self.http.request(Method::POST, &path).timeout(TIMEOUT);
         let answer = quorate_client::ports::send(asked.body(request.to_wire())).await;
@@ -481,17 +520,7 @@ impl AuthorityClients {
             bounded(answer, MESSAGE_BYTES).await?;
             bail!("status {status}");
         }
-        let mut stream = BlobStream::of_response(answer);
-        let header = stream.read_header(MESSAGE_BYTES).await?;
-        let (promise, key): (Vec<u8>, Vec<u8>) = decode(&header)?;
-        let (promise, key) = (Message::from_wire(&promise)?, Message::from_wire(&key)?);
-        let Message::FuncKey(signed) = &key else { bail!("no functional key") };
-        let info = bulk_info(&signed.peek()?.key);
-        if info.len != len {
-            bail!("the functional key has {} bytes; the job requires {len}", info.len);
-        }
-        let reader = stream.into_transient(info, (self.store.blobs(), namespace)).await?;
-        Ok(([promise, key], reader))
+        Ok(answer)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use quorate_client::api::JobStatus;
-use quorate_client::blob::{BlobReader, Transfer, download};
+use quorate_client::blob::{BlobReader, BlobStream, Transfer, download};
 use quorate_client::store::Batch;
 use quorate_client::vectors::bulk_info;
 use quorate_crypto::merkle::Hash;
@@ -55,21 +55,22 @@ impl ServedMachine for AggregatorJob {
     async fn at_once(aggregator: &Aggregator, job: Hash, to: &Name, request: &Message) -> bool {
         let look = |machine: &Self| {
             let ((_, label), len) = (machine.live_attempt()?, machine.key_bytes()?);
-            (machine.manifest().has_one_key() && len > 0).then_some((label, len))
+            let manifest = machine.manifest();
+            (!manifest.makes_keys() && len > 0).then_some((label, len, manifest.has_one_key()))
         };
-        if !matches!(request, Message::PromiseRequest(_)) {
+        let Ok(Some((label, len, has_one_key))) = aggregator.driver.read(&job, look).await else {
             return false;
-        }
-        let Ok(Some((label, len))) = aggregator.driver.read(&job, look).await else { return false };
-        let opened = async {
-            let (authorities, space) = (&aggregator.authorities, key_space(&job, &label));
-            let (answers, key) = authorities.release(to, &job, request, (len, &space)).await?;
-            let from = || Peer::Authority(to.clone());
-            let answers = answers
-                .map(|answer| AggregatorEvent::Message { from: from(), message: answer.into() });
-            opening::open_with(aggregator, job, answers, key).await
         };
-        match opened.await {
+        let done = match request {
+            Message::PromiseRequest(_) if has_one_key => {
+                vote_and_open(aggregator, job, to, request, (label, len)).await
+            }
+            Message::KeyRequest(_) if !has_one_key => {
+                receive_key(aggregator, job, to, request).await
+            }
+            _ => return false,
+        };
+        match done {
             Ok(()) => true,
             Err(error) => {
                 // An earlier version, or a rejection: step by step it says why.
@@ -86,7 +87,7 @@ impl ServedMachine for AggregatorJob {
         answer: &Message,
     ) -> anyhow::Result<Batch> {
         match answer {
-            Message::FuncKey(key) => fetch_key(aggregator, job, from, key).await,
+            Message::FuncKey(key) => fetch_key(aggregator, job, from, key, None).await,
             _ => Ok(Batch::new()),
         }
     }
@@ -117,13 +118,46 @@ impl ServedMachine for AggregatorJob {
     }
 }
 
-/// Downloads a functional key whose signature and length are right; of any other the machine says
-/// what is wrong.
+/// Requests the vote and the key of a job's only authority together, and decrypts the sum.
+async fn vote_and_open(
+    aggregator: &Aggregator,
+    job: Hash,
+    to: &Name,
+    request: &Message,
+    (label, len): (Label, u64),
+) -> anyhow::Result<()> {
+    let space = key_space(&job, &label);
+    let (answers, key) = aggregator.authorities.release(to, &job, request, (len, &space)).await?;
+    opening::open_with(aggregator, job, answers.map(|answer| wrap_answer(to, answer)), key).await
+}
+
+/// Requests the key of one of several authorities together with its bytes, and stores both.
+async fn receive_key(
+    aggregator: &Aggregator,
+    job: Hash,
+    to: &Name,
+    request: &Message,
+) -> anyhow::Result<()> {
+    let (answer, appended) = aggregator.authorities.request_key(to, &job, request).await?;
+    let Message::FuncKey(key) = &answer else { anyhow::bail!("no functional key") };
+    let rows = fetch_key(aggregator, job, to, key, appended).await?;
+    anyhow::ensure!(!rows.is_empty(), "the key has a wrong signature, label or length");
+    aggregator.driver.handle(job, vec![wrap_answer(to, answer)], rows).await?;
+    Ok(())
+}
+
+fn wrap_answer(authority: &Name, answer: Message) -> AggregatorEvent {
+    AggregatorEvent::Message { from: Peer::Authority(authority.clone()), message: answer.into() }
+}
+
+/// Reads a functional key from `appended`, or else downloads it. Skips a key with a wrong signature or length, which the machine
+/// then rejects.
 async fn fetch_key(
     aggregator: &Aggregator,
     job: Hash,
     from: &Name,
     signed: &Signed<FuncKey>,
+    appended: Option<BlobStream>,
 ) -> anyhow::Result<Batch> {
     let look = |machine: &AggregatorJob| {
         let ((_, live), expected) = (machine.live_attempt()?, machine.key_bytes()?);
@@ -139,7 +173,10 @@ async fn fetch_key(
     let http = aggregator.authorities.http();
     let info = bulk_info(&reference);
     let space = key_space(&job, &label);
-    let reader = download(http, &base, &info, blobs, &space, &Transfer::default()).await?;
+    let reader = match appended {
+        Some(stream) => stream.into_stored(info, (blobs, &space)).await?,
+        None => download(http, &base, &info, blobs, &space, &Transfer::default()).await?,
+    };
     let record = reader.bulk().to_record();
     Ok(Batch::new().put_record(FUNCTIONAL_KEY, &record_key(&job, &label, from), record))
 }

@@ -11,7 +11,7 @@ use futures_util::stream;
 use quorate_client::api::{
     Hex32, MAX_VIEW_RESULTS, PartyView, ViewQuery, WithSum, encoded_key_mark,
 };
-use quorate_client::blob::{MESSAGE_BYTES_HEADER, WithChunks};
+use quorate_client::blob::WithChunks;
 use quorate_client::clock::now_ms;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::round::aggregator::AggregatorJob;
@@ -22,7 +22,7 @@ use super::results::{self, records};
 use super::{SharedAggregator, result_space, sum_erasure};
 use crate::access::Principal;
 use crate::audit_log::redaction;
-use crate::http::blob::stream_response;
+use crate::http::blob::message_with_blob;
 use crate::http::problem::Answer;
 use crate::routes;
 
@@ -116,10 +116,7 @@ pub(crate) async fn view(
                 answer.extend_from_slice(whole);
             }
             if let Some(sum) = sum.filter(|sum| !sum.bulk().info().is_short()) {
-                let len = answer.len();
-                let mut response = stream_response(answer, &sum);
-                response.headers_mut().insert(MESSAGE_BYTES_HEADER, len.into());
-                return Ok(response);
+                return Ok(message_with_blob(answer, &sum));
             }
         }
         return Ok(routes::octets(answer));

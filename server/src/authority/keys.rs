@@ -1,6 +1,9 @@
 //! `POST /v1/jobs/{job}/keys`: the functional key of a promised set, against all promises; and the
 //! key's bytes under `/keys/{label}`. In a threshold job the functional key is this authority's
 //! partial decryption of the sum.
+//!
+//! With `?chunks=true`, a key that follows from the shared keys alone is appended to the answer and is not stored. If that
+//! transfer breaks, the aggregator repeats the request without the query, and downloads the stored key in chunks.
 
 use std::sync::Arc;
 
@@ -8,13 +11,14 @@ use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use quorate_client::blob::{Blob, BlobReader, WithChunks};
 use quorate_client::clock::now_ms;
+use quorate_client::machine::in_context;
 use quorate_client::store::{Batch, Store};
-use quorate_client::vectors::{bulk_ref, key_to_bulk, sum_context};
+use quorate_client::vectors::{bulk_ref, key_to_bulk, key_to_reader, sum_context};
 use quorate_crypto::keys::{KeyBinding, SharedKey};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{Label, Nonce, SumContext};
 use quorate_protocols::job::Manifest;
-use quorate_protocols::machine::Context;
+use quorate_protocols::machine::{Context, Output};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::{
     AuthorityEvent, AuthorityJob, AuthorityWork, ComputeKey,
@@ -27,7 +31,7 @@ use super::{Authority, SharedAuthority, key_posts, partial};
 use crate::authority::records::RELEASED_KEY;
 use crate::driver::{Done, Failure};
 use crate::http::Problem;
-use crate::http::blob::{chunk_response, download_response};
+use crate::http::blob::{chunk_response, download_response, message_with_blob};
 use crate::http::problem::Answer;
 use crate::retention::{LEAST_KEY_MS, RetentionClock, told};
 use crate::routes;
@@ -35,6 +39,7 @@ use crate::routes;
 pub(crate) async fn release(
     State(authority): State<SharedAuthority>,
     Path(job): Path<String>,
+    Query(with): Query<WithChunks>,
     body: Bytes,
 ) -> Answer {
     let job = routes::job_id(&job)?;
@@ -42,6 +47,17 @@ pub(crate) async fn release(
     let Message::KeyRequest(request) = routes::message(&body)? else {
         return Err(routes::wrong_message("key request").into());
     };
+    if with.chunks {
+        let manifest = authority.driver.read(&job, |machine| machine.manifest().clone()).await?;
+        // The release is durable when `ask` returns.
+        if !manifest.makes_keys()
+            && let Some(AuthorityWork::Key(work)) = ask(&authority, job, &request).await?.work.pop()
+        {
+            let key = compute_transient(&authority, &job, &manifest, &work).await?;
+            let message = sign_transient(&authority, &job, &work, key.bulk()).await?;
+            return Ok(message_with_blob(message.to_wire(), &key));
+        }
+    }
     // A long computation outlives the request that began it, and the next request for the same key
     // waits for it.
     routes::reply(&released(&authority, job, request).await?)
@@ -132,8 +148,43 @@ async fn compute(authority: &Authority, job: Hash, work: ComputeKey) -> Result<M
     Ok(done.answer()?.clone())
 }
 
-/// The functional key of a released set.
-pub(super) async fn functional(
+/// Computes the functional key of a released set. The key is erased with its reader.
+pub(super) async fn compute_transient(
+    authority: &Authority,
+    job: &Hash,
+    manifest: &Manifest,
+    work: &ComputeKey,
+) -> Result<BlobReader, Problem> {
+    let members = shared_keys(authority, manifest, work)?;
+    let context = key_context(manifest, work)?;
+    let space = namespace(job, &work.label);
+    let output = (authority.driver.store().blobs(), space.as_str());
+    let made = key_to_reader(manifest.sum_scheme()?, context, members, output).await;
+    made.map_err(|error| Problem::internal(&error))
+}
+
+/// Signs a computed key. The authority stores neither the key nor the signature, because it can compute the same bytes again.
+pub(super) async fn sign_transient(
+    authority: &Authority,
+    job: &Hash,
+    work: &ComputeKey,
+    key: &Blob,
+) -> Result<Message, Problem> {
+    let ready = AuthorityEvent::KeyReady { label: work.label, key: bulk_ref(key) };
+    let parties = authority.parties();
+    let sign = |machine: &AuthorityJob| {
+        in_context(authority.driver.identity(), |cx| machine.clone().handle(cx, &*parties, ready))
+    };
+    let (_, outputs) = authority.driver.read(job, sign).await?.map_err(Failure::from)?;
+    let answer = outputs.into_iter().find_map(|output| match output {
+        Output::Send { message, .. } => Some(message),
+        _ => None,
+    });
+    answer.ok_or_else(|| Problem::internal(&"the machine signed no key"))
+}
+
+/// Computes and stores the functional key of a released set.
+async fn functional(
     authority: &Authority,
     job: &Hash,
     manifest: &Manifest,
@@ -149,7 +200,7 @@ pub(super) async fn functional(
 }
 
 /// Returns the context in which the functional key of a released set is computed.
-pub(super) fn key_context(manifest: &Manifest, work: &ComputeKey) -> Result<SumContext, Rejection> {
+fn key_context(manifest: &Manifest, work: &ComputeKey) -> Result<SumContext, Rejection> {
     let context = sum_context(manifest, None, work.round, work.label)?;
     Ok(SumContext { shape: work.shape(manifest)?, ..context })
 }
@@ -165,7 +216,7 @@ pub(super) async fn stored(authority: &Authority, job: &Hash, label: &Label) -> 
 }
 
 /// The keys this authority shares with the members, each with its submission's nonce.
-pub(super) fn shared_keys(
+fn shared_keys(
     authority: &Authority,
     manifest: &Manifest,
     work: &ComputeKey,

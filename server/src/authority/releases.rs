@@ -4,10 +4,9 @@
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
-use quorate_client::blob::{Blob, BlobReader, UploadStart};
-use quorate_client::machine::{in_context, rejected};
+use quorate_client::blob::{BlobReader, UploadStart};
+use quorate_client::machine::rejected;
 use quorate_client::store::Batch;
-use quorate_client::vectors::{bulk_ref, key_to_reader};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::{Context, Output};
@@ -20,7 +19,7 @@ use quorate_protocols::wire::encode;
 use tokio::sync::oneshot;
 
 use super::companions::{EnrolledMembers, SetStage};
-use super::{Authority, SharedAuthority, keys, prepare_votes};
+use super::{SharedAuthority, keys, prepare_votes};
 use crate::driver::Failure;
 use crate::http::Problem;
 use crate::http::blob::stream_response;
@@ -41,7 +40,9 @@ pub(crate) async fn release(
     // The key is computed while its release is stored, and leaves after.
     let (bound, key) = tokio::join!(bind(&authority, job, request, computing), async {
         match members.await {
-            Ok((manifest, work)) => Some((compute(&authority, &job, &manifest, &work).await, work)),
+            Ok((manifest, work)) => {
+                Some((keys::compute_transient(&authority, &job, &manifest, &work).await, work))
+            }
             Err(_) => None,
         }
     });
@@ -50,7 +51,7 @@ pub(crate) async fn release(
     let (answer, key) = match (key, answers.next()) {
         (Some((key, work)), _) => {
             let key = key?;
-            (signed(&authority, &job, &work, key.bulk()).await?, key)
+            (keys::sign_transient(&authority, &job, &work, key.bulk()).await?, key)
         }
         // It was asked for step by step before, and is stored.
         (None, Some(Message::FuncKey(known))) => {
@@ -68,21 +69,6 @@ pub(crate) async fn release(
     let Some(whole) = key.bulk().whole() else { return Ok(stream_response(start, &key)) };
     start.extend_from_slice(whole);
     Ok(routes::octets(start))
-}
-
-/// Computes the functional key of a released set. The key is erased with its reader.
-async fn compute(
-    authority: &Authority,
-    job: &Hash,
-    manifest: &Manifest,
-    work: &ComputeKey,
-) -> Result<BlobReader, Problem> {
-    let members = keys::shared_keys(authority, manifest, work)?;
-    let context = keys::key_context(manifest, work)?;
-    let space = keys::namespace(job, &work.label);
-    let output = (authority.driver.store().blobs(), space.as_str());
-    let made = key_to_reader(manifest.sum_scheme()?, context, members, output).await;
-    made.map_err(|error| Problem::internal(&error))
 }
 
 /// Promises and releases in one step: what the machine says, and to `computing` of what the key is computed.
@@ -130,24 +116,4 @@ async fn bind(
     };
     let done = authority.guarded(job, &freeze, SetStage::Released, bind).await?;
     Ok(done.sends.into_iter().map(|(_, message)| message).collect())
-}
-
-/// The message that signs a computed key. Neither is stored: asked again, this authority computes the same.
-async fn signed(
-    authority: &Authority,
-    job: &Hash,
-    work: &ComputeKey,
-    key: &Blob,
-) -> Result<Message, Problem> {
-    let ready = AuthorityEvent::KeyReady { label: work.label, key: bulk_ref(key) };
-    let parties = authority.parties();
-    let sign = |machine: &AuthorityJob| {
-        in_context(authority.driver.identity(), |cx| machine.clone().handle(cx, &*parties, ready))
-    };
-    let (_, outputs) = authority.driver.read(job, sign).await?.map_err(Failure::from)?;
-    let answer = outputs.into_iter().find_map(|output| match output {
-        Output::Send { message, .. } => Some(message),
-        _ => None,
-    });
-    answer.ok_or_else(|| Problem::internal(&"the machine signed no key"))
 }

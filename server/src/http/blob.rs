@@ -10,8 +10,8 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use quorate_client::blob::{
-    Blob, BlobError, BlobReader, BlobStream, MissingChunks, PartialUpload, StreamedBody,
-    UploadStart, WHOLE_BYTES, WithChunks,
+    Blob, BlobError, BlobReader, BlobStream, MESSAGE_BYTES_HEADER, MissingChunks, PartialUpload,
+    StreamedBody, UploadStart, WHOLE_BYTES, WithChunks,
 };
 use quorate_crypto::merkle::chunk_count;
 
@@ -72,6 +72,14 @@ pub(crate) fn stream_response(start: Vec<u8>, reader: &BlobReader) -> Response {
     let StreamedBody { len, parts } = StreamedBody::after(start, reader);
     let mut response = binary(Body::from_stream(parts));
     response.headers_mut().insert(CONTENT_LENGTH, len.into());
+    response
+}
+
+/// Returns a message, followed by the streamed blob that it names. A response header gives the length of the message.
+pub(crate) fn message_with_blob(message: Vec<u8>, reader: &BlobReader) -> Response {
+    let len = message.len();
+    let mut response = stream_response(message, reader);
+    response.headers_mut().insert(MESSAGE_BYTES_HEADER, len.into());
     response
 }
 

@@ -449,7 +449,8 @@ pub(super) fn authority() -> Vec<Operation> {
             "Releases the functional key for a set that has all prepare votes",
             octets(),
             octets(),
-        ),
+        )
+        .query::<WithChunks>(),
         send(
             "POST /v1/jobs/{job}/releases/long",
             "Votes for a frozen set and streams its long key at once, as a job's only authority",
