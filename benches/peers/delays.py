@@ -3,7 +3,7 @@
 All traffic between the roles passes a relay on loopback, also in the run without delay.
 The relay does not limit bandwidth.
 
-    delays.py target/release/quorate [--delay-ms 50] [--json]
+    delays.py target/release/quorate [--delay-ms 50] [--authorities 1] [--json]
 """
 
 from __future__ import annotations
@@ -88,12 +88,14 @@ class Relay:
         await asyncio.gather(receive(), deliver())
 
 
-def measure(binary: Path, workload: Workload, delay_ms: float) -> tuple[float, int]:
+def measure(
+    binary: Path, workload: Workload, delay_ms: float, authorities: int
+) -> tuple[float, int]:
     """Returns the seconds and the rounds of one job."""
     with (
         tempfile.TemporaryDirectory() as folder,
         Relay(delay_ms / 1000) as relay,
-        Services(binary, Path(folder), route=relay.route) as services,
+        Services(binary, Path(folder), route=relay.route, authority_count=authorities) as services,
     ):
         run = workload(services)
         return run.wall, services.read(f"/v1/jobs/{run.job}")["opened"]
@@ -104,12 +106,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path)
     parser.add_argument("--delay-ms", type=float, default=50)
+    parser.add_argument("--authorities", type=int, default=1)
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         workload = prepare_trees(Path(folder))
-        direct, _ = measure(args.binary.resolve(), workload, 0)
-        delayed, rounds = measure(args.binary.resolve(), workload, args.delay_ms)
+        direct, _ = measure(args.binary.resolve(), workload, 0, args.authorities)
+        delayed, rounds = measure(args.binary.resolve(), workload, args.delay_ms, args.authorities)
     found = {
         "rounds": rounds,
         "seconds_without_delay": round(direct, 2),

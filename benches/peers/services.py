@@ -45,7 +45,7 @@ def measure(pid: int) -> Usage:
 
 @dataclass
 class Services:
-    """An authority and an aggregator; ended with the `with` block."""
+    """Authorities and an aggregator; ended with the `with` block."""
 
     binary: Path
     folder: Path
@@ -54,15 +54,18 @@ class Services:
     #: Maps the address of a service to the address at which the other roles reach it.
     route: Callable[[str], str] = str
     routes: dict[str, str] = field(default_factory=dict)
+    authority_count: int = 1
 
     def __enter__(self) -> Self:
-        self.urls = {
-            role: f"http://127.0.0.1:{free_port()}" for role in ("authority", "aggregator")
-        }
+        suffixes = ["", *(f"-{number}" for number in range(2, self.authority_count + 1))]
+        roles = [*(f"authority{suffix}" for suffix in suffixes), "aggregator"]
+        self.urls = {role: f"http://127.0.0.1:{free_port()}" for role in roles}
         self.routes = {role: self.route(url) for role, url in self.urls.items()}
         # With threshold schemes the authority decrypts what the aggregator has.
-        self.start("authority", ["--name", "auth", "--aggregator", self.routes["aggregator"]])
-        self.start("aggregator", ["--authority", self.routes["authority"]])
+        for suffix in suffixes:
+            flags = ["--name", f"auth{suffix}", "--aggregator", self.routes["aggregator"]]
+            self.start(f"authority{suffix}", flags)
+        self.start("aggregator", self.list_authority_flags())
         self.command(["job", "list"])
         return self
 
@@ -72,11 +75,16 @@ class Services:
         for process in self.running.values():
             process.wait(timeout=30)
 
+    def list_authority_flags(self) -> list[str]:
+        """Returns the flags that name all authorities to an aggregator or a party."""
+        return [f"--authority={url}" for role, url in self.routes.items() if role != "aggregator"]
+
     def start(self, role: str, arguments: list[str]) -> None:
         """Starts a service at its address."""
         log = (self.folder / f"{role}.log").open("wb")
         listen = self.urls[role].removeprefix("http://")
-        line = [str(self.binary), role, "--store", str(self.folder / role), "--listen", listen]
+        command = role.partition("-")[0]
+        line = [str(self.binary), command, "--store", str(self.folder / role), "--listen", listen]
         self.running[role] = subprocess.Popen([*line, *arguments], stdout=log, stderr=log)
 
     def command(self, arguments: list[str]) -> str:
@@ -115,7 +123,7 @@ class Services:
         for number, file in enumerate(files):
             store = self.folder / f"bank-{number}"
             line = [str(self.binary), "party", "--name", f"bank-{number}", "--store", str(store)]
-            line += ["--data", str(file), "--job", ident, "--authority", self.routes["authority"]]
+            line += ["--data", str(file), "--job", ident, *self.list_authority_flags()]
             line += [
                 "--aggregator",
                 self.routes["aggregator"],

@@ -2,7 +2,7 @@
 
 The sizes include free pages and the write-ahead log of SQLite. A party's copy of its table is listed apart.
 
-    stores.py target/release/quorate [--trees 100] [--columns 2000] [--rows 3000] [--json]
+    stores.py target/release/quorate [--trees 100] [--columns 2000] [--rows 3000] [--authorities 1] [--json]
 """
 
 from __future__ import annotations
@@ -74,6 +74,7 @@ def main() -> None:
     parser.add_argument("--trees", type=int, default=100)
     parser.add_argument("--columns", type=int, default=2000)
     parser.add_argument("--rows", type=int, default=3000)
+    parser.add_argument("--authorities", type=int, default=1)
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
     names = [f"x{column}" for column in range(args.columns)]
@@ -82,7 +83,7 @@ def main() -> None:
     job = JOB.format(parties=PARTIES, trees=args.trees, columns=columns)
     with (
         tempfile.TemporaryDirectory() as name,
-        Services(args.binary.resolve(), Path(name)) as services,
+        Services(args.binary.resolve(), Path(name), authority_count=args.authorities) as services,
     ):
         folder = Path(name)
         run = services.run_job(job, write_tables(folder, args.rows, names))
