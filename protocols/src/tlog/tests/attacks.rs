@@ -86,6 +86,11 @@ fn honest_logs_answer_the_four_questions() {
     assert_eq!((noise.rounds, noise.epsilon), (2, world.noise().epsilon_of(2)));
     let removal = report.acts.iter().find(|act| act.action == "party.removed").unwrap();
     assert_eq!((removal.by.as_str(), removal.event, removal.is_cosigned), ("anna", 2, true));
+
+    world.records.receipts.insert(aborted.manifest, BTreeSet::from([(2, 0), (3, 0)]));
+    assert_eq!(world.verify().jobs[0].unused_submissions, [(2, 0), (3, 0)]);
+    world.logs[FIRST].add(Some(aborted.manifest), "key.released", EntryBody::Stated);
+    assert_eq!(world.verify().jobs[0].unused_submissions, [(2, 0)]);
 }
 
 #[test]

@@ -39,6 +39,10 @@ impl BankRecords {
                 format!("{name}, round {round}: {party} is in two released sets")
             });
         }
+        // An unlogged release may have used a submission, so only a logged abort shows that none did.
+        if audit.has_unlogged_steps() {
+            unused.retain(|attempt| job.aborted.contains(attempt));
+        }
         job.unused_submissions = unused.into_iter().collect();
         if let Some(noise) = audit.manifest.as_ref().and_then(|manifest| manifest.privacy.noise())
             && !rounds.is_empty()
