@@ -641,7 +641,9 @@ impl Party {
             // An aggregator of an earlier version compares no tables.
             model.add_status(&status, self.inner.companions(&id).await.unwrap_or_default());
         }
-        if let Some(detail) = model.describe_absent_parties() {
+        for detail in
+            model.describe_absent_parties().into_iter().chain(model.describe_discarded_trees())
+        {
             self.inner.report(&PartyEvent::DataNote { detail });
         }
         Ok(model)

@@ -151,20 +151,49 @@ impl ModelDocument {
         describe_absent(&self.provenance.absent_parties)
     }
 
+    /// Returns a sentence if a training of boosted trees has kept none of the trees that it grew.
+    #[must_use]
+    pub fn describe_discarded_trees(&self) -> Option<String> {
+        let kept = self.state.count_scoring_trees(&self.workload)?;
+        let inherited = self.provenance.origin.map_or(0, |origin| origin.trees);
+        (kept <= inherited && self.state.count_complete_trees(&self.workload)? > kept).then(|| {
+            let effect = match inherited {
+                0 => "every row gets the same score",
+                _ => "the scores equal those of the earlier model",
+            };
+            format!(
+                "no new tree reduced the loss on the validation rows, so none was kept and {effect}"
+            )
+        })
+    }
+
+    /// Returns the notes on earlier tables, absent parties and discarded trees.
+    pub fn list_notes(&self) -> impl Iterator<Item = String> {
+        [
+            self.describe_earlier_tables(),
+            self.describe_absent_parties(),
+            self.describe_discarded_trees(),
+        ]
+        .into_iter()
+        .flatten()
+    }
+
     /// As [`ModelFile::evaluation`], also for a model that continued from another.
     #[must_use]
     pub fn evaluation(&self) -> Option<&Evaluation> {
         self.file.evaluation_after(self.provenance.origin.map_or(0, |origin| origin.rounds))
     }
 
-    /// As [`ModelFile::lines`], after notes on earlier tables and absent parties.
+    /// As [`ModelFile::lines`], after the [notes](Self::list_notes).
     ///
     /// # Errors
     /// As [`ModelFile::lines`].
     pub fn lines(&self) -> Result<Vec<String>, LearnError> {
-        let notes =
-            self.describe_earlier_tables().into_iter().chain(self.describe_absent_parties());
-        Ok(notes.map(|note| format!("note: {note}")).chain(self.file.lines()?).collect())
+        Ok(self
+            .list_notes()
+            .map(|note| format!("note: {note}"))
+            .chain(self.file.lines()?)
+            .collect())
     }
 
     /// As [`ModelFile::document`], with the keys of the provenance.

@@ -59,6 +59,9 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     }
     writeln!(out, "- Purpose, intended users, limits: _to be filled in_")?;
     writeln!(out, "- Kind: {}", model.workload.name())?;
+    if let Some(trees) = model.state.count_scoring_trees(&model.workload) {
+        writeln!(out, "- Trees: {trees}")?;
+    }
     let rounds = model.history.len();
     writeln!(out, "- Opened sums: {rounds}")?;
     if model.workload.scaling().is_some() {
@@ -94,7 +97,7 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     if let Some(origin) = &model.provenance.origin {
         writeln!(out, "- Continues from: {}", continues(model, origin))?;
     }
-    for note in model.describe_earlier_tables().into_iter().chain(model.describe_absent_parties()) {
+    for note in model.list_notes() {
         writeln!(out, "- Note: {}", plain(&note))?;
     }
     writeln!(out)?;

@@ -138,6 +138,9 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
         let more = if kind == "boost" { &["--rounds", "3"][..] } else { &[] };
         let next = run(&[&["--from", last.to_str().unwrap()], more].concat(), &files);
         assert_eq!(trees(&next), count + 3 * usize::from(kind == "boost"));
+        let (card, _) =
+            run_script(&format!("quorate card {}", models[0].display()), last.parent().unwrap());
+        assert_eq!(card.contains("- Trees: 7\n"), kind == "boost", "{card}");
         assert_ne!(first["model_hash"], next["model_hash"]);
         assert_eq!(first["state"]["moments"], next["state"]["moments"]);
     }

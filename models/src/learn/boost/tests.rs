@@ -12,6 +12,8 @@ use quorate_protocols::workload::{
 use super::*;
 use crate::learn::data::{Hints, infer_schema};
 use crate::learn::held_out::Evaluation;
+use crate::learn::model_document::{ModelDocument, ModelOrigin};
+use crate::learn::model_file::ModelFile;
 use crate::table::Table;
 
 /// Trains over the rows of several parties, each with what it keeps between rounds. `away` is missing in one round.
@@ -126,6 +128,32 @@ fn cut(data: &Dataset, rows: &[usize], ends: &[usize]) -> Vec<Dataset> {
         own
     };
     ends.iter().map(part).collect()
+}
+
+#[test]
+fn a_model_reports_that_early_stopping_kept_no_new_tree() {
+    let (plain, data) = credit(&credit_table(), 1000);
+    let spec = BoostSpec { trees: 4, held_out_permille: 200, patience: 9, ..plain };
+    let mut boost = trees(&trained(&spec, &[data])).unwrap().clone();
+    let manifest = crate::sample_jobs::exact(Workload::Boost(spec.clone()));
+    for (inherited, best, ending) in [
+        (None, 0, Some("the same score")),
+        (None, 1, None),
+        (Some(2), 2, Some("the earlier model")),
+        (Some(2), 3, None),
+        // No new tree is complete yet.
+        (Some(4), 4, None),
+    ] {
+        boost.best.as_mut().unwrap().trees = best;
+        let file =
+            ModelFile::new(&manifest, ModelState::of_trees(&spec, boost.clone()), Vec::new());
+        let mut model = ModelDocument::new(file, &manifest);
+        model.provenance.origin =
+            inherited.map(|trees| ModelOrigin { rounds: 0, trees, model: None });
+        let note = model.list_notes().next();
+        assert_eq!(note.is_some(), ending.is_some(), "{inherited:?}, {best}");
+        assert!(note.unwrap_or_default().ends_with(ending.unwrap_or_default()));
+    }
 }
 
 #[test]

@@ -119,6 +119,13 @@ impl ModelState {
         }
     }
 
+    /// Returns the number of complete boosted trees, including those that early stopping has discarded.
+    #[must_use]
+    pub fn count_complete_trees(&self, workload: &Workload) -> Option<usize> {
+        let Workload::Boost(spec) = workload.whole() else { return None };
+        Some(self.boost()?.grown(spec).0.len())
+    }
+
     /// Returns whether a state from outside holds boosted trees of this workload, in which every row ends in a leaf.
     #[must_use]
     pub fn is_well_formed(&self, workload: &Workload) -> bool {
