@@ -18,6 +18,8 @@ use super::opened::OpenedJob;
 
 /// Values printed for people; `--json` has all.
 const SHOWN: usize = 16;
+const SIGNED_MODEL_NOTE: &str = "note: this model is signed by the aggregator and was not recomputed from the sums; to check it, \
+                                 compare its hash with the one that `quorate card` prints for a party's model file";
 
 pub(super) async fn result(
     client: &Service,
@@ -61,6 +63,9 @@ pub(super) async fn result(
                 }
             };
             lines = model.lines()?;
+            if sum.is_none() {
+                lines.push(SIGNED_MODEL_NOTE.to_owned());
+            }
             let mut document = model.document(sum.as_ref())?;
             if let Some(limit) = RowLimit::of_result(&model, first_rows) {
                 lines.extend(limit.notice());
