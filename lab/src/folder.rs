@@ -21,7 +21,7 @@ pub(crate) struct Measurements {
     pub(crate) spreads: Vec<RunSpread>,
     /// The security level and parameters of the schemes that state them.
     #[serde(default)]
-    pub(crate) security: BTreeMap<String, Security>,
+    pub(crate) security: BTreeMap<String, SecurityLevel>,
     /// For each scheme of another program, which build of the program was measured.
     #[serde(default)]
     pub(crate) builds: BTreeMap<String, String>,
@@ -40,15 +40,16 @@ pub(crate) struct RunSpread {
     pub(crate) aggregator_deviation_ms: f64,
 }
 
-/// How strong a scheme is.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Security {
-    /// Against classical computers.
-    pub(crate) security_bits: u32,
-    pub(crate) parameters: String,
+/// The security level that a scheme's author states. The laboratory copies it into its tables and does not check it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SecurityLevel {
+    /// The level of the weakest component against classical computers.
+    pub security_bits: u32,
+    /// The parameters, such as the group or the modulus size.
+    pub parameters: String,
 }
 
-impl Security {
+impl SecurityLevel {
     /// Returns the level of a served scheme. It is that of the weakest part: keys are agreed on Curve25519, whose best known
     /// attack takes about 2^126 steps.
     pub(crate) fn of_served(scheme: &str) -> Option<Self> {

@@ -21,12 +21,14 @@ use std::process::ExitCode;
 use clap::Parser;
 use quorate_crypto::sum::SumScheme;
 
+pub use folder::SecurityLevel;
 pub use matrix::{MatrixArgs, run};
 #[cfg(feature = "published")]
 pub use published::published;
 pub use sum::{PhaseTimes, SumCase, SumFigures, SumTraffic, mix, value};
 
-use matrix::MeasuredScheme;
+use matrix::{MeasuredScheme, SchemeInfoRow};
+use program::ListedScheme;
 
 /// Compare the cost of secure-sum schemes.
 #[derive(Parser, Debug)]
@@ -50,9 +52,9 @@ enum LabCommand {
 pub fn main(own: Vec<Box<dyn MeasuredScheme>>) -> ExitCode {
     let done = match LabCommand::parse() {
         LabCommand::Matrix(args) => matrix::run(&args, own),
-        LabCommand::Schemes => {
-            print(&own.iter().map(|subject| subject.about()).collect::<Vec<_>>())
-        }
+        LabCommand::Schemes => print(
+            &own.iter().map(|subject| ListedScheme::new(subject.as_ref())).collect::<Vec<_>>(),
+        ),
         LabCommand::Sum { scheme, case } => program::answer(own, &scheme, &case),
     };
     match done {
@@ -68,6 +70,42 @@ pub fn main(own: Vec<Box<dyn MeasuredScheme>>) -> ExitCode {
 #[must_use]
 pub fn scheme(scheme: &'static dyn SumScheme) -> Box<dyn MeasuredScheme> {
     Box::new(sum::Registered::new(scheme))
+}
+
+/// Returns the scheme with a security level, which fills the columns `security_bits` and `parameters` of the tables.
+#[must_use]
+pub fn with_security(
+    scheme: Box<dyn MeasuredScheme>,
+    security_bits: u32,
+    parameters: &str,
+) -> Box<dyn MeasuredScheme> {
+    Box::new(RatedScheme {
+        scheme,
+        level: SecurityLevel { security_bits, parameters: parameters.to_owned() },
+    })
+}
+
+struct RatedScheme {
+    scheme: Box<dyn MeasuredScheme>,
+    level: SecurityLevel,
+}
+
+impl MeasuredScheme for RatedScheme {
+    fn about(&self) -> SchemeInfoRow {
+        self.scheme.about()
+    }
+
+    fn build(&self) -> Option<String> {
+        self.scheme.build()
+    }
+
+    fn describe_security(&self) -> Option<SecurityLevel> {
+        Some(self.level.clone())
+    }
+
+    fn measure(&mut self, case: &SumCase) -> anyhow::Result<SumFigures> {
+        self.scheme.measure(case)
+    }
 }
 
 fn print(value: &impl serde::Serialize) -> anyhow::Result<()> {

@@ -13,7 +13,7 @@ use quorate_protocols::security_properties::SecurityProperties;
 use quorate_protocols::{hybrid_alpha, masking, threshold};
 use serde::{Deserialize, Serialize};
 
-use crate::folder::{Measurements, RunSpread, Security, build_of};
+use crate::folder::{Measurements, RunSpread, SecurityLevel, build_of};
 use crate::program::Program;
 use crate::sum::{PhaseTimes, SumCase, SumFigures};
 
@@ -99,6 +99,12 @@ pub trait MeasuredScheme {
     fn build(&self) -> Option<String> {
         let program = std::env::current_exe().ok().filter(|_| !self.about().served);
         program.map(|program| build_of(&program))
+    }
+
+    /// Returns the security level, if the scheme states one.
+    fn describe_security(&self) -> Option<SecurityLevel> {
+        let about = self.about();
+        SecurityLevel::of_served(&about.name).filter(|_| about.served)
     }
 
     /// Takes one sum.
@@ -244,8 +250,10 @@ impl<'a> MatrixRun<'a> {
             if let Some(build) = subject.build() {
                 stored.set_build(&about.name, build);
             }
-            let security = Security::of_served(&about.name).filter(|_| about.served);
-            stored.security.extend(security.map(|security| (about.name.clone(), security)));
+            stored.security.remove(&about.name);
+            stored
+                .security
+                .extend(subject.describe_security().map(|security| (about.name.clone(), security)));
             match stored.matrix.schemes.iter_mut().find(|known| known.name == about.name) {
                 Some(known) => *known = about,
                 None => stored.matrix.schemes.push(about),
@@ -387,7 +395,10 @@ impl<'a> MatrixRun<'a> {
         let measured = self.stored.matrix.rows.iter().filter(|row| row.figures.is_some()).count();
         let mut said = format!("{measured} sums of {} schemes", self.stored.matrix.schemes.len());
         if left_out > 0 {
-            write!(said, "; {left_out} left out for want of time (--minutes)")?;
+            write!(
+                said,
+                "; {left_out} left out because of the time limit; raise --minutes to measure them"
+            )?;
         }
         eprintln!("{said}\npage: {}", self.args.out.join("matrix.html").display());
         if self.args.json {

@@ -7,14 +7,29 @@ use anyhow::{Context as _, bail};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::folder::build_of;
+use crate::folder::{SecurityLevel, build_of};
 use crate::matrix::{MeasuredScheme, SchemeInfoRow};
 use crate::sum::{SumCase, SumFigures};
 
 /// A scheme of a program whose main function is [`main`](crate::main).
 pub(crate) struct Program {
     path: PathBuf,
+    listed: ListedScheme,
+}
+
+/// An entry in the output of the command `schemes`.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ListedScheme {
+    #[serde(flatten)]
     about: SchemeInfoRow,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    security: Option<SecurityLevel>,
+}
+
+impl ListedScheme {
+    pub(crate) fn new(scheme: &dyn MeasuredScheme) -> Self {
+        Self { about: scheme.about(), security: scheme.describe_security() }
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -26,9 +41,9 @@ enum ProgramAnswer {
 impl Program {
     /// All schemes that a program adds.
     pub(crate) fn subjects(path: &Path) -> anyhow::Result<Vec<Box<dyn MeasuredScheme>>> {
-        let about: Vec<SchemeInfoRow> = ask(path, &["schemes"])?;
-        let subjects = about.into_iter().map(|about| -> Box<dyn MeasuredScheme> {
-            Box::new(Self { path: path.to_owned(), about })
+        let listed: Vec<ListedScheme> = ask(path, &["schemes"])?;
+        let subjects = listed.into_iter().map(|listed| -> Box<dyn MeasuredScheme> {
+            Box::new(Self { path: path.to_owned(), listed })
         });
         Ok(subjects.collect())
     }
@@ -36,7 +51,11 @@ impl Program {
 
 impl MeasuredScheme for Program {
     fn about(&self) -> SchemeInfoRow {
-        self.about.clone()
+        self.listed.about.clone()
+    }
+
+    fn describe_security(&self) -> Option<SecurityLevel> {
+        self.listed.security.clone()
     }
 
     fn build(&self) -> Option<String> {
@@ -51,7 +70,7 @@ impl MeasuredScheme for Program {
             format!("--dim={dim}"),
             format!("--bits={bits}"),
         ];
-        let mut args = vec!["sum", self.about.name.as_str()];
+        let mut args = vec!["sum", self.listed.about.name.as_str()];
         args.extend(sizes.iter().map(String::as_str));
         match ask(&self.path, &args)? {
             ProgramAnswer::Figures(figures) => Ok(figures),

@@ -1,9 +1,11 @@
 //! A matrix as tables for plots and papers.
 
+use std::ops::Range;
+
 use crate::folder::Measurements;
 
-/// The names of the columns. The first and the last one hold text.
-const HEADER: [&str; 14] = [
+/// The names of the columns.
+const HEADER: [&str; 24] = [
     "scheme",
     "parties",
     "gone",
@@ -18,7 +20,21 @@ const HEADER: [&str; 14] = [
     "party_bytes",
     "security_bits",
     "parameters",
+    "holder_ms",
+    "party_keys_ms",
+    "authority_keys_ms",
+    "party_received_bytes",
+    "authority_bytes",
+    "authority_received_bytes",
+    "holder_bytes",
+    "holder_received_bytes",
+    "keys_bytes",
+    "keys_received_bytes",
 ];
+/// The columns that identify a row. Every LaTeX table repeats them.
+const CASE_COLUMNS: Range<usize> = 0..5;
+/// The other columns of each LaTeX table. One table with all columns would not fit a page.
+const LATEX_TABLES: [Range<usize>; 3] = [5..14, 14..17, 17..HEADER.len()];
 
 /// Returns the cells of each measured row. `text` escapes what users wrote.
 fn rows(
@@ -45,6 +61,16 @@ fn rows(
             figures.bytes.party_up.to_string(),
             security.map_or_else(String::new, |own| own.security_bits.to_string()),
             security.map_or_else(String::new, |own| text(&own.parameters)),
+            ms(figures.ms.holder_open),
+            ms(figures.ms.party_keys),
+            ms(figures.ms.authority_keys),
+            figures.bytes.party_down.to_string(),
+            figures.bytes.authority_up.to_string(),
+            figures.bytes.authority_down.to_string(),
+            figures.bytes.holder_up.to_string(),
+            figures.bytes.holder_down.to_string(),
+            figures.bytes.keys_up.to_string(),
+            figures.bytes.keys_down.to_string(),
         ])
     })
 }
@@ -69,7 +95,17 @@ pub(crate) fn latex(all: &Measurements) -> String {
         };
         text.chars().map(escaped).collect()
     };
-    let lines: String = rows(all, text).map(|cells| cells.join(" & ") + " \\\\\n").collect();
-    let (numbers, header) = ("r".repeat(HEADER.len() - 2), HEADER.join(" & ").replace('_', " "));
-    format!("\\begin{{tabular}}{{l{numbers}l}}\n{header} \\\\\n\\hline\n{lines}\\end{{tabular}}\n")
+    let table = |further: Range<usize>| {
+        let columns = || CASE_COLUMNS.chain(further.clone());
+        let line = |cells: [String; HEADER.len()]| {
+            columns().map(|at| cells[at].as_str()).collect::<Vec<_>>().join(" & ") + " \\\\\n"
+        };
+        let alignment: String = columns()
+            .map(|at| if matches!(HEADER[at], "scheme" | "parameters") { 'l' } else { 'r' })
+            .collect();
+        let header = line(HEADER.map(|name| name.replace('_', " ")));
+        let lines: String = rows(all, text).map(line).collect();
+        format!("\\begin{{tabular}}{{{alignment}}}\n{header}\\hline\n{lines}\\end{{tabular}}\n")
+    };
+    LATEX_TABLES.map(table).join("\n")
 }

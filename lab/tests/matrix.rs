@@ -4,7 +4,7 @@ use std::path::Path;
 
 use quorate_crypto::sum::Family;
 use quorate_lab::matrix::{MeasuredScheme, SchemeInfoRow};
-use quorate_lab::{MatrixArgs, PhaseTimes, SumCase, SumFigures, run};
+use quorate_lab::{MatrixArgs, PhaseTimes, SumCase, SumFigures, SumTraffic, run, with_security};
 use serde_json::Value;
 
 /// A scheme whose party takes `ms`, `ms + 1` and `ms + 2` milliseconds in turn.
@@ -35,9 +35,22 @@ impl MeasuredScheme for TimedScheme {
         self.sums += 1;
         let ms = PhaseTimes {
             party_submit: self.ms + f64::from(self.sums % 3),
+            holder_open: Some(1.0),
+            party_keys: Some(2.0),
+            authority_keys: Some(3.0),
             ..PhaseTimes::default()
         };
-        Ok(SumFigures { ms, exact: true, ..SumFigures::default() })
+        let bytes = SumTraffic {
+            party_up: 4,
+            party_down: 5,
+            authority_up: 6,
+            authority_down: 7,
+            holder_up: 8,
+            holder_down: 9,
+            keys_up: 10,
+            keys_down: 11,
+        };
+        Ok(SumFigures { ms, bytes, exact: true, ..SumFigures::default() })
     }
 }
 
@@ -54,7 +67,8 @@ fn measure(out: &Path, dim: u64, (ms, build): (f64, &'static str), again: bool) 
         again,
         json: false,
     };
-    run(&args, vec![Box::new(TimedScheme { ms, build, sums: 0 })]).unwrap();
+    run(&args, vec![with_security(Box::new(TimedScheme { ms, build, sums: 0 }), 99, "q_1")])
+        .unwrap();
     let stored: Value =
         serde_json::from_slice(&std::fs::read(out.join("matrix.json")).unwrap()).unwrap();
     let row = |row: &Value| {
@@ -76,6 +90,10 @@ fn rows_stay_until_their_program_changes() {
     let read = |name| std::fs::read_to_string(out.join(name)).unwrap();
     assert!(read("matrix.csv").contains("\n\"'=my_own\",2,0,20,16,10,71.0000,1.0000,"));
     assert!(read("matrix.tex").contains("=my\\symbol{95}own & 2 & 0 & 20 & 16 & 10 & 71.0000"));
+    assert!(read("matrix.csv").ends_with(",4,99,\"q_1\",1.0000,2.0000,3.0000,5,6,7,8,9,10,11\n"));
+    assert!(
+        read("matrix.tex").contains("own & 2 & 0 & 20 & 16 & 5 & 6 & 7 & 8 & 9 & 10 & 11 \\\\\n")
+    );
 
     let other = read("matrix.json").replace("\"processor\":\"", "\"processor\":\"another ");
     std::fs::write(out.join("matrix.json"), &other).unwrap();

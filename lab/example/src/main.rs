@@ -143,7 +143,8 @@ impl Opener for ExampleOpener {
 }
 
 fn main() -> ExitCode {
-    quorate_lab::main(vec![quorate_lab::scheme(&HashPad)])
+    let scheme = quorate_lab::scheme(&HashPad);
+    quorate_lab::main(vec![quorate_lab::with_security(scheme, 126, "SHA-256; keys by X25519")])
 }
 
 #[cfg(test)]
