@@ -251,6 +251,19 @@ class Model:
         return _summary(title, [f"job {self.document.get('job')}", *last])
 
     @property
+    def classes(self) -> list[str]:
+        """The classes, in the order of the columns of `scores`. The list is empty for a regression."""
+        (settings,) = self.document["workload"].values()
+        # Some workloads wrap the settings of another one.
+        nested = [settings]
+        while nested:
+            settings = nested.pop(0)
+            if "schema" in settings:
+                return list(settings["schema"]["classes"])
+            nested += [inner for inner in settings.values() if isinstance(inner, dict)]
+        return []
+
+    @property
     def absent_parties(self) -> list[str]:
         """The parties that took part in the job, but whose rows the last sum lacks."""
         return list(self.document.get("absent_parties", []))
