@@ -336,15 +336,19 @@ fn check_recording(
             places.insert(promise.label, (Hex32(promise.manifest.0), promise.round));
         }
         let mut by_label: BTreeMap<_, BTreeSet<Vec<u8>>> = BTreeMap::new();
-        let mut chunks: BTreeMap<&str, BTreeSet<&[u8]>> = BTreeMap::new();
+        let mut chunks: BTreeMap<String, BTreeSet<&[u8]>> = BTreeMap::new();
         for exchange in exchanges {
             if let Ok(Message::FuncKey(key)) = Message::from_wire(&exchange.answer) {
                 let claim = key.peek()?;
                 let signed = [key.body(), &key.signature().0].concat();
                 by_label.entry(claim.label).or_default().insert(signed);
+                if !exchange.appended.is_empty() {
+                    let request = format!("the key request for {:?}", claim.label);
+                    chunks.entry(request).or_default().insert(&exchange.appended);
+                }
             }
             if exchange.request.contains("/keys/") && exchange.status.contains(" 200 ") {
-                chunks.entry(&exchange.request).or_default().insert(&exchange.answer);
+                chunks.entry(exchange.request.clone()).or_default().insert(&exchange.answer);
             }
         }
         for (label, signed) in by_label {
@@ -404,7 +408,7 @@ fn released(releases: &[(u32, u16, u8)]) -> Vec<HttpExchange> {
         ];
         exchanges.extend(answers.map(|(request, answer)| {
             let status = "HTTP/1.1 200 OK".to_owned();
-            HttpExchange { request, status, answer }
+            HttpExchange { request, status, answer, appended: Vec::new() }
         }));
     }
     exchanges
@@ -423,4 +427,7 @@ fn a_second_key_and_a_second_attempt_are_found_in_a_recording() {
     again[2].answer = vec![0; 8];
     other_bytes.extend(again);
     assert!(check_recording(&[other_bytes]).unwrap_err().to_string().contains("answers"));
+    let mut appended = released(&[(0, 0, 5), (0, 0, 5)]);
+    (appended[1].appended, appended[4].appended) = (vec![5; 8], vec![0; 8]);
+    assert!(check_recording(&[appended]).unwrap_err().to_string().contains("answers"));
 }

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
+use quorate_client::blob::MESSAGE_BYTES_HEADER;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
@@ -23,8 +24,10 @@ pub(crate) struct HttpExchange {
     pub(crate) request: String,
     /// Such as `HTTP/1.1 200 OK`.
     pub(crate) status: String,
-    /// Body of the answer.
+    /// Body of the answer, up to the end of its message.
     pub(crate) answer: Vec<u8>,
+    /// The streamed blob that follows the message, if any.
+    pub(crate) appended: Vec<u8>,
 }
 
 impl Proxy {
@@ -58,8 +61,8 @@ impl Proxy {
         for (up, down) in connections.iter() {
             let requests = messages(&up.lock().unwrap());
             let answers = messages(&down.lock().unwrap());
-            for ((request, _), (status, answer)) in requests.into_iter().zip(answers) {
-                all.push(HttpExchange { request, status, answer });
+            for ((request, _), (status, [answer, appended])) in requests.into_iter().zip(answers) {
+                all.push(HttpExchange { request, status, answer, appended });
             }
         }
         all
@@ -78,8 +81,11 @@ async fn pump(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, tape: Tape) {
     let _ = to.shutdown().await;
 }
 
+/// A body, split into its message and the blob that follows it.
+type SplitBody = [Vec<u8>; 2];
+
 /// Start line and body of each complete message; interim answers are left out.
-fn messages(mut rest: &[u8]) -> Vec<(String, Vec<u8>)> {
+fn messages(mut rest: &[u8]) -> Vec<(String, SplitBody)> {
     let mut out = Vec::new();
     while let Some((start, body, after)) = message(rest) {
         if !start.starts_with("HTTP/1.1 1") {
@@ -90,7 +96,7 @@ fn messages(mut rest: &[u8]) -> Vec<(String, Vec<u8>)> {
     out
 }
 
-fn message(bytes: &[u8]) -> Option<(String, Vec<u8>, &[u8])> {
+fn message(bytes: &[u8]) -> Option<(String, SplitBody, &[u8])> {
     let (head, rest) = split_at(bytes, b"\r\n\r\n")?;
     let head = String::from_utf8_lossy(head);
     let mut lines = head.split("\r\n");
@@ -103,11 +109,13 @@ fn message(bytes: &[u8]) -> Option<(String, Vec<u8>, &[u8])> {
     };
     if header("transfer-encoding").is_some_and(|value| value.eq_ignore_ascii_case("chunked")) {
         let (body, rest) = dechunk(rest)?;
-        return Some((start, body, rest));
+        return Some((start, [body, Vec::new()], rest));
     }
     let length = header("content-length").map_or(Some(0), |value| value.parse().ok())?;
     let (body, rest) = rest.split_at_checked(length)?;
-    Some((start, body.to_vec(), rest))
+    let length = header(MESSAGE_BYTES_HEADER).map_or(Some(length), |value| value.parse().ok())?;
+    let (message, appended) = body.split_at_checked(length)?;
+    Some((start, [message.to_vec(), appended.to_vec()], rest))
 }
 
 fn dechunk(mut rest: &[u8]) -> Option<(Vec<u8>, &[u8])> {
@@ -137,7 +145,7 @@ fn whole_messages_are_read_and_cut_ones_are_not() {
         HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2;x=y\r\nde\r\n0\r\n\r\n\
         HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\nab";
     let read = messages(tape);
-    let bodies: Vec<&[u8]> = read.iter().map(|(_, body)| body.as_slice()).collect();
+    let bodies: Vec<&[u8]> = read.iter().map(|(_, [body, _])| body.as_slice()).collect();
     assert_eq!(bodies, [&b"abc"[..], b"", b"abcde"]);
     assert_eq!(read[1].0, "HTTP/1.1 204 No Content");
 }
