@@ -42,7 +42,7 @@ pub enum CodecError {
     #[error("clip must be finite and positive, clip * 2^frac_bits within 1..2^62, at most 40 bits")]
     BadCode,
     /// Bytes that are no whole number of ring words.
-    #[error("{0} bytes are no whole number of ring words")]
+    #[error("{0} bytes are not a whole number of ring words")]
     Length(usize),
 }
 

@@ -197,7 +197,7 @@ impl<'a> MaskingGroup<'a> {
                     let keys = keys.filter(|_| post.bytes.len() == 96);
                     let keys = keys.ok_or(fault(from, "malformed mask keys"))?;
                     if !keys.iter().all(|key| known.insert(*key) && proper_point(key).is_some()) {
-                        return Err(fault(from, "mask keys that are no points, or not its own"));
+                        return Err(fault(from, "mask keys that are invalid points or duplicates"));
                     }
                     group.posted.push(PostedKeys { keys, dealt: Dealt::default() });
                 }
@@ -478,8 +478,9 @@ impl Secrets {
                 out.extend([0; SEALED_BYTES]);
                 continue;
             }
-            let common =
-                self.common(group, holder).ok_or(SchemeError::Key("a key that is no point"))?;
+            let common = self
+                .common(group, holder)
+                .ok_or(SchemeError::Key("a key that is not a valid point"))?;
             let mut shares = Zeroizing::new([0u8; 64]);
             let values = [SecretKind::Pairwise, SecretKind::Own].map(|kind| self.at(kind, holder));
             let places = shares.as_chunks_mut::<32>().0.iter_mut();
@@ -567,7 +568,7 @@ pub(super) fn post(
     let group = MaskingGroup::new(setup, posts).map_err(refused)?;
     let complete = |step: u16| posts.iter().filter(|post| post.step == step).count();
     if (ADVERTISE..step).any(|before| complete(before) != setup.holders.len()) {
-        return Err(SchemeError::Key("the steps before are not complete"));
+        return Err(SchemeError::Key("the previous steps are not complete"));
     }
     if number == AUTHORITY || step > VERDICT {
         return Err(SchemeError::WrongStep);

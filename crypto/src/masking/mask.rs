@@ -91,7 +91,7 @@ impl Masker {
         masks.plus.push(own_mask(context, me, &secrets.secret(SecretKind::Own)));
         for (other, posted) in group.neighbours(me) {
             let key = posted.key(SecretKind::Pairwise);
-            let key = key.ok_or(SchemeError::Key("a mask key that is no point"))?;
+            let key = key.ok_or(SchemeError::Key("a mask key that is not a valid point"))?;
             masks.pairwise(context, (me, &m), (other, &key));
         }
         Ok(Self { shape: context.shape, masks, scratch: KeystreamBlock::default() })

@@ -43,7 +43,7 @@ impl UnmaskingAnswer {
     pub(super) fn new(context: &SumContext, share: &[u8]) -> Result<Self, SchemeError> {
         let (group, members) = MaskingGroup::read(&context.public).ok_or(NO_KEYS)?;
         if members.len() < group.threshold as usize {
-            return Err(SchemeError::Key("fewer members than open a sum"));
+            return Err(SchemeError::Key("too few members to open a sum"));
         }
         let secrets = Secrets::read(share, &group)?;
         let is_member = members.binary_search(&secrets.number).is_ok();

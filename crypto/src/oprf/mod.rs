@@ -97,7 +97,7 @@ pub enum OprfError {
     #[error("the evaluations do not belong together")]
     Evaluations,
     /// A seed of which no key comes (chance below 2^-252).
-    #[error("no key comes of this seed")]
+    #[error("cannot derive a key from this seed")]
     Seed,
 }
 

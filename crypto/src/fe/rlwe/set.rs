@@ -102,7 +102,7 @@ impl RlweLayout {
         });
         layouts
             .min_by_key(Self::ciphertext_bytes)
-            .ok_or(SchemeError::Shape("sums of so many parties and bits are too wide for rlwe"))
+            .ok_or(SchemeError::Shape("the sum is too wide for rlwe; use fewer parties or bits"))
     }
 
     /// Bits of all values of a coefficient: T = 2^`value_bits`.

@@ -213,7 +213,8 @@ impl<'a> Board<'a> {
         };
         let (bytes, proof, commitment) =
             parse().ok_or(fault(from, "a malformed receive key post"))?;
-        let key = proper_point(bytes).ok_or(fault(from, "a receive key that is no point"))?;
+        let key =
+            proper_point(bytes).ok_or(fault(from, "a receive key that is not a valid point"))?;
         if !possession_holds(self.statement("receive key", from), &key, proof) {
             return Err(fault(from, "no proof of possession of its receive key"));
         }
@@ -242,7 +243,7 @@ impl<'a> Board<'a> {
             .as_chunks()
             .0
             .iter()
-            .map(|bytes| point(bytes).ok_or(fault(from, "a commitment that is no point")))
+            .map(|bytes| point(bytes).ok_or(fault(from, "a commitment that is not a valid point")))
             .collect::<Result<_, _>>()?;
         let first = commitments
             .first()
@@ -354,7 +355,7 @@ impl<'a> Board<'a> {
             reader.end((key, proof))
         };
         let (key, proof) = parse().ok_or(fault(AUTHORITY, "a malformed authority key"))?;
-        let key = proper_point(key).ok_or(fault(AUTHORITY, "a key that is no point"))?;
+        let key = proper_point(key).ok_or(fault(AUTHORITY, "a key that is not a valid point"))?;
         if !possession_holds(self.final_statement(), &key, proof) {
             return Err(fault(AUTHORITY, "no proof of possession of its key over these posts"));
         }
@@ -414,7 +415,7 @@ pub(super) fn post(
         return Err(SchemeError::WrongStep);
     }
     if board.missing(step).is_some() {
-        return Err(SchemeError::Key("the steps before are not complete"));
+        return Err(SchemeError::Key("the previous steps are not complete"));
     }
     let said = board.read().map_err(refused)?;
     let domain = ["receive", "deal", "judge", "authority"].get(usize::from(step));
@@ -466,7 +467,7 @@ fn store(kind: u8, scalars: &[Scalar]) -> KeySecret {
 
 /// The scalars of a secret of this kind.
 fn stored_all(secret: &KeySecret, kind: u8) -> Result<Zeroizing<Vec<Scalar>>, SchemeError> {
-    let wrong = SchemeError::Key("not the secret that its step before left");
+    let wrong = SchemeError::Key("the secret does not come from the previous step");
     let (first, rest) = secret.expose().split_first().ok_or(wrong.clone())?;
     let (chunks, left) = rest.as_chunks::<32>();
     if *first != kind || !left.is_empty() {
@@ -483,7 +484,7 @@ fn stored_all(secret: &KeySecret, kind: u8) -> Result<Zeroizing<Vec<Scalar>>, Sc
 fn stored_one(secret: &KeySecret, kind: u8) -> Result<Zeroizing<Scalar>, SchemeError> {
     match stored_all(secret, kind)?.as_slice() {
         [one] => Ok(Zeroizing::new(*one)),
-        _ => Err(SchemeError::Key("not the secret that its step before left")),
+        _ => Err(SchemeError::Key("the secret does not come from the previous step")),
     }
 }
 

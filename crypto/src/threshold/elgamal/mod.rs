@@ -104,7 +104,7 @@ impl ThresholdScheme for ElGamal {
         }
         if dlog::steps(-bound).saturating_mul(shape.dim) > MAX_STEPS {
             return Err(SchemeError::Shape(
-                "so many coordinates of so many bits take too long to open",
+                "decryption would take too long; use fewer coordinates or bits",
             ));
         }
         Ok(())

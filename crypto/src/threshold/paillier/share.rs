@@ -36,7 +36,7 @@ impl PaillierShare {
 
     /// Reads a share and checks it against the public key.
     pub(super) fn parse(key: &PaillierPublicKey, bytes: &KeySecret) -> Result<Self, SchemeError> {
-        let refuse = SchemeError::Key("this is no share of the public key");
+        let refuse = SchemeError::Key("the share does not belong to the public key");
         if bytes.expose().len() != Self::bytes(key.size) {
             return Err(refuse);
         }
