@@ -48,8 +48,8 @@ pub fn check_own_keys(first_epoch: u32, manifest: &Manifest, me: &Name) -> Resul
 #[must_use]
 pub fn keys_retired(authority: &Name) -> Rejection {
     let why = format!(
-        "authority {authority} was recovered and began new keys: jobs that it signed off before are over. \
-         Create the job again"
+        "authority {authority} was recovered and has new keys, so the jobs that it approved earlier cannot continue; \
+         create the job again"
     );
     Rejection::new(Code::KeysRetired, why)
 }
@@ -138,8 +138,10 @@ pub fn follow(
     if current == *shown {
         return Ok(());
     }
-    let why =
-        format!("nothing signed leads from the known keys of authority {} to these", pinned.name);
+    let why = format!(
+        "no chain of signatures links the known keys of authority {} to these keys",
+        pinned.name
+    );
     Err(Rejection::new(Code::BadSignature, why))
 }
 

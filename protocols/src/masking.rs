@@ -142,7 +142,7 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
     }
     if manifest.floor() < spec.threshold {
         return bad(format!(
-            "the quorum must be at least {}: so many have to unmask a sum",
+            "the quorum must be at least {}, the number of parties required to unmask a sum",
             spec.threshold
         ));
     }

@@ -424,7 +424,7 @@ impl VerticalAuthorityJob {
         let claimed = ask.peek()?;
         let issued =
             self.issued.as_ref().filter(|issued| issued.label == claimed.label).ok_or_else(
-                || Rejection::new(Code::NotFrozen, "no score key left under this label"),
+                || Rejection::new(Code::NotFrozen, "no score key was released under this label"),
             )?;
         if issued.open.fields.purpose != BatchPurpose::Train {
             return Err(Rejection::new(Code::WrongState, "the rows of this batch are only scored"));

@@ -69,8 +69,7 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
     }
     if label_sampler(spec).is_err() {
         return bad(&format!(
-            "labels: noise that hides a label within this epsilon over {} epochs is too wide to be \
-             drawn: raise epsilon or take fewer epochs",
+            "labels: the noise for this epsilon over {} epochs is too wide to sample; raise epsilon or use fewer epochs",
             spec.epochs
         ));
     }

@@ -395,8 +395,8 @@ impl ScoreExposure {
             return Err(Rejection::new(
                 Code::BelowFloor,
                 format!(
-                    "the scores of this epoch and of those before would tell of fewer than {least} \
-                     parties: wait for who is missing, or allow lone_changes in a new job"
+                    "the scores of this and earlier epochs would reveal a sum over fewer than {least} parties; wait for the missing \
+                     parties, or allow lone_changes in a new job"
                 ),
             )
             .blaming(Culprit::Aggregator));
@@ -423,8 +423,8 @@ impl ScoreExposure {
         Err(Rejection::new(
             Code::BelowFloor,
             format!(
-                "feature selection left columns to fewer than {least} of the passive parties that these \
-                 scores would tell of: lower selection in a new job, or allow lone_changes"
+                "after feature selection, fewer than {least} of the passive parties that these scores would expose still have \
+                 columns; lower selection in a new job, or allow lone_changes"
             ),
         ))
     }
@@ -582,7 +582,7 @@ pub(crate) fn check_batch(
         && fields.roster_root == roster_root(&epoch.roster)
         && fields.order == epoch.order;
     if !holds(Check::Label, right) {
-        return Err(Rejection::new(Code::WrongLabel, "the batch is none of its epoch's")
+        return Err(Rejection::new(Code::WrongLabel, "the batch does not belong to its epoch")
             .blaming(Culprit::Aggregator));
     }
     let label = fields.label(manifest);
@@ -730,7 +730,7 @@ pub(crate) fn open_words(
         .open_sealed(&info.0, sealed)
         .ok_or_else(|| bad("sealed to another receiver, or for another batch"))?;
     let (words, []) = plain.expose().as_chunks::<WORD>() else {
-        return Err(bad("sealed bytes that are no words"));
+        return Err(bad("the sealed bytes are not a whole number of words"));
     };
     if words.len() != expected {
         return Err(bad("another number of sealed words"));

@@ -239,7 +239,7 @@ impl Participant<'_> {
                     .open_sealed(&info.0, &share.sealed)
                     .ok_or_else(|| blame("a contribution that does not open"))?;
                 let mut secret: EpochSecret =
-                    decode(plain.expose()).map_err(|_| blame("a contribution that is none"))?;
+                    decode(plain.expose()).map_err(|_| blame("a malformed contribution"))?;
                 if entry.party == spec.holder && !open.align {
                     if trained_hash(&secret.salt, &secret.trained) != open.trained {
                         return Err(blame("other rows to train on than those of the job"));

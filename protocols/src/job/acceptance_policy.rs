@@ -82,13 +82,11 @@ impl AcceptanceMinimums {
         } else {
             match manifest.account() {
                 None if self.require_noise && manifest.is_vertical() => {
-                    "the job shows labels without noise, and only jobs with noise are taken here: give \
-                     labels an epsilon"
+                    "the job reveals labels without noise, but only jobs with noise are accepted here; give labels an epsilon"
                         .to_owned()
                 }
                 None if self.require_noise => {
-                    "the job adds no noise, and only jobs with noise are taken here: give it a \
-                     [privacy] table"
+                    "the job adds no noise, but only jobs with noise are accepted here; add a [privacy] table"
                         .to_owned()
                 }
                 Some(name) if !charged(&name) && manifest.is_vertical() => format!(

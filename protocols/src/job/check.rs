@@ -108,13 +108,13 @@ impl Manifest {
         let of_all = self.workload.has_reals() || self.has_one_set() || groups > 1;
         if of_all && self.quorum != self.max_parties {
             return bad(
-                "means, exact trees, Newton's method and groups are of all parties: quorum must equal max_parties".into()
+                "means, exact trees, Newton's method and groups require all parties, so quorum must equal max_parties".into()
             );
         }
         let is_exact = self.privacy.noise().is_none();
         if is_exact && self.workload.tells_of_few() && self.noise_divisor() < 2 {
-            return bad("of two parties each would learn what the other adds to the sums, and some are of few rows: \
-                        let three or more take part beside the colluders, or add a table [privacy]"
+            return bad("in a job of two parties each would learn what the other adds to the sums, and some sums cover few rows; let \
+             three or more take part besides the colluders, or add a [privacy] table"
                 .into());
         }
         if groups > 1 && self.max_parties / groups < self.floor() {
@@ -154,7 +154,7 @@ impl Manifest {
                 .map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))?;
             self.step_bytes(round, 0)?;
             if self.makes_keys() && self.step_bytes(round, STEP_PARTIAL)? > MAX_PARTIAL_BYTES {
-                return bad("a partial decryption would pass 4 MiB: sum fewer values".into());
+                return bad("a partial decryption would exceed 4 MiB; sum fewer values".into());
             }
         }
         self.check_bound()

@@ -79,7 +79,9 @@ impl Manifest {
     pub fn key_making(&self) -> Result<&'static dyn KeyMaking, Rejection> {
         schemes::keys_by_id(self.scheme)
             .filter(|keys| keys.scheme().served || cfg!(feature = "testkit"))
-            .ok_or_else(|| Rejection::new(Code::BadManifest, "no scheme whose parties make keys"))
+            .ok_or_else(|| {
+                Rejection::new(Code::BadManifest, "the parties generate no keys in this scheme")
+            })
     }
 
     /// Bytes of one party's ciphertext in a round.

@@ -233,7 +233,8 @@ impl CompanionHistory {
         others.for_each(|(_, tables)| groups.open(tables));
         let older = groups.out_of_order(tables);
         if !older.is_empty() {
-            let why = "another job has a later version of a party's table already. Let the party take part again";
+            let why =
+                "another job already uses a later version of a party's table; run that party again";
             let rejection = Rejection::new(Code::NoCompanions, why);
             return Err(older
                 .into_iter()

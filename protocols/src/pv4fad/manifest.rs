@@ -30,7 +30,9 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
     let bad = |why: &str| Err(Rejection::new(Code::BadManifest, why));
     let Workload::Payments(spec) = &manifest.workload else {
         return match manifest.is_payments() {
-            true => bad("the protocol is one of a payment network and its banks: [payments]"),
+            true => bad(
+                "this protocol requires a payment network and its banks; add a [payments] table",
+            ),
             false => Ok(()),
         };
     };

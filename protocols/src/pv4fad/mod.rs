@@ -428,7 +428,7 @@ impl PaymentsParams {
         }
         if self.noise.is_none() && self.versions > 1 {
             return bad(
-                "without noise there is one model version: two show the difference of their rows",
+                "a job without noise allows only one model version, because two would reveal the difference of their rows",
             );
         }
         if !(1..=MAX_PAYMENTS).contains(&self.max_rows)
@@ -517,7 +517,7 @@ impl PaymentsTerms {
             "the authority is not accepted here"
         } else {
             match &self.noise {
-                None if minimums.require_noise => "only jobs with noise are taken here",
+                None if minimums.require_noise => "only jobs with noise are accepted here",
                 Some(noise) if !charged(&noise.data_set) => "the data set has no account here",
                 _ => return Ok(()),
             }
@@ -778,7 +778,7 @@ impl BlobSource for BTreeMap<Hash, Vec<u8>> {
 impl JobTools<'_> {
     fn blob(&self, hash: &Hash) -> Result<Vec<u8>, Rejection> {
         self.blobs.get(hash).ok_or_else(|| {
-            Rejection::new(Code::Unavailable, "bytes that were named did not arrive yet")
+            Rejection::new(Code::Unavailable, "the referenced bytes have not arrived yet")
         })
     }
 }

@@ -411,8 +411,7 @@ impl AuthorityJob {
             let organisation = directory.organisation(&entry.party);
             if !holds(Check::Floor, !behind.contains(&organisation)) {
                 let why = format!(
-                    "{} is of {organisation}, as another participant is: each must be of an organisation of \
-                     its own",
+                    "{} belongs to {organisation}, as does another participant; each must belong to a different organisation",
                     entry.party
                 );
                 return Err(
@@ -571,19 +570,20 @@ impl AuthorityJob {
         if !holds(Check::Tombstones, own_tombstone) {
             return Err(Rejection::new(
                 Code::MissingTombstones,
-                "the attempt before was never given up here",
+                "the previous attempt was never aborted here",
             ));
         }
         // A8
         if !self.is_next(fields.round) {
-            return Err(Rejection::new(Code::OutOfOrder, "the round before was not opened here"));
+            return Err(Rejection::new(Code::OutOfOrder, "the previous round was not opened here"));
         }
         // A14: an aggregator of before freezes a set without who is late, and is not to blame.
         let stands = self.is_one_set(fields.round, &members)
             && (!(self.one_set || self.manifest.workload.is_grouped())
                 || members.len() == open.roster.len());
         if !holds(Check::OneSet, stands) {
-            let why = "exact counts are over all who are invited, and over the same parties in every round";
+            let why =
+                "exact counts require all invited parties, and the same parties in every round";
             return Err(Rejection::new(self.manifest.floor_code(), why));
         }
         // A15
@@ -607,7 +607,7 @@ impl AuthorityJob {
         // A11
         let end = open.deadline_ms.saturating_add(self.manifest.deadlines.key_ms);
         if cx.now_ms > end {
-            return Err(Rejection::new(Code::Expired, "the label's time is over"));
+            return Err(Rejection::new(Code::Expired, "the label has expired"));
         }
         // The deadline is the aggregator's own word: one further away than the manifest allows would
         // make a label that never expires.
@@ -824,7 +824,10 @@ impl AuthorityJob {
                 self.rounds.get(&request.round).is_some_and(|l| l.tombstones.contains_key(&before))
             });
         if !reached {
-            return Err(Rejection::new(Code::OutOfOrder, "the attempt before is still undecided"));
+            return Err(Rejection::new(
+                Code::OutOfOrder,
+                "the previous attempt is still undecided",
+            ));
         }
         let (charge, me) = (self.manifest.charge(request.round), self.me.clone());
         let ledger = self.ledger_of(request.round);

@@ -86,7 +86,7 @@ impl Keying {
         if !size.contains(&call.holders.len()) || !sorted || keys.len() != count || !named {
             return Err(Rejection::new(
                 Code::BadKey,
-                "the key call's holders are not as the job says",
+                "the key call's holders do not match the job",
             )
             .blaming(Culprit::Aggregator));
         }

@@ -117,7 +117,7 @@ impl AuditSpec {
         let in_order = models.is_sorted_by(|(one, _), (other, _)| one < other);
         if !in_order || !models.iter().all(|(_, state)| workload.is_model(state)) {
             return Err(WorkloadError::Missing(
-                "the models do not fit the training, or stand in another order",
+                "the models do not fit the training, or are in the wrong order",
             ));
         }
         within("rounds", u64::from(models.last().map_or(0, |last| last.0)), 0, MAX_ROUNDS.into())?;
@@ -125,7 +125,9 @@ impl AuditSpec {
             real("epsilon", *epsilon, 0.0, f64::MAX)?;
             real("delta", *delta, 0.0, 1.0)?;
         }
-        let own = workload.schema().ok_or(WorkloadError::Missing("a model of tables is needed"))?;
+        let own = workload
+            .schema()
+            .ok_or(WorkloadError::Missing("a model trained on tables is required"))?;
         let added = self.schema.columns.strip_prefix(own.columns.as_slice());
         let fits = match (&self.member, added) {
             (None, Some([])) => workload.holds_out(),

@@ -29,7 +29,7 @@ pub const DEFAULT_CODE: FixedPoint = FixedPoint { frac_bits: 24, clip: 64.0 };
 #[non_exhaustive]
 pub enum WorkloadError {
     /// A count or size outside its bounds.
-    #[error("{what} is {got}, allowed are {min} to {max}")]
+    #[error("{what} is {got}, but the allowed range is {min} to {max}")]
     Bounds {
         /// Which one.
         what: &'static str,

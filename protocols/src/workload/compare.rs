@@ -86,8 +86,7 @@ impl CompareSpec {
             return Err(WorkloadError::Missing("the schema must have the columns of both models"));
         }
         if old.workload.real_target() != new.workload.real_target() {
-            let why =
-                "models are compared that predict the same target, a number within the same range";
+            let why = "both models must predict the same target, and a numeric target must have the same range";
             return Err(WorkloadError::Missing(why));
         }
         within("max_rows", self.max_rows, 1, MAX_ROWS)?;
@@ -97,7 +96,7 @@ impl CompareSpec {
 
 /// Returns the columns of two models, each column once, with their target and classes.
 fn joined(old: &ScoredModel, new: &ScoredModel) -> Result<Schema, WorkloadError> {
-    let none = WorkloadError::Missing("a model of tables is needed");
+    let none = WorkloadError::Missing("a model trained on tables is required");
     let (Some(own), Some(other)) = (old.workload.schema(), new.workload.schema()) else {
         return Err(none);
     };

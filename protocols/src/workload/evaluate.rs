@@ -123,7 +123,7 @@ impl EvaluateSpec {
     /// # Errors
     /// [`WorkloadError`] when the model scores no rows of tables.
     pub fn of_model(model: ScoredModel) -> Result<Self, WorkloadError> {
-        let none = WorkloadError::Missing("a model of tables is needed");
+        let none = WorkloadError::Missing("a model trained on tables is required");
         let schema = model.workload.schema().cloned().ok_or(none)?;
         Ok(Self { model: Some(Packed(Box::new(model))), ..Self::of_scores(schema, None) })
     }

@@ -54,7 +54,11 @@ pub(super) mod begun {
             Workload::Boost(spec) => StartingTraining::Boost(spec.clone()),
             Workload::Tree(spec) => StartingTraining::Tree(spec.clone()),
             Workload::Bayes(spec) => StartingTraining::Bayes(spec.clone()),
-            _ => return Err(S::Error::custom("this job makes no model that another can take")),
+            _ => {
+                return Err(S::Error::custom(
+                    "this job produces no model that another job can use",
+                ));
+            }
         };
         begun.serialize(to)
     }

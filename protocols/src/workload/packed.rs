@@ -27,7 +27,7 @@ impl<'de, T: DeserializeOwned> Deserialize<'de> for Packed<T> {
         }
         let bytes = URL_SAFE_NO_PAD.decode(String::deserialize(from)?).ok();
         let value = bytes.and_then(|bytes| wire::decode(&bytes).ok());
-        let wrong = "a model is one word that `quorate job create` makes, and of at most 4 MiB";
+        let wrong = "a model must be a packed string from `quorate job create`, of at most 4 MiB";
         value.map(|value| Self(Box::new(value))).ok_or_else(|| D::Error::custom(wrong))
     }
 }

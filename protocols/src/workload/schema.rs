@@ -69,7 +69,7 @@ impl<'de> Deserialize<'de> for Schema {
             match classes.as_mut_slice() {
                 [_, last] if *last == positive => {}
                 [first, last] if *first == positive => core::mem::swap(first, last),
-                _ => return Err(D::Error::custom("positive names none of two classes")),
+                _ => return Err(D::Error::custom("positive must name one of exactly two classes")),
             }
         }
         Ok(Self { columns, target, classes })

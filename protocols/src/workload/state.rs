@@ -63,7 +63,7 @@ pub enum ModelError {
     #[error("this model follows from every opened sum")]
     EverySum,
     /// No rows stand behind the sum, or it is none of real numbers.
-    #[error("opened sum is not that of any rows")]
+    #[error("the opened sum covers no rows, or is not a sum of real numbers")]
     NotASum,
     /// The fixed-point code is not valid.
     #[error(transparent)]

@@ -10,7 +10,7 @@ use crate::payload::{OpenedSum, PayloadKind};
 use crate::policy::NoiseSpec;
 
 /// Why most workloads hold no rows out of a training, and what to do.
-pub(super) const NO_HELD_OUT: &str = "remove it, or let the job have a table [train] or [boost]";
+pub(super) const NO_HELD_OUT: &str = "remove it, or add a table [train] or [boost] to the job";
 
 /// How much sums tell where no noise is added, and so who must stand behind them. Each includes those above it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -274,7 +274,7 @@ impl TuneSpec {
             (None, Some(spec)) if spec.real.is_none() => {}
             _ => {
                 return Err(WorkloadError::Missing(
-                    "[tune] has one of [tune.train], without steps, and [tune.boost], of classes",
+                    "[tune] requires a classifier in either [tune.train], without steps, or [tune.boost]",
                 ));
             }
         }

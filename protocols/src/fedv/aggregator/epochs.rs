@@ -126,7 +126,7 @@ impl VerticalAggregatorJob {
         }
         if !open.align && split.0 < spec.batch {
             let why = format!(
-                "{} common rows have a label, and one batch takes {}: lower batch, or add rows",
+                "{} common rows have a label, but one batch requires {}; lower batch, or add rows",
                 split.0, spec.batch
             );
             return self.finish(Outcome::Failed(Rejection::new(Code::BelowFloor, why)));
@@ -197,11 +197,11 @@ impl VerticalAggregatorJob {
         let names = names.join(", ");
         let why = match rows {
             0 => format!(
-                "no row is common to all parties: {names} write their identifiers differently?"
+                "no row is common to all parties: {names} may use different formats for their identifiers"
             ),
             _ => format!(
-                "only {rows} rows are common to all parties, and one batch takes {batch}: lower batch, or \
-                 see whether {names} write their identifiers alike"
+                "only {rows} rows are common to all parties, but one batch requires {batch}; lower batch, or check that {names} \
+                 use the same format for identifiers"
             ),
         };
         Some(Rejection::new(Code::NothingCommon, why))
@@ -308,7 +308,7 @@ impl VerticalAggregatorJob {
         let mut outputs = self.leave_out(late);
         self.mix = self.mix.saturating_add(1);
         if self.mix >= self.charter.manifest.deadlines.max_attempts {
-            let why = "the parties did not get together in time for an epoch";
+            let why = "the parties were not ready in time to start an epoch";
             let failed = Rejection::new(self.charter.manifest.floor_code(), why);
             outputs.extend(self.finish(Outcome::Failed(failed)));
             return outputs;

@@ -383,11 +383,15 @@ impl VerticalAggregatorJob {
                 VerticalMessage::ScoreAsk(_)
                 | VerticalMessage::Leaves(_)
                 | VerticalMessage::Evaluate(_)
-                | VerticalMessage::Evaluated { .. } => {
-                    Err(Rejection::new(Code::WrongState, "no message for an aggregator"))
-                }
+                | VerticalMessage::Evaluated { .. } => Err(Rejection::new(
+                    Code::WrongState,
+                    "an aggregator does not accept this message",
+                )),
             },
-            _ => Err(Rejection::new(Code::WrongState, "no message for this job's aggregator")),
+            _ => Err(Rejection::new(
+                Code::WrongState,
+                "this job's aggregator does not accept this message",
+            )),
         }
     }
 

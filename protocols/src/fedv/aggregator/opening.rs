@@ -110,10 +110,13 @@ impl VerticalAggregatorJob {
             return Ok(Vec::new());
         };
         if !bound.batch.headers.contains_key(&gradient.to) {
-            return Err(Rejection::new(Code::UnknownParty, "a gradient for nobody of this batch"));
+            return Err(Rejection::new(
+                Code::UnknownParty,
+                "the gradient's receiver is not in this batch",
+            ));
         }
         if bound.product_keys.len() < authorities {
-            return Err(Rejection::new(Code::OutOfOrder, "not all product keys are there"));
+            return Err(Rejection::new(Code::OutOfOrder, "some product keys are missing"));
         }
         bound.gradients.entry(gradient.to.clone()).or_insert(gradient);
         if bound.gradients.len() < bound.batch.headers.len() {

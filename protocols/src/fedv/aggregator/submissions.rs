@@ -63,7 +63,10 @@ impl VerticalAggregatorJob {
         let known = self.parties.get(&claimed.party);
         let rows = known.and_then(|joined| Some((joined, joined.ready.as_ref()?)));
         let (joined, ready) = rows.filter(|_| self.outcome().is_none()).ok_or_else(|| {
-            Rejection::new(Code::UnknownParty, "features come from who joined and aligned its rows")
+            Rejection::new(
+                Code::UnknownParty,
+                "a party must join and align its rows before it sends features",
+            )
         })?;
         let rows = (ready.rows, &ready.order);
         let header = check_features(&self.charter.manifest, rows, &joined.entry, header)?;

@@ -37,7 +37,7 @@ impl VerticalPartyJob {
             if open.epoch == current.open.epoch && opened {
                 return Err(blame(
                     Code::LabelUsed,
-                    "an epoch whose batches were opened begins again",
+                    "an epoch cannot restart after its batches were opened",
                 ));
             }
             if turn(&open) == turn(&current.open) {

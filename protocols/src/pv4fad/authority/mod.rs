@@ -152,9 +152,10 @@ impl PaymentsAuthorityJob {
             RelayedMessage::FreezeAsk(ask) => next.freeze(cx, world, ask),
             RelayedMessage::ReleaseAsk(ask) => next.query(cx, world, ask, None),
             RelayedMessage::PooledAsk(ask) => next.query(cx, world, &ask.ask, Some(&ask.reached)),
-            other => {
-                Err(Rejection::new(Code::WrongState, format!("an authority takes no {other:?}")))
-            }
+            other => Err(Rejection::new(
+                Code::WrongState,
+                format!("an authority does not accept {other:?}"),
+            )),
         };
         Ok(match outcome {
             Ok(outputs) => (next, outputs),
@@ -287,7 +288,7 @@ impl PaymentsAuthorityJob {
             };
             let part = self.flag_part(ask.version, side, signed, rows)?;
             if !parts.insert((part.bank.clone(), part.side, part.part)) {
-                return Err(self.blame(Code::Duplicate, "a part is twice in the assignment"));
+                return Err(self.blame(Code::Duplicate, "a part appears twice in the assignment"));
             }
             match &evidence {
                 CellSumEvidence::Ordering { rows, .. } => {
@@ -681,7 +682,7 @@ impl PaymentsAuthorityJob {
         if self.log.rows.len() as u64 > limits.total {
             return Err(Rejection::new(
                 Code::BudgetSpent,
-                "all payments of the job were asked about",
+                "the job has reached its limit of queried payments",
             ));
         }
         if self.log.in_window > limits.per_window {

@@ -148,7 +148,9 @@ impl BankJob {
             RelayedMessage::QueryAsk(table, accounts) => next.pick(cx, world, table, accounts),
             RelayedMessage::OpenAsk(ask) => next.open(cx, world, ask),
             RelayedMessage::Frozen(record) => next.frozen(record),
-            other => Err(Rejection::new(Code::WrongState, format!("a bank takes no {other:?}"))),
+            other => {
+                Err(Rejection::new(Code::WrongState, format!("a bank does not accept {other:?}")))
+            }
         };
         Ok(match outcome {
             Ok(outputs) => (next, outputs),
@@ -533,7 +535,7 @@ impl BankJob {
             if *times > self.job.queries.per_account {
                 return Err(Rejection::new(
                     Code::BudgetSpent,
-                    "an account was asked about as often as the job allows",
+                    "an account has reached the job's query limit",
                 ));
             }
         }

@@ -229,7 +229,10 @@ impl NetworkJob {
             RelayedMessage::Partial(partial) => next.partial(world, partial),
             RelayedMessage::Picked(picked) => next.picked(cx, picked),
             RelayedMessage::Refused(refused) => next.refused(world, refused),
-            other => Err(Rejection::new(Code::WrongState, format!("a network takes no {other:?}"))),
+            other => Err(Rejection::new(
+                Code::WrongState,
+                format!("a network does not accept {other:?}"),
+            )),
         };
         Ok(self.settle(next, outcome))
     }

@@ -95,7 +95,7 @@ impl NetworkJob {
                 let own = self.summed.as_ref().map(Verified::hash);
                 let waits = self.frozen && self.opening.is_none() && self.opened.is_none();
                 if !waits || own != Some(*summed) {
-                    return Err(Rejection::new(Code::WrongState, "no release is waited for"));
+                    return Err(Rejection::new(Code::WrongState, "no release is expected"));
                 }
                 (self.total(world)?, None)
             }
@@ -104,7 +104,7 @@ impl NetworkJob {
                 let known = self.open_query(*query).filter(|known| known.table.hash() == *table);
                 let last = known.filter(|known| known.opening.is_none()).and_then(|k| k.last);
                 let last = last.ok_or_else(|| {
-                    Rejection::new(Code::WrongState, "no release of this query is waited for")
+                    Rejection::new(Code::WrongState, "no release is expected for this query")
                 })?;
                 (world.world.blob(&last)?, Some(last))
             }
@@ -209,7 +209,7 @@ impl NetworkJob {
             .opening_of(&partial.release)
             .filter(|opening| opening.asked.contains(&partial.bank))
             .ok_or_else(|| {
-                Rejection::new(Code::WrongState, "no share of this bank is waited for")
+                Rejection::new(Code::WrongState, "no share is expected from this bank")
             })?;
         if opening.failed.contains(&partial.bank) {
             return Ok(Vec::new());

@@ -71,7 +71,7 @@ impl NetworkJob {
         let own = self.summed.as_ref().map(Verified::hash);
         let waits = self.job.strict && self.phase == VersionPhase::Summed && self.frozen;
         if !waits || own != Some(record.summed) {
-            return Err(Rejection::new(Code::WrongState, "no frozen sums are waited for"));
+            return Err(Rejection::new(Code::WrongState, "no frozen sums are expected"));
         }
         let sums = self.total(world)?;
         if ciphers_hash(&sums) != record.sums {

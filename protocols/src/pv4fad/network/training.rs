@@ -510,7 +510,7 @@ impl NetworkJob {
             .logged
             .as_ref()
             .filter(|logged| self.phase == VersionPhase::Flagged && logged.hash == summed.assigned)
-            .ok_or_else(|| Rejection::new(Code::WrongState, "no sums are waited for"))?;
+            .ok_or_else(|| Rejection::new(Code::WrongState, "no sums are expected"))?;
         let own = self.sums.map(|sums| world.world.blob(&sums)).transpose()?.unwrap_or_default();
         if ciphers_hash(&own) != summed.sums {
             return Err(Rejection::new(Code::WrongLabel, "the authority signed other sums")

@@ -16,8 +16,8 @@ use crate::workload::Purpose;
 fn repeated() -> Rejection {
     Rejection::new(
         Code::LabelReuse,
-        "these values stand behind the sum of an earlier job, and not all parties of this round say so \
-         of the same sum: the difference of the two sums would show what changed at the others",
+        "these values are part of the sum of an earlier job, but not all parties of this round name that sum; the \
+         difference of the two sums would reveal what changed at the other parties",
     )
 }
 

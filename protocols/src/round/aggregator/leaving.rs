@@ -29,7 +29,10 @@ impl AggregatorJob {
         }
         if last_ms.is_none() && self.departures.len() >= self.charter.manifest.max_parties as usize
         {
-            return Err(Rejection::new(Code::BadRoster, "as many parties as the job has left it"));
+            return Err(Rejection::new(
+                Code::BadRoster,
+                "the number of parties that left the job has reached max_parties",
+            ));
         }
         Ok(self.depart(cx, core::slice::from_ref(name), leave.code, leave.at_ms))
     }

@@ -414,7 +414,9 @@ impl AggregatorJob {
             Message::Payments(message) => self.payments(cx, &message),
             Message::Leave(leave) => self.leave(cx, &leave),
             Message::Summed(summed) => self.summed(cx, &summed),
-            _ => Err(Rejection::new(Code::WrongState, "no message for an aggregator")),
+            _ => {
+                Err(Rejection::new(Code::WrongState, "an aggregator does not accept this message"))
+            }
         }
     }
 
@@ -576,7 +578,7 @@ impl AggregatorJob {
                 Code::Tombstoned | Code::RateLimited | Code::Unavailable => {}
                 // By our clock the label's time is not over, so it will be over in every attempt.
                 Code::Expired => {
-                    let why = format!("{why}. Set the clocks of {by} and of this aggregator right");
+                    let why = format!("{why}. Correct the clocks of {by} and of this aggregator");
                     return self.finish(cx, Outcome::Failed(Rejection::new(Code::Expired, why)));
                 }
                 _ => return self.finish(cx, Outcome::Failed(cause())),

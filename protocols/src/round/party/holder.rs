@@ -183,8 +183,11 @@ impl PartyJob {
         // What was seen when a post was begun stays what it is made from.
         if let (Some(making), Some(known)) = (making, &self.calling) {
             if known.keying.seen(making) != keying.seen(making) {
-                return Err(Rejection::new(Code::BadKey, "other posts are shown than before")
-                    .blaming(Culprit::Aggregator));
+                return Err(Rejection::new(
+                    Code::BadKey,
+                    "the posts differ from those shown earlier",
+                )
+                .blaming(Culprit::Aggregator));
             }
         } else if waits.contains(&number) && !mine(step) {
             making = Some(step);
@@ -252,7 +255,10 @@ impl PartyJob {
         let model = model_field(fields.purpose, self.state, self.head);
         let same = fields.model == model && fields.previous_result == self.head;
         if !holds(Check::ModelHash, same) {
-            return Err(blame(Code::ModelMismatch, "the set is of another model than ours"));
+            return Err(blame(
+                Code::ModelMismatch,
+                "the set belongs to a different model than this party's",
+            ));
         }
         // H4: signed members, over the floor, with everyone's promise.
         let members = check_members(&self.manifest, &freeze, &open, &label)?;
@@ -285,7 +291,7 @@ impl PartyJob {
         if !holds(Check::OneShare, !other) {
             return Err(blame(
                 Code::Difference,
-                "another set of this round was answered for: two sums would show parties",
+                "this party already answered for another set of this round; two sums would reveal individual parties' values",
             ));
         }
         // H6: a receipt binds the aggregator.
@@ -304,7 +310,10 @@ impl PartyJob {
         let is_member = members.iter().any(|member| member.party == self.me.party);
         let members_only = self.key.as_ref().is_some_and(JobKey::only_members_answer);
         if !holds(Check::MembersOnly, is_member || !members_only) {
-            return Err(blame(Code::NotFrozen, "a set without us: its members alone unmask it"));
+            return Err(blame(
+                Code::NotFrozen,
+                "this party is not in the set, and only its members can unmask it",
+            ));
         }
         self.masked = self.manifest.is_masked().then_some((fields.key, label));
         self.sharing = Some(SharedSet {

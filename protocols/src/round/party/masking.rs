@@ -27,7 +27,10 @@ impl PartyJob {
     pub(super) fn check_masks(&self, open: &RoundOpen, label: &Label) -> Result<(), Rejection> {
         let blame = |code, why: &str| Err(Rejection::new(code, why).blaming(Culprit::Aggregator));
         if self.key.as_ref().is_none_or(|key| key.keying().holders() != open.roster) {
-            return blame(Code::BadRoster, "others are invited than have masks in common");
+            return blame(
+                Code::BadRoster,
+                "the invited parties differ from the parties that share masks",
+            );
         }
         let used = |(key, known): &(Hash, Label)| *key == open.fields.key && known != label;
         if !holds(Check::FreshMasks, !self.masked.as_ref().is_some_and(used)) {

@@ -543,7 +543,7 @@ impl PartyJob {
         {
             return Err(Rejection::new(
                 Code::BadRoster,
-                "the job goes on with the parties of this one's first sum, and others are invited",
+                "the invited parties differ from those of this party's first sum, which the job must keep",
             ));
         }
         // P5
@@ -742,7 +742,10 @@ impl PartyJob {
             ));
         }
         if record.previous != self.head {
-            return Err(blame(Code::OutOfOrder, "the result follows another one than ours"));
+            return Err(blame(
+                Code::OutOfOrder,
+                "the result does not follow this party's last result",
+            ));
         }
         // An attempt is known by the one label entered for it, and all before the last one entered
         // were given up by every authority.
@@ -777,7 +780,7 @@ impl PartyJob {
         {
             return Err(blame(
                 Code::WrongLabel,
-                "a sum that holds us, yet is not the earlier one that we named",
+                "the sum includes this party, but is not the earlier sum that it named",
             ));
         }
         // P11: a round that this party never entered has no sum that it stands behind.
@@ -793,7 +796,7 @@ impl PartyJob {
         {
             return Err(Rejection::new(
                 Code::OutOfOrder,
-                "exact counts are said to be opened in a round that not all parties of the first ones entered",
+                "the result claims exact counts for a round that lacks some parties of the first rounds",
             ));
         }
         if self.behind == Behind::First && entered.is_some() && included {
