@@ -89,10 +89,10 @@ const EXACT: u64 = 1 << 53;
 #[non_exhaustive]
 pub enum ValueError {
     /// The job takes no vectors.
-    #[error("this job takes rows of a table, and no vectors")]
+    #[error("this job expects table rows, not vectors")]
     NoVectors,
     /// Another length than the job's.
-    #[error("the vector has {got} values, and the job takes {expected}")]
+    #[error("the vector has {got} values, but the job expects {expected}")]
     Length {
         /// Values expected.
         expected: u64,
@@ -101,7 +101,7 @@ pub enum ValueError {
     },
     /// A value that is no whole number, where the job sums whole ones.
     #[error(
-        "value {0} is {1}, and the job sums whole numbers: scale the values, or let the job have [average]"
+        "value {0} is {1}, but the job sums whole numbers; scale the values, or use an [average] job"
     )]
     NotWhole(usize, f64),
     /// A value beyond what the job allows.
@@ -117,10 +117,10 @@ pub enum ValueError {
         setting: &'static str,
     },
     /// A value that is no number.
-    #[error("value {0} is not a number: nothing was sent; fill it in, or train without its row")]
+    #[error("value {0} is not a number, so nothing was sent; fill it in, or train without its row")]
     NotANumber(usize),
     /// More rows than a party may have, or none.
-    #[error("{rows} rows stand behind it, and the job takes 1 to {max} (max_rows)")]
+    #[error("the vector represents {rows} rows, but the job allows 1 to {max} (max_rows)")]
     Rows {
         /// Rows given.
         rows: u64,
@@ -287,7 +287,7 @@ impl VectorValues<'_> {
                     return Err(self.beyond(
                         index,
                         EXACT as f64,
-                        "what a real number holds exactly",
+                        "the limit for exact integers in floating point",
                     ));
                 }
                 let body = match self {

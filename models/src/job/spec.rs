@@ -323,8 +323,8 @@ impl JobSpec {
             (Family::Threshold, table) => {
                 if let [_, _, ..] = authorities.as_slice() {
                     return Err(bad(format!(
-                        "scheme {} opens with one authority, and this aggregator works with {}: \
-                         create the job at an aggregator with one",
+                        "scheme {} supports only one authority, but this aggregator uses {}; create the job on an aggregator \
+                         with one authority",
                         info.name,
                         authorities.len()
                     )));

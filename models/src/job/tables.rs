@@ -87,7 +87,7 @@ impl PrivacyTable {
         let bad = |why: String| Rejection::new(Code::BadManifest, format!("[privacy]: {why}"));
         let rounds = workload.charges();
         let clip = self.clip.or(workload.clip()).ok_or_else(|| {
-            bad("clip is missing: the norm to which one unit's contribution is clipped".to_owned())
+            bad("clip is missing; set it to the norm to which one unit's contribution is clipped".to_owned())
         })?;
         // The values of means are summed in fixed point.
         let scale = if workload.has_reals() { 2f64.powi(i32::from(frac_bits)) } else { 1.0 };
@@ -106,8 +106,7 @@ impl PrivacyTable {
         if self.noise_multiplier.is_none() {
             noise.multiplier = least_multiplier(&noise, rounds).ok_or_else(|| {
                 bad(format!(
-                    "no noise fits epsilon {} over {rounds} rounds at delta {:e}: raise epsilon or \
-                     take fewer rounds",
+                    "no noise level achieves epsilon {} over {rounds} rounds at delta {:e}; raise epsilon or use fewer rounds",
                     noise.epsilon, noise.delta
                 ))
             })?;

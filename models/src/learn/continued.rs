@@ -13,7 +13,9 @@ use super::model_file::ModelFile;
 /// [`LearnError::Data`] with the reason, where a model has nothing to go on from.
 pub fn continued(file: &ModelFile, rounds: Option<u32>) -> Result<Workload, LearnError> {
     if file.noise.is_some() {
-        return Err(nothing_to_go_on_from("a training with noise begins anew"));
+        return Err(nothing_to_go_on_from(
+            "cannot continue training a model that was trained with noise",
+        ));
     }
     let learner = learner(&file.workload).ok_or(LearnError::State)?;
     let Continued { workload, first, state } = learner.continued(&file.state, rounds)?;

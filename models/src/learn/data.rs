@@ -100,7 +100,7 @@ impl fmt::Display for UnusableValues {
         }
         if *unknown > 0 {
             parts.push(format!(
-                "{unknown} of {rows} values are none of the job's levels and count as \"other\""
+                "{unknown} of {rows} values are not among the job's levels and count as \"other\""
             ));
         }
         if *missing > 0 {
@@ -416,7 +416,7 @@ impl<'a> ColumnReader<'a> {
             }),
             ColumnReading::Levels { .. } => None,
         };
-        let missing = "is no date; fill it in or drop the row";
+        let missing = "is not a date; fill it in or drop the row";
         found.unwrap_or_else(|| self.table.at(row, self.position, missing))
     }
 
@@ -761,7 +761,8 @@ fn nothing(kind: &ColumnKind) -> CellReading {
 }
 
 fn no_class(table: &Table, target: usize, schema: &Schema, row: usize) -> LearnError {
-    let what = format!("is not a class of the target; there are {}", schema.classes.join(", "));
+    let what =
+        format!("is not a class of the target; the classes are {}", schema.classes.join(", "));
     table.at(row, target, &what)
 }
 

@@ -65,7 +65,7 @@ impl Fitted {
         let (all, counted, most) = (rows.rows, rows.count(), workload.max_table_rows());
         let mut notes = Vec::new();
         if all == 0 {
-            notes.push("the table has no rows: nothing of it counts in this job".to_owned());
+            notes.push("the table has no rows, so it contributes nothing to this job".to_owned());
         }
         notes.extend(unread.iter().map(|fault| {
             format!(
@@ -83,8 +83,8 @@ impl Fitted {
         if takes_all {
             notes.extend(is_beyond.then(|| {
                 format!(
-                    "{counted} rows count, and the job expects at most {most} (max_rows): what more than {most} rows would \
-                     add to a value is cut off. Ask for a job with a larger max_rows"
+                    "the table has {counted} usable rows, but the job expects at most {most} (max_rows), so each sum is capped \
+                     at the maximum for {most} rows. Ask for a job with a larger max_rows"
                 )
             }));
             return Ok(Self { rows, losses, notes });
@@ -126,7 +126,7 @@ pub(crate) fn left_out(rows: usize, all: usize, first: &dyn std::fmt::Display) -
 
 /// What to tell where a job takes fewer rows than there are.
 pub(crate) fn too_many(taken: usize, all: usize) -> String {
-    format!("the job takes {taken} of the {all} rows (max_rows), which are drawn by lot")
+    format!("the job uses a random sample of {taken} of the {all} rows (max_rows)")
 }
 
 /// The rows with the lowest keys, in their order: at most `most`.

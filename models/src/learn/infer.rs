@@ -240,7 +240,8 @@ fn features_within(
     for (position, name) in table.header().iter().enumerate() {
         let reserved = RESERVED.contains(&name.to_lowercase().as_str()) || name.is_empty();
         if sent && reserved && !name.is_empty() && !ignored.contains(&position) {
-            left_out.push(LeftOut { column: name.clone(), why: "it names the rows".to_owned() });
+            left_out
+                .push(LeftOut { column: name.clone(), why: "it identifies the rows".to_owned() });
         }
         if Some(position) == target || reserved || ignored.contains(&position) {
             continue;
@@ -358,7 +359,7 @@ fn infer_within(
         return Err(table.at(
             row,
             position,
-            "is no value of the target; fill it in or drop the row",
+            "is not a value of the target; fill it in or drop the row",
         ));
     }
     let mut spellings = Spellings::of(table, position);
@@ -366,7 +367,7 @@ fn infer_within(
     if unlabelled > 0 && !gaps {
         let rows = table.rows();
         notes.push(format!(
-            "{unlabelled} of {rows} rows have no {target} yet and do not count in a training"
+            "{unlabelled} of {rows} rows have no {target} yet and are not used for training"
         ));
     }
     if range == RangeRequest::Sent {
@@ -379,7 +380,7 @@ fn infer_within(
             let what = format!("{classes} values of the target {target} look like {what}");
             if spellings.0.is_empty() {
                 return Err(LearnError::Data(format!(
-                    "{what}, and no schema may name them: predict a column of groups"
+                    "{what}, which a schema must not list; choose a target column that contains groups"
                 )));
             }
             notes.push(format!(
@@ -392,16 +393,17 @@ fn infer_within(
         let found = spellings.0.len() + rare.len();
         let why = if spellings.0.is_empty() {
             format!(
-                "none of its {found} distinct values stands in {SENT_CLASS_ROWS} rows, and rarer ones are not told"
+                "none of its {found} distinct values occurs in at least {SENT_CLASS_ROWS} rows, and rarer values are not \
+                 disclosed"
             )
         } else {
             format!(
-                "it has {found} distinct values, and {least} to {INFERRED_CLASSES} classes are needed"
+                "it has {found} distinct values, but {least} to {INFERRED_CLASSES} classes are needed"
             )
         };
         return Err(LearnError::Data(format!(
-            "target {target:?} has no classes: {why}. A number is predicted by boosted trees: infer the schema \
-             without it, and name its range in the job ([boost], `real`)"
+            "target {target:?} has no classes: {why}. To predict a number, use boosted trees: infer the schema without the \
+             target, and set its range in the job ([boost], `real`)"
         )));
     }
     spellings.0.sort_by(|(a, _), (b, _)| natural_order(a, b));
@@ -411,7 +413,7 @@ fn infer_within(
     let InferredColumns { columns, left_out, notes: of_features } = features;
     notes.extend(of_features);
     notes.extend(rare.iter().map(|(class, rows)| {
-        format!("class {class:?} has {rows} rows here and is not told: another party's file must name it")
+        format!("class {class:?} has only {rows} rows in this table, so it is not disclosed; another party's schema file must list it")
     }));
     let target = table.header()[position].clone();
     Ok(Inferred { schema: Schema { columns, target, classes }, left_out, notes })
@@ -477,7 +479,7 @@ impl RangeSearch<'_> {
             return Ok(Err(format!("its name has over {MAX_NAME_BYTES} bytes; shorten it")));
         }
         if !categorical && table.header()[position].starts_with(HIDDEN_INDEX) {
-            return Ok(Err("it is the index that pandas gave the rows".to_owned()));
+            return Ok(Err("it is the pandas row index".to_owned()));
         }
         let shown = table.evidence(position);
         let (numbers, others, rows) = (shown.numbers, shown.others, table.rows());
@@ -493,7 +495,7 @@ impl RangeSearch<'_> {
             && let Some(found) = IdentifierKind::sure(&table.header()[position])
         {
             return Ok(Err(format!(
-                "its name is {found}, and no schema may name it: rename the column"
+                "its name is {found}, which a schema must not contain; rename the column"
             )));
         }
         let is_kept = self.kept.contains(&position);
@@ -508,8 +510,7 @@ impl RangeSearch<'_> {
             return Ok(self.category(position, notes));
         }
         if let Some(row) = shown.first_other {
-            let what = "is not a number, as most of the column is; correct it, empty the cell, or declare the \
-                        column a category";
+            let what = "is not a number, unlike most of the column; correct it, empty the cell, or declare the column a category";
             return Err(table.at(row, position, what));
         }
         let column = table.numbers(position)?;
@@ -564,7 +565,7 @@ impl RangeSearch<'_> {
         let mut rows = (0..self.table.rows()).filter(is_word);
         let first = rows.next()?;
         Some(format!(
-            "column {}: {:?} counts as missing, in {} rows; write another word if it is a level",
+            "column {}: {:?} counts as missing in {} rows; if it is a real category, rename it",
             self.table.header()[position],
             self.table.text(first, position),
             1 + rows.count()
@@ -583,7 +584,9 @@ impl RangeSearch<'_> {
         }
         let named = distinct == rows && rows >= 20;
         if named || distinct > INFERRED_LEVELS && distinct * 2 > rows {
-            return Err("it holds names or free text: nearly every row has another one".to_owned());
+            return Err(
+                "it holds names or free text: nearly every row has a different value".to_owned()
+            );
         }
         let least = if self.range == RangeRequest::Sent { SENT_LEVEL_ROWS } else { 1 };
         let mut levels: Vec<(String, usize)> = spellings
@@ -592,15 +595,15 @@ impl RangeSearch<'_> {
             .filter(|(_, rows)| *rows >= least)
             .collect();
         if levels.is_empty() {
-            return Err(format!("none of its texts stands in {least} rows"));
+            return Err(format!("none of its values occurs in at least {least} rows"));
         }
         if self.range == RangeRequest::Sent {
             let name = &self.table.header()[position];
             let removed = without_identifiers(name, &mut levels, self.kept.contains(&position));
-            let told = |(what, count)| format!("{count} of its texts look like {what}");
+            let told = |(what, count)| format!("{count} of its values look like {what}");
             let removed: Vec<String> = removed.into_iter().map(told).collect();
             if levels.is_empty() {
-                return Err(format!("{}, and no schema may name them", removed.join(", ")));
+                return Err(format!("{}, which a schema must not list", removed.join(", ")));
             }
             if !removed.is_empty() {
                 let removed = removed.join(", ");
@@ -645,7 +648,7 @@ impl RangeSearch<'_> {
         // `ROW_NUMBER() OVER (...)`
         let key = key.split_once("()").map_or(key.as_str(), |(function, _)| function);
         if key.starts_with("unnamed:0") || ROW_NUMBERS.contains(&key) {
-            return Some("it numbers the rows");
+            return Some("it contains row numbers");
         }
         let rising = values.is_sorted_by(|a, b| a < b) || values.is_sorted_by(|a, b| a > b);
         values.sort_by(f64::total_cmp);
@@ -655,19 +658,19 @@ impl RangeSearch<'_> {
         }
         let reach = values.last().zip(values.first()).map_or(0.0, |(last, first)| last - first);
         if rising && reach < 2.0 * values.len() as f64 {
-            return Some("it is a running number");
+            return Some("it is a sequence number");
         }
         // These may be other columns as well.
         if matches!(key, "index" | "level0" | "row" | "rn" | "#")
             || matches!(key, "x" | "v1") && reach < 2.0 * values.len() as f64
         {
-            return Some("it numbers the rows");
+            return Some("it contains row numbers");
         }
         let name = folded(&self.table.header()[position]);
         let mut words = name.split(|c: char| !c.is_alphanumeric());
         let named = words.any(|word| WORDS.contains(&word))
             || ["_id", "number", "nummer"].iter().any(|end| name.ends_with(end));
-        named.then_some("it names the rows: every one has another number")
+        named.then_some("it identifies the rows: each row has a different number")
     }
 
     /// Centre and half width, as a power of two, of a column's range.

@@ -183,22 +183,22 @@ pub trait Learner: Send {
     /// # Errors
     /// [`LearnError::Data`] with the reason, where there is nothing to go on from.
     fn continued(&self, _state: &ModelState, _more: Option<u32>) -> Result<Continued, LearnError> {
-        Err(nothing_to_go_on_from("only trained weights and boosted trees can be gone on from"))
+        Err(nothing_to_go_on_from(
+            "training can continue only from trained weights or boosted trees",
+        ))
     }
 }
 
 pub(super) fn no_model() -> LearnError {
-    LearnError::Data(
-        "it is the result of another kind of job, and no model that scores rows".to_owned(),
-    )
+    LearnError::Data("this job result is not a model that can score rows".to_owned())
 }
 
 pub(super) fn no_reasons() -> LearnError {
-    LearnError::Data("only boosted trees and linear models tell why a row has its score".to_owned())
+    LearnError::Data("only boosted trees and linear models can explain a row's score".to_owned())
 }
 
 pub(super) fn nothing_to_go_on_from(why: &str) -> LearnError {
-    LearnError::Data(format!("{why}: create a job by its schema (--train)"))
+    LearnError::Data(format!("{why}; train a new model from its schema (--train)"))
 }
 
 /// The settings of a workload whose parties read rows of a table.

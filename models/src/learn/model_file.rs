@@ -120,22 +120,22 @@ impl ModelFile {
             let keys: Value = serde_json::from_slice(&bytes).unwrap_or_default();
             LearnError::Data(if keys.get("party").is_some() && keys.get("features").is_some() {
                 format!(
-                    "{shown} is one party's part of a vertical model, which scores rows in its job only \
-                     (`quorate party --scores`)"
+                    "{shown} is one party's part of a vertical model, which can score rows only within its job (`quorate party \
+                     --scores`)"
                 )
             } else {
-                format!("{shown} is no model file ({error}); `quorate job result JOB --json` writes one")
+                format!("{shown} is not a model file ({error}); `quorate job result JOB --json` writes one")
             })
         })?;
         if file.format > FORMAT {
             return Err(LearnError::Data(format!(
-                "{shown} has format {}, and this program reads formats up to {FORMAT}: take a newer one",
+                "{shown} has format {}, but this version reads formats up to {FORMAT}; upgrade Quorate",
                 file.format
             )));
         }
         file.workload.check()?;
         let more = serde_json::from_slice(&bytes)
-            .map_err(|error| LearnError::Data(format!("{shown} is no model file ({error})")))?;
+            .map_err(|error| LearnError::Data(format!("{shown} is not a model file ({error})")))?;
         Ok((file, more))
     }
 

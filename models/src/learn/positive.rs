@@ -101,7 +101,7 @@ pub fn choose_positive(
         place.filter(|_| classes.len() == 2).ok_or_else(|| {
             let classes = classes.join(", ");
             LearnError::Data(format!(
-                "positive names {name:?}, and must name one of two classes; the target has {classes}"
+                "positive is {name:?}, but it must name one of exactly two classes; the target has {classes}"
             ))
         })
     });
@@ -148,8 +148,8 @@ pub(crate) fn doubt_labels(schema: &Schema, labels: &[u32]) -> Option<String> {
     (share > MOST_ROWS).then(|| {
         let (target, line) = (&schema.target, swap_line(&schema.target, class, other));
         format!(
-            "column {target}: {} % of the rows are of class {class:?}, which is the one to find. If your table writes the \
-             classes the other way round, add this line to your schema file, in place of one that begins alike: {line}",
+            "column {target}: {} % of the rows are of class {class:?}, which is the positive class. If your table has the \
+             classes swapped, add this line to your schema file, replacing any line with the same key: {line}",
             figure(100.0 * share)
         )
     })
@@ -192,7 +192,7 @@ mod tests {
         assert_eq!(choose_positive(&mut classes(&["a", "b", "yes"]), None, &[]).unwrap(), None);
         for wrong in [&["a", "b"][..], &["a", "b", "yes"], &["yes"]] {
             let found = choose_positive(&mut classes(wrong), Some("yes"), &[]);
-            assert!(found.unwrap_err().to_string().contains("positive names \"yes\""));
+            assert!(found.unwrap_err().to_string().contains("positive is \"yes\""));
         }
     }
 }

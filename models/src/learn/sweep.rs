@@ -215,7 +215,9 @@ impl Setting<'_> {
                 return Ok(());
             }
             Draws::Shares(_) => {
-                return Err(LearnError::Data("only the hybrid draws shares".to_owned()));
+                return Err(LearnError::Data(
+                    "only the hybrid regime draws noise shares".to_owned(),
+                ));
             }
         };
         let factor = match regime {

@@ -328,9 +328,9 @@ fn categories_missing_values_and_bad_targets() {
         infer_schema(&Table::parse(text.as_bytes())?, "t", hints).map(|schema| (schema, text.len()))
     };
     let message = |text: &str| infer(text, &Hints::default()).unwrap_err().to_string();
-    assert!(message("x,t\n1,1\n2,\n").contains("line 3, column t: an empty cell is no value"));
+    assert!(message("x,t\n1,1\n2,\n").contains("line 3, column t: an empty cell is not a value"));
     assert!(message("x,t\n1,1\n2,1\n").contains("1 distinct"));
-    assert!(message("x,y\n1,1\n").contains("no column \"t\"; there are x, y"));
+    assert!(message("x,y\n1,1\n").contains("no column \"t\"; the columns are x, y"));
     assert!(message("x,x,t\n1,1,1\n").contains("appears twice"));
     assert!(message("id,fold,t\n1,1,1\n2,2,0\n").contains("no column can serve"));
     assert!(message("x,t\n").contains("no rows"));

@@ -44,7 +44,8 @@ impl FromStr for AlertChoice {
     fn from_str(text: &str) -> Result<Self, String> {
         let wrong = || {
             format!(
-                "{text:?} is none of: a probability as 0.2, precision=0.5, a number of alerts as 100, a share as 1%"
+                "{text:?} is not a valid threshold; use a probability (0.2), a precision (precision=0.5), a number of alerts \
+                 (100) or a share of the rows (1%)"
             )
         };
         let text = text.trim();
@@ -114,9 +115,9 @@ impl AlertChoice {
         let curve = known.map_or(&[][..], |known| &known.alerts);
         let (Some(known), [first, ..]) = (known, curve) else {
             return Err(LearnError::Data(
-                "the model does not say how precise it is, because its training held no rows or too few cases out. Train it with \
-                 `--validation-fraction 0.2`. Without such rows, `quorate predict` chooses alerts by number (`--alerts 100`), and an \
-                 evaluation by their score (`--alert-at 0.2`)"
+                "the model's precision is unknown, because it had no validation rows or too few positive ones. Train it with \
+                 `--validation-fraction 0.2`. Without such rows, `quorate predict` chooses alerts by number (`--alerts 100`), \
+                 and an evaluation by their score (`--alert-at 0.2`)"
                     .to_owned(),
             ));
         };
@@ -134,7 +135,7 @@ impl AlertChoice {
                 })
             }
             Self::Count(count) if count > known.rows => Err(LearnError::Data(format!(
-                "only {} rows were held out: choose fewer alerts, or a share of the rows such as 1%",
+                "only {} rows were held out; choose fewer alerts, or a share of the rows such as 1%",
                 known.rows
             ))),
             Self::Count(count) => Ok(find_by_rows(curve, count as f64)),
@@ -157,8 +158,8 @@ fn find_by_precision(curve: &[AlertBin], wanted: f64) -> Result<AlertThreshold, 
         return match best {
             Some(best) if best.precision >= wanted - NEAR => Ok(best.into()),
             best => Err(LearnError::Data(format!(
-                "no score is so sure: at most {0:.2} of the alerts were right on held-out rows. Ask for `--precision {0:.2}` or \
-                 less, or for a number of alerts",
+                "no threshold reaches that precision; the precision on held-out rows was at most {0:.2}. Use `--precision \
+                 {0:.2}` or less, or choose a number of alerts",
                 best.map_or(0.0, |best| (100.0 * best.precision).floor() / 100.0)
             ))),
         };

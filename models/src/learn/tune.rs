@@ -204,7 +204,7 @@ fn cross_validated(
             Err(LearnError::Diverged(_)) => MOST_LOSS,
             // No content of rows may keep the party from the job.
             Err(LearnError::Model(error)) => {
-                tracing::warn!(%error, "a setting cannot be judged on this party's rows and counts as a guess");
+                tracing::warn!(%error, "cannot evaluate a setting on this party's rows, so it is scored as a guess");
                 guess
             }
             Err(error) => return Err(error),

@@ -35,8 +35,8 @@ pub(crate) fn doubt_units(schema: &Schema, data: &Dataset) -> Vec<String> {
     });
     let doubt = |((name, _), _): (&(&String, f64), f64)| {
         format!(
-            "column {name}: all numbers are below a hundredth of the largest ones that the model knows. If your file has another \
-             unit, say so in your schema file (`units`)"
+            "column {name}: all numbers are below a hundredth of the largest values that the model expects. If your file uses a \
+             different unit, declare it in your schema file (`units`)"
         )
     };
     small.map(doubt).collect()

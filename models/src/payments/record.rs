@@ -253,7 +253,7 @@ impl PaymentColumns<'_> {
         let rows = self.rows;
         let known = || {
             let codes: Vec<&str> = Currency::ALL.iter().map(|currency| currency.code()).collect();
-            format!("is not a currency; there are {}", codes.join(", "))
+            format!("is not a currency; the currencies are {}", codes.join(", "))
         };
         let code = self.currencies.find(rows.table.cell(row, rows.place(column)));
         let currency = code.and_then(|code| Currency::ALL.get(code as usize).copied());
@@ -271,7 +271,7 @@ impl PaymentColumns<'_> {
         let rows = self.rows;
         let date = |dates: Dates<'_>, column| {
             let stamp = dates.get(row)?;
-            stamp.ok_or_else(|| rows.wrong(row, column, "is no date; fill it in"))
+            stamp.ok_or_else(|| rows.wrong(row, column, "is not a date; fill it in"))
         };
         let no_time =
             || rows.wrong(row, 1, "is not a time such as 2026-06-01T09:30:00Z; correct it");

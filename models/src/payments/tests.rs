@@ -176,7 +176,7 @@ fn tables_that_are_not_of_their_kind_are_refused_with_the_line() {
     assert!(
         read("account,name,address,flag\n")
             .unwrap_err()
-            .contains("no rows below the names account")
+            .contains("no rows below the column names account")
     );
 }
 

@@ -70,8 +70,8 @@ impl Array {
                 let row = dim.saturating_mul(size).max(1);
                 if bytes == 0 || !bytes.is_multiple_of(row) {
                     return Err(FileFault::new(format!(
-                        "it has {bytes} bytes, and {dim} numbers of {size} bytes make {row}: look at the job's \
-                         dim and at the ending of the file's name"
+                        "it has {bytes} bytes, but each vector of {dim} numbers of {size} bytes needs {row}; check the job's \
+                         dim and the file extension"
                     )));
                 }
                 (bytes / row, dim)
@@ -82,13 +82,15 @@ impl Array {
             Some([]) => (1, 1),
             Some(shape) => {
                 return Err(FileFault::new(format!(
-                    "it has {} dimensions: give one vector, or one row for each round",
+                    "it has {} dimensions; provide one vector, or one row for each round",
                     shape.len()
                 )));
             }
         };
         if rows.checked_mul(len).and_then(|count| count.checked_mul(size)) != Some(bytes) {
-            return Err(FileFault::new("it is cut off, or has more than one array: save it again"));
+            return Err(FileFault::new(
+                "it is truncated or contains more than one array; save it again",
+            ));
         }
         Ok(Some(Self { file, number, len, left: rows, next: 1 }))
     }
@@ -255,7 +257,7 @@ fn numpy_header(file: &mut File) -> Result<Option<(Number, Vec<u64>)>, FileFault
     let by_columns = field("fortran_order").is_some_and(|value| value.starts_with("True"));
     if by_columns && shape.iter().filter(|size| **size > 1).count() > 1 {
         return Err(FileFault::new(
-            "its numbers lie column by column: save numpy.ascontiguousarray(...) of the array",
+            "its array is in column-major order; save numpy.ascontiguousarray(...) of the array",
         ));
     }
     Ok(Some((number, shape)))
@@ -367,7 +369,7 @@ mod tests {
         let data = [0u8; 24];
         for (name, bytes, what) in [
             ("a.npy", numpy("<f4", "(2, 3)", true, &data), "ascontiguousarray"),
-            ("a.npy", numpy("<f4", "(7,)", false, &data), "cut off"),
+            ("a.npy", numpy("<f4", "(7,)", false, &data), "truncated"),
             ("a.npy", numpy("<f4", "(1, 2, 3)", false, &data), "3 dimensions"),
             ("a.npy", numpy("<c8", "(3,)", false, &data), "astype"),
             ("a.npy", numpy("<f4", "(6,)", false, &data)[..20].to_vec(), ""),

@@ -124,7 +124,7 @@ impl<'a> Builder<'a> {
             self.note(format!("line {line} is above the column names and is left out: {text:?}"));
         }
         let Some((line, cells)) = records.next() else {
-            return Err(FileFault::new("there is nothing in it; is the export complete?"));
+            return Err(FileFault::new("it is empty; check that the export is complete"));
         };
         let mut grown = Grown::new(self.options, header(&cells, names_rows), line)?;
         for (line, cells) in records {
@@ -140,7 +140,7 @@ impl<'a> Builder<'a> {
             self.settle()?;
         }
         let Some(Grown { mut header, mut stores, lines, rows, longer }) = self.grown else {
-            return Err(FileFault::new("there is nothing in it; is the export complete?"));
+            return Err(FileFault::new("it is empty; check that the export is complete"));
         };
         // Separators at the ends of lines make columns without name and content.
         while header.last().is_some_and(String::is_empty)
@@ -156,15 +156,11 @@ impl<'a> Builder<'a> {
         }
         if rows == 0 && !self.options.rowless {
             return Err(FileFault::new(format!(
-                "there are no rows below the names {}",
+                "there are no rows below the column names {}",
                 header.join(", ")
             )));
         }
-        let more = |line| {
-            format!(
-                "line {line} has a separator more than there are columns: its empty cell is left out"
-            )
-        };
+        let more = |line| format!("line {line} has an extra separator; the empty cell is ignored");
         self.notes.extend(longer.map(more));
         if let (rows, Some(FileFault { line, what, .. })) = self.left_out {
             let line = line.map_or(String::new(), |line| format!("line {line} "));
@@ -187,7 +183,7 @@ impl Grown {
     fn new(options: &ReadOptions, header: Vec<String>, line: u64) -> Result<Self, FileFault> {
         if header.len() > MAX_COLUMNS {
             return Err(FileFault::new(format!(
-                "it has {} columns, at most {MAX_COLUMNS} are read",
+                "it has {} columns; at most {MAX_COLUMNS} are supported",
                 header.len()
             )));
         }
@@ -237,8 +233,8 @@ impl Grown {
                     return Err(FileFault::at(
                         line,
                         &format!(
-                            "has {count} cells, and there are {named} columns: it is cut off, or a separator \
-                             is missing; if it is no row of the table, delete it"
+                            "has {count} cells, but the table has {named} columns; the line is truncated or a separator is \
+                             missing. If it is not a data row, delete it"
                         ),
                     ));
                 }
@@ -335,7 +331,7 @@ fn header_of(head: &[(u64, Vec<KeptCells>)]) -> Result<usize, FileFault> {
             if at > 0 && cells.iter().filter(is_number).count() * 2 > cells.len() {
                 return Err(FileFault::at(
                     *line,
-                    "should have the columns' names, and holds numbers; write names above the columns",
+                    "contains numbers instead of column names; add a header line",
                 ));
             }
             return Ok(at);
@@ -343,7 +339,7 @@ fn header_of(head: &[(u64, Vec<KeptCells>)]) -> Result<usize, FileFault> {
         let filled = cells.iter().filter(|cell| !cell.is_empty()).count();
         if filled * 2 > columns && !names_follow(head.get(at + 1..).unwrap_or_default(), is_used) {
             let what = format!(
-                "has no name for column {}; write one, or delete the line if the names stand below it",
+                "has no name for column {}; add one, or delete the line if the header is below it",
                 unnamed + 1
             );
             return Err(FileFault::at(*line, &what));

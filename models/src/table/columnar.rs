@@ -46,7 +46,7 @@ pub(super) fn read(
         columns.into_iter().find(|column| column.compression() == Compression::LZO)
     {
         return Err(FileFault::new(format!(
-            "column {} is packed with LZO, which is not read; write the file with another compression, such as zstd",
+            "column {} is compressed with LZO, which is not supported; write the file with another compression, such as zstd",
             column.column_path().string()
         )));
     }

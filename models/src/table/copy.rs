@@ -108,7 +108,7 @@ impl TableCopyDecoder {
         let options = ReadOptions { decimal, dates, ..options.clone() };
         let (stores, units): (Vec<CellStore>, Vec<f64>) = self.columns.into_iter().unzip();
         let mut table =
-            Table::new("the table as it was given last".to_owned(), header, stores, options);
+            Table::new("the previously submitted table".to_owned(), header, stores, options);
         table.rows = rows;
         table.columns.iter_mut().zip(units).for_each(|(column, unit)| column.unit = unit);
         Ok(table)

@@ -22,7 +22,7 @@ impl std::str::FromStr for DateOrder {
         match text {
             "day-first" => Ok(Self::DayFirst),
             "month-first" => Ok(Self::MonthFirst),
-            _ => Err("it is `day-first` or `month-first`".to_owned()),
+            _ => Err("expected `day-first` or `month-first`".to_owned()),
         }
     }
 }

@@ -145,7 +145,8 @@ impl Table {
     fn doubt_of_numbers(&self, position: usize) -> Option<String> {
         let (row, why) = match self.inferred_style(position) {
             Ok(style) if style.decimal() == Decimal::Comma && self.options.decimal.is_none() => {
-                let why = "is read with a decimal point, and other numbers have a decimal comma; say so (--decimal comma)";
+                let why = "is read with a decimal point, but other numbers have a decimal comma; specify the decimal mark (--decimal \
+                 comma)";
                 (self.evidence(position).open()?, why.to_owned())
             }
             Ok(_) => return None,
@@ -172,10 +173,11 @@ impl Table {
             _ => false,
         };
         let row = (0..self.rows).find(is_open)?;
-        let why = "may be two days; say which (--dates day-first, or --dates month-first)";
+        let why =
+            "is an ambiguous date; specify the order (--dates day-first, or --dates month-first)";
         Some(self.at(row, position, &format!("{why}. {BY_CELL}")).to_string())
     }
 }
 
 /// Why a column is not read as a whole.
-const BY_CELL: &str = "Until then each cell is read by itself, because the job adds noise";
+const BY_CELL: &str = "Until then each cell is parsed independently, because the job adds noise";

@@ -76,7 +76,7 @@ impl<'a> TableSource<'a> {
             [b'%', b'P', b'D', b'F', ..] => refuse("a PDF"),
             [b'S', b'Q', b'L', b'i', b't', b'e', ..] => refuse("an SQLite database"),
             [b'<', rest @ ..] if rest.first().is_some_and(u8::is_ascii_alphabetic) => {
-                refuse("a web page, whatever its name says")
+                refuse("a web page, despite its name")
             }
             [b'`', b'`', b'`', ..] => {
                 refuse("text copied with its code fence: delete the lines with ``` and try again")
@@ -208,7 +208,7 @@ impl Read for ByLine<'_> {
 
 fn named(label: &str) -> Result<&'static Encoding, FileFault> {
     Encoding::for_label(label.as_bytes())
-        .ok_or_else(|| FileFault::new(format!("no encoding is called {label:?}; try windows-1252")))
+        .ok_or_else(|| FileFault::new(format!("unknown encoding {label:?}; try windows-1252")))
 }
 
 /// Up to `most` bytes.

@@ -216,7 +216,7 @@ impl fmt::Debug for Table {
 fn kind(source: &TableSource<'_>, options: &ReadOptions) -> Result<FileKind, FileFault> {
     let kind = source.kind()?;
     if options.sheet.is_some() && kind != FileKind::Workbook {
-        return Err(FileFault::new("it is no workbook and has no sheets; leave --sheet out"));
+        return Err(FileFault::new("it is not a workbook, so it has no sheets; omit --sheet"));
     }
     Ok(kind)
 }
@@ -230,7 +230,10 @@ fn place_of(header: &[String], name: &str) -> Result<usize, FileFault> {
     let mut alike = (0..).zip(header).filter(|(_, column)| name_key(column) == key);
     match (alike.next(), alike.next()) {
         (Some((place, _)), None) => Ok(place),
-        _ => Err(FileFault::new(format!("no column {name:?}; there are {}", header.join(", ")))),
+        _ => Err(FileFault::new(format!(
+            "no column {name:?}; the columns are {}",
+            header.join(", ")
+        ))),
     }
 }
 
@@ -409,7 +412,7 @@ impl Table {
         let table = builder.finish(name)?;
         if table.is_separated_by_blanks() {
             return Err(FileFault::new(
-                "its columns are separated by blanks; save the table as CSV, or put one tab in place of them",
+                "its columns are separated by spaces; save the table as CSV, or separate the columns with single tabs",
             ));
         }
         Ok(table)
@@ -542,14 +545,14 @@ impl Table {
         own.style(elsewhere).map_err(|ambiguous| match ambiguous {
             AmbiguousNumbers::Mark(row) => (
                 row,
-                "may be a thousand or a fraction, and the column does not tell; say which mark stands \
-                 before the fraction (--decimal point, or --decimal comma)"
+                "is ambiguous, because its separator may mark thousands or decimals; specify the decimal mark (--decimal point, \
+                 or --decimal comma)"
                     .to_owned(),
             ),
             AmbiguousNumbers::Marks(one, other) => (
                 other,
                 format!(
-                    "has another decimal mark than {:?} in line {}; write all in one way",
+                    "has a different decimal mark than {:?} in line {}; use the same mark throughout",
                     column.store.text(one),
                     self.line(one)
                 ),
@@ -557,7 +560,7 @@ impl Table {
             AmbiguousNumbers::Units(one, other) => (
                 other,
                 format!(
-                    "has another unit than {:?} in line {}; bring the column to one unit",
+                    "has a different unit than {:?} in line {}; convert the column to one unit",
                     column.store.text(one),
                     self.line(one)
                 ),
@@ -595,8 +598,8 @@ impl Table {
             Some(row) if order.is_none() => Err(self.at(
                 row,
                 position,
-                "may be two days, and the column does not tell; say which (--dates day-first, or --dates \
-                 month-first)",
+                "is an ambiguous date, and no other row shows whether the day or the month comes first; specify the order \
+                 (--dates day-first, or --dates month-first)",
             )),
             _ => Ok(Dates { table: self, position, order }),
         }
@@ -660,7 +663,7 @@ impl Table {
         // Whether it is one follows from the other rows.
         if self.options.reading == Reading::ByCell || !self.sums_up(last) {
             self.notes.push(format!(
-                "line {line} begins as totals do and is read as a row; delete it if it is none"
+                "line {line} looks like a totals line but is read as a row; delete it if it is not data"
             ));
             return;
         }
@@ -740,7 +743,7 @@ impl Table {
         };
         let fold = |row| {
             let text = shown(self.cell(row, column));
-            text.parse().map_err(|_| self.at(row, column, "is not the number of a fold"))
+            text.parse().map_err(|_| self.at(row, column, "is not a fold number"))
         };
         (0..self.rows()).map(fold).collect()
     }

@@ -24,7 +24,7 @@ impl std::str::FromStr for Decimal {
         match text {
             "point" | "." => Ok(Self::Point),
             "comma" | "," => Ok(Self::Comma),
-            _ => Err("it is `point` or `comma`".to_owned()),
+            _ => Err("expected `point` or `comma`".to_owned()),
         }
     }
 }

@@ -64,7 +64,7 @@ impl Table {
         {
             let before = self.header.iter().position(|other| other == name).unwrap_or(at);
             return Err(LearnError::Data(format!(
-                "{}: columns {} and {} are both called {name:?} now; correct the line that renames one",
+                "{}: columns {} and {} are both called {name:?} after renaming; correct the `rename` line",
                 self.name,
                 before + 1,
                 at + 1
@@ -96,7 +96,7 @@ impl Table {
         for (name, unit) in &own.units {
             if !(unit.is_finite() && *unit != 0.0) {
                 return Err(LearnError::Data(format!(
-                    "the unit of {name} is {unit}; it is a number but 0"
+                    "the unit of {name} is {unit}; it must be a finite number other than 0"
                 )));
             }
             let position = self.position(name)?;

@@ -175,8 +175,8 @@ impl<R: Read> Records<R> {
                         return Err(FileFault::at(
                             line,
                             &format!(
-                                "opens a quotation mark that is not closed, and the row would reach to line \
-                                 {}; close it or delete it",
+                                "opens a quotation mark that is not closed, and the row would extend to line {}; close it or \
+                                 delete it",
                                 line + inside
                             ),
                         ));

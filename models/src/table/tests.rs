@@ -119,8 +119,8 @@ fn what_would_be_lost_is_refused_with_its_line() {
         ("a,b\n1,2\n3\n", "line 3 has 1 cells"),
         ("a,b\n1,2\n3,4,5\n", "line 3 has more cells"),
         ("a,a\n1,2\n", "\"a\" appears twice"),
-        ("a,b\n", "no rows below the names a, b"),
-        ("", "nothing in it"),
+        ("a,b\n", "no rows below the column names a, b"),
+        ("", "it is empty"),
         ("a,,c,d\n1,2,3,4\n", "line 1 has no name for column 2"),
         ("```csv\na,b\n1,2\n```\n", "code fence"),
         ("<html><table>", "web page"),
@@ -162,14 +162,9 @@ fn every_advice_can_be_followed() {
         (text("a,b\n1,2\n3,4,5\n"), "in quotation marks", text("a,b\n1,2\n3,\"4,5\"\n"), by_hand),
         (text("a,a\n1,2\n"), "rename one", text("a,b\n1,2\n"), by_hand),
         (text("a,,c,d\n1,2,3,4\n"), "column 2", text("a,b,c,d\n1,2,3,4\n"), by_hand),
-        (
-            text("Report\n1,2\n3,4\n"),
-            "write names above the columns",
-            text("a,b\n1,2\n3,4\n"),
-            by_hand,
-        ),
+        (text("Report\n1,2\n3,4\n"), "add a header line", text("a,b\n1,2\n3,4\n"), by_hand),
         (text("```csv\na,b\n1,2\n```\n"), "delete the lines with ```", text("a,b\n1,2\n"), by_hand),
-        (text("a b\nx 1\ny 2\n"), "one tab in place", text("a\tb\nx\t1\ny\t2\n"), by_hand),
+        (text("a b\nx 1\ny 2\n"), "with single tabs", text("a\tb\nx\t1\ny\t2\n"), by_hand),
         (text("n,m\n1,a\n2,a\n\"5 %\",a\n"), "unit", text("n,m\n1,a\n2,a\n5,a\n"), by_hand),
         (text("n,m\n1,a\n2,a\nabout 3,a\n"), "correct it", text("n,m\n1,a\n2,a\n3,a\n"), by_hand),
         (
@@ -184,7 +179,7 @@ fn every_advice_can_be_followed() {
             text("d,m\n2026-06-01,a\n2026-12-01,a\n"),
             by_hand,
         ),
-        (text(""), "is the export complete", text("a,b\n1,2\n"), by_hand),
+        (text(""), "check that the export is complete", text("a,b\n1,2\n"), by_hand),
     ];
     // What a job asks of the first column: a number, or a date.
     let first = |bytes: &[u8], options: &ReadOptions| {
@@ -253,7 +248,7 @@ fn totals_below_the_rows_are_left_out_and_a_firm_called_total_is_not() {
     assert_eq!(table.rows(), 2);
     assert!(table.notes()[0].contains("line 4"));
     let firm = Table::parse(b"firm,sales\nA,1.5\nB,2\nTotal,9\n").unwrap();
-    assert!(firm.rows() == 3 && firm.notes()[0].contains("line 4 begins as totals do"));
+    assert!(firm.rows() == 3 && firm.notes()[0].contains("line 4 looks like a totals line"));
 }
 
 #[test]

@@ -93,7 +93,10 @@ impl ChosenColumns {
             let chosen = record.chosen(places, &mut self.parts);
             // Passed over, it would leave its round to the next line.
             if chosen.is_blank() {
-                return Err(FileFault::at(line, "has nothing in these columns; fill them in"));
+                return Err(FileFault::at(
+                    line,
+                    "has no values in the selected columns; fill them in",
+                ));
             }
             return Ok(Some(chosen));
         }
@@ -123,16 +126,14 @@ impl VectorFile {
         let open = || {
             if let Some(array) = Array::open(path, dim)? {
                 if !options.vector.is_empty() {
-                    return Err(FileFault::new(
-                        "an array has no names of columns; leave --columns out",
-                    ));
+                    return Err(FileFault::new("an array has no column names; omit --columns"));
                 }
                 return Ok(VectorReader::Array(array));
             }
             let source = TableSource::File(path.to_owned());
             if source.kind()? != FileKind::Text {
                 return Err(FileFault::new(
-                    "it is no text and no array: save the vectors as CSV, one line a round, or with numpy.save",
+                    "it is neither text nor an array; save the vectors as CSV with one line per round, or with numpy.save",
                 ));
             }
             let (text, _) = source.text(options.encoding.as_deref())?;
@@ -309,7 +310,10 @@ impl DecimalMarks {
             };
             plain.and_then(|plain| (wanted.sure)(&plain)).ok_or_else(|| {
                 let name = wanted.name;
-                FileFault::at(line, &format!("has {cell:?}, which is no {name}; correct it"))
+                FileFault::at(
+                    line,
+                    &format!("has {cell:?}, which is not a valid {name}; correct it"),
+                )
             })
         });
         values.collect()
@@ -337,26 +341,27 @@ fn style(
     let style = evidence.marks(elsewhere).map_err(|ambiguous| match ambiguous {
         AmbiguousNumbers::Mark(row) => fault(
             row,
-            "which may be a thousand or a fraction; say which mark stands before the fraction (--decimal point, or \
-             --decimal comma)",
+            "whose separator may mark thousands or decimals; specify the decimal mark (--decimal point, or --decimal comma)",
         ),
         AmbiguousNumbers::Marks(one, other) | AmbiguousNumbers::Units(one, other) => fault(
             other,
-            &format!("which has another decimal mark than {:?}; write all in one way", store.text(one)),
+            &format!("which has a different decimal mark than {:?}; use the same mark throughout", store.text(one)),
         ),
     })?;
     match before {
         Some((first, mark)) if evidence.sure().is_some_and(|sure| sure != mark) => {
             Err(FileFault::at(
                 line,
-                &format!("has another decimal mark than line {first}; write all in one way"),
+                &format!(
+                    "has a different decimal mark than line {first}; use the same mark throughout"
+                ),
             ))
         }
         _ => Ok(style),
     }
 }
 
-/// A whole number, perhaps written as `12.0` or `1e3`; not `1.000`, which may be a thousand.
+/// A whole number, perhaps written as `12.0` or `1e3`; not `1.000`, whose separator may mark thousands.
 fn whole(text: &str) -> Option<i64> {
     let open = text.split_once('.').is_some_and(|(_, rest)| rest.len() == 3);
     if open { None } else { integer(text) }
@@ -449,8 +454,8 @@ mod tests {
         }
         let names = "branch,deposits,withdrawals\n";
         for (text, why) in [
-            ("12500,-8300\n1,2\n", "no column \"deposits\"; there are 12500, -8300"),
-            (&format!("{names}Köln,,\nBonn,1,2\n"), "line 2 has nothing in these columns"),
+            ("12500,-8300\n1,2\n", "no column \"deposits\"; the columns are 12500, -8300"),
+            (&format!("{names}Köln,,\nBonn,1,2\n"), "line 2 has no values in the selected columns"),
             (&format!("{names}Köln,n/a,n/a\nBonn,1,2\n"), "line 2 has \"n/a\""),
             (&format!("{names}Köln,12,500,8,300\n"), "line 2 has more cells"),
             ("deposits,withdrawals,Deposits\n1,2,3\n", "\"deposits\" twice"),
@@ -466,11 +471,11 @@ mod tests {
             ("12.500;8.300\n", false, "line 1 has \"12.500\", which may be a thousand"),
             ("12,500;8,300\n", false, "--decimal comma"),
             ("\"12,500\",\"8,300\"\n", true, "--decimal point"),
-            ("a;b\n1,5;2\n", false, "line 2 has \"1,5\", which is no whole number"),
-            ("1.5,2\n", false, "line 1 has \"1.5\", which is no whole number"),
-            ("1.234;2\n0,5;1.234\n", true, "line 2 has another decimal mark than line 1"),
-            ("1;about 2\n", true, "line 1 has \"about 2\", which is no number"),
-            ("1,n/a\n", true, "line 1 has \"n/a\", which is no number"),
+            ("a;b\n1,5;2\n", false, "line 2 has \"1,5\", which is not a valid whole number"),
+            ("1.5,2\n", false, "line 1 has \"1.5\", which is not a valid whole number"),
+            ("1.234;2\n0,5;1.234\n", true, "line 2 has a different decimal mark than line 1"),
+            ("1;about 2\n", true, "line 1 has \"about 2\", which is not a valid number"),
+            ("1,n/a\n", true, "line 1 has \"n/a\", which is not a valid number"),
         ] {
             let refused = read(text, reals, None).unwrap_err();
             assert!(refused.contains(what), "{text:?}: {refused}");

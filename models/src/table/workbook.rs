@@ -73,7 +73,7 @@ fn of_book(
     if let (Some(title), [_, _, ..]) = (names.get(at), names.as_slice()) {
         if options.sheet.is_none() {
             builder.note(format!(
-                "sheet {title:?} is read, number {} of {}; --sheet names another",
+                "reading sheet {title:?} ({} of {}); use --sheet to choose another",
                 at + 1,
                 names.len()
             ));
@@ -163,7 +163,8 @@ fn only_file(file: &Bytes) -> Option<Result<Vec<u8>, FileFault>> {
     let mut unpacked = || {
         let [name] = names.as_slice() else {
             return Err(FileFault::new(format!(
-                "it is no workbook and holds {} files; unpack it and name the one with the table, or save the sheet as CSV",
+                "it is an archive of {} files, not a workbook; unpack it and pass the file with the table, or save the sheet as \
+                 CSV",
                 names.len()
             )));
         };
@@ -189,7 +190,10 @@ fn asked_for(
     let at = names.iter().position(|name| name == asked).or_else(|| names.iter().position(alike));
     let at = at.or_else(number).filter(|at| *at < names.len());
     let Some((at, name)) = at.and_then(|at| Some((at, names.get(at)?))) else {
-        return Err(FileFault::new(format!("no sheet {asked:?}; there are {}", names.join(", "))));
+        return Err(FileFault::new(format!(
+            "no sheet {asked:?}; the sheets are {}",
+            names.join(", ")
+        )));
     };
     Ok((at, book.worksheet_range(name).map_err(|_| damaged(name))?))
 }
@@ -228,7 +232,7 @@ impl From<Unopened> for FileFault {
         Self::new(if unopened.locked {
             "the workbook is protected by a password; save it without one, or save the sheet as CSV"
         } else {
-            "no workbook can be read in it: it is damaged, or another kind of file; save the sheet as CSV"
+            "it is damaged or is not a workbook; save the sheet as CSV"
         })
     }
 }
@@ -448,7 +452,7 @@ mod tests {
         assert_eq!(packed(&[("export/a.csv", csv), junk[0], junk[1]]).unwrap(), 4);
         assert_eq!(packed(&[("a.xlsx", &book)]).unwrap(), 4);
         let refused = packed(&[("a.csv", csv), ("b.csv", csv)]).unwrap_err().to_string();
-        assert!(refused.contains("holds 2 files; unpack it"), "{refused}");
+        assert!(refused.contains("archive of 2 files, not a workbook; unpack it"), "{refused}");
         // One in another could hold itself.
         let mut inner = zip::ZipWriter::new(Cursor::new(Vec::new()));
         inner.start_file("a.csv", zip::write::SimpleFileOptions::default()).unwrap();
@@ -471,7 +475,8 @@ mod tests {
         let locked = locked.into_inner().into_inner();
         let mut cut = xlsx(&[("A", DATA)]);
         cut.truncate(700);
-        for (file, what) in [(locked, "protected by a password"), (cut, "no workbook can be read")]
+        for (file, what) in
+            [(locked, "protected by a password"), (cut, "damaged or is not a workbook")]
         {
             let refused = Table::parse(&file).unwrap_err().to_string();
             assert!(refused.contains(what), "{refused}");

@@ -245,7 +245,10 @@ fn read_targets(
                     None => Err(table.at(
                         *row,
                         position,
-                        &format!("is not a class of the target; there are {}", classes.join(", ")),
+                        &format!(
+                            "is not a class of the target; the classes are {}",
+                            classes.join(", ")
+                        ),
                     )),
                 };
             Targets::Classes(rows.iter().zip(&trained).map(class).collect::<Result<_, _>>()?)

@@ -87,7 +87,7 @@ pub fn held_out(
     let tested: Vec<u32> = (split..count).collect();
     let scores = joined.scores(&models, &tested);
     let Targets::Classes(classes) = &targets else {
-        return Err(LearnError::Data("the target is a number: it has no AUC".to_owned()));
+        return Err(LearnError::Data("the target is a number, so it has no AUC".to_owned()));
     };
     let labels: Vec<usize> =
         classes.iter().skip(train.len()).map(|class| *class as usize).collect();

@@ -106,8 +106,8 @@ pub fn lost_zeros(table: &Table, column: &str) -> Option<String> {
     let short = texts().filter(|text| text.len() < longest && !text.starts_with('0')).count();
     let example = texts().find(|text| text.len() < longest && !text.starts_with('0'))?;
     Some(format!(
-        "column {column}: {short} of {} rows have lost their leading zeros, as in a spreadsheet ({example:?} \
-         beside {whole:?}): they will not be found at other parties",
+        "column {column}: {short} of {} rows have lost their leading zeros, as in a spreadsheet ({example:?} compared with \
+         {whole:?}), so they will not match the other parties' rows",
         table.rows()
     ))
 }
@@ -150,7 +150,7 @@ impl IdentifierRule {
     fn positions(&self, table: &Table) -> Result<Vec<usize>, LearnError> {
         if !(1..=MAX_COLUMNS).contains(&self.columns.len()) {
             return Err(LearnError::Data(format!(
-                "an identifier has 1 to {MAX_COLUMNS} columns, not {}",
+                "an identifier must have 1 to {MAX_COLUMNS} columns, not {}",
                 self.columns.len()
             )));
         }

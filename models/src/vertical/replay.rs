@@ -109,11 +109,11 @@ pub fn repeat(
         .collect::<Result<Vec<_>, _>>()?;
     let wrong = |why: &str| LearnError::Data(why.to_owned());
     let (holder_table, holder) =
-        parties.get(&spec.holder).ok_or_else(|| wrong("the label holder wrote nothing down"))?;
+        parties.get(&spec.holder).ok_or_else(|| wrong("the label holder recorded no replay"))?;
     let epochs = spec.epochs as usize;
     if own.iter().any(|(_, replay)| replay.orders != holder.orders) || holder.orders.len() != epochs
     {
-        return Err(wrong("the parties did not go through all epochs together"));
+        return Err(wrong("the parties did not complete all epochs together"));
     }
     let tables: Vec<&Table> = own.iter().map(|(table, _)| table).collect();
     let at = spec.blocks.iter().position(|block| block.party == spec.holder).unwrap_or_default();
@@ -129,14 +129,14 @@ pub fn repeat(
     let order: Option<Vec<usize>> =
         holder.rows.iter().map(|row| places.get(&(*row as usize)).copied()).collect();
     let order = order.filter(|order| order.len() == places.len()).ok_or_else(|| {
-        wrong("the rows that the parties aligned are not those of a join of their files")
+        wrong("the rows that the parties aligned do not match a join of their files")
     })?;
     let mut blocks = Vec::with_capacity(own.len());
     for ((block, (table, replay)), joined) in spec.blocks.iter().zip(&own).zip(&joined) {
         let rows: Vec<usize> =
             order.iter().filter_map(|place| joined.get(*place).copied()).collect();
         if !rows.iter().copied().eq(replay.rows.iter().map(|row| *row as usize)) {
-            return Err(wrong("a party aligned other rows than the label holder"));
+            return Err(wrong("a party aligned different rows than the label holder"));
         }
         blocks.push(model_features(table, spec, block, &rows)?);
     }
@@ -146,7 +146,7 @@ pub fn repeat(
         (0u32..).zip(&with_label).filter(|(_, has)| **has).map(|(row, _)| row).collect();
     let batches = trained.len().checked_div(spec.batch as usize).unwrap_or(0);
     if holder.noise.len() != epochs || holder.noise.iter().any(|own| own.len() != batches) {
-        return Err(wrong("the label holder wrote down the noise of other batches"));
+        return Err(wrong("the label holder's recorded noise does not match the batches"));
     }
     let weights: Vec<_> = own.iter().map(|(_, replay)| Secret::new(replay.weights.0)).collect();
     let seed = |seed: Option<&Hex32>| Secret::new(seed.map_or([0; 32], |seed| seed.0));

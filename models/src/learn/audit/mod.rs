@@ -88,7 +88,9 @@ pub fn wanted_in_full(files: &[ModelFile], member: Option<&str>) -> Result<Workl
 fn plan(files: &[ModelFile], member: Option<&str>) -> Result<AuditSpec, LearnError> {
     let last = files.last().ok_or(LearnError::State)?;
     if files.iter().any(|file| file.job != last.job) {
-        return Err(LearnError::Data("the earlier models are of another training".to_owned()));
+        return Err(LearnError::Data(
+            "the earlier models come from a different training job".to_owned(),
+        ));
     }
     let round = |file: &ModelFile| file.history.last().map_or(0, |last| last.round);
     let states: Vec<(u32, &ModelState)> =

@@ -209,16 +209,15 @@ impl XgboostFile {
         if bytes.starts_with(b"{L") || bytes.starts_with(b"{i") {
             return Err(wrong(
                 file,
-                "is in XGBoost's binary form: save the model as \"model.json\"",
+                "is in XGBoost's binary format; save the model as \"model.json\"",
             ));
         }
         let Ok(keys) = serde_json::from_slice::<Value>(&bytes) else { return Ok(None) };
         if keys.get("learner").is_none() {
             return Ok(None);
         }
-        let found: XgboostDocument = serde_json::from_value(keys).map_err(|error| {
-            wrong(file, &format!("is no model of XGBoost that is known here ({error})"))
-        })?;
+        let found: XgboostDocument = serde_json::from_value(keys)
+            .map_err(|error| wrong(file, &format!("is not a supported XGBoost model ({error})")))?;
         Self::new(found.learner).map(Some).map_err(|why| wrong(file, &why))
     }
 
@@ -237,13 +236,13 @@ impl XgboostFile {
             _ => return Err(format!("has the booster {name:?}; expected \"gbtree\" or \"dart\"")),
         };
         if features.is_empty() {
-            return Err("has no names of columns: train it on a data frame, or set feature_names before it is saved".into());
+            return Err("has no column names; train it on a data frame, or set feature_names before you save it".into());
         }
         let objective = match objective.name.as_str() {
             "binary:logistic" | "reg:logistic" => Objective::Logistic,
             "reg:squarederror" => Objective::Number,
             "multi:softprob" | "multi:softmax" => Objective::Classes,
-            other => return Err(format!("has the objective {other:?}, which is not known here")),
+            other => return Err(format!("has the objective {other:?}, which is not supported")),
         };
         let classes = learner_model_param.num_class.parse().unwrap_or(0);
         let outputs = if objective == Objective::Classes { classes } else { 1 };
@@ -251,9 +250,9 @@ impl XgboostFile {
         let text = learner_model_param.base_score.trim_matches(['[', ']']);
         let parsed: Result<Vec<f32>, _> = text.split(',').map(|one| one.trim().parse()).collect();
         let mut base =
-            parsed.map_err(|_| format!("has the base_score {text:?}, which is no number"))?;
+            parsed.map_err(|_| format!("has the base_score {text:?}, which is not a number"))?;
         if outputs > MOST_CLASSES {
-            return Err(format!("has {outputs} classes, and {MOST_CLASSES} are the most here"));
+            return Err(format!("has {outputs} classes; at most {MOST_CLASSES} are supported"));
         }
         if let ([one], true) = (base.as_slice(), outputs > 1) {
             base = vec![*one; outputs];
@@ -262,10 +261,10 @@ impl XgboostFile {
             base.iter_mut().for_each(|chance| *chance = (*chance / (1.0 - *chance)).ln());
         }
         let forest: XgboostForest = serde_json::from_value(model)
-            .map_err(|error| format!("has trees that are not known here ({error})"))?;
+            .map_err(|error| format!("has trees in an unsupported format ({error})"))?;
         if forest.trees.iter().any(|tree| tree.split_type.contains(&1)) {
             return Err(
-                "splits by categories: give XGBoost a column of 0 and 1 for each level".into()
+                "splits by categories, which is not supported; train it with one 0/1 column for each level".into()
             );
         }
         let is_vector = |tree: &XgboostTree| {
@@ -273,7 +272,7 @@ impl XgboostFile {
             !matches!(size, None | Some("0" | "1"))
         };
         if forest.trees.iter().any(is_vector) {
-            return Err("has leaves of several values: train one model for each".into());
+            return Err("has leaves with several values, which are not supported; train one model for each output".into());
         }
         let best_iteration: Option<usize> = attributes.best_iteration.parse().ok();
         let best_trees =
@@ -296,7 +295,7 @@ impl XgboostFile {
             *output < outputs && tree.is_sound(features.len())
         };
         if base.len() != outputs || !trees.iter().all(sound) {
-            return Err("is damaged: some rows would end in no leaf".into());
+            return Err("is damaged: some rows would not reach a leaf".into());
         }
         Ok(Self {
             features,

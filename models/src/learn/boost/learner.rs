@@ -160,12 +160,12 @@ impl Learner for BoostLearner {
     /// With a fifth of the trees that there are, if it is left open how many.
     fn continued(&self, state: &ModelState, more: Option<u32>) -> Result<Continued, LearnError> {
         if self.spec.edition == 1 {
-            return Err(nothing_to_go_on_from("its trees follow the rules of an earlier version"));
+            return Err(nothing_to_go_on_from(
+                "cannot continue training trees that follow the rules of an earlier version",
+            ));
         }
         if self.spec.splits != Splits::Best {
-            return Err(nothing_to_go_on_from(
-                "trees whose splits were drawn cannot be gone on from",
-            ));
+            return Err(nothing_to_go_on_from("cannot continue training trees with random splits"));
         }
         let boost = trees(state)?;
         let grown = boost.chosen(&self.spec);

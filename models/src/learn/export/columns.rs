@@ -40,9 +40,9 @@ fn read(column: &Column) -> Result<(Holds, InputKind), LearnError> {
         ColumnKind::Month { levels } => {
             let months = levels.iter().zip(0..).map(|(level, index)| {
                 let (from, to) = month(level).ok_or_else(|| {
-                    let what = format!("{level:?} of column {:?} is no month", column.name);
+                    let what = format!("{level:?} of column {:?} is not a month", column.name);
                     LearnError::Data(format!(
-                        "{what}, such as 2026-06, so no other system can find it"
+                        "{what} such as 2026-06, so an exported model cannot match it"
                     ))
                 })?;
                 Ok((from, to, index))
@@ -80,7 +80,7 @@ fn ranges(column: &Column, levels: &[String]) -> Result<InputKind, LearnError> {
             (None, None) if level.is_empty() => missing = index,
             (None, None) => {
                 return Err(LearnError::Data(format!(
-                    "column {:?} has ranges of numbers and the text {level:?}, which no other system can tell apart",
+                    "column {:?} mixes numeric ranges with the text {level:?}, which an exported model cannot distinguish",
                     column.name
                 )));
             }

@@ -241,7 +241,7 @@ impl PortableModel {
             ExportFormat::Sql => (sql::write(self)?.into_bytes(), ["NULL"; 2]),
             ExportFormat::Xgboost => {
                 return Err(LearnError::Data(
-                    "XGBoost's format has only boosted trees; this model can be exported as onnx, pmml or sql".to_owned(),
+                    "XGBoost's format supports only boosted trees; this model can be exported as onnx, pmml or sql".to_owned(),
                 ));
             }
         };

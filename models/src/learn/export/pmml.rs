@@ -19,7 +19,8 @@ pub(super) fn write(model: &PortableModel) -> Result<String, LearnError> {
     };
     if let Some(c) = document.chars().find(is_illegal) {
         return Err(LearnError::Data(format!(
-            "a name or text of the model has the character {c:?}, which XML cannot hold; export the model as onnx or sql"
+            "a name or text in the model contains the character {c:?}, which XML does not allow; export the model as onnx or \
+             sql"
         )));
     }
     Ok(document)

@@ -27,7 +27,9 @@ pub(super) fn write(model: &PortableModel) -> Result<String, LearnError> {
     });
     let names = model.columns.iter().map(|column| &column.name);
     if let Some(text) = names.chain(texts).chain(&model.classes).find(|text| text.contains('\0')) {
-        return Err(LearnError::Data(format!("{text:?} has a zero byte, which SQL cannot hold")));
+        return Err(LearnError::Data(format!(
+            "{text:?} contains a zero byte, which SQL does not allow"
+        )));
     }
     let mut out = format!("-- This is {}.\n", one_line(&model.output()));
     for column in &model.columns {

@@ -65,7 +65,7 @@ pub(crate) fn reason(found: IdentifierKind, table: &Table, position: usize) -> S
     let name = table.header().get(position).map_or("", String::as_str);
     let texts = DistinctTexts::of(table, position);
     let way = if texts.share(|text| text::sure(text).is_some()) > 0.5 {
-        "No schema may name them. To use the column, replace each value by a group that many customers share".to_owned()
+        "A schema must not list such values. To use the column, replace each value by a group that many customers share".to_owned()
     } else {
         let is_bare = name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | '.'));
         let name = if is_bare { name.to_owned() } else { format!("{:?}", one_line(name)) };

@@ -313,7 +313,7 @@ fn an_identifier_in_an_ordinary_column_is_no_level() {
             PartySchema::infer(&table, Some("fraud"), &[], &Hints::default()).unwrap();
         assert_eq!(levels(&file, "channel"), ["app", "pos", "web"], "{odd}");
         assert!(
-            notes.iter().any(|note| note.contains("column channel: 1 of its texts")),
+            notes.iter().any(|note| note.contains("column channel: 1 of its values")),
             "{notes:?}"
         );
         assert!(notes.iter().all(|note| !note.contains(odd)), "{notes:?}");

@@ -318,7 +318,7 @@ impl Learner for TrainLearner {
         let mut spec = self.spec.clone();
         if spec.train.steps.is_some() {
             return Err(nothing_to_go_on_from(
-                "steps along clipped vectors cannot be gone on from",
+                "cannot continue training a model that was trained with `steps`",
             ));
         }
         spec.train.rounds = more.unwrap_or(spec.train.rounds);

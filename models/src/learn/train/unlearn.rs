@@ -82,7 +82,7 @@ pub fn unlearned(
     let averaged = |spec: &&TrainSpec| spec.steps.is_none() && !spec.is_newton();
     let spec = workload.train().filter(averaged).filter(|_| !workload.is_robust());
     let spec = spec.ok_or_else(|| {
-        let why = "only plain means of weights can be unlearned: go back to a model from before the party came, without --data";
+        let why = "unlearning requires plainly averaged weights; omit --data to roll back to a model from before the party joined";
         LearnError::Data(why.to_owned())
     })?;
     let net = Net::new(spec);
@@ -91,7 +91,7 @@ pub fn unlearned(
     let turn = RoundInput { model, data, party, round: taught.round };
     let (own_rows, body) = contribute(&mut None, workload, &turn)?;
     if own_rows >= taught.rows || body.len() <= net.params() {
-        return Err(LearnError::Data("no other party stands behind this model".to_owned()));
+        return Err(LearnError::Data("no other party contributed to this model".to_owned()));
     }
     let joint = decode(&net, code, taught.after)?;
     // Without a row that counts, nothing was taught.

@@ -89,7 +89,7 @@ pub fn repeat(
     }
     let sample = Sample::new(payments, &by_text);
     if sample.training.len() != replay.rows.len() || replay.counted.len() != replay.rows.len() {
-        return Err(bad("the replay is of other payments".to_owned()));
+        return Err(bad("the replay was recorded for different payments".to_owned()));
     }
     let columns = sample.network_columns(replay.model_seed);
     let forest = forest_spec(&columns, spec.trees.into(), spec.depth.into(), replay.forest_seed.0);

@@ -59,7 +59,11 @@ impl PaymentsSpec {
     pub fn check(&self) -> Result<(), PaymentsError> {
         let refuse = |why: String| Err(PaymentsError::Setting(why));
         if !BANKS.contains(&self.banks) {
-            return refuse(format!("banks must be within {} to {}", BANKS.start(), BANKS.end()));
+            return refuse(format!(
+                "the number of banks must be from {} to {}",
+                BANKS.start(),
+                BANKS.end()
+            ));
         }
         let least = u64::from(self.banks) * ROWS_PER_ACCOUNT;
         if !(least..=MAX_ROWS).contains(&self.rows) {
@@ -67,7 +71,7 @@ impl PaymentsSpec {
         }
         // False for NaN.
         if !(0.0..=MAX_ANOMALY_RATE).contains(&self.anomaly_rate) {
-            return refuse(format!("the anomaly rate must be within 0 and {MAX_ANOMALY_RATE}"));
+            return refuse(format!("the anomaly rate must be between 0 and {MAX_ANOMALY_RATE}"));
         }
         Ok(())
     }

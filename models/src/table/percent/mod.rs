@@ -327,8 +327,9 @@ mod tests {
             assert_eq!(read(&write(&[(0.05, 0), (0.1, 0)])), Ok(vec![0.05, 0.1]));
             let refused: String = read(&write(&[(0.05, 1), (0.01125, 1), (0.1, 0)])).unwrap_err();
             assert!(
-                refused
-                    .contains("line 4, column r: \"0.1\" has another unit than \"5%\" in line 2"),
+                refused.contains(
+                    "line 4, column r: \"0.1\" has a different unit than \"5%\" in line 2"
+                ),
                 "{refused}"
             );
         }

@@ -116,7 +116,7 @@ pub fn check_rows(model: &ModelFile, data: &Dataset) -> Result<RowCheck, LearnEr
     let schema = model.schema()?;
     if schema.classes.len() < 2 {
         return Err(LearnError::Data(
-            "rows are checked class by class, and a number has none".into(),
+            "checking rows requires a model with classes, but this model predicts a number".into(),
         ));
     }
     check_labels(schema, data)?;
