@@ -84,7 +84,7 @@ impl Measurements {
         std::fs::rename(&file, &place)
             .with_context(|| format!("cannot move {}", file.display()))?;
         eprintln!(
-            "{} is not of this version and processor, so it is now {}",
+            "{} does not match this version and processor, so it was moved to {}",
             file.display(),
             place.display()
         );
@@ -96,7 +96,9 @@ impl Measurements {
         if self.builds.insert(scheme.to_owned(), build.clone()) != Some(build)
             && self.matrix.rows.iter().any(|row| row.scheme == scheme)
         {
-            eprintln!("the program of {scheme} has changed, so its sums are measured again");
+            eprintln!(
+                "the program that implements {scheme} has changed, so the scheme is measured again"
+            );
             self.matrix.rows.retain(|row| row.scheme != scheme);
             self.spreads.retain(|spread| spread.scheme != scheme);
         }

@@ -190,8 +190,8 @@ fn programs(args: &MatrixArgs) -> Vec<PathBuf> {
     let beside = beside.map(|path| path.with_file_name("quorate-lab")).filter(|path| path.exists());
     if beside.is_none() {
         eprintln!(
-            "the schemes as published are left out: `cargo build --release -p quorate-lab --features published` \
-             builds the program that has them"
+            "skipping the reference implementations of the published schemes; build them with `cargo build --release -p \
+             quorate-lab --features published`"
         );
     }
     beside.into_iter().collect()
@@ -260,7 +260,7 @@ impl<'a> MatrixRun<'a> {
             }
         }
         if !stored.matrix.rows.is_empty() {
-            eprintln!("{} rows are in {} already", stored.matrix.rows.len(), args.out.display());
+            eprintln!("found {} existing rows in {}", stored.matrix.rows.len(), args.out.display());
         }
         let (now, probed) = (Instant::now(), BTreeMap::new());
         Ok(Self { args, stored, probed, started: now, saved: now, wrong: Vec::new() })
@@ -331,7 +331,8 @@ impl<'a> MatrixRun<'a> {
         let mut spread = None;
         if too_long {
             let takes = format!("would take about {} s", foreseen.ceil());
-            row.left_out = Some(if is_over { "the time was over".to_owned() } else { takes });
+            row.left_out =
+                Some(if is_over { "the time limit was reached".to_owned() } else { takes });
         } else {
             match repeat(subject, &case, budget * RUNS_SHARE) {
                 Ok((runs, seconds)) => {
@@ -404,7 +405,7 @@ impl<'a> MatrixRun<'a> {
         if self.args.json {
             crate::print(&self.stored)?;
         }
-        ensure!(self.wrong.is_empty(), "sums that are not exact: {}", self.wrong.join("; "));
+        ensure!(self.wrong.is_empty(), "these sums are not exact: {}", self.wrong.join("; "));
         Ok(())
     }
 }

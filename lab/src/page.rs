@@ -22,11 +22,14 @@ const BOTTOM: f64 = 36.0;
 /// Who may open a sum: the question's words, and the families that answer it.
 const TRUST: [(&str, &[Family]); 3] = [
     (
-        "an authority of another owner may hold keys",
+        "an independently operated authority may hold the keys",
         &[Family::FunctionalEncryption, Family::Threshold, Family::PairwiseMasking],
     ),
-    ("parties must agree to it too", &[Family::Threshold, Family::PairwiseMasking]),
-    ("nobody may hold a key that opens anything", &[Family::PairwiseMasking]),
+    (
+        "decryption must also require the parties' cooperation",
+        &[Family::Threshold, Family::PairwiseMasking],
+    ),
+    ("nobody may hold a decryption key", &[Family::PairwiseMasking]),
 ];
 
 /// The whole page.
@@ -78,11 +81,11 @@ impl<'a> MatrixPage<'a> {
         choice(
             f,
             "d",
-            "How many numbers does each give?",
+            "How many values does each party submit?",
             self.dims.iter().map(|dim| count(*dim)),
         )?;
         let trust = TRUST.iter().map(|(words, _)| (*words).to_owned());
-        choice(f, "t", "Who may open a sum?", trust)?;
+        choice(f, "t", "Who may decrypt a sum?", trust)?;
         let stay = ["no", "yes, a third of them"].map(str::to_owned);
         choice(f, "g", "Do parties drop out?", stay.into_iter())?;
         f.write_str("</div>")?;
@@ -106,9 +109,11 @@ impl<'a> MatrixPage<'a> {
         }
         write!(
             f,
-            "<p class=\"note\">The time from the values to their sum: CPU time of one party, one authority and the \
-             aggregator one after the other, and their bytes over links of 100 Mbit/s, for values of {} bits. Masks \
-             need new keys for every sum, which count.</p></section><style>.a,.plots{{display:none}}.ask label\
+            "<p class=\"note\">Schemes are ranked by the estimated time to compute one sum of {}-bit values. The estimate adds \
+             up the CPU time of one party, one authority, one key holder (if any) and the aggregator. It also includes the time \
+             to transfer their messages at 100 Mbit/s. Key setup is included only for pairwise masking, which needs new keys \
+             for every sum.\
+             </p></section><style>.a,.plots{{display:none}}.ask label\
              {{display:block}}fieldset{{border:0;margin:0;padding:0}}legend{{font-weight:600;padding:0}}.a{{font-size:\
              1.1rem}}.name{{font-size:10px}}{rules}</style>",
             self.bits
@@ -131,11 +136,13 @@ impl<'a> MatrixPage<'a> {
             .collect();
         ranked.sort_by(|a, b| a.0.total_cmp(&b.0));
         let Some(((ms, best), others)) = ranked.split_first() else {
-            return f.write_str("Nothing was measured for this in the time given.");
+            return f.write_str(
+                "No suitable scheme was measured for these settings within the time limit.",
+            );
         };
         write!(
             f,
-            "<strong>{}</strong>, about {} ms a sum. The one who opens it learns {}.",
+            "The fastest scheme is <strong>{}</strong>, at about {} ms per sum. Decryption reveals {}.",
             Escaped(&best.name),
             millis(*ms),
             Escaped(&best.leakage)
@@ -143,20 +150,21 @@ impl<'a> MatrixPage<'a> {
         let others = others.iter().map(|(ms, about)| format!("{} {} ms", about.name, millis(*ms)));
         let others: Vec<String> = others.collect();
         if !others.is_empty() {
-            write!(f, " Others: {}.", Escaped(&others.join(", ")))?;
+            write!(f, " Alternatives: {}.", Escaped(&others.join(", ")))?;
         }
         Ok(())
     }
 
     /// Plots over the coordinates, both axes logarithmic, one set for each number of parties.
     fn plots(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("<section><h2>What it costs</h2><p class=\"note\">For the number of parties chosen above.</p>")?;
+        f.write_str("<section><h2>CPU time and traffic</h2><p class=\"note\">The plots use the number of parties selected above, with no \
+         dropouts. The horizontal axis shows the number of values per party. Both axes are logarithmic.</p>")?;
         type Figure = fn(&SumFigures) -> f64;
         let plots: [(&str, Figure); 4] = [
-            ("One party hiding its values, ms", |of| of.ms.party_submit),
-            ("One authority, ms", |of| of.ms.authority_open.unwrap_or_default()),
-            ("The aggregator, ms", |of| of.ms.aggregator_add + of.ms.aggregator_open),
-            ("Bytes that one party sends", |of| (of.bytes.party_up + of.bytes.keys_up) as f64),
+            ("Encryption time per party (ms)", |of| of.ms.party_submit),
+            ("CPU time per authority (ms)", |of| of.ms.authority_open.unwrap_or_default()),
+            ("Aggregator CPU time (ms)", |of| of.ms.aggregator_add + of.ms.aggregator_open),
+            ("Bytes sent per party", |of| (of.bytes.party_up + of.bytes.keys_up) as f64),
         ];
         for (p, parties) in self.parties.iter().enumerate() {
             write!(f, "<div class=\"plots n{p}\">")?;
@@ -181,16 +189,19 @@ impl<'a> MatrixPage<'a> {
     }
 
     fn learns(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("<section><h2>Who learns what</h2><div class=\"scroll\"><table><tbody>")?;
+        f.write_str("<section><h2>What each role learns</h2><div class=\"scroll\"><table><tbody>")?;
         for SchemeInfoRow { name, source, leakage, learns, served, .. } in &self.matrix.schemes {
             let name = Escaped(name);
             write!(f, "<tr><th scope=\"row\">{name}</th><td>{}</td><td>", Escaped(source))?;
-            write!(f, "opener: {}", Escaped(leakage))?;
+            write!(f, "decryption reveals: {}", Escaped(leakage))?;
             for [role, learns] in learns {
                 write!(f, "<br/>{}: {}", Escaped(role), Escaped(learns))?;
             }
-            let not_served =
-                if *served { "" } else { "<br/><span class=\"bad\">no service takes it</span>" };
+            let not_served = if *served {
+                ""
+            } else {
+                "<br/><span class=\"bad\">not available in the service</span>"
+            };
             write!(f, "{not_served}</td></tr>")?;
         }
         f.write_str("</tbody></table></div></section>")
@@ -198,32 +209,32 @@ impl<'a> MatrixPage<'a> {
 
     fn rows(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(
-            "<section><h2>Every sum</h2><details><summary>CPU time in milliseconds, bytes to and from one of each role\
-             </summary><div class=\"scroll\"><table><thead><tr>",
+            "<section><h2>All measurements</h2><details><summary>CPU time (ms) and traffic for one participant in each \
+             role</summary><div class=\"scroll\"><table><thead><tr>",
         )?;
         for name in [
             "scheme",
             "parties",
-            "gone",
+            "dropouts",
             "values",
             "bits",
-            "party: keys",
-            "submit",
-            "authority: keys",
-            "open",
-            "holder: open",
+            "party: key setup",
+            "party: encrypt",
+            "authority: key setup",
+            "authority: decrypt",
+            "key holder: decrypt",
             "aggregator: add",
-            "open",
-            "keys up",
-            "down",
-            "party up",
-            "down",
-            "authority up",
-            "down",
-            "holder up",
-            "down",
+            "aggregator: decrypt",
+            "key setup: sent",
+            "key setup: received",
+            "party: sent",
+            "party: received",
+            "authority: sent",
+            "authority: received",
+            "key holder: sent",
+            "key holder: received",
             "memory",
-            "messages",
+            "message rounds",
             "exact",
         ] {
             write!(f, "<th scope=\"col\">{name}</th>")?;
@@ -283,10 +294,10 @@ impl<'a> MatrixPage<'a> {
 impl fmt::Display for MatrixPage<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Matrix { processor, version, clock, .. } = self.matrix;
-        open(f, "Schemes for secure sums")?;
+        open(f, "Secure aggregation schemes")?;
         write!(
             f,
-            "<header><h1>Schemes for secure sums, side by side</h1><p>{}, on {}, Quorate {}</p></header>",
+            "<header><h1>Comparison of secure aggregation schemes</h1><p>{}, measured on {} with Quorate {}</p></header>",
             Escaped(clock),
             Escaped(processor),
             Escaped(version)
@@ -364,7 +375,7 @@ fn plot(f: &mut fmt::Formatter<'_>, title: &str, lines: &[(&str, Vec<(f64, f64)>
         f,
         "<figure><h3>{title}</h3><svg class=\"plot\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" role=\"img\">"
     )?;
-    write!(f, "<title>{title}, over the number of values</title>")?;
+    write!(f, "<title>{title}, by number of values</title>")?;
     let decades = |low: f64, high: f64| {
         (0..=12).map(move |i| low + f64::from(i)).take_while(move |decade| *decade <= high)
     };

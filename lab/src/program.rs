@@ -86,8 +86,12 @@ fn ask<T: DeserializeOwned>(path: &Path, args: &[&str]) -> anyhow::Result<T> {
     if !done.status.success() {
         bail!("{} ended with {}", program(), done.status);
     }
-    serde_json::from_slice(&done.stdout)
-        .with_context(|| format!("{} does not answer as a program of schemes", program()))
+    serde_json::from_slice(&done.stdout).with_context(|| {
+        format!(
+            "{} did not return the JSON that is expected from a scheme benchmark program",
+            program()
+        )
+    })
 }
 
 /// Measures one sum for the program that asks.

@@ -47,7 +47,7 @@ impl Subject for Published {
                 steps: mife::INFO.steps,
                 served: false,
                 source: "FedV (CCS 2021) on Abdalla et al. (PKC 2015), as published",
-                leakage: "every value, once as many keys were released as a vector has entries",
+                leakage: "every value, once the number of released keys reaches the vector length",
             }),
         }
     }
@@ -56,9 +56,9 @@ impl Subject for Published {
         let sum_bits = case.bits + case.parties.next_power_of_two().trailing_zeros();
         ensure!(
             sum_bits <= MAX_SUM_BITS,
-            "sums of {sum_bits} bits are too wide for its logarithms"
+            "sums of {sum_bits} bits are too wide for this scheme's discrete logarithms"
         );
-        ensure!(case.gone + 2 <= case.parties, "two parties at least have to stay");
+        ensure!(case.gone + 2 <= case.parties, "at least two parties must remain after dropouts");
         dlog::table();
         let before = forget_peak();
         let bound = 1i64 << sum_bits;
@@ -86,9 +86,9 @@ fn mife_sum(
 ) -> anyhow::Result<()> {
     let (ms, master) = process_ms(|| mife::Master::setup(rng, members, 2));
     let keys: Option<Vec<_>> = (0..members).map(|i| master.party_key(i)).collect();
-    let keys = keys.context("a party without a key")?;
+    let keys = keys.context("a party has no key")?;
     let (key_ms, key) = process_ms(|| master.function_key(&vec![1; members]));
-    let key = key.map_err(|_| anyhow::anyhow!("no key for this set"))?;
+    let key = key.map_err(|_| anyhow::anyhow!("cannot derive a key for this set of parties"))?;
     let (mut submit, mut open) = (0.0, 0.0);
     for values in values(case) {
         let (ms, ciphertexts) = process_ms(|| {
@@ -116,7 +116,7 @@ fn sife_sum(
     rng: &mut ChaCha20Rng,
     figures: &mut Figures,
 ) -> anyhow::Result<()> {
-    let wrong = |_| anyhow::anyhow!("a vector of another length");
+    let wrong = |_| anyhow::anyhow!("a vector has the wrong length");
     let (ms, master) = process_ms(|| sife::Master::setup(rng, members));
     let public = master.public_key();
     let (key_ms, key) = process_ms(|| master.function_key(&vec![1; members]));

@@ -53,8 +53,8 @@ impl SumCase {
     /// The shape of the sum: the 32-bit ring if it fits.
     fn shape(&self) -> anyhow::Result<SumShape> {
         let Self { parties, gone, dim, bits } = *self;
-        ensure!((2..=64).contains(&bits), "values have 2 to 64 bits");
-        ensure!(gone + 2 <= parties, "two parties at least have to stay");
+        ensure!((2..=64).contains(&bits), "values must have 2 to 64 bits");
+        ensure!(gone + 2 <= parties, "at least two parties must remain after dropouts");
         let sum_bits = bits + parties.next_power_of_two().trailing_zeros();
         ensure!(sum_bits <= 64, "sums of {sum_bits} bits do not fit a 64-bit ring");
         let ring = if sum_bits <= 32 { Ring::Z32 } else { Ring::Z64 };
@@ -177,7 +177,8 @@ impl Registered {
         if let Some(known) = self.made.get(&size) {
             return Ok(Arc::clone(known));
         }
-        let scheme = schemes::keys_by_id(self.scheme.info().id).context("no keys to make")?;
+        let scheme = schemes::keys_by_id(self.scheme.info().id)
+            .context("the scheme has no key generation protocol")?;
         let made = Arc::new(make(scheme, size, SEED, false)?);
         self.made.insert(size, Arc::clone(&made));
         Ok(made)

@@ -39,7 +39,7 @@ impl SumScheme for HashPad {
     fn check(&self, shape: &SumShape) -> Result<(), SchemeError> {
         check_shape(shape)?;
         if shape.dim > u64::from(u32::MAX) {
-            return Err(SchemeError::Shape("more coordinates than are sensible"));
+            return Err(SchemeError::Shape("the number of coordinates must be below 2^32"));
         }
         Ok(())
     }
