@@ -45,7 +45,7 @@ fn recipient(text: &str) -> Result<Box<dyn Recipient>, String> {
     let known = text.parse::<age::x25519::Recipient>();
     // Not the text itself, which may be a secret key that was given by mistake.
     let known =
-        known.map_err(|_| "this is no public key of age: one begins with age1".to_owned())?;
+        known.map_err(|_| "expected an age public key, which begins with age1".to_owned())?;
     Ok(Box::new(known))
 }
 
@@ -68,11 +68,10 @@ pub(crate) fn open(file: &Path, identity: &Path) -> anyhow::Result<Zeroizing<Vec
     let sealed = File::open(file).with_context(of_file)?;
     let length = sealed.metadata().with_context(of_file)?.len();
     if length > MAX_BYTES {
-        bail!("{} is longer than {MAX_BYTES} bytes: it is no backup", file.display());
+        bail!("{} is longer than {MAX_BYTES} bytes, so it is not a backup", file.display());
     }
-    let sealed = Decryptor::new_buffered(BufReader::new(sealed)).with_context(|| {
-        format!("{} is no backup, which `quorate backup` makes", file.display())
-    })?;
+    let sealed = Decryptor::new_buffered(BufReader::new(sealed))
+        .with_context(|| format!("{} is not a backup from `quorate backup`", file.display()))?;
     let mut plain = sealed
         .decrypt(keys.iter().map(|key| key.as_ref() as &dyn Identity))
         .with_context(|| format!("{} cannot be read with this --identity", file.display()))?;

@@ -130,7 +130,7 @@ impl RetentionClock {
                 Ok(_) => {
                     tracing::warn!("the clock has jumped ahead, so no old job is erased; {REMEDY}")
                 }
-                Err(error) => tracing::warn!(%error, "old jobs are not erased"),
+                Err(error) => tracing::warn!(%error, "cannot erase expired jobs"),
             }
         }
     }
@@ -255,7 +255,7 @@ pub(crate) async fn find_pause(store: &Store) -> Result<Option<Finding>, StoreEr
 pub(crate) fn told(erased: Result<usize, Problem>) {
     match erased {
         Ok(0) => {}
-        Ok(jobs) => tracing::info!(jobs, "what is older than --retain is erased"),
-        Err(error) => tracing::warn!(error = error.detail(), "old jobs are not erased"),
+        Ok(jobs) => tracing::info!(jobs, "erased data older than --retain"),
+        Err(error) => tracing::warn!(error = error.detail(), "cannot erase expired jobs"),
     }
 }

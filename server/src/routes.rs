@@ -30,7 +30,7 @@ pub(crate) fn check_length(request: &Request) -> Answer<()> {
         && rest
             .is_some_and(|rest| rest.starts_with("submissions/") && rest.split('/').count() == 3);
     if !is_submission && declared.is_some_and(|bytes| bytes > MESSAGE_BYTES as u64) {
-        let detail = format!("no body here is longer than {MESSAGE_BYTES} bytes");
+        let detail = format!("the body exceeds the limit of {MESSAGE_BYTES} bytes");
         return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "BODY_TOO_LARGE", detail));
     }
     Ok(())
@@ -39,7 +39,7 @@ pub(crate) fn check_length(request: &Request) -> Answer<()> {
 /// The job named in a path.
 pub(crate) fn job_id(text: &str) -> Result<Hash, Rejection> {
     parse_hash(text)
-        .ok_or_else(|| Rejection::new(Code::UnknownJob, "a job id is 64 hexadecimal digits"))
+        .ok_or_else(|| Rejection::new(Code::UnknownJob, "a job id must be 64 hexadecimal digits"))
 }
 
 /// Returns the job of a raw path `/v1/jobs/{job}/{rest}`, and the rest, which may be empty.
@@ -56,7 +56,7 @@ pub(crate) fn split_job_path(path: &str) -> Option<(Hash, &str)> {
 pub(crate) fn label_id(text: &str) -> Result<Label, Rejection> {
     parse_hash(text)
         .map(|hash| Label(hash.0))
-        .ok_or_else(|| Rejection::new(Code::UnknownRound, "a label is 64 hexadecimal digits"))
+        .ok_or_else(|| Rejection::new(Code::UnknownRound, "a label must be 64 hexadecimal digits"))
 }
 
 /// The name in a path.
@@ -71,7 +71,7 @@ pub(crate) fn message(body: &Bytes) -> Result<Message, Rejection> {
 
 /// The rejection of a message that does not belong to this route.
 pub(crate) fn wrong_message(expected: &str) -> Rejection {
-    Rejection::new(Code::Malformed, format!("this route takes a {expected} message"))
+    Rejection::new(Code::Malformed, format!("this route expects a {expected} message"))
 }
 
 /// Octets as an answer.

@@ -57,7 +57,7 @@ pub(crate) fn begin(url: &str, service: String) -> anyhow::Result<()> {
             }
             let sent = exporter.export(batch).await;
             if let (Err(error), true) = (&sent, was_sent) {
-                tracing::warn!(%error, "the collector of traces takes none");
+                tracing::warn!(%error, "cannot send traces to the collector");
             }
             was_sent = sent.is_ok();
             tokio::time::sleep(GATHERED).await;

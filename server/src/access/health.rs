@@ -88,7 +88,10 @@ async fn metrics(State(guard): State<Arc<AccessGuard>>) -> Answer {
     observe::gauge("quorate_store_up", f64::from(u8::from(writes)));
     let measured = [guard.measure_tokens().await, guard.people()?.measure().await];
     for problem in measured.into_iter().filter_map(Result::err) {
-        tracing::warn!(why = problem.detail(), "some figures are those of before");
+        tracing::warn!(
+            why = problem.detail(),
+            "cannot refresh some metrics, so they keep their previous values"
+        );
     }
     Ok::<Response, _>(observe::metrics().await)
 }
@@ -150,29 +153,29 @@ impl AccessGuard {
         if self.is_open() && self.reachable {
             all.push(Finding::problem(
                 "ENROLMENT_OPEN",
-                "whoever reaches this service can invent parties and create jobs",
+                "anyone who can reach this service can enrol fake parties and create jobs",
                 "start it without --plain-http-from-anyone and --enrolment open, and invite the parties \
                  (`quorate invite`)",
             ));
         } else if self.is_open() {
             all.push(Finding::advice(
                 "ENROLMENT_OPEN",
-                "everybody on this machine may do everything here",
-                "the first `quorate invite` ends that",
+                "every user of this machine has full access to this service",
+                "run `quorate invite`; the first invitation turns on access control",
             ));
         }
         if !self.store.is_sealed() {
             all.push(Finding::advice(
                 "STORE_NOT_SEALED",
-                "whoever copies the store has the keys in it",
-                "start the service with --store-key FILE or --key-command; `openssl rand -hex 32` makes a key",
+                "anybody who copies the store can read its keys",
+                "start the service with --store-key FILE or --key-command; `openssl rand -hex 32` generates a key",
             ));
         }
         if !self.store.has_witness() && !self.store.is_shared() {
             all.push(Finding::advice(
                 "NO_WITNESS",
-                "an older copy of the store would start without being noticed",
-                "start the service with --rollback-guard DIR, on another volume than the store",
+                "the service cannot detect a rollback to an older copy of its store",
+                "start the service with --rollback-guard DIR, on a different volume from the store",
             ));
         }
         if let Some(days) = self.tls.days_left().filter(|days| *days < CERTIFICATE_DAYS) {
@@ -186,14 +189,15 @@ impl AccessGuard {
             all.push(Finding::problem(
                 "CERTIFICATE_REJECTED",
                 &format!("the service keeps its previous certificate: {why}"),
-                "correct the files of --tls-cert and --tls-key before the next start, which has no previous certificate",
+                "correct the files of --tls-cert and --tls-key before you restart the service, because a restart discards the \
+                 previous certificate",
             ));
         }
         if self.free_bytes().is_some_and(|free| free < ROOM) {
             all.push(Finding::problem(
                 "DISK_FULL",
-                "less than 1 GiB is free where the store lies",
-                "make room, or move the store to a larger volume while the service is stopped",
+                "less than 1 GiB is free on the store's disk",
+                "free up space, or stop the service and move the store to a larger volume",
             ));
         }
         all
@@ -233,9 +237,8 @@ impl AccessGuard {
     /// Free room where the store lies.
     fn free_bytes(&self) -> Option<u64> {
         let disk = rustix::fs::statvfs(self.store.dir());
-        let disk = disk.inspect_err(
-            |error| tracing::warn!(%error, "the free room of the disk cannot be read"),
-        );
+        let disk =
+            disk.inspect_err(|error| tracing::warn!(%error, "cannot read the free disk space"));
         disk.ok().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 }

@@ -166,12 +166,11 @@ impl Invitations {
         let Some(proof) = headers.get(INVITATION_HEADER) else { return Ok(None) };
         let refuse = |code, why: &str| Err(Problem::new(StatusCode::FORBIDDEN, code, why));
         let Some((id, tag)) = proof.to_str().ok().and_then(read_proof) else {
-            return refuse("INVITATION_ALTERED", "this is no proof of an invitation");
+            return refuse("INVITATION_ALTERED", "the proof of the invitation is malformed");
         };
         let id = hex::encode(id);
         let Some(record) = store.get_record(INVITATION, &id).await? else {
-            let why =
-                "this service printed no such invitation: each line is for the one that printed it";
+            let why = "this service did not issue the invitation; an invitation is valid only at the service that issued it";
             return refuse("INVITATION_FOREIGN", why);
         };
         let stored: StoredInvitation =
@@ -181,19 +180,18 @@ impl Invitations {
         let proven = proves(&secret, body, &tag);
         secret.zeroize();
         if !proven {
-            let why = "the line is not as it was printed, or the request was changed on its way";
+            let why = "the invitation was altered, or the request was modified in transit";
             return refuse("INVITATION_ALTERED", why);
         }
         if stored.name != entry.party {
-            let why = format!("this line invites {}, not {}", stored.name, entry.party);
+            let why = format!("this invitation is for {}, not {}", stored.name, entry.party);
             return refuse("INVITATION_FOREIGN", &why);
         }
         match &stored.used {
             // Its answer was lost, or it joins once more with its keys.
             Some(used) if *used == mark(entry) => {}
             Some(_) => {
-                let why =
-                    "this line was used already, with other keys: ask the operator for a new one";
+                let why = "this invitation was already used with other keys; ask the operator for a new one";
                 return refuse("INVITATION_USED", why);
             }
             None if now_ms() / 1000 >= stored.expires_s => {

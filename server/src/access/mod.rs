@@ -185,7 +185,7 @@ impl Principal {
     pub(crate) fn speaks_for(&self, party: &Name) -> Result<(), Problem> {
         match self {
             Self::Peer(Subject::Party(me)) if me != party => {
-                Err(forbidden(format!("{me} does not speak for {party}")))
+                Err(forbidden(format!("{me} may not act on behalf of {party}")))
             }
             _ => Ok(()),
         }
@@ -198,7 +198,7 @@ fn forbidden(detail: String) -> Problem {
 
 fn reject_unknown(subject: &Subject) -> Problem {
     let why = format!(
-        "{subject} is not known here, was removed, or has other keys by now; ask the operator for an invitation"
+        "{subject} is unknown to this service, was removed, or has changed its keys; ask the operator for an invitation"
     );
     Problem::new(StatusCode::UNAUTHORIZED, "CALLER_UNKNOWN", why)
 }
@@ -235,8 +235,8 @@ pub(crate) struct AccessGuard {
 /// Why a service stops whose store has a twin.
 pub(crate) fn superseded(store: &Store) -> String {
     format!(
-        "another process runs on a copy of {}: this one stops, and stores nothing any more. Find the other, \
-         and keep one of them",
+        "another process runs on a copy of {}, so this process stops and writes nothing more; find the other process, and keep \
+         only one of the two",
         store.dir().display()
     )
 }
@@ -258,9 +258,7 @@ impl ServiceAccess {
     ) -> anyhow::Result<Self> {
         let behind = !setup.proxies.is_empty();
         if behind && setup.public_url.is_none() {
-            bail!(
-                "a service behind a proxy needs --public-url, the address that the proxy answers at"
-            );
+            bail!("a service behind a proxy needs --public-url with the address of the proxy");
         }
         restore::suspend_credentials(store, kind, name).await?;
         let url = match &setup.public_url {
@@ -476,7 +474,7 @@ impl AccessGuard {
 
     fn people(&self) -> Result<Arc<dyn PrincipalDirectory>, Problem> {
         let people = self.people.get().and_then(Weak::upgrade);
-        people.ok_or_else(|| Problem::internal(&"nobody knows the callers"))
+        people.ok_or_else(|| Problem::internal(&"the directory of principals is unavailable"))
     }
 
     /// Learns whether another process on a shared store has closed the service.
@@ -544,7 +542,9 @@ impl AccessGuard {
     /// The commit with [`AccessGuard::close`] is done.
     pub(crate) fn closed(&self) {
         if !self.closed.swap(true, Ordering::AcqRel) && self.enrolment == Some(Enrolment::Open) {
-            tracing::warn!("enrolment is open all the same, as the service was started");
+            tracing::warn!(
+                "enrolment stays open, because the service was started with --enrolment open"
+            );
         }
     }
 
@@ -567,7 +567,7 @@ impl AccessGuard {
             // A proxy may send a password of its own along.
             return match session::token(headers).map(str::parse) {
                 None if text.is_none() => Ok(None),
-                None => Err(refuse("TOKEN_REFUSED", "a bearer token is expected".to_owned())),
+                None => Err(refuse("TOKEN_REFUSED", "expected a bearer token".to_owned())),
                 Some(Ok(InvitationLine::Token(service, token))) => {
                     self.token_owner(&service, &token).await.map(without_key)
                 }
@@ -641,7 +641,7 @@ impl AccessGuard {
     ) -> Result<Principal, Problem> {
         let refuse = |code, why: &str| Err(Problem::new(StatusCode::UNAUTHORIZED, code, why));
         if !self.own.contains(&service.verify) {
-            return refuse("TOKEN_FOREIGN", "this token was made for another service");
+            return refuse("TOKEN_FOREIGN", "this token was issued for another service");
         }
         let digest = token.digest();
         self.renew_tokens().await?;
@@ -665,7 +665,7 @@ impl AccessGuard {
             Some(token) => Ok(Principal::Holder { name: token.name.to_string(), role: token.role }),
             None => refuse(
                 "TOKEN_REFUSED",
-                "this token was revoked, or is that of an operator from before the last start",
+                "this token was revoked, or is an operator token from before the service last started",
             ),
         }
     }

@@ -259,8 +259,8 @@ impl fmt::Display for ProviderRejection {
 impl From<ProviderRejection> for Problem {
     fn from(rejection: ProviderRejection) -> Self {
         let why = rejection.to_string();
-        tracing::warn!(?why, "the provider of logins refuses");
-        refuse(format!("the provider of logins says: {why}"))
+        tracing::warn!(?why, "the login provider rejected a request");
+        refuse(format!("the login provider rejected the request: {why}"))
     }
 }
 
@@ -295,8 +295,8 @@ async fn choose_prefix(store: &Store, issuer: &str) -> anyhow::Result<String> {
     }
     let prefix = format!("{PREFIX}-{}:", hex::encode(&Sha256::digest(issuer)[..8]));
     tracing::info!(
-        "--oidc-issuer is not the first issuer of this store, so its people are named {prefix}SUB and own no jobs of \
-         other issuers"
+        "--oidc-issuer is not the first issuer of this store, so its users are named {prefix}SUB and do not own jobs created \
+         under other issuers"
     );
     Ok(prefix)
 }
@@ -390,7 +390,10 @@ impl LoginProvider {
         let issuer = Url::parse(&settings.issuer).context("--oidc-issuer")?;
         let is_near = matches!(issuer.host_str(), Some("127.0.0.1" | "[::1]" | "localhost"));
         ensure!(issuer.scheme() == "https" || is_near, "--oidc-issuer must begin with https://");
-        ensure!(!settings.roles.is_empty(), "say who may do what: --oidc-role operator=GROUP");
+        ensure!(
+            !settings.roles.is_empty(),
+            "no roles are assigned to logins; add --oidc-role operator=GROUP"
+        );
         // It never sends tokens on to where an answer points.
         let http = proxied(reqwest::Client::builder()).timeout(TIMEOUT);
         let http = http.redirect(reqwest::redirect::Policy::none()).build()?;
@@ -489,7 +492,7 @@ impl LoginProvider {
         let found = self.settings.roles.iter().find(|(_, value)| held.contains(&value.as_str()));
         let Some((role, _)) = found.filter(|_| !subject.is_empty()) else {
             let why = format!(
-                "{subject} has no role here: none of the values of `{}` stands beside an --oidc-role",
+                "{subject} has no role here, because no value of `{}` matches an --oidc-role",
                 self.settings.claim
             );
             return Err(super::forbidden(why));
@@ -509,10 +512,10 @@ impl LoginProvider {
 
     /// What a valid token says.
     async fn claims(&self, token: &str) -> Result<Map<String, Value>, Problem> {
-        let header =
-            decode_header(token).map_err(|_| refuse("this is no token of the provider"))?;
+        let header = decode_header(token)
+            .map_err(|_| refuse("this is not a token from the login provider"))?;
         if !ALGORITHMS.contains(&header.alg) {
-            return Err(refuse(format!("tokens signed by {:?} are not taken", header.alg)));
+            return Err(refuse(format!("tokens signed with {:?} are not accepted", header.alg)));
         }
         let key = self.key(header.kid.as_deref(), header.alg).await?;
         let mut validation = Validation::new(header.alg);
@@ -552,7 +555,10 @@ impl LoginProvider {
             && let Ok(asked) = Arc::clone(&self.asked).try_lock_owned()
             && let Err(problem) = self.ask(asked).await
         {
-            tracing::debug!(code = problem.code(), "the provider's keys stay those of before");
+            tracing::debug!(
+                code = problem.code(),
+                "cannot refresh the login provider's keys, so the cached keys stay in use"
+            );
         }
         if let Some(key) = self.known(find) {
             return Ok(key);
@@ -566,7 +572,7 @@ impl LoginProvider {
             return Ok(key);
         }
         outcome?;
-        Err(refuse("the provider has no key that signed this token"))
+        Err(refuse("this token is not signed with any of the login provider's keys"))
     }
 
     /// Asks the provider, but not again and again.
@@ -578,7 +584,7 @@ impl LoginProvider {
                 return Ok(());
             }
             let mismatch = self.mismatch.read().unwrap_or_else(PoisonError::into_inner);
-            let recent = || anyhow::anyhow!("it was asked just now");
+            let recent = || anyhow::anyhow!("the last request was too recent to retry");
             return Err(away(&mismatch.clone().map_or_else(recent, anyhow::Error::from)));
         }
         let (http, issuer) = (self.http.clone(), self.settings.issuer.clone());
@@ -622,7 +628,7 @@ impl LoginProvider {
             return Ok(discovery);
         }
         self.ask(Arc::clone(&self.asked).lock_owned().await).await?;
-        known().ok_or_else(|| Problem::internal(&"no discovery"))
+        known().ok_or_else(|| Problem::internal(&"the discovery document is unavailable"))
     }
 
     /// Signs something for this service itself.
@@ -675,9 +681,9 @@ impl LoginProvider {
     ) -> Result<(Principal, String), Problem> {
         let pending = pending.and_then(|pending| self.read_own::<PendingLogin>(pending));
         let Some(pending) = pending.filter(|pending| pending.state == returned.state) else {
-            let why = "this login was not begun here, or took too long: try again";
+            let why = "this login did not start at this service, or has expired; try again";
             // Anybody can lead people here with such words.
-            let said = returned.refusal.map(|said| format!(" (the address says: {said})"));
+            let said = returned.refusal.map(|said| format!(" (the URL reports: {said})"));
             return Err(refuse(why.to_owned() + &said.unwrap_or_default()));
         };
         if let Some(rejection) = returned.refusal {
@@ -687,10 +693,10 @@ impl LoginProvider {
         let mut claims = self.claims(&tokens.id_token).await?;
         // Nobody else asks for the token of a login.
         if claims.get("azp").is_some_and(|azp| *azp != *self.settings.client) {
-            return Err(refuse("the provider made this token for another client"));
+            return Err(refuse("the login provider issued this token for another client"));
         }
         if claims.get("nonce").and_then(Value::as_str) != Some(&pending.nonce) {
-            return Err(refuse("the provider answered another login"));
+            return Err(refuse("the login provider's response belongs to another login"));
         }
         let is_missing = |claim: &str| find(&claims, claim).is_none();
         let claim = &self.settings.claim;
@@ -787,11 +793,11 @@ pub(crate) fn is_person(name: &str) -> bool {
 }
 
 fn away(error: &anyhow::Error) -> Problem {
-    tracing::warn!(error = format!("{error:#}"), "the provider of logins does not help");
+    tracing::warn!(error = format!("{error:#}"), "a request to the login provider failed");
     let why = match error.downcast_ref::<IssuerMismatch>() {
         Some(mismatch) => format!("{mismatch}; ask the operator to {}", IssuerMismatch::REMEDY),
         None => {
-            "the provider of logins cannot be asked now: try again, or use a token of this service"
+            "the login provider is unavailable; try again, or use a token issued by this service"
                 .to_owned()
         }
     };

@@ -152,8 +152,8 @@ pub(super) async fn allowed(
     }
     let Some((principal, key)) = guard.authenticate(&headers).await? else {
         let why = format!(
-            "this is for {}: give a token (`quorate token create`, then --token FILE), or join by an \
-             invitation (`quorate join`)",
+            "access is limited to {}; pass a token (`quorate token create`, then --token FILE), or join with an invitation \
+             (`quorate join`)",
             listed(rights)
         );
         return Err(Problem::new(StatusCode::UNAUTHORIZED, "UNAUTHENTICATED", why));
@@ -194,11 +194,11 @@ pub(super) async fn allowed(
     // One answer covers all cases, so that it does not reveal whether somebody else's job exists.
     Err(forbidden(if depends_on_job {
         format!(
-            "the job was deleted, does not exist, or is not a job of {name}; this is for {roles}, and `quorate job \
+            "the job was deleted, does not exist, or is not a job of {name}; access is limited to {roles}, and `quorate job \
              list` shows the jobs that you may see"
         )
     } else {
-        format!("this is for {roles}, and {name} is none of them")
+        format!("access is limited to {roles}, which excludes {name}")
     }))
 }
 
@@ -209,7 +209,7 @@ fn listed(rights: &[Right]) -> String {
         Right::Operator => "operators",
         Right::Creator => "creators of jobs",
         Right::Owner => "the creator of the job",
-        Right::Party => "parties under their own name",
+        Right::Party => "parties acting on their own behalf",
         Right::Member => "parties of the job",
         Right::Observer => "observers",
         Right::Metrics => "collectors of metrics",

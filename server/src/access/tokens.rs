@@ -338,7 +338,8 @@ async fn create(
     }
     let taken = |tokens: &BTreeMap<_, ApiToken>| tokens.values().any(|token| token.name == name);
     if taken(&guard.tokens.read().unwrap_or_else(PoisonError::into_inner)) {
-        let why = format!("there is a token {name}: revoke it first, or choose another name");
+        let why =
+            format!("a token named {name} already exists; revoke it first, or choose another name");
         return Err(Problem::new(StatusCode::CONFLICT, "CONFLICT", why));
     }
     let mut given = Batch::new();

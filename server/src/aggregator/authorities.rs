@@ -106,8 +106,8 @@ impl AuthorityClients {
         }
         if urls.is_empty() || urls.len() > quorate_protocols::job::MAX_AUTHORITIES {
             bail!(
-                "an aggregator works with 1 to 4 authorities, {} are given: name them with --authority, or join \
-                 them by their lines (`quorate join`)",
+                "an aggregator requires 1 to 4 authorities, but has {}; specify them with --authority, or pass their \
+                 invitations to `quorate join`",
                 urls.len()
             );
         }
@@ -136,7 +136,7 @@ impl AuthorityClients {
         if missing.is_empty() {
             return Ok(known);
         }
-        let why = format!("waiting to reach for the first time: {}", missing.join(", "));
+        let why = format!("waiting for the first connection to {}", missing.join(", "));
         Err(Rejection::new(Code::Unavailable, why))
     }
 
@@ -164,7 +164,10 @@ impl AuthorityClients {
             loop {
                 match told(url, self.meet_one(url).await) {
                     Ok(()) => break,
-                    Err(error) => tracing::warn!(url, "authority not met yet: {error:#}"),
+                    Err(error) => tracing::warn!(
+                        url,
+                        "the first contact with an authority failed, retrying: {error:#}"
+                    ),
                 }
                 tokio::time::sleep(delay).await;
                 delay = (delay * 2).min(MAX_DELAY);
@@ -180,7 +183,7 @@ impl AuthorityClients {
     pub(crate) async fn renew(&self) {
         for url in &self.urls {
             if let Err(error) = told(url, self.meet_one(url).await) {
-                tracing::warn!(url, "no news of an authority: {error:#}");
+                tracing::warn!(url, "cannot refresh an authority's keys and parties: {error:#}");
             } else if !self.guard.is_open() {
                 self.list(url).await;
             }
@@ -231,7 +234,11 @@ impl AuthorityClients {
         let mut info: AuthorityInfo = from_json(&self.get(&format!("{url}/v1/authority")).await?)?;
         let its_now_ms = info.now_ms.take();
         if info.tenant != self.tenant {
-            bail!("it serves tenant {}, this aggregator {}", info.tenant, self.tenant);
+            bail!(
+                "it serves tenant {}, but this aggregator serves tenant {}",
+                info.tenant,
+                self.tenant
+            );
         }
         let known = self.known.read().unwrap_or_else(PoisonError::into_inner).clone();
         let pinned = known.iter().find(|known| known.url == url).map(|known| known.info.clone());
@@ -245,8 +252,8 @@ impl AuthorityClients {
             let chain = self.get(&format!("{url}/v1/authority/successions")).await?;
             let chain: Vec<SignedSuccession> = decode(&chain)?;
             follow(&self.tenant, &pinned.key(), &chain, &info.key()).context(
-                "its keys are not those pinned before; jobs go on with the pinned ones. If its operator says \
-                 that they are right, join it by a new line",
+                "its keys differ from the pinned keys, which jobs continue to use; if its operator confirms the new keys, pass \
+                 a new invitation to `quorate join`",
             )?;
             let audit_event = AuditEvent::job(
                 "authority.succeeded",
@@ -255,7 +262,7 @@ impl AuthorityClients {
             batch = batch.fact(log_line("", "aggregator", &audit_event));
         }
         if known.iter().any(|other| other.info.name == info.name && other.url != url) {
-            bail!("another authority is called {} too", info.name);
+            bail!("another authority is already named {}", info.name);
         }
         let record = serde_json::to_vec(&info)?;
         let batch = match pinned {
@@ -298,7 +305,7 @@ impl AuthorityClients {
         for url in &self.urls {
             // One that is away is asked when the job is signed off.
             if let Err(error) = self.meet_one(url).await {
-                tracing::debug!(url, "no news of an authority: {error:#}");
+                tracing::debug!(url, "cannot refresh an authority's keys: {error:#}");
             }
         }
     }
@@ -330,11 +337,11 @@ impl AuthorityClients {
             match self.meet_one(url).await {
                 Err(error) => all.push(Finding::problem(
                     "AUTHORITY_AWAY",
-                    &format!("the authority at {url} cannot be asked: {error:#}"),
+                    &format!("cannot query the authority at {url}: {error:#}"),
                     choose_remedy(
                         &format!("{error:#}"),
-                        "look whether it runs, whether this machine reaches it, and whether its operator says that its \
-                         keys are right; then join it by a new line",
+                        "check that the authority is running and reachable from this machine; if its keys have changed and its \
+                         operator confirms them, pass a new invitation to `quorate join`",
                     ),
                 )),
                 Ok(()) => {
@@ -343,7 +350,7 @@ impl AuthorityClients {
                         Finding::problem(
                             "CLOCKS_DIFFER",
                             &format!("the clock of the authority at {url} differs by {by}"),
-                            "set the wrong clock right: jobs are refused until then",
+                            "correct the clock that is wrong; new jobs are rejected until then",
                         )
                     }));
                     all.extend(self.find_unreviewed(url).await);
@@ -352,8 +359,8 @@ impl AuthorityClients {
                         all.push(Finding::problem(
                             "NOT_ADMITTED",
                             &format!("the authority at {url} does not admit this aggregator, so no job can begin: {error:#}"),
-                            "ask its operator for an invitation (`quorate invite --aggregator`), stop this aggregator, give the \
-                             line to `quorate join --store DIR`, and start it again",
+                            "ask its operator for an invitation (`quorate invite --aggregator`), stop this aggregator, pass the \
+                             invitation to `quorate join --store DIR`, and restart the aggregator",
                         ));
                     }
                 }
@@ -383,7 +390,7 @@ impl AuthorityClients {
         if !batch.is_empty()
             && let Err(error) = self.store.commit(batch).await
         {
-            tracing::warn!(url, %error, "the removal of a party is not stored yet");
+            tracing::warn!(url, %error, "cannot store the removal of a party yet");
         }
         Ok(listed)
     }
@@ -406,7 +413,7 @@ impl AuthorityClients {
             let by = spoken(ahead.unsigned_abs());
             let side = if ahead > 0 { "ahead of" } else { "behind" };
             let why = format!(
-                "the clock of authority {to} is {by} {side} this aggregator's: set the wrong one right"
+                "the clock of authority {to} is {by} {side} this aggregator's; correct the clock that is wrong"
             );
             return AuthorityAnswer::Refused(Rejection::new(Code::Expired, why));
         }
@@ -418,7 +425,11 @@ impl AuthorityClients {
             Message::TombstoneRequest(_) => format!("{url}/v1/jobs/{job}/tombstones"),
             Message::Vertical(_) => format!("{url}/v1/jobs/{job}/vertical"),
             Message::Payments(_) => format!("{url}/v1/jobs/{job}/payments"),
-            _ => return AuthorityAnswer::Later("no request to an authority".to_owned()),
+            _ => {
+                return AuthorityAnswer::Later(
+                    "the message is not a request for an authority".to_owned(),
+                );
+            }
         };
         let asked = self.http.request(Method::POST, &path).timeout(TIMEOUT);
         let answer = match quorate_client::ports::send(asked.body(request.to_wire())).await {

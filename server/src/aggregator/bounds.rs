@@ -69,7 +69,7 @@ async fn admit(
 ) -> Answer<AdmittedProver> {
     let look = |machine: &AggregatorJob| -> Result<AdmittedProver, Rejection> {
         if !machine.manifest().proves_bound() {
-            return Err(Rejection::new(Code::WrongState, "this job has no proved bound"));
+            return Err(Rejection::new(Code::WrongState, "this job does not use proofs of bounds"));
         }
         let (round, entry) = machine.admit_prover(now_ms(), header)?;
         let header_key = format!("{job}/{:?}/{}", header.peek()?.label, entry.party);
@@ -92,7 +92,7 @@ async fn store_once(aggregator: &Aggregator, job: &Hash, key: &str, value: Vec<u
     if store.get_record(BOUND, key).await? == Some(value) {
         return Ok(());
     }
-    let why = "this party has sent another header or proof under this label";
+    let why = "this party has already sent a different header or proof under this label";
     log(aggregator, job, Err(Rejection::new(Code::Duplicate, why))).await
 }
 
@@ -156,7 +156,7 @@ async fn ask(
 ) -> Result<Signed<BoundAnswer>, Rejection> {
     let name = &authority.name;
     let unavailable = |why: String| {
-        tracing::warn!(%job, authority = %name, why, "no answer to a proof of a bound");
+        tracing::warn!(%job, authority = %name, why, "the request to check the proof of a bound failed");
         Rejection::new(
             Code::Unavailable,
             format!("waiting for authority {name} to check the bound"),

@@ -21,7 +21,7 @@ impl ForgottenRounds {
     /// Compares the rounds that a party claims to know with those that a running job has stored.
     pub(super) fn compare(&self, job: &Hash, claimed: usize, stored: usize) {
         if claimed > stored && self.lock().insert(*job, (claimed, stored)).is_none() {
-            tracing::warn!(%job, claimed, stored, "a party knows more rounds than this store; run `quorate doctor`");
+            tracing::warn!(%job, claimed, stored, "a party reports more rounds than this store contains; run `quorate doctor`");
         }
     }
 
@@ -36,7 +36,7 @@ impl ForgottenRounds {
             Finding::problem(
                 "ROUNDS_FORGOTTEN",
                 &format!(
-                    "a party of job {job} knows {claimed} opened rounds; this store has only {stored}"
+                    "a party of job {job} reports {claimed} opened rounds; this store has only {stored}"
                 ),
                 &format!(
                     "if the store was restored from an older copy, the job cannot resume; run `quorate job cancel {job}` and \

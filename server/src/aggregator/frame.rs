@@ -140,7 +140,7 @@ pub(super) async fn run<M: ServedMachine>(aggregator: SharedAggregator, job: Has
         if error.is_unknown_job() {
             return;
         }
-        tracing::error!(%job, %error, "job interrupted, going on shortly");
+        tracing::error!(%job, %error, "job interrupted, resuming shortly");
         tokio::time::sleep(MAX_DELAY).await;
     }
 }
@@ -212,7 +212,7 @@ async fn drive<M: ServedMachine>(aggregator: &SharedAggregator, job: Hash) -> Re
                 Ok(()) => swept = Some(live),
                 // It is in the way of no round, and the next turn tries again.
                 Err(error) => {
-                    tracing::warn!(%job, %error, "what no attempt needs is not erased, trying again")
+                    tracing::warn!(%job, %error, "cannot erase the data of ended attempts, retrying")
                 }
             }
         }
@@ -246,7 +246,7 @@ async fn ask<M: ServedMachine>(aggregator: &Aggregator, job: Hash, to: &Name, re
                 rows.map(|rows| (event, rows)).map_err(|error| error.to_string())
             }
             AuthorityAnswer::Refused(rejection) => {
-                tracing::warn!(%job, authority = %to, refusal = %rejection, "an authority refuses");
+                tracing::warn!(%job, authority = %to, refusal = %rejection, "an authority rejected a request");
                 let request = Box::new(request.clone());
                 Ok((
                     JobEvent::Refused { by: to.clone(), request, refusal: rejection },
@@ -264,7 +264,7 @@ async fn ask<M: ServedMachine>(aggregator: &Aggregator, job: Hash, to: &Name, re
             }
             Err(why) => why,
         };
-        tracing::warn!(%job, authority = %to, why, "asking again");
+        tracing::warn!(%job, authority = %to, why, "retrying a request");
         backoff.wait().await;
     }
 }

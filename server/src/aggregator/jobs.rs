@@ -178,7 +178,7 @@ pub(super) async fn select(
 fn readable<T>(read: Result<T, Failure>) -> Result<Option<T>, Failure> {
     match read {
         Err(error @ Failure::Unreadable(_)) => {
-            tracing::warn!(%error, "a job is passed over");
+            tracing::warn!(%error, "skipping an unreadable job");
             Ok(None)
         }
         // It was erased meanwhile.
@@ -286,13 +286,14 @@ pub(crate) async fn delete(
 pub(super) async fn erase(aggregator: &Aggregator, job: &Hash, rows: Batch) -> Answer<JobStatus> {
     let last = status(aggregator, job).await?;
     if last.outcome.is_none() {
-        let why = "the job has not ended: cancel it first, or wait for its end";
+        let why = "the job has not ended; cancel it first, or wait until it ends";
         return Err(Rejection::new(Code::WrongState, why).into());
     }
     if !last.unanswered.is_empty() {
         let names = listed(&last.unanswered);
-        let why =
-            format!("authority {names} has not heard of the job's end: try again when it has");
+        let why = format!(
+            "authority {names} has not acknowledged the end of the job yet; try again once it has"
+        );
         return Err(Rejection::new(Code::WrongState, why).into());
     }
     let rows = rows.and(accounts::keep_charges(aggregator, job).await?);

@@ -120,7 +120,7 @@ async fn create<M: ServedMachine>(
     let job = manifest.hash();
     let create = move |known: Option<M>, cx: &mut Context<'_>| {
         if known.is_some() {
-            return Err(Bug("two manifests with one salt".into()).into());
+            return Err(Bug("two manifests have the same salt".into()).into());
         }
         let (next, outputs) = M::register(cx, manifest)?;
         Ok((next, outputs, rows))

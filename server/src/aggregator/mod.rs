@@ -354,7 +354,7 @@ pub async fn serve(
     }
     // Others go on with its jobs at once.
     if let Err(error) = store.end_lease(&aggregator.lease_owner, None).await {
-        tracing::warn!(%error, "other processes take the jobs over in some seconds");
+        tracing::warn!(%error, "cannot release the leases, so other processes take over the jobs only after a few seconds");
     }
     store.close().await;
     Ok(())

@@ -125,7 +125,10 @@ impl Seekers {
         let all = &mut self.0;
         all.retain(|_, waiting| waiting.heard_ms.saturating_add(SILENT_MS) >= now_ms);
         if all.len() >= MAX_WAITING && !all.contains_key(party) {
-            return Err(Rejection::new(Code::RateLimited, "too many parties look for work"));
+            return Err(Rejection::new(
+                Code::RateLimited,
+                "too many parties are waiting for a job",
+            ));
         }
         let jobs: Vec<Hash> = open.iter().map(|open| open.job).collect();
         let before = all.get(party).and_then(|waiting| waiting.sent);
@@ -180,7 +183,7 @@ pub(super) async fn offer(
     let Offer { party, jobs } = from_json(&body)?;
     principal.speaks_for(&party)?;
     if jobs.len() > MAX_OFFERS {
-        let why = format!("a party offers itself to at most {MAX_OFFERS} jobs");
+        let why = format!("a party can offer to join at most {MAX_OFFERS} jobs");
         return Err(Rejection::new(Code::TooLarge, why).into());
     }
     let mut open = Vec::new();

@@ -66,7 +66,7 @@ pub(super) async fn open_with(
     };
     let (manifest, mut wanted) = aggregator.driver.read(&job, preview).await??;
     let Some(Output::Work(work)) = wanted.pop() else {
-        anyhow::bail!("the answer does not open the sum");
+        anyhow::bail!("the authority's response is not enough to decrypt the sum");
     };
     let made = outcome(aggregator, &job, (&Arc::new(manifest), None), &work, Some(key)).await?;
     conclude(aggregator, job, work.round, answers.into(), made).await
@@ -141,8 +141,8 @@ fn explained(manifest: &Manifest, mut rejection: Rejection) -> Rejection {
     let is_exact = manifest.workload.vector_len().is_some() && manifest.privacy.noise().is_none();
     if is_exact && matches!(rejection.code, Code::CheckSlot | Code::Overflow) {
         rejection.detail.push_str(
-            ". Most likely the numbers of a party are beyond the limits of the job. Only that party's own output says so: \
-             let every party look there, or create a job with larger limits",
+            ". Most likely a party's values are beyond the limits of the job. Only that party's own output reports this, so ask \
+             every party to check its output, or create a job with larger limits",
         );
     }
     rejection
@@ -233,7 +233,7 @@ async fn copy(
     round: u32,
     earlier: &ResultRecord,
 ) -> anyhow::Result<(Blob, usize)> {
-    let gone = || Rejection::new(Code::LabelReuse, "the earlier job's sum is not stored any more");
+    let gone = || Rejection::new(Code::LabelReuse, "the earlier job's sum is no longer stored");
     let record = store.get_record(RESULT, &result_key(&earlier.manifest, earlier.round)).await?;
     let blob = Blob::from_record(&record.ok_or_else(|| EngineError::Refused(gone()))?)?;
     let space = result_space(&earlier.manifest, earlier.round);
@@ -261,7 +261,10 @@ async fn decrypt(
     let mut keys = Vec::with_capacity(work.keys.len());
     for (authority, reference) in &work.keys {
         if let Some(key) = at_hand.take() {
-            anyhow::ensure!(key.bulk().info() == bulk_info(reference), "another key was received");
+            anyhow::ensure!(
+                key.bulk().info() == bulk_info(reference),
+                "the received key does not match its reference"
+            );
             keys.push(key);
             continue;
         }
@@ -312,6 +315,9 @@ fn stored(
     blob: Blob,
     reference: &BlobRef,
 ) -> anyhow::Result<BlobReader> {
-    anyhow::ensure!(blob.info() == bulk_info(reference), "another object is stored");
+    anyhow::ensure!(
+        blob.info() == bulk_info(reference),
+        "the stored blob does not match its reference"
+    );
     Ok(BlobReader::new(store.blobs(), space, blob))
 }

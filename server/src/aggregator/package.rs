@@ -24,7 +24,7 @@ pub(crate) async fn package(
         Some(Outcome::Failed(why)) => why,
         Some(_) => Rejection::new(Code::Expired, "the job is over"),
         None => {
-            Rejection::new(Code::WrongState, "an authority has not approved the job yet; ask again")
+            Rejection::new(Code::WrongState, "an authority has not approved the job yet; try again")
         }
     })?;
     routes::packed(&package)

@@ -50,7 +50,7 @@ async fn is_erased(aggregator: &Aggregator, job: &Hash) -> bool {
     });
     let done = jobs::erase(aggregator, job, rows).await;
     if let Err(problem) = &done {
-        tracing::info!(%job, why = problem.detail(), "an old job is not erased yet");
+        tracing::info!(%job, why = problem.detail(), "cannot erase an expired job yet");
     }
     done.is_ok()
 }

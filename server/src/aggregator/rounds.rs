@@ -74,7 +74,7 @@ impl ServedMachine for AggregatorJob {
             Ok(()) => true,
             Err(error) => {
                 // An earlier version, or a rejection: step by step it says why.
-                tracing::debug!(%job, authority = %to, error = format!("{error:#}"), "not at once");
+                tracing::debug!(%job, authority = %to, error = format!("{error:#}"), "the combined request failed, falling back to separate requests");
                 false
             }
         }
@@ -109,7 +109,7 @@ impl ServedMachine for AggregatorJob {
 
     async fn keep_outcome(aggregator: &Aggregator, job: &Hash) {
         if let Err(error) = sum_erasure::sign_model(aggregator, job).await {
-            tracing::warn!(%job, error = format!("{error:#}"), "the model is not signed, so the sums stay");
+            tracing::warn!(%job, error = format!("{error:#}"), "cannot sign the model, so the sums are kept");
         }
     }
 

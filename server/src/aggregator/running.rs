@@ -54,7 +54,7 @@ impl Runners {
         let leases = match self.aggregator.store().leases(holder, MOST).await {
             Ok(leases) => leases,
             // Two processes that run one job are in each other's way, and do no harm.
-            Err(error) => return tracing::warn!(%error, "leases are not renewed"),
+            Err(error) => return tracing::warn!(%error, "cannot renew the leases"),
         };
         let hashes = |jobs: &[String]| -> Vec<Hash> {
             jobs.iter().filter_map(|job| parse_hash(job)).collect()
@@ -81,14 +81,14 @@ impl Runners {
                 let (store, job) = (self.aggregator.store(), job.to_string());
                 if let Err(error) = store.end_lease(&self.aggregator.lease_owner, Some(&job)).await
                 {
-                    tracing::warn!(%job, %error, "the lease of an ended job is not ended, trying again");
+                    tracing::warn!(%job, %error, "cannot release the lease of an ended job, retrying");
                 }
             }
             Err(error) if error.is_cancelled() => {}
             Err(error) => {
                 let of = self.running.iter().find(|(_, task)| task.id() == error.id());
                 let Some(job) = of.map(|(job, _)| *job) else { return };
-                tracing::error!(%job, %error, "a job's task failed, going on shortly");
+                tracing::error!(%job, %error, "a job's task failed, resuming shortly");
                 self.begin(job, MAX_DELAY);
             }
         }

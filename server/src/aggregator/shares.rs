@@ -61,7 +61,10 @@ async fn stored(
     let admitted: Result<_, Rejection> = aggregator.driver.read(job, admit).await?;
     let checked = admitted.and_then(|(said, number)| {
         if describe(&bytes) != said.partial {
-            return Err(Rejection::new(Code::Malformed, "the share's bytes are not those signed"));
+            return Err(Rejection::new(
+                Code::Malformed,
+                "the share differs from the one that was signed",
+            ));
         }
         // Another holder's share, signed as one's own, would make its true owner look like the copier.
         let carried = bytes.first_chunk().map(|bytes| u32::from_le_bytes(*bytes));

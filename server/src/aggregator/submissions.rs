@@ -175,7 +175,8 @@ async fn check_declared(aggregator: &Aggregator, job: &Hash, declared: u64) -> R
 }
 
 fn incomplete() -> Problem {
-    let why = "chunks of this upload are missing; ask which";
+    let why =
+        "chunks of this upload are missing; request the list of missing chunks and upload them";
     Problem::new(StatusCode::CONFLICT, "BULK_INCOMPLETE", why)
 }
 
@@ -201,7 +202,7 @@ async fn alone(
     if known.is_none_or(|known| known.starts_with(&record_start(header))) {
         return Ok(());
     }
-    let why = "this party opened an upload of other bytes under this label before";
+    let why = "this party has already started an upload with different content under this label";
     Err(logged(aggregator, job, Rejection::new(Code::Duplicate, why)).await?.into())
 }
 
@@ -273,7 +274,10 @@ async fn opened(
     let store = aggregator.store();
     let record = store.get_record(UPLOAD, &upload_key(job, label, party)).await?;
     let record = record.ok_or_else(|| {
-        Rejection::new(Code::UnknownRound, "no such upload; open it with its header and leaves")
+        Rejection::new(
+            Code::UnknownRound,
+            "no such upload; start it by sending its header and chunk hashes",
+        )
     })?;
     let (header, blob) = split_record(&record)?;
     admit(aggregator, *job, (label, party), &header).await?;
@@ -296,7 +300,7 @@ pub(crate) fn split_record(record: &[u8]) -> Result<(Signed<SubmitHeader>, Blob)
         Some(record) => record.split_at_checked(EXTENDED_BYTES),
         None => record.split_at_checked(HEADER_BYTES),
     }
-    .ok_or_else(|| Problem::internal(&"a short record"))?;
+    .ok_or_else(|| Problem::internal(&"the upload record is truncated"))?;
     let blob = Blob::from_record(blob).map_err(|error| Problem::internal(&error))?;
     Ok((Signed::from_wire(header)?, blob))
 }
@@ -415,7 +419,10 @@ async fn frozen(aggregator: &Aggregator, path: &Path3) -> Result<BlobReader, Pro
         None
     };
     let record = record.ok_or_else(|| {
-        Rejection::new(Code::UnknownRound, "no frozen set of this label is shown with this party")
+        Rejection::new(
+            Code::UnknownRound,
+            "no frozen submission of this party is available under this label",
+        )
     })?;
     let (_, blob) = split_record(&record)?;
     Ok(BlobReader::new(store.blobs(), &upload_space(job, label, party), blob))

@@ -94,7 +94,7 @@ pub(super) async fn finish_party(aggregator: &Aggregator, job: &Hash, party: &Na
         erase_if_read(aggregator, job, Some(party)).await
     };
     if let Err(error) = erased.await {
-        tracing::warn!(%job, error = format!("{error:#}"), "opened sums are not erased yet");
+        tracing::warn!(%job, error = format!("{error:#}"), "cannot erase the opened sums yet");
     }
 }
 
@@ -156,7 +156,7 @@ pub(super) async fn run(aggregator: &Aggregator) {
             Ok(0) => aggregator.sum_readers.signed.notified().await,
             Ok(_) => {}
             Err(error) => {
-                tracing::warn!(error = format!("{error:#}"), "opened sums are not erased yet");
+                tracing::warn!(error = format!("{error:#}"), "cannot erase the opened sums yet");
                 tokio::time::sleep(QUIET).await;
             }
         }

@@ -131,7 +131,7 @@ impl Watching {
         serving: Serving,
     ) -> Result<Self, Problem> {
         let _place = PLACES.try_acquire().map_err(|_| {
-            let why = "too many watch the log: read /v1/facts now and then, or come later";
+            let why = "too many clients are streaming the audit log; poll /v1/facts instead, or try again later";
             Problem::new(StatusCode::SERVICE_UNAVAILABLE, "OVERLOADED", why)
         })?;
         let until = Instant::now() + LONGEST;

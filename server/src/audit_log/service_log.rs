@@ -172,7 +172,10 @@ impl ServiceLog {
             }
             stated += page.len();
             store.commit(page.into_iter().fold(Batch::new(), Batch::enter_stated)).await?;
-            tracing::info!(events = stated, "entered earlier audit events into the log, as stated");
+            tracing::info!(
+                events = stated,
+                "added earlier audit events to the verifiable log, marked as stated"
+            );
         }
         let begun = log.find_last("", BEGUN).await?;
         let previous = match begun {

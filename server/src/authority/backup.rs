@@ -55,18 +55,18 @@ impl BackupReaders {
         let is_known = |one: &String| self.0.iter().any(|known| same(known, one));
         let why = match asked.iter().find(|one| !is_known(one)) {
             None if asked.is_empty() && self.0.is_empty() => {
-                format!("the settings of {authority} name nobody who can read its backups")
+                format!("the settings of {authority} list no backup recipient")
             }
             None if asked.is_empty() => return Ok(self.0.clone()),
             Some(other) if !at_store => {
                 let shown: String = other.chars().take(SHOWN).collect();
-                format!("{shown}… is none of those who can read backups of {authority}")
+                format!("{shown}… is not a backup recipient of {authority}")
             }
             _ => return Ok(asked),
         };
         let why = format!(
-            "{why}: on its machine, write backup-to = [\"age1…\"] into the file of its --config (or start it with \
-             --backup-to) and restart it, or run `quorate backup --store DIR --to age1…` there"
+            "{why}; on its machine, add backup-to = [\"age1…\"] to its --config file (or pass --backup-to) and restart it, or \
+             run `quorate backup --store DIR --to age1…` there"
         );
         Err(Problem::new(StatusCode::FORBIDDEN, "BACKUP_READER_UNKNOWN", why))
     }

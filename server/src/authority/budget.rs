@@ -25,8 +25,8 @@ pub(crate) async fn budget(
 /// `GET /v1/accounts`: every charge, for another authority that compares its own.
 pub(crate) async fn accounts(State(authority): State<SharedAuthority>) -> Answer {
     if authority.accounts_closed {
-        let why = "the accounts of this authority are closed themselves, since it was recovered: compare them \
-                   with another's first (`quorate authority accounts`)";
+        let why = "this authority was recovered, so its own privacy accounts are closed; compare them with another authority's \
+            first (`quorate authority accounts`)";
         return Err(Rejection::new(Code::WrongState, why).into());
     }
     routes::packed(&Books::read(authority.driver.store()).await?)

@@ -44,7 +44,8 @@ async fn enrolled(
     if let Some(spent) = granted.as_ref().filter(|granted| granted.spent)
         && !authority.is_current(spent.role, &claimed)
     {
-        let why = "this line was used already, and its keys do not count any more: ask the operator for a new one";
+        let why = "this invitation was already used, and the keys that it enrolled are no longer valid; ask the operator for a \
+            new one";
         return Err(Problem::new(StatusCode::FORBIDDEN, "INVITATION_USED", why));
     }
     let entry = match known_after(authority, request, granted.as_ref()) {
@@ -80,7 +81,7 @@ async fn enrolled(
         {
             authority.admit(Batch::new(), &entry, None).await?;
         }
-        None => return Err(not_invited(&entry, "is not known here")),
+        None => return Err(not_invited(&entry, "is not enrolled here")),
     }
     let identity = authority.driver.identity();
     let certificate = Enrolled {
@@ -98,8 +99,8 @@ async fn enrolled(
 fn not_invited(entry: &RosterEntry, why: &str) -> Problem {
     let party = &entry.party;
     let why = format!(
-        "{party} {why}: ask the operator of this authority for an invitation (`quorate invite {party}`) and \
-         give its line to `quorate join`"
+        "{party} {why}; ask the operator of this authority for an invitation (`quorate invite {party}`) and pass it to `quorate \
+         join`"
     );
     Problem::new(StatusCode::FORBIDDEN, "NOT_INVITED", why)
 }
@@ -120,7 +121,8 @@ fn known_after(
         && enroll.entry != *known
         && (enroll.entry.epoch < granted.epoch || known.epoch >= granted.epoch)
     {
-        let why = "this line replaces earlier keys than those that are known by now: ask the operator for a new one";
+        let why = "this invitation can replace only keys that are older than the party's current keys; ask the operator for a \
+            new one";
         return Err(Rejection::new(Code::LabelReuse, why));
     }
     Ok(enroll.entry.clone())

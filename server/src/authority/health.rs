@@ -29,23 +29,23 @@ pub(super) async fn findings(authority: &Authority) -> Result<Vec<Finding>, Stor
     if authority.accounts_closed {
         all.push(Finding::problem(
             "ACCOUNTS_CLOSED",
-            "jobs with noise are refused since this authority was recovered",
-            "stop it and run `quorate authority accounts`",
+            "jobs with noise are rejected because this authority was recovered",
+            "stop the authority and run `quorate authority accounts`",
         ));
     }
     if members.aggregator.is_none() && !authority.guard.is_open() {
         all.push(Finding::problem(
             "NO_AGGREGATOR",
             "no aggregator has joined, so no job can begin",
-            "print an invitation here (`quorate invite --aggregator --store DIR`), stop the aggregator, give the line to `quorate \
-             join --store DIR` there, and start it again",
+            "create an invitation here (`quorate invite --aggregator --store DIR`), stop the aggregator, pass the invitation to \
+             `quorate join --store DIR` on its machine, and restart it",
         ));
     }
     if authority.aggregator().is_none() {
         all.push(Finding::advice(
             "AGGREGATOR_UNKNOWN",
-            "jobs with a threshold key are refused: this authority does not know where the aggregator is",
-            "give it the line that `quorate invite` prints there (`quorate join`)",
+            "jobs with a threshold key are rejected because this authority does not know the aggregator's address",
+            "run `quorate invite` at the aggregator, and pass the invitation to `quorate join` here",
         ));
     }
     let names: Vec<_> = members.names().collect();
@@ -53,8 +53,8 @@ pub(super) async fn findings(authority: &Authority) -> Result<Vec<Finding>, Stor
     if names.len() > 1 && organisations.len() < 2 {
         all.push(Finding::problem(
             "ONE_ORGANISATION",
-            "all parties are of one organisation, which counts once: no sum can be opened",
-            "invite the others, each under its own --organisation",
+            "all parties belong to one organisation, which counts as a single contributor, so no sum can be opened",
+            "invite the other parties, each with its own --organisation",
         ));
     }
     let remedy = "run `quorate backup`, and keep the file and its key away from this machine";

@@ -27,7 +27,7 @@ pub(super) async fn invite(
 ) -> Answer<(StatusCode, Json<Vec<NewLine>>)> {
     let asked: NewInvitation = from_json(&body)?;
     if !(1..=MAX_DAYS).contains(&asked.days) {
-        let why = format!("an invitation can be used for 1 to {MAX_DAYS} days");
+        let why = format!("the lifetime of an invitation must be 1 to {MAX_DAYS} days");
         return Err(Rejection::new(Code::Malformed, why).into());
     }
     authority.guard.detect_passthrough().await;
@@ -51,7 +51,7 @@ pub(super) async fn invite(
         // A party that changes sides would count for both in a running job.
         if before.is_some_and(|before| before != organisation) {
             let why = format!(
-                "{name} is of another organisation already: choose another name for this one"
+                "{name} already belongs to another organisation; choose a different name for the new party"
             );
             return Err(Rejection::new(Code::LabelReuse, why).into());
         }

@@ -35,7 +35,8 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
     };
     let job = manifest.hash();
     if authority.parties().aggregator.is_some_and(|invited| invited != manifest.aggregator) {
-        let why = "the manifest is of another aggregator than the one that was invited here";
+        let why =
+            "the manifest names a different aggregator from the one that this authority invited";
         return Err(Rejection::new(Code::BadManifest, why).into());
     }
     // The aggregator repeats this request to learn whether a job has survived a change of keys.
@@ -44,8 +45,8 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
         && (manifest.charge(0).is_some() || fedv::label_charge(&manifest).is_some())
     {
         let why = format!(
-            "the accounts of authority {} are closed since it was recovered: its operator compares them \
-             (`quorate authority accounts`)",
+            "the privacy accounts of authority {} are closed because it was recovered; ask its operator to run `quorate \
+             authority accounts`",
             authority.config.name
         );
         return Err(Rejection::new(Code::BudgetSpent, why).into());
@@ -65,8 +66,7 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
             );
         }
         if manifest.is_threshold() && state.aggregator().is_none() {
-            let why = "this authority was started without --aggregator, where it would fetch the \
-                       ciphertexts of a threshold job";
+            let why = "this authority was started without --aggregator, so it cannot fetch the ciphertexts of a threshold job";
             return Err(Rejection::new(Code::BadManifest, why).into());
         }
         let (next, outputs) = match known {

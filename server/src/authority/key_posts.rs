@@ -66,7 +66,7 @@ async fn posted(
     match (asked.sends.pop(), asked.work.pop()) {
         (Some((_, answer)), _) => Ok(answer),
         (None, Some(AuthorityWork::Post(work))) => make(authority, job, work).await,
-        (None, _) => Err(Problem::internal(&"the machine gave no answer")),
+        (None, _) => Err(Problem::internal(&"the state machine returned no response")),
     }
 }
 
@@ -95,7 +95,7 @@ async fn make(authority: &Authority, job: Hash, work: PostWork) -> Result<Messag
     let store = authority.driver.store();
     let before = Secret::new(store.get_record(KEY_SECRET, &name).await?.unwrap_or_default());
     let identity = authority.driver.shared_identity();
-    tracing::info!(%job, call = number, step, "making this authority's post to the key");
+    tracing::info!(%job, call = number, step, "computing this authority's contribution to the threshold key");
     let making = vectors::key_post(&manifest, work, &identity, before);
     let (bytes, secret) = match with_progress(job, making).await {
         Ok(made) => made,
@@ -106,7 +106,7 @@ async fn make(authority: &Authority, job: Hash, work: PostWork) -> Result<Messag
         }
         Err(error) => return Err(Problem::internal(&error)),
     };
-    tracing::info!(%job, call = number, step, "the post is made");
+    tracing::info!(%job, call = number, step, "computed the contribution to the threshold key");
     let earlier = store.list_records(KEY_SECRET, &format!("{job}/")).await?;
     let replaces = !earlier.is_empty();
     let parties = authority.parties();
@@ -138,7 +138,11 @@ async fn make(authority: &Authority, job: Hash, work: PostWork) -> Result<Messag
     }
     match done.answer() {
         Ok(answer) => Ok(answer.clone()),
-        Err(_) => Err(Rejection::new(Code::OutOfOrder, "a later key call was answered").into()),
+        Err(_) => Err(Rejection::new(
+            Code::OutOfOrder,
+            "this authority has already answered a later key generation request",
+        )
+        .into()),
     }
 }
 
@@ -151,7 +155,7 @@ async fn with_progress<T>(job: Hash, work: impl Future<Output = T>) -> T {
             done = &mut work => return done,
             () = tokio::time::sleep(PROGRESS) => {
                 let seconds = begun.elapsed().as_secs();
-                tracing::info!(%job, seconds, "still making the post to the key");
+                tracing::info!(%job, seconds, "still computing the contribution to the threshold key");
             }
         }
     }

@@ -79,7 +79,7 @@ async fn released(
     match (asked.sends.pop(), asked.work.pop()) {
         (Some((_, answer)), _) => Ok(answer),
         (None, Some(AuthorityWork::Key(work))) => compute(authority, job, work).await,
-        (None, _) => Err(Problem::internal(&"the machine gave no answer")),
+        (None, _) => Err(Problem::internal(&"the state machine returned no response")),
     }
 }
 
@@ -180,7 +180,7 @@ pub(super) async fn sign_transient(
         Output::Send { message, .. } => Some(message),
         _ => None,
     });
-    answer.ok_or_else(|| Problem::internal(&"the machine signed no key"))
+    answer.ok_or_else(|| Problem::internal(&"the state machine signed no key"))
 }
 
 /// Computes and stores the functional key of a released set.
@@ -210,7 +210,7 @@ pub(super) async fn stored(authority: &Authority, job: &Hash, label: &Label) -> 
     let store = authority.driver.store();
     let record = store.get_record(RELEASED_KEY, &record_key(job, label)).await?;
     let record = record.ok_or_else(|| {
-        Rejection::new(Code::UnknownRound, "no functional key of this label is stored here")
+        Rejection::new(Code::UnknownRound, "no functional key is stored for this label")
     })?;
     Blob::from_record(&record).map_err(|error| Problem::internal(&error))
 }

@@ -199,7 +199,7 @@ impl PrincipalDirectory for Authority {
     }
 
     fn give_unowned<'a>(&'a self, _: &'a Name) -> BoxFuture<'a, Result<Batch, Problem>> {
-        let why = "the aggregator has the jobs and their results: create the token there";
+        let why = "jobs and their results are stored at the aggregator; create the token there";
         let refused = Problem::new(StatusCode::BAD_REQUEST, "BAD_REQUEST", why);
         Box::pin(std::future::ready(Err(refused)))
     }
@@ -272,7 +272,7 @@ pub async fn serve(
     let aggregator = Arc::new(RwLock::new(aggregator));
     let accounts_closed = recovery::accounts_closed(&store).await?;
     if accounts_closed {
-        tracing::warn!("jobs with noise are refused until `quorate authority accounts` was run");
+        tracing::warn!("jobs with noise are rejected until you run `quorate authority accounts`");
     }
     let is_history_incomplete = review::is_history_incomplete(&store).await?;
     let first_epoch = epochs::first(&store).await?;

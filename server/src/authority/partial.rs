@@ -56,7 +56,8 @@ async fn fetch(
 ) -> Result<BlobReader, Problem> {
     let expected = manifest.step_bytes(work.round, STEP_SUBMIT)?;
     if member.ciphertext.len != expected {
-        let why = format!("the reply of {} has another length than the job fixes", member.party);
+        let why =
+            format!("the reply of {} does not have the length that the job requires", member.party);
         return Err(Rejection::new(Code::WrongLength, why).into());
     }
     let Some(aggregator) = authority.aggregator() else {
@@ -74,7 +75,7 @@ async fn fetch(
             BlobError::Store(error) => error.into(),
             other => {
                 let why = format!("the reply of {party} could not be fetched: {other}");
-                tracing::warn!(%job, why, "no ciphertext");
+                tracing::warn!(%job, why, "cannot fetch a ciphertext");
                 Rejection::new(Code::Unavailable, why).into()
             }
         },

@@ -91,7 +91,7 @@ async fn manifests<M: Stored>(
 
 impl Lasting {
     async fn of(store: &Store) -> anyhow::Result<Self> {
-        let name = name_of(store).await?.context("this is no store of an authority")?;
+        let name = name_of(store).await?.context("this is not an authority's store")?;
         let keys = StoredIdentity::load(store, IDENTITY).await?.context("it has no keys")?;
         let (mut signing, secret) = ([0; 32], keys.identity.to_bytes());
         signing.copy_from_slice(secret.expose().split_at(32).0);
@@ -215,21 +215,21 @@ pub async fn recover(
         Some(bytes) => {
             if let Some(name) = name_of(store).await? {
                 bail!(
-                    "this store is that of authority {name}: without --backup it begins anew with what it \
-                     holds; a backup goes into a fresh --store"
+                    "this store already belongs to authority {name}; omit --backup to recover from the store's contents, or \
+                     restore the backup into a fresh --store"
                 );
             }
             if !store.list_keys("identity", "").await?.is_empty() {
                 bail!(
-                    "this is the store of a party or of an aggregator: a backup goes into a fresh --store"
+                    "this store belongs to a party or an aggregator; restore the backup into a fresh --store"
                 );
             }
             let lasting = bytes.strip_prefix(FORMAT).map(decode_own::<Lasting>);
-            let lasting = lasting.context("this is no backup of an authority")??;
+            let lasting = lasting.context("this is not an authority's backup")??;
             if let Some((kind, ..)) =
                 lasting.records.iter().find(|(kind, ..)| !LASTING.contains(&kind.as_str()))
             {
-                bail!("this backup holds {kind:?}, which no authority puts into one");
+                bail!("this backup contains {kind:?}, which an authority never writes to a backup");
             }
             lasting
         }
@@ -279,7 +279,7 @@ pub async fn recover(
 /// # Errors
 /// A store of nobody, failures of the store.
 pub async fn rotate(store: &Store, tenant: Option<Name>) -> anyhow::Result<Renewed> {
-    let name = name_of(store).await?.context("this is no store of an authority")?;
+    let name = name_of(store).await?.context("this is not an authority's store")?;
     let old = StoredIdentity::load(store, IDENTITY).await?.context("it has no keys")?;
     let tenant = tenant_of(store.get_record(NAME, TENANT).await?.as_deref(), tenant)?;
     let new = StoredIdentity::generate(next_epoch(old.epoch));
@@ -298,7 +298,7 @@ pub async fn rotate(store: &Store, tenant: Option<Name>) -> anyhow::Result<Renew
 /// Erases the root of the authority's own certificates, so that the next start creates a new one. Unused invitations end,
 /// because they name the old root and a stolen store contains their secrets.
 pub(crate) async fn replace_tls_root(store: &Store) -> anyhow::Result<()> {
-    let name = name_of(store).await?.context("this is no store of an authority")?;
+    let name = name_of(store).await?.context("this is not an authority's store")?;
     let ended = access::Invitations::end_all(store).await;
     let (batch, invited) = ended.map_err(|problem| anyhow::anyhow!("{}", problem.detail()))?;
     let body = json!({ "ended_invitations": invited });
@@ -331,7 +331,8 @@ async fn parties(store: &Store) -> anyhow::Result<usize> {
 pub async fn open_accounts(store: &Store, others: &[Books], created: &Books) -> anyhow::Result<()> {
     let Some(mut running) = closed(store).await? else {
         bail!(
-            "the accounts of this authority are open: they are closed by `quorate authority recover`"
+            "the privacy accounts of this authority are already open; this command is needed only after `quorate authority \
+             recover`"
         )
     };
     for (job, charges) in others.iter().chain([created]).flat_map(list_charges) {
@@ -355,7 +356,7 @@ pub async fn open_accounts(store: &Store, others: &[Books], created: &Books) -> 
             }
         }
     }
-    let name = name_of(store).await?.context("this is no store of an authority")?;
+    let name = name_of(store).await?.context("this is not an authority's store")?;
     let compared = json!({ "compared_with": others.len() });
     let audit_event = AuditRecord { body: compared, ..fact(&name, "accounts.opened", 0) };
     store

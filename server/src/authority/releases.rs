@@ -61,9 +61,10 @@ pub(crate) async fn release(
             let key = BlobReader::new(blobs, &keys::namespace(&job, &label), key);
             (Message::FuncKey(known), key)
         }
-        _ => return Err(Problem::internal(&"the machine gave no answer")),
+        _ => return Err(Problem::internal(&"the state machine returned no response")),
     };
-    let promise = promise.ok_or_else(|| Problem::internal(&"the machine gave no prepare vote"))?;
+    let promise =
+        promise.ok_or_else(|| Problem::internal(&"the state machine returned no prepare vote"))?;
     let header = encode(&(promise.to_wire(), answer.to_wire()));
     let mut start = UploadStart { header, leaves: Vec::new() }.encode()?;
     let Some(whole) = key.bulk().whole() else { return Ok(stream_response(start, &key)) };
@@ -86,7 +87,7 @@ async fn bind(
             let manifest = machine.manifest();
             minimums.check_running(manifest)?;
             if !manifest.has_one_key() {
-                let why = "the key of this job is asked for step by step";
+                let why = "this job requires separate requests for the prepare vote and the key";
                 return Err(Rejection::new(Code::WrongState, why).into());
             }
             let (before, manifest) = (machine.clone(), manifest.clone());

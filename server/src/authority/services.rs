@@ -25,7 +25,7 @@ pub(super) async fn join(
     let service = match line {
         Ok(InvitationLine::Address(service)) if service.kind == ServiceKind::Aggregator => service,
         Ok(_) => {
-            return refuse("an authority joins an aggregator, by the line of its address".into());
+            return refuse("an authority can join only the aggregator; use the invitation that `quorate invite` prints there".into());
         }
         Err(error) => return refuse(error.to_string()),
     };

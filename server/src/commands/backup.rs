@@ -80,7 +80,7 @@ fn check_replaceable(file: &Path) -> anyhow::Result<()> {
     }
     anyhow::ensure!(
         start.is_empty() || start == HEADER,
-        "{} exists and is no backup; choose another --out",
+        "{} exists and is not a backup; choose another --out",
         file.display()
     );
     Ok(())

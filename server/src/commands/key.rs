@@ -72,7 +72,9 @@ pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
         KeyAction::Rotate { store, authorities, patience, store_args } => {
             let (store, name) = stopped(&store, &store_args).await?;
             let Some(name) = name else {
-                say!("no authority knows keys of this store, so there are none to replace");
+                say!(
+                    "this store has no keys enrolled at any authority, so there are none to replace"
+                );
                 return Ok(());
             };
             rotate(&store, &name, authorities, Duration::from_secs(patience)).await
@@ -88,7 +90,10 @@ pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
 pub(super) async fn open(dir: PathBuf, store_args: &StoreArgs) -> anyhow::Result<(Store, Name)> {
     let (store, name) = stopped(&dir, store_args).await?;
     let name = name.with_context(|| {
-        format!("{} has no party: the name that it was started with is another's", dir.display())
+        format!(
+            "{} has no party, because the name that it was started with belongs to another party",
+            dir.display()
+        )
     })?;
     Ok((store, name))
 }
@@ -97,8 +102,8 @@ pub(super) async fn open(dir: PathBuf, store_args: &StoreArgs) -> anyhow::Result
 async fn stopped(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<(Store, Option<Name>)> {
     let foreign = || {
         anyhow::anyhow!(
-            "{} is no store of a party; to replace the keys of a service, run `quorate aggregator rotate` or `quorate \
-             authority rotate`",
+            "{} is not a party's store; to replace the keys of a service, run `quorate aggregator rotate` or `quorate authority \
+             rotate`",
             dir.display()
         )
     };
@@ -147,7 +152,7 @@ async fn rotate(
                 authorities.push(authority);
             }
             Err(error) if !named.is_empty() && !named.contains(&url) => {
-                tracing::warn!(%error, url, "passed over");
+                tracing::warn!(%error, url, "skipping an authority");
             }
             Err(error) => return Err(error.into()),
         }
@@ -159,7 +164,8 @@ async fn rotate(
 
 async fn show(store: &Store, name: &Name, json: bool) -> anyhow::Result<()> {
     let keys = StoredIdentity::load(store, name.as_str()).await?;
-    let keys = keys.context("the party has no keys yet; it makes them when it first connects")?;
+    let keys =
+        keys.context("the party has no keys yet; it generates them when it first connects")?;
     let entry = keys::entry(name, &keys);
     let (verify, exchange) = (hex::encode(entry.verify.0), hex::encode(entry.exchange.0));
     if json {

@@ -125,7 +125,10 @@ impl Stopped {
     /// The same of a store that is there.
     async fn known(&self, older: bool) -> anyhow::Result<Store> {
         if !self.store.join(DATABASE).is_file() {
-            bail!("{} is no store: recover it from a backup with --backup", self.store.display());
+            bail!(
+                "{} is not a store; recover the authority from a backup with --backup",
+                self.store.display()
+            );
         }
         self.open(older).await
     }
@@ -145,7 +148,9 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
             let Renewed { name, epoch, parties, .. } =
                 recover(&store, backup.as_ref().map(|bytes| bytes.as_slice()), tenant).await?;
             store.close().await;
-            say!("{name}: new keys of epoch {epoch}; jobs that it signed off before are over");
+            say!(
+                "{name}: new keys of epoch {epoch}; jobs that it approved earlier cannot continue"
+            );
             say!(
                 "{parties} parties are enrolled as in the copy, which lacks later removals, replaced or rotated keys, and sums"
             );
@@ -154,7 +159,9 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
                 of.store.display()
             );
             say!("create tokens and invitations again");
-            say!("make a new backup once it runs: parties do not follow from older ones");
+            say!(
+                "make a new backup once the authority is running, because parties reject keys recovered from older backups"
+            );
             say!(
                 "jobs with noise wait until its accounts are compared: quorate authority accounts --store {}",
                 of.store.display()
@@ -191,7 +198,7 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
                 replace_tls_root(&store).await?;
             }
             store.close().await;
-            say!("{name}: new keys of epoch {epoch}; jobs under way end under the old ones");
+            say!("{name}: new keys of epoch {epoch}; running jobs finish with the old keys");
             if new_tls_root {
                 say!(
                     "the next start creates a new TLS root; then run `quorate invite --all` and `quorate invite --aggregator`, \
@@ -203,7 +210,9 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
                      with --new-tls-root"
                 );
             }
-            say!("make a new backup once it runs: parties do not follow from older ones");
+            say!(
+                "make a new backup once the authority is running, because parties reject keys recovered from older backups"
+            );
         }
         Recovery::Accounts { of, as_at, in_full, accept_missing_jobs } => {
             let mut others: Vec<Books> = Vec::new();
@@ -225,7 +234,9 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
             }
             open_accounts(&store, &others, &created.books).await?;
             store.close().await;
-            say!("the accounts are open; `/v1/budget` of the authority says what is spent");
+            say!(
+                "the accounts are open; the authority's `/v1/budget` shows the spent privacy budget"
+            );
         }
     }
     Ok(())

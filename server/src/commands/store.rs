@@ -264,7 +264,10 @@ async fn backup(args: &StoreBackupArgs) -> anyhow::Result<()> {
     }
     let copied = folder::copy(&args.store, &args.out).await;
     copied.with_context(|| format!("cannot write the copy {}", args.out.display()))?;
-    say!("{} is a copy: an aggregator starts with it if the store is lost", args.out.display());
+    say!(
+        "wrote a copy to {}; if the store is lost, start the aggregator from this copy",
+        args.out.display()
+    );
     eprintln!(
         "note: this copy does not know of later revocations, so its tokens stay suspended until you run `quorate token keep`, \
          and its unfinished jobs until you run `quorate store resume`"

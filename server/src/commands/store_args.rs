@@ -86,8 +86,8 @@ impl NewKeyArgs {
         let ((source, bytes), (_, again)) = (fetch()?, fetch()?);
         if Sha256::digest(&*bytes) != Sha256::digest(&*again) {
             bail!(
-                "{source} gives another key when it is read again, so the store could never be opened; save the key first: \
-                 openssl rand -hex 32 > new.key"
+                "{source} returns a different key when it is read again, so the store could never be opened; save the key \
+                 first: openssl rand -hex 32 > new.key"
             );
         }
         key_from(&source, &bytes)
@@ -96,7 +96,7 @@ impl NewKeyArgs {
 
 fn key_from(source: &str, bytes: &[u8]) -> anyhow::Result<StoreKey> {
     StoreKey::from_bytes(bytes).with_context(|| {
-        format!("{source} gives fewer than 16 bytes: make a key with `openssl rand -hex 32`")
+        format!("{source} provides fewer than 16 bytes; generate a key with `openssl rand -hex 32`")
     })
 }
 

@@ -37,7 +37,7 @@ impl<M: Stored + Send + 'static> Driver<M> {
             let versions = match self.store.machine_versions(self.kind, &jobs).await {
                 Ok(versions) => versions,
                 Err(error) => {
-                    tracing::debug!(%error, "no news of other processes");
+                    tracing::debug!(%error, "cannot check for changes made by other processes");
                     continue;
                 }
             };

@@ -125,7 +125,7 @@ impl<W> Done<W> {
     /// [`Failure::Bug`] when the machine gave none.
     pub fn answer(&self) -> Result<&Message, Failure> {
         let message = self.sends.first().map(|(_, message)| message);
-        message.ok_or_else(|| Bug("the machine gave no answer".into()).into())
+        message.ok_or_else(|| Bug("the state machine returned no response".into()).into())
     }
 }
 
@@ -480,7 +480,7 @@ fn release<W>(job: &Hash, begun: SystemTime, outputs: Vec<Output<Message, W>>) -
 }
 
 fn unknown_job() -> Rejection {
-    Rejection::new(Code::UnknownJob, "no job of this id is known here")
+    Rejection::new(Code::UnknownJob, "this service has no job with this id")
 }
 
 /// 64 lower-case hexadecimal digits as a hash.

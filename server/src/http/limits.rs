@@ -86,7 +86,7 @@ pub(super) async fn work(
     next: Next,
 ) -> Response {
     let Ok(place) = Arc::clone(&gate.places).try_acquire_owned() else {
-        let detail = "too many requests at a time";
+        let detail = "too many concurrent requests";
         return Problem::new(StatusCode::SERVICE_UNAVAILABLE, "OVERLOADED", detail)
             .retry_after(1)
             .into_response();
@@ -140,7 +140,7 @@ impl Serving {
 pub(crate) async fn bounded(mut answer: reqwest::Response, most: usize) -> anyhow::Result<Vec<u8>> {
     let mut body = Vec::new();
     while let Some(part) = answer.chunk().await.map_err(reqwest::Error::without_url)? {
-        anyhow::ensure!(body.len() + part.len() <= most, "the answer is too long");
+        anyhow::ensure!(body.len() + part.len() <= most, "the response is too long");
         body.extend_from_slice(&part);
     }
     Ok(body)
@@ -175,7 +175,7 @@ pub async fn collect(body: Body, max: usize, stall: Duration) -> Result<Bytes, P
             Some(Ok(part)) if buffer.len() + part.len() > max => return Err(too_large(max)),
             Some(Ok(part)) => buffer.extend_from_slice(&part),
             Some(Err(_)) => {
-                let detail = "the body ended before its length";
+                let detail = "the body is truncated";
                 return Err(Problem::new(StatusCode::BAD_REQUEST, "BODY_CUT", detail));
             }
         }
@@ -203,6 +203,6 @@ fn stopped() -> Problem {
 
 /// This service was slow.
 fn too_slow() -> Problem {
-    let detail = "the answer takes longer than a request may; ask again";
+    let detail = "the service could not respond within the request timeout; try again";
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, "TIMED_OUT", detail).retry_after(1)
 }

@@ -70,7 +70,7 @@ impl Readiness {
                     let begun = Instant::now();
                     let done = store.probe().await;
                     if let Err(error) = &done {
-                        tracing::error!(%error, "the store does not take writes");
+                        tracing::error!(%error, "the store does not accept writes");
                     }
                     *last = Some((begun, done.is_ok()));
                 }
@@ -79,7 +79,7 @@ impl Readiness {
                 if takes_writes {
                     also.await
                 } else {
-                    Some("the store does not take writes".to_owned())
+                    Some("the store does not accept writes".to_owned())
                 }
             }
         })

@@ -123,15 +123,17 @@ impl PeerFilter {
         if !request.method().is_safe()
             && site.is_some_and(|site| site != b"same-origin" && site != b"none")
         {
-            return refuse("ORIGIN_REFUSED", "a page of another site may change nothing here");
+            return refuse(
+                "ORIGIN_REFUSED",
+                "cross-site requests may not change anything on this service",
+            );
         }
         let caller = HttpCaller { addr: self.caller(peer, request.headers()) };
         if self.access == Access::Anyone || self.is_proxy(peer.ip()) {
             return Ok(caller);
         }
         if !peer.ip().to_canonical().is_loopback() {
-            let detail = "this service takes plain HTTP from its own machine only: write https:// in its \
-                          address";
+            let detail = "this service accepts plain HTTP only from its own machine; use https:// in its address";
             return if secure { Ok(caller) } else { refuse("PLAIN_HTTP_REFUSED", detail) };
         }
         // A page that a browser on this machine shows can send requests here, under its own name.
@@ -141,14 +143,17 @@ impl PeerFilter {
         let foreign = |host: &str| host.contains(['.', '[']) && !self.is_own(host);
         // Over TLS the certificate has said whose name it is.
         if !secure && host.is_some_and(foreign) {
-            let detail = "on plain HTTP this service answers to names of its own machine only; behind a proxy \
-                          it is started with --behind-proxy";
+            let detail = "over plain HTTP this service accepts only the host names of its own machine; if it runs behind a \
+                proxy, start it with --behind-proxy";
             return refuse("HOST_REFUSED", detail);
         }
         let page =
             header(ORIGIN).map(|origin| origin.split_once("://").map_or(origin, |(_, host)| host));
         if page.is_some_and(|page| Some(page) != host && !self.is_own(page)) {
-            return refuse("ORIGIN_REFUSED", "a page of another host may not ask this service");
+            return refuse(
+                "ORIGIN_REFUSED",
+                "this service does not accept requests from pages on other hosts",
+            );
         }
         Ok(caller)
     }
@@ -239,8 +244,8 @@ impl ConnectionLimit {
             *told = Some(Instant::now());
             tracing::warn!(
                 address = %peer.ip(),
-                "connections are refused: one address may have {} (--connections-per-address); a balancer is named by \
-                 --behind-proxy",
+                "rejecting connections above the limit of {} per address (--connections-per-address); if this address is a load \
+                 balancer, add it with --behind-proxy",
                 door.connections
             );
         }

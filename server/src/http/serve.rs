@@ -74,7 +74,7 @@ impl<S: Sync> FromRequestParts<S> for HttpCaller {
 }
 
 pub(super) fn unknown_caller() -> Problem {
-    Problem::new(StatusCode::UNAUTHORIZED, "UNAUTHENTICATED", "the caller is not known")
+    Problem::new(StatusCode::UNAUTHORIZED, "UNAUTHENTICATED", "the caller is not authenticated")
 }
 
 /// An HTTP/1.1 server for one application.
@@ -150,7 +150,7 @@ impl Server {
         closing.send_replace(true);
         let drained = async { while connections.join_next().await.is_some() {} };
         if tokio::time::timeout(self.limits.drain, drained).await.is_err() {
-            tracing::warn!("requests still running at the end of the drain time are cut");
+            tracing::warn!("aborting the requests that are still running after the drain timeout");
         }
     }
 }
@@ -203,7 +203,7 @@ async fn passed_on(
         Ok(Ok(Some(caller))) => Some((stream, caller, Some(limit.enter(door, caller)?))),
         Ok(Ok(None)) => Some((stream, addr, None)),
         Ok(Err(error)) => {
-            tracing::info!(%addr, %error, "a balancer does not say whose its connection is");
+            tracing::info!(%addr, %error, "cannot read the PROXY header from a load balancer");
             None
         }
         Err(_) => None,
@@ -259,11 +259,13 @@ async fn connection(
                 Ok(Ok(stream)) => {
                     talk(stream, (addr, near, Some(Secure)), app, limits, closing).await
                 }
-                Ok(Err(error)) => tracing::info!(%addr, %error, "no TLS came about"),
-                Err(_) => tracing::debug!(%addr, "a handshake took too long"),
+                Ok(Err(error)) => tracing::info!(%addr, %error, "the TLS handshake failed"),
+                Err(_) => tracing::debug!(%addr, "the TLS handshake timed out"),
             }
         }
-        Err(error) => tracing::debug!(%addr, %error, "connection ended before it began"),
+        Err(error) => {
+            tracing::debug!(%addr, %error, "the connection ended before the first request")
+        }
     }
 }
 
@@ -339,7 +341,7 @@ pub fn hangups() -> io::Result<impl Future<Output = ()>> {
     let mut hangup = signal(SignalKind::hangup())?;
     Ok(async move {
         while hangup.recv().await.is_some() {
-            tracing::info!("settings are read at the start: restart the service to change them");
+            tracing::info!("settings are read only at startup; restart the service to change them");
         }
         std::future::pending().await
     })

@@ -173,9 +173,9 @@ fn certified(
 /// A file that cannot be read or holds none.
 pub fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
     let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let all = read.context("no certificates in PEM can be read from it")?;
+    let all = read.context("it cannot be read as PEM certificates")?;
     if all.is_empty() {
-        bail!("it holds no certificate in PEM");
+        bail!("it contains no PEM certificate");
     }
     Ok(all)
 }
@@ -194,7 +194,7 @@ impl TlsFiles {
             tracing::warn!("parties will reject --tls-cert {cert}: {defect}");
         }
         let key = PrivateKeyDer::from_pem_file(&self.key).with_context(|| {
-            format!("--tls-key {} is no private key in PEM", self.key.display())
+            format!("--tls-key {} is not a PEM private key", self.key.display())
         })?;
         certified(chain, key).with_context(|| {
             format!("--tls-key {} does not belong to --tls-cert {cert}", self.key.display())
@@ -268,7 +268,7 @@ impl Tls {
             CertificateSource::Files(files) => match files.changed() {
                 Ok(changed) => current.changed != Some(changed),
                 Err(error) => {
-                    tracing::warn!(%error, "the files of the certificate cannot be read");
+                    tracing::warn!(%error, "cannot read the certificate files");
                     false
                 }
             },
@@ -292,7 +292,7 @@ impl Tls {
                         );
                     }
                     *current = new;
-                    tracing::info!("the certificate is renewed");
+                    tracing::info!("reloaded the certificate");
                     None
                 }
             },

@@ -260,7 +260,7 @@ fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
     browser.open(&found);
     assert!(!browser.text().contains("rows: 12"), "{}", browser.text());
     browser.open(&format!("{console}/new"));
-    assert!(browser.text().contains("this is for creators of jobs"), "{}", browser.text());
+    assert!(browser.text().contains("access is limited to creators of jobs"), "{}", browser.text());
 }
 
 #[test]

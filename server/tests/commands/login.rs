@@ -210,7 +210,11 @@ fn people_and_programs_come_with_the_logins_of_their_organisation() {
     browser.reads("ours");
     // Nobody begins a login for somebody else.
     browser.open(&format!("{console}/sso/back?code=c-1&state=1"));
-    assert!(browser.text().contains("this login was not begun here"), "{}", browser.text());
+    assert!(
+        browser.text().contains("this login did not start at this service"),
+        "{}",
+        browser.text()
+    );
 
     let list = |token: &str| {
         let file = world.write("token", token);

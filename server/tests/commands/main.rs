@@ -94,7 +94,7 @@ impl ProcessDeployment {
         let world = Self { testbed, aggregator, authority };
         world.until(|| {
             let listed = world.job(&["list"]);
-            listed.status.success() || text(&listed.stderr).contains("this is for")
+            listed.status.success() || text(&listed.stderr).contains("access is limited to")
         });
         world
     }

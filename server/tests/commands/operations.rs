@@ -106,7 +106,7 @@ fn the_renewal_that_doctor_prints_keeps_tokens_valid() {
     let found = world.fail("doctor --store a");
     let remedy = found.lines().find(|line| line.contains("keep the same key")).unwrap();
     shell(&world, remedy.split('`').nth(1).unwrap());
-    wait_until("the renewal", || world.log("a").contains("is renewed"));
+    wait_until("the renewal", || world.log("a").contains("reloaded the certificate"));
     world.run("token list --token token");
     assert!(!world.log("a").contains("another root"));
     shell(&world, create);

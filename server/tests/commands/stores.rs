@@ -41,7 +41,7 @@ fn a_job_continues_after_its_authority_gets_a_new_store_key() {
     assert_eq!(world.run("log --store auth-1 --kind store.rekeyed").lines().count(), 1);
     let fresh =
         format!("{rekey} --store-key old --new-key-command cat</proc/sys/kernel/random/uuid");
-    assert!(world.fail(&fresh).contains("another key"));
+    assert!(world.fail(&fresh).contains("a different key"));
     world.run(&format!("{rekey} --store-key old --new-key-command cat<new"));
     assert!(!files(&world).windows(48).any(|bytes| sealed.contains(&bytes)));
     assert!(world.fail(&format!("{rekey} --store-key old --new-key other")).contains("sealed"));
@@ -69,7 +69,7 @@ fn the_command_of_the_timer_writes_a_backup_that_recovers_the_authority() {
     let command = command.replace("/var/lib/quorate/authority-%i", "auth-1");
     let command = command.replace("/var/lib/quorate-backups/authority-%i", "backups");
 
-    assert!(world.fail("backup --store auth-1 --out reader.key").contains("is no backup"));
+    assert!(world.fail("backup --store auth-1 --out reader.key").contains("is not a backup"));
     // A backup that cannot be written must not silence the alert.
     world.fail(&command);
     let metrics = || fetch(&world.authority, "GET", "/metrics", "").unwrap();

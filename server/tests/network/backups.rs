@@ -20,7 +20,7 @@ fn an_operator_elsewhere_gets_backups_for_those_whom_the_settings_name() {
             let ask = |to: &str| format!("backup --token colleague.token --out x.age {to}");
             for to in [String::new(), format!("--to {own}")] {
                 let refused = world.fail(&ask(&to));
-                assert!(refused.contains("write backup-to"), "{refused}");
+                assert!(refused.contains("add backup-to"), "{refused}");
             }
             assert!(!world.path("x.age").exists());
 
@@ -31,7 +31,7 @@ fn an_operator_elsewhere_gets_backups_for_those_whom_the_settings_name() {
             world.serve("auth-1", "authority --config auth-1.toml");
             for to in [format!("--to {own}"), format!("--to {ours} --to {own}")] {
                 let refused = world.fail(&ask(&to));
-                assert!(refused.contains("is none of those"), "{refused}");
+                assert!(refused.contains("is not a backup recipient"), "{refused}");
             }
             world.run(&ask(&format!("--to {ours}")));
             world.run(&ask(""));

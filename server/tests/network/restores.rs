@@ -235,7 +235,9 @@ fn retention_pauses_after_a_jump_of_the_clock() {
         assert!(listed.contains(&job[..12]) && listed.contains("--retain 90d"), "{listed}");
         let before = world.log("agg").len();
         world.serve_at(Some("+400d"), "agg", &retaining);
-        world.until("the erasure", |world| world.log("agg")[before..].contains("is erased"));
+        world.until("the erasure", |world| {
+            world.log("agg")[before..].contains("erased data older than")
+        });
         world.kill("agg");
         world.serve("agg", AGGREGATOR);
         let erased = world.run("log --store agg --kind job.erased");

@@ -56,7 +56,8 @@ impl PartyLists {
 }
 
 fn reject_unread(url: &str) -> Rejection {
-    let why = format!("the current parties of the authority at {url} are not read yet");
+    let why =
+        format!("the current list of parties has not been fetched from the authority at {url} yet");
     Rejection::new(Code::Unavailable, why)
 }
 

@@ -122,13 +122,13 @@ async fn tell(aggregator: &Aggregator, job: &Hash, authority: &Name) -> Result<(
     loop {
         match aggregator.authorities.ask(authority, job, &request).await {
             AuthorityAnswer::Later(why) => {
-                tracing::warn!(%job, %authority, why, "the authority is told again that the job is over");
+                tracing::warn!(%job, %authority, why, "cannot notify the authority that the job has ended, retrying");
                 tokio::time::sleep(delay).await;
                 delay = (delay * 2).min(MAX_DELAY);
             }
             AuthorityAnswer::Refused(rejection) => {
                 // It may still hold what the job left there: its operator has to look.
-                tracing::error!(%job, %authority, refusal = %rejection, "the authority does not take the end of the job");
+                tracing::error!(%job, %authority, refusal = %rejection, "the authority rejected the request to close the job");
                 break;
             }
             AuthorityAnswer::Message(_) => break,
@@ -152,7 +152,7 @@ async fn routed(
                 true => Ok(letter),
                 false => Err(Rejection::new(
                     quorate_protocols::rejection::Code::UnknownParty,
-                    "a relayed message from another sender",
+                    "a relayed message names a sender other than the authority",
                 )),
             }
         });

@@ -310,7 +310,7 @@ async fn preflight(client: &Service, spec: JobSpec) -> anyhow::Result<()> {
         match found {
             Ok(Ok(found)) => found,
             Ok(Err(error)) => {
-                tracing::debug!(authority = %listed.name, %error, "not looked at");
+                tracing::debug!(authority = %listed.name, %error, "cannot check the authority");
                 Found::default()
             }
             Err(_) => Found::default(),
@@ -346,8 +346,8 @@ async fn check_authority(
     let mut found = Found::default();
     if (info.verify, info.exchange) != (listed.verify, listed.exchange) {
         found.warnings.push(format!(
-            "{} has other keys than the aggregator expects for authority {name}. If the authority was recovered or its keys \
-             were rotated, the aggregator adopts them within a minute. Otherwise join {name} with a new invitation",
+            "the keys of {} differ from those that the aggregator expects for authority {name}. If the authority was recovered \
+             or its keys were rotated, the aggregator adopts them within a minute. Otherwise join {name} with a new invitation",
             listed.url
         ));
         return Ok(found);

@@ -324,8 +324,8 @@ fn print(
     if let Some(key) = &job.threshold {
         let state = match key.key {
             Some(_) => "made".to_owned(),
-            None if key.key_waits_for.is_empty() => "not called for yet".to_owned(),
-            None => format!("call {}, waits for {}", key.key_calls, names(&key.key_waits_for)),
+            None if key.key_waits_for.is_empty() => "not requested yet".to_owned(),
+            None => format!("request {}, waiting for {}", key.key_calls, names(&key.key_waits_for)),
         };
         say!("key        {} of {} holders; {state}", key.needed, key.holders);
         if !key.asked.is_empty() {

@@ -32,7 +32,7 @@ struct DownloadFolder(PathBuf);
 impl Drop for DownloadFolder {
     fn drop(&mut self) {
         if let Err(error) = std::fs::remove_dir_all(&self.0) {
-            tracing::warn!(%error, "the download folder stays behind");
+            tracing::warn!(%error, "cannot remove the download folder");
         }
     }
 }

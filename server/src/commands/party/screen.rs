@@ -79,7 +79,7 @@ impl ApprovalRequest {
                 noise.data_set
             ),
             (None, Some(account)) => format!("on the labels, on data set {account}"),
-            (None, None) => "none: what is opened is exact".to_owned(),
+            (None, None) => "none: the decrypted results are exact".to_owned(),
         };
         Self {
             job: status.job,

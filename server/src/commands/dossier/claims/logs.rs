@@ -132,7 +132,7 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
     if job.is_continued {
         part.claim(
             "Earlier model",
-            "the job continues a model, whose contributors also stand behind the result",
+            "the job continues an earlier model, so the result also depends on that model's contributors",
             standing,
             by_manifest,
         );
