@@ -339,7 +339,7 @@ fn a_vertical_demo_survives_its_faults_and_equals_training_on_the_joined_rows() 
     let mut changed = replay.clone();
     changed["rows"].as_array_mut().unwrap().pop();
     std::fs::write(&file, changed.to_string()).unwrap();
-    assert!(text(&plain().stderr).contains("not those of a join"));
+    assert!(text(&plain().stderr).contains("do not match a join"));
 }
 
 #[test]

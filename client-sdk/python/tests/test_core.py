@@ -55,7 +55,7 @@ def test_what_does_not_fit_is_refused_and_says_what_to_do():
         mine = q.parties[0].open(job)
         for values, word in [
             ([np.nan, 1.0], "fill it in"),
-            ([1.0, 2.0, 3.0], "the job takes 2"),
+            ([1.0, 2.0, 3.0], "the job expects 2"),
         ]:
             with pytest.raises(quorate.Error, match=word):
                 mine.average(np.array(values))

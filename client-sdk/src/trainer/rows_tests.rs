@@ -299,7 +299,7 @@ fn an_owner_hears_what_a_job_with_noise_needs_to_be_told() {
     for (column, cells, advice) in [
         (amount(), ["10.000", "12,5"], Some("--decimal comma")),
         (amount(), ["10.000", "500"], Some("--decimal comma")),
-        (amount(), ["5 %", "0.05"], Some("bring the column to one unit")),
+        (amount(), ["5 %", "0.05"], Some("convert the column to one unit")),
         (since(), ["01/02/2026", "25/02/2026"], Some("--dates day-first")),
         (amount(), ["1,000", "12.5"], None),
         (amount(), ["1.125", "12.5"], None),

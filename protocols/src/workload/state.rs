@@ -63,7 +63,7 @@ pub enum ModelError {
     #[error("this model follows from every opened sum")]
     EverySum,
     /// No rows stand behind the sum, or it is none of real numbers.
-    #[error("the opened sum covers no rows, or is not a sum of real numbers")]
+    #[error("the opened sum cannot come from valid rows")]
     NotASum,
     /// The fixed-point code is not valid.
     #[error(transparent)]

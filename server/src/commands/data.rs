@@ -88,7 +88,7 @@ mod tests {
             }),
         };
         let rejection = run(&payments(2)).unwrap_err().to_string();
-        assert!(rejection.contains("banks must be within 3 to 64"), "{rejection}");
+        assert!(rejection.contains("banks must be from 3 to 64"), "{rejection}");
         run(&payments(3)).unwrap();
         let table = std::fs::read_to_string(folder.path().join("payments/network.csv")).unwrap();
         assert_eq!(table.lines().count(), 1001);
