@@ -74,7 +74,7 @@ pub struct JoinedDeployment {
 pub(crate) async fn open(dir: &Path, how: &StoreOptions) -> Result<Store, StoreError> {
     match Store::open_with(dir, how).await {
         Err(error @ StoreError::RolledBack(..)) => {
-            tracing::warn!(%error, "new keys take the place of this store's");
+            tracing::warn!(%error, "replacing the keys of this store");
             Store::open_with(dir, &StoreOptions { older: true, ..how.clone() }).await
         }
         opened => opened,
@@ -108,14 +108,16 @@ fn invited(lines: &[InvitationLine]) -> Result<Option<(Invited, Name, u32)>, Par
             InvitationLine::Invitation(_, invitation) => invitation,
             InvitationLine::Address(_) => continue,
             InvitationLine::Token(..) => {
-                let why =
-                    "a token is for the commands that ask a service (--token), not for joining";
+                let why = "this is a token (use it with --token); joining requires an invitation from `quorate invite`";
                 return Err(PartyError::Config(why.to_owned()));
             }
         };
         let before = whom.get_or_insert((invitation.role, invitation.name.clone(), 0));
         if (before.0, &before.1) != (invitation.role, &invitation.name) {
-            let why = format!("one line invites {}, another {}", before.1, invitation.name);
+            let why = format!(
+                "the invitations are for different parties, {} and {}",
+                before.1, invitation.name
+            );
             return Err(foreign(why));
         }
         before.2 = before.2.max(invitation.epoch);
@@ -138,7 +140,7 @@ pub async fn join(
         lines.iter().map(InvitationLine::service).find(|of| Some(&of.tenant) != tenant.as_ref())
     {
         return Err(foreign(format!(
-            "the lines are of several tenants, {} among them",
+            "the invitations belong to several tenants, including {}",
             other.tenant
         )));
     }
@@ -217,7 +219,7 @@ fn recognised(service: &KnownService, shown: &VerifyKey) -> Result<(), PartyErro
         return Ok(());
     }
     Err(foreign(format!(
-        "what answers at {} is not {} {} that printed this line: ask its operator for a new one",
+        "the service at {} is not {} {}, which printed this invitation; ask its operator for a new one",
         service.url,
         service.kind.as_str(),
         service.name
@@ -272,7 +274,7 @@ async fn enrol(
     if keys::certifies(&signed, authority, &entry) {
         return Ok(signed);
     }
-    let why = "the certificate is not of these keys by the authority of the line".to_owned();
+    let why = "the certificate was not issued for these keys by the inviting authority".to_owned();
     Err(CallError::BadAnswer { peer, why }.into())
 }
 

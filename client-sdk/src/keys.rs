@@ -415,7 +415,8 @@ async fn certify(
     };
     let signed: Signed<Enrolled> = decode(&answer).map_err(|e| CallError::bad_answer(&peer, &e))?;
     if !certifies(&signed, authority, &entry) {
-        let why = "the certificate is not of these keys by the pinned authority".to_owned();
+        let why =
+            "the certificate was not issued for these keys by the pinned authority".to_owned();
         return Err(CallError::BadAnswer { peer, why }.into());
     }
     Ok(signed)

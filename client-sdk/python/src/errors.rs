@@ -15,21 +15,31 @@ create_exception!(
     quorate_client,
     Error,
     PyException,
-    "Something went wrong; `code` says what, for programs."
+    "The base class of Quorate's errors. Programs can check its attribute `code`."
 );
-create_exception!(quorate_client, Refused, Error, "A service or this party refused, for good.");
-create_exception!(quorate_client, Repeated, Error, "These values were given to a sum before.");
+create_exception!(
+    quorate_client,
+    Refused,
+    Error,
+    "A service or this party rejected the request, and retrying does not help."
+);
+create_exception!(
+    quorate_client,
+    Repeated,
+    Error,
+    "These values were already submitted to another sum."
+);
 create_exception!(
     quorate_client,
     BudgetSpent,
     Error,
-    "The privacy budget of the data has no room for it."
+    "The job would exceed the privacy budget of the data set."
 );
 create_exception!(
     quorate_client,
     JobEnded,
     Error,
-    "The job is over, and has not done what was asked."
+    "The job ended before it produced the requested result."
 );
 create_exception!(quorate_client, Unreachable, Error, "A service could not be reached.");
 
@@ -99,11 +109,12 @@ pub(crate) fn of_party(py: Python<'_>, error: &PartyError) -> PyErr {
         }
         PartyError::Ended(outcome) => {
             let (code, text) = match outcome {
-                JobOutcome::Done => {
-                    ("DONE", "the job is done and takes no more: create another".to_owned())
-                }
+                JobOutcome::Done => (
+                    "DONE",
+                    "the job is done and accepts no more vectors; create another job".to_owned(),
+                ),
                 JobOutcome::Cancelled => {
-                    ("CANCELLED", "the job was cancelled: create another".to_owned())
+                    ("CANCELLED", "the job was cancelled; create another job".to_owned())
                 }
                 JobOutcome::Failed { code, detail } => {
                     (code.as_str(), format!("the job failed: {detail}"))

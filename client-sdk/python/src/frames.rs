@@ -247,7 +247,7 @@ impl Frame {
                     return Err(misused(
                         py,
                         format!(
-                            "column {name} holds {kind}, which no table has: leave it out, or make it text"
+                            "column {name} holds {kind}, which is not supported; drop the column, or convert it to text"
                         ),
                     ));
                 }
@@ -272,7 +272,7 @@ impl Frame {
             if held.first().is_some_and(|first| first.len() != column.len()) {
                 return Err(misused(
                     py,
-                    format!("column {name} has another length than the first"),
+                    format!("column {name} differs in length from the first column"),
                 ));
             }
             header.push(name);

@@ -60,8 +60,9 @@ impl ConnectionSettings {
         config.max_epsilon = self.max_epsilon;
         config.data_set = self.data_set.as_deref().map(Name::new).transpose()?;
         config.allow_repeated_plaintexts = self.allow_repeats;
-        config.patience = Duration::try_from_secs_f64(self.patience)
-            .map_err(|_| PartyError::Config("patience is a number of seconds".to_owned()))?;
+        config.patience = Duration::try_from_secs_f64(self.patience).map_err(|_| {
+            PartyError::Config("the retry timeout must be a number of seconds".to_owned())
+        })?;
         Ok(config)
     }
 }
@@ -75,7 +76,7 @@ pub(crate) struct PyParty {
 
 impl PyParty {
     fn job(py: Python<'_>, job: &str) -> PyResult<Hex32> {
-        job.parse().map_err(|_| misused(py, "a job's id has 64 hexadecimal digits"))
+        job.parse().map_err(|_| misused(py, "a job's id must have 64 hexadecimal digits"))
     }
 }
 

@@ -35,7 +35,7 @@ impl PyRounds {
             Ok(rounds) => rounds,
             Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
             Err(TryLockError::WouldBlock) => {
-                let why = "another thread is in a round of this job: give it one vector at a time";
+                let why = "another thread is in a round of this job; submit one vector at a time";
                 return Err(misused(py, why));
             }
         };
@@ -71,7 +71,7 @@ impl ArrayNumbers {
         }
         match read(py, &buffer) {
             Some(values) => values.map(Self::Doubles),
-            None => Err(misused(py, "vectors are arrays of int64, float32 or float64")),
+            None => Err(misused(py, "vectors must be arrays of int64, float32 or float64")),
         }
     }
 
@@ -147,7 +147,10 @@ impl PyRounds {
                     mean
                 }
                 ArrayNumbers::Integers(_) => {
-                    return Err(misused(py, "a mean is of real numbers: float32 or float64"));
+                    return Err(misused(
+                        py,
+                        "a mean requires real numbers of type float32 or float64",
+                    ));
                 }
             };
             mean.map(told).map_err(|error| of_round(py, &error))

@@ -26,8 +26,8 @@ pub(crate) fn threads() -> PyResult<&'static Handle> {
     match THREADS.get() {
         Some((process, runtime)) if *process == std::process::id() => Ok(runtime.handle()),
         _ => Err(PyRuntimeError::new_err(
-            "this process was forked from one that uses quorate_client, whose threads did not come along: call it in \
-             the parent, or begin workers by multiprocessing.get_context(\"spawn\")",
+            "this process was forked from one that uses quorate_client, and a fork does not copy its threads; call it in the \
+             parent, or start workers with multiprocessing.get_context(\"spawn\")",
         )),
     }
 }
@@ -62,7 +62,7 @@ impl WaitCanceller {
             }
             py.check_signals()?;
             if self.0.load(Ordering::Relaxed) != begun {
-                return Err(PyInterruptedError::new_err("the wait was ended from elsewhere"));
+                return Err(PyInterruptedError::new_err("another thread interrupted the wait"));
             }
         }
     }

@@ -52,7 +52,7 @@ def test_a_column_that_no_table_has_is_named():
         to_frame(pa.table({"spans": [[1, 2], [3]]}))
     with pytest.raises(TypeError, match="dictionary of columns"):
         to_frame([1, 2])
-    with pytest.raises(quorate.Error, match="another length"):
+    with pytest.raises(quorate.Error, match="differs in length"):
         to_frame({"a": [1.0, 2.0], "b": [1.0]})
 
 

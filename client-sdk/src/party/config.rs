@@ -96,8 +96,8 @@ impl PartyConfig {
         let missing = |what: &str| {
             let dir = dir.display();
             let why = format!(
-                "{dir} has joined no {what}: ask its operator for a line (`quorate invite`) and give that to \
-                 `quorate join --store {dir}`"
+                "{dir} has joined no {what}; ask its operator for an invitation (`quorate invite`) and pass it to `quorate \
+                 join --store {dir}`"
             );
             PartyError::Config(why)
         };

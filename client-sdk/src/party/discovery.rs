@@ -106,7 +106,7 @@ impl Party {
         };
         if !named {
             let why =
-                format!("the job names its parties, and {name} is none of them: check --name");
+                format!("the job names its parties, and {name} is not among them; check --name");
             return Err(Rejection::new(Code::UnknownParty, why));
         }
         self.inner.trusted().minima.check(manifest)
@@ -203,7 +203,7 @@ impl Party {
         let first = jobs.first().copied();
         let offer = Offer { party: self.inner.name.clone(), jobs };
         let body = serde_json::to_vec(&offer)
-            .map_err(|error| PartyError::Config(format!("no offer can be made: {error}")))?;
+            .map_err(|error| PartyError::Config(format!("cannot offer to join jobs: {error}")))?;
         let ask = Ask::post(format!("{}/v1/offers", self.inner.aggregator_url), body);
         match self.inner.http.insist(peer, &ask, MAX_JSON_BYTES).await {
             // An aggregator of an earlier version brings nobody together.

@@ -89,10 +89,10 @@ pub enum PartyError {
     },
     /// The data set was counted exactly with other parties before.
     #[error(
-        "the exact counts of data set {data_set} were given to job {before} with other parties ({differ}). Whoever sees \
-         both sums could subtract them: what remains is the table of who is in one of them alone. Nothing was sent. \
-         Take part with the parties of before, name another data set if the file holds other data (--data-set), or \
-         allow it (--allow-reuse) if showing that is acceptable"
+        "the exact counts of data set {data_set} were given to job {before} with other parties ({differ}). Subtracting the \
+         two sums would reveal the counts of the parties that are in only one of them. Nothing was sent. Take part with the \
+         same parties as before, name another data set if the file holds other data (--data-set), or allow it (--allow-reuse) \
+         if showing that is acceptable"
     )]
     OtherParties {
         /// The data set.
@@ -122,7 +122,7 @@ pub enum PartyError {
 fn changed_pin(pin: &str) -> String {
     match pin.split_once(' ') {
         Some(("party", other)) => format!(
-            "this store belongs to party {other}: give its --name, or another --store to this party"
+            "this store belongs to party {other}; pass that name with --name, or choose another --store"
         ),
         _ => format!(
             "{pin}: its keys are not those that this store has pinned; ask its operator whether the service was \

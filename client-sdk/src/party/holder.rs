@@ -272,7 +272,10 @@ impl JobRun<'_> {
         if let Some(share) = store.get_record(KEY_SHARE, &self.id).await? {
             return Ok(Ok(Secret::new(share)));
         }
-        let no_key = || Bug("a share is wanted of a key not held here".to_owned());
+        let no_key = || {
+            Bug("a decryption share was requested for a key that this party does not hold"
+                .to_owned())
+        };
         let key = self.machine.job_key().ok_or_else(no_key)?;
         let number = key.holder(self.machine.name()).ok_or_else(no_key)?;
         let slot = self.secret_slot(key.keying().call().number);

@@ -309,17 +309,23 @@ impl Party {
             return Err(PartyError::Config("name at least one authority".to_owned()));
         }
         if config.max_epsilon.is_some_and(|epsilon| !(epsilon.is_finite() && epsilon >= 0.0)) {
-            return Err(PartyError::Config("max_epsilon must be a number from 0 on".to_owned()));
+            return Err(PartyError::Config(
+                "max_epsilon must be a number of at least 0".to_owned(),
+            ));
         }
         let data_set = match config.data_set {
             Some(name) => name,
             None => Name::new(DEFAULT_DATA_SET)?,
         };
         if config.noise_seed.is_some() {
-            tracing::warn!("the noise comes from a given seed: it hides nothing from who knows it");
+            tracing::warn!(
+                "the noise comes from a given seed, so it hides nothing from anyone who knows the seed"
+            );
         }
         if config.replayable {
-            tracing::warn!("what repeats a vertical job is kept: it undoes the label noise");
+            tracing::warn!(
+                "the data for replaying a vertical job is kept, and can undo the label noise"
+            );
         }
         let address =
             |text: &str| service_address(text).map_err(|why| PartyError::Config(why.to_string()));
@@ -706,7 +712,7 @@ async fn check_package(
     let manifest = &package.manifest;
     let refuse = |why: &str| Err(Rejection::new(Code::BadManifest, why).into());
     if manifest.hash() != Hash::from(*job) {
-        return refuse("the manifest is of another job");
+        return refuse("the manifest belongs to another job");
     }
     // A party that joined a job before the aggregator replaced its key must still learn how the job ended.
     let is_in = inner.store.has_machine(&job.to_string()).await?;

@@ -138,7 +138,7 @@ impl Party {
         let (manifest, next) = (Arc::clone(&run.manifest), run.machine.next_round());
         drop(run);
         if manifest.workload.vector_len().is_none() {
-            let why = "this job takes no vectors: let it have a table [sum] or [average]";
+            let why = "this job does not accept vectors; use a [sum] or [average] job";
             return Err(PartyError::Config(why.to_owned()));
         }
         let (given, taken) = mpsc::unbounded_channel();
@@ -176,7 +176,9 @@ impl Party {
             Some((machine, usize::try_from(dim).unwrap_or(0)))
         });
         let (machine, dim) = means.ok_or_else(|| {
-            PartyError::Config("this party has taken part in no job of means of this id".to_owned())
+            PartyError::Config(
+                "this party has not taken part in an [average] job with this id".to_owned(),
+            )
         })?;
         let Some(last) = machine.next_round().checked_sub(1) else { return Ok(None) };
         let mut values = vec![0.0; dim];

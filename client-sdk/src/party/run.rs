@@ -720,7 +720,7 @@ impl<'a> JobRun<'a> {
         // Short plaintexts, and a share of the key, lie in the log still.
         match self.party.store.scrub().await {
             Err(error) if !self.manifest.makes_keys() => {
-                tracing::warn!(%error, "what this job erased is still in the store's log");
+                tracing::warn!(%error, "the data that this job erased is still in the store's write-ahead log");
             }
             done => done?,
         }

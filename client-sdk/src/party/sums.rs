@@ -48,7 +48,7 @@ impl JobRun<'_> {
         let width = self.manifest.ring.word_bytes() as u64;
         let full = sum.len + self.manifest.count_trimmed_bytes(round, sum.len);
         if Some(full) != self.manifest.payload(round)?.dim().checked_mul(width) {
-            let why = "the result's sum has another length than the job fixes";
+            let why = "the result's sum does not have the length that the job requires";
             return Err(Rejection::new(Code::WrongLength, why).into());
         }
         let url = format!("{}/results/{round}", self.party.job_url(&self.job));

@@ -253,7 +253,7 @@ pub async fn read_means<T: Real>(
     };
     let divisor = i64::try_from(rows).ok().filter(|rows| *rows > 0);
     let divisor =
-        divisor.ok_or_else(|| Rejection::new(Code::CheckSlot, "no rows stand behind it"))?;
+        divisor.ok_or_else(|| Rejection::new(Code::CheckSlot, "the sum includes no rows"))?;
     if len < spec.body_len() {
         let bits = read_coordinates(sum, &(spec.head_words() + len..spec.dim()), word).await?;
         words.clear();

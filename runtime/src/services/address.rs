@@ -24,7 +24,7 @@ pub fn service_address(text: &str) -> Result<String, AddressError> {
                 "{text:?} does not begin with http:// or https://; write {meant}, or https:// for a service on \
                  another machine"
             ),
-            Err(_) => format!("{text:?} is no address; one reads http://HOST:PORT"),
+            Err(_) => format!("{text:?} is not a valid address; expected http://HOST:PORT"),
         });
     };
     if !["http", "https"].iter().any(|known| scheme.eq_ignore_ascii_case(known)) {
@@ -35,7 +35,7 @@ pub fn service_address(text: &str) -> Result<String, AddressError> {
             Ok(text.trim_end_matches('/').to_owned())
         }
         Ok(_) => refuse(format!("{text:?} has more than a host, a port and a path")),
-        Err(error) => refuse(format!("{text:?} is no address: {error}")),
+        Err(error) => refuse(format!("{text:?} is not a valid address: {error}")),
     }
 }
 
@@ -74,8 +74,8 @@ mod tests {
             ("localhost:7100", "write http://localhost:7100"),
             ("[::1]:7100", "write http://[::1]:7100"),
             ("ftp://127.0.0.1", "http://"),
-            ("http://", "no address"),
-            ("http://host:70000", "no address"),
+            ("http://", "not a valid address"),
+            ("http://host:70000", "not a valid address"),
             ("", "http://HOST:PORT"),
             ("http://host/?a=1", "more than"),
         ] {

@@ -58,16 +58,16 @@ impl FromStr for Subject {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallerError {
     /// It is no token of this kind.
-    #[error("this is no token of a party or service")]
+    #[error("this is not a token of a party or service")]
     Malformed,
     /// Its time is over, or has not begun.
-    #[error("this token's time is over, or has not begun: set the clock of its maker right")]
+    #[error("this token has expired or is not valid yet; correct the clock of its issuer")]
     Expired,
     /// It is for another service.
     #[error("this token was made for another service")]
     Foreign,
     /// The caller's key did not sign it.
-    #[error("this token is not signed by the key that is known for its maker")]
+    #[error("this token is not signed by the key that is known for its issuer")]
     BadSignature,
 }
 

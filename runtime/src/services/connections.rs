@@ -326,16 +326,15 @@ fn tls_advice(error: &rustls::Error) -> &'static str {
     match error {
         rustls::Error::InvalidCertificate(why) => match why {
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                "its certificate has expired: its operator must renew the files of --tls-cert; one that the \
-                 service makes itself is renewed by the service, so look at the clocks"
+                "its certificate has expired; its operator must renew the files of --tls-cert. If the service issues its own \
+                 certificate, check the clocks instead"
             }
             CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
-                "its certificate is not valid yet: look at the clocks of both machines"
+                "its certificate is not valid yet; check the clocks of both machines"
             }
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-                "its certificate is for another host name: use the address in the line of `quorate invite`, or \
-                 let its operator name this one with --public-url; a certificate of --tls-cert must list it in \
-                 subjectAltName"
+                "its certificate is for another host name; use the address in its invitation, or ask its operator to set this \
+                 address with --public-url; a certificate of --tls-cert must list it in subjectAltName"
             }
             CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
                 "its certificate is not for servers: its operator must issue one with extendedKeyUsage=serverAuth"
@@ -352,16 +351,18 @@ fn tls_advice(error: &rustls::Error) -> &'static str {
                  subjectAltName"
             }
             CertificateError::UnknownIssuer => {
-                "its certificate is not under the root that is known for it: ask its operator for a new line \
-                 (`quorate invite`) and give that to `quorate join`. Behind a balancer, the service first needs \
-                 --tls-passthrough or --tls-root; on its own machine http:// does without"
+                "its certificate is not under the root that is known for it; ask its operator for a new invitation (`quorate \
+                 invite`) and pass it to `quorate join`. Behind a balancer, the service first needs --tls-passthrough or \
+                 --tls-root; on the service's own machine, http:// needs no certificate"
             }
             _ => {
-                "its certificate is not under the root that is known for it: ask its operator for a new line \
-                 (`quorate invite`) and give that to `quorate join`; on its own machine http:// does without"
+                "its certificate is not under the root that is known for it; ask its operator for a new invitation (`quorate \
+                 invite`) and pass it to `quorate join`; on the service's own machine, http:// needs no certificate"
             }
         },
-        rustls::Error::InvalidMessage(_) => "no TLS is spoken there: look at address and port",
-        _ => "no secure connection came about: services speak TLS 1.3",
+        rustls::Error::InvalidMessage(_) => {
+            "the peer does not use TLS; check the address and the port"
+        }
+        _ => "the TLS handshake failed; services require TLS 1.3",
     }
 }

@@ -119,13 +119,13 @@ pub enum InvitationLine {
 pub enum LineError {
     /// It is something else.
     #[error(
-        "this is no line of Quorate: one begins with {INVITATION}, {ADDRESS} or {TOKEN}, and is printed by \
+        "this is not a Quorate invitation or token, which begins with {INVITATION}, {ADDRESS} or {TOKEN}, and is printed by \
          `quorate invite` or `quorate token create`"
     )]
     Foreign,
     /// It was cut or changed on its way.
     #[error(
-        "INVITATION_ALTERED: this line is not as it was printed: copy the whole of it once more"
+        "INVITATION_ALTERED: this invitation or token is incomplete or was changed; copy the whole line again"
     )]
     Altered,
 }

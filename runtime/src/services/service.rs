@@ -60,7 +60,7 @@ impl Service {
     /// [`CallError::Unreachable`] when others could read the token on its way.
     pub fn bearing(self, token: &str) -> Result<Self, CallError> {
         if is_open(&self.address) {
-            let why = "the token would go there in the clear: write https:// in its address";
+            let why = "the token would be sent in the clear; use https:// in the address";
             return Err(CallError::Unreachable { peer: self.address, why: why.to_owned() });
         }
         self.connections().bear(&self.address, token);
@@ -76,7 +76,7 @@ impl Service {
         if is_open(&self.address) && !is_open(&known.url) {
             let (peer, url) = (self.address, &known.url);
             let why = format!(
-                "the token would go there in the clear: its service is at {url}, so leave the address out"
+                "the token would be sent in the clear; its service is at {url}, so leave the address out"
             );
             return Err(CallError::Unreachable { peer, why });
         }

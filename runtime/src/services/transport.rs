@@ -65,7 +65,7 @@ pub fn proxied(builder: ClientBuilder) -> ClientBuilder {
     match Proxy::https(&url) {
         Ok(proxy) => builder.proxy(proxy.no_proxy(NoProxy::from_string(&excepted))),
         Err(error) => {
-            tracing::warn!(%error, "HTTPS_PROXY is no address of a proxy, and not used");
+            tracing::warn!(%error, "ignoring HTTPS_PROXY, because it is not a valid proxy address");
             builder
         }
     }
@@ -128,7 +128,7 @@ pub enum CallError {
         why: String,
     },
     /// The peer answered with something that is not an answer.
-    #[error("{peer} gives a malformed answer: {why}")]
+    #[error("{peer} sent a malformed answer: {why}")]
     BadAnswer {
         /// Who.
         peer: String,

@@ -150,7 +150,7 @@ impl Blobs {
         let written = Bytes::from_static(b"quorate");
         let stored = files.put(&probe, written.clone().into()).await?;
         if files.get(&probe).await?.bytes().await? != written {
-            let why = "it gives back other bytes than it was given";
+            let why = "it returned different bytes from those that were written";
             return Err(StoreError::NoBucket(url.to_owned(), why.to_owned()));
         }
         files.list_with_delimiter(Some(&folder)).await?;

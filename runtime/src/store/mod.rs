@@ -104,7 +104,7 @@ fn migrations() -> Migrator {
 #[non_exhaustive]
 pub enum StoreError {
     /// Another process, or another handle of this one, has the folder open.
-    #[error("{} is in use by another process: end that one, or give another --store", .0.display())]
+    #[error("{} is in use by another process; stop that process, or choose another --store", .0.display())]
     Locked(PathBuf),
     /// Other users can read the store, and its modes cannot be changed.
     #[error(
@@ -115,10 +115,10 @@ pub enum StoreError {
     )]
     Exposed(PathBuf),
     /// Another program reads the database, so its log still holds what was erased.
-    #[error("another program reads {}: end it and try again", .0.display())]
+    #[error("another program reads {}; stop that program and try again", .0.display())]
     Busy(PathBuf),
     /// A machine was written by someone else since it was loaded; nothing of the batch is stored.
-    #[error("{kind} {id}: expected version {expected}, stored is {found}")]
+    #[error("{kind} {id}: expected version {expected}, but found {found}")]
     Conflict {
         /// Kind of the machine.
         kind: String,
@@ -159,17 +159,17 @@ pub enum StoreError {
     )]
     NoWitness(PathBuf),
     /// Another process runs on a copy of this store.
-    #[error("another process runs on a copy of this store, as {} shows: end one of them", .0.display())]
+    #[error("another process runs on a copy of this store, as {} shows; stop one of the two processes", .0.display())]
     TwoCopies(PathBuf),
     /// The database of a shared store cannot be used.
     #[error(
-        "the database at {0} cannot be used: {1}; look at its address, user and password (--database)"
+        "the database at {0} cannot be used: {1}; check its address, user and password (--database)"
     )]
     NoDatabase(String, String),
     /// The bucket of a shared store cannot be used.
     #[error(
-        "the bucket {0} cannot be used: {1}; look at --vectors and the variables AWS_ACCESS_KEY_ID, \
-         AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL"
+        "the bucket {0} cannot be used: {1}; check --vectors and the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, \
+         AWS_REGION and AWS_ENDPOINT_URL"
     )]
     NoBucket(String, String),
     /// The bucket of a shared store does not delete objects.
@@ -215,11 +215,11 @@ pub enum StoreError {
     #[error("{0:?} names no bucket: write s3://BUCKET or s3://BUCKET/FOLDER")]
     BadPlace(String),
     /// The rows of a store were copied into a shared one.
-    #[error("the jobs of {} go on in a shared store: give its --database and --vectors", .0.display())]
+    #[error("the jobs of {} have moved to a shared store; pass its --database and --vectors", .0.display())]
     Moved(PathBuf),
     /// The folder of a shared store has rows of its own.
     #[error(
-        "{} has jobs of its own: take them along with `quorate store copy`, or give another --store",
+        "{} has jobs of its own; move them with `quorate store copy`, or choose another --store",
         .0.display()
     )]
     NotMoved(PathBuf),
@@ -227,7 +227,7 @@ pub enum StoreError {
     #[error("the database is not empty: copy into a new one")]
     NotEmpty,
     /// A copy into this shared store was cut short.
-    #[error("a copy into this database was cut short: repeat `quorate store copy`")]
+    #[error("a copy into this database was cut short; repeat `quorate store copy`")]
     HalfCopied,
     /// A copy into a shared store stopped because the bucket or the database was slow or unavailable.
     #[error("{place} is slow or unavailable: {reason}; repeat `quorate store copy`")]

@@ -36,7 +36,7 @@ pub(super) fn close(dir: &Path) -> Result<(), StoreError> {
     }
     if is_open(dir).map_err(StoreError::io(dir))? {
         let dir = dir.display();
-        tracing::warn!(%dir, "other users can look into this folder: give the store one of its own");
+        tracing::warn!(%dir, "other users can read this folder; use a separate folder for the store");
     }
     Ok(())
 }

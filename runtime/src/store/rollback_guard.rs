@@ -183,7 +183,7 @@ impl Store {
             });
         }
         if self.was_rolled_back().await? {
-            rejection.get_or_insert_with(|| "it was taken up and has no new keys yet".to_owned());
+            rejection.get_or_insert_with(|| "it was restored and has no new keys yet".to_owned());
         }
         let mut batch = Batch::new();
         if let Some(why) = rejection {

@@ -104,7 +104,9 @@ impl ReplicaWorld {
         ensure!(copied["machines"] == 1 && copied["facts"].as_u64() > Some(9), "{copied}");
         // The folder itself opens no more.
         let refused = self.aggregator(0, &self.program, Vec::new())?.start().await;
-        ensure!(refused.is_err_and(|error| error.to_string().contains("go on in a shared store")));
+        ensure!(
+            refused.is_err_and(|error| error.to_string().contains("have moved to a shared store"))
+        );
         let service = self.aggregator(1, Path::new("/usr/bin/env"), shared)?;
         let mut service = service.at(before.address()?);
         service.start().await?;

@@ -92,7 +92,7 @@ pub(super) async fn run(
 ) -> Result<PaymentsFinished, PartyError> {
     let mut run = JobRun::load_or_join(party, job.into()).await?;
     let Workload::Payments(spec) = &run.manifest.workload else {
-        return Err(Rejection::new(Code::BadManifest, "not a job on payments").into());
+        return Err(Rejection::new(Code::BadManifest, "this is not a payments job").into());
     };
     let is_network = spec.network == party.name;
     if !spec.names(&party.name) {
@@ -108,8 +108,10 @@ pub(super) async fn run(
             Some(outcome) => Ok(PaymentsFinished { outcome, network: None }),
             None => bank::run(&run, job, keys, book).await,
         },
-        (_, true) => Err(PartyError::Config("the job's network brings payments".to_owned())),
-        (_, false) => Err(PartyError::Config("a bank of the job brings its accounts".to_owned())),
+        (_, true) => Err(PartyError::Config("the job's network must supply payments".to_owned())),
+        (_, false) => {
+            Err(PartyError::Config("a bank of the job must supply its accounts".to_owned()))
+        }
     }
 }
 

@@ -216,7 +216,7 @@ impl<'a> VerticalRun<'a> {
         let spec = spec(&manifest)?;
         let own: Vec<usize> = rows.iter().map(|row| *row as usize).collect();
         let block = spec.block(&party.name).ok_or_else(|| {
-            Rejection::new(Code::UnknownParty, "the job names no columns of mine")
+            Rejection::new(Code::UnknownParty, "the job names no columns of this party")
         })?;
         // The features are standardised over all aligned rows, with or without a label.
         let features = block::model_features(table, spec, block, &own).map_err(learn)?;
