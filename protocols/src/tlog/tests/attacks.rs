@@ -88,7 +88,7 @@ fn honest_logs_answer_the_four_questions() {
     assert_eq!((removal.by.as_str(), removal.event, removal.is_cosigned), ("anna", 2, true));
 
     world.records.receipts.insert(aborted.manifest, BTreeSet::from([(2, 0), (3, 0)]));
-    assert_eq!(world.verify().jobs[0].unused_submissions, [(2, 0), (3, 0)]);
+    assert_eq!(world.verify().jobs[0].unused_submissions, [(2, 0)]);
     world.logs[FIRST].add(Some(aborted.manifest), "key.released", EntryBody::Stated);
     assert_eq!(world.verify().jobs[0].unused_submissions, [(2, 0)]);
 }

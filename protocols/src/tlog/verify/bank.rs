@@ -8,6 +8,7 @@ use super::jobs::{JobAudit, list_charged};
 use super::report::{JobSummary, LogReport};
 use crate::policy::JobCharges;
 use crate::tlog::checks::LogCheck::{E9, E10};
+use crate::tlog::entry::StepKind;
 use crate::wire::Name;
 
 /// What a bank stored about its jobs, besides the results that its policy confirms.
@@ -39,11 +40,12 @@ impl BankRecords {
                 format!("{name}, round {round}: {party} is in two released sets")
             });
         }
-        // An unlogged release may have used a submission, so only a logged abort shows that none did.
-        if audit.has_unlogged_steps() {
-            unused.retain(|attempt| job.aborted.contains(attempt));
-        }
-        job.unused_submissions = unused.into_iter().collect();
+        // A release can be older than the log or newer than the export. Only an abort shows that a submission entered no sum.
+        let aborted: BTreeSet<_> = audit
+            .list_steps(StepKind::Tombstone)
+            .map(|(.., step)| (step.round, step.attempt))
+            .collect();
+        job.unused_submissions = unused.intersection(&aborted).copied().collect();
         if let Some(noise) = audit.manifest.as_ref().and_then(|manifest| manifest.privacy.noise())
             && !rounds.is_empty()
         {

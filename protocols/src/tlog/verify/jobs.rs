@@ -145,11 +145,6 @@ impl<'a> JobAudit<'a> {
         self.logs.iter().find(|log| log.service == *service)?.jobs.get(&self.job)
     }
 
-    /// Returns whether a service stored some of the job's events without a log, as it does before an upgrade.
-    pub(super) fn has_unlogged_steps(&self) -> bool {
-        self.list_logs().any(|(_, entries)| entries.has_stated)
-    }
-
     /// Returns each log that mentions the job, with the job's entries.
     fn list_logs(&self) -> impl Iterator<Item = (&'a CheckedLog<'a>, &'a JobEntries)> {
         self.logs.iter().filter_map(|log| Some((log, log.jobs.get(&self.job)?)))
