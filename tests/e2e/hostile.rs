@@ -4,6 +4,7 @@ use anyhow::{Result, ensure};
 use quorate_client::api::{AuthorityInfo, SumTable};
 use quorate_client::clock::now_ms;
 use quorate_client::identity::StoredIdentity;
+use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{Label, Nonce};
 use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
@@ -232,6 +233,42 @@ async fn an_authority_gives_one_key_for_one_frozen_set_and_says_why_not_another(
     // The round after the next.
     let early = liar.request(&liar.open(2, 0), 4, &liar.keys);
     liar.refused(liar.promise(0, &early).await?, 409, "OUT_OF_ORDER").await?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_repeated_request_gets_the_appended_key_again_or_no_key() -> Result<()> {
+    let mut world = Deployment::start().await?;
+    let liar = LyingAggregator::start(&world).await?;
+    let open = liar.open(0, 0);
+    let (set, mut promises) = (liar.request(&open, 4, &liar.keys), Vec::new());
+    for authority in 0..2 {
+        let Message::Promise(vote) =
+            Message::from_wire(&liar.promise(authority, &set).await?.body)?
+        else {
+            anyhow::bail!("no prepare vote");
+        };
+        promises.push(vote);
+    }
+    let (manifest, label) = (liar.manifest.hash(), open.1);
+    let ask = |authority, votes: usize| {
+        let request = KeyRequest { manifest, label, promises: promises[..votes].to_vec() };
+        liar.ask(authority, "keys?chunks=true", Message::KeyRequest(request))
+    };
+    liar.refused(ask(0, 1).await?, 403, "BAD_PROMISES").await?;
+
+    // The second answer has only the message, because the authority then stores the key.
+    let (first, second) = (ask(0, 2).await?, ask(0, 2).await?);
+    let stored = format!("{}/v1/jobs/{manifest}/keys/{label:?}/chunks/0", liar.urls[0]);
+    let stored = reqwest::get(stored).await?.bytes().await?;
+    assert_eq!(first.body, [&second.body[..], &stored[..]].concat());
+
+    // Some time after a rotation, an authority has only its new keys.
+    assert_eq!(ask(1, 2).await?.status, 200);
+    world.authorities[1]
+        .restart_after(StoredIdentity::generate(1).put(Batch::new(), "authority"))
+        .await?;
+    assert_eq!(ask(1, 2).await?.code(), "KEYS_RETIRED");
     Ok(())
 }
 

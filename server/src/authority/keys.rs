@@ -47,20 +47,39 @@ pub(crate) async fn release(
     let Message::KeyRequest(request) = routes::message(&body)? else {
         return Err(routes::wrong_message("key request").into());
     };
-    if with.chunks {
-        let manifest = authority.driver.read(&job, |machine| machine.manifest().clone()).await?;
-        // The release is durable when `ask` returns.
-        if !manifest.makes_keys()
-            && let Some(AuthorityWork::Key(work)) = ask(&authority, job, &request).await?.work.pop()
-        {
-            let key = compute_transient(&authority, &job, &manifest, &work).await?;
-            let message = sign_transient(&authority, &job, &work, key.bulk()).await?;
-            return Ok(message_with_blob(message.to_wire(), &key));
-        }
+    if with.chunks
+        && let Some((message, key)) = release_transient(&authority, job, &request).await?
+    {
+        return Ok(message_with_blob(message.to_wire(), &key));
     }
     // A long computation outlives the request that began it, and the next request for the same key
     // waits for it.
     routes::reply(&released(&authority, job, request).await?)
+}
+
+/// Releases a key and computes it without storing it. Returns `None` if the key must be stored instead.
+///
+/// Only the first request for a label takes this path, so replays cannot make the authority compute a key again and again.
+async fn release_transient(
+    authority: &SharedAuthority,
+    job: Hash,
+    request: &KeyRequest,
+) -> Answer<Option<(Message, BlobReader)>> {
+    let turn = ComputationLock::of(authority, Hash(request.label.0));
+    let _only_one = turn.lock.lock().await;
+    let look = |machine: &AuthorityJob| (machine.manifest().clone(), machine.released_round());
+    let (manifest, released_round) = authority.driver.read(&job, look).await?;
+    if manifest.makes_keys() {
+        return Ok(None);
+    }
+    // The release is durable when `ask` returns.
+    match ask(authority, job, request).await?.work.pop() {
+        Some(AuthorityWork::Key(work)) if released_round < Some(work.round) => {
+            let key = compute_transient(authority, &job, &manifest, &work).await?;
+            Ok(Some((sign_transient(authority, &job, &work, key.bulk()).await?, key)))
+        }
+        _ => Ok(None),
+    }
 }
 
 async fn released(
@@ -222,6 +241,14 @@ fn shared_keys(
     work: &ComputeKey,
 ) -> Result<Vec<(SharedKey, Nonce)>, Rejection> {
     let identity = authority.driver.identity();
+    // Once the keys of an old epoch are erased, the current keys would give a released label a second, different key.
+    if manifest
+        .authority(&authority.config.name)
+        .is_none_or(|own| own.exchange != identity.exchange_key())
+    {
+        let why = "this authority has erased the keys with which it approved the job; create the job again";
+        return Err(Rejection::new(Code::KeysRetired, why));
+    }
     let derive = |member: &quorate_protocols::round::authority::KeyMember| {
         let binding = KeyBinding {
             tenant: manifest.tenant.as_str(),
