@@ -256,7 +256,9 @@ fn columns_are_found_by_any_spelling_that_is_theirs_alone() {
     let table = Table::parse(b"Credit Limit,a,A\n1,2,3\n").unwrap();
     assert_eq!(table.position("credit_limit").unwrap(), 0);
     assert_eq!((table.position("a").unwrap(), table.position("A").unwrap()), (1, 2));
-    assert!(table.position("b").unwrap_err().to_string().contains("there are Credit Limit, a, A"));
+    assert!(
+        table.position("b").unwrap_err().to_string().contains("the columns are Credit Limit, a, A")
+    );
 }
 
 /// A party looks at the names alone before it joins a job.

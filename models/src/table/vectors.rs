@@ -468,7 +468,7 @@ mod tests {
     #[test]
     fn what_may_be_another_number_is_refused_with_its_line() {
         for (text, reals, what) in [
-            ("12.500;8.300\n", false, "line 1 has \"12.500\", which may be a thousand"),
+            ("12.500;8.300\n", false, "line 1 has \"12.500\", whose separator may mark thousands"),
             ("12,500;8,300\n", false, "--decimal comma"),
             ("\"12,500\",\"8,300\"\n", true, "--decimal point"),
             ("a;b\n1,5;2\n", false, "line 2 has \"1,5\", which is not a valid whole number"),

@@ -433,7 +433,7 @@ mod tests {
             assert_eq!(read(sheet).unwrap(), first, "{sheet}");
         }
         for sheet in ["May", "0", "3"] {
-            assert!(read(sheet).unwrap_err().contains("there are March, April 26"), "{sheet}");
+            assert!(read(sheet).unwrap_err().contains("the sheets are March, April 26"), "{sheet}");
         }
     }
 

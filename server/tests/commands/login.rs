@@ -306,9 +306,15 @@ fn providers_are_asked_in_their_own_way_and_say_why_they_refuse() {
         assert!(page.contains("Log out oidc:ana"), "{page}");
         let refused = "error=access_denied&error_description=%3Cb%3Enot+you%3C/b%3E&";
         let page = provider.log_in(&world, |back| back.replace("code=", refused));
-        assert!(page.contains("says: access_denied: &lt;b&gt;not you&lt;/b&gt;<"), "{page}");
+        assert!(
+            page.contains("rejected the request: access_denied: &lt;b&gt;not you&lt;/b&gt;<"),
+            "{page}"
+        );
         let page = provider.log_in(&world, |back| back.replace("code=", "code=un"));
-        assert!(page.contains("says: invalid_grant: &lt;i&gt;unknown&lt;/i&gt; code<"), "{page}");
+        assert!(
+            page.contains("rejected the request: invalid_grant: &lt;i&gt;unknown&lt;/i&gt; code<"),
+            "{page}"
+        );
     }
 }
 
