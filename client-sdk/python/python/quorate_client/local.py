@@ -85,8 +85,9 @@ class Local:
         self._folder = tempfile.TemporaryDirectory(prefix="quorate-")
         folder = Path(self._folder.name)
         parties, authorities = self._wanted
+        reserved = _reserve_port()
         try:
-            port = _free_port()
+            port = reserved.getsockname()[1]
             url = f"http://127.0.0.1:{port}"
             names = [f"authority-{number}" for number in range(authorities)]
             urls = [
@@ -116,6 +117,8 @@ class Local:
         except BaseException:
             self.close()
             raise
+        finally:
+            reserved.close()
         return self
 
     def _start(self, folder: Path, name: str, role: str, words: list[str]) -> str:
@@ -194,7 +197,9 @@ def _until_ready(url: str, process: subprocess.Popen[str]) -> None:
             time.sleep(0.02)
 
 
-def _free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
+def _reserve_port() -> socket.socket:
+    """Returns a socket that keeps Linux from assigning its port. A service can still listen on that port."""
+    reserved = socket.socket()
+    reserved.bind(("127.0.0.1", 0))
+    reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    return reserved
