@@ -148,9 +148,7 @@ impl BankJob {
             RelayedMessage::QueryAsk(table, accounts) => next.pick(cx, world, table, accounts),
             RelayedMessage::OpenAsk(ask) => next.open(cx, world, ask),
             RelayedMessage::Frozen(record) => next.frozen(record),
-            other => {
-                Err(Rejection::new(Code::WrongState, format!("a bank does not accept {other:?}")))
-            }
+            other => Err(Rejection::new(Code::WrongState, format!("a bank takes no {other:?}"))),
         };
         Ok(match outcome {
             Ok(outputs) => (next, outputs),
