@@ -160,6 +160,8 @@ struct PartyCore {
     /// Whether the owner agrees that the only other party learns this one's own figures.
     seen_alone: AtomicBool,
     cosigner: cosigning::PartyCosigner,
+    /// The job whose package was fetched last, and that package. Joining reads it three times, and it never changes.
+    last_package: tokio::sync::Mutex<Option<(Hex32, Bytes)>>,
 }
 
 impl PartyCore {
@@ -391,6 +393,7 @@ impl Party {
             extends: AtomicBool::new(true),
             seen_alone: AtomicBool::new(false),
             cosigner: cosigning::PartyCosigner::default(),
+            last_package: tokio::sync::Mutex::default(),
         };
         inner.accept(accepts);
         for (peer, sent, theirs) in clocks {
@@ -686,6 +689,11 @@ async fn fetch_package(inner: &PartyCore, job: &Hex32) -> Result<JobPackage, Par
 
 /// Fetches a job's package, waiting until every authority approved.
 async fn load_package(inner: &PartyCore, job: &Hex32) -> Result<JobPackage, PartyError> {
+    let known = inner.last_package.lock().await.clone();
+    if let Some((_, answer)) = known.filter(|(known, _)| known == job) {
+        // The party's keys and pins can have changed since.
+        return check_package(inner, job, &answer).await;
+    }
     let peer = "the aggregator";
     let ask = Ask::get(format!("{}/package", inner.job_url(job)));
     let mut backoff = Backoff::new();
@@ -698,7 +706,12 @@ async fn load_package(inner: &PartyCore, job: &Hex32) -> Result<JobPackage, Part
             done => break done?,
         }
     };
-    check_package(inner, job, &answer).await
+    let package = check_package(inner, job, &answer).await?;
+    // A package with a false approval must not keep the party from fetching the true one.
+    if package.verify().is_ok() {
+        *inner.last_package.lock().await = Some((*job, answer));
+    }
+    Ok(package)
 }
 
 /// Decodes a package, and checks that it belongs to `job` and to this party's services.
