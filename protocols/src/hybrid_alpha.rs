@@ -13,39 +13,38 @@ pub const PROTOCOL_ID: u16 = 1;
 
 /// What HybridAlpha promises.
 pub const CARD: SecurityProperties = SecurityProperties {
-    protocol: "HybridAlpha (Xu et al., arXiv 1912.05897), with keys bound to one label and one \
-               opening per round",
-    phase: "training: federated averaging of a model, or plain sums of vectors, over rows that \
-            parties keep",
+    protocol: "HybridAlpha (Xu et al., arXiv 1912.05897). Each key is bound to one label, and each round is \
+               decrypted once.",
+    phase: "federated averaging of a model, and sums of vectors. Each party keeps its own rows.",
     guarantees: &[
         Guarantee {
             role: "aggregator",
-            learns: "one sum per round over the frozen set, at least max(quorum, k_min + c) \
-                     parties, and who is in it; no party's vector, and never two sums of one round",
+            learns: "which parties contributed, and one sum of their vectors per round. A sum has at least \
+                     max(quorum, k_min + c) contributors, where c is the job's number of colluders. It sees no \
+                     party's vector, and never two sums of one round.",
         },
         Guarantee {
             role: "authority",
-            learns: "who takes part, and when; no ciphertext, plaintext or sum",
+            learns: "which parties take part, and when. It sees no ciphertext, plaintext or sum.",
         },
         Guarantee {
             role: "party",
-            learns: "the opened sums and what follows from its own share of them; no other party's \
-                     vector",
+            learns: "the sums, and what it can deduce from them and its own vector. It sees no other party's vector.",
         },
     ],
-    utility: "exact sums; one upload per party and round, no extra round for drop-outs; one promise \
-              and one functional key per authority and round, whose length the scheme sets",
-    leakage: "each opened sum. Without a privacy table it is exact: the model of every round, the \
-              loss and row count of the members together, and their column means; rounds that \
-              differ by one party show its row count and approximate its update. With one it has \
-              noise of at least the job's sigma, even to c colluders and one curious party together. \
-              c colluding parties subtract their own vectors and see the sum of at least k_min others",
+    utility: "Sums are exact. Each party uploads once per round, and dropouts need no extra round. In each round, \
+              every authority sends one promise and one functional key. The scheme determines the key's length.",
+    leakage: "every decrypted sum. Without [privacy], the sums are exact. They reveal each round's model, and the \
+              contributors' joint loss, row count and column means. Two rounds that differ by one party reveal its \
+              row count and, approximately, its update. With [privacy], the noise is at least the job's sigma, even \
+              if c colluders and one curious party subtract their shares. If c colluders subtract their own vectors, \
+              they see the sum of at least k_min other parties.",
     assumptions: &[
-        "parties keep to the job's clip: the bound is not proved, except with the scheme pad and prove_bound",
-        "the aggregator and at least one authority do not collude",
-        "at most c of the invited parties collude with the aggregator",
-        "keys enrolled at first sight are the right ones: enrolment is trusted on first use",
-        "every store is durable and is not rolled back behind its process",
-        "parties may lie about their data: a false value within bounds is not detected",
+        "Parties respect the job's clipping bound. Only the scheme pad with prove_bound enforces it.",
+        "At least one authority does not collude with the aggregator.",
+        "At most c of the invited parties collude with the aggregator.",
+        "The keys that a party first enrols are its own (trust on first use).",
+        "Every store is durable, and nobody rolls it back without its program noticing.",
+        "Parties report true data. Quorate does not detect a false value within the bounds.",
     ],
 };

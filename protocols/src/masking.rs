@@ -45,44 +45,43 @@ const MAX_ROUNDS: u32 = 30_000;
 pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "Pairwise masking (Bonawitz et al., CCS 2017; SecAgg+, Bell et al., CCS 2020) with signed \
                sets",
-    phase: "training: federated averaging of a model, or plain sums of vectors, over rows that \
-            parties keep",
+    phase: "federated averaging of a model, and sums of vectors. Each party keeps its own rows.",
     guarantees: &[
         Guarantee {
             role: "aggregator",
-            learns: "one sum per round over the frozen set, at least max(quorum, k_min + c) \
-                     parties, and who is in it; with the keys and records of every authority, and c \
-                     parties (in jobs of over 128 parties also a tenth of them), no more than the sum \
-                     over the others",
+            learns: "which parties contributed, and one sum of their vectors per round. A sum has at least \
+                     max(quorum, k_min + c) contributors, where c is the job's number of colluders. Suppose that it \
+                     also gets the keys and records of every authority and of c parties. It then learns only the sum \
+                     of the other parties. In a job of over 128 parties, this also holds if a tenth of the parties \
+                     collude.",
         },
         Guarantee {
             role: "authority",
-            learns: "who takes part, and when; no ciphertext, plaintext, key or sum",
+            learns: "which parties take part, and when. It sees no ciphertext, plaintext, key or sum.",
         },
         Guarantee {
             role: "party",
-            learns: "the opened sums and what follows from its own share of them; no other party's \
-                     vector",
+            learns: "the sums, and what it can deduce from them and its own vector. It sees no other party's vector.",
         },
     ],
-    utility: "exact sums, and nobody holds a key that opens anything; each party makes a mask with \
-              every other one, or with some of more than 128, and T of them have to answer after a set \
-              is frozen",
-    leakage: "each opened sum. Without a privacy table it is exact: the model of every round, the \
-              loss and row count of the members together, and their column means; rounds that \
-              differ by one party show its row count and approximate its update. With one it has \
-              noise of at least the job's sigma, even to c colluders and one curious party together. \
-              c colluding parties subtract their own vectors and see the sum of at least k_min others",
+    utility: "Sums are exact, and nobody holds a decryption key. Each party agrees on a mask with every other party. \
+              Above 128 parties, it does so with only some of them. After the contributors are fixed, T parties must \
+              answer.",
+    leakage: "every decrypted sum. Without [privacy], the sums are exact. They reveal each round's model, and the \
+              contributors' joint loss, row count and column means. Two rounds that differ by one party reveal its \
+              row count and, approximately, its update. With [privacy], the noise is at least the job's sigma, even \
+              if c colluders and one curious party subtract their shares. If c colluders subtract their own vectors, \
+              they see the sum of at least k_min other parties.",
     assumptions: &[
-        "parties keep to the job's clip: the bound is not proved, except with the scheme pad and prove_bound",
-        "at most c of the invited parties collude with the aggregator; in jobs of over 128 parties, at \
-         most a tenth of them (27 of over 290) if c is less",
-        "authorities enrol organisations that exist, and give no attempt up that they released: an \
-         authority that lies about either can help an aggregator to a party's vector",
-        "keys enrolled at first sight are the right ones: enrolment is trusted on first use",
-        "every party's store is durable and is not rolled back behind its process",
-        "parties may lie about their data: a false value within bounds is not detected",
-        "not post-quantum",
+        "Parties respect the job's clipping bound. Only the scheme pad with prove_bound enforces it.",
+        "At most c of the invited parties collude with the aggregator. In a job of over 128 parties, up to a tenth \
+         of them may collude if that is more than c. Above 290 parties, that limit is 27.",
+        "Authorities enrol only real organisations, and never abandon an attempt that they have released. Otherwise \
+         an authority can help the aggregator to read a party's vector.",
+        "The keys that a party first enrols are its own (trust on first use).",
+        "Every party's store is durable, and nobody rolls it back without its program noticing.",
+        "Parties report true data. Quorate does not detect a false value within the bounds.",
+        "The attacker has no quantum computer.",
     ],
 };
 

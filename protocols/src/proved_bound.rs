@@ -22,33 +22,35 @@ pub const PROTOCOL_ID: u16 = 6;
 
 /// The security properties of a job with `prove_bound`.
 pub const CARD: SecurityProperties = SecurityProperties {
-    protocol: "the first protocol with the scheme pad, where each party also proves that its vector is short \
-               (count sketch; fully linear proof of Boneh et al., CRYPTO 2019)",
-    phase: "training with robust, sums with Gaussian noise that hides parties, statistics, and exact counts",
+    protocol: "HybridAlpha with the scheme pad. Each party also proves that its vector's norm is within a bound \
+               (count sketch; fully linear proof of Boneh et al., CRYPTO 2019).",
+    phase: "robust training, sums with party-level Gaussian noise, statistics, and exact counts",
     guarantees: &[
         Guarantee {
             role: "aggregator",
-            learns: "one sum per round, who is in it, and whether each party's vector is within the bound",
+            learns: "one sum per round, which parties contributed, and whether each party's vector is within the \
+                     bound.",
         },
         Guarantee {
             role: "authority",
-            learns: "who takes part, and when; no ciphertext, plaintext or sum",
+            learns: "which parties take part, and when. It sees no ciphertext, plaintext or sum.",
         },
         Guarantee {
             role: "party",
-            learns: "the opened sums, and which parties were excluded; no other party's vector",
+            learns: "the sums, and which parties were excluded. It sees no other party's vector.",
         },
     ],
-    utility: "a party whose vector is longer than twice the bound is excluded and named, except with \
-              probability 2^-33 per attempt; two more requests per party and round",
-    leakage: "each opened sum. The proof adds one bit per party, which is always the same for an \
-              unmodified party",
+    utility: "A party is excluded and named if its vector's norm exceeds twice the bound. This check fails with \
+              probability 2^-33 per attempt. Each party sends two more requests per round.",
+    leakage: "every decrypted sum. The proof reveals one more bit per party, which is constant for an unmodified \
+              party.",
     assumptions: &[
-        "for privacy, the aggregator and at least one authority do not collude",
-        "for the bound, the aggregator and every authority follow the protocol",
-        "parties may lie within the bound: wrong labels and backdoors are not detected",
-        "in counts, means and variances, a liar can weigh as much as max_rows rows",
-        "without groups or the key scaling, false means and variances in the first round can ruin a robust training's model",
+        "For privacy, at least one authority does not collude with the aggregator.",
+        "For the bound, the aggregator and every authority follow the protocol.",
+        "Parties report true data. Within the bound, Quorate detects neither wrong labels nor backdoors.",
+        "In counts, means and variances, a dishonest party can weigh as much as max_rows rows.",
+        "A robust training sets groups or scaling. Otherwise, false means and variances in the first round can ruin \
+         its model.",
     ],
 };
 

@@ -28,44 +28,44 @@ pub const PROTOCOL_ID: u16 = 2;
 
 /// What the threshold protocol promises.
 pub const CARD: SecurityProperties = SecurityProperties {
-    protocol: "Threshold encryption with distributed differential privacy (Truex et al., arXiv \
-               1812.03224), with the authority as mandatory signer",
-    phase: "training: trees, naive Bayes, linear machines and small networks, or plain sums, over \
-            rows that parties keep",
+    protocol: "Threshold encryption with distributed differential privacy (Truex et al., arXiv 1812.03224). Every \
+               decryption also needs the authority.",
+    phase: "training of trees, naive Bayes, linear models and small networks, and sums of vectors. Each party keeps \
+            its own rows.",
     guarantees: &[
         Guarantee {
             role: "aggregator",
-            learns: "one noised sum per round over the frozen set, at least max(quorum, k_min \
-                     + c) parties, and who is in it",
+            learns: "which parties contributed, and one noisy sum of their vectors per round. A sum has at least \
+                     max(quorum, k_min + c) contributors, where c is the job's number of colluders.",
         },
         Guarantee {
             role: "authority",
-            learns: "who takes part, and the ciphertexts of frozen sets; with T colluding holders, \
-                     everything. As the dealer of a paillier key it could open any ciphertext until \
-                     it wiped the primes and the polynomial",
+            learns: "which parties take part, and the contributors' ciphertexts. If T key holders collude with it, \
+                     it can decrypt everything. With paillier, it generates the key, and can decrypt any ciphertext \
+                     until it erases the primes and the polynomial.",
         },
         Guarantee {
             role: "holder",
-            learns: "the ciphertexts of frozen sets; fewer than T, or any number without the \
-                     authority, nothing more than the opened sums",
+            learns: "the contributors' ciphertexts. To learn more than the sums, at least T key holders must collude \
+                     with the authority.",
         },
-        Guarantee { role: "party", learns: "the opened sums, and its own share of their noise" },
+        Guarantee { role: "party", learns: "the sums, and its own share of their noise." },
     ],
-    utility: "exact sums of what was encrypted; one upload per party and round, then one partial \
-              decryption by the authority and T holders; elgamal for counts, paillier for wider \
-              values up to about 10^4 coordinates",
-    leakage: "each opened sum with noise of at least sigma even to c colluders and one curious party \
-              together; without a privacy table the exact sum. While a set is opened, whoever reaches \
-              the aggregator can fetch its ciphertexts, too",
+    utility: "Decryption is exact. Each party uploads once per round. The authority and T key holders then send one \
+              partial decryption each. Use elgamal for counts, and paillier for wider values in up to about 10^4 \
+              coordinates.",
+    leakage: "every decrypted sum. Without [privacy], the sums are exact. With [privacy], the noise is at least \
+              sigma, even if c colluders and one curious party subtract their shares. During a decryption, anyone \
+              with access to the aggregator can also fetch the contributors' ciphertexts.",
     assumptions: &[
-        "parties keep to the job's clip: the bound is not proved, except with the scheme pad and prove_bound",
-        "the aggregator, the authority and T holders do not all collude",
-        "at most c of the invited parties collude with the aggregator",
-        "paillier: the authority deals the key honestly and forgets the primes",
-        "keys enrolled at first sight are the right ones: enrolment is trusted on first use",
-        "every store is durable and is not rolled back behind its process",
-        "parties may lie about their data: a false value within bounds is not detected",
-        "not post-quantum",
+        "Parties respect the job's clipping bound. Only the scheme pad with prove_bound enforces it.",
+        "The aggregator, the authority and T key holders do not all collude.",
+        "At most c of the invited parties collude with the aggregator.",
+        "With paillier, the authority generates the key honestly and erases the primes.",
+        "The keys that a party first enrols are its own (trust on first use).",
+        "Every store is durable, and nobody rolls it back without its program noticing.",
+        "Parties report true data. Quorate does not detect a false value within the bounds.",
+        "The attacker has no quantum computer.",
     ],
 };
 

@@ -95,68 +95,70 @@ const WORD: usize = 8;
 
 /// What FedV promises.
 pub const CARD: SecurityProperties = SecurityProperties {
-    protocol: "FedV (Xu et al., arXiv 2103.03918), with own weights at every party, masked products, \
-               keys bound to one batch and label noise",
+    protocol: "FedV (Xu et al., arXiv 2103.03918). Each party keeps its own weights, products are masked, each key \
+               is bound to one batch, and labels get noise.",
     phase: "training and scoring of a linear model or of boosted trees over columns that different parties hold",
     guarantees: &[
         Guarantee {
             role: "aggregator",
-            learns: "who takes part, the number of common rows, batch sizes, how many columns each \
-                     party still sends; no identifier, feature, label, score, weight or gradient, \
-                     nor which rows a batch holds",
+            learns: "which parties take part, the number of common rows, the batch sizes, and how many columns each \
+                     party still sends. It sees no identifier, feature, label, score, weight or gradient. It does \
+                     not learn which rows are in a batch.",
         },
         Guarantee {
             role: "authority",
-            learns: "who takes part and sizes; vectors that are uniform to it; with static features \
-                     which rows a batch holds, and so which are trained on",
+            learns: "which parties take part, and the sizes of messages. The vectors that it sees look random to it. \
+                     With static features, it learns which rows are in each batch, and so which rows are used for \
+                     training.",
         },
         Guarantee {
             role: "label holder",
-            learns: "the summed score of every row in every epoch, and from these over the epochs the \
-                     Gram matrix of the passive parties' joint features; it receives no party's own \
-                     score, weight, feature or gradient, but if it knows the features of a few rows, it \
-                     can compute the discrete features of other rows",
+            learns: "the summed score of every row in every epoch. Over the epochs, these reveal the Gram matrix of \
+                     the passive parties' joint features. It receives no single party's score, weight, feature or \
+                     gradient. But if it knows the features of a few rows, it can compute the discrete features of \
+                     other rows.",
         },
         Guarantee {
             role: "passive party",
-            learns: "its own gradients, which tell of labels no more than the label noise lets \
-                     through; which aligned rows have a label",
+            learns: "its own gradients, and which aligned rows have a label. The label noise limits what the \
+                     gradients reveal about the labels.",
         },
         Guarantee {
             role: "tree owner",
-            learns: "with boosted trees, each party learns one sum with label noise for each leaf of its own trees, and \
-                     which rows have a label; the label holder also learns the other parties' summed score of every row \
-                     in steps of 1/256, always over the same parties; in a job of two parties that score is the other \
-                     party's own; a score can give away a column that it depends on, above all a discrete one",
+            learns: "(boosted trees only) one sum with label noise for each leaf of its own trees, and which rows \
+                     have a label. The label holder also learns the other parties' summed score of every row, in \
+                     steps of 1/256. This sum always covers the same parties. In a job of two parties, it is the \
+                     other party's own score. A score can reveal a column that it depends on, especially a discrete \
+                     column.",
         },
         Guarantee {
             role: "leaf summer",
-            learns: "with boosted trees, the last authority learns the sizes of unnamed leaves, over rows in an order \
-                     that it cannot link; these sizes show how often the values of a party's discrete column occur; the \
-                     first of two authorities learns only sizes",
+            learns: "(boosted trees only) the sizes of unnamed leaves, if it is the last authority. It cannot link \
+                     the rows to their identifiers. The sizes show how often the values of a party's discrete column \
+                     occur. The first of two authorities learns only the sizes of messages.",
         },
     ],
-    utility: "exact: training equals training on the joined rows in fixed point to the bit; one upload \
-              per party and batch, no traffic between parties",
-    leakage: "see the label holder's line; a label holder that sends false gradients learns from the next \
-              scores a passive party's features; a job that allows lone changes shows the label holder about \
-              the scores of a party that an epoch is without, and those of one that feature selection leaves \
-              alone; with the label noise off a passive party learns labels from its \
-              gradients, of small batches from the first on; with it, what jobs over the same labels tell \
-              adds up, and is charged to the label holder's account and every authority's",
+    utility: "The result is identical to fixed-point training on the joined rows. Each party uploads once per batch, \
+              and parties do not contact each other.",
+    leakage: "See what the label holder learns. If it sends false gradients, the next scores reveal a passive \
+              party's features. A job that allows lone changes also reveals a party's approximate scores to the \
+              label holder. This happens if an epoch lacks that party, or if feature selection leaves only that \
+              party. Without label noise, a passive party learns labels from its gradients; with small batches, the \
+              first gradient is enough. With label noise, the leakage of jobs over the same labels adds up. The \
+              label holder and every authority charge it to a privacy budget.",
     assumptions: &[
-        "the label holder and at least one authority do not collude",
-        "at least one authority certifies no false keys of a party",
-        "no passive party colludes with an authority: together they read the residuals",
-        "with boosted trees, no party colludes with any one authority: together they read the other parties' summed part \
-         of every row's residual at each own tree, and so the labels; with the aggregator and the first authority they \
-         read each party's own part; a dither hides single trees there, which lowers but does not bound what follows \
-         about columns",
-        "with boosted trees, no party colludes with all authorities: together they read every row's leaf, and so the \
-         other parties' columns",
-        "at least k_min passive parties behind every opened score are honest",
-        "parties follow the protocol: a false feature, score or gradient is not detected",
-        "every store is durable and is not rolled back behind its process",
+        "At least one authority does not collude with the label holder.",
+        "At least one authority certifies only the parties' true keys.",
+        "No passive party colludes with an authority. Together they could read the residuals.",
+        "With boosted trees, no party colludes with any authority. Together they could read the other parties' \
+         summed part of every row's residual, at each of that party's trees. This reveals the labels. A party, the \
+         aggregator and the first authority together could read each party's own part. A dither hides single trees \
+         in that part. It reduces the leakage about columns, but does not bound it.",
+        "With boosted trees, no party colludes with all authorities. Together they could read every row's leaf, and \
+         so the other parties' columns.",
+        "Every decrypted score includes at least k_min honest passive parties.",
+        "Parties follow the protocol. Quorate does not detect a false feature, score or gradient.",
+        "Every store is durable, and nobody rolls it back without its program noticing.",
     ],
 };
 

@@ -94,49 +94,50 @@ const ENTRY_BITS: u32 = 8;
 
 /// What PV4FAD promises.
 pub const CARD: SecurityProperties = SecurityProperties {
-    protocol: "PV4FAD (arXiv 2310.19304), messages of this project: threshold ElGamal, chained ORs with \
-               proofs, noise shares per cell, openings sealed to the network",
-    phase: "training and use of a fraud forest over payments of a network and account flags of banks",
+    protocol: "PV4FAD (arXiv 2310.19304), with Quorate's own messages. It uses threshold ElGamal, chained ORs with \
+               proofs, and noise shares for each cell. Only the network can read the decrypted values.",
+    phase: "training and use of a fraud forest, on a network's payments and the banks' account flags",
     guarantees: &[
         Guarantee {
             role: "network",
-            learns: "the noised count of every class bit in every cell of its own forest, once per model \
-                     version; the score, and so wherever its table differs the class, of every payment that it \
-                     queries; no other flag. In a strict job no cell: the noised counts of rows, added up over \
-                     the trees, of the class of every payment that it queries, from which over many queries it \
-                     may work out cells, as noised",
+            learns: "the noisy count of every class bit in every cell of its forest, once per model version. It also \
+                     learns the score of every payment that it queries. The score reveals the payment's class \
+                     wherever the network's table differs between classes. It learns no other flag. In a strict job, \
+                     it sees no cell. For each queried payment, it sees the noisy row counts of the payment's class, \
+                     added up over the trees. Many such queries may reveal the noisy cells.",
         },
         Guarantee {
             role: "bank",
-            learns: "row ids and accounts of its own payments, padded to 1,024; ciphertexts; no label, feature, \
-                     cell, count, score, nor another bank's flag or account",
+            learns: "the row ids and accounts of its own payments, padded to 1,024 rows, and ciphertexts. It sees no \
+                     label, feature, cell, count or score, and no other bank's flags or accounts.",
         },
         Guarantee {
             role: "authority",
-            learns: "random row ids, which pair of banks a row belongs to, which rows share a cell of an \
-                     unnamed tree, and from the cells' sizes perhaps which are the rare label's; in a strict job \
-                     also the cells that every queried payment reaches, and their labels; no account, flag, \
-                     count or score",
+            learns: "random row ids, the pair of banks of each row, and which rows share a cell of an unnamed tree. \
+                     The sizes of the cells may reveal which cells belong to the rare label. In a strict job, it \
+                     also learns which cells each queried payment reaches, and their labels. It sees no account, \
+                     flag, count or score.",
         },
         Guarantee {
             role: "aggregator",
-            learns: "who talks to whom, when, and lengths, of lists in steps of 1,024 rows; hashes",
+            learns: "which roles exchange messages and when, and the messages' hashes and lengths. Lists are padded \
+                     to multiples of 1,024 rows.",
         },
     ],
-    utility: "cells are exact counts when noise is off; an account's training rows are bounded by K; every \
-              score equals the plain forest's to the bit",
-    leakage: "at inference no noise can hide the class of the account that is queried: limits and a log of \
-              queries stand against aimed ones; with noise off a cell of one row shows its bits",
+    utility: "Without noise, the cells are exact counts. Each account contributes at most K training rows. Every \
+              score is identical to that of the unencrypted forest.",
+    leakage: "Noise cannot hide the class of a queried account. Query limits and a query log deter targeted queries. \
+              Without noise, a cell with one row reveals that row's bits.",
     assumptions: &[
-        "the authority and T banks do not collude: together they read every flag",
-        "the network and the authority do not collude: together they know the rows behind a ciphertext, and \
-         have any sum released, a single flag too, that T honest banks then help to open",
-        "at most c + 1 banks collude with the network: the noise of h = max(quorum, k_min + c) - c - 1 other \
-         banks then hides an account in training",
-        "at most c banks are dishonest: only then is a model version sure to have noise shares of k_min honest \
-         banks, and a decryption sure to need an honest bank",
-        "a bank that sends false flags is not detected: a proof says that a bit is a bit",
-        "every store is durable and is not rolled back behind its process",
+        "The authority does not collude with T banks. Together they could read every flag.",
+        "The network does not collude with the authority. Together they would know the rows behind each ciphertext. \
+         They could also release any sum, even a single flag, and T honest banks would help to decrypt it.",
+        "At most c + 1 banks collude with the network, where c is the job's number of colluders. The noise of h = \
+         max(quorum, k_min + c) - c - 1 other banks then hides an account in training.",
+        "At most c banks are dishonest. Every model version then has noise shares of k_min honest banks, and every \
+         decryption needs an honest bank.",
+        "Banks send true flags. The proof shows only that each flag is 0 or 1.",
+        "Every store is durable, and nobody rolls it back without its program noticing.",
     ],
 };
 
