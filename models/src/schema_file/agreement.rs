@@ -30,6 +30,18 @@ struct CommonColumn<'a> {
     own: Vec<(usize, &'a ColumnKind)>,
 }
 
+impl CommonColumn<'_> {
+    fn is_held_by(&self, party: usize) -> bool {
+        self.own.iter().any(|(own, _)| *own == party)
+    }
+
+    /// Returns whether inference derived this column from timestamps.
+    fn is_derived(&self) -> bool {
+        TimePart::split(self.name)
+            .is_some_and(|(_, part)| self.own.iter().any(|(_, kind)| part.is_inferred_kind(kind)))
+    }
+}
+
 /// Columns that only one party has, by party and by whether they are categories. Each can be a missing one under another name.
 type LoneColumns<'a, 'c> = BTreeMap<(usize, bool), Vec<&'a CommonColumn<'c>>>;
 
@@ -53,7 +65,10 @@ pub fn agree_on(files: &[(String, PartySchema)]) -> Result<AgreedSchema, Vec<Con
             }
         }
     }
-    columns.retain(|column| !join.leave_out_derived(column));
+    let (partial, columns): (Vec<_>, Vec<_>) = columns.into_iter().partition(|column| {
+        column.is_derived() && !(0..names.len()).all(|party| column.is_held_by(party))
+    });
+    join.note_partial_times(&partial);
     let mut joined = Vec::new();
     let mut renamed: BTreeSet<&str> = BTreeSet::new();
     // Columns that most parties have set the names; of two halves that with the first party.
@@ -238,23 +253,39 @@ impl SchemaJoin<'_> {
         }
     }
 
-    /// Notes a column that is derived from timestamps and that some parties lack. Returns whether it is such a column.
-    fn leave_out_derived(&mut self, column: &CommonColumn<'_>) -> bool {
-        let Some((source, part)) = TimePart::split(column.name) else { return false };
-        let is_derived = column.own.iter().any(|(_, kind)| part.is_inferred_kind(kind));
-        let lacks = |party: &usize| column.own.iter().all(|(own, _)| own != party);
-        let lacking: Vec<&str> =
-            (0..self.names.len()).filter(lacks).map(|party| self.names[party]).collect();
-        if !is_derived || lacking.is_empty() {
-            return false;
+    /// Notes the derived columns that some parties lack, and suggests the `rename` lines that would keep them.
+    fn note_partial_times(&mut self, partial: &[CommonColumn<'_>]) {
+        let sources = |party: usize| -> BTreeSet<&str> {
+            let own = partial.iter().filter(|column| column.is_held_by(party));
+            own.filter_map(|column| Some(TimePart::split(column.name)?.0)).collect()
+        };
+        let sources: Vec<BTreeSet<&str>> = (0..self.names.len()).map(sources).collect();
+        // The name that most parties use stays, so that no two suggestions contradict each other.
+        let leading = partial.iter().rev().max_by_key(|column| column.own.len());
+        for column in partial {
+            let lacking = || (0..self.names.len()).filter(|party| !column.is_held_by(*party));
+            let names: Vec<&str> = lacking().map(|party| self.names[party]).collect();
+            let mut note = format!(
+                "column {} is left out, because it is missing from the schema of {}",
+                column.name,
+                names.join(", ")
+            );
+            let is_leading = leading.is_some_and(|leading| leading.name == column.name);
+            if let Some((source, _)) = TimePart::split(column.name).filter(|_| is_leading) {
+                for party in lacking() {
+                    let own = match sources[party].first() {
+                        Some(own) if sources[party].len() == 1 && *own != source => own,
+                        _ => "NAME",
+                    };
+                    note += &format!(
+                        ". If the column {own} of {} holds the same times, add this line to that party's schema file: {}",
+                        self.names[party],
+                        rename_line(own, source)
+                    );
+                }
+            }
+            self.notes.push(note);
         }
-        self.notes.push(format!(
-            "column {} is left out, because it is missing from the schema of {}. If such a party has times of day \
-             under another name, add this line to its schema file: rename.NAME = {source:?}",
-            column.name,
-            lacking.join(", ")
-        ));
-        true
     }
 
     /// A column that most parties have, and some lack.
@@ -265,7 +296,7 @@ impl SchemaJoin<'_> {
         renamed: &mut BTreeSet<&'c str>,
     ) {
         for party in 0..self.names.len() {
-            if column.own.iter().any(|(own, _)| *own == party) {
+            if column.is_held_by(party) {
                 continue;
             }
             let what = "there is no such column".to_owned();

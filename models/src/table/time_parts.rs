@@ -388,7 +388,14 @@ mod tests {
         assert_eq!(names(&agreed.schema.columns), ["amount"]);
         assert!(agreed.notes.iter().any(|note| note.contains("at.hour is left out")));
         let mut other = file("Buchung", hourly);
-        assert_eq!(names(&join(other.clone()).schema.columns), ["amount"]);
+        let agreed = join(other.clone());
+        assert_eq!(names(&agreed.schema.columns), ["amount"]);
+        let advice: Vec<&String> =
+            agreed.notes.iter().filter(|note| note.contains("rename.")).collect();
+        assert!(
+            matches!(advice[..], [note] if note.ends_with("rename.Buchung = \"at\"")),
+            "{advice:?}"
+        );
         other.rename.insert("Buchung".into(), "at".into());
         assert_eq!(join(other.clone()).schema.columns[..2], schema().columns[..]);
         other.ignore.insert("at".into(), true);
