@@ -46,11 +46,21 @@ impl LocalTraining for PausedTrainer {
 /// Whatever is killed in the middle of a tree, whose sums no role stores, the trees are the same.
 #[tokio::test(flavor = "multi_thread")]
 async fn every_role_restarts_in_the_middle_of_a_tree() -> Result<()> {
+    restart_every_role(3, 18).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_role_restarts_in_the_middle_of_a_bundle() -> Result<()> {
+    restart_every_role(4, 70).await
+}
+
+/// Trains for 23 rounds, and restarts the roles in rounds 7 and 20.
+async fn restart_every_role(edition: u8, trees: u32) -> Result<()> {
     let mut world = Deployment::one(None).await?;
     let dir = tempfile::tempdir()?;
     let files = tables(dir.path())?;
     let schema = training(1, 1.0)?.train.context("the example trains")?.schema;
-    let shape = BoostSpec { trees: 18, depth: 4, bins: 16, ..BoostSpec::default_for(schema) };
+    let shape = BoostSpec { edition, trees, depth: 4, bins: 16, ..BoostSpec::default_for(schema) };
     // What three parties have room for.
     let spec = BoostSpec { pair_bits: 9, ..shape };
     let job =

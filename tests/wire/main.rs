@@ -74,6 +74,7 @@ fn manifests() -> Vec<(&'static str, Vec<u8>)> {
         ("boost", Workload::Boost(released)),
         ("stats", Workload::Stats(stats)),
         ("trees", Workload::Boost(BoostSpec { edition: 2, ..trees.clone() })),
+        ("bundled-trees", Workload::Boost(BoostSpec { edition: 4, ..trees.clone() })),
         ("staggered-trees", Workload::Boost(trees)),
         ("newton", Workload::Train(newton)),
         ("evaluate", Workload::Evaluate(evaluate)),

@@ -123,11 +123,13 @@ pub(crate) fn choose_proof(py: Python<'_>, scheme: Option<&str>, robust: &str) -
     Ok(JobSpec::choose_proof(scheme, robust))
 }
 
-/// Returns the default `edition` of boosted trees, or `None` to leave the key out.
+/// Returns the default `edition` for the table `[boost]`, given as JSON, or `None` to leave the key out.
+///
+/// An invalid table gets no edition. Its error is reported when the job is created.
 #[pyfunction]
-#[pyo3(signature = (scheme))]
-pub(crate) fn choose_edition(scheme: Option<&str>) -> Option<u8> {
-    JobFile::choose_edition(scheme)
+#[pyo3(signature = (scheme, table))]
+pub(crate) fn choose_edition(scheme: Option<&str>, table: &str) -> Option<u8> {
+    JobFile::choose_edition(scheme, &serde_json::from_str(table).ok()?)
 }
 
 /// A job that trains a model on tables with this schema, as JSON.

@@ -87,7 +87,7 @@ impl PartyCore {
             return Ok(());
         }
         let why = "the aggregator reports a version that cannot run a job with prove_bound, scaling or boosted trees of \
-                   edition 3, so the authorities cannot protect this party's data; report this to its operator";
+                   edition 3 or 4, so the authorities cannot protect this party's data; report this to its operator";
         Err(PartyError::Config(why.to_owned()))
     }
 

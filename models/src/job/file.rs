@@ -10,7 +10,7 @@ use quorate_protocols::json::JobRequest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
-    BOOST_EDITION, ByName, ColumnScaling, NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload,
+    BoostSpec, ByName, ColumnScaling, NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload,
     WorkloadTable, add_schemas,
 };
 use serde::de::value::MapAccessDeserializer;
@@ -114,8 +114,8 @@ impl JobFile {
         }
         // The reader of a job file chooses the order of growth. So a client of an earlier version, whose parties cannot grow
         // staggered trees, still creates jobs that they can run.
-        if let Some(edition) = Self::choose_edition(Some(&job.spec.scheme))
-            && let Some(boost) = &mut job.spec.boost
+        if let Some(boost) = &mut job.spec.boost
+            && let Some(edition) = Self::choose_edition(Some(&job.spec.scheme), boost)
             && table.get("boost").is_some_and(|keys| keys.get("edition").is_none())
         {
             boost.edition = edition;
@@ -131,8 +131,8 @@ impl JobFile {
     ///
     /// Only the default scheme gets staggered trees, because other schemes limit the length of a round more tightly.
     #[must_use]
-    pub fn choose_edition(scheme: Option<&str>) -> Option<u8> {
-        scheme.is_none_or(|scheme| scheme == defaults::scheme()).then_some(BOOST_EDITION)
+    pub fn choose_edition(scheme: Option<&str>, boost: &BoostSpec) -> Option<u8> {
+        scheme.is_none_or(|scheme| scheme == defaults::scheme()).then(|| boost.choose_edition())
     }
 
     /// Returns the text of a job file, with the standard names of all keys.

@@ -241,7 +241,7 @@ class Train(JobSpec):
 @_accept_old_names
 @dataclass(frozen=True)
 class Boost(JobSpec):
-    """Boosted trees that equal the trees grown on the pooled rows.
+    """Boosted trees. They are the same however the rows are spread over the parties.
 
     Args:
         schema: Columns that every party must have.
@@ -282,13 +282,14 @@ class Boost(JobSpec):
             table["real"] = {"offset": (low + high) / 2, "scale_log2": half}
         preset = json.loads(_core.training(json.dumps(table["schema"]), "boost", self.parties))
         table |= {key: preset["boost"][key] for key in ("l2", "column_share")}
-        table |= _without_none(edition=_core.choose_edition(self.settings.get("scheme")))
         if self.number is None:
             # In a regression, `gamma` is in squared units of the target, so no default suits every target.
             table["gamma"] = preset["boost"]["gamma"]
         held_out = {"held_out": self.validation_fraction} if self.validation_fraction else {}
         table |= with_old_keys(_without_none(subsample=self.subsample, colsample=self.colsample))
-        return {"boost": table | with_old_keys(self.options)} | held_out
+        table |= with_old_keys(self.options)
+        edition = _core.choose_edition(self.settings.get("scheme"), json.dumps(table))
+        return {"boost": _without_none(edition=edition) | table} | held_out
 
 
 @dataclass(frozen=True)

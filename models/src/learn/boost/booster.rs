@@ -1,6 +1,8 @@
 //! What the rows of a party add to the sums of a round.
 
 use std::collections::{HashMap, VecDeque};
+use std::ops::Range;
+use std::sync::Arc;
 
 use quorate_protocols::model::{Boost, BoostTree, ModelState};
 use quorate_protocols::payload::{LOSS_BITS, SLOPE_BITS};
@@ -12,7 +14,7 @@ use super::super::held_out::Bins;
 use super::super::model::ROW_LOSS;
 use super::growing::GrowingTree;
 use super::histogram::TrainingRows;
-use super::slopes::{compute_slopes, draw, is_seen, keys};
+use super::slopes::{RowSlopes, compute_slopes, draw, is_seen, keys};
 use super::{BinnedRows, SCORE_UNIT, leanings, missing_place, places, rows_of, trees};
 
 /// 2^-[`SLOPE_BITS`]: the unit of gradients and second derivatives.
@@ -132,7 +134,7 @@ impl Booster {
 
     /// Brings the growing trees to the round of `boost`.
     ///
-    /// The slopes of a tree depend only on the earlier trees, each cut at the level that it had reached by the schedule. So a party
+    /// The slopes of a tree depend only on earlier bundles, each cut at the level that it had reached by the schedule. So a party
     /// that restarts, or a training that continues from a model, computes the same slopes.
     fn catch_up(
         &mut self,
@@ -150,9 +152,10 @@ impl Booster {
             self.trained = oldest;
         }
         let begun = (self.trained + self.growing.len()) / outputs;
-        for iteration in u32::try_from(begun).map_err(|_| LearnError::State)?..wanted.end {
-            self.descend(spec, trees, spec.first_round(iteration));
-            self.begin(spec, trees, iteration, data);
+        let begun = u32::try_from(begun).map_err(|_| LearnError::State)?;
+        for first in (begun..wanted.end).step_by(spec.bundle_size() as usize) {
+            self.descend(spec, trees, spec.first_round(first));
+            self.begin(spec, trees, first..wanted.end.min(first + spec.bundle_size()), data);
         }
         self.descend(spec, trees, boost.round);
         Ok(())
@@ -178,41 +181,52 @@ impl Booster {
         }
     }
 
-    /// Begins a tree for each output, with the slopes at the scores that the earlier trees have reached.
-    fn begin(&mut self, spec: &BoostSpec, trees: &[BoostTree], iteration: u32, data: &Dataset) {
+    /// Begins the trees of a bundle, with the slopes at the scores that the earlier bundles have reached.
+    fn begin(&mut self, spec: &BoostSpec, trees: &[BoostTree], bundle: Range<u32>, data: &Dataset) {
         let (mut reached, outputs) = (self.scores.clone(), spec.outputs());
         for (own, number) in self.growing.iter().zip(self.trained..) {
             let scores = reached.get_mut(number % outputs..).unwrap_or_default();
             own.add_scores(&trees[number], scores, outputs);
         }
-        let all = compute_slopes(spec, iteration, data, (&reached, &self.keys));
+        let all = compute_slopes(spec, bundle.start, data, (&reached, &self.keys));
         drop(reached);
-        let (mut is_sampled, mut values) = (vec![true; data.rows], Vec::new());
-        if spec.row_share < 1.0 {
-            for ((row, is_sampled), (label, _)) in
-                (0..).zip(&mut is_sampled).zip(data.weighted_labels())
-            {
-                *is_sampled =
-                    is_seen(spec, iteration, self.table.read_row(row, &mut values), label);
+        // A row that does not count takes the same way as the others, with slopes of 0, so that time does not show it.
+        let weigh = |(slopes, (_, weight)): (&RowSlopes, (u32, i64))| {
+            slopes.map(|slope| slope * i32::from(weight != 0))
+        };
+        let weighted: Vec<Arc<[RowSlopes]>> = all
+            .iter()
+            .map(|slopes| slopes.iter().zip(data.weighted_labels()).map(weigh).collect())
+            .collect();
+        for iteration in bundle {
+            let is_sampled = self.sample_rows(spec, iteration, data);
+            for (slopes, weighted) in all.iter().zip(&weighted) {
+                let (mut counted, mut skipped) = (vec![0; data.rows], vec![0; data.rows]);
+                let (mut counted_end, mut skipped_end) = (0, 0);
+                let rows = slopes.iter().zip(&self.held_out).zip(&is_sampled);
+                for (row, ((slopes, held_out), is_sampled)) in (0u32..).zip(rows) {
+                    let is_counted = *is_sampled & (*slopes != [0, 0]);
+                    (counted[counted_end], skipped[skipped_end]) = (row, row);
+                    counted_end += usize::from(!held_out & is_counted);
+                    skipped_end += usize::from(!held_out & !is_counted);
+                }
+                counted.truncate(counted_end);
+                skipped.truncate(skipped_end);
+                self.growing.push_back(GrowingTree::new(Arc::clone(weighted), counted, skipped));
             }
         }
-        for mut slopes in all {
-            let (mut counted, mut skipped) = (vec![0; data.rows], vec![0; data.rows]);
-            let (mut counted_end, mut skipped_end) = (0, 0);
-            let rows =
-                slopes.iter_mut().zip(data.weighted_labels()).zip(&self.held_out).zip(&is_sampled);
-            for (row, (((slopes, (_, weight)), held_out), is_sampled)) in (0u32..).zip(rows) {
-                // A row that does not count takes the same way as the others, with slopes of 0, so that time does not show it.
-                let is_counted = *is_sampled & (*slopes != [0, 0]);
-                *slopes = slopes.map(|slope| slope * i32::from(weight != 0));
-                (counted[counted_end], skipped[skipped_end]) = (row, row);
-                counted_end += usize::from(!held_out & is_counted);
-                skipped_end += usize::from(!held_out & !is_counted);
-            }
-            counted.truncate(counted_end);
-            skipped.truncate(skipped_end);
-            self.growing.push_back(GrowingTree::new(slopes, counted, skipped));
+    }
+
+    /// Returns for each row whether tree number `iteration` of each output uses it.
+    fn sample_rows(&self, spec: &BoostSpec, iteration: u32, data: &Dataset) -> Vec<bool> {
+        if spec.row_share >= 1.0 {
+            return vec![true; data.rows];
         }
+        let mut values = Vec::new();
+        let is_sampled = |(row, (label, _))| {
+            is_seen(spec, iteration, self.table.read_row(row, &mut values), label)
+        };
+        (0..).zip(data.weighted_labels()).map(is_sampled).collect()
     }
 
     /// Writes the histograms of the open nodes to `body`; of drawn trees, the sum of each leaf.

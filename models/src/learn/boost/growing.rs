@@ -1,5 +1,7 @@
 //! Implements a party's view of a growing tree: the slopes of each row, and the node that it has reached.
 
+use std::sync::Arc;
+
 use quorate_protocols::model::BoostTree;
 use quorate_protocols::payload::pair;
 
@@ -71,7 +73,8 @@ fn partition(
 
 /// The slopes of the training rows for one tree, and the nodes that the rows have reached.
 pub(super) struct GrowingTree {
-    slopes: Vec<RowSlopes>,
+    /// The trees of a bundle share them.
+    slopes: Arc<[RowSlopes]>,
     /// Rows that enter the histograms.
     counted: NodeRowOrder,
     /// Rows whose slopes are 0, as most rows of a common class are after rounding.
@@ -81,7 +84,7 @@ pub(super) struct GrowingTree {
 }
 
 impl GrowingTree {
-    pub(super) fn new(slopes: Vec<RowSlopes>, counted: Vec<u32>, skipped: Vec<u32>) -> Self {
+    pub(super) fn new(slopes: Arc<[RowSlopes]>, counted: Vec<u32>, skipped: Vec<u32>) -> Self {
         let (counted, skipped) = (NodeRowOrder::at_root(counted), NodeRowOrder::at_root(skipped));
         Self { slopes, counted, skipped, level: 0 }
     }

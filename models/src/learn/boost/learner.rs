@@ -135,8 +135,11 @@ impl Learner for BoostLearner {
             return None;
         }
         let best = state.boost()?.best?;
+        // If a training continues from the middle of a bundle, the schedule does not count the trees of that bundle yet.
+        let is_whole = best.trees == self.spec.trees;
+        let complete = if is_whole { best.trees } else { self.spec.bundle_start(best.trees) };
         let mut rounds = 0..=self.spec.growing_rounds();
-        rounds.find(|round| self.spec.step(*round).1 == best.trees)?.checked_sub(1)
+        rounds.find(|round| self.spec.step(*round).1 == complete)?.checked_sub(1)
     }
 
     fn apart(
@@ -190,5 +193,6 @@ const MANY_COLUMNS: usize = 5;
 fn usual(schema: Schema, request: &TrainingRequest) -> Workload {
     let column_share = if schema.columns.len() >= MANY_COLUMNS { 0.8 } else { 1.0 };
     let spec = BoostSpec { l2: 10.0, gamma: 1.0, column_share, ..BoostSpec::default_for(schema) };
-    Workload::Boost(BoostSpec { trees: request.rounds.unwrap_or(spec.trees), ..spec })
+    let spec = BoostSpec { trees: request.rounds.unwrap_or(spec.trees), ..spec };
+    Workload::Boost(BoostSpec { edition: spec.choose_edition(), ..spec })
 }

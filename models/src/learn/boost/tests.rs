@@ -164,8 +164,14 @@ fn trees_do_not_depend_on_how_rows_are_spread() {
     let drawn = BoostSpec { splits: Splits::Random, trees: 9, ..shares.clone() };
     let (of_numbers, amounts) = amounts(&table, 3000);
     let held_out = BoostSpec { held_out_permille: 200, patience: 2, sketch: false, ..plain };
-    for (spec, data) in [(shares, &data), (drawn, &data), (held_out, &data), (of_numbers, &amounts)]
-    {
+    let bundled = BoostSpec { edition: 4, trees: 6, ..shares.clone() };
+    for (spec, data) in [
+        (bundled, &data),
+        (shares, &data),
+        (drawn, &data),
+        (held_out, &data),
+        (of_numbers, &amounts),
+    ] {
         let whole = trained(&spec, std::slice::from_ref(data));
         assert!(trees(&whole).unwrap().trees.iter().any(|tree| tree.nodes.len() > 8));
         let rows: Vec<usize> = (0..data.rows).collect();
@@ -418,10 +424,10 @@ fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<
     let mut body = Vec::new();
     for (number, node) in boost.open_nodes(spec) {
         let iteration = u32::try_from(number / outputs).unwrap();
-        let began = spec.first_round(iteration);
+        let (began, bundle) = (spec.first_round(iteration), spec.bundle_start(iteration));
         let mut scores = vec![boost.base; outputs * data.rows];
         for (row, scores) in binned.rows().zip(scores.chunks_mut(outputs)) {
-            for (earlier, trees) in (0..iteration).zip(boost.trees.chunks(outputs)) {
+            for (earlier, trees) in (0..bundle).zip(boost.trees.chunks(outputs)) {
                 for (score, tree) in scores.iter_mut().zip(trees) {
                     *score += tree.nodes
                         [descend(tree, row, began - spec.first_round(earlier)) as usize]
@@ -429,7 +435,7 @@ fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<
                 }
             }
         }
-        let all = slopes::compute_slopes(spec, iteration, data, (&scores, &keys));
+        let all = slopes::compute_slopes(spec, bundle, data, (&scores, &keys));
         let layout = HistogramLayout::new(spec, &boost.cuts, iteration);
         let mut cells = vec![[0i64; 2]; layout.cells];
         for ((row, own), label) in binned.rows().zip(&all[number % outputs]).zip(&data.labels) {
@@ -462,7 +468,11 @@ fn histograms_follow_the_schedule_whichever_rounds_a_party_has_seen() {
     three.labels.iter_mut().step_by(4).for_each(|label| *label = 2);
     let mut of_three = BoostSpec { trees: 6, pair_bits: 8, ..plain.clone() };
     of_three.schema.classes.push("2".into());
+    let bundled = BoostSpec { edition: 4, trees: 22, learning_rate: 0.1, ..plain.clone() };
     for (spec, data) in [
+        (BoostSpec { pair_bits: 9, column_share: 0.5, row_share: 0.8, ..bundled.clone() }, &data),
+        (BoostSpec { gamma: 12.0, depth: 4, ..bundled }, &data),
+        (BoostSpec { edition: 4, learning_rate: 0.1, ..of_three.clone() }, &three),
         (BoostSpec { edition: 2, trees: 3, column_share: 0.5, ..plain.clone() }, &data),
         (BoostSpec { pair_bits: 9, column_share: 0.5, row_share: 0.8, ..plain.clone() }, &data),
         // Trees stop early, and the columns are counted in several groups.
@@ -487,12 +497,12 @@ fn histograms_follow_the_schedule_whichever_rounds_a_party_has_seen() {
 }
 
 #[test]
-fn staggered_trees_are_as_good_as_sequential_trees() {
+fn staggered_and_bundled_trees_are_as_good_as_sequential_trees() {
     let table = credit_table();
     let (plain, all) = credit(&table, 8000);
     let rows: Vec<usize> = (0..all.rows).collect();
     let [seen, unseen] = <[Dataset; 2]>::try_from(cut(&all, &rows, &[4000, 8000])).ok().unwrap();
-    let [sequential, staggered] = [2, 3].map(|edition| {
+    let [sequential, staggered, bundled] = [2, 3, 4].map(|edition| {
         let spec = BoostSpec { edition, trees: 40, depth: 5, ..plain.clone() };
         let state = all_states(&spec, &seen).pop().unwrap();
         let boost = trees(&state).unwrap();
@@ -502,6 +512,7 @@ fn staggered_trees_are_as_good_as_sequential_trees() {
         scores.iter().zip(&unseen.labels).map(of).sum::<f64>() / unseen.rows as f64
     });
     assert!(sequential < 0.47 && staggered < sequential + 0.003, "{sequential} {staggered}");
+    assert!(bundled < sequential + 0.003, "{sequential} {bundled}");
 }
 
 /// With noise, a round of several levels is sized for all of them. New jobs avoid that.
@@ -519,6 +530,7 @@ fn jobs_with_noise_or_of_earlier_clients_grow_trees_one_after_another() {
         [edition(1, false), edition(2, false), edition(3, true), edition(3, false)],
         [2, 2, 2, 3]
     );
+    assert_eq!([edition(4, true), edition(4, false)], [2, 4]);
     assert!(spec.is_staggered() && !BoostSpec { learning_rate: 0.9, ..spec }.is_staggered());
 }
 
@@ -526,9 +538,13 @@ fn jobs_with_noise_or_of_earlier_clients_grow_trees_one_after_another() {
 #[test]
 fn a_party_without_rows_adds_zeros_in_every_round() {
     let (plain, data) = credit(&credit_table(), 300);
-    for (edition, splits) in
-        [(1, Splits::Best), (2, Splits::Best), (2, Splits::Random), (3, Splits::Best)]
-    {
+    for (edition, splits) in [
+        (1, Splits::Best),
+        (2, Splits::Best),
+        (2, Splits::Random),
+        (3, Splits::Best),
+        (4, Splits::Best),
+    ] {
         let spec = BoostSpec { edition, splits, trees: 8, held_out_permille: 100, ..plain.clone() };
         let (workload, mut kept) = (Workload::Boost(spec.clone()), None);
         for (round, state) in (0..spec.rounds()).zip(all_states(&spec, &data)) {
@@ -562,4 +578,79 @@ fn a_signed_model_must_consist_of_trees_and_continue_the_known_ones() {
     assert!(!changed(|boost| boost.base += 1).continues(early));
     assert!(!changed(|boost| boost.cuts[0][0] += 1).continues(early));
     assert!(!changed(|boost| boost.trees[0].nodes[1].leaf += 1).continues(early));
+}
+
+/// Returns the state in which a training of `longer` continues from the first `kept` trees of `boost`, and the job's workload.
+fn continue_from(boost: &Boost, kept: u32, longer: &BoostSpec) -> (Workload, ModelState) {
+    let begun = boost.going_on(longer, &boost.trees[..kept as usize]);
+    let (first, state) = (longer.first_round(kept), ModelState::of_trees(longer, begun));
+    let workload = Workload::Boost(longer.clone());
+    let next = Workload::Next(Box::new(NextSpec { workload, first, state }));
+    next.check().unwrap();
+    let state = ModelState::initial(&next, &DEFAULT_CODE, &Hash([0; 32]));
+    (next, state)
+}
+
+#[test]
+fn bundled_trees_continue_from_any_tree_as_if_there_had_been_no_pause() {
+    let (plain, data) = credit(&credit_table(), 400);
+    let longer = BoostSpec { edition: 4, trees: 38, pair_bits: 9, column_share: 0.8, ..plain };
+    let whole = all_states(&longer, &data).pop().unwrap();
+    for kept in [1, 4, 6, 31, 32, 37] {
+        let shorter =
+            all_states(&BoostSpec { trees: kept, ..longer.clone() }, &data).pop().unwrap();
+        let (next, mut state) = continue_from(trees(&shorter).unwrap(), kept, &longer);
+        let mut booster = None;
+        for round in 0..next.rounds() {
+            let body = Booster::contribution(&mut booster, &longer, &state, &data).unwrap();
+            assert_eq!(next.payload(round).unwrap().body_len(), body.len() as u64, "{kept}");
+            state = state.advance(&next, round, &OpenedSum { rows: 400, body }).unwrap();
+        }
+        assert!(state == whole, "{kept}");
+    }
+}
+
+#[test]
+fn early_stopping_keeps_whole_bundles() {
+    let (plain, data) = credit(&credit_table(), 600);
+    let spec = BoostSpec { edition: 4, trees: 200, held_out_permille: 300, patience: 6, ..plain };
+    let (state, told) = course(&spec, std::slice::from_ref(&data), None);
+    let boost = trees(&state).unwrap();
+    let best = boost.best.unwrap().trees as usize;
+    let losses: Vec<f64> = told.iter().map(|told| told.log_loss.unwrap()).collect();
+    assert_eq!(losses[best / 4], losses.iter().copied().fold(f64::INFINITY, f64::min));
+    assert_eq!((best % 4, boost.chosen(&spec).len(), boost.trees.len()), (0, best, best + 8));
+    assert!(best > 0 && !state.is_passing());
+}
+
+#[test]
+fn the_trees_of_a_bundle_differ_although_their_gradients_are_the_same() {
+    let (plain, data) = credit(&credit_table(), 2000);
+    let state = all_states(&BoostSpec { edition: 4, ..plain }, &data).pop().unwrap();
+    let bundle = &trees(&state).unwrap().trees;
+    for (number, tree) in bundle.iter().enumerate() {
+        assert_eq!(tree.nodes[0].hessian, bundle[0].nodes[0].hessian);
+        assert!(!bundle[..number].contains(tree));
+    }
+}
+
+#[test]
+fn trees_are_bundled_by_default_only_where_that_was_measured() {
+    let table = credit_table();
+    let usual = BoostSpec::default_for(credit(&table, 100).0.schema);
+    assert_eq!(usual.choose_edition(), 4);
+    let changes: [fn(&mut BoostSpec); 7] = [
+        |spec| spec.trees = 99,
+        |spec| spec.learning_rate = 0.11,
+        |spec| spec.depth = 12,
+        |spec| spec.depth = u32::MAX,
+        |spec| spec.schema.classes.push("2".into()),
+        |spec| spec.schema.classes.clear(),
+        |spec| spec.schema.columns.truncate(4),
+    ];
+    for change in changes {
+        let mut spec = usual.clone();
+        change(&mut spec);
+        assert_eq!(spec.choose_edition(), 3, "{spec:?}");
+    }
 }

@@ -1,6 +1,7 @@
 //! Boosted trees on tables that have the same columns at all parties.
 
 mod bins;
+mod bundles;
 mod encoding;
 mod forest;
 mod layout;
@@ -38,10 +39,11 @@ sketches of every column, from which all parties derive the same bins. Each furt
 derivatives for one level of every growing tree. Without noise, both share one word. The model file also holds the trees
 in XGBoost's format, under the key `xgboost`.
 
-A new tree begins in every round, so `depth` trees grow at the same time, one level apart. The gradients of a new tree
-use the levels that the earlier trees have reached. 100 trees of depth 6 take 107 rounds. With `edition = 2`, each tree
-waits until the previous one is complete, as in XGBoost, and the same training takes 602 rounds. A job always uses
-that order if it has `[privacy]`, or if `learning_rate` x `depth` exceeds 1.25, because such trees would overshoot.
+New trees begin while earlier trees still grow. Their gradients use the levels that the earlier trees have reached. With
+`edition = 4`, four trees begin in every round, and 100 trees of depth 6 take 32 rounds. With `edition = 3`, one tree
+begins in every round, and they take 107 rounds. With `edition = 2`, each tree waits until the previous one is complete,
+as in XGBoost, and they take 602 rounds. The guide explains [which edition a job
+uses](guide/models.md#how-boosted-trees-are-trained).
 
 Every class has the same influence on the bins. With two classes, 32 of 64 bins lie where the rare class lies. A value
 that many rows share gets its own bin.
@@ -74,7 +76,9 @@ const MOST_PAIR_BITS: u8 = 14;
 const LEAST_PAIR_BITS: u8 = 8;
 
 /// The latest rules; see [`BoostSpec::edition`].
-pub const BOOST_EDITION: u8 = 3;
+pub const BOOST_EDITION: u8 = 4;
+/// The latest rules under which one tree of each output begins in every round.
+const STAGGERED_EDITION: u8 = 3;
 /// The latest rules under which trees grow one after another.
 const SEQUENTIAL_EDITION: u8 = 2;
 
@@ -133,8 +137,8 @@ pub struct BoostSpec {
     /// Limits: 0 to 500.
     #[serde(default)]
     pub held_out_permille: u16,
-    /// Training stops when this many consecutive trees have not reduced the validation loss. The best trees are kept.
-    /// With 0, training never stops early. Default: `0`. Limits: requires `validation_fraction`.
+    /// Number of trees without a lower validation loss after which the training stops (`early_stopping_rounds` in XGBoost).
+    /// The best trees are kept. With 0, there is no early stopping. Default: `0`. Limits: requires `validation_fraction`.
     #[serde(default)]
     pub patience: u32,
     /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40.
@@ -143,9 +147,9 @@ pub struct BoostSpec {
     /// Seed of all random choices. Default: `0`.
     #[serde(default)]
     pub seed: u64,
-    /// Version of the rules for bins, leaves and the order of growth. With 3, `depth` trees grow at the same time. With 2,
-    /// trees grow one after another, which parties of earlier versions can do too. Existing jobs and models keep their version.
-    /// Default: 3 in a job file with the default scheme, otherwise 2.
+    /// Version of the rules for bins, leaves and the order of growth. With 4, four trees begin in every round, and with 3
+    /// one tree. With 2, trees grow one after another, which parties of earlier versions can do too. Existing jobs and models
+    /// keep their version. Default: 4 or 3 in a job file with the scheme `pad`, otherwise 2.
     #[serde(default = "defaults::first_edition")]
     pub edition: u8,
     /// Maximum value of a leaf before the learning rate, in log-odds (`max_delta_step` in XGBoost). It keeps the first
@@ -238,7 +242,7 @@ impl BoostSpec {
             patience: 0,
             max_rows: default_rows(),
             seed: 0,
-            edition: BOOST_EDITION,
+            edition: STAGGERED_EDITION,
             max_step: defaults::max_step(),
             class_weights: Vec::new(),
             pair_bits: 0,
@@ -471,11 +475,16 @@ impl BoostSpec {
     /// Trees grow one after another if the job asks for it, if a round would otherwise be too long, or with noise. A round
     /// with several levels needs more noise than the same levels in rounds of their own.
     pub(super) fn with_current_edition(self, has_noise: bool) -> Self {
-        let is_staggered = self.is_staggered()
-            && !has_noise
-            && self.depth <= MAX_BOOST_DEPTH
-            && self.count_widest_round() <= MAX_DIM;
-        Self { edition: if is_staggered { BOOST_EDITION } else { SEQUENTIAL_EDITION }, ..self }
+        let staggered = Self { edition: STAGGERED_EDITION, ..self.clone() };
+        let edition = if has_noise || !self.is_staggered() || !staggered.has_rounds_within(MAX_DIM)
+        {
+            SEQUENTIAL_EDITION
+        } else if self.is_bundled() && self.has_rounds_within(MAX_DIM) {
+            BOOST_EDITION
+        } else {
+            STAGGERED_EDITION
+        };
+        Self { edition, ..self }
     }
 
     pub(super) const fn facts(&self) -> Facts<'_> {
@@ -517,7 +526,9 @@ impl Summed for BoostSpec {
         let end = self.growing_rounds();
         let first =
             (self.first_round(0) + self.tree_rounds() + u32::from(self.is_staggered())).min(end);
-        let last = (end + 1).saturating_sub(self.trees_at_a_time()).max(first);
+        // The last bundle can be smaller than the others, so the round in which it begins can differ too.
+        let ending = self.bundles_at_a_time() + u32::from(self.is_bundled());
+        let last = (end + 1).saturating_sub(ending).max(first);
         (0..first).chain(last..=end).collect()
     }
 

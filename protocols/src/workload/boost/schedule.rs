@@ -1,11 +1,12 @@
 //! Implements the order in which boosted trees grow: which levels of which trees each round opens.
 //!
 //! In the staggered order a tree begins in every round, and uses gradients that know the earlier trees only as far as they have
-//! grown. Asynch-SGBDT (Cheng et al., arXiv 1804.04659) also grows trees on such late gradients.
+//! grown. Asynch-SGBDT (Cheng et al., arXiv 1804.04659) also grows trees on such late gradients. Several trees can also begin in the
+//! same round, as a [bundle](super::bundles). In all other orders, a bundle is one tree of each output.
 
 use core::ops::Range;
 
-use super::{BoostSpec, SEQUENTIAL_EDITION, Splits};
+use super::{BoostSpec, MAX_BOOST_DEPTH, SEQUENTIAL_EDITION, Splits};
 
 /// Largest `learning_rate` x `depth` of staggered trees. Up to `depth` trees correct the same error before the first correction
 /// shows in the gradients, so larger steps overshoot.
@@ -44,12 +45,17 @@ impl BoostSpec {
     /// Returns the maximum number of trees of each output that grow at the same time.
     #[must_use]
     pub const fn trees_at_a_time(&self) -> u32 {
+        self.bundles_at_a_time().saturating_mul(self.bundle_size())
+    }
+
+    /// Returns the maximum number of bundles that grow at the same time.
+    pub(super) const fn bundles_at_a_time(&self) -> u32 {
         if self.is_staggered() { self.tree_rounds() } else { 1 }
     }
 
-    /// Returns the number of rounds from the beginning of one tree to the beginning of the next.
+    /// Returns the number of rounds from the beginning of one bundle to the beginning of the next.
     const fn stride(&self) -> u32 {
-        self.tree_rounds() / self.trees_at_a_time()
+        self.tree_rounds() / self.bundles_at_a_time()
     }
 
     /// Returns the number of rounds before the first tree.
@@ -64,13 +70,14 @@ impl BoostSpec {
     /// The first round of a tree of each output.
     #[must_use]
     pub const fn first_round(&self, tree: u32) -> u32 {
-        tree.saturating_mul(self.stride()).saturating_add(self.sketches())
+        (tree / self.bundle_size()).saturating_mul(self.stride()).saturating_add(self.sketches())
     }
 
     /// Rounds until all trees are grown.
     #[must_use]
     pub const fn growing_rounds(&self) -> u32 {
-        self.first_round(self.trees).saturating_add(self.trees_at_a_time() - 1)
+        let after_last = self.first_round(self.trees.saturating_add(self.bundle_size() - 1));
+        after_last.saturating_add(self.bundles_at_a_time() - 1)
     }
 
     /// Rounds: the sketches, those of the trees, and one for held-out rows.
@@ -83,7 +90,7 @@ impl BoostSpec {
     #[must_use]
     pub const fn growing(&self, round: u32) -> Range<u32> {
         let Some(time) = round.checked_sub(self.sketches()) else { return 0..0 };
-        let begun = (time / self.stride()).saturating_add(1);
+        let begun = (time / self.stride()).saturating_add(1).saturating_mul(self.bundle_size());
         let complete = begun.saturating_sub(self.trees_at_a_time());
         let trees = self.trees;
         (if complete < trees { complete } else { trees })..(if begun < trees {
@@ -127,6 +134,11 @@ impl BoostSpec {
         let deepest = self.first_round(0).saturating_add(self.tree_rounds() - 1);
         self.count_histogram_words(deepest).saturating_add(self.held_out_cells())
     }
+
+    /// Returns whether no round after the sketches is longer than `words`. The settings need not have been checked.
+    pub(super) fn has_rounds_within(&self, words: u64) -> bool {
+        self.depth <= MAX_BOOST_DEPTH && self.count_widest_round() <= words
+    }
 }
 
 #[cfg(test)]
@@ -141,10 +153,26 @@ mod tests {
         let classes = vec!["0".into(), "1".into()];
         let plain = BoostSpec::default_for(Schema { columns, target: "t".into(), classes });
         let mut shapes = Vec::new();
-        for (edition, splits) in
-            [(1, Splits::Best), (2, Splits::Best), (3, Splits::Best), (3, Splits::Random)]
-        {
-            for (trees, depth) in [(1, 1), (1, 6), (3, 6), (6, 6), (7, 6), (20, 1), (100, 6)] {
+        for (edition, splits) in [
+            (1, Splits::Best),
+            (2, Splits::Best),
+            (3, Splits::Best),
+            (3, Splits::Random),
+            (4, Splits::Best),
+            (4, Splits::Random),
+        ] {
+            for (trees, depth) in [
+                (1, 1),
+                (1, 6),
+                (3, 6),
+                (6, 6),
+                (7, 6),
+                (20, 1),
+                (21, 1),
+                (45, 2),
+                (100, 6),
+                (101, 6),
+            ] {
                 shapes.push(BoostSpec {
                     edition,
                     splits,
@@ -171,9 +199,11 @@ mod tests {
             let all = (0..spec.trees)
                 .flat_map(|tree| (0..spec.tree_rounds()).map(move |level| (tree, level)));
             assert!(levels.into_iter().eq(all), "{spec:?}");
-            assert!(validated.into_iter().eq(0..=spec.trees), "{spec:?}");
-            if (spec.trees, spec.edition, spec.splits) == (100, 3, Splits::Best) {
-                assert_eq!(spec.growing_rounds(), 107);
+            let bundles = (0..spec.trees).step_by(spec.bundle_size() as usize);
+            assert!(validated.into_iter().eq(bundles.chain([spec.trees])), "{spec:?}");
+            if (spec.trees, spec.splits) == (100, Splits::Best) {
+                let expected = [601, 602, 107, 32][usize::from(spec.edition - 1)];
+                assert_eq!(spec.growing_rounds(), expected);
             }
         }
     }

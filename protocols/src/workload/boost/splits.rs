@@ -2,6 +2,7 @@
 //!
 //! The search uses only +, -, x and /, in an order that the sums fix, so every role finds the same split.
 
+use super::bundles::GainDiscounts;
 use super::{BoostNode, BoostSpec, BoostSplit, HistogramLayout, SCORE_BITS};
 use crate::payload::{SLOPE_BITS, unpair};
 
@@ -11,8 +12,20 @@ const LEAST_ROWS: f64 = 4.0;
 /// 2^[`SLOPE_BITS`]: the unit of the sums.
 const UNIT: f64 = (1u64 << SLOPE_BITS) as f64;
 
+/// 2^[`SCORE_BITS`]: a score of 1.
+const SCORE_ONE: f64 = (1u64 << SCORE_BITS) as f64;
+
 /// A factor that lowers a bound by far more than the rounding errors of a gain.
 const BELOW_ROUNDING: f64 = 1.0 - 1e-9;
+
+/// Returns a leaf's value in the units of scores. XGBoost keeps leaves in single precision, so an exported model scores the same.
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "meant to be rounded, and a float cast saturates"
+)]
+fn round_leaf(weight: f64) -> i64 {
+    (f64::from(weight as f32) * SCORE_ONE) as i64
+}
 
 /// Sums of gradients and second derivatives.
 #[derive(Clone, Copy, Default)]
@@ -102,13 +115,24 @@ impl<'a> SplitRule<'a> {
         } else {
             self.step(first, second) * self.spec.learning_rate
         };
-        // XGBoost keeps leaves in single precision.
-        #[expect(
-            clippy::cast_possible_truncation,
-            reason = "meant to be rounded, and a float cast saturates"
-        )]
-        let leaf = (f64::from(weight as f32) * 2f64.powi(SCORE_BITS.cast_signed())) as i64;
-        BoostNode { leaf, hessian: h, split: None }
+        BoostNode { leaf: round_leaf(weight), hessian: h, split: None }
+    }
+
+    /// Returns a node with the sums `side`, whose parent has the value `parent` and the sums `all`.
+    ///
+    /// The node keeps the part `share` of the difference that the split makes.
+    pub(super) fn make_child(
+        &self,
+        share: f64,
+        (parent, all): (i64, GradientSums),
+        side: GradientSums,
+    ) -> BoostNode {
+        let whole = self.node(side);
+        if share >= 1.0 {
+            return whole;
+        }
+        let effect = whole.leaf as f64 - self.node(all).leaf as f64;
+        BoostNode { leaf: round_leaf((parent as f64 + share * effect) / SCORE_ONE), ..whole }
     }
 
     /// Returns the sums of a node, given its histogram of [`Self::words`] words.
@@ -136,13 +160,14 @@ impl<'a> SplitRule<'a> {
         &self,
         histogram: &[i64],
         all: GradientSums,
+        discounts: &mut GainDiscounts,
     ) -> Option<(BoostSplit, [GradientSums; 2])> {
         if all.1 < self.least.saturating_mul(2) {
             return None;
         }
         match self.spec.pair_words() {
-            1 => self.best_of::<1>(histogram.as_chunks().0, all),
-            _ => self.best_of::<2>(histogram.as_chunks().0, all),
+            1 => self.best_of::<1>(histogram.as_chunks().0, all, discounts),
+            _ => self.best_of::<2>(histogram.as_chunks().0, all, discounts),
         }
     }
 
@@ -150,6 +175,7 @@ impl<'a> SplitRule<'a> {
         &self,
         cells: &[[i64; W]],
         all: GradientSums,
+        discounts: &mut GainDiscounts,
     ) -> Option<(BoostSplit, [GradientSums; 2])> {
         let read = |cell: &[i64; W]| GradientSums::read(self.spec, cell);
         let mut search = SplitSearch::new(self, all);
@@ -158,10 +184,13 @@ impl<'a> SplitRule<'a> {
                 (cells_of.column, cells.get(cells_of.start..cells_of.start + cells_of.width)?);
             let Some(bins) = cells_of.bins else {
                 for (value, cell) in own.iter().enumerate() {
+                    // Each level of a category competes like a column of its own.
+                    search.draw_discount(discounts);
                     search.consider((column, value), false, all.less(read(cell)));
                 }
                 continue;
             };
+            search.draw_discount(discounts);
             let missing = read(own.last()?);
             // Where no value was missing so far, a later one goes the way of most rows.
             let is_full = self.spec.edition > 1 && missing.1 == 0;
@@ -215,8 +244,14 @@ struct SplitSearch<'a> {
     all: GradientSums,
     /// The worth of the node as a leaf.
     before: f64,
-    /// The gain that a split must exceed.
+    /// The gain that a split of the current column must exceed.
     gain: f64,
+    /// `gamma`, in the units of a gain.
+    least_gain: f64,
+    /// The factor on the gains of the current column.
+    discount: f64,
+    /// The gain of the best split, after its discount.
+    discounted_gain: f64,
     bar: SplitBar,
     best: Option<(BoostSplit, [GradientSums; 2])>,
 }
@@ -224,7 +259,26 @@ struct SplitSearch<'a> {
 impl<'a> SplitSearch<'a> {
     fn new(rule: &'a SplitRule<'a>, all: GradientSums) -> Self {
         let (before, gain) = (rule.worth(all), rule.spec.gamma / rule.spec.score_unit().powi(2));
-        Self { rule, all, before, gain, bar: SplitBar::new(rule, all, before + gain), best: None }
+        let bar = SplitBar::new(rule, all, before + gain);
+        Self {
+            rule,
+            all,
+            before,
+            gain,
+            least_gain: gain,
+            discount: 1.0,
+            discounted_gain: 0.0,
+            bar,
+            best: None,
+        }
+    }
+
+    /// Draws the discount for the splits that follow.
+    fn draw_discount(&mut self, discounts: &mut GainDiscounts) {
+        let Some(discount) = discounts.draw() else { return };
+        self.discount = discount;
+        self.gain = self.least_gain.max(self.discounted_gain / discount);
+        self.bar = SplitBar::new(self.rule, self.all, self.before + self.gain);
     }
 
     #[inline(always)]
@@ -248,6 +302,7 @@ impl<'a> SplitSearch<'a> {
             let split =
                 BoostSplit { column: number(column), value: number(value), missing_left, first: 0 };
             (self.best, self.gain) = (Some((split, sides)), gain);
+            self.discounted_gain = gain * self.discount;
             self.bar = SplitBar::new(self.rule, self.all, self.before + gain);
         }
     }

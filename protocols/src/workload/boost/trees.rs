@@ -5,6 +5,7 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 use serde::{Deserialize, Serialize};
 
+use super::bundles::GainDiscounts;
 use super::splits::{GradientSums, SplitRule};
 use super::{BoostSpec, BoostStep, Buckets, HistogramLayout, ModelError, Splits};
 use crate::payload::OpenedSum;
@@ -254,7 +255,10 @@ impl Boost {
             let Some(head) = opened.first() else { continue };
             let iteration = u32::try_from(iteration_of(head)).map_err(|_| ModelError::NotASum)?;
             let rule = SplitRule::new(spec, &self.cuts, iteration);
-            let is_last = self.round >= spec.first_round(iteration).saturating_add(spec.depth);
+            let level = self.round.saturating_sub(spec.first_round(iteration));
+            let is_last = level >= spec.depth;
+            let mut discounts = GainDiscounts::new(spec, iteration, level);
+            let share = spec.share_of_level(iteration, level);
             let known = self.open.len();
             for (number, node) in opened.iter().copied().filter(|(_, node)| *node != NO_NODE) {
                 let own = body.split_off(..rule.words()).ok_or(ModelError::NotASum)?;
@@ -281,11 +285,14 @@ impl Boost {
                     if node == 0 {
                         *found = rule.node(all);
                     }
-                    let Some((split, sides)) = rule.best(histogram, all) else { continue };
+                    let Some((split, sides)) = rule.best(histogram, all, &mut discounts) else {
+                        continue;
+                    };
                     found.split = Some(BoostSplit { first: child, ..split });
                     // Of the child with less behind it the sums cost the parties less.
                     let right = spec.edition > 1 && sides[1].1 < sides[0].1;
-                    tree.nodes.extend(sides.map(|side| rule.node(side)));
+                    let parent = (found.leaf, all);
+                    tree.nodes.extend(sides.map(|side| rule.make_child(share, parent, side)));
                     if !is_last {
                         self.open.push((number, child + u32::from(right)));
                         self.parents.extend_from_slice(histogram);
@@ -322,12 +329,15 @@ impl Boost {
         Ok(())
     }
 
-    /// Begins the next trees, unless all are grown.
+    /// Begins the trees that the schedule has added in this round.
     fn begin(&mut self, spec: &BoostSpec) {
-        let grown = count_iterations(spec, &self.trees);
-        if grown >= spec.trees {
-            return;
+        for tree in count_iterations(spec, &self.trees)..spec.growing(self.round).end {
+            self.begin_tree(spec, tree);
         }
+    }
+
+    /// Begins tree number `grown` of each output.
+    fn begin_tree(&mut self, spec: &BoostSpec, grown: u32) {
         for output in 0..u32::try_from(spec.outputs()).unwrap_or(u32::MAX) {
             let (tree, open) = match spec.splits {
                 Splits::Best => (BoostTree { nodes: vec![BoostNode::default()] }, 0..1),
@@ -357,8 +367,9 @@ impl Boost {
     /// Whether these are trees in the middle of this training, between two trees: whoever sends them, every row ends in a
     /// leaf.
     pub(crate) fn fits(&self, spec: &BoostSpec) -> bool {
-        let all = self.trees.len();
-        let grown = all.checked_sub(spec.outputs()).and_then(|grown| self.trees.get(..grown));
+        // Each new tree has only its root open.
+        let grown = self.trees.len().checked_sub(self.open.len()).filter(|_| !self.open.is_empty());
+        let grown = grown.and_then(|grown| self.trees.get(..grown));
         grown.is_some_and(|grown| {
             self.has_sound(spec, grown)
                 && *self == self.going_on(spec, grown)
@@ -475,7 +486,7 @@ fn drawn(
 }
 
 /// Random numbers that all parties draw alike.
-fn seeded(what: &str, spec: &BoostSpec, of: &[u8]) -> ChaCha20Rng {
+pub(super) fn seeded(what: &str, spec: &BoostSpec, of: &[u8]) -> ChaCha20Rng {
     ChaCha20Rng::from_seed(hash_parts(what, &[&spec.seed.to_le_bytes(), of]).0)
 }
 

@@ -1,0 +1,123 @@
+//! Implements bundles: staggered trees that begin in the same round, so that a training takes a quarter of the rounds.
+//!
+//! The trees of a bundle have the same gradients. Two rules keep them from correcting the same error four times:
+//! - Each node discounts the gain of each column at random, so the trees split different columns. Random forests decorrelate their
+//!   trees in a similar way (Breiman, "Random Forests", 2001, section 4).
+//! - Deep splits count less, because later trees see them only after several rounds. This is a form of hierarchical shrinkage
+//!   (Agarwal et al., ICML 2022, arXiv 2202.00858).
+//!
+//! Both rules weaken in [stages](STAGES). The first trees agree on a few large errors, while later trees face many small ones.
+
+use rand_chacha::ChaCha20Rng;
+use rand_core::Rng as _;
+
+use super::trees::seeded;
+use super::{BOOST_EDITION, BoostSpec, STAGGERED_EDITION};
+
+/// Number of trees of each output in a bundle.
+const BUNDLE_TREES: u32 = 4;
+/// Largest `learning_rate` of bundled trees. With larger steps, even their first levels would overshoot.
+const MOST_LEARNING_RATE: f64 = 0.1;
+
+/// How strongly the trees of a bundle are kept from correcting the same error.
+#[derive(Clone, Copy)]
+struct Stage {
+    /// A discount is a uniform number to this power.
+    power: u32,
+    /// Largest sum of the steps that all trees take on a split before the gradients show it. A full Newton step is 1.
+    overlap: f64,
+}
+
+/// The stages of a training. They do not depend on the number of trees, so a continued training equals a longer one.
+///
+/// With the first stage throughout, 100 trees underfit tables with little noise, by up to 0.02 of average precision.
+const STAGES: [Stage; 3] = [
+    Stage { power: 3, overlap: 1.25 },
+    Stage { power: 2, overlap: 2.0 },
+    Stage { power: 1, overlap: 2.5 },
+];
+/// Number of trees of each output in every stage but the last.
+const STAGE_TREES: u32 = 32;
+
+impl Stage {
+    fn of_tree(tree: u32) -> Self {
+        let [.., last] = STAGES;
+        STAGES.get((tree / STAGE_TREES) as usize).copied().unwrap_or(last)
+    }
+}
+
+/// Fewest trees that are bundled by default. Shorter trainings would consist of too few bundles.
+const DEFAULT_LEAST_TREES: u32 = 100;
+/// Fewest columns that are bundled by default. With fewer, the trees of a bundle are nearly the same.
+const DEFAULT_LEAST_COLUMNS: usize = 5;
+/// Most words of a round that is bundled by default. Longer rounds spend their time on the transfer and not on the line's delay.
+const DEFAULT_MOST_WORDS: u64 = 1 << 21;
+
+impl BoostSpec {
+    /// Returns whether several trees of each output begin in the same round.
+    #[must_use]
+    pub const fn is_bundled(&self) -> bool {
+        self.edition > STAGGERED_EDITION
+            && self.is_staggered()
+            && self.learning_rate <= MOST_LEARNING_RATE
+    }
+
+    /// Returns the number of trees of each output that begin in the same round.
+    #[must_use]
+    pub const fn bundle_size(&self) -> u32 {
+        if self.is_bundled() { BUNDLE_TREES } else { 1 }
+    }
+
+    /// Returns the first tree of the bundle that tree number `tree` of each output belongs to.
+    #[must_use]
+    pub const fn bundle_start(&self, tree: u32) -> u32 {
+        tree - tree % self.bundle_size()
+    }
+
+    /// Returns the edition for a new job that names none.
+    ///
+    /// Trees are bundled only for two classes, where their quality was compared with that of edition 3 on many tables.
+    #[must_use]
+    pub fn choose_edition(&self) -> u8 {
+        let bundled = Self { edition: BOOST_EDITION, ..self.clone() };
+        let is_suitable = bundled.is_bundled()
+            && self.schema.classes.len() == 2
+            && self.trees >= DEFAULT_LEAST_TREES
+            && self.features().count() >= DEFAULT_LEAST_COLUMNS
+            && Self { pair_bits: 0, ..bundled }.has_rounds_within(DEFAULT_MOST_WORDS);
+        if is_suitable { BOOST_EDITION } else { STAGGERED_EDITION }
+    }
+
+    /// Returns the share of a split's effect that tree number `tree` keeps, for the split that makes `level` (from 1).
+    ///
+    /// The gradients show such a split `level` rounds after its tree began. Until then, every further bundle can make the same split.
+    pub(super) fn share_of_level(&self, tree: u32, level: u32) -> f64 {
+        if !self.is_bundled() {
+            return 1.0;
+        }
+        let steps = self.learning_rate * f64::from(BUNDLE_TREES) * f64::from(level);
+        (Stage::of_tree(tree).overlap / steps).min(1.0)
+    }
+}
+
+/// The factors by which the nodes of one level of a tree discount the gains of their columns.
+pub(super) struct GainDiscounts {
+    rng: Option<ChaCha20Rng>,
+    power: u32,
+}
+
+impl GainDiscounts {
+    /// Returns the discounts for `level` of tree number `tree` of each output. All roles draw the same ones from the job's seed.
+    pub(super) fn new(spec: &BoostSpec, tree: u32, level: u32) -> Self {
+        let numbers = [tree.to_le_bytes(), level.to_le_bytes()].concat();
+        let rng = spec.is_bundled().then(|| seeded("quorate/boost-discounts/1", spec, &numbers));
+        Self { rng, power: Stage::of_tree(tree).power }
+    }
+
+    /// Returns the next factor, which is above 0 and at most 1. Without bundles, returns `None`.
+    pub(super) fn draw(&mut self) -> Option<f64> {
+        let uniform = (f64::from(self.rng.as_mut()?.next_u32()) + 1.0) / (1u64 << 32) as f64;
+        // `powi` can round differently on another platform.
+        Some((0..self.power).map(|_| uniform).product())
+    }
+}
