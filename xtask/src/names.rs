@@ -182,7 +182,7 @@ mod tests {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let names = list(&root).unwrap();
         assert_eq!(names.findings, [""; 0]);
-        let boost = names.lines.iter().find(|line| line.starts_with("Workload::Boost: "));
-        assert!(boost.unwrap().contains("models/src/job/spec.rs"));
+        let boost = "Workload::Boost: models/src/job/file.rs, models/src/job/spec.rs";
+        assert!(names.lines.iter().any(|line| line.starts_with(boost)));
     }
 }
