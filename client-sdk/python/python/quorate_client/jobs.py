@@ -241,7 +241,7 @@ class Train(JobSpec):
 @_accept_old_names
 @dataclass(frozen=True)
 class Boost(JobSpec):
-    """Boosted trees. They are the same however the rows are spread over the parties.
+    """Boosted trees, trained on the rows of all parties.
 
     Args:
         schema: Columns that every party must have.
