@@ -61,52 +61,59 @@ pub const PATENT_NOTICE: &str = "tfhe (BSD-3-Clause-Clear) grants no patent lice
 
 /// What the protocol promises.
 pub const CARD: Card = Card {
-    protocol: "PV4FAD (arXiv 2310.19304), label-only mode on TFHE: public-key flags, one programmable \
-               bootstrap per payment, masked openings by one key holder",
-    phase: "use of a fraud forest over payments of a network and account flags of banks",
+    protocol: "PV4FAD (arXiv 2310.19304), label-only mode on TFHE: flags encrypted under a public key, one \
+               programmable bootstrap per payment, and masked decryption by a single key holder",
+    phase: "inference with a fraud forest on a network's payments and the banks' account flags",
     guarantees: &[
         Guarantee {
             role: "network",
-            learns: "the label (under a key for scores: the score) of every payment that it queries, and so \
-                     wherever its table differs something of the pair of classes; no other flag as long as it \
-                     follows the protocol",
+            learns: "the label of every payment that it queries, or the score if the key is for scores. If the \
+                     entries of a payment's table differ, the answer also reveals information about the classes of \
+                     the two accounts. The network learns no other flag as long as it follows the protocol.",
         },
         Guarantee {
             role: "bank",
-            learns: "which of its accounts are queried, when, and payees' names; no label, score, table, nor \
-                     another bank's flag",
+            learns: "which of its accounts are queried and when, and the names of the payees. A bank learns no \
+                     label, score or table, and no flag of another bank.",
         },
         Guarantee {
             role: "key holder",
-            learns: "the names, rows and times of queries; uniformly random masked answers; no account, table \
-                     or bank. By the noise of a ciphertext it could tell two tables or flags apart with \
-                     advantage below 2^-12 per label, 2^-9 per score; this adds up",
+            learns: "the ID, the number of rows and the time of each query, and masked answers that are uniformly \
+                     random. The key holder learns no account, table or bank. It could use the noise in a \
+                     ciphertext to distinguish two tables or flags, with an advantage below 2^-12 per label and \
+                     2^-9 per score. This advantage accumulates over queries.",
         },
         Guarantee {
             role: "bank with the key holder",
-            learns: "what both learn, joined by the names of queries: which of the bank's accounts were opened \
-                     when, and how many other rows with them; whatever lists the bank sent, no label, table or \
-                     other bank's flag but by noise, as above",
+            learns: "both views, linked by query ID: when results for each of the bank's accounts were decrypted, \
+                     and how many other rows the query had. Regardless of the ciphertext lists that the bank sent, \
+                     they learn no label, no table and no flag of another bank. The only exception is the \
+                     ciphertext noise described for the key holder.",
         },
     ],
-    utility: "every label and score equals the plain forest's to the bit; a wrong bootstrap has probability \
-              below 2^-128; one bootstrap per payment, 16 kB per bank, side and query and 8 bytes per flag \
-              up, 8 kB per payment to the key holder",
-    leakage: "a label tells the network what its table makes of it; two aimed labels read an account's class, one \
-              score those of both accounts: limits in bits, per account at the bank, per key and per window at the \
-              key holder, and their journals stand against that while the network follows the protocol",
+    utility: "Every label and score is bit-for-bit equal to that of the plaintext forest. A bootstrap fails with \
+              probability below 2^-128. Each payment needs one bootstrap. A bank uploads 16 kB per side and query, \
+              plus 8 bytes per flag. The key holder receives 8 kB per payment.",
+    leakage: "A label reveals to the network whatever its table implies about the classes. Two targeted labels \
+              reveal an account's class, and one targeted score reveals the classes of both accounts. Each bank \
+              limits the number of bits per account, and the key holder limits the bits per key and per time \
+              window. These limits and their journals restrict such queries as long as the network follows the \
+              protocol.",
     assumptions: &[
-        "the key holder and the network do not collude: together they read every flag",
-        "the network follows the protocol: a ciphertext of its making opens one bit (a score: four) of any flag \
-         that it holds, as often as it likes, or of the key. 918 such bits are the whole key, and each before that \
-         takes roughly a seventh of a bit off its 128; so a key holder's limit in all protects a key that opens \
-         some hundred payments, and beyond that the network is trusted. Journals show how often, nothing detects it",
-        "the key holder makes its keys as it should and opens truthfully: an evaluation key of another design can \
-         cancel masks or falsify answers, and it can flip any label that it opens",
-        "a bank that sends false or malformed flags is not detected: there are no proofs of plaintexts; it \
-         spoils the answers of its own payments only, and tells the key holder nothing by it",
-        "channels authenticate both ends, and hide flag answers from the key holder",
-        "every store is durable, and is neither rolled back behind its process nor copied with its journal",
+        "The key holder and the network do not collude. Together they can decrypt every flag.",
+        "The network follows the protocol. With a crafted ciphertext, it can decrypt one bit (four with a key for \
+         scores) of the secret key or of any encrypted flag that it holds. It can do so as often as it likes. 918 \
+         such bits reveal the whole key, and each bit before that costs about a seventh of a bit of the key's \
+         128-bit security. The key holder's total limit therefore protects only a key that decrypts at most a few \
+         hundred payments. Beyond that, the network is trusted. The journals show the number of decryptions, but \
+         nothing detects this attack.",
+        "The key holder generates its keys correctly and decrypts truthfully. A crafted evaluation key can cancel \
+         masks or falsify answers, and the key holder can flip any label that it decrypts.",
+        "There are no proofs about plaintexts, so a bank that sends false or malformed flags is not detected. Such \
+         a bank corrupts only the answers for its own payments, and its flags reveal nothing to the key holder.",
+        "Channels authenticate both ends, and hide the banks' encrypted flags from the key holder.",
+        "Every store is durable. No store is rolled back without its process's knowledge, or copied together with \
+         its journal.",
         PATENT_NOTICE,
     ],
 };
