@@ -53,22 +53,22 @@ KEYS = {
 
 def faults_of(demo, recomputed, tolerance):
     """Everything that is wrong, in words. `recomputed` has metrics by name, from outside the binary."""
-    faults = [f"{key} is missing or no sensible value: {demo.get(key)!r}"
+    faults = [f"{key} is missing or invalid: {demo.get(key)!r}"
               for key, sensible in KEYS.items() if not sensible(demo.get(key))]
     if faults:
         return faults
     if demo["model_hash"] != demo["plain_model_hash"]:
-        faults.append(f"the model {demo['model_hash']} is not the plain one {demo['plain_model_hash']}")
+        faults.append(f"the model {demo['model_hash']} differs from the plaintext model {demo['plain_model_hash']}")
     pooled = {"the demo's own pooled metric": demo["pooled_metric"],
-              "pooled metric outside the binary": recomputed.get("pooled")}
+              "the independently computed pooled metric": recomputed.get("pooled")}
     for name, value in pooled.items():
         if not is_number(value):
-            faults.append(f"{name} is no number: {value!r}")
+            faults.append(f"{name} is not a number: {value!r}")
         elif is_compared(demo) and abs(demo["metric"] - value) > tolerance:
             faults.append(f"metric {demo['metric']:.4f} is not within {tolerance} of {name}, {value:.4f}")
     own = recomputed.get("model")
     if own is not None and not (is_number(own) and abs(own - demo["metric"]) < 1e-6):
-        faults.append(f"the model file scores {own!r} outside the binary, {demo['metric']!r} inside")
+        faults.append(f"the model file scores {own!r} in the independent script, but {demo['metric']!r} in the demo")
     return faults
 
 
@@ -128,7 +128,7 @@ def self_test():
 
 
 def main():
-    parser = argparse.ArgumentParser(description="Second opinion on a demo.")
+    parser = argparse.ArgumentParser(description="Check the results of a demo with an independent script.")
     parser.add_argument("--out", type=pathlib.Path, default=ROOT / "demo-out")
     parser.add_argument("--tolerance", type=float, default=0.01)
     parser.add_argument("--self-test", action="store_true")
@@ -142,14 +142,14 @@ def main():
     except (OSError, ValueError) as error:
         raise SystemExit(f"check_demo: {path}: {error}") from None
     if not isinstance(demo, dict):
-        raise SystemExit(f"check_demo: {path} holds no JSON object")
+        raise SystemExit(f"check_demo: {path} does not contain a JSON object")
     recomputed = recompute(demo, arguments.out)
     faults = faults_of(demo, recomputed, arguments.tolerance)
     for fault in faults:
         print(f"check_demo: {fault}", file=sys.stderr)
     if faults:
         raise SystemExit(1)
-    print(f"outside the binary: pooled {recomputed['pooled']:.4f}, federated {demo['metric']:.4f}; "
+    print(f"independent check: pooled {recomputed['pooled']:.4f}, federated {demo['metric']:.4f}; "
           f"models equal bit for bit: {demo['model_hash'][:16]}…")
 
 
