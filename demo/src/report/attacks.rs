@@ -61,10 +61,12 @@ impl fmt::Display for AttackReport {
 
 /// Explains the rows of a defence with a bound.
 const LEGEND: &str = "\
-The liars run their own programs. If the job proves its bound (prove_bound), they send the longest
-vector that passes. Unbounded liars fail the proof and are excluded; a job with groups then ends,
-and the figure is for a training without them. If the bound is not proved, they ignore it.
-The defences without groups declare the means and variances (scaling). In other jobs, liars report true ones.";
+The attackers (liars) run modified programs. If the job requires a proof of the norm bound
+(prove_bound), they send the longest vector that passes the proof. Unbounded liars fail the proof
+and are excluded, so their result comes from training without them. A real job with groups would
+end at that point. If the job requires no proof, the liars ignore the bound.
+The defences without groups declare the means and variances in the job (scaling). In the other jobs,
+the liars report their true means and variances.";
 
 /// The accuracy of every defence, with alike and with different parties, with and without liars.
 #[derive(Clone, Debug, Serialize)]
@@ -130,15 +132,19 @@ impl fmt::Display for AttackPage<'_> {
         heading(f, &title, &report.data)?;
         f.write_str("<section class=\"plots\" aria-label=\"Plots\">")?;
         for (id, title, curves) in [
-            ("accuracy", "Held-out rows whose class is right", &report.accuracy),
-            ("success", "Rows with a trigger that get the attacker’s class", &report.success),
+            ("accuracy", "Accuracy on held-out rows", &report.accuracy),
+            (
+                "success",
+                "Share of rows with a trigger that are assigned the attacker’s class",
+                &report.success,
+            ),
         ] {
             if curves.is_empty() {
                 continue;
             }
             f.write_str("<figure>")?;
             let description =
-                "One curve for each defence, by step; the last figures are in the table.";
+                "One curve for each defence, by step; the final values are in the table.";
             let x_name = "step";
             Plot { id, title, description, x_name, logarithmic: false, curves }.draw(f)?;
             f.write_str("</figure>")?;
@@ -158,8 +164,8 @@ impl fmt::Display for AttackPage<'_> {
         }
         write!(
             f,
-            "</tbody></table></div><p class=\"note\">Simulated with plain sums. {LEGEND} No defence here is sure to find a \
-             quiet backdoor.</p></section>",
+            "</tbody></table></div><p class=\"note\">Simulated with plaintext sums. {LEGEND} None of these \
+             defences is guaranteed to detect a stealthy backdoor.</p></section>",
         )?;
         f.write_str(CLOSE)
     }

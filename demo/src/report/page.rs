@@ -42,8 +42,8 @@ pub(super) fn heading(f: &mut fmt::Formatter<'_>, title: &str, data: &str) -> fm
 /// What each role learns, and one more sentence of HTML.
 pub(super) fn roles(f: &mut fmt::Formatter<'_>, roles: &[RoleRow], note: &str) -> fmt::Result {
     f.write_str(
-        "<section><h2>Who learns what</h2><div class=\"scroll\"><table><thead><tr><th scope=\"col\">role\
-         </th><th scope=\"col\">learns</th></tr></thead><tbody>",
+        "<section><h2>What each role learns</h2><div class=\"scroll\"><table><thead><tr>\
+         <th scope=\"col\">role</th><th scope=\"col\">learns</th></tr></thead><tbody>",
     )?;
     for row in roles {
         write!(
@@ -55,7 +55,8 @@ pub(super) fn roles(f: &mut fmt::Formatter<'_>, roles: &[RoleRow], note: &str) -
     }
     write!(
         f,
-        "</tbody></table></div><p class=\"note\">From the protocol’s card. {note}</p></section>"
+        "</tbody></table></div><p class=\"note\">Taken from the protocol’s security properties. \
+         {note}</p></section>"
     )
 }
 
@@ -92,7 +93,7 @@ fn summary(f: &mut fmt::Formatter<'_>, report: &DemoReport) -> fmt::Result {
         )?,
         None => write!(
             f,
-            "<p>Final model: <code>{model}</code>; not compared with training in the clear.</p>"
+            "<p>Final model: <code>{model}</code>; not compared with plaintext training.</p>"
         )?,
     }
     f.write_str("</section>")
@@ -130,11 +131,11 @@ fn plots(f: &mut fmt::Formatter<'_>, report: &DemoReport) -> fmt::Result {
     let down = rounds.iter().map(|row| row.bytes_down as f64).collect();
     let traffic = [
         BarPart { name: "to the aggregator", values: up },
-        BarPart { name: "from it", values: down },
+        BarPart { name: "from the aggregator", values: down },
     ];
     chart(
         "bytes",
-        "Bytes on the wire",
+        "Bytes transferred",
         "Bytes to and from the aggregator in each attempt; the numbers are in the table."
             .to_owned(),
         axis_bytes,
@@ -162,8 +163,8 @@ fn plots(f: &mut fmt::Formatter<'_>, report: &DemoReport) -> fmt::Result {
     )
     .bars(f, &phases)?;
     f.write_str(
-        "</figure></section><p class=\"note\">▼ marks an attempt in which something \
-                 happened: point at it, or read the events in the last table.</p>",
+        "</figure></section><p class=\"note\">▼ marks an attempt with events. Hover over the marker to read them, \
+         or see the last table.</p>",
     )
 }
 

@@ -127,8 +127,8 @@ impl fmt::Display for PaymentsPage<'_> {
         roles(
             f,
             &report.roles,
-            "In this demo the network also wrote down its random ids, so that the run \
-             could be repeated: <code>replay.json</code>.",
+            "In this demo, the network also saved its random IDs in <code>replay.json</code>, so that the run can \
+             be repeated.",
         )?;
         settings(f, &report.settings)?;
         f.write_str(CLOSE)
@@ -158,20 +158,20 @@ fn summary(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
     if report.result_hash == report.plain_result_hash {
         write!(
             f,
-            "<p class=\"good\">✓ Every count and every score that the network opened equals, bit for bit, \
-             that of a separate process in the clear: <code>{result}</code></p>"
+            "<p class=\"good\">✓ Every count and every score that the network decrypted equals, bit for bit, that \
+             of a separate process that computed in plaintext: <code>{result}</code></p>"
         )?;
     } else {
         write!(
             f,
-            "<p class=\"bad\">✗ Counts or scores <code>{result}</code> differ from those of a separate \
-             process in the clear: <code>{plain}</code></p>"
+            "<p class=\"bad\">✗ Counts or scores <code>{result}</code> differ from those of a separate process \
+             that computed in plaintext: <code>{plain}</code></p>"
         )?;
     }
     if !report.lost.is_empty() {
         write!(
             f,
-            "<p>Left out: <bdi>{}</bdi>. Payments of such a bank do not count and are not scored.</p>",
+            "<p>Excluded banks: <bdi>{}</bdi>. Their payments are neither counted nor scored.</p>",
             Escaped(&report.lost.join(", "))
         )?;
     }
@@ -183,14 +183,15 @@ fn plots(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
     let plots = [
         (
             "together",
-            "Precision over recall",
-            "The network alone and pooled data are simulated; with banks ran through the services.",
+            "Precision against recall",
+            "The curves for the network alone and for pooled data are simulated. The curve with banks comes from \
+             the real services.",
             &report.together,
         ),
         (
             "noise",
-            "Precision over recall with noise, simulated",
-            "The plaintext reference, with all banks, without noise and under several budgets.",
+            "Precision against recall with noise, simulated",
+            "The plaintext reference, with all banks, without noise and with several privacy budgets.",
             &report.noise,
         ),
     ];
@@ -205,9 +206,8 @@ fn plots(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
 
 fn areas(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
     f.write_str(
-        "<section><h2>What is found</h2><div class=\"scroll\"><table><thead><tr>\
-         <th scope=\"col\">regime</th><th scope=\"col\" class=\"n\">average precision</th>\
-         <th scope=\"col\">how</th></tr></thead><tbody>",
+        "<section><h2>Detection quality</h2><div class=\"scroll\"><table><thead><tr><th scope=\"col\">setting</th>\
+         <th scope=\"col\" class=\"n\">average precision</th><th scope=\"col\">source</th></tr></thead><tbody>",
     )?;
     for row in &report.areas {
         write!(
@@ -220,9 +220,9 @@ fn areas(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
     }
     write!(
         f,
-        "</tbody></table></div><p class=\"note\">Over the scored payments. epsilon is that of one account at \
-         delta {:e}, which counts in at most 2 payments. Rows are few here: the figures of one seed vary \
-         much.</p></section>",
+        "</tbody></table></div><p class=\"note\">Measured on the scored payments. Epsilon applies to one account, \
+         at delta {:e}. Each account is counted in at most 2 payments. This demo has few rows, so the results \
+         vary widely between seeds.</p></section>",
         report.delta
     )
 }
@@ -245,10 +245,10 @@ fn phases(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
         )?;
     }
     f.write_str(
-        "</tbody></table></div><p class=\"note\">Each phase lasts until the next begins: from <em>joined</em> \
-         on bits are collected, from <em>flagged</em> on the authority checks and adds up, from \
-         <em>summed</em> on noise is collected; <em>trained</em> and <em>serving</em> are queries. Processes \
-         are on one machine.</p></section>",
+        "</tbody></table></div><p class=\"note\">Each phase lasts until the next begins. Bits are collected \
+         during <em>joined</em>, the authority checks and sums them during <em>flagged</em>, and noise is \
+         collected during <em>summed</em>. Queries run during <em>trained</em> and <em>serving</em>. All \
+         processes run on one machine.</p></section>",
     )
 }
 
@@ -272,8 +272,8 @@ fn wire(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
         )?;
     }
     f.write_str(
-        "</tbody></table></div><p class=\"note\">Counted in the aggregator’s log; all of them are sealed to \
-         their receiver.</p></section>",
+        "</tbody></table></div><p class=\"note\">The counts come from the aggregator’s log. Every message is \
+         encrypted for its recipient.</p></section>",
     )
 }
 
@@ -295,7 +295,7 @@ fn handled(f: &mut fmt::Formatter<'_>, report: &PaymentsReport) -> fmt::Result {
         )?;
     }
     f.write_str(
-        "</tbody></table></div><p class=\"note\">Wall-clock time from a message to its stored answer, as each \
-         party reports; parties work at the same time.</p></section>",
+        "</tbody></table></div><p class=\"note\">Wall-clock time from receiving a message to storing the \
+         response, as reported by each party. The parties work in parallel.</p></section>",
     )
 }

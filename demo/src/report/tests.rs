@@ -315,7 +315,7 @@ fn a_page_of_noise_is_well_formed_says_what_is_simulated_and_fetches_nothing() {
     }
     assert_eq!(page.matches("<figcaption class=\"note\">simulated; ").count(), 2);
     assert!(page.contains("<td class=\"n\">0.6562 ± 0.0125</td>"));
-    assert!(page.contains("with <code>elgamal</code> through the real services"));
+    assert!(page.contains("with <code>elgamal</code> ran on the real services"));
     assert!(page.contains("<td class=\"events\">authority-a, party-0</td>"));
     assert!(page.contains("<td class=\"n\">112 kB</td>"));
 }
@@ -501,9 +501,9 @@ fn a_vertical_page_is_well_formed_says_what_is_simulated_and_fetches_nothing() {
         "equal, bit for bit",
         "✓ 23000 rows",
         "<td class=\"n\">100 kB</td><td class=\"n\">20.0 kB</td><td class=\"n\">123</td>",
-        "looked at 7 times: 21 connections to services, 0 to others",
+        "7 times. It found 21 connections to services, and 0 other connections",
         "modulus of 2048 bits",
-        "fewer bytes from 40 features",
+        "fewer bytes if a passive party has 40 features or more",
         "<th scope=\"row\">epsilon 1</th><td class=\"n\">8.25</td><td class=\"n\">0.6500 ± 0.0200</td>",
     ] {
         assert!(page.contains(said), "{said}");
@@ -523,7 +523,7 @@ fn what_did_not_hold_in_a_vertical_demo_is_marked() {
     elements(&page).unwrap();
     assert_eq!(page.matches("class=\"bad\"").count(), 2);
     assert!(page.contains("differ from") && !page.contains("other schemes"));
-    assert!(page.contains("does not show the sockets"));
+    assert!(page.contains("cannot inspect the sockets"));
 }
 
 #[test]
@@ -640,7 +640,7 @@ fn a_payments_page_is_well_formed_says_what_is_simulated_and_marks_what_did_not_
         "<dt>average precision, network alone, simulated</dt><dd>0.2500</dd>",
         "<dt>average precision, with its banks</dt><dd>0.5000</dd>",
         "equals, bit for bit",
-        "Left out: <bdi>bank02</bdi>",
+        "Excluded banks: <bdi>bank02</bdi>",
         "<th scope=\"row\">joined</th><td class=\"n\">2500</td><td class=\"n\">7</td>\
          <td class=\"n\">81.0 kB</td>",
         "<td>FlagAsk</td><td class=\"n\">2</td><td class=\"n\">350</td>",

@@ -180,8 +180,8 @@ impl fmt::Display for ThresholdPage<'_> {
         regimes(f, report)?;
         report.runs.iter().try_for_each(|run| real(f, report, run))?;
         settings(f, &report.settings)?;
-        sweep(f, report, "Over epsilon", "epsilon", &report.by_epsilon)?;
-        sweep(f, report, "Over the number of parties", "parties", &report.by_parties)?;
+        sweep(f, report, "Results by epsilon", "epsilon", &report.by_epsilon)?;
+        sweep(f, report, "Results by number of parties", "parties", &report.by_parties)?;
         f.write_str(CLOSE)
     }
 }
@@ -203,26 +203,26 @@ fn summary(f: &mut fmt::Formatter<'_>, report: &ThresholdReport) -> fmt::Result 
         if run.sums_equal {
             write!(
                 f,
-                "<p class=\"good\">✓ {} rounds with <code>{scheme}</code> through the real services: \
-                 every opened sum, and the model <code>{}</code>, equal those of the simulated run \
-                 with the same seeds.</p>",
+                "<p class=\"good\">✓ {} rounds with <code>{scheme}</code> ran on the real services. All decrypted \
+                 sums and the model <code>{}</code> equal those of the simulated run with the same seeds.</p>",
                 run.rounds,
                 Escaped(&run.model_hash),
             )?;
         } else {
             write!(
                 f,
-                "<p class=\"bad\">✗ With <code>{scheme}</code> an opened sum differs from that of the \
+                "<p class=\"bad\">✗ With <code>{scheme}</code>, a decrypted sum differs from that of the \
                  simulated run with the same seeds: {}</p>",
-                Escaped(run.difference.as_deref().unwrap_or("it is not known where")),
+                Escaped(run.difference.as_deref().unwrap_or("location unknown")),
             )?;
         }
     }
     write!(
         f,
-        "<p class=\"note\">The figures above, both plots and the tables over epsilon and parties are \
-         <strong>simulated</strong>: plain sums with one exact draw of the noise each, mean and \
-         standard deviation over {} seeds. What ran through the real services says so.</p></section>",
+        "<p class=\"note\">The figures above, both plots and the tables by epsilon and by number of parties are \
+         <strong>simulated</strong>. The simulation uses plaintext sums and draws each sum’s noise once from its \
+         exact distribution. It reports the mean and standard deviation over {} seeds. Results from the real \
+         services are marked as such.</p></section>",
         report.seeds
     )
 }
@@ -236,14 +236,14 @@ fn plots(f: &mut fmt::Formatter<'_>, report: &ThresholdReport) -> fmt::Result {
     let plot = |f: &mut fmt::Formatter<'_>, id, title: String, x_name, logarithmic, curves| {
         f.write_str("<figure>")?;
         let description =
-            "One curve per regime, simulated; the numbers are in a table at the end of the page.";
+            "One simulated curve per setting; the numbers are in a table at the end of the page.";
         Plot { id, title: &title, description, x_name, logarithmic, curves }.draw(f)?;
         write!(f, "<figcaption class=\"note\">{caption}</figcaption></figure>")
     };
     let name = &report.metric_name;
-    let title = format!("{name} over epsilon, {} parties", report.parties);
+    let title = format!("{name} by epsilon, {} parties", report.parties);
     plot(f, "by-epsilon", title, "epsilon", true, report.by_epsilon.as_slice())?;
-    let title = format!("{name} over the number of parties");
+    let title = format!("{name} by number of parties");
     plot(f, "by-parties", title, "parties", false, report.by_parties.as_slice())?;
     f.write_str("</section>")
 }
@@ -251,8 +251,8 @@ fn plots(f: &mut fmt::Formatter<'_>, report: &ThresholdReport) -> fmt::Result {
 fn regimes(f: &mut fmt::Formatter<'_>, report: &ThresholdReport) -> fmt::Result {
     write!(
         f,
-        "<section><h2>Regimes</h2><div class=\"scroll\"><table><thead><tr><th scope=\"col\">regime\
-         </th><th scope=\"col\">noise of a sum</th><th scope=\"col\" class=\"n\">{}</th>\
+        "<section><h2>Privacy settings</h2><div class=\"scroll\"><table><thead><tr><th scope=\"col\">setting</th>\
+         <th scope=\"col\">noise per sum</th><th scope=\"col\" class=\"n\">{}</th>\
          <th scope=\"col\" class=\"n\">accuracy</th></tr></thead><tbody>",
         Escaped(&report.metric_name)
     )?;
@@ -278,11 +278,12 @@ fn regimes(f: &mut fmt::Formatter<'_>, report: &ThresholdReport) -> fmt::Result 
 fn real(f: &mut fmt::Formatter<'_>, report: &ThresholdReport, run: &RealRun) -> fmt::Result {
     write!(
         f,
-        "<section><h2>Through the real services: <code>{}</code></h2><p>One process per role on \
-         loopback. The job is the hybrid at epsilon {} and {} parties, a cell of both sweeps, with each \
-         party’s own share of the noise. {} of {} key holders open a sum together with the authority. \
-         The key took {:.1} s (calls for it: {}), the whole job {:.1} s. {} were sent to the aggregator, {} \
-         of partial decryptions, {} of sums fetched. The authority’s ledger shows rho {:.6}, which is \
+        "<section><h2>Run on the real services: <code>{}</code></h2><p>Each role runs as a separate process on \
+         the loopback interface. The job uses the hybrid setting with epsilon {} and {} parties, which is a point \
+         in both sweeps. Each party adds its own share of the noise. Decrypting a sum requires the authority and \
+         {} of the {} key holders. Key generation took {:.1} s (attempts: {}), and the whole job took {:.1} s. \
+         The parties sent {} to the aggregator, the key holders sent {} of partial decryptions, and the parties \
+         downloaded {} of sums. The authority’s privacy accountant shows rho {:.6} as spent, which corresponds to \
          epsilon {:.4}. {} of the model on held-out rows: {}.</p>",
         Escaped(&run.scheme),
         run.epsilon,
@@ -308,7 +309,7 @@ fn real(f: &mut fmt::Formatter<'_>, report: &ThresholdReport, run: &RealRun) -> 
          <th scope=\"col\" class=\"n\">partial decryptions</th><th scope=\"col\" class=\"n\">down</th>\
          <th scope=\"col\" class=\"n\">collect ms</th><th scope=\"col\" class=\"n\">vote ms</th>\
          <th scope=\"col\" class=\"n\">decrypt ms</th><th scope=\"col\" class=\"n\">open ms</th>\
-         <th scope=\"col\">opened by</th></tr></thead><tbody>",
+         <th scope=\"col\">decrypted by</th></tr></thead><tbody>",
         Escaped(&report.metric_name)
     )?;
     for row in &run.table {

@@ -67,8 +67,8 @@ impl TreeFigures {
         f.write_str("</figure><figure>")?;
         Plot {
             id: "noise",
-            title: "What noise costs",
-            description: "AUC on held-out rows by the epsilon of all rounds together, simulated in plain arithmetic.",
+            title: "Effect of noise on AUC",
+            description: "AUC on held-out rows by total epsilon over all rounds, simulated in plaintext.",
             x_name: "epsilon",
             logarithmic: true,
             curves: &self.noise,

@@ -166,15 +166,24 @@ impl SchemeComparison {
     pub fn read(path: &Path) -> anyhow::Result<Self> {
         let of = || format!("--compare {}", path.display());
         let length = std::fs::metadata(path).with_context(of)?.len();
-        ensure!(length <= MAX_COMPARISON, "{}: over {MAX_COMPARISON} bytes", of());
+        ensure!(
+            length <= MAX_COMPARISON,
+            "{}: the file is larger than {MAX_COMPARISON} bytes",
+            of()
+        );
         let read: Self =
             serde_json::from_slice(&std::fs::read(path).with_context(of)?).with_context(of)?;
-        ensure!(!read.schemes.is_empty(), "{}: it has no schemes", of());
+        ensure!(!read.schemes.is_empty(), "{}: the file lists no schemes", of());
         for scheme in &read.schemes {
             let sound = scheme.ms_per_batch.is_finite()
                 && scheme.ms_per_batch >= 0.0
                 && !scheme.name.trim().is_empty();
-            ensure!(sound, "{}: {:?} has no name or no time", of(), scheme.name);
+            ensure!(
+                sound,
+                "{}: scheme {:?} has an empty name or an invalid `ms_per_batch`",
+                of(),
+                scheme.name
+            );
         }
         Ok(read)
     }
@@ -239,8 +248,8 @@ impl fmt::Display for VerticalPage<'_> {
         roles(
             f,
             &report.roles,
-            "In this demo parties also wrote down their seeds, so that the run could be \
-             repeated: <code>replay.json</code>.",
+            "In this demo, the parties also saved their seeds in <code>replay.json</code>, so that the run can be \
+             repeated.",
         )?;
         settings(f, &report.settings)?;
         f.write_str(CLOSE)
@@ -273,15 +282,14 @@ fn summary(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result {
     if report.model_hash == report.plain_model_hash {
         write!(
             f,
-            "<p class=\"good\">✓ The weights of all parties equal, bit for bit, those of a separate \
-             process that joined the files and trained in the clear with the same seeds: \
-             <code>{model}</code></p>"
+            "<p class=\"good\">✓ The weights of all parties equal, bit for bit, those of a separate process that \
+             joined the files and trained in plaintext with the same seeds: <code>{model}</code></p>"
         )?;
     } else {
         write!(
             f,
-            "<p class=\"bad\">✗ The weights <code>{model}</code> differ from those of a separate process \
-             that joined the files and trained in the clear: <code>{plain}</code></p>"
+            "<p class=\"bad\">✗ The weights <code>{model}</code> differ from those of a separate process that \
+             joined the files and trained in plaintext: <code>{plain}</code></p>"
         )?;
     }
     let (class, sign) = match report.common_rows == report.expected_rows {
@@ -290,8 +298,8 @@ fn summary(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result {
     };
     write!(
         f,
-        "<p class=\"{class}\">{sign} {} rows were found to be common to all parties, without showing any \
-         identifier; a plain join of the files finds {}.</p></section>",
+        "<p class=\"{class}\">{sign} {} rows were found to be common to all parties, without revealing any \
+         identifier. A plaintext join of the files finds {}.</p></section>",
         report.common_rows, report.expected_rows
     )
 }
@@ -299,10 +307,9 @@ fn summary(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result {
 fn together(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result {
     write!(
         f,
-        "<section><h2>Alone and together</h2><div class=\"scroll\"><table><thead><tr>\
-         <th scope=\"col\">who</th><th scope=\"col\" class=\"n\">columns</th>\
-         <th scope=\"col\" class=\"n\">features</th><th scope=\"col\" class=\"n\">{}</th></tr></thead>\
-         <tbody>",
+        "<section><h2>Alone and together</h2><div class=\"scroll\"><table><thead><tr><th scope=\"col\">party</th>\
+         <th scope=\"col\" class=\"n\">columns</th><th scope=\"col\" class=\"n\">features</th>\
+         <th scope=\"col\" class=\"n\">{}</th></tr></thead><tbody>",
         Escaped(&report.metric_name)
     )?;
     let (mut columns, mut features) = (0, 0);
@@ -322,9 +329,9 @@ fn together(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result 
     write!(
         f,
         "<tr><th scope=\"row\">all, label noise {}</th><td class=\"n\">{columns}</td>\
-         <td class=\"n\">{features}</td><td class=\"n\">{}</td></tr>\
-         </tbody></table></div><p class=\"note\">The last row ran through the services. The others are \
-         simulated, without noise, as if each party had the labels.</p></section>",
+         <td class=\"n\">{features}</td><td class=\"n\">{}</td></tr></tbody></table></div><p class=\"note\">The \
+         last row comes from the real services. The other rows are simulated, without noise, as if each party had \
+         the labels.</p></section>",
         noise(report.epsilon),
         number(Some(report.metric)),
     )
@@ -333,7 +340,7 @@ fn together(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result 
 fn costs(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result {
     write!(
         f,
-        "<section><h2>What hiding labels costs</h2><div class=\"scroll\"><table><thead><tr>\
+        "<section><h2>Cost of hiding the labels</h2><div class=\"scroll\"><table><thead><tr>\
          <th scope=\"col\">label noise</th><th scope=\"col\" class=\"n\">sigma of a residual</th>\
          <th scope=\"col\" class=\"n\">{}</th></tr></thead><tbody>",
         Escaped(&report.metric_name)
@@ -349,9 +356,10 @@ fn costs(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result {
     }
     write!(
         f,
-        "</tbody></table></div><p class=\"note\"><strong>Simulated</strong>: the plaintext reference over {} seeds, \
-         mean ± standard deviation. The noise is on the residuals that passive parties get products of; \
-         epsilon bounds what they learn of one label over all epochs.</p></section>",
+        "</tbody></table></div><p class=\"note\"><strong>Simulated</strong>: mean ± standard deviation of the \
+         plaintext reference over {} seeds. Passive parties receive products with the residuals, so the noise is \
+         added to the residuals. Epsilon bounds what these parties learn about one label over all \
+         epochs.</p></section>",
         report.seeds
     )
 }
@@ -382,9 +390,9 @@ fn epochs(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result {
         )?;
     }
     f.write_str(
-        "</tbody></table></div><p class=\"note\">Up: what passive parties upload. Sealed: keys, requests and \
-         gradients, which the aggregator passes on. Medians over the batches of an epoch; processes are \
-         on one machine.</p></section>",
+        "</tbody></table></div><p class=\"note\">“Up” counts the uploads of passive parties. “Sealed” counts the \
+         keys, requests and gradients that the aggregator relays. Times are medians over the batches of an epoch. \
+         All processes run on one machine.</p></section>",
     )
 }
 
@@ -408,16 +416,18 @@ fn messages(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Result 
         )?;
     }
     f.write_str(
-        "</tbody></table></div><p class=\"note\">Counted in the aggregator’s log; after a fault \
-         a party may send the same bytes again. ",
+        "</tbody></table></div><p class=\"note\">The counts come from the aggregator’s log. After a fault, a \
+         party may send the same bytes again. ",
     )?;
     match report.contacts {
         Some((looks, services, others)) => write!(
             f,
-            "Sockets of party processes, looked at {looks} times: {services} connections to services, \
-             {others} to others or open to them.</p></section>"
+            "The demo inspected the parties’ sockets {looks} times. It found {services} connections to services, \
+             and {others} other connections or listening sockets.</p></section>"
         ),
-        None => f.write_str("This system does not show the sockets of processes.</p></section>"),
+        None => f.write_str(
+            "The demo cannot inspect the sockets of processes on this system.</p></section>",
+        ),
     }
 }
 
@@ -439,17 +449,19 @@ fn comparison(f: &mut fmt::Formatter<'_>, report: &VerticalReport) -> fmt::Resul
     }
     write!(
         f,
-        "</tbody></table></div><p class=\"note\">Measured outside this demo, without services; the baseline \
-         has a modulus of {} bits. ",
+        "</tbody></table></div><p class=\"note\">Measured outside this demo, without services. The baseline has a \
+         modulus of {} bits. ",
         compared.baseline_bits
     )?;
     match compared.break_even_width {
         Some(width) => {
             write!(
                 f,
-                "It sends fewer bytes from {width} features of a passive party on.</p></section>"
+                "The baseline sends fewer bytes if a passive party has {width} features or more.</p></section>"
             )
         }
-        None => f.write_str("It sends more bytes at every width.</p></section>"),
+        None => {
+            f.write_str("The baseline sends more bytes for any number of features.</p></section>")
+        }
     }
 }
