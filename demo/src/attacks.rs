@@ -128,7 +128,10 @@ fn last(points: &[(f64, MeanAndDeviation)]) -> f64 {
 
 impl<'a> AttackSetup<'a> {
     fn new(options: &'a AttackOptions) -> anyhow::Result<Self> {
-        ensure!(options.parties >= 9, "--attack needs 9 parties or more, of whom one in six lies");
+        ensure!(
+            options.parties >= 9,
+            "--attack needs at least 9 parties; one in six is an attacker"
+        );
         let input =
             InputTable::find(options.data.as_deref(), "mnist7", options.seed, &options.reading)?;
         let source = LearningSource::of(input, options.target.as_deref(), &[])?;

@@ -185,11 +185,11 @@ fn under_attack(
         ("--check", args.check),
         ("--categorical", !args.categorical.is_empty()),
     ];
-    refuse(&foreign, "leave it out: an attack is simulated with plain sums")?;
-    refuse(&columns_only(&args), "leave --attack out")?;
-    refuse(&payments_only(&args), "leave --attack out")?;
+    refuse(&foreign, "remove it, because attacks are simulated with plaintext sums")?;
+    refuse(&columns_only(&args), "remove --attack")?;
+    refuse(&payments_only(&args), "remove --attack")?;
     if !(0.0..=1.0).contains(&args.unlike) {
-        bail!("--unlike is a share from 0 to 1");
+        bail!("--unlike must be between 0 and 1");
     }
     Ok(attacks::AttackOptions {
         attack,
@@ -222,11 +222,13 @@ fn hybrid_alpha(args: DemoArgs) -> anyhow::Result<RoundsOptions> {
         Some(AnyModel::Boost) => DemoModel::Boost,
         Some(AnyModel::Id3 | AnyModel::Svm | AnyModel::Nn) => {
             bail!(
-                "models id3, svm and nn need --protocol threshold; here are logistic, mlp and boost"
+                "models id3, svm and nn need --protocol threshold; this protocol supports logistic, mlp and boost"
             )
         }
         Some(AnyModel::Linear | AnyModel::Taylor) => {
-            bail!("models linear and taylor need --vertical; here are logistic, mlp and boost")
+            bail!(
+                "models linear and taylor need --vertical; this protocol supports logistic, mlp and boost"
+            )
         }
     };
     Ok(RoundsOptions {
@@ -251,19 +253,24 @@ fn hybrid_alpha(args: DemoArgs) -> anyhow::Result<RoundsOptions> {
 /// Options of the demo of the threshold protocol.
 fn with_noise(args: DemoArgs) -> anyhow::Result<threshold::ThresholdOptions> {
     let foreign = [("--no-faults", args.no_faults), ("--check", args.check)];
-    refuse(&foreign, "leave it out: this demo kills no process and always compares all sums")?;
-    refuse(&columns_only(&args), "say --vertical in place of --protocol threshold")?;
-    refuse(&payments_only(&args), "say --protocol pv4fad in place of threshold")?;
+    refuse(
+        &foreign,
+        "remove it, because this demo injects no faults and always compares all sums",
+    )?;
+    refuse(&columns_only(&args), "use --vertical instead of --protocol threshold")?;
+    refuse(&payments_only(&args), "use --protocol pv4fad instead of threshold")?;
     let model = match args.model {
         None | Some(AnyModel::Id3) => threshold::ThresholdDemoModel::Id3,
         Some(AnyModel::Svm) => threshold::ThresholdDemoModel::Svm,
         Some(AnyModel::Nn) => threshold::ThresholdDemoModel::Nn,
         Some(AnyModel::Linear | AnyModel::Taylor) => {
-            bail!("--protocol threshold shows id3, svm and nn; linear and taylor need --vertical")
+            bail!(
+                "--protocol threshold supports id3, svm and nn; linear and taylor need --vertical"
+            )
         }
         Some(AnyModel::Logistic | AnyModel::Mlp | AnyModel::Boost) => {
             bail!(
-                "--protocol threshold shows id3, svm and nn; logistic, mlp and boost need hybrid-alpha"
+                "--protocol threshold supports id3, svm and nn; logistic, mlp and boost need hybrid-alpha"
             )
         }
     };
@@ -291,10 +298,13 @@ fn with_noise(args: DemoArgs) -> anyhow::Result<threshold::ThresholdOptions> {
 /// Options of the demo of vertical training.
 fn over_columns(args: DemoArgs) -> anyhow::Result<vertical::VerticalOptions> {
     let foreign = [("--epsilon", args.epsilon.is_some()), ("--delta", args.delta.is_some())];
-    refuse(&foreign, "the noise of a vertical job is on its labels, say --label-epsilon")?;
-    refuse(&payments_only(&args), "say --protocol pv4fad in place of --vertical")?;
-    refuse(&[("--rounds", args.rounds.is_some())], "say --epochs")?;
-    refuse(&[("--scheme", args.scheme.is_some())], "leave it out: vertical jobs have one scheme")?;
+    refuse(&foreign, "use --label-epsilon, because a vertical job adds noise to its labels")?;
+    refuse(&payments_only(&args), "use --protocol pv4fad instead of --vertical")?;
+    refuse(&[("--rounds", args.rounds.is_some())], "use --epochs")?;
+    refuse(
+        &[("--scheme", args.scheme.is_some())],
+        "remove it, because vertical jobs have only one scheme",
+    )?;
     let model = match args.model {
         None | Some(AnyModel::Logistic) => VerticalModel::Logistic { taylor: false },
         Some(AnyModel::Taylor) => VerticalModel::Logistic { taylor: true },
@@ -306,13 +316,13 @@ fn over_columns(args: DemoArgs) -> anyhow::Result<vertical::VerticalOptions> {
                 ("--static-features", args.static_features),
                 ("--compare", args.compare.is_some()),
             ];
-            refuse(&linear, "leave it out: it applies to linear models")?;
+            refuse(&linear, "remove it, because it applies only to linear models")?;
             VerticalModel::Boost(VerticalTrees::default())
         }
         Some(AnyModel::Mlp | AnyModel::Id3 | AnyModel::Nn) => {
             bail!(
-                "--vertical trains linear, logistic, taylor, svm and boost; mlp, id3 and nn need rows \
-                   with all columns at one party: leave --vertical out"
+                "--vertical trains linear, logistic, taylor, svm and boost; mlp, id3 and nn need each party to \
+                 hold all columns, so remove --vertical to train them"
             )
         }
     };
@@ -346,7 +356,7 @@ fn over_columns(args: DemoArgs) -> anyhow::Result<vertical::VerticalOptions> {
 
 /// Options of the demo of a payment network and its banks.
 fn on_payments(args: DemoArgs) -> anyhow::Result<payments::PaymentsOptions> {
-    refuse(&columns_only(&args), "say --vertical in place of --protocol pv4fad")?;
+    refuse(&columns_only(&args), "use --vertical instead of --protocol pv4fad")?;
     let foreign = [
         ("--data", args.data.is_some()),
         ("--target", args.target.is_some()),
@@ -359,8 +369,11 @@ fn on_payments(args: DemoArgs) -> anyhow::Result<payments::PaymentsOptions> {
         ("--seeds", args.seeds.is_some()),
         ("--no-sweep", args.no_sweep),
     ];
-    refuse(&foreign, "leave it out: this demo generates its payments and has one forest")?;
-    refuse(&[("--parties", args.parties.is_some())], "say --banks")?;
+    refuse(
+        &foreign,
+        "remove it, because this demo generates its payments and always trains the same kind of forest",
+    )?;
+    refuse(&[("--parties", args.parties.is_some())], "use --banks")?;
     Ok(payments::PaymentsOptions {
         banks: args.banks.unwrap_or(5),
         rows: args.rows.unwrap_or(30_000),
@@ -393,7 +406,7 @@ const fn payments_only(args: &DemoArgs) -> [(&'static str, bool); 3] {
 /// Refuses the first option that was given and belongs to another protocol.
 fn refuse(options: &[(&str, bool)], advice: &str) -> anyhow::Result<()> {
     match options.iter().find(|(_, given)| *given) {
-        Some((option, _)) => bail!("{option} does not belong to this protocol: {advice}"),
+        Some((option, _)) => bail!("{option} does not apply to this protocol: {advice}"),
         None => Ok(()),
     }
 }

@@ -96,9 +96,8 @@ impl InputTable {
         }
         let Some(data) = asked else { return Self::generate(seed) };
         bail!(
-            "there is no file {data}, and no data set of this name at hand: give a path, --data FILE.csv; \
-             or name the folder `data` of the project's sources in {FOLDER}; or take --data {}, which is \
-             generated",
+            "cannot find a file or data set named {data}; pass a path with --data FILE.csv, set {FOLDER} to the \
+             project's `data` folder, or use generated data with --data {}",
             portfolio::NAME
         )
     }
@@ -159,14 +158,14 @@ impl LearningSource {
     ) -> anyhow::Result<Self> {
         let Some(target) = target.or_else(|| known_target(&input.name)) else {
             bail!(
-                "say which column of {input} to predict: --target COLUMN, one of {}",
+                "specify the column of {input} to predict with --target COLUMN, one of {}",
                 input.table.header().join(", ")
             );
         };
         let hints = hints(&input, categorical);
         let Inferred { schema, left_out, notes } = infer(&input.table, target, &hints)?;
         for LeftOut { column, why } in left_out {
-            eprintln!("warning: column {column} is left out: {why}");
+            eprintln!("warning: column {column} is ignored: {why}");
         }
         notes.iter().for_each(|note| eprintln!("warning: {note}"));
         let target = target.to_owned();
@@ -189,7 +188,7 @@ impl LearningSource {
         let position = table.position(target)?;
         let numbers = table.numbers(position)?;
         for row in 0..table.rows() {
-            numbers.must(row).context("--model linear needs a target that is a number")?;
+            numbers.must(row).context("--model linear needs a numeric target")?;
         }
         let target = target.to_owned();
         let schema = Schema { columns, target: target.clone(), classes: Vec::new() };
@@ -352,7 +351,7 @@ fn locate(data: &str) -> anyhow::Result<Option<PathBuf>> {
     }
     let named = std::env::var_os(FOLDER).filter(|folder| !folder.is_empty()).map(PathBuf::from);
     if let Some(folder) = &named {
-        ensure!(folder.is_dir(), "{FOLDER} names {}, which is no folder", folder.display());
+        ensure!(folder.is_dir(), "{FOLDER} is set to {}, which is not a folder", folder.display());
     }
     let folders = named.map_or_else(data_folders, |folder| vec![folder]);
     for folder in folders {

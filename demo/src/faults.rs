@@ -165,9 +165,9 @@ impl ScheduledFault {
             What::Join(bank) => (banks.get_mut(bank), "joins late"),
             What::Drop(bank) => (banks.get_mut(bank), "drops out (SIGKILL)"),
             What::Return(bank) => (banks.get_mut(bank), "returns"),
-            What::Restart(bank) => (banks.get_mut(bank), "is killed (SIGKILL) and started again"),
-            What::Aggregator => (Some(aggregator), "is killed (SIGKILL) and started again"),
-            What::Authority => (authorities.first_mut(), "is killed (SIGKILL) and started again"),
+            What::Restart(bank) => (banks.get_mut(bank), "is killed (SIGKILL) and restarted"),
+            What::Aggregator => (Some(aggregator), "is killed (SIGKILL) and restarted"),
+            What::Authority => (authorities.first_mut(), "is killed (SIGKILL) and restarted"),
         };
         let Some(service) = service else {
             anyhow::bail!("a fault is planned for a bank that does not exist");

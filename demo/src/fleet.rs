@@ -219,7 +219,7 @@ impl Fleet {
             match working {
                 None => return Ok(()),
                 Some(bank) if Instant::now() > give_up => {
-                    bail!("{} does not end\n{}", bank.name(), bank.log_tail())
+                    bail!("{} did not exit in time\n{}", bank.name(), bank.log_tail())
                 }
                 Some(_) => tokio::time::sleep(Duration::from_millis(20)).await,
             }

@@ -15,12 +15,16 @@ const MARK: &str = ".quorate-demo";
 /// An empty output folder, as an absolute path; only a demo's own is emptied. `summary`, the file for a
 /// copy of `demo.json`, must be writable, too: better found now than at the end.
 pub(crate) fn prepare_folder(out: &Path, summary: Option<&Path>) -> anyhow::Result<PathBuf> {
-    let unusable =
-        || format!("cannot write to the folder {}: choose another, --out DIR", out.display());
+    let unusable = || {
+        format!(
+            "cannot write to the folder {}; choose another folder with --out DIR",
+            out.display()
+        )
+    };
     let whole = std::path::absolute(out).with_context(unusable)?;
     ensure!(
         whole.to_str().is_some(),
-        "the path of {} is no Unicode text, as the services' stores need it: choose another, --out DIR",
+        "the path {} is not valid Unicode, which the services' stores require; choose another folder with --out DIR",
         whole.display()
     );
     let mark = out.join(MARK);
@@ -28,7 +32,7 @@ pub(crate) fn prepare_folder(out: &Path, summary: Option<&Path>) -> anyhow::Resu
         let empty = out.is_dir() && out.read_dir().with_context(unusable)?.next().is_none();
         if !empty && !mark.is_file() {
             bail!(
-                "{} exists and was not written by a demo: remove it, or choose --out",
+                "{} exists and was not written by a demo; remove it, or choose another folder with --out DIR",
                 out.display()
             );
         }
@@ -38,7 +42,7 @@ pub(crate) fn prepare_folder(out: &Path, summary: Option<&Path>) -> anyhow::Resu
     std::fs::write(&mark, "").with_context(unusable)?;
     if let Some(file) = summary {
         let opened = std::fs::OpenOptions::new().create(true).append(true).open(file);
-        opened.with_context(|| format!("cannot write {}, the file of --json", file.display()))?;
+        opened.with_context(|| format!("cannot write the --json file {}", file.display()))?;
     }
     out.canonicalize().with_context(unusable)
 }
@@ -114,8 +118,7 @@ pub(crate) fn write_json<T: Serialize>(path: &Path, value: &T) -> anyhow::Result
 /// Reads what [`write_json`] wrote.
 pub(crate) fn read_json<T: for<'de> Deserialize<'de>>(path: &Path) -> anyhow::Result<T> {
     let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-    serde_json::from_slice(&bytes)
-        .with_context(|| format!("{} is not what was expected", path.display()))
+    serde_json::from_slice(&bytes).with_context(|| format!("cannot parse {}", path.display()))
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ pub(crate) struct DemoHarness {
 impl DemoHarness {
     /// Empties the output folder. Check the options first, so that a mistake leaves the previous results in place.
     pub(crate) fn new(out: &Path, json: Option<&Path>, keep: bool) -> anyhow::Result<Self> {
-        let program = std::env::current_exe().context("cannot find this program's own file")?;
+        let program = std::env::current_exe().context("cannot find the path of this executable")?;
         let out = prepare_folder(out, json)?;
         Ok(Self { program, out, keeps_stores: keep, start: Instant::now() })
     }

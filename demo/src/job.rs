@@ -106,7 +106,10 @@ impl AggregatorClient {
         };
         package.verify()?;
         let manifest = package.manifest;
-        ensure!(manifest.hash().0 == job.0, "the aggregator shows another job");
+        ensure!(
+            manifest.hash().0 == job.0,
+            "the aggregator returned the manifest of a different job"
+        );
         let state = ModelState::of_job(&manifest);
         let key = info.verify.into();
         let aggregator = self.clone();
@@ -203,7 +206,10 @@ impl Followed {
     async fn next(&mut self, signed: &Signed<ResultRecord>) -> anyhow::Result<WatchedRound> {
         let record = signed.verify(&self.key)?;
         let round = record.round;
-        ensure!(usize::try_from(round).is_ok_and(|r| r == self.opened), "a round is missing");
+        ensure!(
+            usize::try_from(round).is_ok_and(|r| r == self.opened),
+            "a round is missing from the aggregator's results"
+        );
         let bytes = self.sum(&record).await?;
         let manifest = &self.manifest;
         let sum = read_sum(
@@ -222,7 +228,7 @@ impl Followed {
     /// The bytes of an opened sum.
     async fn sum(&self, record: &ResultRecord) -> anyhow::Result<Vec<u8>> {
         let info = BlobInfo { len: record.sum.len, root: record.sum.root };
-        ensure!(info.len <= MAX_SUM_BYTES, "the sum has {} bytes", info.len);
+        ensure!(info.len <= MAX_SUM_BYTES, "the sum is too large to download ({} bytes)", info.len);
         let path = self.path(&format!("/results/{}", record.round));
         let service = &self.aggregator.service;
         let leaves = service.bytes(&format!("{path}/leaves"), MAX_JSON_BYTES).await?;
@@ -231,7 +237,10 @@ impl Followed {
         for (index, leaf) in (0..).zip(blob.leaves()) {
             let chunk = format!("{path}/chunks/{index}");
             let chunk = service.bytes(&chunk, blob.chunk_len(index)?).await?;
-            ensure!(leaf_hash(&chunk) == *leaf, "chunk {index} of a sum is not the signed one");
+            ensure!(
+                leaf_hash(&chunk) == *leaf,
+                "chunk {index} of a sum does not match its signed hash"
+            );
             bytes.extend_from_slice(&chunk);
         }
         Ok(bytes)

@@ -67,7 +67,7 @@ impl ServiceProcess {
     /// # Errors
     /// When it is a process without a socket.
     pub fn address(&self) -> anyhow::Result<SocketAddr> {
-        self.listen.with_context(|| format!("{} does not listen", self.name))
+        self.listen.with_context(|| format!("{} is not listening", self.name))
     }
 
     /// Where it listens, if it does.
@@ -124,7 +124,7 @@ impl ServiceProcess {
             }
             if Instant::now() > give_up {
                 bail!(
-                    "{} did not listen within {} s\n{}",
+                    "{} did not start listening within {} s\n{}",
                     self.name,
                     START.as_secs(),
                     self.log_tail()
@@ -142,7 +142,8 @@ impl ServiceProcess {
         let Some(child) = &mut self.child else {
             return Ok(None);
         };
-        let status = child.try_wait().with_context(|| format!("cannot ask after {}", self.name))?;
+        let status =
+            child.try_wait().with_context(|| format!("cannot get the status of {}", self.name))?;
         if status.is_some() {
             self.child = None;
         }
@@ -229,7 +230,7 @@ pub(crate) async fn until_stopped(
         done = work => done,
         stopped = stop_signal() => {
             stopped?;
-            bail!("interrupted; all processes of the demo are stopped")
+            bail!("interrupted; all demo processes have been stopped")
         }
     }
 }

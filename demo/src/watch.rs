@@ -150,13 +150,13 @@ pub(crate) async fn follow<W: WatchedJob>(
             let phase = last.map_or_else(String::new, |s| {
                 format!("in {} of round {}", s.phase_text(), s.round)
             });
-            bail!("the job stands still {phase}; see the log.txt of each process");
+            bail!("the job has stalled {phase}; see each process's log.txt");
         }
         tokio::time::sleep(LOOK).await;
     }
     bar.finish_and_clear();
     if faults.left() > 0 {
-        println!("faults that did not come, the job was over before: {}", faults.left());
+        println!("faults not injected because the job finished first: {}", faults.left());
     }
     Ok(())
 }

@@ -96,7 +96,7 @@ impl PaymentsProgress {
                     continue;
                 }
                 let bytes = audit_event.body.get("bytes").and_then(serde_json::Value::as_u64);
-                let not_understood = || format!("audit event {} cannot be read", logged.seq);
+                let not_understood = || format!("cannot read audit event {}", logged.seq);
                 self.letters.push(Letter {
                     at_ms: audit_event.at_ms,
                     from: text("from").with_context(not_understood)?.to_owned(),

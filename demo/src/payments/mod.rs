@@ -110,8 +110,8 @@ async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
     let floor = K_MIN + COLLUDERS;
     ensure!(
         options.banks >= floor,
-        "--banks must be at least {floor}: {K_MIN} honest banks and {COLLUDERS} colluder stand behind \
-         an opening"
+        "--banks must be at least {floor}: decryption requires {K_MIN} honest banks in addition to {COLLUDERS} \
+         colluder"
     );
     let harness = DemoHarness::new(&options.out, options.json.as_deref(), options.keep)?;
     let out = harness.out.clone();
@@ -149,7 +149,7 @@ async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
     let handled = course.handled(&fleet);
     drop(fleet);
 
-    let figures = figures.await.context("the simulated figures were interrupted")??;
+    let figures = figures.await.context("the simulation was interrupted")??;
     let mut outcome =
         PaymentsDemoOutcome::new(options, &spec, &members, (course, handled), figures, state)?;
     outcome.repeat_in_the_clear(&harness.program, &out).await?;

@@ -158,15 +158,15 @@ impl<'a> PaymentsDemoOutcome<'a> {
                     format!("{} x {}", self.spec.trees, 1 << self.spec.depth),
                 ),
                 setting(
-                    "opened counts",
+                    "decrypted counts",
                     (2 * u32::from(self.spec.trees) * u32::from(self.spec.cells())).to_string(),
                 ),
-                setting("rows of a part", self.spec.part_rows.to_string()),
+                setting("rows per part", self.spec.part_rows.to_string()),
                 setting(
-                    "noise of the real run",
-                    "off: its counts are compared to the last one".to_owned(),
+                    "noise in the real run",
+                    "off, so that the counts can be compared exactly".to_owned(),
                 ),
-                setting("most payments scored", SCORED.to_string()),
+                setting("maximum number of payments scored", SCORED.to_string()),
             ],
         }
     }
@@ -202,28 +202,27 @@ impl<'a> PaymentsDemoOutcome<'a> {
             println!("  {:<44} {}{simulated}", row.name, number(Some(row.area)));
         }
         println!("counts and scores  {}  network, encrypted", self.result_hash);
-        println!("counts and scores  {}  separate process, in the clear", self.plain_result_hash);
+        println!("counts and scores  {}  separate process, plaintext", self.plain_result_hash);
         println!("report: {}", out.join("report.html").display());
         if self.result_hash != self.plain_result_hash {
             bail!(
-                "counts or scores differ: run `quorate plain --config {}` again and look at the log.txt \
-                 of each process",
+                "counts or scores differ: run `quorate plain --config {}` again and see each process's log.txt",
                 out.join("plain.json").display()
             );
         }
         ensure!(
             !self.rows.is_empty() && self.rows.len() as u64 == self.course.scored(),
-            "{} payments have a score, {} were reported",
+            "{} payments have a score, but {} were reported",
             self.rows.len(),
             self.course.scored()
         );
         let wanted = usize::from(self.options.faults && self.options.banks > 3);
         ensure!(
             self.course.lost.len() == wanted,
-            "{:?} were lost, {wanted} banks were to be: see the log.txt of each",
+            "the banks {:?} dropped out; expected {wanted} to drop out; see each bank's log.txt",
             self.course.lost
         );
-        println!("every count and every score equal to the bit to those in the clear: yes");
+        println!("all counts and scores bit-for-bit equal to the plaintext reference: yes");
         Ok(())
     }
 }
@@ -234,9 +233,10 @@ fn read_scores(path: &Path) -> anyhow::Result<(Vec<usize>, Vec<f64>)> {
         .with_context(|| format!("cannot read the scores in {}", path.display()))?;
     let (mut rows, mut scores) = (Vec::new(), Vec::new());
     for line in 0..table.rows() {
-        let row: usize = table.text(line, 0).parse().context("a row is no number")?;
-        rows.push(row.checked_sub(1).context("rows count from 1")?);
-        scores.push(table.text(line, 1).parse().context("a score is no number")?);
+        let row: usize =
+            table.text(line, 0).parse().context("a row number is not a valid integer")?;
+        rows.push(row.checked_sub(1).context("row numbers must start at 1")?);
+        scores.push(table.text(line, 1).parse().context("a score is not a valid number")?);
     }
     ensure!(rows.is_sorted_by(|a, b| a < b), "a payment has two scores");
     Ok((rows, scores))

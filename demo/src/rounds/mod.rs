@@ -104,7 +104,7 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let floor = (K_MIN + COLLUDERS) as usize;
     ensure!(
         options.parties >= floor,
-        "--parties must be at least {floor}: an opened sum needs {K_MIN} honest contributors beside \
+        "--parties must be at least {floor}: decrypting a sum requires {K_MIN} honest contributors in addition to \
          {COLLUDERS} colluder"
     );
     let input = InputTable::find(options.data.as_deref(), CREDIT, options.seed, &options.reading)?;
@@ -162,8 +162,9 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let frozen = followed.frozen().await?;
     drop(fleet);
 
-    let pooled: Metrics = pooled.await.context("the pooled reference was interrupted")??;
-    let noise = noise.await.context("the simulation of noise was interrupted")??;
+    let pooled: Metrics =
+        pooled.await.context("training of the pooled baseline was interrupted")??;
+    let noise = noise.await.context("the noise simulation was interrupted")??;
     let mut verdict = Verdict::new(&prepared, &followed, course, pooled)?;
     verdict.write_model(&out, &frozen)?;
     if options.check {

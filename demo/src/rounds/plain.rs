@@ -79,9 +79,11 @@ pub fn retrain(config: &Path) -> anyhow::Result<Hash> {
         return repeat_payments(spec, folder, &config.parties);
     }
     if config.workload.schema().is_none() {
-        bail!("the workload trains no model");
+        bail!("the workload does not train a model");
     }
-    let sets = config.frozen.as_ref().context("the configuration names no recorded sets")?;
+    let sets = config.frozen.as_ref().context(
+        "the configuration does not specify the file of recorded contributors (`frozen`)",
+    )?;
     let frozen: Vec<RoundMembers> = read_json(&folder.join(sets))?;
     let mut datasets = BTreeMap::new();
     for party in &config.parties {
@@ -106,7 +108,7 @@ fn repeat_vertical(
     let mut own = BTreeMap::new();
     for party in parties {
         let replay = party.replay.as_ref();
-        let replay = replay.with_context(|| format!("{} wrote no seeds down", party.name))?;
+        let replay = replay.with_context(|| format!("{} did not save its seeds", party.name))?;
         let replay: VerticalReplay = read_json(&folder.join(replay))?;
         own.insert(Name::new(&party.name)?, (Table::read(&folder.join(&party.data))?, replay));
     }
@@ -126,13 +128,13 @@ fn repeat_payments(
         let name = Name::new(&party.name)?;
         let data = folder.join(&party.data);
         if name == spec.network {
-            let replay = party.replay.as_ref().context("the network wrote no seeds down")?;
+            let replay = party.replay.as_ref().context("the network did not save its seeds")?;
             network = Some((read_payments(&data)?, read_json(&folder.join(replay))?));
         } else {
             books.insert(name, AccountBook::new(&read_accounts(&data)?));
         }
     }
-    let (payments, replay) = network.context("the configuration names no network")?;
+    let (payments, replay) = network.context("the configuration does not list the network")?;
     let repeated = payments::repeat(spec, &payments, books, &replay)?;
     Ok(payments::result_hash(&repeated.counts, &repeated.scores))
 }
@@ -157,11 +159,14 @@ pub fn in_own_process(program: &Path, config: &Path) -> anyhow::Result<String> {
         .with_context(|| format!("cannot run {}", program.display()))?;
     if !done.status.success() {
         let why = String::from_utf8_lossy(&done.stderr);
-        bail!("the plain process ended with {}: {}", done.status, why.trim());
+        bail!("the plaintext reference process exited with {}: {}", done.status, why.trim());
     }
     let printed = String::from_utf8_lossy(&done.stdout);
     let hash = printed.lines().find_map(|line| line.strip_prefix(MODEL_HASH));
-    Ok(hash.context("the plain process printed no model hash")?.trim().to_owned())
+    Ok(hash
+        .context("the plaintext reference process did not print a model hash")?
+        .trim()
+        .to_owned())
 }
 
 // The names in released versions.

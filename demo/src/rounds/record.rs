@@ -86,7 +86,7 @@ impl Chronicle for RoundsProgress<'_> {
         let missing = invited.into_iter().filter(|name| !banks.contains(name)).collect();
         let mut events = std::mem::take(&mut self.new);
         if attempt > 0 {
-            events.push(format!("{attempt} attempts of this round were given up before"));
+            events.push(format!("abandoned attempts in this round: {attempt}"));
         }
         let cost = report.iter().find(|cost| cost.round == round);
         let row = RoundRow {

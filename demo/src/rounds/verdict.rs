@@ -41,7 +41,7 @@ impl<'a> Verdict<'a> {
         course: RoundsProgress<'a>,
         pooled: Metrics,
     ) -> anyhow::Result<Self> {
-        let last = course.last.context("the job opened no model")?;
+        let last = course.last.context("the job produced no model")?;
         // Without both classes among the held-out rows there is no AUC.
         let (metric_name, metric, pooled_metric) = if pooled.auc.is_nan() {
             ("accuracy", last.accuracy, pooled.accuracy)
@@ -70,7 +70,7 @@ impl<'a> Verdict<'a> {
             write_json(&out.join("model.json"), &self.model_file(frozen).document(None)?)?;
             write_json(&out.join("xgboost.json"), &to_xgboost(spec, state)?)?;
         } else {
-            let spec = workload.train().context("the job trains no model")?;
+            let spec = workload.train().context("the job does not train a model")?;
             let model = export_model_json(state, spec, &manifest.code)?;
             write_json(&out.join("model.json"), &model)?;
         }
@@ -209,7 +209,7 @@ impl<'a> Verdict<'a> {
         );
         println!("model hash  {}  federated, encrypted", self.model_hash);
         if let Some(plain) = &self.plain_model_hash {
-            println!("model hash  {plain}  separate process, in the clear");
+            println!("model hash  {plain}  separate process, plaintext");
         }
         println!("report: {}", out.join("report.html").display());
         if self.plain_model_hash.as_ref().is_some_and(|plain| *plain != self.model_hash) {
@@ -229,16 +229,19 @@ impl<'a> Verdict<'a> {
                      --rounds, or fewer --parties if some hold too few rows"
                 );
             }
-            let why =
-                if allowed > TOLERANCE { ", half a standard error on so few rows" } else { "" };
+            let why = if allowed > TOLERANCE {
+                ", half a standard error because few rows are held out"
+            } else {
+                ""
+            };
             let what = match options.model {
-                DemoModel::Boost => "the same trees on all rows in one place",
+                DemoModel::Boost => "the same trees trained on the pooled rows",
                 _ => "pooled logistic regression",
             };
             println!("within {allowed:.4} of {what}{why}: yes");
         }
         if self.plain_model_hash.is_some() {
-            println!("equal bit for bit to training in the clear: yes");
+            println!("bit-for-bit equal to plaintext training: yes");
         }
         Ok(())
     }

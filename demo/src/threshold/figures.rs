@@ -78,7 +78,9 @@ impl SweepInput {
             (epsilons.len() + counts.len()) as u64,
             "sweep {pos}/{len} [{bar:32}] {elapsed}",
         )?;
-        bar.suspend(|| println!("\nsimulated, {seeds} seeds: mean macro-F1 and its deviation"));
+        bar.suspend(|| {
+            println!("\nsimulated, {seeds} seeds: mean macro-F1 and its standard deviation")
+        });
         let show = |cells: &[SweepCell]| {
             bar.suspend(|| println!("{}", line(cells)));
             bar.inc(1);

@@ -199,7 +199,7 @@ async fn run_to_the_end(options: &ThresholdOptions) -> anyhow::Result<()> {
     let floor = (K_MIN + COLLUDERS) as usize;
     ensure!(
         options.parties >= floor,
-        "--parties must be at least {floor}: the noise of a sum needs one honest share beside those of \
+        "--parties must be at least {floor}: each sum needs noise from one honest party in addition to \
          {COLLUDERS} colluder and one curious party"
     );
     ensure!(options.seeds > 0, "--seeds must be at least 1");
@@ -227,7 +227,7 @@ async fn run_to_the_end(options: &ThresholdOptions) -> anyhow::Result<()> {
     );
     let setting = plan.setting(&parties, &prepared.test);
     println!(
-        "{}: {} rounds, epsilon {} in total at delta {:e}; each party adds 1/{} of the noise's variance",
+        "{}: {} rounds, epsilon {} in total at delta {:e}; each party adds 1/{} of the noise variance",
         plan.model.name(),
         plan.workload.rounds(),
         plan.epsilon,
@@ -260,7 +260,10 @@ fn schemes(options: &ThresholdOptions) -> anyhow::Result<Vec<&'static str>> {
     };
     let known = RUNS.into_iter().find(|known| *known == wanted);
     Ok(vec![known.with_context(|| {
-        format!("--scheme {wanted} is none of protocol threshold, which has {}", RUNS.join(" and "))
+        format!(
+            "--scheme {wanted} is not available with --protocol threshold, which supports {}",
+            RUNS.join(" and ")
+        )
     })?])
 }
 

@@ -59,12 +59,12 @@ impl ThresholdDemoOutcome<'_> {
             set("rounds", plan.workload.rounds().to_string()),
             set("parties n", plan.parties.to_string()),
             set("colluders c", setting.colluders.to_string()),
-            set("h, shares that must hide a record", setting.shares().to_string()),
+            set("h, noise shares that must protect a record", setting.shares().to_string()),
             set("unit", "record".to_owned()),
-            set("epsilon of all rounds", plan.epsilon.to_string()),
+            set("total epsilon", plan.epsilon.to_string()),
             set("delta", format!("{:e}", plan.delta)),
             set("noise multiplier, sigma / sensitivity", format!("{multiplier:.6}")),
-            set("rho of all rounds", format!("{rho:.6}")),
+            set("total rho", format!("{rho:.6}")),
             set("seeds", options.seeds.to_string()),
         ];
         ThresholdReport {
@@ -162,8 +162,8 @@ impl ThresholdDemoOutcome<'_> {
         for run in &self.runs {
             let equal = if run.sums_equal { "yes" } else { "NO" };
             println!(
-                "{}: {} rounds in {:.0} s through the real services, key in {:.0} s, {METRIC} {:.4}; \
-                 sums equal to the simulated ones: {equal}",
+                "{}: {} rounds in {:.0} s on the real services, key generation in {:.0} s, {METRIC} {:.4}; sums \
+                 equal to the simulated ones: {equal}",
                 run.scheme, run.rounds, run.seconds, run.key_seconds, run.metric
             );
             println!("model hash  {}  real, encrypted", run.model_hash);
@@ -178,9 +178,9 @@ impl ThresholdDemoOutcome<'_> {
 fn equal(runs: &[RealRun]) -> anyhow::Result<()> {
     match runs.iter().find(|run| !run.sums_equal || run.model_hash != run.simulated_model_hash) {
         Some(run) => bail!(
-            "the real run with {} is not the simulated one: {}",
+            "the real run with {} differs from the simulation: {}",
             run.scheme,
-            run.difference.as_deref().unwrap_or("equal sums made another model")
+            run.difference.as_deref().unwrap_or("the sums are equal, but the models differ")
         ),
         None => Ok(()),
     }
@@ -191,7 +191,7 @@ fn noise(regime: NoiseRegime, setting: &Setting<'_>) -> String {
     let (n, h) = (setting.parties.len(), setting.shares());
     match regime {
         NoiseRegime::NoPrivacy => "none".to_owned(),
-        NoiseRegime::Central => "sigma² once, by a trusted centre".to_owned(),
+        NoiseRegime::Central => "sigma² once, by a trusted curator".to_owned(),
         NoiseRegime::Hybrid => format!("sigma² / {h} by each of {n} parties"),
         NoiseRegime::Local => format!("sigma² by each of {n} parties"),
         NoiseRegime::Alone => "one party on its own rows, sigma²".to_owned(),
@@ -243,8 +243,11 @@ mod tests {
         let difference = Some("value 0 of round 0".to_owned());
         let sums = RealRun { sums_equal: false, difference, ..run.clone() };
         let error = equal(&[run.clone(), sums]).unwrap_err().to_string();
-        assert_eq!(error, "the real run with elgamal is not the simulated one: value 0 of round 0");
+        assert_eq!(
+            error,
+            "the real run with elgamal differs from the simulation: value 0 of round 0"
+        );
         let model = RealRun { simulated_model_hash: "ab".to_owned(), ..run };
-        assert!(equal(&[model]).unwrap_err().to_string().contains("another model"));
+        assert!(equal(&[model]).unwrap_err().to_string().contains("the models differ"));
     }
 }

@@ -101,7 +101,7 @@ pub(super) async fn run(
         table,
     };
     match &run.difference {
-        None => println!("{scheme}: every opened sum equals that of the simulated cell"),
+        None => println!("{scheme}: every decrypted sum matches the simulation"),
         Some(difference) => println!("{scheme}: {difference}"),
     }
     Ok(run)
@@ -152,13 +152,13 @@ fn simulate(
 /// Where the opened sums differ from the simulated ones first, in words.
 fn difference(opened: &[OpenedSum], simulated: &[OpenedSum]) -> Option<String> {
     if opened.len() != simulated.len() {
-        return Some(format!("{} sums were opened, not {}", opened.len(), simulated.len()));
+        return Some(format!("{} sums were decrypted; expected {}", opened.len(), simulated.len()));
     }
     let mut pairs = opened.iter().zip(simulated).enumerate();
     let (round, (opened, simulated)) = pairs.find(|(_, (a, b))| a != b)?;
     if opened.rows != simulated.rows || opened.body.len() != simulated.body.len() {
         return Some(format!(
-            "round {round} opened {} values of {} rows, the simulation {} of {}",
+            "round {round} decrypted {} values over {} rows; the simulation has {} values over {} rows",
             opened.body.len(),
             opened.rows,
             simulated.body.len(),
@@ -167,7 +167,9 @@ fn difference(opened: &[OpenedSum], simulated: &[OpenedSum]) -> Option<String> {
     }
     let mut values = opened.body.iter().zip(&simulated.body).enumerate();
     let (place, (a, b)) = values.find(|(_, (a, b))| a != b)?;
-    Some(format!("value {place} of round {round} was opened as {a} and simulated as {b}"))
+    Some(format!(
+        "value {place} of round {round} is {a} after decryption, but {b} in the simulation"
+    ))
 }
 
 /// What happens in a real run.
@@ -184,7 +186,7 @@ struct ThresholdProgress<'a> {
 impl Chronicle for ThresholdProgress<'_> {
     fn header(&self) -> String {
         format!(
-            "{:>5} {:>7} {:>7} {:>8}  {:>8} {:>8} {:>8} {:>8}  opened by",
+            "{:>5} {:>7} {:>7} {:>8}  {:>8} {:>8} {:>8} {:>8}  decrypted by",
             "round", "values", "parties", "macro-F1", "collect", "vote", "decrypt", "open ms"
         )
     }
@@ -261,12 +263,15 @@ mod tests {
         assert_eq!(difference(&opened, &opened), None);
         let said = |other: &[OpenedSum]| difference(&opened, other).unwrap();
         let other = [opened[0].clone(), sum(0, &[3, 5])];
-        assert_eq!(said(&other), "value 1 of round 1 was opened as 4 and simulated as 5");
+        assert_eq!(
+            said(&other),
+            "value 1 of round 1 is 4 after decryption, but 5 in the simulation"
+        );
         assert_eq!(
             said(&[sum(7, &[1, 2]), opened[1].clone()]),
-            "round 0 opened 2 values of 0 rows, the simulation 2 of 7"
+            "round 0 decrypted 2 values over 0 rows; the simulation has 2 values over 7 rows"
         );
-        assert!(said(&[sum(0, &[1]), opened[1].clone()]).contains("the simulation 1 of 0"));
-        assert_eq!(said(&opened[..1]), "2 sums were opened, not 1");
+        assert!(said(&[sum(0, &[1]), opened[1].clone()]).contains("has 1 values over 0 rows"));
+        assert_eq!(said(&opened[..1]), "2 sums were decrypted; expected 1");
     }
 }

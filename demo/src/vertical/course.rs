@@ -206,7 +206,7 @@ impl VerticalProgress {
                 let aligned = self.batches.common.is_some();
                 self.batches
                     .take(audit_event)
-                    .with_context(|| format!("audit event {} cannot be read", audit_event.seq))?;
+                    .with_context(|| format!("cannot read audit event {}", audit_event.seq))?;
                 if let (false, Some(common)) = (aligned, self.batches.common) {
                     let seconds = self.batches.align_ms as f64 / 1000.0;
                     lines.push(format!("rows aligned: {common} are common, in {seconds:.1} s"));

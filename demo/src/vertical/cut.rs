@@ -131,9 +131,8 @@ impl Cut {
         };
         ensure!(
             named.len() > floor,
-            "a vertical job needs at least {} parties, of which {floor} have features beside the \
-             label holder, so that no score shows one party's part: name {} blocks, as in --blocks \
-             \"a,b;c,d;e,f\"",
+            "a vertical job needs at least {} parties, including {floor} with features besides the label holder, \
+             so that no score reveals one party's contribution; specify {} blocks, as in --blocks \"a,b;c,d;e,f\"",
             floor + 1,
             floor + 1
         );
@@ -153,8 +152,8 @@ impl Cut {
                 if own.len() == before {
                     let names: Vec<&str> = columns.iter().map(|c| c.name.as_str()).collect();
                     bail!(
-                        "{pattern:?} names no feature that is left for {party}: a column is held by \
-                         one party, and the features are {}",
+                        "{pattern:?} matches no unassigned feature for {party}; each column belongs to only one \
+                         party, and the features are {}",
                         names.join(", ")
                     );
                 }
@@ -232,8 +231,8 @@ impl PartyFiles {
         let table = source.table();
         let key = table.position(IDENTIFIER).map_err(|_| {
             anyhow::anyhow!(
-                "{} has no column {IDENTIFIER:?}, by which parties find their common rows: add one \
-                 with a value of its own in every row",
+                "{} has no column {IDENTIFIER:?}, which the parties need to find their common rows; add this \
+                 column with a unique value in every row",
                 source.input
             )
         })?;
@@ -298,8 +297,7 @@ impl PartyFiles {
         let (train, test) = (kept(train), kept(test));
         ensure!(
             !train.is_empty() && !test.is_empty(),
-            "no rows are common to all parties: the values of column {IDENTIFIER:?} must differ from \
-             row to row"
+            "no rows are common to all parties: the values of column {IDENTIFIER:?} must be unique"
         );
         Ok(Self { parties, train, test })
     }
@@ -383,10 +381,10 @@ mod tests {
         let source = LearningSource::read("ionosphere", None, &[]).unwrap();
         let error = |cut: &str| Cut::parse(cut).blocks(&source, 2).unwrap_err().to_string();
         assert!(error("re01;im02").contains("at least 3 parties"));
-        assert!(error("re01;im02;re01").contains("held by one party"));
+        assert!(error("re01;im02;re01").contains("belongs to only one party"));
         assert!(error("re01;im02;nothing").contains("the features are re01, im01"));
         assert!(error("re01;im02;").contains("party-2 has no column"));
-        assert!(error("re01;im02;good").contains("names no feature"));
+        assert!(error("re01;im02;good").contains("matches no unassigned feature"));
     }
 
     #[test]

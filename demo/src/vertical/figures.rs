@@ -253,7 +253,7 @@ impl FigureInput {
     ) -> anyhow::Result<f64> {
         let trained: Vec<u32> = (0..self.trained).collect();
         let joined = JoinedRows { spec, blocks, targets: &self.targets, trained: &trained };
-        let models = joined.simulate(seed).context("the plaintext reference cannot train")?;
+        let models = joined.simulate(seed).context("cannot train the plaintext reference")?;
         let rows = blocks.iter().map(PartyFeatures::rows).max().unwrap_or(0);
         let held_out: Vec<u32> = (self.trained..u32::try_from(rows)?).collect();
         let scores = joined.scores(&models, &held_out);

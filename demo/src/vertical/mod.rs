@@ -150,7 +150,7 @@ async fn run_to_the_end(options: &VerticalOptions) -> anyhow::Result<()> {
     let states = fleet.states();
     drop(fleet);
 
-    let figures = figures.await.context("the simulated figures were interrupted")??;
+    let figures = figures.await.context("the simulation was interrupted")??;
     let mut outcome =
         VerticalDemoOutcome::new(options, &source, &spec, &shares, course, figures, truth)?;
     outcome.comparison = comparison;
@@ -196,9 +196,8 @@ fn spec(
     let least = BATCH_PER_FEATURE * widest;
     ensure!(
         rows as u64 >= least,
-        "{rows} rows have a label and are common to all parties, and a batch needs {least}, \
-         {BATCH_PER_FEATURE} for each of the {widest} features of one party: take a larger file, or \
-         share the columns out among more parties"
+        "{rows} rows have a label and are common to all parties, but a batch needs {least} ({BATCH_PER_FEATURE} \
+         for each of one party's {widest} features); use a larger file, or split the columns among more parties"
     );
     let wanted = (rows / BATCHES + 1).next_power_of_two() / 2;
     let batch = (wanted as u64).min(LARGE_BATCH).max(least).max(1);

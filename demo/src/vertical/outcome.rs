@@ -181,19 +181,22 @@ impl<'a> VerticalDemoOutcome<'a> {
                 let again = if self.options.faults { own.repeated } else { 0 };
                 if own.messages != 1 + again {
                     return Some(format!(
-                        "{} uploaded {} messages for batch {} of epoch {}, not one",
+                        "{} uploaded {} messages for batch {} of epoch {}; expected one",
                         share.name, own.messages, row.batch, row.epoch
                     ));
                 }
             }
             if row.uploads.len() >= self.shares.parties.len() {
-                return Some(format!("the label holder uploaded for batch {}", row.batch));
+                return Some(format!(
+                    "the label holder unexpectedly uploaded data for batch {}",
+                    row.batch
+                ));
             }
         }
         let contacts = self.course.contacts;
         (contacts.elsewhere + contacts.listening > 0).then(|| {
             format!(
-                "{} connections of parties were to others than services, {} sockets of theirs listened",
+                "the parties had {} connections to peers other than the services, and {} listening sockets",
                 contacts.elsewhere, contacts.listening
             )
         })
@@ -206,17 +209,17 @@ impl<'a> VerticalDemoOutcome<'a> {
         let settings = vec![
             set("model", self.model_name().to_owned()),
             set("label holder", spec.holder.to_string()),
-            set("rows to train on, common to all parties", shares.train.len().to_string()),
+            set("training rows common to all parties", shares.train.len().to_string()),
             set("rows without a label, scored at the end", shares.test.len().to_string()),
-            set("rows of the largest file", largest(shares).to_string()),
+            set("rows in the largest file", largest(shares).to_string()),
             set("epochs", spec.epochs.to_string()),
-            set("rows of a batch s", spec.batch.to_string()),
+            set("batch size s, in rows", spec.batch.to_string()),
             set("learning rate, momentum", format!("{}, {}", spec.learning_rate, spec.momentum)),
             set("label noise, epsilon", epsilon_text(options.epsilon)),
-            set("delta of that epsilon", format!("{DELTA:e}")),
-            set("alignment of rows", format!("{:.1} s", batches.align_ms as f64 / 1000.0)),
-            set("attempts given up", batches.burned.to_string()),
-            set("seeds of simulated figures", options.seeds.to_string()),
+            set("label noise, delta", format!("{DELTA:e}")),
+            set("row alignment", format!("{:.1} s", batches.align_ms as f64 / 1000.0)),
+            set("abandoned attempts", batches.burned.to_string()),
+            set("seeds per simulated result", options.seeds.to_string()),
         ];
         let contacts = course.contacts;
         VerticalReport {
@@ -369,13 +372,13 @@ impl<'a> VerticalDemoOutcome<'a> {
             self.model_hash,
             self.shares.parties.len()
         );
-        println!("model hash  {}  separate process, in the clear", self.plain_model_hash);
+        println!("model hash  {}  separate process, plaintext", self.plain_model_hash);
         println!("report: {}", out.join("report.html").display());
         let batches = &self.course.batches;
         let common = self.shares.train.len() as u64 + self.shares.test.len() as u64;
         ensure!(
             batches.common == Some(common),
-            "{:?} rows were aligned, a join of the files gives {common}",
+            "{:?} rows were aligned, but a join of the files gives {common}",
             batches.common
         );
         if self.model_hash != self.plain_model_hash {
@@ -389,7 +392,7 @@ impl<'a> VerticalDemoOutcome<'a> {
             bail!("{why}: see the aggregator's audit log");
         }
         self.judge_fit(name)?;
-        println!("equal bit for bit to training on the joined rows in the clear: yes");
+        println!("bit-for-bit equal to plaintext training on the joined rows: yes");
         println!("one upload per passive party and batch, none between parties: yes");
         Ok(())
     }
@@ -418,7 +421,7 @@ impl<'a> VerticalDemoOutcome<'a> {
             "{name} {metric:.4}, {how}, is more than {allowed:.4} below the pooled model's: try more \
              --epochs"
         );
-        println!("{name} {how} reaches pooled logistic regression less {allowed:.4}: yes");
+        println!("{name} {how} is at most {allowed:.4} below pooled logistic regression: yes");
         Ok(())
     }
 }
@@ -440,22 +443,27 @@ pub(super) fn read_scores(
     let path = holder.scores();
     let table = Table::read(&path)
         .with_context(|| format!("cannot read the scores in {}", path.display()))?;
-    ensure!(table.header().len() == outputs + 2, "{} has other columns", path.display());
+    ensure!(
+        table.header().len() == outputs + 2,
+        "{} has an unexpected number of columns",
+        path.display()
+    );
     let mut by_row = BTreeMap::new();
     for line in 0..table.rows() {
         let value = |column: usize| -> anyhow::Result<f64> {
             let text = table.text(line, column);
-            text.parse().with_context(|| format!("{text:?} is no score"))
+            text.parse().with_context(|| format!("{text:?} is not a valid score"))
         };
-        let row: usize = table.text(line, 0).parse().context("a row is no number")?;
+        let row: usize =
+            table.text(line, 0).parse().context("a row number is not a valid integer")?;
         let row = row.checked_sub(1).and_then(|row| holder.rows.get(row));
-        let row = *row.context("a score of a row that the label holder does not have")?;
+        let row = *row.context("a score refers to a row that the label holder does not have")?;
         let values = (1..=outputs).map(value).collect::<anyhow::Result<Vec<f64>>>()?;
         ensure!(by_row.insert(row, values).is_none(), "a row has two scores");
     }
     ensure!(
         by_row.len() == rows.len(),
-        "{} rows were scored, {} have no label",
+        "{} rows were scored; expected {}, the number of rows without a label",
         by_row.len(),
         rows.len()
     );
