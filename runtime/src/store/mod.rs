@@ -154,7 +154,8 @@ pub enum StoreError {
     RolledBack(PathBuf, String),
     /// The store had a witness that is not given now, or is gone.
     #[error(
-        "{} has a rollback guard; pass the same --rollback-guard as before",
+        "{}: the store's rollback guard is missing or damaged; pass the same --rollback-guard as before. If the guard is \
+         lost, see `quorate authority recover --help` for an authority and `quorate store restored --help` for an aggregator",
         .0.display()
     )]
     NoWitness(PathBuf),
