@@ -34,7 +34,7 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     python_method: "fit",
     examples: &[example!("boost"), example!("boost-private")],
     documentation: r#"
-The trees are the same as on the pooled rows, however the rows are spread over the parties. The first two rounds sum
+Apart from rounding, the trees are the same as if one party had all the rows. The first two rounds sum
 sketches of every column, from which all parties derive the same bins. Each further round sums the gradients and second
 derivatives for one level of every growing tree. Without noise, both share one word. The model file also holds the trees
 in XGBoost's format, under the key `xgboost`.
