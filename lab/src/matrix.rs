@@ -188,7 +188,7 @@ fn programs(args: &MatrixArgs) -> Vec<PathBuf> {
     let here = std::env::current_exe().ok();
     let beside = here.filter(|path| path.file_stem().is_none_or(|name| name != "quorate-lab"));
     let beside = beside.map(|path| path.with_file_name("quorate-lab")).filter(|path| path.exists());
-    if beside.is_none() {
+    if beside.is_none() && args.schemes.is_empty() {
         eprintln!(
             "skipping the reference implementations of the published schemes; build them with `cargo build --release -p \
              quorate-lab --features published`"
@@ -233,6 +233,8 @@ struct MatrixRun<'a> {
     started: Instant,
     saved: Instant,
     wrong: Vec<String>,
+    /// Number of cases that a scheme rejected, by scheme and reason.
+    unsupported: BTreeMap<(String, String), usize>,
 }
 
 impl<'a> MatrixRun<'a> {
@@ -262,8 +264,8 @@ impl<'a> MatrixRun<'a> {
         if !stored.matrix.rows.is_empty() {
             eprintln!("found {} existing rows in {}", stored.matrix.rows.len(), args.out.display());
         }
-        let (now, probed) = (Instant::now(), BTreeMap::new());
-        Ok(Self { args, stored, probed, started: now, saved: now, wrong: Vec::new() })
+        let (now, probed, unsupported) = (Instant::now(), BTreeMap::new(), BTreeMap::new());
+        Ok(Self { args, stored, probed, started: now, saved: now, wrong: Vec::new(), unsupported })
     }
 
     /// Seconds that a row may take by those that were measured, if any says so.
@@ -351,7 +353,11 @@ impl<'a> MatrixRun<'a> {
                     });
                     (row.figures, row.seconds) = (Some(figures), seconds);
                 }
-                Err(refused) => row.left_out = Some(format!("{refused:#}")),
+                Err(rejection) => {
+                    let why = format!("{rejection:#}");
+                    *self.unsupported.entry((row.scheme.clone(), why.clone())).or_default() += 1;
+                    row.left_out = Some(why);
+                }
             }
         }
         self.say(&row, left);
@@ -367,13 +373,14 @@ impl<'a> MatrixRun<'a> {
         let SumCase { parties, gone, dim, bits } = row.case;
         let what = match (&row.figures, &row.left_out) {
             (Some(figures), _) => {
-                format!("party {:.2} ms, exact {}", figures.ms.party_submit, figures.exact)
+                let verdict = if figures.exact { "correct" } else { "WRONG" };
+                format!("party {:.2} ms, sum {verdict}", figures.ms.party_submit)
             }
             (None, Some(why)) => format!("left out: {why}"),
             (None, None) => return,
         };
         let line = format!(
-            "{:<12} {parties:>3} parties, {gone:>2} gone, {dim:>8} values of {bits} bits: {what}",
+            "{:<12} {parties:>3} parties, {gone:>2} dropouts, {dim:>8} values of {bits} bits: {what}",
             row.scheme
         );
         if std::io::stderr().is_terminal() {
@@ -393,8 +400,13 @@ impl<'a> MatrixRun<'a> {
         if std::io::stderr().is_terminal() {
             eprintln!("\r\x1b[K");
         }
+        for ((scheme, why), cases) in &self.unsupported {
+            let plural = if *cases == 1 { "" } else { "s" };
+            eprintln!("skipped {cases} case{plural} of {scheme}: {why}");
+        }
         let measured = self.stored.matrix.rows.iter().filter(|row| row.figures.is_some()).count();
-        let mut said = format!("{measured} sums of {} schemes", self.stored.matrix.schemes.len());
+        let mut said =
+            format!("{measured} of {} cases have results", self.stored.matrix.rows.len());
         if left_out > 0 {
             write!(
                 said,

@@ -45,6 +45,8 @@ fn rows(
     all.matrix.rows.iter().filter_map(move |row| {
         let (figures, case) = (row.figures.as_ref()?, row.case);
         let spread = all.spreads.iter().find(|own| own.scheme == row.scheme && own.case == case);
+        // A deviation of 0 would claim that a single run is precise.
+        let repeated = spread.filter(|spread| spread.runs > 1);
         let security = all.security.get(&row.scheme);
         Some([
             text(&row.scheme),
@@ -54,9 +56,9 @@ fn rows(
             case.bits.to_string(),
             spread.map_or(1, |spread| spread.runs).to_string(),
             ms(Some(figures.ms.party_submit)),
-            ms(spread.map(|spread| spread.party_deviation_ms)),
+            ms(repeated.map(|spread| spread.party_deviation_ms)),
             ms(Some(figures.ms.aggregator_add + figures.ms.aggregator_open)),
-            ms(spread.map(|spread| spread.aggregator_deviation_ms)),
+            ms(repeated.map(|spread| spread.aggregator_deviation_ms)),
             ms(figures.ms.authority_open),
             figures.bytes.party_up.to_string(),
             security.map_or_else(String::new, |own| own.security_bits.to_string()),
