@@ -1,7 +1,7 @@
 //! Implements bundles: staggered trees that begin in the same round, so that a training takes a quarter of the rounds.
 //!
 //! The trees of a bundle have the same gradients. Two rules keep them from correcting the same error four times:
-//! - Each node discounts the gain of each column at random, so the trees split different columns. Random forests decorrelate their
+//! - Each upper node discounts the gain of each column at random, so the trees split different columns. Random forests decorrelate their
 //!   trees in a similar way (Breiman, "Random Forests", 2001, section 4).
 //! - Deep splits count less, because later trees see them only after several rounds. This is a form of hierarchical shrinkage
 //!   (Agarwal et al., ICML 2022, arXiv 2202.00858).
@@ -22,22 +22,25 @@ const MOST_LEARNING_RATE: f64 = 0.1;
 /// How strongly the trees of a bundle are kept from correcting the same error.
 #[derive(Clone, Copy)]
 struct Stage {
-    /// A discount is a uniform number to this power.
+    /// A discount is a uniform number to this power, or to a lower one in [deep levels](FIRST_EXACT_LEVEL).
     power: u32,
     /// Largest sum of the steps that all trees take on a split before the gradients show it. A full Newton step is 1.
     overlap: f64,
 }
 
 /// The stages of a training. They do not depend on the number of trees, so a continued training equals a longer one.
-///
-/// With the first stage throughout, 100 trees underfit tables with little noise, by up to 0.02 of average precision.
 const STAGES: [Stage; 3] = [
-    Stage { power: 3, overlap: 1.25 },
-    Stage { power: 2, overlap: 2.0 },
+    Stage { power: 3, overlap: 2.0 },
+    Stage { power: 2, overlap: 2.5 },
     Stage { power: 1, overlap: 2.5 },
 ];
 /// Number of trees of each output in every stage but the last.
 const STAGE_TREES: u32 = 32;
+/// First level whose splits are chosen without discounts. Towards this level, the power of the discounts falls by one per level.
+///
+/// Deep nodes of a bundle hold different rows anyway, so discounts would only make their splits worse. With discounts in all
+/// levels, 100 trees underfit tables on which many columns interact.
+const FIRST_EXACT_LEVEL: u32 = 5;
 
 impl Stage {
     fn of_tree(tree: u32) -> Self {
@@ -110,14 +113,40 @@ impl GainDiscounts {
     /// Returns the discounts for `level` of tree number `tree` of each output. All roles draw the same ones from the job's seed.
     pub(super) fn new(spec: &BoostSpec, tree: u32, level: u32) -> Self {
         let numbers = [tree.to_le_bytes(), level.to_le_bytes()].concat();
-        let rng = spec.is_bundled().then(|| seeded("quorate/boost-discounts/1", spec, &numbers));
-        Self { rng, power: Stage::of_tree(tree).power }
+        let power = Stage::of_tree(tree).power.min(FIRST_EXACT_LEVEL.saturating_sub(level));
+        let has_discounts = spec.is_bundled() && power > 0;
+        let rng = has_discounts.then(|| seeded("quorate/boost-discounts/1", spec, &numbers));
+        Self { rng, power }
     }
 
-    /// Returns the next factor, which is above 0 and at most 1. Without bundles, returns `None`.
+    /// Returns the next factor, which is above 0 and at most 1. Returns `None` if the level has no discounts.
     pub(super) fn draw(&mut self) -> Option<f64> {
         let uniform = (f64::from(self.rng.as_mut()?.next_u32()) + 1.0) / (1u64 << 32) as f64;
         // `powi` can round differently on another platform.
         Some((0..self.power).map(|_| uniform).product())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::{Column, ColumnKind, Schema};
+
+    #[test]
+    fn discounts_weaken_with_depth_and_end_in_the_fifth_level() {
+        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+        let columns = vec![Column { name: "x".into(), kind }];
+        let schema = Schema { columns, target: "t".into(), classes: vec!["0".into(), "1".into()] };
+        let spec = BoostSpec { edition: BOOST_EDITION, ..BoostSpec::default_for(schema) };
+        for (tree, powers) in
+            [(0, [3.0, 3.0, 2.0, 1.0]), (32, [2.0, 2.0, 2.0, 1.0]), (99, [1.0; 4])]
+        {
+            for (level, power) in (1..).zip(powers) {
+                let mut discounts = GainDiscounts::new(&spec, tree, level);
+                let mean = (0..10_000).map(|_| discounts.draw().unwrap()).sum::<f64>() / 1e4;
+                assert!((mean - 1.0 / (power + 1.0)).abs() < 0.02, "tree {tree}, level {level}");
+            }
+            assert!((5..=12).all(|level| GainDiscounts::new(&spec, tree, level).draw().is_none()));
+        }
     }
 }
