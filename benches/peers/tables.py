@@ -7,12 +7,16 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
+from sklearn.datasets import make_classification
 
 DATA = Path(__file__).parents[2] / "data"
+#: Number of later rows in a large table.
+LATER_ROWS = 100_000
 
 
 @dataclass
@@ -202,6 +206,51 @@ def own_regions(rng: np.random.Generator) -> Task:
     seen = np.arange(rows) < 6_000
     return Task([frame[seen & (bank == own)] for own in range(3)], frame[~seen], "default")
 
+
+def sharp_rules(rng: np.random.Generator, rows: int) -> Task:
+    """Three banks whose labels follow twelve rules with exact thresholds, almost without noise."""
+    values = rng.normal(size=(rows + LATER_ROWS, 20))
+    score = np.zeros(len(values))
+    for _ in range(12):
+        columns, signs = rng.choice(20, 3, replace=False), rng.choice([-1, 1], 3)
+        score += 5 * (values[:, columns] * signs > rng.uniform(0.2, 1.2, 3)).all(axis=1)
+    return numbered(values, drawn(shifted(score, 0.06), rng))
+
+
+def smooth_effects(rng: np.random.Generator, rows: int) -> Task:
+    """Three banks whose log-odds are a sum of many small linear effects and a few products."""
+    values = rng.normal(size=(rows + LATER_ROWS, 30))
+    score = values @ rng.normal(0, 0.3, 30) + (values[:, :3] * values[:, 3:6]).sum(axis=1) / 2
+    return numbered(values, drawn(shifted(score, 0.1), rng))
+
+
+def clusters(rng: np.random.Generator, rows: int) -> Task:
+    """Three banks whose two classes each consist of several overlapping clusters."""
+    values, classes = make_classification(
+        rows + LATER_ROWS,
+        30,
+        n_informative=12,
+        n_clusters_per_class=4,
+        weights=[0.9],
+        flip_y=0.02,
+        random_state=int(rng.integers(2**31)),
+    )
+    return numbered(values, classes)
+
+
+def numbered(values: np.ndarray, classes: np.ndarray) -> Task:
+    """Returns a task with numbered columns, in which three banks share all rows but the last `LATER_ROWS`."""
+    frame = pd.DataFrame(values.round(4)).add_prefix("x").assign(y=classes)
+    train = frame.iloc[:-LATER_ROWS]
+    return Task([train.iloc[bank::3] for bank in range(3)], frame.iloc[-LATER_ROWS:], "y")
+
+
+#: Large tables of numbers, for boosted trees only.
+LARGE_TASKS: dict[str, Callable[[np.random.Generator], Task]] = {
+    f"{make.__name__.replace('_', ' ')}, {rows:,} rows": partial(make, rows=rows)
+    for make in (sharp_rules, smooth_effects, clusters)
+    for rows in (50_000, 200_000)
+}
 
 TASKS: dict[str, Callable[[np.random.Generator], Task]] = {
     "rare fraud, five banks": rare_fraud,
