@@ -15,8 +15,9 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import xgboost
-from models import together
 from sklearn.metrics import average_precision_score
+
+from models import together
 from tables import LARGE_TASKS, TASKS, Task
 
 
