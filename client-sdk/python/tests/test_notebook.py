@@ -3,6 +3,8 @@
 import dataclasses
 import inspect
 import pickle
+import subprocess
+import sys
 import threading
 
 import numpy as np
@@ -179,3 +181,22 @@ def test_a_bank_without_a_case_keeps_the_type_of_its_labels(table):
             return BoostedTrees(party.open(job)).fit(own[COLUMNS], own["fraud"]).classes_.tolist()
 
         assert q.run(bank) == [[0, 1]] * 3
+
+
+def test_an_interrupt_of_the_process_group_leaves_the_local_services_running():
+    script = """
+import os, signal, time
+import quorate_client as quorate
+
+signal.signal(signal.SIGINT, signal.default_int_handler)
+with quorate.local(parties=3) as q:
+    try:
+        os.killpg(0, signal.SIGINT)
+        time.sleep(60)
+    except KeyboardInterrupt:
+        job = q.create(quorate.Sum(dim=1, max_abs=9, parties=3))
+        print(q.run(lambda party: party.open(job).sum([party.index]))[0].values)
+"""
+    line = [sys.executable, "-c", script]
+    done = subprocess.run(line, capture_output=True, text=True, timeout=120, start_new_session=True)
+    assert done.stdout == "[3]\n", done.stderr

@@ -128,8 +128,14 @@ class Local:
         if "--listen" not in words:
             line += ["--listen", "127.0.0.1:0"]
         with log.open("w") as errors:
+            # Terminals and Jupyter send Ctrl-C to the whole process group, which must not include the services.
             process = subprocess.Popen(
-                line, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True
+                line,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=errors,
+                text=True,
+                start_new_session=True,
             )
         self._running.append(process)
         assert process.stdout is not None
