@@ -7,6 +7,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+from sklearn.base import clone
 from sklearn.cluster import MiniBatchKMeans
 from sklearn.linear_model import LogisticRegression, SGDClassifier, SGDOneClassSVM, SGDRegressor
 from sklearn.metrics import get_scorer, roc_auc_score
@@ -221,3 +222,33 @@ def test_the_scaler_warns_about_a_single_clipped_value():
     table.loc[0, "amount"] = 1e9
     with pytest.warns(UserWarning, match="column amount: 1 of 200 values"):
         StandardScaler(None, schema).fit(table[["amount"]])
+
+
+def test_a_second_fit_on_a_used_job_fails_instead_of_returning_an_unrelated_model():
+    X = pd.DataFrame(np.random.default_rng(0).normal(size=(300, 2)), columns=["a", "b"])
+    y = (X["a"] > 0).astype(int)
+    schema = quorate.Schema.infer(X.assign(y=y), "y")
+    with quorate.local(parties=3) as q:
+        boost = q.create(quorate.Boost(schema, trees=2, depth=2, parties=3))
+        average = q.create(quorate.Average(dim=3, rounds=2, parties=3))
+
+        def bank(party):
+            own = X[party.index :: 3], y[party.index :: 3]
+            linear = Federated(SGDRegressor(random_state=0), party.open(average))
+            return BoostedTrees(party.open(boost)).fit(*own), linear.fit(*own)
+
+        trees, linear = q.run(bank)[0]
+        assert (clone(trees).fit(X[::3], y[::3]).predict_proba(X) == trees.predict_proba(X)).all()
+        for rows, labels in [(X[::3], 1 - y[::3]), (X[::6], y[::6]), (-X[::3], y[::3])]:
+            with pytest.raises(ValueError, match="new Boost job"):
+                clone(trees).fit(rows, labels)
+        with pytest.raises(ValueError, match="no rounds left"):
+            clone(linear).fit(X[::3], y[::3])
+
+
+def test_copies_of_the_scaler_keep_its_output_format_and_scaling_can_be_undone():
+    X = pd.DataFrame(np.random.default_rng(0).normal(5, 2, size=(50, 2)), columns=["a", "b"])
+    scaler = StandardScaler().set_output(transform="pandas").fit(X)
+    for other in (clone(scaler).fit(X), plain(scaler)):
+        pd.testing.assert_frame_equal(other.transform(X), scaler.transform(X))
+    np.testing.assert_allclose(scaler.inverse_transform(scaler.transform(X)), X)

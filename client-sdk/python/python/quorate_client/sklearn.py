@@ -12,12 +12,14 @@ Both steps use the same `Average` job. With `job=None`, they train on local rows
 from __future__ import annotations
 
 import copy
+import hashlib
 import inspect
 import json
 import warnings
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Self
+from weakref import WeakKeyDictionary
 
 import numpy as np
 import numpy.typing as npt
@@ -40,7 +42,7 @@ from sklearn.utils.multiclass import unique_labels
 from sklearn.utils.validation import _num_samples, check_is_fitted, validate_data
 
 from . import _core
-from .frames import to_frame
+from .frames import _column, to_frame
 from .party import Job
 from .schema import Schema
 
@@ -51,6 +53,24 @@ LEARNT = ("coef_", "intercept_", "coefs_", "intercepts_")
 PASSES = 20
 #: The share of a column beyond its declared range from which its unit is doubted.
 MOST_BEYOND = 0.2
+
+#: The hash of the rows with which this process trained each `Boost` job.
+_trained_rows: WeakKeyDictionary[Job, bytes] = WeakKeyDictionary()
+
+
+def _hash_columns(columns: Mapping[str, Any]) -> bytes:
+    """Returns a hash of columns that `_column` has converted."""
+    digest = hashlib.sha256()
+    for name, values in sorted(columns.items()):
+        digest.update(repr(name).encode())
+        digest.update(values.tobytes() if isinstance(values, np.ndarray) else repr(values).encode())
+    return digest.digest()
+
+
+def _copy_output_setting(source: Any, target: Any) -> None:
+    """Copies the choice of `set_output`, as scikit-learn's own `clone` does."""
+    if hasattr(source, "_sklearn_output_config"):
+        target._sklearn_output_config = copy.deepcopy(source._sklearn_output_config)
 
 
 def _has(name: str) -> Any:
@@ -131,10 +151,15 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
                     f"the rows have 1 class, {known}: name all that any bank has (classes=)"
                 )
             named["classes"] = known
-        self.estimator_ = clone(self.estimator)
         passes = self.passes
         if passes is None:
             passes = PASSES if self.job is None else self.job.rounds - self.job.next_round
+            if passes <= 0:
+                raise ValueError(
+                    "the job has no rounds left; create a new Average job for each fit, with one round for each "
+                    "epoch and one for the scaler"
+                )
+        self.estimator_ = clone(self.estimator)
         for _ in range(passes):
             self.estimator_.partial_fit(X, y, **named)
             if self.job is not None:
@@ -200,9 +225,10 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
         found: Array = self.estimator_.decision_function(rows)
         return found
 
-    def score(self, X: Any, y: Any) -> float:
+    def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
         """Returns the wrapped estimator's score."""
-        return float(self.estimator_.score(self._rows(X), y))
+        weights = {} if sample_weight is None else {"sample_weight": sample_weight}
+        return float(self.estimator_.score(self._rows(X), y, **weights))
 
 
 class StandardScaler(OneToOneFeatureMixin, TransformerMixin, BaseEstimator):
@@ -221,7 +247,9 @@ class StandardScaler(OneToOneFeatureMixin, TransformerMixin, BaseEstimator):
 
     def __sklearn_clone__(self) -> Self:
         """Returns an unfitted copy that shares the job."""
-        return type(self)(self.job, self.schema, with_mean=self.with_mean)
+        scaler = type(self)(self.job, self.schema, with_mean=self.with_mean)
+        _copy_output_setting(self, scaler)
+        return scaler
 
     def fit(self, X: Any, y: Any = None) -> Self:
         """Computes means and standard deviations together with the other banks."""
@@ -291,6 +319,12 @@ class StandardScaler(OneToOneFeatureMixin, TransformerMixin, BaseEstimator):
         rows: Array = validate_data(self, X, dtype=np.float64, reset=False)
         return (rows - self.mean_ if self.with_mean else rows) / self.scale_
 
+    def inverse_transform(self, X: Any) -> Array:
+        """Returns scaled columns in their original units."""
+        check_is_fitted(self)
+        rows: Array = np.asarray(X, dtype=np.float64) * self.scale_
+        return rows + self.mean_ if self.with_mean else rows
+
 
 class BoostedTrees(ClassifierMixin, BaseEstimator):
     """Boosted trees over the rows of all banks. `job` is a `Boost` job, and rows are frames with its columns."""
@@ -307,7 +341,7 @@ class BoostedTrees(ClassifierMixin, BaseEstimator):
         return dict(super().__getstate__()) | {"job": None}
 
     def fit(self, X: Any, y: Any) -> Self:
-        """Grows the trees together with the other banks."""
+        """Grows the trees together with the other banks. A job trains one model, so other rows need a new job."""
         if self.job is None or self.job.kind != "boost":
             raise ValueError("boosted trees need a job of [boost]: BoostedTrees(party.open(job))")
         if not hasattr(X, "columns"):
@@ -315,7 +349,14 @@ class BoostedTrees(ClassifierMixin, BaseEstimator):
         schema = self.job.spec["schema"]
         target = np.asarray(y)
         frame = {str(name): X[name] for name in X.columns} | {schema["target"]: target}
+        rows = _hash_columns({name: _column(values) for name, values in frame.items()})
+        if _trained_rows.get(self.job, rows) != rows:
+            raise ValueError(
+                "this job has already trained its model on other rows; create a new Boost job for each fit. Instead "
+                "of cross-validation, use validation_fraction or a Tune job"
+            )
         self.model_ = self.job.fit(frame)
+        _trained_rows[self.job] = rows
         self.feature_names_in_ = np.array([str(name) for name in X.columns], dtype=object)
         self.n_features_in_ = len(self.feature_names_in_)
         labels = np.unique(target).tolist()
@@ -416,6 +457,7 @@ def plain(model: Any) -> Any:
         scaler.n_features_in_, scaler.n_samples_seen_ = model.n_features_in_, 1
         if hasattr(model, "feature_names_in_"):
             scaler.feature_names_in_ = model.feature_names_in_
+        _copy_output_setting(model, scaler)
         return scaler
     return model
 
@@ -460,7 +502,7 @@ def from_model(document: Mapping[str, Any], *, text_labels: bool | None = None) 
     kind = (workload.get("evaluated") or workload.get("fair") or workload).get("train", {})
     if "logistic" not in kind.get("model", {}) or document.get("hidden"):
         raise ValueError(
-            "only logistic models have the same form there: `quorate predict` scores with any"
+            "to_sklearn supports only logistic regression; use model.scores, or to_xgboost for boosted trees"
         )
     model = LogisticRegression()
     texts, parsed = np.array(document["classes"]), _parse_labels(document["classes"])
