@@ -1,6 +1,8 @@
 """Secure averaging for Flower apps. docs/python/flower.md lists what the server learns.
 
 ```python
+import quorate_client.flower
+
 app = ClientApp(mods=[quorate_client.flower.secure])                # flwr.clientapp
 strategy = quorate_client.flower.Secure(FedAvg(), aggregator_url)   # flwr.serverapp.strategy
 ```

@@ -15,6 +15,8 @@ def to_frame(data: Any) -> _core.Frame:
     """Converts a frame or a dictionary of columns to a table."""
     if isinstance(data, _core.Frame):
         return data
+    if type(data).__name__ == "LazyFrame":
+        raise TypeError("expected a table, but got a LazyFrame; call `.collect()` first")
     if hasattr(data, "reset_index"):
         # The index of a pandas frame would come along as a column.
         data = data.reset_index(drop=True)
@@ -37,7 +39,8 @@ def to_frame(data: Any) -> _core.Frame:
         data = {name: data[name] for name in data.columns}
     if not isinstance(data, Mapping):
         raise TypeError(
-            f"{type(data).__name__} is no table: give a frame of pandas, polars or pyarrow, or a dictionary of columns"
+            f"expected a table, but got {type(data).__name__}; pass a pandas, polars or pyarrow frame, or a dictionary "
+            "of columns. For one row of a pandas frame, use `frame.iloc[[0]]`"
         )
     _check_indexes(data)
     return _core.Frame.of_columns([(str(name), _column(data[name])) for name in data])
@@ -59,7 +62,10 @@ def _column(values: Any) -> Any:
         values = values.tolist()
     array = np.asarray(values)
     if array.ndim != 1:
-        raise ValueError(f"a column has one dimension, and this one has {array.ndim}")
+        raise ValueError(
+            f"a column has {array.ndim} dimensions instead of one; pass a list for each column, even for one row, and "
+            "give each column its own name"
+        )
     exact = array.dtype.kind in "iu" and (
         array.size == 0 or max(abs(int(array.min())), abs(int(array.max()))) < 1 << 53
     )

@@ -107,9 +107,13 @@ class Party:
     `authorities`.
 
     The other arguments define which jobs the party accepts. `min_k` is the minimum number of honest contributors to
-    a sum, in addition to `min_colluders` colluding ones. `max_epsilon` is the maximum that all jobs together may
-    spend on the party's data. With `require_privacy`, the party rejects jobs without noise, and jobs with an epsilon
-    above 10 unless `max_epsilon` allows more.
+    a sum, in addition to `min_colluders` colluding ones. `max_epsilon` is the privacy budget for all jobs together.
+    With `require_privacy`, the party rejects jobs without noise, and jobs with an epsilon above 10 unless
+    `max_epsilon` allows more.
+
+    `data_set` names the party's rows, such as a month. Each data set has its own privacy budget. With
+    `allow_repeats`, the party may send the same values to several jobs, although comparing the results can reveal
+    them. `patience` is the time to retry an unreachable service, in seconds.
 
     Exact counts over two parties reveal each party's rows to the other. A party takes part in such a job only with
     `seen_alone`.
@@ -309,7 +313,7 @@ class Job:
         """Rejects a call unless the job's workload uses one of these methods."""
         call = METHODS.get(self.kind, "fit")
         if call not in methods:
-            raise TypeError(f"this job is one of [{self.kind}]: take part in it by job.{call}(...)")
+            raise TypeError(f"this is a [{self.kind}] job; call job.{call}(...) to take part")
 
     def sum(self, values: Any) -> Opened:
         """Submits an array of integers, waits for the other parties, and returns the sum in the same order.
@@ -470,7 +474,10 @@ class Job:
         return found
 
     def fit(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Model:
-        """Trains a built-in model on a frame with the other parties, until the job ends."""
+        """Trains a built-in model on a frame with the other parties, until the job ends.
+
+        A repeated call returns the stored model. To train on other rows, create a new job.
+        """
         self._check("fit")
         return Model(self._take_part(data, schema, lose, None)["model"])
 
