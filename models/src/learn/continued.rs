@@ -28,7 +28,14 @@ pub fn continued(file: &ModelFile, rounds: Option<u32>) -> Result<Workload, Lear
 #[must_use]
 pub fn continues_from(training: &Workload, file: &ModelFile) -> bool {
     let Some(next) = training.continued() else { return false };
-    // Whatever rounds are added, the training begins with the same state.
-    let begun = learner(&file.workload).map(|learner| learner.continued(&file.state, Some(1)));
-    matches!(begun, Some(Ok(begun)) if (begun.first, &begun.state) == (next.first, &next.state))
+    let Some(learner) = learner(&file.workload) else { return false };
+    // The first state holds the trees that begin at once: at least one, and at most a bundle. Further rounds do not change it.
+    let most_begun = match &file.workload {
+        Workload::Boost(spec) => spec.bundle_size(),
+        _ => 1,
+    };
+    (1..=most_begun).any(|more| {
+        let begun = learner.continued(&file.state, Some(more));
+        begun.is_ok_and(|begun| (begun.first, &begun.state) == (next.first, &next.state))
+    })
 }

@@ -654,3 +654,22 @@ fn trees_are_bundled_by_default_only_where_that_was_measured() {
         assert_eq!(spec.choose_edition(), 3, "{spec:?}");
     }
 }
+
+#[test]
+fn a_continued_training_recognises_its_model_however_many_trees_it_adds() {
+    use crate::learn::continued::{continued, continues_from};
+
+    let (plain, data) = credit(&credit_table(), 300);
+    for (edition, kept) in [(2, 4), (3, 4), (4, 4), (4, 5), (4, 7)] {
+        let [file, other] = [kept, kept + 1].map(|trees| {
+            let spec = BoostSpec { edition, trees, ..plain.clone() };
+            let state = all_states(&spec, &data).pop().unwrap();
+            ModelFile::new(&crate::sample_jobs::exact(Workload::Boost(spec)), state, Vec::new())
+        });
+        for more in [1, 2, 3, 4, 5, 20] {
+            let training = continued(&file, Some(more)).unwrap();
+            assert!(continues_from(&training, &file), "edition {edition}: {kept} + {more}");
+            assert!(!continues_from(&training, &other), "edition {edition}: {kept} + {more}");
+        }
+    }
+}
