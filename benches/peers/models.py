@@ -46,10 +46,12 @@ def judged(classes: np.ndarray, scores: np.ndarray) -> tuple[float, float]:
     return float(average_precision_score(classes, scores)), float(roc_auc_score(classes, scores))
 
 
-def trees(rows: pd.DataFrame, classes: np.ndarray, later: pd.DataFrame) -> np.ndarray:
+def trees(
+    rows: pd.DataFrame, classes: np.ndarray, later: pd.DataFrame, bins: int = 256
+) -> np.ndarray:
     """A hundred trees of XGBoost."""
     settings = {"max_depth": 6, "eta": 0.1, "objective": "binary:logistic", "nthread": 2}
-    booster = xgboost.train(settings, xgboost.DMatrix(rows, label=classes), 100)
+    booster = xgboost.train(settings | {"max_bin": bins}, xgboost.DMatrix(rows, label=classes), 100)
     return np.asarray(booster.predict(xgboost.DMatrix(later)))
 
 
@@ -64,19 +66,21 @@ def regression(rows: pd.DataFrame, classes: np.ndarray, later: pd.DataFrame) -> 
 SCORERS: dict[str, Scorer] = {"boost": trees, "logistic": regression}
 
 
-def elsewhere(task: Task, scorer: Scorer) -> tuple[tuple[float, float], tuple[float, float]]:
-    """What a scorer comes to on all rows, and on those of the best bank."""
+def judge_baseline(task: Task, scorer: Scorer, banks: range) -> tuple[float, float]:
+    """Returns the average precision and the AUC of a scorer that trains on the rows of these banks."""
     whole = pd.concat([*task.banks, task.later])
     columns = pd.get_dummies(whole.drop(columns=task.target)).astype(float)
     classes = whole[task.target].to_numpy()
     ends = np.cumsum([0, *map(len, task.banks)])
-    later, truth = columns.iloc[ends[-1] :], classes[ends[-1] :]
+    seen, later = slice(ends[banks.start], ends[banks.stop]), slice(ends[-1], None)
+    return judged(classes[later], scorer(columns.iloc[seen], classes[seen], columns.iloc[later]))
 
-    def score(first: int, last: int) -> tuple[float, float]:
-        return judged(truth, scorer(columns.iloc[first:last], classes[first:last], later))
 
-    alone = [score(first, last) for first, last in zip(ends, ends[1:], strict=False)]
-    return score(0, ends[-1]), max(alone)
+def elsewhere(task: Task, scorer: Scorer) -> tuple[tuple[float, float], tuple[float, float]]:
+    """What a scorer comes to on all rows, and on those of the best bank."""
+    banks = range(len(task.banks))
+    alone = [judge_baseline(task, scorer, range(bank, bank + 1)) for bank in banks]
+    return judge_baseline(task, scorer, banks), max(alone)
 
 
 @dataclass

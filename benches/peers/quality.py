@@ -10,26 +10,18 @@ from __future__ import annotations
 
 import argparse
 import json
+from functools import partial
 from pathlib import Path
 
 import numpy as np
-import pandas as pd
-import xgboost
-from sklearn.metrics import average_precision_score
 
-from models import together
+from models import judge_baseline, judged, together, trees
 from tables import LARGE_TASKS, TASKS, Task
 
 
 def measure_xgboost(task: Task, bins: int) -> float:
     """Returns the average precision of 100 trees that XGBoost trains on the pooled rows."""
-    whole = pd.concat([*task.banks, task.later])
-    columns = pd.get_dummies(whole.drop(columns=task.target)).astype(float)
-    classes, seen = whole[task.target].to_numpy(), len(whole) - len(task.later)
-    settings = {"max_depth": 6, "eta": 0.1, "max_bin": bins, "objective": "binary:logistic"}
-    booster = xgboost.train(settings, xgboost.DMatrix(columns[:seen], label=classes[:seen]), 100)
-    scores = booster.predict(xgboost.DMatrix(columns[seen:]))
-    return float(average_precision_score(classes[seen:], scores))
+    return judge_baseline(task, partial(trees, bins=bins), range(len(task.banks)))[0]
 
 
 def main() -> None:
@@ -49,7 +41,7 @@ def main() -> None:
         task = make(np.random.default_rng(args.seed))
         usual, coarse = (measure_xgboost(task, bins) for bins in (256, 64))
         scores = together(args.binary.resolve(), task, "boost").scores
-        joint = float(average_precision_score(task.later[task.target], scores))
+        joint, _ = judged(task.later[task.target].to_numpy(), scores)
         if args.json:
             line = json.dumps({"table": name, "xgboost": usual, "joint": joint, "coarse": coarse})
         else:

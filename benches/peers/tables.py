@@ -208,7 +208,7 @@ def own_regions(rng: np.random.Generator) -> Task:
 
 
 def sharp_rules(rng: np.random.Generator, rows: int) -> Task:
-    """Three banks whose labels follow twelve rules with exact thresholds, almost without noise."""
+    """Three banks whose labels follow twelve rules with exact thresholds."""
     values = rng.normal(size=(rows + LATER_ROWS, 20))
     score = np.zeros(len(values))
     for _ in range(12):
