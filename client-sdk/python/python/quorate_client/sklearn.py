@@ -349,13 +349,14 @@ class BoostedTrees(ClassifierMixin, BaseEstimator):
         schema = self.job.spec["schema"]
         target = np.asarray(y)
         frame = {str(name): X[name] for name in X.columns} | {schema["target"]: target}
-        rows = _hash_columns({name: _column(values) for name, values in frame.items()})
+        columns = {name: _column(values) for name, values in frame.items()}
+        rows = _hash_columns(columns)
         if _trained_rows.get(self.job, rows) != rows:
             raise ValueError(
                 "this job has already trained its model on other rows; create a new Boost job for each fit. Instead "
                 "of cross-validation, use validation_fraction or a Tune job"
             )
-        self.model_ = self.job.fit(frame)
+        self.model_ = self.job.fit(_core.Frame.of_columns(list(columns.items())))
         _trained_rows[self.job] = rows
         self.feature_names_in_ = np.array([str(name) for name in X.columns], dtype=object)
         self.n_features_in_ = len(self.feature_names_in_)
