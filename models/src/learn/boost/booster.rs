@@ -1,6 +1,6 @@
 //! What the rows of a party add to the sums of a round.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -12,9 +12,9 @@ use super::super::LearnError;
 use super::super::data::{Dataset, real_value};
 use super::super::held_out::Bins;
 use super::super::model::ROW_LOSS;
-use super::growing::GrowingTree;
+use super::growing::{GrowingTree, SharedSlopes};
 use super::histogram::TrainingRows;
-use super::slopes::{RowSlopes, compute_slopes, draw, is_seen, keys};
+use super::slopes::{compute_slopes, draw, is_seen, keys};
 use super::{BinnedRows, SCORE_UNIT, leanings, missing_place, places, rows_of, trees};
 
 /// 2^-[`SLOPE_BITS`]: the unit of gradients and second derivatives.
@@ -134,8 +134,8 @@ impl Booster {
 
     /// Brings the growing trees to the round of `boost`.
     ///
-    /// The slopes of a tree depend only on earlier bundles, each cut at the level that it had reached by the schedule. So a party
-    /// that restarts, or a training that continues from a model, computes the same slopes.
+    /// The slopes of a tree depend only on its own and earlier bundles, each cut at the level that it had reached by the
+    /// schedule. So a party that restarts, or a training that continues from a model, computes the same slopes.
     fn catch_up(
         &mut self,
         spec: &BoostSpec,
@@ -153,9 +153,20 @@ impl Booster {
         }
         let begun = (self.trained + self.growing.len()) / outputs;
         let begun = u32::try_from(begun).map_err(|_| LearnError::State)?;
-        for first in (begun..wanted.end).step_by(spec.bundle_size() as usize) {
-            self.descend(spec, trees, spec.first_round(first));
-            self.begin(spec, trees, first..wanted.end.min(first + spec.bundle_size()), data);
+        (begun..wanted.end).for_each(|iteration| self.begin(spec, iteration, data));
+        let mut outdated = BTreeMap::<u32, Vec<Range<u32>>>::new();
+        for first in wanted.clone().step_by(spec.bundle_size() as usize) {
+            let round = spec.slopes_round(first, boost.round);
+            let place = (first as usize * outputs).checked_sub(self.trained);
+            let own = place.and_then(|place| self.growing.get(place)).ok_or(LearnError::State)?;
+            if !own.has_slopes_of(round) {
+                let bundle = first..wanted.end.min(first + spec.bundle_size());
+                outdated.entry(round).or_default().push(bundle);
+            }
+        }
+        for (round, bundles) in outdated {
+            self.descend(spec, trees, round);
+            self.renew_slopes(spec, trees, (round, &bundles), data);
         }
         self.descend(spec, trees, boost.round);
         Ok(())
@@ -181,39 +192,41 @@ impl Booster {
         }
     }
 
-    /// Begins the trees of a bundle, with the slopes at the scores that the earlier bundles have reached.
-    fn begin(&mut self, spec: &BoostSpec, trees: &[BoostTree], bundle: Range<u32>, data: &Dataset) {
-        let (mut reached, outputs) = (self.scores.clone(), spec.outputs());
-        for (own, number) in self.growing.iter().zip(self.trained..) {
-            let scores = reached.get_mut(number % outputs..).unwrap_or_default();
-            own.add_scores(&trees[number], scores, outputs);
-        }
-        let all = compute_slopes(spec, bundle.start, data, (&reached, &self.keys));
-        drop(reached);
-        // A row that does not count takes the same way as the others, with slopes of 0, so that time does not show it.
-        let weigh = |(slopes, (_, weight)): (&RowSlopes, (u32, i64))| {
-            slopes.map(|slope| slope * i32::from(weight != 0))
-        };
-        let weighted: Vec<Arc<[RowSlopes]>> = all
-            .iter()
-            .map(|slopes| slopes.iter().zip(data.weighted_labels()).map(weigh).collect())
-            .collect();
-        for iteration in bundle {
-            let is_sampled = self.sample_rows(spec, iteration, data);
-            for (slopes, weighted) in all.iter().zip(&weighted) {
-                let (mut counted, mut skipped) = (vec![0; data.rows], vec![0; data.rows]);
-                let (mut counted_end, mut skipped_end) = (0, 0);
-                let rows = slopes.iter().zip(&self.held_out).zip(&is_sampled);
-                for (row, ((slopes, held_out), is_sampled)) in (0u32..).zip(rows) {
-                    let is_counted = *is_sampled & (*slopes != [0, 0]);
-                    (counted[counted_end], skipped[skipped_end]) = (row, row);
-                    counted_end += usize::from(!held_out & is_counted);
-                    skipped_end += usize::from(!held_out & !is_counted);
-                }
-                counted.truncate(counted_end);
-                skipped.truncate(skipped_end);
-                self.growing.push_back(GrowingTree::new(Arc::clone(weighted), counted, skipped));
+    /// Gives some bundles, in ascending order, the slopes at the scores that the trees have reached in `round`.
+    fn renew_slopes(
+        &mut self,
+        spec: &BoostSpec,
+        trees: &[BoostTree],
+        (round, bundles): (u32, &[Range<u32>]),
+        data: &Dataset,
+    ) {
+        let (mut reached, outputs, mut added) = (self.scores.clone(), spec.outputs(), self.trained);
+        for bundle in bundles {
+            let level = round - spec.first_round(bundle.start);
+            let [start, end] = [bundle.start, bundle.end].map(|tree| tree as usize * outputs);
+            // The roots of a bundle have no values before its first round.
+            let grown = if level == 0 { start } else { end };
+            for (tree, number) in trees[added..grown].iter().zip(added..) {
+                let scores = reached.get_mut(number % outputs..).unwrap_or_default();
+                self.growing[number - self.trained].add_scores(tree, scores, outputs);
             }
+            added = grown;
+            let all = compute_slopes(spec, (bundle.start, level), data, (&reached, &self.keys));
+            let shared: Vec<_> =
+                all.into_iter().map(|own| Arc::new(SharedSlopes::new(round, own, data))).collect();
+            let growing = self.growing.range_mut(start - self.trained..end - self.trained);
+            growing.zip(shared.iter().cycle()).for_each(|(own, slopes)| own.set_slopes(slopes));
+        }
+    }
+
+    /// Puts the training rows at the root of tree number `iteration` of each output.
+    fn begin(&mut self, spec: &BoostSpec, iteration: u32, data: &Dataset) {
+        let is_sampled = self.sample_rows(spec, iteration, data);
+        let rows = (0u32..).zip(&self.held_out).filter(|(_, held_out)| !**held_out);
+        let (sampled, skipped): (Vec<u32>, Vec<u32>) =
+            rows.map(|(row, _)| row).partition(|row| is_sampled[*row as usize]);
+        for _ in 0..spec.outputs() {
+            self.growing.push_back(GrowingTree::new(sampled.clone(), skipped.clone()));
         }
     }
 
@@ -255,6 +268,7 @@ impl Booster {
             let layout = HistogramLayout::new(spec, &boost.cuts, iteration);
             for rows in rows {
                 let histogram = body.split_off_mut(..layout.cells).ok_or(LearnError::State)?;
+                let rows = own.select_counted(rows, &mut self.spare_rows);
                 self.table.count((own, &layout), rows, &mut self.spare_cells, histogram);
             }
         }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use quorate_protocols::model::BoostTree;
 use quorate_protocols::payload::pair;
 
+use super::super::data::Dataset;
 use super::histogram::{TrainingRows, add};
 use super::slopes::RowSlopes;
 
@@ -71,22 +72,62 @@ fn partition(
     left
 }
 
+/// The slopes of all rows for one output, which the trees of a bundle share.
+#[derive(Default)]
+pub(super) struct SharedSlopes {
+    /// The round whose scores gave the slopes, or `None` before the first computation.
+    round: Option<u32>,
+    weighted: Vec<RowSlopes>,
+    /// Whether each row enters the histograms. Most rows of a common class do not, because their slopes are 0 after rounding.
+    is_counted: Vec<bool>,
+}
+
+impl SharedSlopes {
+    /// A row of weight 0 takes the same way as the others, with slopes of 0, so that time does not show it.
+    pub(super) fn new(round: u32, mut slopes: Vec<RowSlopes>, data: &Dataset) -> Self {
+        let is_counted = slopes.iter().map(|slopes| *slopes != [0, 0]).collect();
+        for (slopes, (_, weight)) in slopes.iter_mut().zip(data.weighted_labels()) {
+            *slopes = slopes.map(|slope| slope * i32::from(weight != 0));
+        }
+        Self { round: Some(round), weighted: slopes, is_counted }
+    }
+}
+
 /// The slopes of the training rows for one tree, and the nodes that the rows have reached.
 pub(super) struct GrowingTree {
-    /// The trees of a bundle share them.
-    slopes: Arc<[RowSlopes]>,
-    /// Rows that enter the histograms.
-    counted: NodeRowOrder,
-    /// Rows whose slopes are 0, as most rows of a common class are after rounding.
+    slopes: Arc<SharedSlopes>,
+    /// Rows in the tree's sample.
+    sampled: NodeRowOrder,
+    /// The other training rows, which only need their scores.
     skipped: NodeRowOrder,
     /// Number of levels that the rows have descended.
     level: u32,
 }
 
 impl GrowingTree {
-    pub(super) fn new(slopes: Arc<[RowSlopes]>, counted: Vec<u32>, skipped: Vec<u32>) -> Self {
-        let (counted, skipped) = (NodeRowOrder::at_root(counted), NodeRowOrder::at_root(skipped));
-        Self { slopes, counted, skipped, level: 0 }
+    pub(super) fn new(sampled: Vec<u32>, skipped: Vec<u32>) -> Self {
+        let (sampled, skipped) = (NodeRowOrder::at_root(sampled), NodeRowOrder::at_root(skipped));
+        Self { slopes: Arc::default(), sampled, skipped, level: 0 }
+    }
+
+    /// Returns whether the slopes come from the scores of this round.
+    pub(super) fn has_slopes_of(&self, round: u32) -> bool {
+        self.slopes.round == Some(round)
+    }
+
+    pub(super) fn set_slopes(&mut self, slopes: &Arc<SharedSlopes>) {
+        self.slopes = Arc::clone(slopes);
+    }
+
+    /// Returns those of `rows` that enter the histograms, which it writes to `spare`.
+    pub(super) fn select_counted<'a>(&self, rows: &[u32], spare: &'a mut Vec<u32>) -> &'a [u32] {
+        spare.resize(rows.len().max(spare.len()), 0);
+        let mut end = 0;
+        for row in rows {
+            spare[end] = *row;
+            end += usize::from(self.slopes.is_counted[*row as usize]);
+        }
+        &spare[..end]
     }
 
     /// Moves the rows down until they have passed `level` splits or reached a leaf.
@@ -98,7 +139,7 @@ impl GrowingTree {
         spare: &mut Vec<u32>,
     ) {
         while self.level < level {
-            self.counted.descend(tree, table, spare);
+            self.sampled.descend(tree, table, spare);
             self.skipped.descend(tree, table, spare);
             self.level += 1;
         }
@@ -106,23 +147,23 @@ impl GrowingTree {
 
     /// Adds the value of each row's node to the row's score, which is at `row * outputs`.
     pub(super) fn add_scores(&self, tree: &BoostTree, scores: &mut [i64], outputs: usize) {
-        for (node, rows) in self.counted.nodes().chain(self.skipped.nodes()) {
+        for (node, rows) in self.sampled.nodes().chain(self.skipped.nodes()) {
             let leaf = tree.nodes.get(node as usize).map_or(0, |node| node.leaf);
             rows.iter().for_each(|row| scores[*row as usize * outputs] += leaf);
         }
     }
 
-    /// Returns the counted rows of each node, indexed by node.
+    /// Returns the sampled rows of each node, indexed by node.
     pub(super) fn rows_by_node(&self, tree: &BoostTree) -> Vec<&[u32]> {
         let mut found = vec![&[][..]; tree.nodes.len()];
-        self.counted.nodes().for_each(|(node, rows)| found[node as usize] = rows);
+        self.sampled.nodes().for_each(|(node, rows)| found[node as usize] = rows);
         found
     }
 
     /// Returns the words of a row's slopes.
     #[inline]
     pub(super) fn words<const W: usize>(&self, row: u32) -> [i64; W] {
-        let slopes = self.slopes[row as usize].map(i64::from);
+        let slopes = self.slopes.weighted[row as usize].map(i64::from);
         core::array::from_fn(|word| if W == 1 { pair(slopes) } else { slopes[word] })
     }
 

@@ -13,13 +13,15 @@ use super::{BinnedRows, SCORE_UNIT, probabilities};
 pub(super) type RowSlopes = [i32; 2];
 
 /// Returns the slopes of all rows for each output, given their scores by row and output. `keys` are those of [`keys`].
+///
+/// The slopes are those of the bundle that begins with tree `iteration`, from `level` on.
 pub(super) fn compute_slopes(
     spec: &BoostSpec,
-    iteration: u32,
+    (iteration, level): (u32, u32),
     data: &Dataset,
     (scores, keys): (&[i64], &[u64]),
 ) -> Vec<Vec<RowSlopes>> {
-    let rule = Rounding::new(spec, iteration);
+    let rule = Rounding::new(spec, u64::from(level) << 32 | u64::from(iteration));
     let weights: Vec<f64> =
         (0..spec.schema.classes.len()).map(|class| spec.weight(class)).collect();
     let of_class = |label: u32, class: usize, chance: f64, factor: f64| {
@@ -126,9 +128,9 @@ struct Rounding {
 }
 
 impl Rounding {
-    fn new(spec: &BoostSpec, iteration: u32) -> Self {
+    fn new(spec: &BoostSpec, lot: u64) -> Self {
         let bits = if spec.pair_bits > 0 { u32::from(spec.pair_bits) } else { SLOPE_BITS };
-        let (unit, tree) = (f64::from(1u32 << bits), mixed(u64::from(iteration) ^ spec.seed));
+        let (unit, tree) = (f64::from(1u32 << bits), mixed(lot ^ spec.seed));
         Self { bits: spec.pair_bits, unit, tree }
     }
 

@@ -425,17 +425,19 @@ fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<
     for (number, node) in boost.open_nodes(spec) {
         let iteration = u32::try_from(number / outputs).unwrap();
         let (began, bundle) = (spec.first_round(iteration), spec.bundle_start(iteration));
+        let age = if spec.is_bundled() { (boost.round - began) / 2 * 2 } else { 0 };
+        let known = if age == 0 { bundle } else { bundle + 4 };
         let mut scores = vec![boost.base; outputs * data.rows];
         for (row, scores) in binned.rows().zip(scores.chunks_mut(outputs)) {
-            for (earlier, trees) in (0..bundle).zip(boost.trees.chunks(outputs)) {
+            for (earlier, trees) in (0..known).zip(boost.trees.chunks(outputs)) {
                 for (score, tree) in scores.iter_mut().zip(trees) {
                     *score += tree.nodes
-                        [descend(tree, row, began - spec.first_round(earlier)) as usize]
+                        [descend(tree, row, began + age - spec.first_round(earlier)) as usize]
                         .leaf;
                 }
             }
         }
-        let all = slopes::compute_slopes(spec, bundle, data, (&scores, &keys));
+        let all = slopes::compute_slopes(spec, (bundle, age), data, (&scores, &keys));
         let layout = HistogramLayout::new(spec, &boost.cuts, iteration);
         let mut cells = vec![[0i64; 2]; layout.cells];
         for ((row, own), label) in binned.rows().zip(&all[number % outputs]).zip(&data.labels) {
@@ -471,6 +473,7 @@ fn histograms_follow_the_schedule_whichever_rounds_a_party_has_seen() {
     let bundled = BoostSpec { edition: 4, trees: 22, learning_rate: 0.1, ..plain.clone() };
     for (spec, data) in [
         (BoostSpec { pair_bits: 9, column_share: 0.5, row_share: 0.8, ..bundled.clone() }, &data),
+        (BoostSpec { depth: 6, bins: 8, ..bundled.clone() }, &data),
         (BoostSpec { gamma: 12.0, depth: 4, ..bundled }, &data),
         (BoostSpec { edition: 4, learning_rate: 0.1, ..of_three.clone() }, &three),
         (BoostSpec { edition: 2, trees: 3, column_share: 0.5, ..plain.clone() }, &data),
@@ -592,7 +595,7 @@ fn continue_from(boost: &Boost, kept: u32, longer: &BoostSpec) -> (Workload, Mod
 }
 
 #[test]
-fn bundled_trees_continue_from_any_tree_as_if_there_had_been_no_pause() {
+fn bundled_trees_continue_from_any_whole_bundle_as_if_there_had_been_no_pause() {
     let (plain, data) = credit(&credit_table(), 400);
     let longer = BoostSpec { edition: 4, trees: 38, pair_bits: 9, column_share: 0.8, ..plain };
     let whole = all_states(&longer, &data).pop().unwrap();
@@ -606,7 +609,10 @@ fn bundled_trees_continue_from_any_tree_as_if_there_had_been_no_pause() {
             assert_eq!(next.payload(round).unwrap().body_len(), body.len() as u64, "{kept}");
             state = state.advance(&next, round, &OpenedSum { rows: 400, body }).unwrap();
         }
-        assert!(state == whole, "{kept}");
+        // The trees of a partial bundle have renewed their gradients without the rest of the bundle.
+        assert!(state == whole || kept % 4 != 0, "{kept}");
+        let grown = &trees(&state).unwrap().trees;
+        assert!(grown.len() == 38 && grown.starts_with(&trees(&shorter).unwrap().trees), "{kept}");
     }
 }
 
@@ -629,8 +635,23 @@ fn the_trees_of_a_bundle_differ_although_their_gradients_are_the_same() {
     let state = all_states(&BoostSpec { edition: 4, ..plain }, &data).pop().unwrap();
     let bundle = &trees(&state).unwrap().trees;
     for (number, tree) in bundle.iter().enumerate() {
-        assert_eq!(tree.nodes[0].hessian, bundle[0].nodes[0].hessian);
+        assert_eq!(tree.nodes[0].leaf, bundle[0].nodes[0].leaf);
         assert!(!bundle[..number].contains(tree));
+    }
+}
+
+#[test]
+fn the_hessians_of_children_add_up_although_the_gradients_are_renewed() {
+    let (plain, data) = credit(&credit_table(), 2000);
+    let spec = BoostSpec { edition: 4, trees: 10, depth: 6, pair_bits: 9, ..plain };
+    let state = all_states(&spec, &data).pop().unwrap();
+    for tree in &trees(&state).unwrap().trees {
+        assert!(tree.nodes.len() > 31);
+        for node in &tree.nodes {
+            let Some(split) = node.split else { continue };
+            let children = &tree.nodes[split.first as usize..][..2];
+            assert_eq!(node.hessian, children[0].hessian + children[1].hessian);
+        }
     }
 }
 

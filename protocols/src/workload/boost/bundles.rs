@@ -1,12 +1,14 @@
 //! Implements bundles: staggered trees that begin in the same round, so that a training takes a quarter of the rounds.
 //!
-//! The trees of a bundle have the same gradients. Two rules keep them from correcting the same error four times:
+//! The trees of a bundle have the same gradients. Three rules keep them from correcting the same error four times:
+//! - After every second level, the gradients are [renewed](BoostSpec::renews_slopes_at), so deep splits see what other trees have
+//!   corrected since their tree began.
 //! - Each upper node discounts the gain of each column at random, so the trees split different columns. Random forests decorrelate their
 //!   trees in a similar way (Breiman, "Random Forests", 2001, section 4).
 //! - Deep splits count less, because later trees see them only after several rounds. This is a form of hierarchical shrinkage
 //!   (Agarwal et al., ICML 2022, arXiv 2202.00858).
 //!
-//! Both rules weaken in [stages](STAGES). The first trees agree on a few large errors, while later trees face many small ones.
+//! The last two rules weaken in [stages](STAGES). The first trees agree on a few large errors, while later trees face many small ones.
 
 use rand_chacha::ChaCha20Rng;
 use rand_core::Rng as _;
@@ -19,6 +21,9 @@ const BUNDLE_TREES: u32 = 4;
 /// Largest `learning_rate` of bundled trees. With larger steps, even their first levels would overshoot.
 const MOST_LEARNING_RATE: f64 = 0.1;
 
+/// Number of levels of a bundled tree that share their gradients.
+const LEVELS_PER_SLOPES: u32 = 2;
+
 /// How strongly the trees of a bundle are kept from correcting the same error.
 #[derive(Clone, Copy)]
 struct Stage {
@@ -28,7 +33,7 @@ struct Stage {
     overlap: f64,
 }
 
-/// The stages of a training. They do not depend on the number of trees, so a continued training equals a longer one.
+/// The stages of a training. They do not depend on the number of trees, so continuing after a whole bundle equals a longer training.
 const STAGES: [Stage; 3] = [
     Stage { power: 3, overlap: 2.0 },
     Stage { power: 2, overlap: 2.5 },
@@ -54,7 +59,7 @@ const DEFAULT_LEAST_TREES: u32 = 100;
 /// Fewest columns that are bundled by default. With fewer, the trees of a bundle are nearly the same.
 const DEFAULT_LEAST_COLUMNS: usize = 5;
 /// Most words of a round that is bundled by default. Longer rounds spend their time on the transfer and not on the line's delay.
-const DEFAULT_MOST_WORDS: u64 = 1 << 21;
+const DEFAULT_MOST_WORDS: u64 = 3 << 20;
 
 impl BoostSpec {
     /// Returns whether several trees of each output begin in the same round.
@@ -77,6 +82,23 @@ impl BoostSpec {
         tree - tree % self.bundle_size()
     }
 
+    /// Returns whether the nodes of `level` (from 0) use newer gradients than their parents.
+    ///
+    /// The sums of such a node do not follow from those of its parent and its sibling, so a round opens both siblings.
+    pub(super) const fn renews_slopes_at(&self, level: u32) -> bool {
+        self.is_bundled() && level > 0 && level.is_multiple_of(LEVELS_PER_SLOPES)
+    }
+
+    /// Returns the round whose scores give the gradients that tree number `tree` of each output uses in `round`.
+    ///
+    /// These scores include the tree's own bundle and all earlier bundles, as far as they had grown before that round.
+    #[must_use]
+    pub const fn slopes_round(&self, tree: u32, round: u32) -> u32 {
+        let first = self.first_round(tree);
+        let level = if self.is_bundled() { round.saturating_sub(first) } else { 0 };
+        first + level - level % LEVELS_PER_SLOPES
+    }
+
     /// Returns the edition for a new job that names none.
     ///
     /// Trees are bundled only for two classes, where their quality was compared with that of edition 3 on many tables.
@@ -93,7 +115,7 @@ impl BoostSpec {
 
     /// Returns the share of a split's effect that tree number `tree` keeps, for the split that makes `level` (from 1).
     ///
-    /// The gradients show such a split `level` rounds after its tree began. Until then, every further bundle can make the same split.
+    /// New trees see such a split `level` rounds after its tree began. Until then, every further bundle can make the same split.
     pub(super) fn share_of_level(&self, tree: u32, level: u32) -> f64 {
         if !self.is_bundled() {
             return 1.0;

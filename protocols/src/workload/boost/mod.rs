@@ -350,11 +350,12 @@ impl BoostSpec {
         self.class_weights.get(class).map_or(1.0, |weight| weight / most)
     }
 
-    /// Nodes whose sums a round opens, of a level from 0: of two children one, since the other one has the rest; or
-    /// all leaves.
+    /// Nodes whose sums a round opens, of a level from 0: of two children one, since the other one has the rest; both
+    /// children where a bundle has new gradients; or all leaves.
     #[must_use]
     pub const fn opened_nodes(&self, level: u32) -> u64 {
         let shift = match self.splits {
+            Splits::Best if self.renews_slopes_at(level) => level,
             Splits::Best => level.saturating_sub(1),
             Splits::Random => self.depth,
         };

@@ -120,7 +120,7 @@ impl<'a> SplitRule<'a> {
 
     /// Returns a node with the sums `side`, whose parent has the value `parent` and the sums `all`.
     ///
-    /// The node keeps the part `share` of the difference that the split makes.
+    /// In a bundle, the node adds the part `share` of the split's effect to its parent's value, which can come from older gradients.
     pub(super) fn make_child(
         &self,
         share: f64,
@@ -128,7 +128,7 @@ impl<'a> SplitRule<'a> {
         side: GradientSums,
     ) -> BoostNode {
         let whole = self.node(side);
-        if share >= 1.0 {
+        if !self.spec.is_bundled() {
             return whole;
         }
         let effect = whole.leaf as f64 - self.node(all).leaf as f64;

@@ -36,7 +36,8 @@ pub struct Boost {
     /// Nodes whose sums the next round opens: the output or, if trees are staggered, the tree; and the node in its tree. See
     /// [`Self::open_nodes`].
     pub open: Vec<(u32, u32)>,
-    /// Sums of their parents, node by node, from which those of their siblings follow; empty for roots.
+    /// Sums of their parents, node by node, from which those of their siblings follow. Roots have none, and neither
+    /// do nodes whose siblings are open too.
     pub parents: Vec<i64>,
     /// The trees that are best on held-out rows so far.
     pub best: Option<BestTrees>,
@@ -65,7 +66,7 @@ pub struct BoostTree {
 pub struct BoostNode {
     /// What a row adds to its score here, in units of 2^-[`SCORE_BITS`].
     pub leaf: i64,
-    /// Sum of second derivatives, as it was opened.
+    /// Sum of second derivatives, as it was opened. An inner node of a bundled tree has the sum over its children.
     pub hessian: i64,
     /// How it goes on, unless it is a leaf.
     pub split: Option<BoostSplit>,
@@ -114,6 +115,18 @@ impl BoostTree {
             at = split.child(u32::from(value), bins.get(column).copied().flatten());
         }
         at
+    }
+
+    /// Sets the `hessian` of every inner node to the sum over its children, as Shapley values require.
+    fn add_up_hessians(&mut self) {
+        for place in (0..self.nodes.len()).rev() {
+            let Some(split) = self.nodes.get(place).and_then(|node| node.split) else { continue };
+            let children = self.nodes.iter().skip(split.first as usize).take(2);
+            let sum = children.fold(0i64, |sum, child| sum.saturating_add(child.hessian));
+            if let Some(node) = self.nodes.get_mut(place) {
+                node.hessian = sum;
+            }
+        }
     }
 }
 
@@ -259,13 +272,14 @@ impl Boost {
             let is_last = level >= spec.depth;
             let mut discounts = GainDiscounts::new(spec, iteration, level);
             let share = spec.share_of_level(iteration, level);
+            let has_new_slopes = spec.renews_slopes_at(level.saturating_sub(1));
             let known = self.open.len();
             for (number, node) in opened.iter().copied().filter(|(_, node)| *node != NO_NODE) {
                 let own = body.split_off(..rule.words()).ok_or(ModelError::NotASum)?;
                 let tree =
                     self.trees.get_mut(first + number as usize).ok_or(ModelError::NotASum)?;
                 let mut both = vec![(node, own, rule.all(own))];
-                if node > 0 {
+                if node > 0 && !has_new_slopes {
                     let parent = parents.split_off(..rule.words()).ok_or(ModelError::NotASum)?;
                     rest.clear();
                     rest.extend(parent.iter().zip(own).map(|(all, own)| all.wrapping_sub(*own)));
@@ -293,11 +307,17 @@ impl Boost {
                     let right = spec.edition > 1 && sides[1].1 < sides[0].1;
                     let parent = (found.leaf, all);
                     tree.nodes.extend(sides.map(|side| rule.make_child(share, parent, side)));
-                    if !is_last {
+                    if !is_last && spec.renews_slopes_at(level) {
+                        self.open.extend([(number, child), (number, child + 1)]);
+                    } else if !is_last {
                         self.open.push((number, child + u32::from(right)));
                         self.parents.extend_from_slice(histogram);
                     }
                 }
+            }
+            if has_new_slopes {
+                let trees = self.trees.iter_mut().skip(iteration as usize * outputs);
+                trees.take(outputs).for_each(BoostTree::add_up_hessians);
             }
             if spec.is_staggered() && !is_last && self.open.len() == known {
                 self.open.push((head.0, NO_NODE));
