@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import re
 import subprocess
 import tempfile
 from collections.abc import Callable
@@ -95,8 +96,22 @@ class Trained:
     cpu: float
 
 
-def together(binary: Path, task: Task, model: str, more: tuple[str, ...] = ()) -> Trained:
-    """The same by the commands of the manual; `more` are further arguments of `quorate job create`."""
+def write_job_file(schema: Path, model: str, parties: int) -> Path:
+    """Writes a job file with this schema and otherwise default keys, and returns its path."""
+    tables = re.sub(r"^(\[+)", rf"\1{model}.schema.", schema.read_text(), flags=re.MULTILINE)
+    head = f'title = "defaults"\nmax_parties = {parties}\nquorum = {parties}\n'
+    job = schema.with_name("job.toml")
+    job.write_text(f"{head}[{model}.schema]\n{tables}")
+    return job
+
+
+def together(
+    binary: Path, task: Task, model: str, more: tuple[str, ...] = (), *, has_job_file: bool = False
+) -> Trained:
+    """Trains with the commands of the manual; `more` are further arguments of `quorate job create`.
+
+    The job has the settings of `--train`, or with `has_job_file` the defaults of a job file.
+    """
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
 
@@ -117,6 +132,8 @@ def together(binary: Path, task: Task, model: str, more: tuple[str, ...] = ()) -
         task.later.drop(columns=task.target).to_csv(folder / "new.csv", index=False)
         with Services(binary, folder) as services:
             settings = ["--train", str(schema), "--model", model, "--parties", str(len(files))]
+            if has_job_file:
+                settings = [str(write_job_file(schema, model, len(files)))]
             own = ["--model", str(folder / "model.json")]
             job = services.run_created([*settings, *more], files, own)
             report = services.read(f"/v1/jobs/{job.job}/report")

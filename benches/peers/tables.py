@@ -238,6 +238,31 @@ def clusters(rng: np.random.Generator, rows: int) -> Task:
     return numbered(values, classes)
 
 
+def hidden_layer(rng: np.random.Generator, rows: int) -> Task:
+    """Three banks whose log-odds come from a small neural network with random weights."""
+    values = rng.normal(size=(rows + LATER_ROWS, 24))
+    weights = rng.normal(size=(24, 16)) * (rng.random((24, 16)) < 0.2)
+    score = np.tanh(values @ weights + rng.normal(size=16)) @ rng.normal(size=16)
+    return numbered(values, drawn(shifted(score, 0.15), rng))
+
+
+def skewed_amounts(rng: np.random.Generator, rows: int) -> Task:
+    """Three banks with correlated, skewed amounts that have gaps, and labels that follow ratios of these amounts."""
+    factors = rng.normal(size=(rows + LATER_ROWS, 6))
+    logs = factors @ rng.normal(0, 0.4, (6, 30)) + rng.normal(0, 0.7, (len(factors), 30))
+    score = np.abs(logs[:, :4] - logs[:, 4:8]).sum(axis=1) / 2 + logs[:, 8] * (logs[:, 9] > 0)
+    values = np.where(rng.random(logs.shape) < 0.05, np.nan, 100 * np.exp(logs))
+    return numbered(values, drawn(shifted(score, 0.04), rng))
+
+
+def few_effects(rng: np.random.Generator, rows: int) -> Task:
+    """Three banks with balanced classes that depend on five of forty columns, in waves and steps."""
+    values = rng.uniform(-2, 2, (rows + LATER_ROWS, 40))
+    waves = np.sin(values[:, :2] * rng.uniform(1, 4, 2)).sum(axis=1)
+    score = waves + np.sign(values[:, 2]) * values[:, 3] + np.floor(values[:, 4]) / 2
+    return numbered(values, drawn(shifted(score, 0.5), rng))
+
+
 def numbered(values: np.ndarray, classes: np.ndarray) -> Task:
     """Returns a task with numbered columns, in which three banks share all rows but the last `LATER_ROWS`."""
     frame = pd.DataFrame(values.round(4)).add_prefix("x").assign(y=classes)
@@ -248,7 +273,7 @@ def numbered(values: np.ndarray, classes: np.ndarray) -> Task:
 #: Large tables of numbers, for boosted trees only.
 LARGE_TASKS: dict[str, Callable[[np.random.Generator], Task]] = {
     f"{make.__name__.replace('_', ' ')}, {rows:,} rows": partial(make, rows=rows)
-    for make in (sharp_rules, smooth_effects, clusters)
+    for make in (sharp_rules, smooth_effects, clusters, hidden_layer, skewed_amounts, few_effects)
     for rows in (50_000, 200_000)
 }
 
