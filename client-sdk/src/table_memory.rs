@@ -12,6 +12,7 @@
 mod agreed;
 mod erasure;
 mod overlap;
+mod pinned;
 mod trained;
 
 use std::ops::Range;
@@ -32,6 +33,7 @@ pub use erasure::{
     CopyErasureReceipt, CopySelection, CustomerSelector, SearchedTableCopy, StoredTableCopy,
     erase_copies, list_copies, search_copies,
 };
+pub(crate) use pinned::{ChangedRows, PINNED};
 pub(crate) use trained::TableUse;
 
 /// Kind of the records with the versions of a data set, by its name.
@@ -262,6 +264,9 @@ impl TableMemory {
     async fn settle(&self, table: Table) -> anyhow::Result<Remembered> {
         let _turn = self.turn.lock().await;
         let given = self.given().await?;
+        if given.is_read() && given.id != self.id {
+            return Err(ChangedRows::DataSet(self.data_set.clone()).into());
+        }
         // An earlier run may have stored a changed table that this run does not give. No later job may get that table.
         if !self.seen_alone || !given.is_read() {
             self.release_agreed(false).await?;
@@ -351,7 +356,7 @@ impl TableMemory {
         let is_new = number == next && next > 0;
         known.next = next.max(number + 1);
         self.forget_surplus(&mut known, number).await?;
-        self.store(known, GivenTable { version: Some(number), is_new, ..given }).await?;
+        self.store(known, GivenTable { id: self.id, version: Some(number), is_new }).await?;
         Ok(remembered)
     }
 

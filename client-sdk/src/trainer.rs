@@ -127,6 +127,8 @@ struct JobRows {
     data: Dataset,
     /// Why none of them counts, if a column loses more than the owner wants.
     lost: Option<String>,
+    /// Whether the party has compared them with the rows of the job's earlier rounds.
+    is_pinned: bool,
 }
 
 /// Contributes a file: rows of a table to a job that trains, vectors to a job of plain sums or means.
@@ -397,10 +399,22 @@ impl CsvTrainer {
             self.losses = fitted.losses;
             let lost = self.judge_losses(unknown_classes(&table, workload), has_noise);
             let (workload, data) = (workload.clone(), fitted.rows);
-            self.rows = Some(JobRows { workload, has_noise, data, lost });
+            self.rows = Some(JobRows { workload, has_noise, data, lost, is_pinned: false });
             self.learner = None;
         }
         self.rows.as_ref().context("no rows")
+    }
+
+    /// Makes sure that `round` gets the same rows as the job's earlier rounds.
+    fn pin_rows(&mut self, job: &Manifest, round: u32) -> anyhow::Result<()> {
+        let needs_pin = job.shows_changes() && job.workload.rounds() > 1;
+        if let Some(memory) = self.memory.as_ref().filter(|memory| needs_pin && !memory.is_preview)
+            && let Some(rows) = self.rows.as_mut().filter(|rows| !rows.is_pinned)
+        {
+            memory.pin_rows(round, &rows.data, rows.lost.is_some())?;
+            rows.is_pinned = true;
+        }
+        Ok(())
     }
 
     /// Returns why no row counts, if a column loses more than the owner wants, and notes what the owner should know.
@@ -572,6 +586,7 @@ impl LocalTraining for CsvTrainer {
         }
         let party = self.party.clone();
         self.rows(job)?;
+        self.pin_rows(job, round)?;
         let mut learner = self.learner.take();
         let JobRows { data, lost, .. } = self.rows(job)?;
         let model = Model { code: &job.code, state };

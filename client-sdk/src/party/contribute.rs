@@ -32,7 +32,7 @@ use crate::learn::progress::observe;
 use crate::numbers::{VectorDigest, plaintext_root};
 use crate::pace::Pace;
 use crate::store::{Batch, StoreError};
-use crate::table_memory::TableMemory;
+use crate::table_memory::{ChangedRows, TableMemory};
 use crate::trainer::LocalTraining;
 use crate::values::{Unfit, ValueError, VectorValues, unlimited_root};
 use crate::vectors::{
@@ -161,7 +161,10 @@ impl TrainerSlot {
         let (round, start) = (task.round, task.start);
         self.task = None;
         let done = done.map_err(|e| PartyError::Training(e.into()))?;
-        let (trainer, plaintext) = done.map_err(PartyError::Training)?;
+        let (trainer, plaintext) = done.map_err(|error| match error.downcast::<ChangedRows>() {
+            Ok(changed) => PartyError::Config(changed.to_string()),
+            Err(error) => PartyError::Training(error),
+        })?;
         self.idle = Some(trainer);
         Ok(RoundPlaintext { round, start, plaintext })
     }

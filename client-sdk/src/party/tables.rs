@@ -17,7 +17,7 @@ use super::{DEFAULT_DATA_SET, PartyCore, PartyError, PartyEvent};
 use crate::api::{GivenDataSet, JobCompanions, JobStatus, MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;
 use crate::store::{Batch, Store, StoreError};
-use crate::table_memory::{GIVEN, GivenTable, TABLES, TableMemory, TableUse};
+use crate::table_memory::{GIVEN, GivenTable, PINNED, TABLES, TableMemory, TableUse};
 use crate::transport::{Ask, CallError};
 
 impl TableMemory {
@@ -182,7 +182,7 @@ impl PartyCore {
 
 /// The write that forgets what an ended job was given.
 pub(super) fn ended(job: &str) -> Batch {
-    Batch::new().del_record(GIVEN, job)
+    Batch::new().del_record(GIVEN, job).del_record(PINNED, job)
 }
 
 impl JobRun<'_> {

@@ -1,0 +1,95 @@
+//! Keeps a job's rows the same in all of its rounds, even if the party restarts with other flags.
+//!
+//! The stored copy fixes the table, but flags such as `--max-unusable-share` decide which of its rows count.
+//!
+//! # Security
+//! If one party's rows changed between two exact rounds, the difference of the sums would reveal the changed rows.
+
+use quorate_crypto::merkle::hash_parts;
+use quorate_protocols::wire::{decode_own, encode};
+use serde::{Deserialize, Serialize};
+
+use super::TableMemory;
+use crate::learn::data::Dataset;
+use crate::store::Batch;
+
+/// Kind of the records with the rows that count in a running job, by the job's id.
+pub(crate) const PINNED: &str = "table-pinned";
+
+/// The party was started with flags that would change a running job's rows. It stays in the job, so that its owner can correct them.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ChangedRows {
+    #[error(
+        "this job began with another data set than `{0}`, and two sums would reveal the difference; start the party with the same \
+         --data-set as before, or create a new job"
+    )]
+    DataSet(String),
+    #[error(
+        "other rows count now than in this job's earlier rounds, and two sums would reveal the difference; start the party with the \
+         same flags as before, such as --max-unusable-share, or create a new job"
+    )]
+    Counted,
+}
+
+/// The rows that a job has received.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct PinnedRows {
+    /// Version of the table. Before its first sum, a job can ask for an earlier version.
+    version: Option<u32>,
+    /// Hash of the rows, or `None` if the owner has agreed that a change may show.
+    hash: Option<[u8; 16]>,
+}
+
+impl TableMemory {
+    /// Records that `round` gets these rows, or none of them if they `are_lost`. Blocks, so it belongs on a thread that may.
+    ///
+    /// # Errors
+    /// If an earlier round got other rows, or if the store fails.
+    pub(crate) fn pin_rows(
+        &self,
+        round: u32,
+        rows: &Dataset,
+        are_lost: bool,
+    ) -> anyhow::Result<()> {
+        // Lost rows are hashed too, because a quick answer would show that none counts.
+        let hash = core::hint::black_box(hash_rows(rows)) * u128::from(!are_lost);
+        let hash = (!self.seen_alone).then(|| hash.to_le_bytes());
+        self.runtime.block_on(async {
+            let now = PinnedRows { version: self.given().await?.version, hash };
+            let record = self.store.get_record(PINNED, &self.job).await?;
+            let before: Option<PinnedRows> = record.map(|own| decode_own(&own)).transpose()?;
+            if before == Some(now) {
+                return Ok(());
+            }
+            let is_bound =
+                |before: PinnedRows| before.version == now.version && before.hash.is_some();
+            // The party computes the first round again only if it has not stored that round's input.
+            if round > 0 && hash.is_some() && before.is_some_and(is_bound) {
+                return Err(ChangedRows::Counted.into());
+            }
+            let batch = Batch::new().put_record(PINNED, &self.job, encode(&now));
+            Ok(self.store.commit(batch).await?)
+        })
+    }
+}
+
+/// Returns a hash of the rows that count. Their order does not matter, because a copy of the table can have another order.
+///
+/// The hash detects the owner's mistakes. A sum of hashes does not resist somebody who searches for a collision.
+fn hash_rows(rows: &Dataset) -> u128 {
+    let count = rows.rows.max(1);
+    let (numbers, levels) = (rows.numeric.len() / count, rows.levels.len() / count);
+    let (mut sum, mut content) = (0u128, Vec::new());
+    for (row, label) in rows.labels.iter().enumerate() {
+        content.clear();
+        content.extend(
+            rows.numeric[row * numbers..][..numbers].iter().flat_map(|own| own.to_le_bytes()),
+        );
+        content
+            .extend(rows.levels[row * levels..][..levels].iter().flat_map(|own| own.to_le_bytes()));
+        let hash = hash_parts("quorate/pinned-row/1", &[&content, &label.to_le_bytes()]).0;
+        let hash = hash.first_chunk().map_or(0, |bytes| u128::from_le_bytes(*bytes));
+        sum = sum.wrapping_add(hash * u128::from(rows.is_counted(row)));
+    }
+    sum
+}
