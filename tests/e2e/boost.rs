@@ -12,7 +12,7 @@ use quorate_client::trainer::{CsvTrainer, LocalTraining};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
-use quorate_protocols::payload::{Contribution, OpenedSum, unpair};
+use quorate_protocols::payload::{Contribution, OpenedSum};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Workload};
 
@@ -97,6 +97,51 @@ async fn restart_every_role(edition: u8, trees: u32) -> Result<()> {
     ensure!(world.count("round.result").await? == 23, "a round was opened again");
 
     assert_eq!(train_in_the_clear(&spec, &job, &files)?.hash(), model);
+    Ok(())
+}
+
+/// If a bank's rows changed between two rounds, the difference of the sums would reveal them.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_party_that_restarts_with_other_rows_sends_nothing() -> Result<()> {
+    let world = Deployment::one(None).await?;
+    let dir = tempfile::tempdir()?;
+    let files = tables(dir.path())?;
+    // One value is beyond its column's range.
+    let text = std::fs::read_to_string(&files[0])?;
+    let (rest, last) = text.trim_end().rsplit_once('\n').context("rows")?;
+    let mut cells: Vec<&str> = last.split(',').collect();
+    cells[4] = "1000";
+    std::fs::write(&files[0], format!("{rest}\n{}\n", cells.join(",")))?;
+    let schema = training(1, 1.0)?.train.context("the example trains")?.schema;
+    let spec = BoostSpec { trees: 6, depth: 3, pair_bits: 9, ..BoostSpec::default_for(schema) };
+    let job =
+        world.create(&JobSpec::of_workload("trees", 3, Workload::Boost(spec.clone()))).await?;
+    let trainer = |place: usize| CsvTrainer::new(name(PARTIES[place]), &files[place]);
+    let (gate, mut running) = (TrainingGate::default(), Vec::new());
+    for (place, party) in PARTIES.iter().enumerate() {
+        let gates = if place == 2 { vec![(4, gate.clone())] } else { Vec::new() };
+        let (party, trainer) =
+            (world.party(party).await?, PausedTrainer { trainer: trainer(place), gates });
+        running.push(tokio::spawn(async move { party.run(job, trainer).await }));
+    }
+    let url = format!("{}/v1/jobs/{job}", world.aggregator.url());
+    until(async || submitted(&url, 2, 4).await).await?;
+    running[0].abort();
+    let _ = (&mut running[0]).await;
+    gate.open();
+    for (data_set, most_lost, flag) in
+        [(Some("february"), 1.0, "--data-set"), (None, 0.0, "--max-unusable-share")]
+    {
+        let mut config = world.config(PARTIES[0])?;
+        config.data_set = data_set.map(name);
+        let ran = world.connect(config).await?.run(job, trainer(0).losing(most_lost)).await;
+        let error = anyhow::Error::from(ran.err().context(format!("{flag} changed the rows"))?);
+        ensure!(format!("{error:#}").contains(flag), "{error:#}");
+    }
+    let (party, own) = (world.party(PARTIES[0]).await?, trainer(0));
+    running[0] = tokio::spawn(async move { party.run(job, own).await });
+    let (outcome, _, model) = ended(running).await?;
+    assert_eq!((outcome, model), (Outcome::Done, train_in_the_clear(&spec, &job, &files)?.hash()));
     Ok(())
 }
 
@@ -198,12 +243,7 @@ async fn banks_grow_the_trees_that_one_would_and_show_no_histogram() -> Result<(
             canaries.extend(own.windows(CANARY).find(tells).map(bytes));
             body.iter_mut().zip(&own).for_each(|(sum, own)| *sum += own);
         }
-        // Of equal rows each is rounded by itself, in another order where other banks have them: by less than a 64th of a row.
-        let near = |(pooled, sum): (&i64, &i64)| {
-            let apart = unpair(*pooled).into_iter().zip(unpair(*sum)).map(|(a, b)| a.abs_diff(b));
-            apart.max() <= Some(1 << (spec.pair_bits - 6))
-        };
-        ensure!(pooled.iter().zip(&body).all(near), "other sums than those of all rows");
+        ensure!(pooled == body, "other sums than those of all rows");
         sums.extend(body.windows(CANARY).find(tells).map(bytes));
         state = state.advance(&workload, round, &OpenedSum { rows: all.rows as u64, body })?;
     }

@@ -191,7 +191,7 @@ fn every_workload_has_a_table() {
         }),
         Workload::Tree(TreeSpec::default_for(schema.clone())),
         Workload::Bayes(BayesSpec::default_for(schema.clone())),
-        Workload::Boost(BoostSpec { pair_bits: 9, ..BoostSpec::default_for(schema.clone()) }),
+        Workload::Boost(BoostSpec::default_for(schema.clone())),
         Workload::Stats(StatsSpec {
             schema: schema.clone(),
             by: vec![vec!["c".into(), "t".into()]],

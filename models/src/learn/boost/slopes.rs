@@ -1,7 +1,5 @@
 //! Implements the gradients and second derivatives of rows, in the whole numbers that parties add up.
 
-use std::collections::HashMap;
-
 use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::payload::SLOPE_BITS;
 use quorate_protocols::workload::BoostSpec;
@@ -118,8 +116,9 @@ pub(super) fn chance(score: i64) -> f64 {
 /// How slopes become whole numbers: to the nearest one, or where they [share a word](quorate_protocols::payload::pair) up or down by lot. Their units are
 /// then so large that the nearest one would be 0 for most rows of a common class; by lot nothing is lost on average.
 ///
-/// The lot is a matter of the tree and of a row's values, not of its place, so that it makes no difference which party has the
-/// row; of equal rows of a party each has its own.
+/// # Security
+/// The lot depends only on the tree and on a row's bins and label, so a sum does not depend on which party has the row. Equal rows
+/// must share their lot. If a party numbered its copies of a row, the rounding errors would reveal how many copies each party has.
 struct Rounding {
     /// Of slopes that share a word.
     bits: u8,
@@ -154,13 +153,9 @@ impl Rounding {
 
 /// What the lots of rows are drawn from.
 pub(super) fn keys(binned: &BinnedRows, data: &Dataset) -> Vec<u64> {
-    let mut alike: HashMap<u64, u64> = HashMap::new();
     let key = |(row, label): (&[u16], &u32)| {
         let first = mixed(u64::from(*label));
-        let values = row.iter().fold(first, |key, value| mixed(key ^ u64::from(*value)));
-        let before = alike.entry(values).or_default();
-        *before += 1;
-        values.wrapping_mul(*before)
+        row.iter().fold(first, |key, value| mixed(key ^ u64::from(*value)))
     };
     binned.rows().zip(&data.labels).map(key).collect()
 }

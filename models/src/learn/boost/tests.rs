@@ -189,6 +189,40 @@ fn trees_do_not_depend_on_how_rows_are_spread() {
     }
 }
 
+/// Two worlds have the same rows at different parties. If any sum differed, it would reveal which party has how many copies of a row.
+#[test]
+fn sums_do_not_depend_on_which_party_has_the_copies_of_a_row() {
+    let (plain, data) = credit(&credit_table(), 120);
+    let copies: Vec<usize> = (0..1200).map(|row| row * row % 120).collect();
+    let mut sorted = copies.clone();
+    sorted.sort_unstable();
+    for (edition, splits, pair_bits) in [
+        (1, Splits::Best, 9),
+        (2, Splits::Best, 9),
+        (2, Splits::Random, 8),
+        (3, Splits::Best, 14),
+        (4, Splits::Best, 9),
+        (4, Splits::Best, 0),
+    ] {
+        let spec =
+            BoostSpec { edition, splits, pair_bits, trees: 6, row_share: 0.9, ..plain.clone() };
+        let pooled = data.select(&copies);
+        let states = all_states(&spec, &pooled);
+        for state in &states[..states.len() - 1] {
+            let count =
+                |rows: &Dataset| Booster::contribution(&mut None, &spec, state, rows).unwrap();
+            let whole = count(&pooled);
+            for (rows, ends) in [(&copies, [400, 800, 1200]), (&sorted, [7, 1000, 1200])] {
+                let mut sum = vec![0; whole.len()];
+                for own in cut(&data, rows, &ends).iter().map(count) {
+                    sum.iter_mut().zip(own).for_each(|(sum, own)| *sum += own);
+                }
+                assert!(sum == whole, "{ends:?} in {spec:?}");
+            }
+        }
+    }
+}
+
 #[test]
 fn more_trees_tell_more_and_every_leaf_has_its_least_rows() {
     let (spec, data) = credit(&credit_table(), 4000);

@@ -36,7 +36,7 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     documentation: r#"
 Apart from rounding, the trees are the same as if one party had all the rows. The first two rounds sum
 sketches of every column, from which all parties derive the same bins. Each further round sums the gradients and second
-derivatives for one level of every growing tree. Without noise, both share one word. The model file also holds the trees
+derivatives for one level of every growing tree. Without noise, both usually share one word. The model file also holds the trees
 in XGBoost's format, under the key `xgboost`.
 
 New trees begin while earlier trees still grow. Their gradients use the levels that the earlier trees have reached. With
@@ -161,7 +161,7 @@ pub struct BoostSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub class_weights: Vec<f64>,
     /// Fractional bits of a gradient and a second derivative that share one word, which halves the upload. With 0, each
-    /// has its own word. Default: set by the aggregator, from the numbers of parties and rows.
+    /// has its own word. The aggregator ignores a job file's value. Default: set by the aggregator, from the schema, `max_parties` and `max_rows`.
     #[serde(default)]
     pub pair_bits: u8,
 }
@@ -413,9 +413,13 @@ impl BoostSpec {
     }
 
     /// The same with sums that have room for the gradients of all parties.
+    ///
+    /// Equal rows are rounded alike, so their errors add up. If the schema has so few cells that rows must repeat, each number
+    /// therefore gets its own word. Such schemas have short histograms anyway.
     pub(super) fn with_room(self, terms: &JobTerms) -> Self {
         let rows = u64::from(terms.parties).saturating_mul(self.max_rows);
-        let pair_bits = if terms.has_noise { 0 } else { pair_bits(rows) };
+        let is_coarse = self.widths().fold(1, u64::saturating_mul) < rows;
+        let pair_bits = if terms.has_noise || is_coarse { 0 } else { pair_bits(rows) };
         Self { pair_bits, ..self }
     }
 
@@ -629,6 +633,19 @@ impl Summed for BoostSpec {
 mod tests {
     use super::super::{Column, ColumnKind};
     use super::*;
+
+    #[test]
+    fn gradients_share_a_word_only_if_rows_need_not_repeat() {
+        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+        let terms = JobTerms { parties: 3, ..JobTerms::default() };
+        for (columns, pair_bits) in [(1, 0), (3, 0), (4, 9), (2000, 9)] {
+            let column = |number| Column { name: format!("x{number}"), kind: kind.clone() };
+            let columns = (0..columns).map(column).collect();
+            let classes = vec!["0".into(), "1".into()];
+            let spec = BoostSpec::default_for(Schema { columns, target: "t".into(), classes });
+            assert_eq!(spec.with_room(&terms).pair_bits, pair_bits);
+        }
+    }
 
     #[test]
     fn bins_without_a_sketch_are_as_many_as_asked_and_mirrored() {
