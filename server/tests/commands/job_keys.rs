@@ -84,3 +84,28 @@ fn a_histogram_has_a_result_and_a_card() {
     let card = world.run("card model.json");
     assert!(card.contains("Kind: histogram") && !card.contains("Predicts"), "{card}");
 }
+
+#[test]
+fn an_early_stop_and_flags_without_effect_are_reported() {
+    let world = ProcessDeployment::start();
+    let schema = "target = \"fraud\"\nclasses = [\"no\", \"yes\"]\n\
+                  columns = [{ name = \"age\", kind = { numeric = { offset = 50.0, scale_log2 = 6 } } }]";
+    let head = "title = \"t\"\nmax_parties = 3\nquorum = 3\nvalidation_fraction = 0.3";
+    world.write(
+        "job.toml",
+        &format!("{head}\n[boost]\ntrees = 90\npatience = 2\n[boost.schema]\n{schema}"),
+    );
+    let (job, _) = run_job(&world, "job.toml");
+    let watched = world.run(&format!("job watch {job}"));
+    assert!(watched.contains("training stopped early"), "{watched}");
+    let dossier = world.run(&format!("dossier {job} --json"));
+    assert!(dossier.contains("Trees in the model"), "{dossier}");
+    for (job, flag) in [
+        ("--from model.json --model logistic", "--model"),
+        ("--from model.json --validation-fraction 0.2", "--validation-fraction"),
+        ("--evaluate model.json --parties 3 --rounds 2", "--rounds"),
+    ] {
+        let said = super::text(&world.attempt(&format!("job create {job}")).stderr);
+        assert!(said.contains(&format!("warning: {flag} has no effect")), "{said}");
+    }
+}

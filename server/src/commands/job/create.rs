@@ -187,6 +187,9 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
         "--lone-scores requires --vertical with exactly two schema files; remove the flag, or in a job file set \
          model.boost.lone_scores"
     );
+    if args.train.is_none() && args.vertical.is_empty() {
+        args.settings.warn_of_training_flags(args.from.is_some());
+    }
     let earlier = args.from.as_deref().map(ModelFile::read).transpose()?;
     let spec = match (&args.file, &args.train, &earlier) {
         (Some(file), ..) => {

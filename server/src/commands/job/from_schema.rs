@@ -97,6 +97,23 @@ impl JobFlags {
         }
     }
 
+    /// Warns of the flags that only a new training uses. A continued training also uses `--rounds`.
+    pub(super) fn warn_of_training_flags(&self, is_continued: bool) {
+        let why = match is_continued {
+            true => "--from keeps the settings of the earlier model; to change them, use --train",
+            false => "this job trains no model",
+        };
+        for (flag, is_given) in [
+            ("--model", self.model.is_some()),
+            ("--validation-fraction", self.validation_fraction.is_some()),
+            ("--rounds", self.rounds.is_some() && !is_continued),
+        ] {
+            if is_given {
+                eprintln!("warning: {flag} has no effect, because {why}");
+            }
+        }
+    }
+
     fn title(&self, target: &str) -> String {
         let title = self.title.clone().unwrap_or_else(|| format!("predict {target}"));
         title.chars().filter(|c| !c.is_control()).take(60).collect()

@@ -106,8 +106,11 @@ impl<'a> OpenedJob<'a> {
     pub(super) fn record(&self, round: u32) -> anyhow::Result<&Verified<ResultRecord>> {
         let found = usize::try_from(round).ok().and_then(|index| self.chain.get(index));
         let last = self.last();
-        found.with_context(|| {
-            format!("round {round} is not opened; choose a round from 0 to {last}")
+        found.with_context(|| match self.is_erased {
+            true => format!(
+                "round {round} is not opened, and the job's sums were erased; omit --round to get the model after round {last}"
+            ),
+            false => format!("round {round} is not opened; choose a round from 0 to {last}"),
         })
     }
 

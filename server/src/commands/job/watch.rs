@@ -19,6 +19,10 @@ const EVERY: Duration = Duration::from_millis(500);
 /// Looks for which a job may wait before that is worth a word: two seconds.
 const BRIEF: u32 = 4;
 
+/// The line for boosted trees that have run out of `patience`.
+const STOPPED_EARLY: &str = "training stopped early, because the validation loss no longer fell. The model keeps only the trees up to \
+    the lowest loss; `quorate card MODEL.json` shows their number and their quality";
+
 /// Says what a job waits for, once that has lasted, and then ever more rarely.
 #[derive(Default)]
 struct WaitReporter {
@@ -106,6 +110,12 @@ pub(super) async fn watch(client: &Service, mut job: JobStatus, json: bool) -> a
                     "training stopped at the limit of {} rounds; more rounds (--rounds) may improve the model",
                     job.rounds
                 ));
+            }
+            if (&job.workload, outcome) == (&WorkloadKind::Boost, &JobOutcome::Done)
+                && job.opened < job.rounds
+                && !job.held_out.is_empty()
+            {
+                tell(STOPPED_EARLY.to_owned());
             }
             bar.abandon_with_message(outcome_text(outcome));
             if lines {

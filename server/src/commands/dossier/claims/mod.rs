@@ -182,6 +182,9 @@ fn identity(
         part.proved("Positive class", class, MANIFEST);
     }
     part.proved("Kind of model", model.workload.name(), MANIFEST);
+    if let Some(trees) = model.state.count_scoring_trees(&model.workload) {
+        part.recomputed(*is_erased, "Trees in the model", trees, SUMS);
+    }
     part.said("Purpose", said.purpose.as_deref(), "--purpose");
     part.said("Owner", said.owner.as_deref(), "--owner");
     part.recomputed(*is_erased, "Model", model.hash(), SUMS);

@@ -48,7 +48,8 @@ pub(super) fn parts(
         let standing = if *is_computed { ClaimSupport::Proved } else { ClaimSupport::Stated };
         quality.table("On the validation rows", standing, &header("data"), rows);
         if let Some(doubt) = known.doubt() {
-            quality.claim("Note on the validation rows", doubt, standing, SUMS);
+            let by = if *is_computed { SUMS } else { AGGREGATOR };
+            quality.claim("Note on the validation rows", doubt, standing, by);
         }
     }
     let (mut changes, mut groups) = (ClaimSection::new("Drift"), ClaimSection::new("Fairness"));
