@@ -109,9 +109,6 @@ pub struct TableMemory {
     pub(crate) use_of: TableUse,
     /// Whether the owner only asks which table the job would get. Then nothing is stored.
     pub(crate) is_preview: bool,
-    /// Whether the job gets the rows in the order of the copy, as it does after a restart, even if the table has the same rows.
-    /// The rounding of a sum can depend on that order.
-    pub(crate) keeps_order: bool,
 }
 
 /// A table as a job gets it, and what its owner should know.
@@ -299,12 +296,7 @@ impl TableMemory {
                     let wider = self.read(&known.all[near.at], &table).await?;
                     self.replace(&mut known, near.at, &wider).await?;
                 }
-                let version = &known.all[near.at];
-                let table = match self.keeps_order && version.hash != hash {
-                    true => self.read_instead(version, table).await?,
-                    false => table,
-                };
-                (version.number, (table, None))
+                (known.all[near.at].number, (table, None))
             }
             Some(near) if !self.seen_alone => {
                 let version = &mut known.all[near.at];

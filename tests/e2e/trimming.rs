@@ -184,7 +184,7 @@ async fn a_party_that_restarts_before_its_upload_sends_only_the_same_values() ->
     Ok(())
 }
 
-/// The rounding of histograms depends on the order of the rows, which an export does not keep.
+/// After a restart, a party reads its stored copy, whose rows can have another order than its file.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_further_attempt_gets_the_same_values_after_a_restart_with_reordered_rows() -> Result<()>
 {
@@ -193,7 +193,7 @@ async fn a_further_attempt_gets_the_same_values_after_a_restart_with_reordered_r
     let (files, mut spec) = (tables(dir.path())?, trees()?);
     // Many rows share their bins, but not whether they are validation rows.
     spec.schema.columns.truncate(4);
-    (spec.bins, spec.held_out_permille) = (4, 300);
+    (spec.bins, spec.held_out_permille, spec.pair_bits) = (4, 300, 0);
     let first = world.create(&job_spec(&BoostSpec { trees: 1, ..spec.clone() })).await?;
     ended(train(&world, first, &files).await?).await?;
     let job = world.create(&JobSpec { collect_seconds: 8.0, ..job_spec(&spec) }).await?;

@@ -134,7 +134,6 @@ impl PartyCore {
             seen_alone: self.is_seen_alone(),
             use_of: TableUse::of(manifest),
             is_preview: false,
-            keeps_order: manifest.trims_vectors(),
         }))
     }
 

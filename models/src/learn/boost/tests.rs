@@ -219,6 +219,12 @@ fn sums_do_not_depend_on_which_party_has_the_copies_of_a_row() {
                 }
                 assert!(sum == whole, "{ends:?} in {spec:?}");
             }
+            // A party's validation rows depend on its copies, but not on their order.
+            let spec = BoostSpec { held_out_permille: 300, ..spec.clone() };
+            let [one, other] = [&copies, &sorted].map(|rows| {
+                Booster::contribution(&mut None, &spec, state, &data.select(rows)).unwrap()
+            });
+            assert!(one == other, "{spec:?}");
         }
     }
 }
