@@ -42,7 +42,7 @@ async fn short_vectors_give_the_trees_of_full_ones() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let files = tables(dir.path())?;
     // Counts of validation rows follow the part that is left out.
-    let spec = BoostSpec { column_share: 0.5, held_out_permille: 200, ..trees()? };
+    let spec = BoostSpec { bins: 256, column_share: 0.5, held_out_permille: 200, ..trees()? };
     let job = world.create(&job_spec(&spec)).await?;
     let (outcome, _, model) = ended(train(&world, job, &files).await?).await?;
     assert_eq!((outcome, model), (Outcome::Done, train_in_the_clear(&spec, &job, &files)?.hash()));

@@ -99,14 +99,15 @@ impl Booster {
         boost: &Boost,
         data: &Dataset,
     ) -> Result<Vec<i64>, LearnError> {
+        let words = usize::try_from(spec.count_histogram_words(boost.round));
+        let mut body = vec![0; words.map_err(|_| LearnError::State)?];
+        let spec = &*spec.with_precision_for(&boost.cuts);
         if !self.places.is_empty() || data.rows == 0 {
             let binned = BinnedRows::of(spec, boost, &core::mem::take(&mut self.places))?;
             self.scores = vec![boost.base; spec.outputs() * data.rows];
             self.keys = if spec.pair_bits == 0 { Vec::new() } else { keys(&binned, data) };
             self.table = TrainingRows::new(spec, binned);
         }
-        let words = usize::try_from(spec.count_histogram_words(boost.round));
-        let mut body = vec![0; words.map_err(|_| LearnError::State)?];
         if boost.open_nodes(spec).next().is_some() {
             self.catch_up(spec, boost, data)?;
             match spec.pair_words() {

@@ -204,8 +204,15 @@ fn sums_do_not_depend_on_which_party_has_the_copies_of_a_row() {
         (4, Splits::Best, 9),
         (4, Splits::Best, 0),
     ] {
-        let spec =
-            BoostSpec { edition, splits, pair_bits, trees: 6, row_share: 0.9, ..plain.clone() };
+        let spec = BoostSpec {
+            edition,
+            splits,
+            pair_bits,
+            trees: 6,
+            row_share: 0.9,
+            bins: 4,
+            ..plain.clone()
+        };
         let pooled = data.select(&copies);
         let states = all_states(&spec, &pooled);
         for state in &states[..states.len() - 1] {
@@ -226,6 +233,25 @@ fn sums_do_not_depend_on_which_party_has_the_copies_of_a_row() {
             });
             assert!(one == other, "{spec:?}");
         }
+    }
+}
+
+/// On flags, most rows are equal, and their shared rounding errors would distort the probabilities of a rare class.
+#[test]
+fn columns_with_few_values_give_the_trees_of_exact_gradients() {
+    let (plain, mut data) = credit(&credit_table(), 1000);
+    let grow = |spec: &BoostSpec, data: &Dataset| {
+        trees(&trained(spec, std::slice::from_ref(data))).unwrap().trees.clone()
+    };
+    let is_exact = |spec: &BoostSpec, data: &Dataset| {
+        grow(spec, data) == grow(&BoostSpec { pair_bits: 9, ..spec.clone() }, data)
+    };
+    assert!(!is_exact(&plain, &data));
+    data.numeric.iter_mut().for_each(|value| *value = if *value > 0.0 { 0.5 } else { 0.0 });
+    for (edition, column_share, held_out_permille) in [(3, 1.0, 0), (4, 1.0, 200), (4, 0.5, 0)] {
+        let spec = BoostSpec { edition, column_share, held_out_permille, ..plain.clone() };
+        assert!(grow(&spec, &data).iter().any(|tree| tree.nodes.len() > 3));
+        assert!(is_exact(&spec, &data), "{spec:?}");
     }
 }
 
@@ -451,6 +477,8 @@ fn staggered_trees_are_stored_every_sixteen_rounds_and_at_the_end() {
 
 /// Returns the sums that a round must open, row by row from the definition of the schedule.
 fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<i64> {
+    let words = usize::try_from(spec.count_histogram_words(boost.round)).unwrap();
+    let spec = &*spec.with_precision_for(&boost.cuts);
     let (binned, outputs) = (BinnedRows::new(spec, boost, data).unwrap(), spec.outputs());
     let keys = if spec.pair_bits == 0 { Vec::new() } else { slopes::keys(&binned, data) };
     let descend = |tree: &BoostTree, row: &[u16], levels: u32| {
@@ -496,7 +524,7 @@ fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<
             _ => body.extend(cells.into_iter().map(pair)),
         }
     }
-    body.resize(usize::try_from(spec.count_histogram_words(boost.round)).unwrap(), 0);
+    body.resize(words, 0);
     body
 }
 

@@ -3,6 +3,8 @@
 //! Staggered trees list only the cells that can hold rows, of the columns that the tree may split. Earlier editions list all
 //! cells of all columns. The histograms of a round follow one another in the order of [`Boost::open`](super::Boost::open).
 
+use std::borrow::Cow;
+
 use super::{BoostSpec, Splits, tree_columns};
 
 /// The cells of one column in a histogram.
@@ -61,8 +63,34 @@ impl BoostSpec {
         if self.splits == Splits::Random || !self.is_staggered() || self.column_share >= 1.0 {
             return self.cells();
         }
-        let mut widths: Vec<u64> = self.widths().collect();
+        self.add_widest(self.widths().collect())
+    }
+
+    /// Returns the number of cells of a tree that may split the widest columns.
+    fn add_widest(&self, mut widths: Vec<u64>) -> u64 {
         widths.sort_unstable();
         widths.iter().rev().take(self.columns_of_tree()).sum()
+    }
+
+    /// Returns the settings by which histograms are counted and read, given the [cuts](super::Boost::cuts) of all numeric columns.
+    ///
+    /// Columns with few values, such as flags, leave most bins unused. Their rows repeat, so the errors of rounding would add up.
+    /// If a round has the room, each number therefore gets its own word. The length of the round stays as the job declares it.
+    ///
+    /// # Security
+    /// The cuts follow from opened sums. A choice by a party's own rows would reveal how often they repeat.
+    #[must_use]
+    pub fn with_precision_for(&self, cuts: &[Vec<u32>]) -> Cow<'_, Self> {
+        if self.pair_bits == 0 || !self.is_staggered() {
+            return Cow::Borrowed(self);
+        }
+        let mut cuts = cuts.iter();
+        let mut count_bins =
+            || (cuts.next().map_or(0, Vec::len) as u64 + 1).min(u64::from(self.bins));
+        let widths = self.features().map(|levels| levels.unwrap_or_else(|| count_bins() + 1));
+        match 2 * self.add_widest(widths.collect()) <= self.count_node_cells() {
+            true => Cow::Owned(Self { pair_bits: 0, ..self.clone() }),
+            false => Cow::Borrowed(self),
+        }
     }
 }

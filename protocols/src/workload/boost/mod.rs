@@ -414,11 +414,13 @@ impl BoostSpec {
 
     /// The same with sums that have room for the gradients of all parties.
     ///
-    /// Equal rows are rounded alike, so their errors add up. If the schema has so few cells that rows must repeat, each number
-    /// therefore gets its own word. Such schemas have short histograms anyway.
+    /// Equal rows are rounded alike, so their errors add up. If the schema has only categories, or so few cells that
+    /// rows must repeat, each number therefore gets its own word. [Few bins](Self::with_precision_for) have the same effect later.
     pub(super) fn with_room(self, terms: &JobTerms) -> Self {
         let rows = u64::from(terms.parties).saturating_mul(self.max_rows);
-        let is_coarse = self.widths().fold(1, u64::saturating_mul) < rows;
+        let has_few_cells = self.widths().fold(1, u64::saturating_mul) < rows;
+        let is_coarse = (has_few_cells || self.features().all(|levels| levels.is_some()))
+            && Self { pair_bits: 0, ..self.clone() }.has_rounds_within(MAX_DIM);
         let pair_bits = if terms.has_noise || is_coarse { 0 } else { pair_bits(rows) };
         Self { pair_bits, ..self }
     }

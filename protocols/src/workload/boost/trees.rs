@@ -187,7 +187,9 @@ impl Boost {
             _ => &sum.body,
         };
         match (step, spec.splits) {
-            (BoostStep::Level(_), Splits::Best) => next.split(spec, self, slopes)?,
+            (BoostStep::Level(_), Splits::Best) => {
+                next.split(&spec.with_precision_for(&self.cuts), self, slopes)?
+            }
             (BoostStep::Level(_), Splits::Random) => next.fill(spec, slopes)?,
             _ => {}
         }
@@ -217,6 +219,7 @@ impl Boost {
 
     /// Returns the number of words that the histograms of the [open nodes](Self::open_nodes) take.
     pub(crate) fn count_open_words(&self, spec: &BoostSpec) -> u64 {
+        let spec = &*spec.with_precision_for(&self.cuts);
         let iterations: Vec<usize> =
             self.open_nodes(spec).map(|(tree, _)| tree / spec.outputs()).collect();
         let count_words = |nodes: &[usize]| {
