@@ -296,7 +296,13 @@ impl TableMemory {
                     let wider = self.read(&known.all[near.at], &table).await?;
                     self.replace(&mut known, near.at, &wider).await?;
                 }
-                (known.all[near.at].number, (table, None))
+                // Learners choose validation rows by position, so two sums over the same rows in another order would reveal rows.
+                let version = &known.all[near.at];
+                let table = match version.hash == hash {
+                    true => table,
+                    false => self.read_instead(version, table).await?,
+                };
+                (version.number, (table, None))
             }
             Some(near) if !self.seen_alone => {
                 let version = &mut known.all[near.at];

@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::learn::boost::Booster;
 use quorate_client::learn::data::{Dataset, Table};
+use quorate_client::table::TableOrigin;
 use quorate_client::table_memory::TableMemory;
 use quorate_client::trainer::{CsvTrainer, LocalTraining};
 use quorate_crypto::merkle::Hash;
@@ -16,7 +17,7 @@ use quorate_protocols::payload::{Contribution, OpenedSum};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Workload};
 
-use crate::endings::{PARTIES, ended, tables, training};
+use crate::endings::{PARTIES, ended, tables, train, training};
 use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, name, spec, until};
 use crate::restart::submitted;
 use crate::sight::{bytes_under, holds, tapped};
@@ -129,6 +130,14 @@ async fn a_party_that_restarts_with_other_rows_sends_nothing() -> Result<()> {
     running[0].abort();
     let _ = (&mut running[0]).await;
     gate.open();
+    let mut config = world.config(PARTIES[0])?;
+    config.data_set = Some(name("february"));
+    let source = TableOrigin::File(files[0].clone()).into();
+    let brought = world.connect(config).await?.bring(job, source).await;
+    ensure!(
+        brought.is_err_and(|error| error.to_string().contains("--data-set")),
+        "another data set was accepted"
+    );
     for (data_set, most_lost, flag) in
         [(Some("february"), 1.0, "--data-set"), (None, 0.0, "--max-unusable-share")]
     {
@@ -142,6 +151,27 @@ async fn a_party_that_restarts_with_other_rows_sends_nothing() -> Result<()> {
     running[0] = tokio::spawn(async move { party.run(job, own).await });
     let (outcome, _, model) = ended(running).await?;
     assert_eq!((outcome, model), (Outcome::Done, train_in_the_clear(&spec, &job, &files)?.hash()));
+    Ok(())
+}
+
+/// A logistic regression chooses its validation rows by position, so sums over a reordered file would reveal single rows.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reordered_file_gives_the_same_sums() -> Result<()> {
+    let world = Deployment::one(None).await?;
+    let dir = tempfile::tempdir()?;
+    let files = tables(dir.path())?;
+    let mut sums = Vec::new();
+    for _ in 0..2 {
+        let job = world.create(&JobSpec { held_out: Some(0.3), ..training(1, 1.0)? }).await?;
+        ended(train(&world, job, &files).await?).await?;
+        let url = format!("{}/v1/jobs/{job}/results/0/chunks/0", world.aggregator.url());
+        sums.push(reqwest::get(url).await?.error_for_status()?.bytes().await?);
+        let text = std::fs::read_to_string(&files[0])?;
+        let mut lines: Vec<&str> = text.lines().collect();
+        lines[1..].reverse();
+        std::fs::write(&files[0], lines.join("\n"))?;
+    }
+    ensure!(sums[0] == sums[1], "the order of the rows shows in the sums");
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use crate::learn::data::UnusableValues;
 use crate::payments::bank::AccountBook;
 use crate::payments::record::{accounts_of, payments_of};
 use crate::table::{OwnColumns, ReadOptions, Reading, TableOrigin, VectorFile};
-use crate::table_memory::TableMemory;
+use crate::table_memory::{ChangedRows, TableMemory};
 use crate::trainer::{
     CsvTrainer, LocalTraining as _, MOST_LOST, OTHERWISE, find_names, refuse_lost,
 };
@@ -95,7 +95,7 @@ impl Party {
         let brought = self.brought(job, &manifest, source).await;
         let parting = |error: &anyhow::Error| match error.downcast_ref::<PartyError>() {
             Some(error) => error.parting(),
-            None if error.is::<NoColumn>() => None,
+            None if error.is::<NoColumn>() || error.is::<ChangedRows>() => None,
             None => Some(Code::PartyLeft),
         };
         if let Some(code) = brought.as_ref().err().and_then(parting) {

@@ -36,35 +36,46 @@ pub(crate) enum ChangedRows {
 struct PinnedRows {
     /// Version of the table. Before its first sum, a job can ask for an earlier version.
     version: Option<u32>,
-    /// Hash of the rows, or `None` if the owner has agreed that a change may show.
-    hash: Option<[u8; 16]>,
+    hash: [u8; 16],
+    /// Whether none of the rows counts, because too many values are unusable.
+    are_lost: bool,
+    /// Whether the owner has agreed that a change may show.
+    has_consent: bool,
+}
+
+impl PinnedRows {
+    /// Returns whether a later round may get these rows, if the earlier rounds got `before`.
+    fn may_follow(self, before: Self) -> bool {
+        // An owner who withdraws the consent also withdraws the changed table, whose rows the job has already shown.
+        let has_same_table = self.hash == before.hash || before.has_consent;
+        self.has_consent
+            || self.version != before.version
+            || (has_same_table && self.are_lost == before.are_lost)
+    }
 }
 
 impl TableMemory {
     /// Records that `round` gets these rows, or none of them if they `are_lost`. Blocks, so it belongs on a thread that may.
     ///
     /// # Errors
-    /// If an earlier round got other rows, or if the store fails.
+    /// [`ChangedRows`] if an earlier round got other rows; failures of the store.
     pub(crate) fn pin_rows(
         &self,
         round: u32,
         rows: &Dataset,
         are_lost: bool,
     ) -> anyhow::Result<()> {
-        // Lost rows are hashed too, because a quick answer would show that none counts.
-        let hash = core::hint::black_box(hash_rows(rows)) * u128::from(!are_lost);
-        let hash = (!self.seen_alone).then(|| hash.to_le_bytes());
+        let (hash, has_consent) = (hash_rows(rows).to_le_bytes(), self.seen_alone);
         self.runtime.block_on(async {
-            let now = PinnedRows { version: self.given().await?.version, hash };
+            let now =
+                PinnedRows { version: self.given().await?.version, hash, are_lost, has_consent };
             let record = self.store.get_record(PINNED, &self.job).await?;
             let before: Option<PinnedRows> = record.map(|own| decode_own(&own)).transpose()?;
             if before == Some(now) {
                 return Ok(());
             }
-            let is_bound =
-                |before: PinnedRows| before.version == now.version && before.hash.is_some();
             // The party computes the first round again only if it has not stored that round's input.
-            if round > 0 && hash.is_some() && before.is_some_and(is_bound) {
+            if round > 0 && before.is_some_and(|before| !now.may_follow(before)) {
                 return Err(ChangedRows::Counted.into());
             }
             let batch = Batch::new().put_record(PINNED, &self.job, encode(&now));
@@ -73,7 +84,7 @@ impl TableMemory {
     }
 }
 
-/// Returns a hash of the rows that count. Their order does not matter, because a copy of the table can have another order.
+/// Returns a hash of the rows that count, in any order.
 ///
 /// The hash detects the owner's mistakes. A sum of hashes does not resist somebody who searches for a collision.
 fn hash_rows(rows: &Dataset) -> u128 {

@@ -93,7 +93,7 @@ impl TableCopyDecoder {
         self.pending.drain(..decoded);
     }
 
-    /// Returns the table. `options` are those with which the original was read.
+    /// Returns the table. If `options` leave the decimal mark or the order of dates open, those of the original apply.
     ///
     /// # Errors
     /// [`LearnError::Data`] if the bytes are not a complete copy.
@@ -105,6 +105,7 @@ impl TableCopyDecoder {
             let why = "the stored copy of an earlier table is damaged";
             return Err(LearnError::Data(why.to_owned()));
         };
+        let (decimal, dates) = (options.decimal.or(decimal), options.dates.or(dates));
         let options = ReadOptions { decimal, dates, ..options.clone() };
         let (stores, units): (Vec<CellStore>, Vec<f64>) = self.columns.into_iter().unzip();
         let mut table =
