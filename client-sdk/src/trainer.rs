@@ -408,7 +408,7 @@ impl CsvTrainer {
     /// Makes sure that `round` gets the same rows as the job's earlier rounds.
     fn pin_rows(&mut self, job: &Manifest, round: u32) -> anyhow::Result<()> {
         let needs_pin = job.shows_changes() && job.workload.rounds() > 1;
-        if let Some(memory) = self.memory.as_ref().filter(|memory| needs_pin && !memory.is_preview)
+        if let Some(memory) = self.memory.as_ref().filter(|_| needs_pin)
             && let Some(rows) = self.rows.as_mut().filter(|rows| !rows.is_pinned)
         {
             memory.pin_rows(round, &rows.data, rows.lost.is_some())?;

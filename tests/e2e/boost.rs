@@ -17,7 +17,7 @@ use quorate_protocols::payload::{Contribution, OpenedSum};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Workload};
 
-use crate::endings::{PARTIES, ended, tables, train, training};
+use crate::endings::{PARTIES, ended, reverse_rows, tables, train, training};
 use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, name, spec, until};
 use crate::restart::submitted;
 use crate::sight::{bytes_under, holds, tapped};
@@ -166,10 +166,7 @@ async fn a_reordered_file_gives_the_same_sums() -> Result<()> {
         ended(train(&world, job, &files).await?).await?;
         let url = format!("{}/v1/jobs/{job}/results/0/chunks/0", world.aggregator.url());
         sums.push(reqwest::get(url).await?.error_for_status()?.bytes().await?);
-        let text = std::fs::read_to_string(&files[0])?;
-        let mut lines: Vec<&str> = text.lines().collect();
-        lines[1..].reverse();
-        std::fs::write(&files[0], lines.join("\n"))?;
+        reverse_rows(&files[0])?;
     }
     ensure!(sums[0] == sums[1], "the order of the rows shows in the sums");
     Ok(())

@@ -42,6 +42,14 @@ pub(crate) fn tables(dir: &Path) -> Result<Vec<PathBuf>> {
     (0..PARTIES.len()).map(cut).collect()
 }
 
+/// Reverses the order of the rows in a table's file.
+pub(crate) fn reverse_rows(file: &Path) -> Result<()> {
+    let text = fs::read_to_string(file)?;
+    let mut lines: Vec<&str> = text.lines().collect();
+    lines[1..].reverse();
+    Ok(fs::write(file, lines.join("\n"))?)
+}
+
 pub(crate) type TrainingTasks = Vec<JoinHandle<Result<Finished, PartyError>>>;
 
 pub(crate) async fn train(

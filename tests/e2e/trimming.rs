@@ -18,7 +18,7 @@ use quorate_protocols::workload::{BoostSpec, Workload};
 use zeroize::Zeroizing;
 
 use crate::boost::{PausedTrainer, train_in_the_clear};
-use crate::endings::{PARTIES, ended, tables, train, training};
+use crate::endings::{PARTIES, ended, reverse_rows, tables, train, training};
 use crate::harness::{Deployment, TrainingGate, name, until};
 use crate::restart::submitted;
 use crate::sight::{altered, holds};
@@ -198,10 +198,7 @@ async fn a_further_attempt_gets_the_same_values_after_a_restart_with_reordered_r
     ended(train(&world, first, &files).await?).await?;
     let job = world.create(&JobSpec { collect_seconds: 8.0, ..job_spec(&spec) }).await?;
     let expected = train_in_the_clear(&spec, &job, &files)?.hash();
-    let text = std::fs::read_to_string(&files[0])?;
-    let mut lines: Vec<&str> = text.lines().collect();
-    lines[1..].reverse();
-    std::fs::write(&files[0], lines.join("\n"))?;
+    reverse_rows(&files[0])?;
 
     let start = async |place: usize| {
         let (party, trainer) =

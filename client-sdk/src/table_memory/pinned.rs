@@ -88,19 +88,29 @@ impl TableMemory {
 ///
 /// The hash detects the owner's mistakes. A sum of hashes does not resist somebody who searches for a collision.
 fn hash_rows(rows: &Dataset) -> u128 {
-    let count = rows.rows.max(1);
-    let (numbers, levels) = (rows.numeric.len() / count, rows.levels.len() / count);
     let (mut sum, mut content) = (0u128, Vec::new());
-    for (row, label) in rows.labels.iter().enumerate() {
-        content.clear();
-        content.extend(
-            rows.numeric[row * numbers..][..numbers].iter().flat_map(|own| own.to_le_bytes()),
-        );
-        content
-            .extend(rows.levels[row * levels..][..levels].iter().flat_map(|own| own.to_le_bytes()));
-        let hash = hash_parts("quorate/pinned-row/1", &[&content, &label.to_le_bytes()]).0;
+    for row in 0..rows.rows {
+        let hash = hash_parts("quorate/pinned-row/1", &[rows.encode_row(row, &mut content)]).0;
         let hash = hash.first_chunk().map_or(0, |bytes| u128::from_le_bytes(*bytes));
         sum = sum.wrapping_add(hash * u128::from(rows.is_counted(row)));
     }
     sum
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PinnedRows;
+
+    #[test]
+    fn a_withdrawn_consent_allows_the_earlier_table_and_no_other_change() {
+        let first =
+            PinnedRows { version: Some(1), hash: [1; 16], are_lost: false, has_consent: false };
+        let agreed = PinnedRows { has_consent: true, ..first };
+        let (other, lost) =
+            (PinnedRows { hash: [2; 16], ..first }, PinnedRows { are_lost: true, ..first });
+        assert!(!other.may_follow(first) && !lost.may_follow(first));
+        assert!(other.may_follow(agreed) && !lost.may_follow(agreed));
+        assert!(PinnedRows { has_consent: true, ..lost }.may_follow(first));
+        assert!(PinnedRows { version: Some(0), ..other }.may_follow(first));
+    }
 }

@@ -657,6 +657,21 @@ impl Dataset {
         self.labels.get(row).is_some_and(|label| *label != NOT_COUNTED)
     }
 
+    /// Replaces `content` with the bytes of a row's values and label, and returns them for hashing.
+    ///
+    /// # Panics
+    /// If there is no such row.
+    pub fn encode_row<'a>(&self, row: usize, content: &'a mut Vec<u8>) -> &'a [u8] {
+        let (numbers, levels) = (self.numeric.len() / self.rows, self.levels.len() / self.rows);
+        content.clear();
+        let own = &self.numeric[row * numbers..][..numbers];
+        own.iter().for_each(|number| content.extend(number.to_le_bytes()));
+        let own = &self.levels[row * levels..][..levels];
+        own.iter().for_each(|level| content.extend(level.to_le_bytes()));
+        content.extend(self.labels[row].to_le_bytes());
+        content
+    }
+
     /// Returns the number of rows that count.
     #[must_use]
     pub fn count(&self) -> usize {

@@ -152,20 +152,9 @@ pub(crate) fn key(parts: &[&[u8]]) -> u64 {
 fn keys(rows: &Dataset, seed: &[&[u8]]) -> Vec<u64> {
     // The settings can be long, and are hashed once.
     let seed = hash_parts("quorate/chosen-rows/seed/1", seed).0;
-    let (numbers, levels) =
-        (rows.numeric.len() / rows.rows.max(1), rows.levels.len() / rows.rows.max(1));
-    let mut content = Vec::with_capacity(8 * numbers + 4 * levels + 4);
-    let mut keys: Vec<u64> = (0..rows.rows)
-        .map(|row| {
-            content.clear();
-            let own = &rows.numeric[row * numbers..(row + 1) * numbers];
-            own.iter().for_each(|number| content.extend(number.to_le_bytes()));
-            let own = &rows.levels[row * levels..(row + 1) * levels];
-            own.iter().for_each(|level| content.extend(level.to_le_bytes()));
-            content.extend(rows.labels[row].to_le_bytes());
-            key(&[&seed, &content])
-        })
-        .collect();
+    let mut content = Vec::new();
+    let mut keys: Vec<u64> =
+        (0..rows.rows).map(|row| key(&[&seed, rows.encode_row(row, &mut content)])).collect();
     let mut order: Vec<usize> = (0..rows.rows).collect();
     order.sort_unstable_by_key(|row| (keys[*row], *row));
     let (mut before, mut alike) = (None, 0u64);

@@ -42,7 +42,7 @@ impl HistogramLayout {
             let (width, bins) = match levels {
                 Some(levels) => (usize::try_from(levels).unwrap_or(0), None),
                 None => {
-                    let bins = (cuts.next().map_or(0, Vec::len) + 1).min(spec.bins as usize);
+                    let bins = spec.count_bins(cuts.next());
                     (if is_packed { bins } else { spec.bins as usize } + 1, Some(bins))
                 }
             };
@@ -66,6 +66,11 @@ impl BoostSpec {
         self.add_widest(self.widths().collect())
     }
 
+    /// Returns the number of bins that can hold rows in a numeric column with these cuts.
+    fn count_bins(&self, cuts: Option<&Vec<u32>>) -> usize {
+        (cuts.map_or(0, Vec::len) + 1).min(self.bins as usize)
+    }
+
     /// Returns the number of cells of a tree that may split the widest columns.
     fn add_widest(&self, mut widths: Vec<u64>) -> u64 {
         widths.sort_unstable();
@@ -85,9 +90,8 @@ impl BoostSpec {
             return Cow::Borrowed(self);
         }
         let mut cuts = cuts.iter();
-        let mut count_bins =
-            || (cuts.next().map_or(0, Vec::len) as u64 + 1).min(u64::from(self.bins));
-        let widths = self.features().map(|levels| levels.unwrap_or_else(|| count_bins() + 1));
+        let mut count_cells = || self.count_bins(cuts.next()) as u64 + 1;
+        let widths = self.features().map(|levels| levels.unwrap_or_else(&mut count_cells));
         match 2 * self.add_widest(widths.collect()) <= self.count_node_cells() {
             true => Cow::Owned(Self { pair_bits: 0, ..self.clone() }),
             false => Cow::Borrowed(self),
