@@ -73,6 +73,7 @@ fn the_tutorial_and_the_guide_run_as_written() {
     let card = read("model-card.md");
     assert!(card.contains("| bank\\-3 |") || card.contains("| bank-3 |"), "{card}");
     assert!(card.contains("Predicts fraud (0, 1)") && card.contains("- AUC: 0."), "{card}");
+    assert!(card.contains("can rebuild the rows of a rare class"), "{card}");
 
     // The guide continues in the tutorial's folder, and leaves it to the reader to stop the servers.
     let guide = extract_script(&read_guide());

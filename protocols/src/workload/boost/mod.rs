@@ -606,7 +606,8 @@ impl Summed for BoostSpec {
         format!(
             "a histogram of each numeric column; then the distribution of the rows in every node of up to {} trees. \
              Over all parties, each bin has at least {} rows and each leaf at least 4, but other cells may have \
-             fewer",
+             fewer. Without noise, the aggregator, the job's creator and every party can rebuild the rows of a rare \
+             class, such as frauds, from these sums",
             self.trees, self.min_rows
         )
     }

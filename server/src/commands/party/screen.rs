@@ -257,6 +257,13 @@ mod tests {
     }
 
     #[test]
+    fn boosted_trees_say_that_rare_rows_can_be_rebuilt() {
+        let text =
+            request(include_str!("../../../../docs/examples/boost.toml"), "bank-1").text(false);
+        assert!(text.contains("every party can rebuild the rows of a rare class"), "{text}");
+    }
+
+    #[test]
     fn texts_of_others_stay_texts_on_a_terminal() {
         let text =
             stats("[\"no\", \"a\\u202Eb\\u200B\"]", "{ name = \"x\\u2066y\", kind = \"weekday\" }")
