@@ -11,6 +11,7 @@ use quorate_protocols::continuity::follow;
 use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::wire::{Name, Signed, decode, encode};
+pub use quorate_runtime::internal::joining::{SERVICE, keep, services};
 
 use crate::caller::Subject;
 use crate::identity::{StoredIdentity, load_or_create_identity};
@@ -23,30 +24,8 @@ use crate::party::PartyError;
 use crate::store::{Batch, DATABASE, Store, StoreError, StoreOptions};
 use crate::transport::{Ask, CallError, Transport};
 
-/// Kind of the records of services that lines named, by what they are and their name.
-pub const SERVICE: &str = "service";
 /// The record of the aggregator's keys in its own store.
 const AGGREGATOR: &str = "aggregator";
-
-/// The services that the lines in a store named, the aggregator last.
-///
-/// # Errors
-/// Failures of the store.
-pub async fn services(store: &Store) -> Result<Vec<KnownService>, StoreError> {
-    let records = store.list_records(SERVICE, "").await?;
-    let mut all = records
-        .iter()
-        .map(|(_, record)| decode(record).map_err(|_| StoreError::BadNumber))
-        .collect::<Result<Vec<KnownService>, _>>()?;
-    all.sort_by(|a, b| (a.kind, &a.name).cmp(&(b.kind, &b.name)));
-    Ok(all)
-}
-
-/// The write that keeps what is known of a service.
-pub fn keep(batch: Batch, service: &KnownService) -> Batch {
-    let key = format!("{} {}", service.kind.as_str(), service.name);
-    batch.put_record(SERVICE, &key, encode(service))
-}
 
 /// Trusts the services that lines have named, as they said.
 ///

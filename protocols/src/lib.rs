@@ -10,6 +10,8 @@ pub mod enrol;
 pub mod fedv;
 pub mod hybrid_alpha;
 pub mod ids;
+#[doc(hidden)]
+pub mod internal;
 pub mod job;
 pub mod json;
 pub mod machine;

@@ -8,6 +8,8 @@ pub mod blob;
 pub mod clock;
 pub mod host;
 pub mod identity;
+#[doc(hidden)]
+pub mod internal;
 pub mod kept;
 mod leaf;
 pub mod machine;

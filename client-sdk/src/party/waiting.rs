@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::wire::Name;
+pub use quorate_runtime::internal::ThrottledMessage;
 
 use super::{Events, PartyCore, PartyError, PartyEvent};
 use crate::api::{Hex32, JobStatus, MAX_JSON_BYTES, from_json};
@@ -15,9 +16,6 @@ use crate::transport::{Ask, CallError};
 const SILENCE_MS: u64 = 2_000;
 /// Longest time between two looks at a job that is waited for.
 const LOOK_MS: u64 = 10_000;
-/// First and longest time until the same is said again.
-const AGAIN_MS: u64 = 15_000;
-const LONGEST_MS: u64 = 120_000;
 
 /// A party's reports, in which a wait that lasts is no flood.
 pub(super) struct LogThrottle {
@@ -30,32 +28,6 @@ struct Last {
     /// When anything was said.
     at_ms: u64,
     wait: ThrottledMessage,
-}
-
-/// What is waited for, as it was last told: a wait that lasts is told ever more rarely.
-#[derive(Clone, Debug, Default)]
-pub struct ThrottledMessage {
-    why: Option<String>,
-    at_ms: u64,
-    pause_ms: u64,
-}
-
-impl ThrottledMessage {
-    /// Whether a wait for `why` is to be told now.
-    pub fn tells(&mut self, why: &str, now_ms: u64) -> bool {
-        let same = self.why.as_deref() == Some(why);
-        if same && now_ms < self.at_ms.saturating_add(self.pause_ms) {
-            return false;
-        }
-        let pause_ms = if same { (self.pause_ms * 2).min(LONGEST_MS) } else { AGAIN_MS };
-        *self = Self { why: Some(why.to_owned()), at_ms: now_ms, pause_ms };
-        true
-    }
-
-    /// The wait is over: the next one is news.
-    pub fn over(&mut self) {
-        self.why = None;
-    }
 }
 
 impl Last {
@@ -86,7 +58,7 @@ impl LogThrottle {
     /// Whether something is under way, so that nobody wonders.
     fn is_lively(&self) -> bool {
         let last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
-        last.wait.why.is_none() && now_ms() < last.at_ms.saturating_add(SILENCE_MS)
+        !last.wait.is_waiting() && now_ms() < last.at_ms.saturating_add(SILENCE_MS)
     }
 }
 

@@ -17,12 +17,11 @@ mod waits;
 
 pub use file::{JobFile, NewerKeys};
 pub use keys::{JobFileKey, KeyCatalog, RENAMED_KEYS, job_examples};
+pub use quorate_protocols::internal::{BudgetQuery, GivenDataSet};
 use quorate_protocols::json::Hex32;
 pub use spec::JobSpec;
-pub use status::{
-    EarlierModel, GivenDataSet, JobCompanions, JobOutcome, JobStatus, LeftParty, ThresholdStatus,
-};
-pub use tables::{BudgetQuery, CreateQuery, JobsQuery, PrivacyTable, ThresholdTable};
+pub use status::{EarlierModel, JobCompanions, JobOutcome, JobStatus, LeftParty, ThresholdStatus};
+pub use tables::{CreateQuery, JobsQuery, PrivacyTable, ThresholdTable};
 
 // The names in released versions.
 #[doc(hidden)]

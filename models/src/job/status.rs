@@ -83,17 +83,6 @@ impl LeftParty {
     }
 }
 
-/// A data set of a party as an authority knows it from the sums that it released a key for.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct GivenDataSet {
-    /// Its id, 32 hexadecimal digits.
-    pub id: String,
-    /// The latest version of the table.
-    pub version: u32,
-    /// Whether the owner agreed that others may learn this party's own figures.
-    pub seen_alone: bool,
-}
-
 /// What a job takes from earlier jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct JobCompanions {

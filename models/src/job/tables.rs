@@ -1,6 +1,7 @@
 //! The tables `[privacy]` and `[threshold]` of a job, and queries.
 
 use quorate_crypto::threshold::MAX_HOLDERS;
+use quorate_protocols::internal::delta;
 use quorate_protocols::job::ThresholdSpec;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
 use quorate_protocols::rejection::{Code, Rejection};
@@ -68,10 +69,6 @@ const fn record() -> Unit {
 
 const fn gaussian() -> Mechanism {
     Mechanism::Gaussian
-}
-
-const fn delta() -> f64 {
-    1e-6
 }
 
 impl PrivacyTable {
@@ -146,16 +143,6 @@ impl ThresholdTable {
         let majority = (holders / 2).max(colluders).saturating_add(1);
         ThresholdSpec { holders, threshold: self.threshold.unwrap_or(majority) }
     }
-}
-
-/// The query of an authority's `GET /v1/budget`.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
-pub struct BudgetQuery {
-    /// delta of the figures asked for.
-    #[serde(default = "delta")]
-    #[param(exclusive_minimum = 0.0, maximum = 0.5)]
-    pub delta: f64,
 }
 
 /// The query of `GET /v1/jobs`.

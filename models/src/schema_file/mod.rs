@@ -8,13 +8,12 @@ mod agreement;
 mod released;
 mod renames;
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::io;
 use std::path::Path;
 
-use encoding_rs::{Encoding, UTF_8};
+use quorate_protocols::internal::{self, LONGEST_LINE, decode_text};
 use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity, Schema};
 use serde::{Deserialize, Serialize};
 
@@ -90,35 +89,16 @@ pub struct AgreedSchema {
 /// # Errors
 /// Failures of the file system, and what is in another encoding.
 pub fn read_text(path: &Path) -> io::Result<String> {
-    let bytes = std::fs::read(path)?;
-    let (encoding, mark) = Encoding::for_bom(&bytes).unwrap_or((UTF_8, 0));
-    let text = bytes.get(mark..).unwrap_or_default();
-    let text = encoding.decode_without_bom_handling_and_without_replacement(text);
-    let other =
-        || io::Error::new(io::ErrorKind::InvalidData, "the file is not in UTF-8; save it as UTF-8");
-    text.map(Cow::into_owned).ok_or_else(other)
+    decode_text(&std::fs::read(path)?)
+        .map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))
 }
-
-/// Characters of a wrong line that a message shows.
-const LONGEST_LINE: usize = 200;
 
 /// Returns the error unchanged if it is short. Otherwise returns its position and both ends of its message, because TOML
 /// errors quote lines, keys and values of any length.
 #[must_use]
 pub fn shorten_toml_error(error: toml::de::Error) -> toml::de::Error {
-    const LONGEST_ERROR: usize = 2000;
-    let whole = error.to_string();
-    if whole.len() <= LONGEST_ERROR {
-        return error;
-    }
-    let message = error.message().trim_end();
-    let omitted = message.chars().count().saturating_sub(2 * LONGEST_LINE);
-    let start: String = message.chars().take(LONGEST_LINE).collect();
-    let end: String = message.chars().skip(LONGEST_LINE + omitted).collect();
-    let gap = if omitted > 0 { "…" } else { "" };
-    let position = whole.lines().next().filter(|line| line.starts_with("TOML parse error at"));
-    let position = position.unwrap_or("TOML parse error");
-    <toml::de::Error as serde::de::Error>::custom(format!("{position}\n{start}{gap}{end}"))
+    let short = internal::shorten_toml_error(&error.to_string(), error.message());
+    short.map_or(error, serde::de::Error::custom)
 }
 
 impl PartySchema {

@@ -25,14 +25,14 @@ const VOID_BYTES: usize = 33;
 
 /// The plaintext of a party whose numbers the job has no place for. Encrypted, it is uniformly random or looks so: the sum
 /// opens to nothing and hides the other parties' numbers, whoever helps to open it.
-pub(crate) fn make_void(rng: &mut impl CryptoRng) -> Zeroizing<Vec<u8>> {
+pub fn make_void(rng: &mut impl CryptoRng) -> Zeroizing<Vec<u8>> {
     let mut seed = Zeroizing::new(vec![0; VOID_BYTES]);
     rng.fill_bytes(&mut seed);
     seed
 }
 
 /// What hides a party's plaintext.
-pub(crate) enum Cover<'a> {
+pub enum Cover<'a> {
     /// Keys shared with the authorities, in manifest order.
     Pads(Vec<SharedKey>, Nonce),
     /// The masks behind a share.
@@ -48,7 +48,7 @@ pub(crate) enum Cover<'a> {
 ///
 /// # Security
 /// As [`encrypt_to_bulk`] and [`reply_to_bulk`].
-pub(crate) async fn submission_to_bulk(
+pub async fn submission_to_bulk(
     scheme: &'static dyn SumScheme,
     context: SumContext,
     cover: Cover<'_>,
@@ -100,7 +100,7 @@ pub(crate) async fn submission_to_bulk(
 }
 
 /// Returns whether a ciphertext under pads has the same length as this plaintext.
-pub(crate) fn can_encrypt_in_place(
+pub fn can_encrypt_in_place(
     scheme: &dyn SumScheme,
     context: &SumContext,
     plaintext: &[u8],
@@ -118,7 +118,7 @@ pub(crate) fn can_encrypt_in_place(
 ///
 /// # Security
 /// As [`encrypt_to_bulk`].
-pub(crate) async fn encrypt_in_place(
+pub async fn encrypt_in_place(
     scheme: &'static dyn SumScheme,
     context: SumContext,
     (keys, nonce): (Vec<SharedKey>, Nonce),
@@ -467,7 +467,7 @@ impl AsRef<[u8]> for LentPlaintext {
 }
 
 /// As [`secret_to_bulk`], without a copy. Also returns the bytes, unless the object or the store still holds them.
-pub(crate) async fn store_plaintext(
+pub async fn store_plaintext(
     mut bytes: Zeroizing<Vec<u8>>,
     (blobs, namespace): (&Blobs, &str),
 ) -> Result<(Blob, Option<WipedBytes>), EngineError> {

@@ -1,0 +1,91 @@
+//! What both the models and the key authority need. Only Quorate's own crates may use this module; it can change in any release.
+
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+/// Returns the delta of jobs and queries that name none.
+#[must_use]
+pub const fn delta() -> f64 {
+    1e-6
+}
+
+/// The query of an authority's `GET /v1/budget`.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct BudgetQuery {
+    /// delta of the figures asked for.
+    #[serde(default = "delta")]
+    #[param(exclusive_minimum = 0.0, maximum = 0.5)]
+    pub delta: f64,
+}
+
+/// A data set of a party as an authority knows it from the sums that it released a key for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct GivenDataSet {
+    /// Its id, 32 hexadecimal digits.
+    pub id: String,
+    /// The latest version of the table.
+    pub version: u32,
+    /// Whether the owner agreed that others may learn this party's own figures.
+    pub seen_alone: bool,
+}
+
+/// Decodes a file as an editor has saved it: in UTF-8 or, with a byte order mark, in UTF-16.
+///
+/// # Errors
+/// The message for a file in another encoding.
+pub fn decode_text(bytes: &[u8]) -> Result<String, &'static str> {
+    let from_utf16 = |bytes: &[u8], to_unit: fn([u8; 2]) -> u16| match bytes.as_chunks() {
+        (pairs, []) => {
+            char::decode_utf16(pairs.iter().copied().map(to_unit)).map(Result::ok).collect()
+        }
+        _ => None,
+    };
+    let text = match bytes {
+        [0xff, 0xfe, rest @ ..] => from_utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => from_utf16(rest, u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => str::from_utf8(rest).ok().map(str::to_owned),
+    };
+    text.ok_or("the file is not in UTF-8; save it as UTF-8")
+}
+
+/// Characters of a wrong line that a message shows.
+pub const LONGEST_LINE: usize = 200;
+
+/// Returns the position of a long TOML error and both ends of its `message`, or `None` if the `whole` error is short. TOML errors
+/// quote lines, keys and values of any length.
+#[must_use]
+pub fn shorten_toml_error(whole: &str, message: &str) -> Option<String> {
+    const LONGEST_ERROR: usize = 2000;
+    if whole.len() <= LONGEST_ERROR {
+        return None;
+    }
+    let message = message.trim_end();
+    let omitted = message.chars().count().saturating_sub(2 * LONGEST_LINE);
+    let start: String = message.chars().take(LONGEST_LINE).collect();
+    let end: String = message.chars().skip(LONGEST_LINE + omitted).collect();
+    let gap = if omitted > 0 { "…" } else { "" };
+    let position = whole.lines().next().filter(|line| line.starts_with("TOML parse error at"));
+    let position = position.unwrap_or("TOML parse error");
+    Some(format!("{position}\n{start}{gap}{end}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::decode_text;
+
+    #[test]
+    fn text_is_decoded_by_its_byte_order_mark_or_refused() {
+        let text = "a = \"Zürich 𝔸\"";
+        let marked = || std::iter::once(0xfeff).chain(text.encode_utf16());
+        let little: Vec<u8> = marked().flat_map(u16::to_le_bytes).collect();
+        let big: Vec<u8> = marked().flat_map(u16::to_be_bytes).collect();
+        for bytes in [text.as_bytes(), format!("\u{feff}{text}").as_bytes(), &little, &big] {
+            assert_eq!(decode_text(bytes).as_deref(), Ok(text));
+        }
+        // Latin-1, half a unit, and half a surrogate pair.
+        for bytes in [&b"Z\xfcrich"[..], b"\xff\xfea", b"\xff\xfe\x35\xd8"] {
+            assert!(decode_text(bytes).is_err(), "{bytes:?}");
+        }
+    }
+}

@@ -1,0 +1,15 @@
+//! What the services and the SDK share. Only Quorate's own crates may use this module; it can change in any release.
+
+pub mod joining;
+mod throttle;
+pub mod vectors;
+
+use chrono::{DateTime, Utc};
+pub use throttle::ThrottledMessage;
+
+/// Formats seconds since 1970 as `2026-06-01T09:30:00Z`.
+#[must_use]
+pub fn format_time(seconds: u64) -> String {
+    let time = i64::try_from(seconds).ok().and_then(|seconds| DateTime::from_timestamp(seconds, 0));
+    time.unwrap_or(DateTime::<Utc>::MAX_UTC).format("%Y-%m-%dT%H:%M:%SZ").to_string()
+}
