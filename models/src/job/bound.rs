@@ -1,10 +1,11 @@
-//! Carries the key `prove_bound` in a [`JobSpec`], which cannot gain a field.
+//! Implements the key `prove_bound`.
 
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::Robust;
 
 use super::defaults;
-use super::spec::{BOUNDED_SCHEME, JobSpec};
+use super::settings::JobSettings;
+use super::spec::JobSpec;
 
 impl JobSpec {
     /// Returns whether a client asks for the proof if the job's author has not set `prove_bound`.
@@ -27,20 +28,30 @@ impl JobSpec {
     /// # Errors
     /// [`Code::BadManifest`] if the scheme is not `pad`. [`JobSpec::into_manifest`] checks the other requirements.
     pub fn with_proved_bound(self) -> Result<Self, Rejection> {
-        if !["pad", BOUNDED_SCHEME].contains(&self.scheme.as_str()) {
+        let mut settings = JobSettings::from(self);
+        settings.prove_bound()?;
+        Ok(settings.into_spec())
+    }
+}
+
+impl JobSettings {
+    pub(super) fn prove_bound(&mut self) -> Result<(), Rejection> {
+        if self.keys.scheme != "pad" {
             let why = format!(
                 "the bound is not proved with scheme {}; set scheme = \"pad\", or set prove_bound = false",
-                self.scheme
+                self.keys.scheme
             );
             return Err(Rejection::new(Code::BadManifest, why));
         }
-        Ok(Self { scheme: BOUNDED_SCHEME.to_owned(), ..self })
+        self.proves_bound = true;
+        Ok(())
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::JobFile;
+    use super::super::settings::BOUNDED_SCHEME;
     use super::*;
 
     fn write_job(keys: &str) -> String {

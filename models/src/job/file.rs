@@ -20,7 +20,8 @@ use utoipa::openapi::{Deprecated, Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use super::keys::{RENAMED_KEYS, released_key, standard_key};
-use super::spec::{SPEC_FIELDS, has_newer_table, newer_tables, one_workload_required, packed};
+use super::settings::JobSettings;
+use super::spec::{SPEC_FIELDS, has_newer_table, newer_tables, one_workload_required};
 use super::{JobSpec, defaults};
 use crate::learn::positive::{PositiveClass, choose_positive};
 use crate::schema_file::shorten_toml_error;
@@ -151,33 +152,34 @@ impl JobFile {
     ///
     /// # Errors
     /// As [`JobFile::settle_positive`].
-    pub fn into_spec(mut self) -> Result<JobSpec, Rejection> {
+    pub fn into_spec(self) -> Result<JobSpec, Rejection> {
+        Ok(self.into_settings()?.into_spec())
+    }
+
+    fn into_settings(mut self) -> Result<JobSettings, Rejection> {
         if self.newer.positive.is_some() {
             self.settle_positive()?;
         }
-        if self.newer.prove_bound == Some(true) {
-            self.spec = self.spec.with_proved_bound()?;
+        let NewerKeys { positive: _, match_names, prove_bound, scaling, mut workload } = self.newer;
+        let mut settings = JobSettings::from(self.spec);
+        if prove_bound == Some(true) {
+            settings.prove_bound()?;
         }
-        if let Some(scaling) = self.newer.scaling.take() {
-            self.spec = self.spec.with_scaling(scaling)?;
+        if let Some(scaling) = scaling {
+            settings.declare_scaling(scaling)?;
         }
-        if self.newer.match_names == Some(true) {
-            let by_name =
-                match (self.spec.sum.take(), self.spec.average.take(), &self.newer.workload) {
-                    (Some(sum), None, None) => ByName::new(sum).into(),
-                    (None, Some(average), None) => ByName::new(average).into(),
-                    _ => {
-                        let why = "match_names requires either [sum] or [average]; remove it";
-                        return Err(Rejection::new(Code::BadManifest, why));
-                    }
-                };
-            self.newer.workload = Some(by_name);
+        if match_names == Some(true) {
+            workload = match (settings.keys.sum.take(), settings.keys.average.take(), workload) {
+                (Some(sum), None, None) => Some(ByName::new(sum).into()),
+                (None, Some(average), None) => Some(ByName::new(average).into()),
+                _ => {
+                    let why = "match_names requires either [sum] or [average]; remove it";
+                    return Err(Rejection::new(Code::BadManifest, why));
+                }
+            };
         }
-        let Some(workload) = self.newer.workload else { return Ok(self.spec) };
-        if self.spec.next.is_some() {
-            return Err(Rejection::new(Code::BadManifest, one_workload_required()));
-        }
-        Ok(JobSpec { next: Some(packed(&workload)), ..self.spec })
+        workload.map_or(Ok(()), |workload| settings.set_workload(workload))?;
+        Ok(settings)
     }
 
     /// As [`JobSpec::into_manifest`].
@@ -191,7 +193,7 @@ impl JobFile {
         authorities: Vec<AuthorityKey>,
         salt: [u8; 16],
     ) -> Result<Manifest, Rejection> {
-        self.into_spec()?.into_manifest(tenant, aggregator, authorities, salt)
+        self.into_settings()?.into_manifest(tenant, aggregator, authorities, salt)
     }
 
     /// Puts the class to find last, as [`choose_positive`] decides, and returns it. `None` if the job has no two classes, or

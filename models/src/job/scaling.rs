@@ -1,29 +1,28 @@
-//! Carries the key `scaling` in a [`JobSpec`], which cannot gain a field.
+//! Implements the key `scaling`.
 
 use std::collections::BTreeMap;
 
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::{ColumnScaling, RobustSpec, ScaledSpec, Workload};
 
-use super::spec::{JobSpec, one_workload_required, packed};
+use super::settings::JobSettings;
 
-impl JobSpec {
-    /// Moves `[train]` and `robust` into a packed workload that also holds the scaling.
-    pub(super) fn with_scaling(
-        mut self,
+impl JobSettings {
+    /// Moves `[train]` and `robust` into a workload that also holds the scaling.
+    pub(super) fn declare_scaling(
+        &mut self,
         scaling: BTreeMap<String, ColumnScaling>,
-    ) -> Result<Self, Rejection> {
-        let keys = (self.train.take(), self.robust.take(), self.held_out, self.fair.is_some());
+    ) -> Result<(), Rejection> {
+        let keys = &mut self.keys;
+        let keys = (keys.train.take(), keys.robust.take(), keys.held_out, keys.fair.is_some());
         let (Some(train), Some(robust), None, false) = keys else {
             let why = "scaling requires [train] and robust, without validation_fraction and fair; change these keys, or remove scaling";
             return Err(Rejection::new(Code::BadManifest, why));
         };
-        let workload =
-            Workload::Scaled(ScaledSpec { workload: RobustSpec { train, robust }, scaling });
-        if self.next.replace(packed(&workload)).is_some() {
-            return Err(Rejection::new(Code::BadManifest, one_workload_required()));
-        }
-        Ok(self)
+        self.set_workload(Workload::Scaled(ScaledSpec {
+            workload: RobustSpec { train, robust },
+            scaling,
+        }))
     }
 }
 

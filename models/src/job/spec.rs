@@ -4,25 +4,17 @@ use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use quorate_crypto::fixed::FixedPoint;
-use quorate_crypto::keys::VerifyKey;
-use quorate_crypto::schemes;
-use quorate_crypto::sum::{Family, PadSuite, Ring};
-use quorate_protocols::job::{AuthorityKey, Deadlines, MANIFEST_VERSION, Manifest, Privacy};
-use quorate_protocols::masking;
-use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::wire::{self, Name};
+use quorate_protocols::wire;
 use quorate_protocols::workload::{
-    AuditSpec, AverageSpec, BayesTable, BoostSpec, DEFAULT_CODE, EvaluateSpec, EvaluatedSpec,
-    FairSpec, Fairness, JobTerms, PaymentsJobSpec, Robust, RobustSpec, StatsSpec, SumSpec,
-    TrainSpec, TreeTable, TuneSpec, VerticalSpec, WORKLOAD_TABLES, Workload, WorkloadTable,
+    AuditSpec, AverageSpec, BayesTable, BoostSpec, EvaluateSpec, EvaluatedSpec, FairSpec, Fairness,
+    PaymentsJobSpec, Robust, RobustSpec, StatsSpec, SumSpec, TrainSpec, TreeTable, TuneSpec,
+    VerticalSpec, WORKLOAD_TABLES, Workload, WorkloadTable,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema as _, ToSchema};
 
 use super::{PrivacyTable, ThresholdTable, defaults};
-use crate::learn::identifiers::refuse_identifiers;
 
 /// A job as its author writes it, in TOML or JSON. It has exactly one workload table.
 ///
@@ -242,242 +234,7 @@ impl JobSpec {
             next: None,
         }
     }
-
-    /// The manifest of a new job of these authorities, in any order; `salt` is fresh randomness.
-    ///
-    /// # Errors
-    /// [`Code::BadManifest`] with the setting that is wrong.
-    pub fn into_manifest(
-        mut self,
-        tenant: Name,
-        aggregator: VerifyKey,
-        mut authorities: Vec<AuthorityKey>,
-        salt: [u8; 16],
-    ) -> Result<Manifest, Rejection> {
-        let bad = |why: String| Rejection::new(Code::BadManifest, why);
-        let workload = self.take_workload()?;
-        refuse_identifiers(&workload)?;
-        let quorum = match self.quorum {
-            0 if workload.is_of_all() || self.robust.is_some_and(|own| own.groups > 1) => {
-                self.max_parties
-            }
-            0 => {
-                return Err(bad(
-                    "quorum is missing; set it to the number of parties that must submit"
-                        .to_owned(),
-                ));
-            }
-            quorum => quorum,
-        };
-        // Exact sums of second derivatives are of all parties, and of three or more.
-        let allows_newton = quorum == self.max_parties
-            && self.max_parties > self.colluders.saturating_add(2)
-            && self.privacy.is_none()
-            && (FixedPoint { frac_bits: self.frac_bits, clip: self.clip }) == DEFAULT_CODE;
-        let held_out_permille = self.held_out_permille(&workload)?;
-        let has_noise = self.privacy.is_some();
-        let fair = self.fair.clone();
-        let (parties, robust) = (self.max_parties, self.robust);
-        let terms = JobTerms { parties, held_out_permille, has_noise, allows_newton, fair, robust };
-        let workload = workload.settled(&terms);
-        if self.robust.is_some() && !workload.is_robust() {
-            let why = "robust requires averaged weights; use [train] without steps, validation_fraction and fair";
-            return Err(bad(why.to_owned()));
-        }
-        if self.fair.is_some() && !workload.is_fair() {
-            let why = "fair requires averaged weights; use [train] without validation_fraction, and measure the model with [evaluate]";
-            return Err(bad(why.to_owned()));
-        }
-        let served = || schemes::all().iter().filter(|scheme| scheme.info().served);
-        let proves_bound = self.scheme == BOUNDED_SCHEME;
-        let name = if proves_bound { "pad" } else { self.scheme.as_str() };
-        let named = schemes::by_name(name).filter(|scheme| {
-            let info = scheme.info();
-            info.served || (cfg!(feature = "testkit") && info.family == Family::Threshold)
-        });
-        let scheme = named.ok_or_else(|| {
-            let known: Vec<&str> = served().map(|scheme| scheme.info().name).collect();
-            bad(format!("scheme {:?} is unknown; choose one of: {}", self.scheme, known.join(", ")))
-        })?;
-        let suite = match self.suite.as_str() {
-            "aes-256-ctr" => PadSuite::Aes256Ctr,
-            "chacha20" => PadSuite::ChaCha20,
-            other => {
-                return Err(bad(format!(
-                    "pad_cipher {other:?} is unknown; choose aes-256-ctr or chacha20"
-                )));
-            }
-        };
-        let ring = match self.ring {
-            32 => Ring::Z32,
-            64 => Ring::Z64,
-            other => return Err(bad(format!("modulus_bits is {other}; it must be 32 or 64"))),
-        };
-        authorities.sort_by(|a, b| a.name.cmp(&b.name));
-        let info = scheme.info();
-        let openers = (info.family == Family::PairwiseMasking)
-            .then(|| masking::openers(self.max_parties, self.colluders));
-        // So many have to unmask a sum, whatever the quorum.
-        let quorum = quorum.max(openers.map_or(0, |spec| spec.threshold));
-        let (protocol, threshold) = match (info.family, self.threshold) {
-            (Family::Threshold, table) => {
-                if let [_, _, ..] = authorities.as_slice() {
-                    return Err(bad(format!(
-                        "scheme {} supports only one authority, but this aggregator uses {}; create the job on an aggregator \
-                         with one authority",
-                        info.name,
-                        authorities.len()
-                    )));
-                }
-                let floor = quorum.max(self.k_min.saturating_add(self.colluders));
-                let mut table = table.unwrap_or_default();
-                let protocol = match &workload {
-                    Workload::Payments(spec) => {
-                        // Every bank holds a share.
-                        let banks = u32::try_from(spec.banks.len()).unwrap_or(u32::MAX);
-                        table.holders = table.holders.or(Some(banks));
-                        quorate_protocols::pv4fad::PROTOCOL_ID
-                    }
-                    _ => quorate_protocols::threshold::PROTOCOL_ID,
-                };
-                (protocol, Some(table.into_spec(floor, self.colluders)))
-            }
-            (Family::PairwiseMasking, None) => (masking::PROTOCOL_ID, openers),
-            (_, Some(_)) => {
-                let schemes = served().filter(|scheme| scheme.info().family == Family::Threshold);
-                let names: Vec<&str> = schemes.map(|scheme| scheme.info().name).collect();
-                return Err(bad(format!(
-                    "[threshold]: scheme {} has no key holders; remove the table or choose one of: {}",
-                    info.name,
-                    names.join(", ")
-                )));
-            }
-            (_, None) if proves_bound => (quorate_protocols::proved_bound::PROTOCOL_ID, None),
-            (_, None) if matches!(workload, Workload::Vertical(_)) => {
-                (quorate_protocols::fedv::PROTOCOL_ID, None)
-            }
-            (_, None) => (quorate_protocols::hybrid_alpha::PROTOCOL_ID, None),
-        };
-        let privacy = match self.privacy {
-            Some(table) => Privacy::Noise(table.into_noise(&workload, self.frac_bits)?),
-            None => Privacy::None,
-        };
-        let mut manifest = Manifest {
-            version: MANIFEST_VERSION,
-            tenant,
-            title: self.title,
-            salt,
-            aggregator,
-            authorities,
-            protocol,
-            scheme: info.id,
-            suite,
-            ring,
-            code: FixedPoint { frac_bits: self.frac_bits, clip: self.clip },
-            max_parties: self.max_parties,
-            quorum,
-            k_min: self.k_min,
-            colluders: self.colluders,
-            threshold,
-            privacy,
-            verified_sum: false,
-            deadlines: Deadlines {
-                collect_ms: millis("round_timeout_seconds", self.collect_seconds)?,
-                grace_ms: millis("straggler_grace_seconds", self.grace_seconds)?,
-                key_ms: millis("key_seconds", self.key_seconds)?,
-                max_attempts: self.max_attempts,
-            },
-            workload,
-        };
-        // With two parties behind exact counts each would learn the rows of the other.
-        let least = self.colluders.saturating_add(3);
-        if manifest.shows_lone_party() && self.max_parties >= least {
-            manifest.quorum = least;
-        }
-        manifest.check_new()?;
-        Ok(manifest)
-    }
 }
-
-impl JobSpec {
-    /// Rejects a job whose schema names people or accounts, so that the schema need not be sent to find out.
-    ///
-    /// # Errors
-    /// [`Code::BadManifest`], as [`refuse_identifiers`] has it. [`JobSpec::into_manifest`] reports all other faults.
-    pub fn check_values(&self) -> Result<(), Rejection> {
-        self.clone().take_workload().map_or(Ok(()), |workload| refuse_identifiers(&workload))
-    }
-
-    /// Takes the workload out, of which there is one.
-    fn take_workload(&mut self) -> Result<Workload, Rejection> {
-        let bad = |why: &str| Err(Rejection::new(Code::BadManifest, why));
-        let next = match &self.next {
-            None => None,
-            Some(packed) => {
-                let bytes = URL_SAFE_NO_PAD.decode(packed).ok();
-                match bytes.and_then(|bytes| wire::decode::<Workload>(&bytes).ok()) {
-                    Some(next)
-                        if next.continued().is_some()
-                            || next.matches_names()
-                            || next.scaling().is_some()
-                            || matches!(next, Workload::FullAudit(_))
-                            || has_newer_table(&next) =>
-                    {
-                        Some(next)
-                    }
-                    _ => {
-                        return bad(
-                            "next is not a packed workload that this version supports, or it exceeds 4 MiB; create it with `quorate job create --from MODEL.json`",
-                        );
-                    }
-                }
-            }
-        };
-        let tables = [
-            self.sum.take().map(Workload::from),
-            self.train.take().map(Workload::from),
-            self.tree.take().map(Workload::from),
-            self.bayes.take().map(Workload::from),
-            self.vertical.take().map(Workload::Vertical),
-            self.payments.take().map(Workload::Payments),
-            self.average.take().map(Workload::from),
-            self.stats.take().map(Workload::from),
-            self.boost.take().map(Workload::from),
-            self.tune.take().map(Workload::from),
-            self.evaluate.take().map(Workload::from),
-            self.audit.take().map(Workload::from),
-            next,
-        ];
-        let mut workloads = tables.into_iter().flatten();
-        match (workloads.next(), workloads.next()) {
-            (Some(workload), None) => Ok(workload),
-            _ => bad(&one_workload_required()),
-        }
-    }
-
-    /// The share of rows that is held out, in thousandths.
-    fn held_out_permille(&self, workload: &Workload) -> Result<Option<u16>, Rejection> {
-        let Some(share) = self.held_out else { return Ok(None) };
-        let cure = match workload.held_out_fault() {
-            Some(cure) => cure,
-            None if self.privacy.is_some() => "remove it or [privacy]",
-            None if !(0.01..=0.5).contains(&share) => "choose a share from 0.01 to 0.5",
-            None => {
-                #[expect(
-                    clippy::cast_possible_truncation,
-                    clippy::cast_sign_loss,
-                    reason = "from 10 to 500"
-                )]
-                return Ok(Some((share * 1000.0).round() as u16));
-            }
-        };
-        let why = "validation_fraction requires averaged weights or boosted trees, without noise";
-        Err(Rejection::new(Code::BadManifest, format!("{why}; {cure}")))
-    }
-}
-
-/// The value of `scheme` that stands for `pad` with `prove_bound`. Aggregators from before that key reject it.
-pub(super) const BOUNDED_SCHEME: &str = "pad-bounded";
 
 /// Names of the fields of [`JobSpec`].
 pub(super) static SPEC_FIELDS: LazyLock<Vec<String>> = LazyLock::new(|| match JobSpec::schema() {
@@ -503,21 +260,4 @@ pub(super) fn one_workload_required() -> String {
 /// Returns a workload in packed form, for `next`.
 pub(super) fn packed(workload: &Workload) -> String {
     URL_SAFE_NO_PAD.encode(wire::encode(workload))
-}
-
-/// Seconds, with fractions, as whole milliseconds; the manifest's own check bounds them.
-fn millis(what: &str, seconds: f64) -> Result<u64, Rejection> {
-    let ms = (seconds * 1000.0).round();
-    if !(0.0..1e12).contains(&ms) {
-        return Err(Rejection::new(
-            Code::BadManifest,
-            format!("{what} is {seconds}; it must be from 0 to 30 days"),
-        ));
-    }
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "whole, not negative and below 10^12"
-    )]
-    Ok(ms as u64)
 }
