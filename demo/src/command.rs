@@ -1,6 +1,7 @@
 //! `quorate demo`: a whole deployment on this machine that trains one model on credit data.
 
 use std::path::PathBuf;
+use std::pin::Pin;
 
 use anyhow::bail;
 use quorate_protocols::workload::{VerticalModel, VerticalTrees};
@@ -161,6 +162,15 @@ pub struct DemoArgs {
 /// # Errors
 /// When anything the demo promises did not hold, or options do not go together.
 pub async fn run(args: DemoArgs) -> anyhow::Result<()> {
+    start(args).await
+}
+
+/// Boxes the future, so that it is compiled in this crate and not again in each caller.
+fn start(args: DemoArgs) -> Pin<Box<dyn Future<Output = anyhow::Result<()>> + Send>> {
+    Box::pin(dispatch(args))
+}
+
+async fn dispatch(args: DemoArgs) -> anyhow::Result<()> {
     if let Some(attack) = args.attack {
         let run = if args.all_defences { attacks::compare } else { attacks::run };
         return run(&under_attack(args, attack)?);

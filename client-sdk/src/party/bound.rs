@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::STEP_SUBMIT;
 use quorate_protocols::round::bound::{BoundAnswer, BoundProver, BoundRequest};
@@ -11,8 +12,8 @@ use quorate_protocols::wire::{Signed, decode, encode};
 use serde::de::DeserializeOwned;
 
 use super::PartyError;
-use super::calls::CallReply;
-use super::run::{AGGREGATOR, JobRun};
+use super::calls::{AGGREGATOR, CallReply};
+use super::job::JoinedJob;
 use crate::blob::BlobReader;
 use crate::sketching::sketch_ciphertext;
 use crate::store::Batch;
@@ -37,7 +38,7 @@ fn pin_coin(stored: Option<&[u8]>, header: Hash, coin: Hash) -> Result<Option<Ve
     }
 }
 
-impl JobRun<'_> {
+impl JoinedJob<'_> {
     /// Proves the bound of a submission, if its round has one. Returns `None` if the upload may follow, and otherwise whether
     /// to try again at once.
     pub(super) async fn prove_bound(
@@ -45,6 +46,7 @@ impl JobRun<'_> {
         round: u32,
         header: &Signed<SubmitHeader>,
         submission: &BlobReader,
+        model: &ModelState,
     ) -> Result<Option<bool>, PartyError> {
         if self.manifest.bound_shape(round)?.is_none() {
             return Ok(None);
@@ -61,7 +63,7 @@ impl JobRun<'_> {
             (Arc::clone(&self.manifest), Arc::clone(&self.party.keys.identity));
         let prover =
             BoundProver::new(&manifest, (&*identity, self.machine.me()), (round, header), coin)?;
-        let sketcher = prover.sketcher(&manifest, &self.model);
+        let sketcher = prover.sketcher(&manifest, model);
         let len = manifest.step_bytes(round, STEP_SUBMIT)?;
         let sketch = sketch_ciphertext(sketcher, submission, len).await?;
         let proved = crate::ports::compute(move || prover.prove(&identity, &sketch)).await;
@@ -80,7 +82,7 @@ impl JobRun<'_> {
         &mut self,
         request: BoundRequest,
     ) -> Result<Result<T, bool>, PartyError> {
-        match self.party.tell(&self.job, "bounds", encode(&request)).await? {
+        match self.party.tell(&self.hash, "bounds", encode(&request)).await? {
             CallReply::Taken(bytes) => {
                 Ok(Ok(decode(&bytes).map_err(|why| CallError::bad_answer(AGGREGATOR, &why))?))
             }
@@ -90,7 +92,7 @@ impl JobRun<'_> {
             }
             // The attempt is over, so the party asks to be invited to the next one.
             CallReply::Refused => {
-                self.party.ask_in(&self.job, &self.manifest).await?;
+                self.party.ask_in(&self.hash, &self.manifest).await?;
                 Ok(Err(false))
             }
         }

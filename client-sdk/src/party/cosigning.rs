@@ -25,8 +25,9 @@ use quorate_protocols::tlog::note::{CheckpointNote, NoteKey, parse_origin};
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 use tokio::time::{sleep, timeout};
 
+use super::calls::AGGREGATOR;
 use super::log_records::{CHECKPOINT, CosignerRoster, LOG_KEY, ROSTER};
-use super::run::{AGGREGATOR, MACHINE, RESULT};
+use super::records::{MACHINE, RESULT};
 use super::{PartyCore, PartyError, PartyEvent};
 use crate::api::{MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;

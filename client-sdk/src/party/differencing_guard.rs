@@ -10,7 +10,8 @@ use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 use serde::{Deserialize, Serialize};
 
-use super::run::{JobRun, MACHINE, RESULT};
+use super::job::JoinedJob;
+use super::records::{MACHINE, RESULT};
 use super::{DEFAULT_DATA_SET, PartyCore, PartyError};
 use crate::api::listed;
 use crate::store::{Batch, StoreError};
@@ -37,7 +38,7 @@ pub(super) struct Settled {
     parties: Vec<Name>,
 }
 
-impl JobRun<'_> {
+impl JoinedJob<'_> {
     /// Whether the open attempt counts with the parties of a round before it, and no other job has noted anything since.
     fn is_settled(&self, settled: Option<&Settled>) -> bool {
         let Some((fields, roster)) = self.machine.counts_with() else { return true };
@@ -67,7 +68,7 @@ impl JobRun<'_> {
     /// time one is first, and the other one finds the note.
     ///
     /// # Errors
-    /// As [`JobRun::check_counted`].
+    /// As [`JoinedJob::check_counted`].
     pub(super) async fn note_counted(&self) -> Result<(), PartyError> {
         if self.given.is_some() {
             return Ok(());
@@ -197,7 +198,7 @@ impl JobRun<'_> {
             return Ok(true);
         }
         let state = self.party.store.load_machine(MACHINE, job).await?;
-        let (_, state) = state.ok_or(StoreError::BadNumber)?;
+        let (_, state) = state.ok_or_else(|| StoreError::missing(MACHINE, job))?;
         let machine = PartyJob::from_state(&state)?;
         Ok(!self.never_opened(machine.manifest(), (note.round, note.attempt)).await?)
     }

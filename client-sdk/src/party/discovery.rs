@@ -10,9 +10,11 @@ use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, decode};
 use quorate_protocols::workload::{Purpose, Workload};
 
-use super::contribute::plaintext;
 use super::reuse_guard::PLAINTEXT;
-use super::{Party, PartyCore, PartyError, PartyEvent, check_package, load_package, run, vertical};
+use super::training::plaintext;
+use super::{
+    Party, PartyCore, PartyError, PartyEvent, calls, check_package, load_package, records, vertical,
+};
 use crate::api::{
     Hex32, JobStatus, MAX_JSON_BYTES, MAX_OFFERS, Offer, Offered, PackagesRequest, from_json,
 };
@@ -61,7 +63,7 @@ impl Party {
         &self,
         mut jobs: &[Hex32],
     ) -> Result<BTreeMap<Hex32, Manifest>, PartyError> {
-        let (peer, mut manifests) = (run::AGGREGATOR, BTreeMap::new());
+        let (peer, mut manifests) = (calls::AGGREGATOR, BTreeMap::new());
         while !jobs.is_empty() {
             let mut request = PackagesRequest::default();
             request.jobs.extend(jobs.iter().take(MAX_OFFERS));
@@ -135,7 +137,7 @@ impl Party {
     /// # Errors
     /// Failures of the store.
     pub async fn joined(&self) -> Result<Vec<Hex32>, PartyError> {
-        let mut jobs = self.inner.store.list_machines(run::MACHINE).await?;
+        let mut jobs = self.inner.store.list_machines(records::MACHINE).await?;
         jobs.extend(self.inner.store.list_machines(vertical::MACHINE).await?);
         jobs.extend(self.inner.store.list_machines(vertical::trees::TREE_MACHINE).await?);
         Ok(jobs.iter().filter_map(|job| job.parse().ok()).collect())
@@ -187,7 +189,7 @@ impl Party {
         // The record may name the round after the job.
         let before = before.split('/').next().unwrap_or_default();
         // What was never opened may be given again, as the run finds out.
-        let opened = !store.list_keys(run::RESULT, &format!("{before}/")).await?.is_empty();
+        let opened = !store.list_keys(records::RESULT, &format!("{before}/")).await?.is_empty();
         let other = before != manifest.hash().to_string();
         Ok(before.parse().ok().filter(|_| opened && other))
     }
@@ -198,7 +200,7 @@ impl Party {
     /// # Errors
     /// [`PartyError::Call`].
     pub async fn offer(&self, jobs: &[Hex32]) -> Result<Option<Hex32>, PartyError> {
-        let peer = run::AGGREGATOR;
+        let peer = calls::AGGREGATOR;
         let jobs: Vec<Hex32> = jobs.iter().take(MAX_OFFERS).copied().collect();
         let first = jobs.first().copied();
         let offer = Offer { party: self.inner.name.clone(), jobs };

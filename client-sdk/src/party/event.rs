@@ -268,3 +268,8 @@ impl From<&UnusableValues> for PartyEvent {
 
 /// Receives [`PartyEvent`]s; called from the run itself, so it returns soon.
 pub type Events = Arc<dyn Fn(&PartyEvent) + Send + Sync>;
+
+/// Returns the duration of a step, for its event.
+pub(super) fn elapsed_ms(start: std::time::Instant) -> u64 {
+    u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX)
+}

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
+use quorate_crypto::merkle::Hash;
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Label, SchemeError};
 use quorate_crypto::threshold::KeySecret;
@@ -19,8 +20,10 @@ use quorate_protocols::round::messages::{
 use quorate_protocols::round::party::RoundPartyEvent;
 use quorate_protocols::wire::Signed;
 
-use super::calls::CallReply;
-use super::run::{AGGREGATOR, JobRun, elapsed_ms, keep, quick};
+use super::calls::{AGGREGATOR, CallReply, quick};
+use super::event::elapsed_ms;
+use super::job::JoinedJob;
+use super::records::keep;
 use super::{PartyError, PartyEvent};
 use crate::api::{Hex32, key_mark};
 use crate::blob::{BlobReader, Transfer, download};
@@ -40,7 +43,86 @@ const KEY_SHARE: &str = "key-share";
 /// Replies fetched at a time.
 const FETCHES: usize = 4;
 
-impl JobRun<'_> {
+/// What a key holder has declined in this run, so that it handles each request once.
+#[derive(Default)]
+pub(super) struct KeyHolder {
+    /// The question to holders that was refused here: hash of its frozen set.
+    refused_ask: Option<Hash>,
+    /// Call and step of the threshold key for which no post could be made.
+    no_post: Option<(Hash, u16)>,
+}
+
+impl KeyHolder {
+    /// Makes a post and stores it with the secret it leaves; says whether it did.
+    pub(super) async fn post(
+        &mut self,
+        job: &mut JoinedJob<'_>,
+        work: PostWork,
+    ) -> Result<bool, PartyError> {
+        let (start, step) = (Instant::now(), work.step);
+        let call = work.transcript.call.hash();
+        if self.no_post == Some((call, step)) {
+            return Ok(false);
+        }
+        let slot = job.secret_slot(work.transcript.call.peek()?.number);
+        let store = &job.party.store;
+        let secret = store.get_record(KEY_SECRET, &slot).await?.unwrap_or_default();
+        let identity = &job.party.keys.identity;
+        let made = key_post(&job.manifest, work, identity, Secret::new(secret)).await;
+        let (bytes, secret) = match made {
+            // Another call may follow, without whoever left no way on.
+            Err(EngineError::Scheme(error @ SchemeError::Key(_))) => {
+                let (code, detail) = (Code::BadKey.as_str().to_owned(), error.to_string());
+                job.party.report(&PartyEvent::Refused { code, detail });
+                self.no_post = Some((call, step));
+                return Ok(false);
+            }
+            made => made?,
+        };
+        // What earlier calls left is of no use any more.
+        let batch = job.forget_key(Batch::new()).await?;
+        let batch = batch.put_record(KEY_SECRET, &slot, secret.expose().clone());
+        job.apply(RoundPartyEvent::Posted { call, step, bytes }, batch).await?;
+        job.party.report(&PartyEvent::KeyPosted { step, ms: elapsed_ms(start) });
+        Ok(true)
+    }
+
+    /// Looks at a question to holders. A refused one is answered too, so that another holder is
+    /// asked.
+    pub(super) async fn take_share(
+        &mut self,
+        job: &mut JoinedJob<'_>,
+        ask: ShareAsk,
+    ) -> Result<(), PartyError> {
+        let freeze = ask.freeze.hash();
+        if self.refused_ask == Some(freeze) {
+            // It is shown for as long as the round waits.
+            job.backoff.wait().await;
+            return Ok(());
+        }
+        let said = ask.freeze.clone();
+        let (rejection, end) = match job.apply(RoundPartyEvent::Share(ask), Batch::new()).await {
+            Ok(None) => return Ok(()),
+            Ok(Some(rejection)) => (rejection, None),
+            Err(PartyError::Refused(rejection)) => (rejection.clone(), Some(rejection)),
+            Err(error) => return Err(error),
+        };
+        self.refused_ask = Some(freeze);
+        if let Ok(freeze) = said.verify(&job.manifest.aggregator) {
+            let label = freeze.open.peek()?.fields.label(&job.manifest);
+            let holder = job.machine.name().clone();
+            let answer = ShareRefused { holder, label, refusal: rejection };
+            let answer = Signed::sign(answer, &job.party.keys.identity);
+            let answer = Message::ShareRefused(answer.signed().clone());
+            if matches!(job.tell("shares", answer.to_wire()).await?, CallReply::Later) {
+                self.refused_ask = None;
+            }
+        }
+        end.map_or(Ok(()), |rejection| Err(rejection.into()))
+    }
+}
+
+impl JoinedJob<'_> {
     /// Looks at what was posted to the threshold key; each state of it is handled once.
     pub(super) async fn take_key(&mut self, transcript: KeyTranscript) -> Result<(), PartyError> {
         let mark = key_mark(&transcript);
@@ -61,70 +143,10 @@ impl JobRun<'_> {
         Ok(())
     }
 
-    /// Makes a post and stores it with the secret it leaves; says whether it did.
-    pub(super) async fn post(&mut self, work: PostWork) -> Result<bool, PartyError> {
-        let (start, step) = (Instant::now(), work.step);
-        let call = work.transcript.call.hash();
-        if self.no_post == Some((call, step)) {
-            return Ok(false);
-        }
-        let slot = self.secret_slot(work.transcript.call.peek()?.number);
-        let store = &self.party.store;
-        let secret = store.get_record(KEY_SECRET, &slot).await?.unwrap_or_default();
-        let identity = &self.party.keys.identity;
-        let made = key_post(&self.manifest, work, identity, Secret::new(secret)).await;
-        let (bytes, secret) = match made {
-            // Another call may follow, without whoever left no way on.
-            Err(EngineError::Scheme(error @ SchemeError::Key(_))) => {
-                let (code, detail) = (Code::BadKey.as_str().to_owned(), error.to_string());
-                self.party.report(&PartyEvent::Refused { code, detail });
-                self.no_post = Some((call, step));
-                return Ok(false);
-            }
-            made => made?,
-        };
-        // What earlier calls left is of no use any more.
-        let batch = self.forget_key(Batch::new()).await?;
-        let batch = batch.put_record(KEY_SECRET, &slot, secret.expose().clone());
-        self.apply(RoundPartyEvent::Posted { call, step, bytes }, batch).await?;
-        self.party.report(&PartyEvent::KeyPosted { step, ms: elapsed_ms(start) });
-        Ok(true)
-    }
-
     /// Sends a post, until a transcript shows it: once per turn.
     pub(super) async fn send_key_post(&mut self, post: &Message) -> Result<bool, PartyError> {
         let told = self.tell("key-posts", post.to_wire()).await?;
         Ok(matches!(told, CallReply::Later))
-    }
-
-    /// Looks at a question to holders. A refused one is answered too, so that another holder is
-    /// asked.
-    pub(super) async fn take_share(&mut self, ask: ShareAsk) -> Result<(), PartyError> {
-        let freeze = ask.freeze.hash();
-        if self.refused_ask == Some(freeze) {
-            // It is shown for as long as the round waits.
-            self.backoff.wait().await;
-            return Ok(());
-        }
-        let said = ask.freeze.clone();
-        let (rejection, end) = match self.apply(RoundPartyEvent::Share(ask), Batch::new()).await {
-            Ok(None) => return Ok(()),
-            Ok(Some(rejection)) => (rejection, None),
-            Err(PartyError::Refused(rejection)) => (rejection.clone(), Some(rejection)),
-            Err(error) => return Err(error),
-        };
-        self.refused_ask = Some(freeze);
-        if let Ok(freeze) = said.verify(&self.manifest.aggregator) {
-            let label = freeze.open.peek()?.fields.label(&self.manifest);
-            let holder = self.machine.name().clone();
-            let answer = ShareRefused { holder, label, refusal: rejection };
-            let answer = Signed::sign(answer, &self.party.keys.identity);
-            let answer = Message::ShareRefused(answer.signed().clone());
-            if matches!(self.tell("shares", answer.to_wire()).await?, CallReply::Later) {
-                self.refused_ask = None;
-            }
-        }
-        end.map_or(Ok(()), |rejection| Err(rejection.into()))
     }
 
     /// Fetches the members' replies, checks and adds them, and stores the partial decryption of
@@ -233,7 +255,7 @@ impl JobRun<'_> {
         members: &[KeyMember],
         space: &str,
     ) -> Result<Option<Vec<BlobReader>>, PartyError> {
-        let base = format!("{}/submissions/{}", self.party.job_url(&self.job), Hex32::from(label));
+        let base = format!("{}/submissions/{}", self.party.job_url(&self.hash), Hex32::from(label));
         let wanted: Vec<_> = members
             .iter()
             .map(|member| (format!("{base}/{}", member.party), bulk_info(&member.ciphertext)))

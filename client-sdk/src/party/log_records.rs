@@ -14,7 +14,7 @@ use quorate_protocols::wire::{Name, decode, decode_own};
 use serde::{Deserialize, Serialize};
 
 use super::PartyError;
-use super::run::{MACHINE, RESULT};
+use super::records::{MACHINE, RESULT};
 use super::sums::SIGNED_MODEL;
 use crate::accountant::JOB_CHARGES;
 use crate::api::Hex32;

@@ -42,15 +42,18 @@ mod discovery;
 mod error;
 mod event;
 mod holder;
+mod job;
 mod leaving;
 mod log_records;
 mod payments;
 mod recomputing;
+mod records;
 mod reuse_guard;
 mod rounds;
 mod run;
 mod sums;
 mod tables;
+mod training;
 mod trusted;
 mod vertical;
 mod waiting;
@@ -70,6 +73,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{AcceptancePolicy, JobPackage, Manifest, Outcome, RosterEntry};
@@ -91,6 +95,7 @@ use crate::host::{Host, RoleStep};
 use crate::identity::StoredIdentity;
 use crate::joining;
 use crate::keys::{self, PinnedAuthority};
+use crate::learn::data::Table;
 use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
 use crate::machine::{Recorder, log_line, rejected};
@@ -98,6 +103,7 @@ use crate::store::{Batch, Store, StoreOptions};
 use crate::trainer::{LocalTraining, VectorTrainer};
 use crate::transport::{Ask, CallError, Transport};
 use crate::vectors::EngineError;
+use run::JobRun;
 use trusted::{Trusted, TrustedAuthorities};
 use waiting::LogThrottle;
 
@@ -128,6 +134,10 @@ pub struct SumResult {
     /// The sum.
     pub values: Vec<i64>,
 }
+
+/// A future that is compiled in this crate. An `async fn` is compiled again in each crate that awaits it, so the public
+/// functions await private ones that return this type.
+type Compiled<'a, T> = BoxFuture<'a, Result<T, PartyError>>;
 
 /// A connected party; clones share it.
 #[derive(Clone)]
@@ -272,7 +282,7 @@ impl PartyCore {
         let join = Join { manifest: manifest.hash(), entry: self.entry.clone(), certificates };
         let join = join.signed(&self.keys.identity).to_wire();
         let ask = Ask::post(format!("{}/parties", self.job_url(job)), join);
-        match self.http.insist(run::AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
+        match self.http.insist(calls::AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
             // The job is over, as the next view will say.
             Err(error) if error.is(Code::WrongState) => Ok(()),
             done => Ok(done.map(drop)?),
@@ -307,6 +317,14 @@ impl Party {
     /// # Errors
     /// As [`Party::connect`].
     pub async fn connect_with(config: PartyConfig, how: &StoreOptions) -> Result<Self, PartyError> {
+        Self::start_connecting(config, how).await
+    }
+
+    fn start_connecting(config: PartyConfig, how: &StoreOptions) -> Compiled<'_, Self> {
+        Box::pin(Self::open_and_enrol(config, how))
+    }
+
+    async fn open_and_enrol(config: PartyConfig, how: &StoreOptions) -> Result<Self, PartyError> {
         if config.authorities.is_empty() {
             return Err(PartyError::Config("name at least one authority".to_owned()));
         }
@@ -496,7 +514,7 @@ impl Party {
     /// [`PartyError::Refused`] with [`Code::BelowMinima`] or [`Code::BadManifest`],
     /// [`PartyError::Call`].
     pub async fn join(&self, job: Hash) -> Result<(), PartyError> {
-        run::JobRun::load_or_join(&self.inner, job.into()).await.map(drop)
+        JobRun::load_or_join(&self.inner, job.into()).await.map(drop)
     }
 
     /// Asks to take part in a job before this party's data are read, so that nobody sees how long that takes.
@@ -528,18 +546,29 @@ impl Party {
     }
 
     /// As [`Party::run`]; `told` hears how many rounds' results are stored.
-    async fn drive(
+    fn drive(
         &self,
         job: Hash,
         trainer: Box<dyn LocalTraining>,
         told: Option<watch::Sender<u32>>,
-    ) -> Result<Finished, PartyError> {
-        let run = async {
-            let mut run = run::JobRun::load_or_join(&self.inner, job.into()).await?;
-            run.told = told;
+    ) -> Compiled<'_, Finished> {
+        self.take_part(job, async move {
+            let mut run = JobRun::load_or_join(&self.inner, job.into()).await?;
+            run.results.told = told;
             run.until_end(trainer).await
-        };
-        self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(run)).await).await
+        })
+    }
+
+    /// Cosigns the services' logs while `run` takes part in a job, and leaves the job if it fails for good.
+    fn take_part<'a, T: Send + 'a>(
+        &'a self,
+        job: Hash,
+        run: impl Future<Output = Result<T, PartyError>> + Send + 'a,
+    ) -> Compiled<'a, T> {
+        let run: Compiled<'a, T> = Box::pin(run);
+        Box::pin(
+            async move { self.inner.or_leave(job, self.inner.cosigning(job, run).await).await },
+        )
     }
 
     /// Takes part in a job of plain sums with the vector that `vector` returns for each round, and
@@ -553,15 +582,22 @@ impl Party {
         job: Hash,
         vector: impl FnMut(u32) -> anyhow::Result<Vec<i64>> + Send + 'static,
     ) -> Result<Vec<SumResult>, PartyError> {
-        let run = async {
-            let mut run = run::JobRun::load_or_join(&self.inner, job.into()).await?;
-            let finished = run.until_end(Box::new(VectorTrainer(vector))).await?;
+        self.start_sums(job, Box::new(VectorTrainer(vector))).await
+    }
+
+    fn start_sums(
+        &self,
+        job: Hash,
+        trainer: Box<dyn LocalTraining>,
+    ) -> Compiled<'_, Vec<SumResult>> {
+        self.take_part(job, async move {
+            let mut run = JobRun::load_or_join(&self.inner, job.into()).await?;
+            let finished = run.until_end(trainer).await?;
             if finished.outcome != Outcome::Done {
                 return Err(PartyError::Ended((&finished.outcome).into()));
             }
-            run.sums().await
-        };
-        self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(run)).await).await
+            run.job.sums().await
+        })
     }
 
     /// Takes part in a vertical job with the columns of `table`, which must hold the job's identifiers
@@ -578,10 +614,13 @@ impl Party {
     pub async fn run_vertical(
         &self,
         job: Hash,
-        table: crate::learn::data::Table,
+        table: Table,
     ) -> Result<VerticalFinished, PartyError> {
-        let run = vertical::run(&self.inner, job, table);
-        self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(run)).await).await
+        self.start_vertical(job, table).await
+    }
+
+    fn start_vertical(&self, job: Hash, table: Table) -> Compiled<'_, VerticalFinished> {
+        self.take_part(job, vertical::run(&self.inner, job, table))
     }
 
     /// Takes part in a payments job: a bank answers until the job ends; the network trains, scores and
@@ -597,8 +636,11 @@ impl Party {
         job: Hash,
         part: PaymentsPart,
     ) -> Result<PaymentsFinished, PartyError> {
-        let run = payments::run(&self.inner, job, part);
-        self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(run)).await).await
+        self.start_payments(job, part).await
+    }
+
+    fn start_payments(&self, job: Hash, part: PaymentsPart) -> Compiled<'_, PaymentsFinished> {
+        self.take_part(job, payments::run(&self.inner, job, part))
     }
 
     /// Tells the other parties of a job that this one takes no part: a signed code, and nothing of its
@@ -663,7 +705,7 @@ impl Party {
     /// # Errors
     /// Failures of the store.
     pub async fn results(&self, job: Hash) -> Result<Vec<Signed<ResultRecord>>, PartyError> {
-        run::records(&self.inner, &job.into()).await
+        records::records(&self.inner, &job.into()).await
     }
 
     /// Closes the store; running jobs fail.

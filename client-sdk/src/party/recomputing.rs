@@ -14,12 +14,21 @@ use quorate_protocols::round::party::PartyOutput;
 use zeroize::{Zeroize as _, Zeroizing};
 
 use super::PartyError;
-use super::run::JobRun;
-use crate::blob::WipedBytes;
+use super::job::JoinedJob;
+use crate::blob::{BlobReader, WipedBytes};
 use crate::table_memory::GivenTable;
 use crate::vectors::bulk_ref;
 
-impl JobRun<'_> {
+/// The vectors of a round that a party holds in memory.
+#[derive(Default)]
+pub(super) struct HeldVectors {
+    /// The plaintext of this round, if it is not stored, or if it is long and was not encrypted yet.
+    pub(super) plaintext: Option<(BlobRef, WipedBytes)>,
+    /// The ciphertext that waits for its receipt.
+    pub(super) ciphertext: Option<BlobReader>,
+}
+
+impl JoinedJob<'_> {
     /// Returns whether this round's plaintext need not be stored.
     ///
     /// The job's table must be settled. The first sum can still ask for an earlier table, and an owner who agreed to be seen alone
@@ -31,7 +40,9 @@ impl JobRun<'_> {
             && self.machine.has_opened_sum()
             && !self.party.is_seen_alone()
     }
+}
 
+impl HeldVectors {
     /// Keeps a plaintext in memory until its round has a result, and returns its name.
     pub(super) fn hold(&mut self, mut bytes: Zeroizing<Vec<u8>>) -> BlobRef {
         bytes.spare_capacity_mut().zeroize();
@@ -42,8 +53,12 @@ impl JobRun<'_> {
     }
 
     /// Returns whether the plaintext must be computed again before it is encrypted or submitted, as `request` asks.
-    pub(super) async fn lacks_plaintext(&self, request: &PartyOutput) -> Result<bool, PartyError> {
-        let Some(plaintext) = self.machine.plaintext().filter(|_| self.manifest.trims_vectors())
+    pub(super) async fn lacks_plaintext(
+        &self,
+        job: &JoinedJob<'_>,
+        request: &PartyOutput,
+    ) -> Result<bool, PartyError> {
+        let Some(plaintext) = job.machine.plaintext().filter(|_| job.manifest.trims_vectors())
         else {
             return Ok(false);
         };
@@ -56,7 +71,7 @@ impl JobRun<'_> {
         if is_encrypted || self.plaintext.as_ref().is_some_and(|(held, _)| *held == plaintext) {
             return Ok(false);
         }
-        Ok(self.find(&self.round_space(self.machine.next_round()), &plaintext).await?.is_none())
+        Ok(job.find(&job.round_space(job.machine.next_round()), &plaintext).await?.is_none())
     }
 
     /// Accepts a plaintext that the machine has not asked for, if the party lacks it. Ignores any other plaintext.
@@ -65,13 +80,13 @@ impl JobRun<'_> {
     /// [`PartyError::Config`] if the plaintext differs from the one that the party computed for this round before.
     pub(super) async fn take_recomputed(
         &mut self,
+        job: &JoinedJob<'_>,
         round: u32,
         bytes: Zeroizing<Vec<u8>>,
     ) -> Result<(), PartyError> {
-        let is_current = round == self.machine.next_round() && self.manifest.trims_vectors();
-        let Some(before) = self.machine.plaintext().filter(|_| is_current) else { return Ok(()) };
-        if self.find(&self.round_space(round), &before).await?.is_some()
-            || self.hold(bytes) == before
+        let is_current = round == job.machine.next_round() && job.manifest.trims_vectors();
+        let Some(before) = job.machine.plaintext().filter(|_| is_current) else { return Ok(()) };
+        if job.find(&job.round_space(round), &before).await?.is_some() || self.hold(bytes) == before
         {
             return Ok(());
         }

@@ -17,7 +17,9 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode};
 use quorate_protocols::workload::Purpose;
 
 use super::PartyError;
-use super::run::{AGGREGATOR, JobRun, MACHINE, RESULT};
+use super::calls::AGGREGATOR;
+use super::job::JoinedJob;
+use super::records::{MACHINE, RESULT};
 use crate::api::Hex32;
 use crate::machine::log_line;
 use crate::numbers::VectorDigest;
@@ -77,7 +79,7 @@ pub(super) enum Use {
     Refuse(String),
 }
 
-impl JobRun<'_> {
+impl JoinedJob<'_> {
     /// Looks up what may be done with this round's plaintext, which is known by its root and where possible by its numbers.
     /// One that is `empty` has nothing that two sums could show.
     pub(super) async fn may_submit(
@@ -242,7 +244,8 @@ impl JobRun<'_> {
 
     /// Sends what [`RoundPartyEvent::Summed`] left, for as long as the others are waited for.
     pub(super) async fn send_summed(&mut self, summed: &Message) -> Result<bool, PartyError> {
-        let ask = Ask::post(format!("{}/parties", self.party.job_url(&self.job)), summed.to_wire());
+        let ask =
+            Ask::post(format!("{}/parties", self.party.job_url(&self.hash)), summed.to_wire());
         match self.party.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
             // The attempt is over: a result or the next one will tell.
             Err(error) if error.is(Code::Late) || error.is(Code::WrongState) => Ok(false),

@@ -14,12 +14,12 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use zeroize::Zeroizing;
 
-use super::run::{JobRun, MACHINE, RESULT, kept, sum_space};
+use super::records::{MACHINE, RESULT, kept, sum_space};
+use super::run::JobRun;
 use super::{Finished, Party, PartyCore, PartyError, SumResult};
 use crate::blob::BlobReader;
 use crate::host::Host;
 use crate::numbers::VectorDigest;
-use crate::store::StoreError;
 use crate::trainer::LocalTraining;
 use crate::values::{EncodedVector, Unfit, ValueError, VectorLayout, VectorValues};
 use crate::vectors::{EngineError, Real, read_means, read_sum};
@@ -135,7 +135,7 @@ impl Party {
     /// As [`Party::join`]; [`PartyError::Config`] when the job takes no vectors.
     pub async fn rounds(&self, job: Hash) -> Result<Rounds, PartyError> {
         let run = JobRun::load_or_join(&self.inner, job.into()).await?;
-        let (manifest, next) = (Arc::clone(&run.manifest), run.machine.next_round());
+        let (manifest, next) = (Arc::clone(&run.job.manifest), run.job.machine.next_round());
         drop(run);
         if manifest.workload.vector_len().is_none() {
             let why = "this job does not accept vectors; use a [sum] or [average] job";
@@ -197,8 +197,8 @@ struct StoredRound {
 impl StoredRound {
     async fn load(party: &PartyCore, manifest: &Manifest, round: u32) -> Result<Self, PartyError> {
         let job = manifest.hash().to_string();
-        let record = party.store.get_record(RESULT, &format!("{job}/{round:010}")).await?;
-        let record: Signed<ResultRecord> = decode(&record.ok_or(StoreError::BadNumber)?)?;
+        let record = party.store.require_record(RESULT, &format!("{job}/{round:010}")).await?;
+        let record: Signed<ResultRecord> = decode(&record)?;
         let space = sum_space(&job, round);
         let sum = kept(party, &space, &space).await?;
         Ok(Self { record: ResultRecord::clone(&*record.verify(&manifest.aggregator)?), sum })

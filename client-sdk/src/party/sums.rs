@@ -1,4 +1,4 @@
-//! How a party receives opened sums, and the signed model that replaces them once the aggregator has erased them.
+//! How a party checks results, receives their sums, and takes the signed model that replaces them once the aggregator has erased them.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
@@ -8,27 +8,35 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::{BlobRef, ResultRecord};
 use quorate_protocols::round::party::{PartyJob, RoundPartyEvent};
-use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, encode};
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, decode_first, encode};
+use quorate_protocols::workload::Purpose;
+use tokio::sync::watch;
 
-use super::run::{AGGREGATOR, BULK, JobRun, RESULT, sum_space};
-use super::{PartyError, PartyEvent};
-use crate::api::{FinalModel, MAX_FINAL_MODEL_BYTES, ViewQuery};
-use crate::blob::{BlobError, BlobReader, BlobStream, DAMAGED_ATTEMPTS, Transfer, download};
+use super::calls::AGGREGATOR;
+use super::job::JoinedJob;
+use super::records::{BULK, GARBAGE, RESULT, kept, records, sum_space};
+use super::{PartyError, PartyEvent, SumResult};
+use crate::api::{
+    FinalModel, Hex32, MAX_FINAL_MODEL_BYTES, MAX_VIEW_RESULTS, PartyView, ViewQuery,
+};
+use crate::blob::{Blob, BlobError, BlobReader, BlobStream, DAMAGED_ATTEMPTS, Transfer, download};
+use crate::clock::now_ms;
 use crate::host::RoleStep;
 use crate::machine::rejected;
+use crate::pace::Pace;
 use crate::store::Batch;
 use crate::transport::{Ask, CallError};
-use crate::vectors::{bulk_info, store_job_state};
+use crate::vectors::{self, bulk_info, load_state, store_job_state};
 
 /// Kind of the records of jobs whose model this party took from the aggregator, by job.
 pub(super) const SIGNED_MODEL: &str = "signed-model";
 
 /// A long sum that follows a view in the same response and was not read yet.
 #[derive(Default)]
-pub(super) struct ArrivingSum(Mutex<Option<(BlobRef, BlobStream)>>);
+struct ArrivingSum(Mutex<Option<(BlobRef, BlobStream)>>);
 
 impl ArrivingSum {
-    pub(super) const fn new(sum: BlobRef, stream: BlobStream) -> Self {
+    const fn new(sum: BlobRef, stream: BlobStream) -> Self {
         Self(Mutex::new(Some((sum, stream))))
     }
 
@@ -38,27 +46,282 @@ impl ArrivingSum {
     }
 }
 
-impl JobRun<'_> {
-    /// Returns a round's sum. An interrupted or damaged download resumes.
-    pub(super) async fn fetch_sum(
+/// Results accepted in memory, to be committed once the model after the last of them is known.
+struct Ahead {
+    step: RoleStep<PartyJob>,
+    model: Arc<ModelState>,
+    events: Vec<PartyEvent>,
+}
+
+/// The results that a party has accepted, and the model that follows from them.
+pub(super) struct AcceptedResults {
+    pub(super) model: Arc<ModelState>,
+    /// The round whose model is the last that is stored; see [`ModelState::is_due`].
+    stored_model: u32,
+    /// Whether the model is the aggregator's signed one, which closes the job for this party.
+    pub(super) has_signed_model: bool,
+    arriving: ArrivingSum,
+    /// Hears how many rounds' results are stored.
+    pub(super) told: Option<watch::Sender<u32>>,
+    pace: Pace,
+}
+
+impl AcceptedResults {
+    /// Loads the newest model of a job.
+    pub(super) async fn load(job: &mut JoinedJob<'_>) -> Result<Self, PartyError> {
+        let mut results = Self {
+            model: Arc::new(ModelState::of_job(&job.manifest)),
+            stored_model: 0,
+            has_signed_model: job.party.store.get_record(SIGNED_MODEL, &job.id).await?.is_some(),
+            arriving: ArrivingSum::default(),
+            told: None,
+            pace: Pace::default(),
+        };
+        if let Err(error) = results.load_model(job).await {
+            Box::pin(results.take_signed_model(job, error)).await?;
+        }
+        Ok(results)
+    }
+
+    /// Takes up the last stored model, and goes on from it with the sums that were opened since.
+    async fn load_model(&mut self, job: &JoinedJob<'_>) -> Result<(), PartyError> {
+        let (store, next) = (&job.party.store, job.machine.next_round());
+        if next == 0 {
+            return Ok(());
+        }
+        let models = format!("{}/model-", job.id);
+        let keys = store.list_keys(BULK, &models).await?;
+        let rounds = keys.iter().filter_map(|key| key.strip_prefix(&models)?.parse::<u32>().ok());
+        if let Some(stored) = rounds.filter(|round| *round <= next).max() {
+            let space = job.model_space(stored);
+            let reader = kept(job.party, &space, &space).await?;
+            self.model = load_state(store, &job.id, &job.manifest, &reader).await?;
+            self.stored_model = stored;
+        }
+        for round in self.stored_model..next {
+            let record = store.require_record(RESULT, &job.result_key(round)).await?;
+            let record: Signed<ResultRecord> = decode(&record)?;
+            let fields = record.verify(&job.manifest.aggregator)?;
+            let sum = self.fetch_sum(job, round, &fields.sum).await?;
+            let members = fields.members.len();
+            let step = vectors::advance(&job.manifest, &self.model, round, members, &sum).await?;
+            self.model = step.state;
+        }
+        Ok(())
+    }
+
+    /// News beyond `results` results and the attempt `open`.
+    pub(super) async fn view(
+        &mut self,
+        job: &mut JoinedJob<'_>,
+        results: u32,
+        open: Option<Hex32>,
+        wait_ms: u64,
+    ) -> Result<PartyView, PartyError> {
+        let results = usize::try_from(results).unwrap_or(usize::MAX);
+        let me = job.machine.name();
+        let holder = job.manifest.makes_keys().then(|| me.clone());
+        let query = ViewQuery { results, open, key: job.key, holder, wait_ms };
+        let ask = Ask::view_with_sum(format!("{}/view", job.party.job_url(&job.hash)), query);
+        let (ask, sent) = (ask.with_chunks(), now_ms());
+        self.arriving = ArrivingSum::default();
+        let (answer, long_sum) =
+            job.party.http.insist_streamed(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await?;
+        let bad = |error: &Rejection| CallError::bad_answer(AGGREGATOR, error);
+        let (view, sum) = decode_first::<PartyView>(&answer).map_err(|e| bad(&e))?;
+        job.party.check_clock(AGGREGATOR, sent, view.now_ms);
+        if let Some(last) = view.results.last().filter(|_| !sum.is_empty()) {
+            let of = last.peek().map_err(|e| bad(&e))?.sum;
+            // A damaged sum is left out here, and downloaded when it is needed.
+            if let Ok(blob) = Blob::parse_shared(bulk_info(&of), answer.slice_ref(sum)) {
+                job.have_at_hand(&blob);
+            }
+        }
+        if let Some((last, stream)) = view.results.last().zip(long_sum) {
+            self.arriving = ArrivingSum::new(last.peek().map_err(|e| bad(&e))?.sum, stream);
+        }
+        Ok(view)
+    }
+
+    /// Takes the results of `view`, fetching the pages after it, and returns the last page.
+    ///
+    /// A party that was away skips the sums between the moments and the newest, where the model
+    /// follows from the two alone; the whole chain of records is checked in any case.
+    pub(super) async fn take_results(
+        &mut self,
+        job: &mut JoinedJob<'_>,
+        mut view: PartyView,
+    ) -> Result<PartyView, PartyError> {
+        if view.results.is_empty() {
+            return Ok(view);
+        }
+        let before = job.machine.next_round();
+        let named = job.machine.earlier().map(|earlier| earlier.manifest);
+        let mut ahead = Ahead {
+            step: RoleStep::empty(PartyJob::clone(&job.machine)),
+            model: Arc::clone(&self.model),
+            events: Vec::new(),
+        };
+        let mut held: Option<Signed<ResultRecord>> = None;
+        loop {
+            let page = core::mem::take(&mut view.results);
+            let full = page.len() >= MAX_VIEW_RESULTS;
+            for record in page {
+                if let Some(earlier) = held.replace(record) {
+                    ahead = self.link(job, ahead, earlier, false).await?;
+                }
+            }
+            if !full {
+                break;
+            }
+            // The one held back is not linked yet.
+            let next = ahead.step.next.next_round().saturating_add(1);
+            view = self.view(job, next, None, 0).await?;
+        }
+        if let Some(newest) = held {
+            ahead = self.link(job, ahead, newest, true).await?;
+        }
+        let (next, mut batch) = (ahead.step.next.next_round(), Batch::new());
+        for round in before..next {
+            batch = job.discard(batch, &job.round_space(round))?;
+            if job.manifest.makes_keys() {
+                batch = job.discard(batch, &job.share_space(round))?;
+            }
+        }
+        let mut stored_model = self.stored_model;
+        if ahead.model.is_due(&self.model) {
+            batch = self.store_model(job, batch, next, &ahead.model).await?;
+            stored_model = next;
+        }
+        let mut step = ahead.step.with_rows(job.forget_masks(batch));
+        let has_garbage = step.rows.puts(GARBAGE);
+        let trains = job.manifest.workload.purpose(before) != Some(Purpose::Sum);
+        // The caller receives the results, or files are erased, as soon as this function returns.
+        if view.outcome.is_some()
+            || named.is_some()
+            || !trains
+            || self.told.is_some()
+            || has_garbage
+        {
+            step = step.urgent();
+        }
+        job.machine.apply(job.party.recorder(&job.id), step).await?;
+        (self.model, self.stored_model) = (ahead.model, stored_model);
+        job.recent.clear();
+        if let Some(told) = &self.told {
+            told.send_replace(job.machine.next_round());
+        }
+        for event in &ahead.events {
+            job.party.report(event);
+        }
+        let rounds = job.manifest.workload.rounds();
+        if let Some(left) = self.pace.look(now_ms(), next, rounds) {
+            let detail = format!("{next} of {rounds} rounds, {left}");
+            let seconds_left = left.0.as_secs();
+            job.party.report(&PartyEvent::Progress { round: next, rounds, seconds_left, detail });
+        }
+        if has_garbage {
+            job.erase_garbage().await?;
+        }
+        // The round went on with other values than those that an earlier job has summed.
+        if let Some(earlier) = named
+            && matches!(ahead.events.first(), Some(PartyEvent::Result { included: false, .. }))
+        {
+            return Err(job.repeated(before, earlier.to_string()).await?);
+        }
+        Ok(view)
+    }
+
+    /// Checks one result and appends it to what lies ahead; `newest` if no later one is known.
+    async fn link(
         &self,
+        job: &JoinedJob<'_>,
+        mut ahead: Ahead,
+        record: Signed<ResultRecord>,
+        newest: bool,
+    ) -> Result<Ahead, PartyError> {
+        let fields = record.verify(&job.manifest.aggregator)?;
+        let event = |state| RoundPartyEvent::Result { record: record.clone(), state };
+        // The record is checked before its sum is fetched.
+        let mut accepted = job.ahead(PartyJob::clone(&ahead.step.next), event(Hash([0; 32])))?;
+        if let Some(rejection) = rejected(&accepted.outputs) {
+            job.party.recorder(&job.id).log(&accepted.outputs).await?;
+            return Err(rejection.clone().into());
+        }
+        let round = fields.round;
+        let (members, purpose) = (fields.members.len(), job.manifest.workload.purpose(round));
+        let (mut advanced, mut batch) = (None, Batch::new());
+        let workload = &job.manifest.workload;
+        // The newest model follows from the moments and the last sum that changed it.
+        let passed_over = purpose == Some(Purpose::Train)
+            && !newest
+            && !workload.needs_every_sum()
+            && workload.model_round(round.saturating_add(1)) != round;
+        if !passed_over {
+            let sum = self.fetch_sum(job, round, &fields.sum).await?;
+            let (manifest, model) = (&job.manifest, &ahead.model);
+            let step = vectors::advance(manifest, model, round, members, &sum).await;
+            let step = match step {
+                Ok(step) => step,
+                Err(error) => return Err(error.into_refusal()?.into()),
+            };
+            accepted = job.ahead(PartyJob::clone(&ahead.step.next), event(step.hash))?;
+            ahead.model = Arc::clone(&step.state);
+            let key = job.sum_space(round);
+            // The sums of vectors are the party's results; those of a model live on in it.
+            batch = match purpose {
+                Some(Purpose::Sum) => batch.put_record(BULK, &key, sum.bulk().to_record()),
+                // The last means are read from their sum.
+                _ if workload.has_reals() => {
+                    let batch = batch.put_record(BULK, &key, sum.bulk().to_record());
+                    match round.checked_sub(1) {
+                        Some(before) => job.discard(batch, &job.sum_space(before))?,
+                        None => batch,
+                    }
+                }
+                // A short one was never stored.
+                _ if sum.bulk().whole().is_some() => batch,
+                _ => job.discard(batch, &key)?,
+            };
+            advanced = Some(step);
+        }
+        let batch = batch.put_record(RESULT, &job.result_key(round), encode(&record));
+        ahead.step = ahead.step.then(accepted.with_rows(batch));
+        ahead.events.push(PartyEvent::Result {
+            round,
+            attempt: fields.attempt,
+            members,
+            included: fields.members.contains(&job.party.name),
+            rows: advanced.as_ref().map(|step| step.rows),
+            loss: advanced.as_ref().and_then(|step| step.loss),
+            state: advanced.as_ref().map(|step| step.hash.into()),
+        });
+        let evaluation = advanced.and_then(|step| step.evaluation);
+        ahead.events.extend(evaluation.map(PartyEvent::Evaluated));
+        Ok(ahead)
+    }
+
+    /// Returns a round's sum. An interrupted or damaged download resumes.
+    async fn fetch_sum(
+        &self,
+        job: &JoinedJob<'_>,
         round: u32,
         sum: &BlobRef,
     ) -> Result<BlobReader, PartyError> {
-        let width = self.manifest.ring.word_bytes() as u64;
-        let full = sum.len + self.manifest.count_trimmed_bytes(round, sum.len);
-        if Some(full) != self.manifest.payload(round)?.dim().checked_mul(width) {
+        let width = job.manifest.ring.word_bytes() as u64;
+        let full = sum.len + job.manifest.count_trimmed_bytes(round, sum.len);
+        if Some(full) != job.manifest.payload(round)?.dim().checked_mul(width) {
             let why = "the result's sum does not have the length that the job requires";
             return Err(Rejection::new(Code::WrongLength, why).into());
         }
-        let url = format!("{}/results/{round}", self.party.job_url(&self.job));
-        let (client, blobs) = (self.party.http.connections(), self.party.store.blobs());
-        let space = sum_space(&self.id, round);
-        if let Some(known) = self.recent.iter().find(|blob| blob.info() == bulk_info(sum)) {
+        let url = format!("{}/results/{round}", job.party.job_url(&job.hash));
+        let (client, blobs) = (job.party.http.connections(), job.party.store.blobs());
+        let space = sum_space(&job.id, round);
+        if let Some(known) = job.recent.iter().find(|blob| blob.info() == bulk_info(sum)) {
             return Ok(BlobReader::new(blobs, &space, known.clone()));
         }
         if let Some(stream) = self.arriving.take(sum) {
-            match self.receive_sum(stream, sum, &space).await {
+            match receive_sum(job, stream, sum, &space).await {
                 Err(BlobError::Transport(why)) => tracing::debug!(round, why, "resuming a sum"),
                 Err(error) if error.is_peer_fault() => {
                     tracing::debug!(round, %error, "fetching a damaged sum again");
@@ -73,66 +336,55 @@ impl JobRun<'_> {
                 Ok(reader) => return Ok(reader),
                 Err(error) => {
                     let error = CallError::of_bulk(AGGREGATOR, error)?;
-                    if !error.is_transient() || start.elapsed() > self.party.http.patience() {
+                    if !error.is_transient() || start.elapsed() > job.party.http.patience() {
                         return Err(error.into());
                     }
-                    self.party.report(&PartyEvent::Waiting { why: error.to_string() });
+                    job.party.report(&PartyEvent::Waiting { why: error.to_string() });
                 }
             }
         }
     }
 
     /// Tells the aggregator that this party has stored the last result, so that the aggregator can erase the sums.
-    pub(super) async fn confirm_results(&mut self) -> Result<(), PartyError> {
-        if !self.manifest.workload.erases_sums() {
+    pub(super) async fn confirm_results(
+        &mut self,
+        job: &mut JoinedJob<'_>,
+    ) -> Result<(), PartyError> {
+        if !job.manifest.workload.erases_sums() {
             return Ok(());
         }
-        let next = self.machine.next_round();
+        let next = job.machine.next_round();
         // A cancelled job ends without a new result, possibly between two stored models.
         if self.stored_model < next {
-            let batch = self.store_model(Batch::new(), next, &self.model).await?;
-            let step = RoleStep::empty(PartyJob::clone(&self.machine)).with_rows(batch);
-            self.machine.apply(self.party.recorder(&self.id), step.urgent()).await?;
+            let batch = self.store_model(job, Batch::new(), next, &self.model).await?;
+            let step = RoleStep::empty(PartyJob::clone(&job.machine)).with_rows(batch);
+            job.machine.apply(job.party.recorder(&job.id), step.urgent()).await?;
             self.stored_model = next;
-            self.erase_garbage().await?;
+            job.erase_garbage().await?;
         }
-        let (results, holder) = (next as usize, Some(self.party.name.clone()));
-        let query = ViewQuery { results, open: None, key: self.key, holder, wait_ms: 0 };
-        let ask = Ask::view_with_sum(format!("{}/view", self.party.job_url(&self.job)), query);
+        let (results, holder) = (next as usize, Some(job.party.name.clone()));
+        let query = ViewQuery { results, open: None, key: job.key, holder, wait_ms: 0 };
+        let ask = Ask::view_with_sum(format!("{}/view", job.party.job_url(&job.hash)), query);
         // Without this confirmation the aggregator erases the sums a few minutes later.
-        if let Err(error) = self.party.http.once(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
+        if let Err(error) = job.party.http.once(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
             tracing::debug!(%error, "the end of the job was not confirmed");
         }
         Ok(())
     }
 
     /// Writes the model before round `next`, and adds the rows that put it in the place of the last stored model.
-    pub(super) async fn store_model(
+    async fn store_model(
         &self,
+        job: &JoinedJob<'_>,
         batch: Batch,
         next: u32,
         model: &Arc<ModelState>,
     ) -> Result<Batch, PartyError> {
-        let space = self.model_space(next);
-        let spaces = (self.id.as_str(), space.as_str());
-        let (blob, trees) =
-            store_job_state(&self.party.store, spaces, &self.manifest, model).await?;
-        let batch = self.discard(batch, &self.model_space(self.stored_model))?;
+        let space = job.model_space(next);
+        let spaces = (job.id.as_str(), space.as_str());
+        let (blob, trees) = store_job_state(&job.party.store, spaces, &job.manifest, model).await?;
+        let batch = job.discard(batch, &job.model_space(self.stored_model))?;
         Ok(batch.and(trees).put_record(BULK, &space, blob.to_record()))
-    }
-
-    /// Reads the sum that follows a view. Only sums of vectors are stored: any other sum lives on in the model.
-    async fn receive_sum(
-        &self,
-        stream: BlobStream,
-        sum: &BlobRef,
-        space: &str,
-    ) -> Result<BlobReader, BlobError> {
-        let blobs = self.party.store.blobs();
-        if self.manifest.workload.vector_len().is_none() {
-            return stream.into_memory(bulk_info(sum), (blobs, space)).await;
-        }
-        stream.into_stored(bulk_info(sum), (blobs, space)).await
     }
 
     /// Recovers from `error` if the job has ended and its sums are erased: checks the remaining result records, and stores the
@@ -140,27 +392,30 @@ impl JobRun<'_> {
     ///
     /// # Security
     /// The same commit closes the job for good, so this party never computes anything from its rows and that model for others.
-    pub(super) async fn take_signed_model(&mut self, error: PartyError) -> Result<(), PartyError> {
+    pub(super) async fn take_signed_model(
+        &mut self,
+        job: &mut JoinedJob<'_>,
+        error: PartyError,
+    ) -> Result<(), PartyError> {
         // A download that the erasure interrupts finds a chunk missing.
         let is_gone =
             matches!(&error, PartyError::Call(CallError::Refused { status: 404 | 410, .. }));
-        if !is_gone || !self.manifest.workload.erases_sums() || self.has_signed_model {
+        if !is_gone || !job.manifest.workload.erases_sums() || self.has_signed_model {
             return Err(error);
         }
-        let ask = Ask::get(format!("{}/model", self.party.job_url(&self.job)));
+        let ask = Ask::get(format!("{}/model", job.party.job_url(&job.hash)));
         let mut attempt = 1;
         let (signed, model) = loop {
-            let bytes = match self.party.http.insist(AGGREGATOR, &ask, MAX_FINAL_MODEL_BYTES).await
-            {
+            let bytes = match job.party.http.insist(AGGREGATOR, &ask, MAX_FINAL_MODEL_BYTES).await {
                 Err(CallError::Refused { .. }) => return Err(error),
                 bytes => bytes?,
             };
-            match FinalModel::verify(&bytes, &self.manifest) {
+            match FinalModel::verify(&bytes, &job.manifest) {
                 Err(_) if attempt < DAMAGED_ATTEMPTS => attempt += 1,
                 verified => break verified?,
             }
         };
-        let (step, head) = self.link_remaining(signed.result, model.hash()).await?;
+        let (step, head) = self.link_remaining(job, signed.result, model.hash()).await?;
         // A party that has all results has computed the hash of this model itself.
         if head != signed.result
             || step.next.state() != model.hash()
@@ -170,53 +425,53 @@ impl JobRun<'_> {
             return Err(Rejection::new(Code::OutOfOrder, why).into());
         }
         let (model, next) = (Arc::new(model), step.next.next_round());
-        let mut batch = self.store_model(Batch::new(), next, &model).await?;
+        let mut batch = self.store_model(job, Batch::new(), next, &model).await?;
         for round in self.stored_model..next {
-            batch = self.discard(batch, &self.round_space(round))?;
-            batch = self.discard(batch, &sum_space(&self.id, round))?;
-            if self.manifest.makes_keys() {
-                batch = self.discard(batch, &self.share_space(round))?;
+            batch = job.discard(batch, &job.round_space(round))?;
+            batch = job.discard(batch, &sum_space(&job.id, round))?;
+            if job.manifest.makes_keys() {
+                batch = job.discard(batch, &job.share_space(round))?;
             }
         }
-        let step = step.with_rows(batch.put_record(SIGNED_MODEL, &self.id, Vec::new()));
-        self.machine.apply(self.party.recorder(&self.id), step.urgent()).await?;
+        let step = step.with_rows(batch.put_record(SIGNED_MODEL, &job.id, Vec::new()));
+        job.machine.apply(job.party.recorder(&job.id), step.urgent()).await?;
         (self.model, self.stored_model, self.has_signed_model) = (model, next, true);
         let detail = "the job has ended and its sums are erased, so this party took the model that the aggregator signed \
                       instead of recomputing it";
-        self.party.report(&PartyEvent::DataNote { detail: detail.to_owned() });
-        self.erase_garbage().await
+        job.party.report(&PartyEvent::DataNote { detail: detail.to_owned() });
+        job.erase_garbage().await
     }
 
     /// Checks all result records that this party lacks, without their sums. `state` is the hash of the model after the record
     /// `last`. Returns the step and the hash of the newest record.
     async fn link_remaining(
         &mut self,
+        job: &mut JoinedJob<'_>,
         last: Hash,
         state: Hash,
     ) -> Result<(RoleStep<PartyJob>, Hash), PartyError> {
-        let mut step = RoleStep::empty(PartyJob::clone(&self.machine));
+        let mut step = RoleStep::empty(PartyJob::clone(&job.machine));
         let mut head = Hash([0; 32]);
         // A record that is not written yet is not the last one, because the sum of a later round was missed.
-        if let Some(round) = self.machine.next_round().checked_sub(1)
-            && let Some(record) =
-                self.party.store.get_record(RESULT, &self.result_key(round)).await?
+        if let Some(round) = job.machine.next_round().checked_sub(1)
+            && let Some(record) = job.party.store.get_record(RESULT, &job.result_key(round)).await?
         {
             let record: Signed<ResultRecord> = decode(&record)?;
-            head = record.verify(&self.manifest.aggregator)?.hash();
+            head = record.verify(&job.manifest.aggregator)?.hash();
         }
         while head != last {
             let round = step.next.next_round();
-            let view = self.view(round, None, 0).await?;
+            let view = self.view(job, round, None, 0).await?;
             for record in view.results {
-                let fields = record.verify(&self.manifest.aggregator)?;
+                let fields = record.verify(&job.manifest.aggregator)?;
                 head = fields.hash();
                 let row = encode(&record);
-                let row = Batch::new().put_record(RESULT, &self.result_key(fields.round), row);
+                let row = Batch::new().put_record(RESULT, &job.result_key(fields.round), row);
                 let state = if head == last { state } else { Hash([0; 32]) };
                 let event = RoundPartyEvent::Result { record, state };
-                let linked = self.ahead(PartyJob::clone(&step.next), event)?;
+                let linked = job.ahead(PartyJob::clone(&step.next), event)?;
                 if let Some(rejection) = rejected(&linked.outputs) {
-                    self.party.recorder(&self.id).log(&linked.outputs).await?;
+                    job.party.recorder(&job.id).log(&linked.outputs).await?;
                     return Err(rejection.clone().into());
                 }
                 step = step.then(linked.with_rows(row));
@@ -226,5 +481,40 @@ impl JobRun<'_> {
             }
         }
         Ok((step, head))
+    }
+}
+
+/// Reads the sum that follows a view. Only sums of vectors are stored: any other sum lives on in the model.
+async fn receive_sum(
+    job: &JoinedJob<'_>,
+    stream: BlobStream,
+    sum: &BlobRef,
+    space: &str,
+) -> Result<BlobReader, BlobError> {
+    let blobs = job.party.store.blobs();
+    if job.manifest.workload.vector_len().is_none() {
+        return stream.into_memory(bulk_info(sum), (blobs, space)).await;
+    }
+    stream.into_stored(bulk_info(sum), (blobs, space)).await
+}
+
+impl JoinedJob<'_> {
+    /// All sums of a job of plain vectors.
+    pub(super) async fn sums(&self) -> Result<Vec<SumResult>, PartyError> {
+        let mut sums = Vec::new();
+        for record in records(self.party, &self.hash).await? {
+            let fields = record.verify(&self.manifest.aggregator)?;
+            let round = fields.round;
+            if self.manifest.workload.purpose(round) != Some(Purpose::Sum) {
+                continue;
+            }
+            let space = self.sum_space(round);
+            let reader = kept(self.party, &space, &space).await?;
+            let members = fields.members.len();
+            let opened = vectors::read_sum(&self.manifest, round, members, &reader).await?;
+            let members = fields.members.clone();
+            sums.push(SumResult { round, members, values: opened.body });
+        }
+        Ok(sums)
     }
 }

@@ -10,9 +10,11 @@ use quorate_protocols::round::party::RoundPartyEvent;
 use quorate_protocols::wire::submission::SubmitExtension;
 use quorate_protocols::wire::{Name, Signed, encode};
 
-use super::contribute::TrainerSlot;
+use super::calls::AGGREGATOR;
 use super::differencing_guard::COUNTED;
-use super::run::{AGGREGATOR, JobRun, RESULT};
+use super::job::JoinedJob;
+use super::records::RESULT;
+use super::training::TrainerSlot;
 use super::{DEFAULT_DATA_SET, PartyCore, PartyError, PartyEvent};
 use crate::api::{GivenDataSet, JobCompanions, JobStatus, MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;
@@ -184,7 +186,7 @@ pub(super) fn ended(job: &str) -> Batch {
     Batch::new().del_record(GIVEN, job).del_record(PINNED, job)
 }
 
-impl JobRun<'_> {
+impl JoinedJob<'_> {
     /// What this party says beside the headers of its submissions, if the aggregator takes it.
     pub(super) async fn extension(&mut self) -> Result<Option<SubmitExtension>, PartyError> {
         self.party.check_version_fits(&self.manifest)?;
@@ -250,7 +252,7 @@ impl JobRun<'_> {
         if !may_be || self.party.is_seen_alone() {
             return Ok(());
         }
-        let status = self.party.status(&self.job).await?;
+        let status = self.party.status(&self.hash).await?;
         if self.party.is_left_out(&status) {
             return Err(PartyError::LeftOut { title: status.title });
         }

@@ -67,7 +67,7 @@ impl Store {
         places: &Places,
         mut told: impl FnMut(u64, u64),
     ) -> Result<Copied, StoreError> {
-        let lock = self.inner._lock.try_clone().map_err(StoreError::io(self.dir()))?;
+        let lock = self.inner.lock.try_clone().map_err(StoreError::io(self.dir()))?;
         let (rows, blobs) = (
             Db::Shared(SharedDatabase::open(&places.database).await?),
             Blobs::in_bucket(bucket(places)?),

@@ -85,7 +85,7 @@ impl Store {
     /// Returns the durable entries with these indexes. There are fewer if the log ends earlier.
     ///
     /// # Errors
-    /// [`StoreError::BadNumber`] if a row is missing or has no entry; failures of the database.
+    /// [`StoreError::Missing`] if a row is missing or has no entry; failures of the database.
     pub async fn read_entries(&self, indexes: Range<u64>) -> Result<Vec<Vec<u8>>, StoreError> {
         let sql = "SELECT seq, leaf FROM facts WHERE seq > $1 AND seq <= $2 ORDER BY seq";
         let (start, end) = (to_db(indexes.start)?, to_db(indexes.end)?);
@@ -94,7 +94,8 @@ impl Store {
         });
         let mut entries = Vec::with_capacity(rows.len());
         for ((seq, leaf), index) in rows.into_iter().zip(start..) {
-            let leaf = leaf.filter(|_| seq == index + 1).ok_or(StoreError::BadNumber)?;
+            let leaf = leaf.filter(|_| seq == index + 1);
+            let leaf = leaf.ok_or_else(|| StoreError::missing("log entry", index + 1))?;
             entries.push(split_leaf(&leaf)?.1.to_vec());
         }
         Ok(entries)
@@ -219,7 +220,7 @@ mod tests {
         store.close().await;
 
         let store = Store::open(dir.path()).await.unwrap();
-        assert!(matches!(store.read_entries(0..100).await, Err(StoreError::BadNumber)));
+        assert!(matches!(store.read_entries(0..100).await, Err(StoreError::Missing { .. })));
         let unentered = store.list_unentered(10).await.unwrap();
         store.commit(unentered.into_iter().fold(Batch::new(), Batch::enter_stated)).await.unwrap();
         let expected = [EntryBody::Stated, EntryBody::Event, EntryBody::Stated];

@@ -247,9 +247,22 @@ pub enum StoreError {
     /// A stored chunk does not have the length or the hash of its name.
     #[error("chunk {0} is damaged on disk")]
     Damaged(quorate_crypto::merkle::Hash),
-    /// A stored number does not fit its type: the file was edited or is damaged.
-    #[error("stored number out of range")]
+    /// A stored value does not fit its type: the file was edited or is damaged.
+    #[error(
+        "a stored record cannot be decoded, so the store is damaged or was edited; restore it from a backup"
+    )]
     BadNumber,
+    /// The store lacks a record that its other contents refer to.
+    #[error(
+        "the store lacks the record `{kind}` of {key:?}, so it is damaged or was edited; restore it from a backup"
+    )]
+    #[non_exhaustive]
+    Missing {
+        /// Kind of the record.
+        kind: String,
+        /// Key of the record.
+        key: String,
+    },
     /// The file system failed.
     #[error("{}: {error}", .path.display())]
     Io {
@@ -274,6 +287,11 @@ pub enum StoreError {
 }
 
 impl StoreError {
+    #[doc(hidden)]
+    pub fn missing(kind: &str, key: impl std::fmt::Display) -> Self {
+        Self::Missing { kind: kind.to_owned(), key: key.to_string() }
+    }
+
     fn io(path: &Path) -> impl FnOnce(io::Error) -> Self + '_ {
         move |error| Self::Io { path: path.to_owned(), error }
     }
@@ -313,7 +331,7 @@ struct StoreState {
     /// Whether audit events get entries in a verifiable log.
     has_log: AtomicBool,
     // Held for as long as any clone lives; the kernel frees it when the process dies.
-    _lock: File,
+    lock: File,
 }
 
 impl Store {
@@ -386,7 +404,7 @@ impl Store {
             witness: rollback_guard,
             superseded,
             has_log: AtomicBool::new(false),
-            _lock: lock,
+            lock,
         };
         Self { inner: Arc::new(inner) }
     }
@@ -483,7 +501,7 @@ impl Store {
         self.commit(Batch::new().put_record("health", "write", value.to_vec())).await
     }
 
-    /// Closes the database after the running commit; later calls on any clone fail.
+    /// Closes the database after the running commit, and unlocks the folder; later calls on any clone fail.
     pub async fn close(self) {
         match &self.inner.db {
             db::Db::Embedded(db) => {
@@ -496,6 +514,8 @@ impl Store {
             #[cfg(feature = "shared")]
             db::Db::Shared(shared) => shared.close().await,
         }
+        // Clones can no longer write rows, so they must not keep the folder from its next user. Closing the file unlocks it, too.
+        let _ = self.inner.lock.unlock();
     }
 
     fn key(&self) -> Option<&StoreKey> {

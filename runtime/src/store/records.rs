@@ -48,6 +48,12 @@ impl Store {
         Ok(values)
     }
 
+    /// Returns a record that must exist.
+    #[doc(hidden)]
+    pub async fn require_record(&self, kind: &str, key: &str) -> Result<Vec<u8>, StoreError> {
+        self.get_record(kind, key).await?.ok_or_else(|| StoreError::missing(kind, key))
+    }
+
     /// The record of this name, or `value` where there is none yet: of several who make one the first wins.
     ///
     /// # Errors
@@ -61,9 +67,7 @@ impl Store {
     ) -> Result<Vec<u8>, StoreError> {
         let new = Batch::new().insert_new_record(kind, key, value.clone());
         match self.commit(new).await {
-            Err(StoreError::Exists { .. }) => {
-                self.get_record(kind, key).await?.ok_or(StoreError::BadNumber)
-            }
+            Err(StoreError::Exists { .. }) => self.require_record(kind, key).await,
             done => done.map(|()| value),
         }
     }

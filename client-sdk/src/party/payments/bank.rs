@@ -10,7 +10,8 @@ use quorate_protocols::pv4fad::messages::RelayedMessage;
 use quorate_protocols::pv4fad::{JobTools, PaymentsJob};
 use quorate_protocols::round::aggregator::Outcome;
 
-use super::super::run::{JobRun, elapsed_ms};
+use super::super::event::elapsed_ms;
+use super::super::job::JoinedJob;
 use super::super::{PartyError, PartyEvent};
 use super::stored_role::{Committed, PaymentsOutput, StoredRole};
 use super::{PaymentsFinished, PreparedJobKey, off_thread};
@@ -33,7 +34,7 @@ struct BankResources {
 
 /// Answers until the job ends.
 pub(super) async fn run(
-    run: &JobRun<'_>,
+    run: &JoinedJob<'_>,
     job: PaymentsJob,
     keys: Arc<PreparedJobKey>,
     book: AccountBook,
@@ -101,7 +102,7 @@ async fn answer(
 
 /// Erases lists, answers and the share of the key.
 async fn end(
-    run: &JobRun<'_>,
+    run: &JoinedJob<'_>,
     role: &StoredRole<'_, BankJob>,
     outcome: &Outcome,
 ) -> Result<(), PartyError> {

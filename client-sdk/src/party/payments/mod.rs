@@ -14,18 +14,13 @@ use quorate_crypto::merkle::Hash;
 use quorate_crypto::threshold::elgamal::ElGamal;
 use quorate_crypto::threshold::elgamal::choice::ChoiceKey;
 use quorate_crypto::threshold::{ThresholdKey, ThresholdScheme};
-use quorate_protocols::machine::Output;
 use quorate_protocols::pv4fad::PaymentsJob;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
-use quorate_protocols::round::keying::JobKey;
-use quorate_protocols::round::messages::Message;
-use quorate_protocols::round::party::PartyWork;
 use quorate_protocols::workload::Workload;
 
 use super::run::JobRun;
 use super::{PartyCore, PartyError, off_thread};
-use crate::api::MAX_WAIT_MS;
 use crate::payments::bank::AccountBook;
 use crate::payments::record::Payment;
 use crate::payments::replay::PaymentsReplay;
@@ -91,7 +86,7 @@ pub(super) async fn run(
     part: PaymentsPart,
 ) -> Result<PaymentsFinished, PartyError> {
     let mut run = JobRun::load_or_join(party, job.into()).await?;
-    let Workload::Payments(spec) = &run.manifest.workload else {
+    let Workload::Payments(spec) = &run.job.manifest.workload else {
         return Err(Rejection::new(Code::BadManifest, "this is not a payments job").into());
     };
     let is_network = spec.network == party.name;
@@ -100,57 +95,17 @@ pub(super) async fn run(
         return Err(Rejection::new(Code::UnknownParty, why).into());
     }
     let (key, over) = run.until_key().await?;
-    let job = PaymentsJob::of(&run.manifest, &key)?;
+    let job = PaymentsJob::of(&run.job.manifest, &key)?;
     let keys = Arc::new(PreparedJobKey::of(&job)?);
     match (part, is_network) {
-        (PaymentsPart::Network(task), true) => network::run(&run, job, keys, task).await,
+        (PaymentsPart::Network(task), true) => network::run(&run.job, job, keys, task).await,
         (PaymentsPart::Bank(book), false) => match over {
             Some(outcome) => Ok(PaymentsFinished { outcome, network: None }),
-            None => bank::run(&run, job, keys, book).await,
+            None => bank::run(&run.job, job, keys, book).await,
         },
         (_, true) => Err(PartyError::Config("the job's network must supply payments".to_owned())),
         (_, false) => {
             Err(PartyError::Config("a bank of the job must supply its accounts".to_owned()))
         }
-    }
-}
-
-impl JobRun<'_> {
-    /// Takes part in the making of the job's key until it is made; with the job's end, if it is over.
-    async fn until_key(&mut self) -> Result<(JobKey, Option<Outcome>), PartyError> {
-        let mut busy = true;
-        self.party.ask_in(&self.job, &self.manifest).await?;
-        loop {
-            let wait_ms = if busy { 0 } else { MAX_WAIT_MS };
-            let view = self.view(0, None, wait_ms).await?;
-            if let Some(transcript) = view.key {
-                self.take_key(transcript).await?;
-            }
-            match (self.machine.job_key(), view.outcome) {
-                (Some(key), outcome) => return Ok((key.clone(), outcome)),
-                (None, Some(outcome)) => return Err(PartyError::Ended((&outcome).into())),
-                (None, None) => {}
-            }
-            // Whoever was late is not called again until it asks.
-            self.party.ask_in(&self.job, &self.manifest).await?;
-            busy = self.work_on_key().await?;
-        }
-    }
-
-    /// One piece of this party's part of the key; says whether there may be more.
-    async fn work_on_key(&mut self) -> Result<bool, PartyError> {
-        for output in self.machine.requests() {
-            let more = match output {
-                Output::Work(PartyWork::Post(work)) => self.post(work).await?,
-                Output::Send { message: message @ Message::KeyPost(_), .. } => {
-                    self.send_key_post(&message).await?
-                }
-                _ => false,
-            };
-            if more {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 }

@@ -23,7 +23,8 @@ use quorate_protocols::wire::{Name, Signed};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::super::run::{JobRun, elapsed_ms};
+use super::super::event::elapsed_ms;
+use super::super::job::JoinedJob;
 use super::super::{PartyError, PartyEvent};
 use super::stored_role::{Committed, PaymentsOutput, SendOutcome, StoredRole};
 use super::{NetworkFinished, NetworkTask, PaymentsFinished, PreparedJobKey, off_thread};
@@ -261,7 +262,7 @@ struct NetworkRun<'a> {
 
 /// Trains and scores until the job ends.
 pub(super) async fn run(
-    run: &JobRun<'_>,
+    run: &JoinedJob<'_>,
     job: PaymentsJob,
     keys: Arc<PreparedJobKey>,
     task: NetworkTask,
@@ -270,7 +271,7 @@ pub(super) async fn run(
     let (identity, of) = (Arc::clone(&party.keys.identity), job.clone());
     let planned = off_thread(move || NetworkPlan::new(&of, &identity, task)).await?;
     if let Err(PartyError::Config(_)) = &planned
-        && let Err(error) = party.leave(&run.job, Code::DataUnfit).await
+        && let Err(error) = party.leave(&run.hash, Code::DataUnfit).await
     {
         tracing::debug!(%error, "the aggregator was not told that the payments do not fit the job");
     }

@@ -17,8 +17,8 @@ use quorate_protocols::stored::Stored;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, decode, encode};
 use serde::{Deserialize, Serialize};
 
+use super::super::calls::AGGREGATOR;
 use super::super::calls::CallReply;
-use super::super::run::AGGREGATOR;
 use super::super::{PartyCore, PartyError, PartyEvent};
 use crate::accountant::BudgetError;
 use crate::api::Hex32;
@@ -78,7 +78,8 @@ impl Pieces for BankJob {
     }
 
     fn whole(pieces: BTreeMap<String, Vec<u8>>) -> Result<Self, StoreError> {
-        let machine = pieces.get(MACHINE).ok_or(StoreError::BadNumber)?;
+        let machine =
+            pieces.get(MACHINE).ok_or_else(|| StoreError::missing(MACHINE, "payments"))?;
         postcard::from_bytes(machine).map_err(|_| StoreError::BadNumber)
     }
 }
@@ -93,7 +94,8 @@ impl Pieces for NetworkJob {
     }
 
     fn whole(mut pieces: BTreeMap<String, Vec<u8>>) -> Result<Self, StoreError> {
-        let training = pieces.remove(MACHINE).ok_or(StoreError::BadNumber)?;
+        let training =
+            pieces.remove(MACHINE).ok_or_else(|| StoreError::missing(MACHINE, "payments"))?;
         let number = |name: &str| name.strip_prefix(QUERY).and_then(|number| number.parse().ok());
         let query = |(name, query): (String, _)| {
             number(&name).map(|number: u64| (number, query)).ok_or(StoreError::BadNumber)

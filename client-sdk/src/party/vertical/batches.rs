@@ -22,7 +22,7 @@ use quorate_protocols::wire::Signed;
 use super::{CIPHERTEXT, HolderBatch, ORDERS, SCORES, STORED, VerticalRun, WEIGHTS, write};
 use crate::api::Hex32;
 use crate::blob::{BlobReader, BlobWriter, download};
-use crate::party::run::quick;
+use crate::party::calls::quick;
 use crate::party::{PartyError, off_thread};
 use crate::store::{Batch, StoreError};
 use crate::vectors::{bulk_info, bulk_ref};

@@ -155,9 +155,8 @@ pub(super) async fn run(
     let (machine, rows) = match known {
         Some(machine) => {
             party.trusted().minima.check_running(machine.manifest())?;
-            let rows = party.store.get_record(ROWS, &id).await?;
-            let rows = postcard::from_bytes(&rows.ok_or(StoreError::BadNumber)?)
-                .map_err(|_| StoreError::BadNumber)?;
+            let rows = party.store.require_record(ROWS, &id).await?;
+            let rows = postcard::from_bytes(&rows).map_err(|_| StoreError::BadNumber)?;
             (machine, rows)
         }
         None => {
@@ -370,8 +369,7 @@ impl<'a> VerticalRun<'a> {
                     Output::Send { message: Message::Submit(header), .. } => {
                         let label = header.peek()?.label;
                         let (kind, space) = self.place(&label);
-                        let record = self.party.store.get_record(kind, &self.id).await?;
-                        let record = record.ok_or(StoreError::BadNumber)?;
+                        let record = self.party.store.require_record(kind, &self.id).await?;
                         let blob = Blob::from_record(&record)?;
                         let reader = BlobReader::new(self.party.store.blobs(), &space, blob);
                         if submit(self.party, &self.job, &header, &reader).await? {

@@ -24,7 +24,7 @@ use crate::api::Hex32;
 use crate::host::Host;
 use crate::learn::LearnError;
 use crate::learn::data::Table;
-use crate::party::{Party, PartyCore, PartyError, PartyEvent, fetch_package, off_thread};
+use crate::party::{Compiled, Party, PartyCore, PartyError, PartyEvent, fetch_package, off_thread};
 use crate::store::Batch;
 use crate::vertical::block;
 use crate::vertical::trees::{
@@ -85,12 +85,17 @@ impl Party {
         job: Hash,
         table: Table,
     ) -> Result<VerticalTreesFinished, PartyError> {
-        let table = Arc::new(table);
-        let running = run(&self.inner, job.into(), Arc::clone(&table));
-        let EndedTreeRun { steps, outcome, rows, earlier } =
-            self.inner.or_leave(job, self.inner.cosigning(job, Box::pin(running)).await).await?;
-        // The last model's training time depends on the labels without noise, and a cosignature would publish that time.
-        Box::pin(finish(&steps, outcome, (table, rows), earlier)).await
+        self.start_trees(job, Arc::new(table)).await
+    }
+
+    fn start_trees(&self, job: Hash, table: Arc<Table>) -> Compiled<'_, VerticalTreesFinished> {
+        Box::pin(async move {
+            let running = run(&self.inner, job.into(), Arc::clone(&table));
+            let EndedTreeRun { steps, outcome, rows, earlier } =
+                self.take_part(job, running).await?;
+            // The last model's training time depends on the labels without noise, and a cosignature would publish that time.
+            Box::pin(finish(&steps, outcome, (table, rows), earlier)).await
+        })
     }
 }
 

@@ -1,0 +1,46 @@
+//! What a party stores of a job: the kinds of its records, and its vectors. Changing a kind changes a stored format.
+
+use quorate_protocols::round::messages::ResultRecord;
+use quorate_protocols::wire::{Signed, decode};
+
+use super::{PartyCore, PartyError};
+use crate::api::Hex32;
+use crate::blob::{Blob, BlobReader};
+use crate::store::Batch;
+
+pub(super) const MACHINE: &str = "party";
+/// Leaf lists of stored vectors, by namespace and root.
+pub(super) const BULK: &str = "bulk";
+/// Accepted result records, by job and round.
+pub(super) const RESULT: &str = "result";
+/// Namespaces to erase, written in the commit that makes them garbage.
+pub(super) const GARBAGE: &str = "garbage";
+
+/// The opened sum of a round.
+pub(super) fn sum_space(job: &str, round: u32) -> String {
+    format!("{job}/sum-{round}")
+}
+
+/// The vector whose leaf list is stored under `key`.
+pub(super) async fn kept(
+    party: &PartyCore,
+    space: &str,
+    key: &str,
+) -> Result<BlobReader, PartyError> {
+    let blob = Blob::from_record(&party.store.require_record(BULK, key).await?)?;
+    Ok(BlobReader::new(party.store.blobs(), space, blob))
+}
+
+/// The write that keeps a vector's leaf list.
+pub(super) fn keep(space: &str, blob: &Blob) -> Batch {
+    Batch::new().put_record(BULK, &format!("{space}/{}", blob.info().root), blob.to_record())
+}
+
+/// The accepted result records of a job, oldest first.
+pub(super) async fn records(
+    party: &PartyCore,
+    job: &Hex32,
+) -> Result<Vec<Signed<ResultRecord>>, PartyError> {
+    let records = party.store.list_records(RESULT, &format!("{job}/")).await?;
+    records.iter().map(|(_, bytes)| Ok(decode(bytes)?)).collect()
+}
