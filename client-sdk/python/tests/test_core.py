@@ -125,9 +125,17 @@ def test_a_cell_that_runs_again_goes_on_with_its_store():
             name=first.name,
             aggregator=f"{q.aggregator_url}",
             authorities=q.authority_urls,
-            seen_alone=True,
         )
         assert again.open(job) is first.open(job)
+
+
+def test_a_cell_that_runs_again_with_other_settings_opens_its_store_again():
+    with quorate.local(parties=2) as q:
+        job = q.create(quorate.Average(dim=1, parties=2))
+        first = q.parties[0]
+        services = {"aggregator": q.aggregator_url, "authorities": q.authority_urls}
+        q.parties[0] = quorate.Party(first.store, name=first.name, patience=60.0, **services)
+        assert q.run(lambda party: party.open(job).average(np.array([2.0]))) == [2.0, 2.0]
 
 
 def test_an_interrupt_ends_the_wait_and_the_round_goes_on():

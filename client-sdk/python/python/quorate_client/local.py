@@ -17,7 +17,7 @@ from urllib.request import ProxyHandler, build_opener
 from . import binary
 from .aggregator import Aggregator
 from .jobs import JobSpec
-from .party import Listener, Party
+from .party import Listener, Party, _local_folders
 
 T = TypeVar("T")
 #: Seconds in which a service ends after it was asked to.
@@ -83,7 +83,8 @@ class Local:
             return self
         self.parties = []
         self._folder = tempfile.TemporaryDirectory(prefix="quorate-")
-        folder = Path(self._folder.name)
+        folder = Path(self._folder.name).resolve()
+        _local_folders.add(folder)
         parties, authorities = self._wanted
         reserved = _reserve_port()
         try:
@@ -107,8 +108,6 @@ class Local:
                     name=name,
                     aggregator=url,
                     authorities=urls,
-                    # All parties belong to whoever runs this.
-                    seen_alone=True,
                     allow_repeats=self._allow_repeats,
                     on_event=self._on_event,
                 )
@@ -186,6 +185,7 @@ class Local:
             if process.stdout is not None:
                 process.stdout.close()
         self._running.clear()
+        _local_folders.discard(Path(self._folder.name).resolve())
         self._folder.cleanup()
 
     def __exit__(self, *_: object) -> None:

@@ -87,6 +87,8 @@ class _Open:
 
 
 _open: dict[str, _Open] = {}
+#: The folders of `local()`, whose parties all belong to whoever runs this process.
+_local_folders: set[Path] = set()
 #: One thread at a time connects the party of a store.
 _turns: defaultdict[str, threading.Lock] = defaultdict(threading.Lock)
 
@@ -116,7 +118,7 @@ class Party:
     them. `patience` is the time to retry an unreachable service, in seconds.
 
     Exact counts over two parties reveal each party's rows to the other. A party takes part in such a job only with
-    `seen_alone`.
+    `seen_alone`, which is the default only for the stores of `local()`.
 
     `on_event` receives each event as a dictionary, on another thread. Without it, problems with this party's data
     become Python warnings, and stderr shows what a call is waiting for and how long that may take.
@@ -135,10 +137,13 @@ class Party:
         max_epsilon: float | None = None,
         data_set: str | None = None,
         allow_repeats: bool = False,
-        seen_alone: bool = False,
+        seen_alone: bool | None = None,
         patience: float = 600.0,
         on_event: Listener | None = None,
     ) -> None:
+        self.store = Path(store).expanduser().resolve()
+        if seen_alone is None:
+            seen_alone = self.store.parent in _local_folders
         settings = json.dumps(
             {
                 "name": name,
@@ -154,7 +159,6 @@ class Party:
                 "patience": patience,
             }
         )
-        self.store = Path(store).expanduser().resolve()
         #: Its number among the parties of `local()`.
         self.index = 0
         place = str(self.store)
@@ -183,10 +187,7 @@ class Party:
         self._open.core.interrupt()
 
     def close(self) -> None:
-        """Closes the store. Jobs resume when it is reopened.
-
-        Another process can open the store once no variable refers to this party or its jobs.
-        """
+        """Closes the store. Jobs resume when it is reopened, also by another process."""
         with _turns[str(self.store)]:
             _close(self._open)
             if _open.get(str(self.store)) is self._open:
