@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Lays out what the image holds: the program, the libraries that it loads, and the licences of all.
-# Usage: root.sh BINARY NOTICES.gz FOLDER
+# Lays out what the image holds: both programs, the libraries that they load, and the licences of all.
+# Usage: root.sh QUORATE NOTICES.gz FOLDER, with quorate-authority beside QUORATE
 set -euo pipefail
 
 [ $# -eq 3 ] || { sed -n 's/^# Usage/usage/p' "$0" >&2; exit 2; }
@@ -11,6 +11,8 @@ umask 022
 rm -rf "$3"
 
 install -D "$binary" "$root/quorate"
+install "$binary-authority" "$root/quorate-authority"
+# The authority loads no further library.
 ldd "$binary" | grep -o '/[^ ]*' | while read -r library; do
     install -D "$library" "$root$library"
 done

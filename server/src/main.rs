@@ -1,79 +1,18 @@
-//! The `quorate` binary.
+//! The program `quorate`.
 
-use std::io::Write as _;
 use std::process::ExitCode;
-use std::time::Duration;
 
-use clap::Parser;
-use quorate_server::commands::{Cli, ExitStatus, expand, run};
-use quorate_server::http::observe::end_logs;
-
-/// How long short work on other threads, such as writing a file, may take once the command is done.
-const LAST_WORK: Duration = Duration::from_millis(200);
-
-/// Lets all threads share one heap. Each further one of glibc's keeps what was freed in it: over many rounds
-/// that comes to megabytes, and a service waits for disk and network, not for its allocator.
-fn share_heap() {
-    #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    // SAFETY: sets a parameter of the allocator, before there is a second thread.
-    unsafe {
-        libc::mallopt(libc::M_ARENA_MAX, 1);
-    }
-}
-
-/// Lets the heap keep some chunks of vectors, of a mebibyte each: fresh memory costs more than what is done with it.
-fn keep_chunks() {
-    #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    // SAFETY: sets parameters of the allocator, before there is a second thread.
-    unsafe {
-        libc::mallopt(libc::M_MMAP_THRESHOLD, 4 << 20);
-        libc::mallopt(libc::M_TRIM_THRESHOLD, 32 << 20);
-        // Every long allocation would first merge the short blocks of the fast bins. The threads' own caches suffice.
-        libc::mallopt(libc::M_MXFAST, 0);
-    }
-}
+use quorate_server::commands::{Cli, expand, run};
+use quorate_service::commands::process::{self, ProcessKind};
 
 fn main() -> ExitCode {
-    keep_chunks();
-    let cli = match expand(std::env::args_os().collect()) {
-        Ok(line) => Cli::parse_from(line),
-        Err(error) => {
-            say(format_args!("{error:#}"));
-            return ExitStatus::Usage.into();
-        }
-    };
-    if cli.is_service() {
-        share_heap();
-    }
-    let mut threads = if cli.is_party() {
-        // It waits for its peers and its disk, each time for the next step of one job: on one thread no step wakes
-        // another. What it computes has threads of its own.
-        tokio::runtime::Builder::new_current_thread()
+    let cli: Cli = process::parse(expand);
+    let kind = if cli.is_service() {
+        ProcessKind::Service
+    } else if cli.is_party() {
+        ProcessKind::Party
     } else {
-        tokio::runtime::Builder::new_multi_thread()
+        ProcessKind::Other
     };
-    let runtime = match threads.enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            say(format_args!("cannot start the worker threads: {error}"));
-            return ExitStatus::Failure.into();
-        }
-    };
-    let done = runtime.block_on(run(cli));
-    // Stores are closed and their commits on the disk. A long computation, such as the search for a
-    // key, is not waited for: it is begun again after the next start.
-    runtime.shutdown_timeout(LAST_WORK);
-    end_logs();
-    match done {
-        Ok(()) => ExitStatus::Success.into(),
-        Err(error) => {
-            say(format_args!("{error:#}"));
-            ExitStatus::Failure.into()
-        }
-    }
-}
-
-/// Tells an error, if anybody can hear it: standard error may be a full disk or a program that has ended.
-fn say(error: std::fmt::Arguments<'_>) {
-    let _ = writeln!(std::io::stderr(), "error: {error}");
+    process::run(kind, Box::pin(run(cli)))
 }

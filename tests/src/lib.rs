@@ -5,6 +5,8 @@
 mod balancer;
 mod bucket;
 #[cfg(feature = "sim")]
+pub mod fixtures;
+#[cfg(feature = "sim")]
 pub mod payments;
 mod postgres;
 #[cfg(feature = "sim")]

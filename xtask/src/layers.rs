@@ -1,4 +1,5 @@
-//! The direction `crypto <- protocols <- lab <- models <- runtime <- client-sdk <- demo <- server`, checked on `cargo metadata`.
+//! Checks on `cargo metadata` that the crates depend on each other in one direction, and what the pure crates and the key
+//! authority may reach.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -6,7 +7,7 @@ use anyhow::{Context as _, Result, bail};
 use serde_json::Value;
 
 /// The crates in order: each may use those before it, no other may be used by them.
-const LAYERS: [&str; 8] = [
+const LAYERS: [&str; 10] = [
     "quorate-crypto",
     "quorate-protocols",
     "quorate-lab",
@@ -14,7 +15,24 @@ const LAYERS: [&str; 8] = [
     "quorate-runtime",
     "quorate-client",
     "quorate-demo",
+    "quorate-service",
+    AUTHORITY,
     "quorate-server",
+];
+
+/// The crate of the program `quorate-authority`, which a bank's security office must approve.
+const AUTHORITY: &str = "quorate-authority";
+
+/// Crates that the authority must not link: models, the SDK, demos, and readers of tables.
+const OUTSIDE_AUTHORITY: [&str; 8] = [
+    "quorate-lab",
+    "quorate-models",
+    "quorate-client",
+    "quorate-demo",
+    "arrow-array",
+    "calamine",
+    "csv-core",
+    "parquet",
 ];
 
 /// The crate whose library tests may use.
@@ -56,7 +74,10 @@ pub(crate) fn check(metadata: &Value) -> Result<Vec<String>> {
     for (id, package) in graph.iter().filter(|(_, package)| package.member) {
         findings.extend(wrong_direction(&graph, package));
         if PURE.contains(&package.name) {
-            findings.extend(impurities(&graph, id));
+            findings.extend(find_paths(&graph, id, &IMPURE, "a pure crate"));
+        }
+        if package.name == AUTHORITY {
+            findings.extend(find_paths(&graph, id, &OUTSIDE_AUTHORITY, "the authority"));
         }
     }
     Ok(findings)
@@ -106,8 +127,13 @@ fn wrong_direction(graph: &BTreeMap<&str, Package<'_>>, package: &Package<'_>) -
         .collect()
 }
 
-/// Paths over ordinary dependencies from the package `root` to an impure crate.
-fn impurities(graph: &BTreeMap<&str, Package<'_>>, root: &str) -> Vec<String> {
+/// Paths over ordinary dependencies from the package `root` to a crate that `what` must not reach.
+fn find_paths(
+    graph: &BTreeMap<&str, Package<'_>>,
+    root: &str,
+    forbidden: &[&str],
+    what: &str,
+) -> Vec<String> {
     let mut findings = Vec::new();
     let mut paths = BTreeMap::from([(root, String::new())]);
     let mut queue = VecDeque::from([root]);
@@ -117,8 +143,8 @@ fn impurities(graph: &BTreeMap<&str, Package<'_>>, root: &str) -> Vec<String> {
             None | Some("") => package.name.to_owned(),
             Some(before) => format!("{before} -> {}", package.name),
         };
-        if IMPURE.contains(&package.name) {
-            findings.push(format!("{path}: a pure crate must not reach {}", package.name));
+        if forbidden.contains(&package.name) {
+            findings.push(format!("{path}: {what} must not reach {}", package.name));
             continue;
         }
         for (next, ordinary) in &package.dependencies {
@@ -145,7 +171,7 @@ mod tests {
 
     use super::*;
 
-    /// Metadata of the seven members and some third-party crates with these edges
+    /// Metadata of the members and some third-party crates with these edges
     /// (from, to, kind; kind "" is ordinary).
     fn metadata(edges: &[(&str, &str, &str)]) -> Value {
         let members: Vec<&str> =
@@ -156,7 +182,7 @@ mod tests {
             .iter()
             .copied()
             .chain(IMPURE)
-            .chain(["serde", "hyper"])
+            .chain(["serde", "hyper", "parquet"])
             .chain(outside)
             .collect();
         let packages: Vec<Value> =
@@ -236,6 +262,19 @@ mod tests {
         .unwrap();
         assert_eq!(findings.len(), 2, "{findings:?}");
         assert!(findings[0].starts_with("quorate-crypto -> serde -> hyper -> tokio:"));
+    }
+
+    #[test]
+    fn the_authority_reaches_no_model_sdk_demo_or_table_reader() {
+        for used in ["quorate-lab", "quorate-models", "quorate-client", "quorate-demo", "parquet"] {
+            let edges = [(AUTHORITY, "quorate-service", ""), ("quorate-service", used, "")];
+            assert_eq!(
+                check(&metadata(&edges)).unwrap(),
+                [format!(
+                    "{AUTHORITY} -> quorate-service -> {used}: the authority must not reach {used}"
+                )]
+            );
+        }
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Project chores, run as `cargo xtask NAME`:
 //!
 //! - `layers`: the crates depend on each other in one direction only, and the pure ones
-//!   reach no network, database or executor; `tfhe` is in none;
+//!   reach no network, database or executor; the authority links no model, SDK or table reader; `tfhe` is in none;
 //! - `imports`: no files of different folders of a crate import each other in a circle, and only the commands `demo` and
 //!   `bench` use the demo or the laboratory;
 //! - `lab`: the binary that is served contains no laboratory scheme and no test switch;
@@ -84,6 +84,8 @@ fn imports() -> Result<Vec<String>> {
         ("models", FolderBoundary::Beside),
         ("client-sdk", FolderBoundary::Beside),
         ("demo", FolderBoundary::Beside),
+        ("server/service", FolderBoundary::Beside),
+        ("server/authority", FolderBoundary::Beside),
         ("server", FolderBoundary::Beside),
     ];
     for (layer, apart) in layers {

@@ -66,9 +66,16 @@ pub(crate) struct NameReport {
 /// When a source cannot be read.
 pub(crate) fn sources(root: &Path) -> Result<BTreeMap<String, String>> {
     let mut sources = BTreeMap::new();
-    for layer in
-        ["crypto/src", "protocols/src", "runtime/src", "models/src", "client-sdk/src", "server/src"]
-    {
+    for layer in [
+        "crypto/src",
+        "protocols/src",
+        "runtime/src",
+        "models/src",
+        "client-sdk/src",
+        "server/service/src",
+        "server/authority/src",
+        "server/src",
+    ] {
         read(root, layer, &mut sources)?;
     }
     Ok(sources)

@@ -12,17 +12,24 @@ use anyhow::{Context as _, Result, ensure};
 use syn::{Attribute, Fields, FnArg, ImplItem, Item, Type, UseTree, Visibility};
 
 /// The released commits, oldest first.
-const RELEASES: [&str; 3] = ["b0f3459", "c04b42b", "1ab7489a"];
+const RELEASES: [&str; 4] = ["b0f3459", "c04b42b", "1ab7489a", "641469f9"];
 
 /// The libraries, by folder.
-const CRATES: [(&str, &str); 6] = [
+const CRATES: [(&str, &str); 10] = [
     ("crypto", "quorate_crypto"),
     ("protocols", "quorate_protocols"),
     ("lab", "quorate_lab"),
     ("client-sdk", "quorate_client"),
     ("demo", "quorate_demo"),
     ("server", "quorate_server"),
+    ("runtime", "quorate_runtime"),
+    ("models", "quorate_models"),
+    ("server/service", "quorate_service"),
+    ("server/authority", "quorate_authority"),
 ];
+
+/// Crates and modules that may change. Only what other paths re-export from them is released.
+const INTERNAL: [&str; 3] = ["quorate_service", "quorate_authority", "internal"];
 
 /// Methods that take more types of arguments today. Calls compile as before, but they cannot be named without a type.
 const NOW_GENERIC: [&str; 5] = [
@@ -166,7 +173,10 @@ impl ReleaseNames {
                 Item::Const(own) => (&own.attrs, &own.vis, &own.ident, Export::Other),
                 Item::Static(own) => (&own.attrs, &own.vis, &own.ident, Export::Other),
                 Item::Trait(own) => (&own.attrs, &own.vis, &own.ident, Export::Other),
-                Item::Type(own) => (&own.attrs, &own.vis, &own.ident, Export::Other),
+                Item::Type(own) => {
+                    self.note_generics(&own.generics, child(module, &own.ident));
+                    (&own.attrs, &own.vis, &own.ident, Export::Other)
+                }
                 Item::Fn(own) => (&own.attrs, &own.vis, &own.sig.ident, Export::Other),
                 Item::Use(own) if !is_left_out(&own.attrs) => {
                     self.add_use(&own.tree, module, Vec::new(), is_public(&own.vis));
@@ -321,7 +331,8 @@ impl PublicSurface {
         for (path, name) in &release.members {
             members.entry(release.resolve(path, DEPTH).unwrap_or_default()).or_default().push(name);
         }
-        let roots = CRATES.iter().map(|(_, name)| vec![(*name).to_owned()]);
+        let roots = CRATES.iter().filter(|(_, name)| !INTERNAL.contains(name));
+        let roots = roots.map(|(_, name)| vec![(*name).to_owned()]);
         let mut queue: std::collections::VecDeque<ItemPath> = roots.collect();
         let mut seen = BTreeSet::new();
         while let Some(path) = queue.pop_front() {
@@ -330,7 +341,8 @@ impl PublicSurface {
                 continue;
             };
             if matches!(export, Export::Module) {
-                let names = release.public_names(&defined);
+                let mut names = release.public_names(&defined);
+                names.retain(|name| !INTERNAL.contains(&name.as_str()));
                 queue.extend(names.iter().map(|name| child(&path, name)));
                 self.imports.entry(shown).or_default().extend(names);
                 continue;

@@ -1,9 +1,6 @@
-//! The samplers against exact distributions and opendp, the accountant against reference values and
-//! opendp, the encoding against plain arithmetic.
+//! The samplers against exact distributions, the accountant against reference values, the encoding against plain arithmetic.
+//! `tests/oracles` compares samplers and accountant with opendp.
 
-use opendp::combinators::ConcentratedMeasure;
-use opendp::measures::ZeroConcentratedDivergence;
-use opendp::traits::samplers::{sample_discrete_gaussian, sample_discrete_laplace};
 use proptest::prelude::*;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{CryptoRng, SeedableRng};
@@ -112,29 +109,6 @@ fn the_tests_of_fit_notice_a_wrong_width() {
     let (mut rng, mut sums) = (rng(3), vec![0i64; DRAWS]);
     (0..4).for_each(|_| share.add_to(&mut rng, &mut sums));
     assert!(goodness_of_fit(&sums, 150, laplace_weight(4.5)) < 1e-6);
-}
-
-/// opendp takes its randomness from the system, so the bound leaves no room for chance failures.
-#[test]
-fn draws_match_those_of_opendp() {
-    for sigma in [0.5, 3.25, 20.0] {
-        let theirs: Vec<i64> = (0..DRAWS / 4)
-            .map(|_| sample_discrete_gaussian(sigma.try_into().unwrap()).unwrap())
-            .map(|x| i64::try_from(x).unwrap())
-            .collect();
-        let variance = Ratio::above(sigma * sigma, 10).unwrap();
-        let mut ours = vec![0; theirs.len()];
-        DiscreteGaussian::new(variance).unwrap().add_to(&mut rng(4), &mut ours);
-        let p = two_samples(&ours, &theirs);
-        assert!(p > 1e-9, "sigma {sigma}: p {p}");
-    }
-    let theirs: Vec<i64> = (0..DRAWS / 4)
-        .map(|_| sample_discrete_laplace(2.5f64.try_into().unwrap()).unwrap())
-        .map(|x| i64::try_from(x).unwrap())
-        .collect();
-    let mut ours = vec![0; theirs.len()];
-    DiscreteLaplace::new(ratio(5, 2)).unwrap().add_to(&mut rng(5), &mut ours);
-    assert!(two_samples(&ours, &theirs) > 1e-9);
 }
 
 #[test]
@@ -292,21 +266,6 @@ fn sigma_and_delta_invert_epsilon() {
             assert!(close(found, sigma, 1e-6), "{rho} {delta}: {found} not {sigma}");
             assert!(close(delta_zcdp(rho, zcdp), delta, 1e-5));
             assert!(close(delta_gaussian(2.0 * rho, exact), delta, 1e-5));
-        }
-    }
-}
-
-#[test]
-fn the_accountant_agrees_with_opendp() {
-    for rho in [1e-6, 0.01, 0.3125, 2.0, 50.0, 1000.0] {
-        let profile = ZeroConcentratedDivergence::convert(rho).unwrap();
-        for delta in [1e-12, 1e-6, 1e-3] {
-            let epsilon = epsilon_zcdp(rho, delta);
-            if epsilon > 0.0 {
-                let theirs = profile.delta(epsilon).unwrap();
-                assert!(close(delta_zcdp(rho, epsilon), theirs, 1e-6), "{rho} {delta}: {theirs}");
-                assert!(close(theirs, delta, 1e-6), "{rho} {delta}: {theirs}");
-            }
         }
     }
 }

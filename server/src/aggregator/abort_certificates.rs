@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use axum::extract::{Path, State};
 use quorate_protocols::round::aggregator::AggregatorJob;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::SharedAggregator;
 use super::frame::poll;
-use crate::http::problem::Answer;
-use crate::routes;
 
 /// How long authorities are waited for: they are asked when the job ends.
 const WAIT: Duration = Duration::from_secs(10);

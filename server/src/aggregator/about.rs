@@ -3,10 +3,10 @@
 use axum::Json;
 use axum::extract::State;
 use quorate_client::api::{AggregatorInfo, ListedAuthority, ServiceAnswer};
-use quorate_client::clock::now_ms;
+use quorate_runtime::clock::now_ms;
+use quorate_service::http::problem::Answer;
 
 use super::SharedAggregator;
-use crate::http::problem::Answer;
 
 pub(crate) async fn about(
     State(aggregator): State<SharedAggregator>,

@@ -3,37 +3,24 @@
 use std::collections::BTreeSet;
 
 use axum::extract::State;
-use quorate_client::accountant::Books;
-use quorate_client::store::Batch;
+use quorate_authority::recovery::{AggregatorCharges, most_charged};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::policy::JobCharges;
 use quorate_protocols::wire::{Name, decode_own, encode};
-use serde::{Deserialize, Serialize};
+use quorate_runtime::store::Batch;
+use quorate_service::driver::{Failure, parse_hash};
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::kinds::MachineKind;
 use super::records::ERASED_CHARGES;
 use super::{Aggregator, SharedAggregator};
-use crate::authority::recovery::most_charged;
-use crate::driver::{Failure, parse_hash};
-use crate::http::problem::Answer;
-use crate::routes;
 
 /// Audit events read at a time.
 const PAGE: u32 = 1000;
 
 /// The most that one job may have cost, and on which data set.
 type MostCharged = Option<(Name, JobCharges)>;
-
-/// The most that the jobs of an aggregator may have cost.
-#[derive(Default, Serialize, Deserialize)]
-pub(crate) struct AggregatorCharges {
-    /// All rounds of all jobs, including erased jobs.
-    pub(crate) books: Books,
-    /// Jobs that an earlier version erased without keeping their cost.
-    pub(crate) unknown: Vec<Hash>,
-    /// Whether the store comes from a copy, so that whole jobs may be missing.
-    pub(crate) is_restored: bool,
-}
 
 async fn load_charges(aggregator: &Aggregator, job: &Hash) -> Result<MostCharged, Failure> {
     // A job without a package was never approved.

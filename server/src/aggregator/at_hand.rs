@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use quorate_client::blob::{Blob, BlobReader};
-use quorate_client::store::Store;
+use quorate_runtime::blob::{Blob, BlobReader};
+use quorate_runtime::store::Store;
 
 /// Most bytes that are kept: ciphertexts of some hundred parties.
 const ROOM: usize = 64 << 20;

@@ -9,14 +9,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use quorate_client::api::{AuthorityInfo, Finding, ListedParty, ProblemBody, from_json};
-use quorate_client::blob::{BlobReader, BlobStream, WHOLE_BYTES};
-use quorate_client::caller::Subject;
-use quorate_client::connections::{Connections, Requests as _};
-use quorate_client::invitations::KnownService;
 use quorate_client::joining;
 use quorate_client::keys;
-use quorate_client::machine::log_line;
-use quorate_client::store::{Batch, Store};
 use quorate_client::vectors::bulk_info;
 use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::Hash;
@@ -27,13 +21,19 @@ use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Name, decode, encode};
+use quorate_runtime::blob::{BlobReader, BlobStream, WHOLE_BYTES};
+use quorate_runtime::caller::Subject;
+use quorate_runtime::connections::{Connections, Requests as _};
+use quorate_runtime::invitations::KnownService;
+use quorate_runtime::machine::log_line;
+use quorate_runtime::store::{Batch, Store};
+use quorate_service::access::AccessGuard;
+use quorate_service::http::limits::bounded;
+use quorate_service::routes::MESSAGE_BYTES;
+use quorate_service::tls_dates::choose_remedy;
 use reqwest::{Method, Response};
 
-use crate::access::AccessGuard;
 use crate::aggregator::records::{AUTHORITY, AUTHORITY_LINE, REMOVED_PARTY};
-use crate::http::limits::bounded;
-use crate::routes::MESSAGE_BYTES;
-use crate::tls_dates::choose_remedy;
 use party_lists::PartyLists;
 
 /// Longest time for a request; a functional key of a long vector, or a threshold key, is computed
@@ -202,7 +202,8 @@ impl AuthorityClients {
 
     async fn get_once(&self, url: &str) -> anyhow::Result<Vec<u8>> {
         let answer =
-            quorate_client::ports::send(self.http.request(Method::GET, url).timeout(TIMEOUT)).await;
+            quorate_runtime::ports::send(self.http.request(Method::GET, url).timeout(TIMEOUT))
+                .await;
         let answer = answer.map_err(reqwest::Error::without_url)?;
         self.http.heard(url, answer.headers());
         let status = answer.status();
@@ -432,7 +433,7 @@ impl AuthorityClients {
             }
         };
         let asked = self.http.request(Method::POST, &path).timeout(TIMEOUT);
-        let answer = match quorate_client::ports::send(asked.body(request.to_wire())).await {
+        let answer = match quorate_runtime::ports::send(asked.body(request.to_wire())).await {
             Ok(answer) => answer,
             Err(error) => return AuthorityAnswer::Later(error.without_url().to_string()),
         };
@@ -521,7 +522,7 @@ impl AuthorityClients {
         let url = self.url(to).context("its address is not known")?;
         let path = format!("{url}/v1/jobs/{job}/{route}");
         let asked = self.http.request(Method::POST, &path).timeout(TIMEOUT);
-        let answer = quorate_client::ports::send(asked.body(request.to_wire())).await;
+        let answer = quorate_runtime::ports::send(asked.body(request.to_wire())).await;
         let answer = answer.map_err(reqwest::Error::without_url)?;
         self.http.heard(&path, answer.headers());
         let status = answer.status();

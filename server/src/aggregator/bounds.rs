@@ -9,12 +9,7 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use futures_util::future::try_join_all;
 use quorate_client::api::ProblemBody;
-use quorate_client::blob::BlobReader;
-use quorate_client::clock::now_ms;
-use quorate_client::connections::Requests as _;
-use quorate_client::ports::{compute, send};
 use quorate_client::sketching::sketch_ciphertext;
-use quorate_client::store::{Batch, StoreError};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{AuthorityKey, Manifest, RosterEntry};
 use quorate_protocols::machine::Context;
@@ -27,15 +22,20 @@ use quorate_protocols::round::bound::{
 };
 use quorate_protocols::round::messages::SubmitHeader;
 use quorate_protocols::wire::{Signed, decode, encode};
+use quorate_runtime::blob::BlobReader;
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::connections::Requests as _;
+use quorate_runtime::ports::{compute, send};
+use quorate_runtime::store::{Batch, StoreError};
+use quorate_service::driver::Failure;
+use quorate_service::http::Problem;
+use quorate_service::http::limits::bounded;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 use reqwest::Method;
 
 use super::records::BOUND;
 use super::{Aggregator, SharedAggregator, states};
-use crate::driver::Failure;
-use crate::http::Problem;
-use crate::http::limits::bounded;
-use crate::http::problem::Answer;
-use crate::routes;
 
 /// Longest wait for an authority's answer.
 const TIMEOUT: Duration = Duration::from_secs(25);

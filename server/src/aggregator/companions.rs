@@ -4,11 +4,11 @@ use axum::Json;
 use axum::extract::{Path, State};
 use quorate_client::api::JobCompanions;
 use quorate_protocols::round::aggregator::AggregatorJob;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::SharedAggregator;
 use crate::aggregator::records::EARLIER_MODEL;
-use crate::http::problem::Answer;
-use crate::routes;
 
 pub(crate) async fn companions(
     State(aggregator): State<SharedAggregator>,

@@ -8,8 +8,6 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use futures_util::future::join_all;
 use quorate_client::api::from_json;
-use quorate_client::connections::Requests as _;
-use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::MAX_AUTHORITIES;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -19,15 +17,17 @@ use quorate_protocols::tlog::exchange::{
 };
 use quorate_protocols::tlog::note::{CheckpointNote, NoteKey, origin_prefix, parse_origin};
 use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_runtime::connections::Requests as _;
+use quorate_runtime::store::Batch;
+use quorate_service::access::Principal;
+use quorate_service::audit_log::log_routes::{COSIGNATURE, StoredCosignature};
+use quorate_service::http::limits::bounded;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes::{self, MESSAGE_BYTES};
 use reqwest::Method;
 
 use super::authorities::PinnedEndpoint;
 use super::{Aggregator, ResultEntry, SharedAggregator};
-use crate::access::Principal;
-use crate::audit_log::log_routes::{COSIGNATURE, StoredCosignature};
-use crate::http::limits::bounded;
-use crate::http::problem::Answer;
-use crate::routes::{self, MESSAGE_BYTES};
 
 /// How long the aggregator waits for an authority's checkpoint.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -71,8 +71,9 @@ async fn relay(
     };
     let (http, url) = (aggregator.authorities.http(), format!("{}/v1/log/updates", authority.url));
     let request = http.request(Method::POST, &url).timeout(TIMEOUT);
-    let answer =
-        quorate_client::ports::send(request.body(serde_json::to_vec(&relayed).ok()?)).await.ok()?;
+    let answer = quorate_runtime::ports::send(request.body(serde_json::to_vec(&relayed).ok()?))
+        .await
+        .ok()?;
     http.heard(&url, answer.headers());
     let body = bounded(answer.error_for_status().ok()?, MESSAGE_BYTES).await.ok()?;
     from_json(&body).ok()

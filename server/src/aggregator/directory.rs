@@ -6,20 +6,20 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use futures_util::future::BoxFuture;
 use quorate_client::api::{Finding, NewLine};
-use quorate_client::caller::Subject;
-use quorate_client::invitations::InvitationLine;
-use quorate_client::store::Batch;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::wire::Name;
+use quorate_runtime::caller::Subject;
+use quorate_runtime::invitations::InvitationLine;
+use quorate_runtime::store::Batch;
+use quorate_service::access::{Principal, PrincipalDirectory};
+use quorate_service::driver::{Failure, parse_hash};
+use quorate_service::http::Problem;
+use quorate_service::http::problem::Answer;
 
 use super::kinds::MachineKind;
 use super::{Aggregator, SharedAggregator, jobs};
-use crate::access::{Principal, PrincipalDirectory};
 use crate::aggregator::records::JOB_OWNER;
-use crate::driver::{Failure, parse_hash};
-use crate::http::Problem;
-use crate::http::problem::Answer;
 
 /// The write that says whose job this is.
 pub(super) fn own(batch: Batch, job: &Hash, principal: &Principal) -> Batch {

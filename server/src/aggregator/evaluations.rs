@@ -1,14 +1,15 @@
 //! How good the models of a job are, as its opened sums tell: worked out once for each, and shown with the
 //! job.
 
-use crate::aggregator::records::EVALUATIONS;
 use quorate_client::api::{Evaluation, Hex32};
-use quorate_client::store::{Batch, Store, StoreError};
 use quorate_client::vectors::Advanced;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::workload::Purpose;
+use quorate_runtime::store::{Batch, Store, StoreError};
+
+use crate::aggregator::records::EVALUATIONS;
 
 /// Most evaluations that are kept of a job, so that a round costs no more the later it is.
 const KEPT: usize = 100;

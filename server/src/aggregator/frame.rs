@@ -7,9 +7,6 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use quorate_client::api::{JobStatus, MAX_WAIT_MS};
-use quorate_client::backoff::Backoff;
-use quorate_client::blob::BlobReader;
-use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::aggregator::{AggregatorMachine, JobEvent};
@@ -19,6 +16,12 @@ use quorate_protocols::role::Role;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::SubmitHeader;
 use quorate_protocols::wire::{Name, Signed};
+use quorate_runtime::backoff::Backoff;
+use quorate_runtime::blob::BlobReader;
+use quorate_runtime::store::Batch;
+use quorate_service::driver::{Driver, Failure};
+use quorate_service::http::Problem;
+use quorate_service::routes;
 use serde::Serialize;
 
 use super::authorities::{AuthorityAnswer, MAX_DELAY};
@@ -26,9 +29,6 @@ use super::records::{BOUND, FUNCTIONAL_KEY, PARTIAL, UPLOAD};
 use super::submissions::SubmissionPlace;
 use super::tasks::{JobTask, JobTasks, wanted};
 use super::{Aggregator, SharedAggregator, key_space, states, submission_queue, uploads_space};
-use crate::driver::{Driver, Failure};
-use crate::http::Problem;
-use crate::routes;
 
 /// What a protocol's machine needs of this service besides the frame.
 pub(super) trait ServedMachine:

@@ -11,12 +11,18 @@ use quorate_client::api::{
     CreateQuery, EarlierModel, Hex32, JobCreated, JobFile, JobOutcome, JobStatus, JobsQuery,
     TokenRole, from_json, listed,
 };
-use quorate_client::caller::Subject;
-use quorate_client::clock::{now_ms, os_rng};
-use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::aggregator::JobEvent;
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_runtime::caller::Subject;
+use quorate_runtime::clock::{now_ms, os_rng};
+use quorate_runtime::store::{AuditRecord, Batch, Store, StoreError};
+use quorate_service::access::{Principal, PrincipalDirectory as _, act};
+use quorate_service::driver::Failure;
+use quorate_service::http::Problem;
+use quorate_service::http::observe::{self, Asker};
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 use rand_core::Rng;
 use serde::Serialize;
 use serde_json::json;
@@ -24,13 +30,7 @@ use serde_json::json;
 use super::PageQuery;
 use super::kinds::{MachineKind, Standing};
 use super::{Aggregator, SharedAggregator, accounts, directory, evaluations};
-use crate::access::{Principal, PrincipalDirectory as _, act};
 use crate::aggregator::records::EARLIER_MODEL;
-use crate::driver::Failure;
-use crate::http::Problem;
-use crate::http::observe::{self, Asker};
-use crate::http::problem::Answer;
-use crate::routes;
 
 pub(crate) async fn create(
     State(aggregator): State<SharedAggregator>,

@@ -3,14 +3,14 @@
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use quorate_client::store::Batch;
 use quorate_protocols::machine::Peer;
 use quorate_protocols::round::aggregator::AggregatorEvent;
 use quorate_protocols::round::messages::Message;
+use quorate_runtime::store::Batch;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::SharedAggregator;
-use crate::http::problem::Answer;
-use crate::routes;
 
 pub(crate) async fn post(
     State(aggregator): State<SharedAggregator>,

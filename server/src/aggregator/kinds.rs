@@ -1,18 +1,20 @@
 //! Dispatches a route's request to the machine that runs the job.
 
 use quorate_client::api::JobStatus;
-use quorate_client::store::{Batch, StoreError};
+use quorate_client::api::{JobOutcome, LeftParty};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::aggregator::{AggregatorMachine, JobEvent};
 use quorate_protocols::job::{JobPackage, Manifest, Outcome};
 use quorate_protocols::machine::{Bug, Context, Output, Peer};
+use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_protocols::wire::message::Message;
+use quorate_runtime::store::{Batch, StoreError};
+use quorate_service::audit_log::redaction::{self, add_remedy, redact_code, redact_stored_end};
+use quorate_service::driver::Failure;
 
 use super::Aggregator;
 use super::frame::ServedMachine;
-use crate::audit_log::redaction;
-use crate::driver::Failure;
 
 /// The state machine that runs a job.
 #[derive(Clone, Copy)]
@@ -135,10 +137,26 @@ fn standing<M: ServedMachine>(machine: &M, job: Hash) -> Standing {
     });
     let mut asked: Vec<Name> = asked.collect();
     asked.dedup();
-    let status = redaction::status(machine.status(job));
+    let status = redact_status(machine.status(job));
     Standing { status, most: machine.manifest().max_parties, asked }
 }
 
 fn package<M: AggregatorMachine>(machine: &M) -> (Option<JobPackage>, Option<Outcome>) {
     (machine.package(), machine.outcome().map(redaction::outcome))
+}
+
+/// Returns the status of a job, as others may know it.
+fn redact_status(mut status: JobStatus) -> JobStatus {
+    for left in &mut status.left {
+        *left = LeftParty::new(left.party.clone(), redact_code(Code::parse(&left.code)));
+    }
+    if let Some(JobOutcome::Failed { code, detail }) = &mut status.outcome
+        && let Some((shown, text)) = redact_stored_end(Code::parse(code), detail)
+    {
+        (*code, *detail) = (shown.as_str().to_owned(), text);
+    }
+    if let Some(JobOutcome::Failed { code, detail }) = &mut status.outcome {
+        add_remedy(Code::parse(code), detail);
+    }
+    status
 }

@@ -4,7 +4,7 @@
 
 mod abort_certificates;
 mod about;
-pub(crate) mod accounts;
+mod accounts;
 mod at_hand;
 mod authorities;
 mod bounds;
@@ -20,6 +20,7 @@ mod key_posts;
 mod kinds;
 mod offers;
 mod opening;
+mod operations;
 mod outcomes;
 mod package;
 mod page_query;
@@ -38,7 +39,7 @@ mod states;
 mod submission_queue;
 mod submissions;
 mod sum_erasure;
-pub(crate) mod suspension;
+mod suspension;
 mod tasks;
 mod vertical;
 mod view;
@@ -54,33 +55,35 @@ use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::MethodFilter;
-use quorate_client::blob::PartialUpload;
-use quorate_client::clock::os_rng;
-use quorate_client::identity::load_or_create_identity;
-use quorate_client::invitations::ServiceKind;
+use futures_util::future::BoxFuture;
 use quorate_client::joining;
-use quorate_client::store::{Batch, Store};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::fedv;
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::wire::Name;
+use quorate_runtime::blob::PartialUpload;
+use quorate_runtime::clock::os_rng;
+use quorate_runtime::identity::load_or_create_identity;
+use quorate_runtime::invitations::ServiceKind;
+use quorate_runtime::store::{Batch, Store};
+use quorate_service::access::health::routes as health_routes;
+use quorate_service::access::rights::{Right, Routes};
+use quorate_service::access::{
+    AccessGuard, AccessSetup, PrincipalDirectory, ServiceAccess, superseded, token_routes,
+};
+use quorate_service::audit_log::log_routes;
+use quorate_service::audit_log::service_log::ServiceLog;
+use quorate_service::driver::{Driver, Failure, TICK, parse_hash};
+use quorate_service::http::observe::Unmeasured;
+use quorate_service::http::serve::run_until;
+use quorate_service::http::{self, Access, Limits, Readiness, Server};
+use quorate_service::retention::RetentionClock;
+use quorate_service::{audit_log, openapi, routes};
 use rand_core::Rng as _;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 
-use crate::access::health::routes as health_routes;
-use crate::access::rights::{Right, Routes};
-use crate::access::{
-    AccessGuard, AccessSetup, PrincipalDirectory, ServiceAccess, superseded, token_routes,
-};
-use crate::audit_log::log_routes;
-use crate::audit_log::service_log::ServiceLog;
-use crate::driver::{Driver, Failure, TICK, parse_hash};
-use crate::http::observe::Unmeasured;
-use crate::http::{self, Access, Limits, Readiness, Server};
-use crate::retention::RetentionClock;
-use crate::{audit_log, openapi, routes};
 use authorities::AuthorityClients;
 use frame::ServedMachine as _;
 use kinds::{MachineKind, with_machine};
@@ -251,9 +254,27 @@ pub async fn run(
 /// As [`run`]; certificates that cannot be used.
 pub async fn serve(
     config: AggregatorConfig,
-    mut setup: AccessSetup,
+    setup: AccessSetup,
     listener: TcpListener,
     shutdown: impl Future<Output = ()>,
+) -> anyhow::Result<()> {
+    run_until(shutdown, |stop| start(config, setup, listener, stop)).await
+}
+
+fn start(
+    config: AggregatorConfig,
+    setup: AccessSetup,
+    listener: TcpListener,
+    shutdown: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, anyhow::Result<()>> {
+    Box::pin(open_and_serve(config, setup, listener, shutdown))
+}
+
+async fn open_and_serve(
+    config: AggregatorConfig,
+    mut setup: AccessSetup,
+    listener: TcpListener,
+    shutdown: BoxFuture<'static, ()>,
 ) -> anyhow::Result<()> {
     let store = Store::open_with(&config.store, &setup.store).await?;
     let keys = load_or_create_identity(&store, IDENTITY).await?;
@@ -417,7 +438,7 @@ fn router(aggregator: &SharedAggregator, is_log_public: bool) -> Router {
         .merge(log_routes::routes(guard, &aggregator.log, is_log_public))
         .merge(console::pages(aggregator))
         .merge(token_routes(guard))
-        .merge(openapi::routes(guard))
+        .merge(openapi::routes(guard, operations::list()))
         .layer(from_fn_with_state(Arc::clone(aggregator), wrap_route))
 }
 

@@ -11,18 +11,18 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::{Extension, Json};
 use quorate_client::api::{JobStatus, MAX_OFFERS, Offer, Offered, from_json};
-use quorate_client::clock::now_ms;
-use quorate_client::store::{Batch, Store, StoreError};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::store::{Batch, Store, StoreError};
+use quorate_service::access::Principal;
+use quorate_service::http::Problem;
+use quorate_service::http::problem::Answer;
 use serde::{Deserialize, Serialize};
 
 use super::{SharedAggregator, jobs};
-use crate::access::Principal;
 use crate::aggregator::records::SEEKERS;
-use crate::http::Problem;
-use crate::http::problem::Answer;
 
 /// A party that was silent for so long looks for work no more.
 const SILENT_MS: u64 = 10_000;

@@ -4,10 +4,6 @@
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use quorate_client::backoff::Backoff;
-use quorate_client::blob::{Blob, BlobReader, BlobWriter};
-use quorate_client::machine::in_context;
-use quorate_client::store::{Batch, Store};
 use quorate_client::vectors::{
     Advanced, EngineError, advance, bulk_info, bulk_ref, open_to_bulk, opening_context,
 };
@@ -20,6 +16,11 @@ use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, OpenS
 use quorate_protocols::round::keying::JobKey;
 use quorate_protocols::round::messages::{BlobRef, ResultRecord};
 use quorate_protocols::wire::Name;
+use quorate_runtime::backoff::Backoff;
+use quorate_runtime::blob::{Blob, BlobReader, BlobWriter};
+use quorate_runtime::machine::in_context;
+use quorate_runtime::store::{Batch, Store};
+use quorate_service::driver::{Failure, culprit_text};
 
 use super::authorities::MAX_DELAY;
 use super::records::{FUNCTIONAL_KEY, PARTIAL, RESULT, UPLOAD};
@@ -27,7 +28,6 @@ use super::results::result_key;
 use super::rounds::record_key;
 use super::submissions::{split_record, upload_key};
 use super::{Aggregator, evaluations, key_space, outcomes, result_space, states, upload_space};
-use crate::driver::{Failure, culprit_text};
 
 /// Opens a sum and hands it to the machine; repeats after failures of this side.
 pub(super) async fn open(aggregator: &Aggregator, job: Hash, work: OpenSum) {
@@ -126,7 +126,7 @@ async fn conclude(
     let driver = Arc::clone(&aggregator.driver);
     let events = before.into_iter().chain([opened]).collect();
     // A task of its own: this one is stopped as soon as its result is stored.
-    let done = quorate_client::ports::spawn(async move {
+    let done = quorate_runtime::ports::spawn(async move {
         driver.handle(job, events, rows).await?;
         if driver.read(&job, |machine| machine.result_count() > round).await? {
             outcomes::trace(driver.store(), job, round);

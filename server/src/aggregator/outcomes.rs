@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use axum::Json;
 use axum::extract::{Path, State};
 use quorate_client::api::{FrozenRound, PhaseMillis, RoundReport};
-use quorate_client::backoff::Backoff;
-use quorate_client::store::Store;
 use quorate_crypto::merkle::{Hash, chunk_count};
 use quorate_protocols::round::STEP_SUBMIT;
 use quorate_protocols::round::messages::{BlobRef, ResultRecord};
 use quorate_protocols::wire::Signed;
+use quorate_runtime::backoff::Backoff;
+use quorate_runtime::store::Store;
+use quorate_service::http::problem::Answer;
+use quorate_service::{routes, traces};
 
 use super::results::records;
 use super::{Aggregator, SharedAggregator};
-use crate::http::problem::Answer;
-use crate::{routes, traces};
 
 /// Facts read at a time.
 const PAGE: u32 = 1000;
@@ -102,7 +102,7 @@ pub(super) fn trace(store: &Store, job: Hash, round: u32) {
         return;
     }
     let store = store.clone();
-    quorate_client::ports::spawn(async move {
+    quorate_runtime::ports::spawn(async move {
         let mut backoff = Backoff::new();
         loop {
             // Of a shared store, facts are shown once no older transaction writes.

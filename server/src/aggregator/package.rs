@@ -8,10 +8,10 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, encode};
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::SharedAggregator;
-use crate::http::problem::Answer;
-use crate::routes;
 
 pub(crate) async fn package(
     State(aggregator): State<SharedAggregator>,

@@ -5,15 +5,15 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
-use quorate_client::store::Batch;
 use quorate_protocols::aggregator::JobEvent;
 use quorate_protocols::machine::Peer;
 use quorate_protocols::wire::message::Message;
+use quorate_runtime::store::Batch;
+use quorate_service::access::Principal;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::SharedAggregator;
-use crate::access::Principal;
-use crate::http::problem::Answer;
-use crate::routes;
 
 pub(crate) async fn join(
     State(aggregator): State<SharedAggregator>,

@@ -4,6 +4,7 @@
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::Label;
 use quorate_protocols::wire::Name;
+pub(crate) use quorate_service::records::{ROUNDS_JOB, SUSPENDED_JOB, VERTICAL_JOB};
 
 /// Its keys: one record.
 pub(crate) const IDENTITY: &str = "aggregator";
@@ -51,18 +52,12 @@ pub(crate) const CLOSED_BOX: &str = "letter-over";
 pub(crate) const CLOSE_ACCOUNTS: &str = "payments-close";
 /// Kind of the records with the most that an erased job may have cost, under `of/` and the job.
 pub(crate) const ERASED_CHARGES: &str = "erased-charges";
-/// Kind of the records of jobs that wait for the operator after a restore, by job.
-pub(crate) const SUSPENDED_JOB: &str = "suspended-job";
 /// Kind of the records with the time of enrolment of a removed party, by the authority's address and the party.
 pub(crate) const REMOVED_PARTY: &str = "removed-party";
 /// Kind of the records of a shared store that change when an authority reports a revocation, by the authority's address.
 pub(crate) const REVOCATION_NOTICE: &str = "revocation-notice";
 /// Kind of the record with the aggregator's earlier public keys.
 pub(crate) const EARLIER_KEYS: &str = "earlier-keys";
-/// Kind of the machines of jobs in rounds.
-pub(crate) const ROUNDS_JOB: &str = "aggregator-job";
-/// Kind of the machines of vertical jobs.
-pub(crate) const VERTICAL_JOB: &str = "vertical-aggregator-job";
 
 /// The first half of a label's hex: enough to tell labels apart in a path of limited length.
 fn short(label: &Label) -> String {

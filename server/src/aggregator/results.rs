@@ -3,22 +3,22 @@
 
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use quorate_client::blob::{Blob, BlobReader, WithChunks};
-use quorate_client::store::StoreError;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::stored::{self, Record};
 use quorate_protocols::wire::{Signed, decode};
+use quorate_runtime::blob::{Blob, BlobReader, WithChunks};
+use quorate_runtime::store::StoreError;
+use quorate_service::driver::{Driver, Failure};
+use quorate_service::http::Problem;
+use quorate_service::http::blob::{chunk_response, download_response};
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::{Aggregator, SharedAggregator, result_space};
 use crate::aggregator::records::{FINAL_MODEL, RESULT};
-use crate::driver::{Driver, Failure};
-use crate::http::Problem;
-use crate::http::blob::{chunk_response, download_response};
-use crate::http::problem::Answer;
-use crate::routes;
 
 /// Key of a result's record.
 pub(crate) fn result_key(job: &Hash, round: u32) -> String {
@@ -46,7 +46,8 @@ pub(super) async fn records(
             _ => {
                 let key = Record::result_key(round);
                 let record = driver.store().job_record(&id, stored::RESULT, &key).await?;
-                let record = record.ok_or(StoreError::BadNumber)?;
+                let record = record
+                    .ok_or_else(|| StoreError::missing(stored::RESULT, format!("{id}/{key}")))?;
                 decode(&record).map_err(|_| StoreError::BadNumber)?
             }
         };

@@ -1,14 +1,14 @@
 //! Old jobs of an aggregator.
 
-use quorate_client::clock::now_ms;
-use quorate_client::store::{AuditRecord, Batch};
 use quorate_crypto::merkle::Hash;
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::store::{AuditRecord, Batch};
+use quorate_service::http::Problem;
+use quorate_service::retention::{RetentionClock, told};
 use serde_json::json;
 
 use super::kinds::MachineKind;
 use super::{Aggregator, jobs, sum_erasure};
-use crate::http::Problem;
-use crate::retention::{RetentionClock, told};
 
 /// Erases old jobs and the sums of long trainings, for as long as this future lives.
 pub(super) async fn keep(aggregator: &Aggregator, clock: RetentionClock) {

@@ -7,22 +7,22 @@
 use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
-use quorate_client::clock::now_ms;
-use quorate_client::identity::StoredIdentity;
-use quorate_client::store::{AuditRecord, Batch, Store};
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::aggregator::JobEvent;
 use quorate_protocols::fedv::aggregator::VerticalAggregatorJob;
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::identity::StoredIdentity;
+use quorate_runtime::store::{AuditRecord, Batch, Store};
+use quorate_service::access;
+use quorate_service::driver::{Driver, Failure};
+use quorate_service::http::tls;
 use serde_json::json;
 
 use super::frame::ServedMachine;
 use super::records::{EARLIER_KEYS, IDENTITY, ROUNDS_JOB, VERTICAL_JOB};
-use crate::access;
-use crate::driver::{Driver, Failure};
-use crate::http::tls;
 
 /// The result of [`rotate`].
 pub(crate) struct AggregatorRotation {

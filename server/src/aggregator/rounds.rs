@@ -3,8 +3,6 @@
 use std::sync::Arc;
 
 use quorate_client::api::JobStatus;
-use quorate_client::blob::{BlobReader, BlobStream, Transfer, download};
-use quorate_client::store::Batch;
 use quorate_client::vectors::bulk_info;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
@@ -14,14 +12,16 @@ use quorate_protocols::round::messages::FuncKey;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::SubmitHeader;
 use quorate_protocols::wire::{Name, Signed};
+use quorate_runtime::blob::{BlobReader, BlobStream, Transfer, download};
+use quorate_runtime::store::Batch;
+use quorate_service::driver::{Driver, Failure};
+use quorate_service::http::Problem;
 
 use super::bounds::check_upload;
 use super::frame::ServedMachine;
 use super::submissions::{SubmissionPlace, check_reply};
 use super::{Aggregator, key_space, opening, payments, sum_erasure};
 use crate::aggregator::records::FUNCTIONAL_KEY;
-use crate::driver::{Driver, Failure};
-use crate::http::Problem;
 
 impl ServedMachine for AggregatorJob {
     fn driver(aggregator: &Aggregator) -> &Arc<Driver<Self>> {

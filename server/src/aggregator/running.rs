@@ -3,8 +3,9 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use quorate_client::ports::in_process;
 use quorate_crypto::merkle::Hash;
+use quorate_runtime::ports::in_process;
+use quorate_service::driver::parse_hash;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::MissedTickBehavior;
@@ -13,7 +14,6 @@ use super::SharedAggregator;
 use super::authorities::MAX_DELAY;
 use super::frame;
 use super::kinds::with_machine;
-use crate::driver::parse_hash;
 
 /// How often leases are renewed, and those taken over that are over.
 const RENEW: Duration = Duration::from_millis(1500);

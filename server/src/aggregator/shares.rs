@@ -4,8 +4,6 @@
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use quorate_client::blob::BlobWriter;
-use quorate_client::store::Batch;
 use quorate_client::vectors::bulk_ref;
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, leaf_hash, root};
 use quorate_protocols::machine::Peer;
@@ -13,13 +11,15 @@ use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob};
 use quorate_protocols::round::messages::{BlobRef, Message, Partial};
 use quorate_protocols::wire::{Name, Signed};
+use quorate_runtime::blob::BlobWriter;
+use quorate_runtime::store::Batch;
+use quorate_service::http::Problem;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::rounds::record_key;
 use super::{Aggregator, SharedAggregator, key_space};
 use crate::aggregator::records::PARTIAL;
-use crate::http::Problem;
-use crate::http::problem::Answer;
-use crate::routes;
 
 pub(crate) async fn share(
     State(aggregator): State<SharedAggregator>,

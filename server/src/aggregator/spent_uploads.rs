@@ -6,8 +6,8 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
+use quorate_runtime::store::Batch;
 
 use super::records::UPLOAD;
 

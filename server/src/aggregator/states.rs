@@ -5,13 +5,13 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::Context as _;
-use quorate_client::blob::{Blob, BlobReader};
-use quorate_client::store::{Batch, Store, StoreError};
 use quorate_client::vectors::{advance, forget_trees, load_state, store_job_state};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::workload::Purpose;
+use quorate_runtime::blob::{Blob, BlobReader};
+use quorate_runtime::store::{Batch, Store, StoreError};
 
 use super::{Aggregator, results, state_space};
 use crate::aggregator::records::MODEL_STATE;

@@ -4,19 +4,19 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate_client::machine::rejected;
-use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::aggregator::JobEvent;
 use quorate_protocols::machine::{Context, Output};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::message::Message;
+use quorate_runtime::machine::rejected;
+use quorate_runtime::store::Batch;
+use quorate_service::driver::Failure;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::timeout;
 
 use super::frame::ServedMachine;
 use super::{Aggregator, SubmissionQueues};
-use crate::driver::Failure;
 
 /// How long a submission waits for those of other parties: about as long as it takes to store one.
 const TOGETHER: Duration = Duration::from_millis(2);

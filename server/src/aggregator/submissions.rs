@@ -8,9 +8,6 @@ use axum::body::{Body, HttpBody as _};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use quorate_client::blob::{Blob, BlobReader, PartialUpload, WithChunks};
-use quorate_client::clock::now_ms;
-use quorate_client::store::{Batch, StoreError};
 use quorate_client::vectors::{EngineError, bulk_info, verify_reply};
 use quorate_crypto::merkle::{Hash, chunk_count};
 use quorate_crypto::sum::Label;
@@ -21,20 +18,23 @@ use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::round::messages::{Message, SubmitHeader};
 use quorate_protocols::wire::submission::{SUBMIT_EXTENSION_BYTES, SUBMIT_HEADER_BYTES};
 use quorate_protocols::wire::{Name, Signed, Verified};
+use quorate_runtime::blob::{Blob, BlobReader, PartialUpload, WithChunks};
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::store::{Batch, StoreError};
+use quorate_service::access::Principal;
+use quorate_service::driver::Failure;
+use quorate_service::http::Problem;
+use quorate_service::http::blob::{
+    chunk_response, download_response, missing_response, receive_chunk, receive_opening,
+    receive_stream, stream_problem,
+};
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::frame::ServedMachine as _;
 use super::kinds::with_machine;
 use super::{Aggregator, SharedAggregator, submission_queue, upload_space};
-use crate::access::Principal;
 use crate::aggregator::records::UPLOAD;
-use crate::driver::Failure;
-use crate::http::Problem;
-use crate::http::blob::{
-    chunk_response, download_response, missing_response, receive_chunk, receive_opening,
-    receive_stream, stream_problem,
-};
-use crate::http::problem::Answer;
-use crate::routes;
 
 /// Bytes of a signed header.
 const HEADER_BYTES: usize = SUBMIT_HEADER_BYTES + SIGNATURE_BYTES;
@@ -350,7 +350,7 @@ async fn receive(
     rows: Batch,
 ) -> Answer {
     // A task of its own: a refused reply is erased even if its sender has gone.
-    let task = quorate_client::ports::spawn(async move {
+    let task = quorate_runtime::ports::spawn(async move {
         let (job, kind) = (at.0, aggregator.of(&at.0).await?);
         with_machine!(kind, M => M::check(&aggregator, &at, &header, &reply).await?);
         let message = Box::new(Message::Submit(header));

@@ -10,22 +10,22 @@ use std::time::Duration;
 use anyhow::Context as _;
 use axum::extract::{Path, State};
 use quorate_client::api::{FinalModel, MAX_FINAL_MODEL_BYTES};
-use quorate_client::clock::now_ms;
-use quorate_client::store::{AuditRecord, Batch, Store};
 use quorate_client::vectors::read_sum;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::wire::{Name, decode, encode};
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::store::{AuditRecord, Batch, Store};
+use quorate_service::driver::parse_hash;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::records::{ERASABLE_SUMS, FINAL_MODEL, RESULT};
 use super::{Aggregator, SharedAggregator, results, states};
-use crate::driver::parse_hash;
-use crate::http::problem::Answer;
-use crate::routes;
 
 /// Sums of at most this many bytes in total stay, so that anybody can replay a small training.
 const KEPT_BYTES: u64 = 8 << 20;

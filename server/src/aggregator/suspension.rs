@@ -9,31 +9,20 @@ use axum::http::{Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
 use quorate_client::api::Finding;
-use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
 use quorate_crypto::merkle::Hash;
+use quorate_runtime::store::{AuditRecord, Batch, StoreError};
+use quorate_service::access::{AccessGuard, Principal, act};
+use quorate_service::driver::{Failure, parse_hash};
+use quorate_service::http::Problem;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 use serde_json::json;
 
-use super::records::{ROUNDS_JOB, SUSPENDED_JOB, VERTICAL_JOB};
+use super::records::SUSPENDED_JOB;
 use super::{Aggregator, SharedAggregator};
-use crate::access::{AccessGuard, Principal, act};
-use crate::driver::{Failure, parse_hash};
-use crate::http::Problem;
-use crate::http::problem::Answer;
-use crate::routes;
 
 /// How often a suspended job checks whether it was resumed or cancelled.
 const CHECK: Duration = Duration::from_secs(1);
-
-/// Returns the writes that suspend all jobs. They have no effect on jobs that have ended.
-pub(crate) async fn suspend_jobs(store: &Store) -> Result<Batch, StoreError> {
-    let mut batch = Batch::new();
-    for kind in [ROUNDS_JOB, VERTICAL_JOB] {
-        for job in store.list_machines(kind).await? {
-            batch = batch.put_record(SUSPENDED_JOB, &job, Vec::new());
-        }
-    }
-    Ok(batch)
-}
 
 /// Returns the jobs that may be suspended. An open service suspends none, because every caller can create any job there.
 pub(super) async fn load(guard: &AccessGuard) -> Result<BTreeSet<Hash>, StoreError> {

@@ -6,11 +6,11 @@ use std::future::Future;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_client::clock::now_ms;
-use quorate_client::ports::in_process;
 use quorate_protocols::machine::{Output, Peer};
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Name, encode};
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::ports::in_process;
 use serde::Serialize;
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};

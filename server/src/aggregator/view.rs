@@ -11,20 +11,20 @@ use futures_util::stream;
 use quorate_client::api::{
     Hex32, MAX_VIEW_RESULTS, PartyView, ViewQuery, WithSum, encoded_key_mark,
 };
-use quorate_client::blob::WithChunks;
-use quorate_client::clock::now_ms;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, encode};
+use quorate_runtime::blob::WithChunks;
+use quorate_runtime::clock::now_ms;
+use quorate_service::access::Principal;
+use quorate_service::audit_log::redaction;
+use quorate_service::http::blob::message_with_blob;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::frame::poll;
 use super::results::{self, records};
 use super::{SharedAggregator, result_space, sum_erasure};
-use crate::access::Principal;
-use crate::audit_log::redaction;
-use crate::http::blob::message_with_blob;
-use crate::http::problem::Answer;
-use crate::routes;
 
 /// The posts to a key as parties are shown them. Encoded once for all who wait, since they may be long.
 struct ShownKey {

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use clap::Args;
+use quorate_authority::encrypted;
 use quorate_client::api::NewBackup;
-use quorate_client::clock::{now_ms, os_rng};
 use quorate_client::payments::civil::format_time;
+use quorate_runtime::clock::{now_ms, os_rng};
+use quorate_service::access::BackupApproval;
+use quorate_service::commands::operator_args::Operator;
+use quorate_service::say;
 use rand_core::Rng as _;
-
-use super::operator_args::Operator;
-use crate::access::BackupApproval;
-use crate::encrypted;
 
 /// Longest backup taken, in bytes.
 const MAX_BYTES: usize = 256 << 20;

@@ -8,6 +8,7 @@ use clap::Args;
 use quorate_client::learn::data::Table;
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::is_missing;
+use quorate_service::say;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng as _};
 use serde_json::json;

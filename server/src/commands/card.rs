@@ -9,6 +9,7 @@ use quorate_client::learn::model_document::{ModelDocument, ModelOrigin};
 use quorate_client::learn::row_limit::{RowCut, RowLimit};
 use quorate_protocols::policy::NoiseSpec;
 use quorate_protocols::workload::{ColumnKind, Missing, Quantity};
+use quorate_service::say;
 
 /// Arguments of `quorate card`.
 #[derive(Debug, Args)]

@@ -1,20 +1,13 @@
-//! Settings of a role in a file: `--config FILE.toml`, whose keys are the names of the role's flags, and
-//! `quorate init`, which writes one.
-//!
-//! The file is turned into arguments before the command line is read. So a key means what its flag means, and
-//! there is one place where each is described.
+//! Finds the role whose settings file a command line names, and implements `quorate init`, which writes such a file.
 
-use std::collections::BTreeMap;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::fmt::Write as _;
-use std::path::Path;
 
-use anyhow::{Context as _, bail};
-use clap::builder::ValueRange;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, CommandFactory as _};
-use quorate_client::schema_file::{read_text, shorten_toml_error};
-use toml::{Spanned, Value};
+use quorate_service::commands::settings::{add_settings, flags};
+use quorate_service::say;
+use toml::Value;
 
 use super::Cli;
 
@@ -22,8 +15,6 @@ use super::Cli;
 const ROLES: [&str; 3] = ["authority", "aggregator", "party"];
 /// The command that looks at a role by its settings, of which it needs a few.
 const DOCTOR: &str = "doctor";
-/// The flag that names the file.
-const CONFIG: &str = "config";
 
 /// Puts the settings of `--config` into the command line.
 ///
@@ -31,10 +22,7 @@ const CONFIG: &str = "config";
 /// A file that cannot be read, or a key that is no flag of the role, by its line.
 pub fn expand(mut line: Vec<OsString>) -> anyhow::Result<Vec<OsString>> {
     let Some((role, at)) = role_in(&line) else { return Ok(line) };
-    let Some(file) = config_in(line.get(at..).unwrap_or_default()) else { return Ok(line) };
-    let text = read_text(file).with_context(|| file.display().to_string())?;
-    let settings = arguments(role, &text, line.get(at..).unwrap_or_default());
-    line.extend(settings.with_context(|| file.display().to_string())?);
+    add_settings(&mut line, at, || of_role(role), role == DOCTOR)?;
     Ok(line)
 }
 
@@ -52,101 +40,10 @@ fn role_in(line: &[OsString]) -> Option<(&'static str, usize)> {
     None
 }
 
-fn config_in(line: &[OsString]) -> Option<&Path> {
-    let mut words = line.iter();
-    while let Some(word) = words.next() {
-        if word == "--config" {
-            return words.next().map(|file| Path::new(file.as_os_str()));
-        }
-        if let Some(file) = word.to_str().and_then(|word| word.strip_prefix("--config=")) {
-            return Some(Path::new(file));
-        }
-    }
-    None
-}
-
-/// The flags of a role that a file can set.
-fn flags(command: &clap::Command) -> impl Iterator<Item = &Arg> {
-    let command_only =
-        |arg: &&Arg| !matches!(arg.get_long(), None | Some(CONFIG | "help" | "version"));
-    command.get_arguments().filter(command_only)
-}
-
 fn of_role(role: &str) -> clap::Command {
     let mut cli = Cli::command();
     cli.build();
     cli.find_subcommand(role).cloned().unwrap_or_default()
-}
-
-/// What `text` says beyond the command line and the environment.
-fn arguments(role: &str, text: &str, given: &[OsString]) -> anyhow::Result<Vec<OsString>> {
-    let settings: BTreeMap<Spanned<String>, Spanned<Value>> =
-        toml::from_str(text).map_err(shorten_toml_error)?;
-    let command = of_role(role);
-    let mut line = Vec::new();
-    for (key, value) in &settings {
-        let place = text.get(..key.span().start).unwrap_or_default().matches('\n').count() + 1;
-        let name = key.get_ref().as_str();
-        let Some(arg) = flags(&command).find(|arg| flag_names(arg).any(|known| known == name))
-        else {
-            if role == DOCTOR {
-                continue;
-            }
-            bail!(
-                "line {place}: {name:.200} is not a setting; `quorate {role} --help` lists the settings as flags"
-            )
-        };
-        if is_given(arg, given) {
-            continue;
-        }
-        let takes_value = arg.get_num_args().is_some_and(|range| range != ValueRange::EMPTY);
-        let mut add = |value: &Value| {
-            let text = match value {
-                Value::String(text) => text.clone(),
-                Value::Integer(_) | Value::Float(_) => value.to_string(),
-                _ => return false,
-            };
-            line.push(OsString::from(format!("--{name}={text}")));
-            true
-        };
-        let fits = match value.get_ref() {
-            Value::Boolean(on) if !takes_value => {
-                if *on {
-                    line.push(format!("--{name}").into());
-                }
-                true
-            }
-            Value::Array(all) if matches!(arg.get_action(), ArgAction::Append) => {
-                all.iter().all(add)
-            }
-            value => takes_value && add(value),
-        };
-        if !fits {
-            let expected = match (takes_value, arg.get_action()) {
-                (false, _) => "true or false",
-                (true, ArgAction::Append) => "a string or a list of strings",
-                _ => "a single string or number",
-            };
-            bail!("line {place}: {name} must be {expected}");
-        }
-    }
-    Ok(line)
-}
-
-/// Returns the name of a flag, followed by its old names.
-fn flag_names(arg: &Arg) -> impl Iterator<Item = &str> {
-    arg.get_long().into_iter().chain(arg.get_all_aliases().unwrap_or_default())
-}
-
-/// Checks whether the command line or the environment sets the flag, under any of its names.
-fn is_given(arg: &Arg, given: &[OsString]) -> bool {
-    let here = |word: &OsString| {
-        let flag = word.to_str().and_then(|word| word.strip_prefix("--")?.split('=').next());
-        flag_names(arg).any(|name| Some(name) == flag)
-    };
-    let by_hand = (arg.get_long() == Some("aggregator")).then(|| OsStr::new("QUORATE_AGGREGATOR"));
-    let set = |name: &OsStr| std::env::var_os(name).is_some_and(|value| !value.is_empty());
-    given.iter().any(here) || arg.get_env().or(by_hand).is_some_and(set)
 }
 
 /// Arguments of `quorate init`.
@@ -226,6 +123,8 @@ fn example(arg: &Arg) -> String {
 
 #[cfg(test)]
 mod tests {
+    use quorate_service::commands::settings::{arguments, config_in};
+
     use super::*;
 
     fn words(line: &str) -> Vec<OsString> {
@@ -233,7 +132,8 @@ mod tests {
     }
 
     fn of(role: &str, text: &str, given: &str) -> Result<Vec<String>, String> {
-        let line = arguments(role, text, &words(given)).map_err(|error| format!("{error:#}"))?;
+        let line = arguments(&of_role(role), false, text, &words(given))
+            .map_err(|error| format!("{error:#}"))?;
         Ok(line.into_iter().map(|word| word.into_string().unwrap()).collect())
     }
 

@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use clap::Args;
-use quorate_client::clock::now_ms;
 use quorate_client::payments::civil::format_time;
 use quorate_protocols::text::Clean;
+use quorate_runtime::clock::now_ms;
+use quorate_service::retention::{self, ErasurePreview, ExpiredJob};
+use quorate_service::say;
 use serde_json::json;
 
 use super::store::StoppedStoreArgs;
-use crate::retention::{self, ErasurePreview, ExpiredJob};
 
 /// Arguments of `quorate store confirm-clock`.
 #[derive(Debug, Args)]

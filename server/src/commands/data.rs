@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use quorate_client::payments::generate::{self, PaymentsSpec};
+use quorate_service::say;
 
 use super::canaries::{self, CanaryArgs};
 

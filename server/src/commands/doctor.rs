@@ -6,22 +6,23 @@ use std::time::Duration;
 use anyhow::bail;
 use clap::Args;
 use quorate_client::api::{Checkup, Finding, Weight};
-use quorate_client::clock::now_ms;
-use quorate_client::invitations::{InvitationLine, KnownService, ServiceKind};
 use quorate_client::joining;
 use quorate_client::party::{Party, PartyConfig};
-use quorate_client::service::Service;
-use quorate_client::store::{DATABASE, Store, StoreError};
-use quorate_client::transport::CallError;
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind};
+use quorate_runtime::service::Service;
+use quorate_runtime::store::{DATABASE, Store, StoreError};
+use quorate_runtime::transport::CallError;
+use quorate_service::access::OPERATOR_TOKEN;
+use quorate_service::commands::client::service;
+use quorate_service::commands::operator_args::Operator;
+use quorate_service::commands::store_args::StoreArgs;
+use quorate_service::say;
+use quorate_service::tls_dates::choose_remedy;
 use serde_json::json;
 
-use super::client::service;
-use super::operator_args::Operator;
 use super::party::consent;
-use super::store_args::StoreArgs;
-use crate::access::OPERATOR_TOKEN;
-use crate::tls_dates::choose_remedy;
 
 /// How far a clock may be off without a word.
 const CLOCK: Duration = Duration::from_secs(30);

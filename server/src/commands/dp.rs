@@ -5,6 +5,7 @@ use clap::{Args, Subcommand};
 use quorate_crypto::dp::account::{
     epsilon_gaussian, epsilon_zcdp, rho_of_sigma, sigma_for_gaussian, sigma_for_zcdp,
 };
+use quorate_service::say;
 use serde_json::json;
 
 /// Arguments of `quorate dp`.

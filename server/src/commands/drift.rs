@@ -6,6 +6,7 @@ use clap::Args;
 use quorate_client::learn::evaluate::drift::{Drift, compare, describe_unlisted};
 use quorate_client::learn::evaluate::versus::better_evaluated;
 use quorate_client::learn::model_document::ModelDocument;
+use quorate_service::say;
 use serde_json::json;
 
 /// The verdict if no change is significant but some checks are not certain.

@@ -3,11 +3,12 @@
 use anyhow::bail;
 use clap::Args;
 use quorate_client::api::{NewInvitation, NewLine};
-use quorate_client::invitations::{Invited, ServiceKind};
 use quorate_protocols::wire::Name;
+use quorate_runtime::invitations::{Invited, ServiceKind};
+use quorate_service::commands::operator_args::Operator;
+use quorate_service::commands::serve::parse_name;
+use quorate_service::say;
 
-use super::operator_args::Operator;
-use super::serve::parse_name;
 use super::switched::{is_open, say_switched};
 
 /// Arguments of `quorate invite`.

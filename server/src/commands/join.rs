@@ -6,18 +6,19 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
-use quorate_client::invitations::{InvitationLine, Invited, ServiceKind, lines_in};
 use quorate_client::joining::{self, JoinedDeployment};
-use quorate_client::store::{Store, StoreError};
-use quorate_client::transport::Transport;
+use quorate_runtime::invitations::{InvitationLine, Invited, ServiceKind, lines_in};
+use quorate_runtime::store::{Store, StoreError};
+use quorate_runtime::transport::Transport;
+use quorate_service::access::OPERATOR_TOKEN;
+use quorate_service::commands::client::{say_waits, service};
+use quorate_service::commands::operator_args::{SecretArgument, operator_of};
+use quorate_service::commands::store_args::StoreArgs;
+use quorate_service::say;
 use serde_json::json;
 use zeroize::Zeroizing;
 
-use super::client::{say_waits, service};
-use super::operator_args::{SecretArgument, operator_of};
 use super::shared::SharedArgs;
-use super::store_args::StoreArgs;
-use crate::access::OPERATOR_TOKEN;
 
 /// Longest text with lines, in bytes.
 const MAX_BYTES: u64 = 1 << 20;

@@ -3,20 +3,19 @@
 //! The party must be stopped meanwhile: a running one holds its store's lock.
 
 use std::path::{Path, PathBuf};
-
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
-use quorate_client::identity::StoredIdentity;
-use quorate_client::store::{Store, StoreError, folder};
-use quorate_client::transport::Transport;
 use quorate_client::{joining, keys};
 use quorate_protocols::wire::Name;
-
-use super::client::{address, say_waits};
-use super::store_args::StoreArgs;
-use crate::access::OPERATOR_TOKEN;
+use quorate_runtime::identity::StoredIdentity;
+use quorate_runtime::store::{Store, StoreError, folder};
+use quorate_runtime::transport::Transport;
+use quorate_service::access::OPERATOR_TOKEN;
+use quorate_service::commands::client::{address, say_waits};
+use quorate_service::commands::store_args::StoreArgs;
+use quorate_service::say;
 
 /// Arguments of `quorate key`.
 #[derive(Debug, Args)]

@@ -6,16 +6,18 @@ use std::path::{Path, PathBuf};
 use anyhow::{bail, ensure};
 use clap::Args;
 use quorate_client::payments::civil::{format_time, parse_time};
-use quorate_client::service::Service;
-use quorate_client::store::{AuditEntry, AuditRecord, folder};
 use quorate_protocols::text::Clean;
+use quorate_runtime::service::Service;
+use quorate_runtime::store::{AuditEntry, AuditRecord, folder};
+use quorate_service::access::trail::PersonTrail;
+use quorate_service::audit_log::redaction;
+use quorate_service::commands::client::address;
+use quorate_service::commands::operator_args::{Operator, SecretArgument, either_service};
+use quorate_service::say;
 use serde_json::Value;
 
-use super::client::{address, id_in};
+use super::job_ids::id_in;
 use super::log_export::{self, LogCommand};
-use super::operator_args::{Operator, SecretArgument, either_service};
-use crate::access::trail::PersonTrail;
-use crate::audit_log::redaction;
 
 /// Events that are read from a store at once.
 const PAGE: u32 = 1000;

@@ -8,22 +8,23 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
+use quorate_authority::log_evidence::{read_packages, read_sets};
 use quorate_client::party::read_log_policy;
-use quorate_client::service::Service;
-use quorate_client::transport::CallError;
 use quorate_protocols::tlog::entry::{LogEntry, SaltedEvent, StepKind};
 use quorate_protocols::tlog::exchange::AGGREGATOR_LOG;
 use quorate_protocols::tlog::note::{CheckpointNote, LogCheckpoint, MAX_NOTE_BYTES, parse_origin};
 use quorate_protocols::tlog::tiles::{TilePath, decode_bundle};
 use quorate_protocols::tlog::verify::ExportedFiles;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, encode};
+use quorate_runtime::service::Service;
+use quorate_runtime::transport::CallError;
+use quorate_service::audit_log::log_routes::{EVENTS_PAGE, EventReceipt};
+use quorate_service::commands::client::address;
+use quorate_service::commands::operator_args::{Operator, SecretArgument, either_service};
+use quorate_service::say;
 use serde_json::json;
 
-use super::client::address;
 use super::log::parse_job;
-use super::operator_args::{Operator, SecretArgument, either_service};
-use crate::audit_log::log_routes::{EVENTS_PAGE, EventReceipt};
-use crate::authority::log_evidence::{read_packages, read_sets};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum LogCommand {

@@ -1,18 +1,9 @@
 //! The command line, one file per command.
 
-/// Prints a line to standard output. A reader that went away, such as `head`, ends the command
-/// quietly.
-macro_rules! say {
-    ($($text:tt)*) => {
-        $crate::commands::write_line(format_args!($($text)*))
-    };
-}
-
-mod access_args;
+mod aggregator;
 mod backup;
 mod canaries;
 mod card;
-mod client;
 mod config;
 mod confirm_clock;
 mod data;
@@ -22,53 +13,41 @@ mod dp;
 mod drift;
 mod invite;
 mod job;
+mod job_ids;
 mod join;
 mod key;
 mod log;
 mod log_export;
 mod model;
-mod operator_args;
 mod party;
 mod predict;
-mod recovery;
 mod rotation;
 mod rows;
 mod schema;
 mod security;
-mod serve;
 mod shared;
 mod store;
-mod store_args;
 mod switched;
 mod token;
 mod verify;
 
-use std::process::ExitCode;
-
 use clap::{Parser, Subcommand};
-use quorate_client::transport::use_proxy;
+use futures_util::future::BoxFuture;
+use quorate_authority::commands::AuthorityArgs;
 use quorate_demo::bench;
 use quorate_demo::command::{DemoArgs, PlainArgs};
+pub use quorate_service::commands::ExitStatus;
+use quorate_service::commands::{GlobalArgs, VERSION, client};
+use quorate_service::say;
 
-use crate::http::observe::{LogFormat, init_logs};
 pub use config::expand;
-
-/// The version and the commit of this build.
-const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("QUORATE_BUILD_COMMIT"), ")");
 
 /// Compute sums and train models across organisations without sharing their data.
 #[derive(Debug, Parser)]
 #[command(name = "quorate", version = VERSION, propagate_version = true)]
 pub struct Cli {
-    /// Filter for the log on standard error, such as `info` or `warn,quorate_server=debug`.
-    #[arg(long, global = true, env = "QUORATE_LOG")]
-    log: Option<String>,
-    /// Log output as one JSON object per line.
-    #[arg(long, global = true, env = "QUORATE_LOG_JSON")]
-    log_json: bool,
-    /// Forward proxy for services on other machines, as HOST:PORT. The default is HTTPS_PROXY.
-    #[arg(long, global = true, value_name = "URL", env = "QUORATE_PROXY", hide_env_values = true)]
-    proxy: Option<String>,
+    #[command(flatten)]
+    global: GlobalArgs,
     #[command(subcommand)]
     command: Command,
 }
@@ -87,29 +66,12 @@ impl Cli {
     }
 }
 
-/// The exit status of the program. The comments on the variants appear in `docs/reference.md`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ExitStatus {
-    /// The command succeeded, or SIGTERM or SIGINT stopped a service or party gracefully.
-    Success = 0,
-    /// The command failed, `quorate doctor` found a problem, or `quorate verify` found a contradiction. The output explains why.
-    Failure = 1,
-    /// A flag or a settings file is invalid, or `quorate verify` lacks evidence. The systemd units do not restart the program after this status.
-    Usage = 2,
-}
-
-impl From<ExitStatus> for ExitCode {
-    fn from(status: ExitStatus) -> Self {
-        Self::from(status as u8)
-    }
-}
-
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Run a key authority.
-    Authority(serve::AuthorityArgs),
+    Authority(AuthorityArgs),
     /// Run the aggregator.
-    Aggregator(serve::AggregatorArgs),
+    Aggregator(aggregator::AggregatorArgs),
     /// Print an invitation to an authority for a party or the aggregator, or print an aggregator's invitation for
     /// everybody.
     Invite(invite::InviteArgs),
@@ -184,43 +146,26 @@ enum BenchCommand {
     Payments(bench::payments::BenchPayments),
 }
 
-/// Of a flag or command for which this program has no code.
-#[cfg(not(all(feature = "backup", feature = "otlp", feature = "shared")))]
-pub(crate) fn lacks(what: &str, feature: &str) -> anyhow::Error {
-    anyhow::anyhow!(
-        "{what} requires the feature `{feature}`, which this build lacks; run `cargo install --locked --path \
-         server` to build with all features"
-    )
-}
-
-fn write_line(text: std::fmt::Arguments<'_>) {
-    use std::io::Write as _;
-    if let Err(error) = writeln!(std::io::stdout().lock(), "{text}") {
-        let quiet = error.kind() == std::io::ErrorKind::BrokenPipe;
-        if !quiet {
-            eprintln!("error: cannot write to standard output: {error}");
-        }
-        std::process::exit(i32::from(!quiet));
-    }
-}
-
 /// Runs the command line.
 ///
 /// # Errors
 /// What the command could not do, and what to do about it.
 pub async fn run(cli: Cli) -> anyhow::Result<()> {
-    let serves = matches!(cli.command, Command::Authority(_) | Command::Aggregator(_));
-    let filter = cli.log.unwrap_or_else(|| if serves { "info" } else { "warn" }.to_owned());
-    let format = if cli.log_json { LogFormat::Json } else { LogFormat::Pretty };
-    init_logs(format, &filter)?;
-    cli.proxy.as_deref().map_or(Ok(()), use_proxy)?;
-    dispatch(cli.command).await.map_err(client::advised)
+    start(cli).await
+}
+
+/// Boxes the future, so that it is compiled in this crate and not again in each caller.
+fn start(cli: Cli) -> BoxFuture<'static, anyhow::Result<()>> {
+    Box::pin(async {
+        cli.global.apply(cli.is_service())?;
+        dispatch(cli.command).await.map_err(client::advised)
+    })
 }
 
 async fn dispatch(command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Authority(args) => serve::authority(args).await,
-        Command::Aggregator(args) => serve::aggregator(args).await,
+        Command::Authority(args) => quorate_authority::commands::run(args).await,
+        Command::Aggregator(args) => aggregator::run(args).await,
         Command::Party(args) => party::run(args).await,
         Command::Invite(args) => invite::run(args).await,
         Command::Join(args) => join::run(args).await,

@@ -1,6 +1,7 @@
 //! `quorate aggregator rotate`: new keys for an aggregator that is stopped.
 
 use clap::Subcommand;
+use quorate_service::say;
 use serde_json::json;
 
 use super::store::StoppedStoreArgs;

@@ -8,6 +8,7 @@ use quorate_client::learn::data::{Dataset, Hints, LeftOut, Table};
 use quorate_client::learn::train::features::draft_scaling;
 use quorate_client::schema_file::{AgreedSchema, PartySchema, agree_on};
 use quorate_client::table::args::TableArgs;
+use quorate_service::say;
 use serde_json::json;
 
 /// Arguments of `quorate schema`.

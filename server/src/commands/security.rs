@@ -3,6 +3,7 @@
 use clap::Args;
 use quorate_crypto::schemes;
 use quorate_protocols::registry::PROTOCOLS;
+use quorate_service::say;
 use serde_json::{Value, json};
 
 /// Arguments of `quorate security`.

@@ -8,14 +8,14 @@ use anyhow::bail;
 use clap::Args;
 #[cfg(feature = "shared")]
 use indicatif::{ProgressBar, ProgressStyle};
-use quorate_client::store::StoreOptions;
+use quorate_runtime::store::StoreOptions;
 #[cfg(feature = "shared")]
-use quorate_client::store::{Copied, Places, Store, StoreError};
+use quorate_runtime::store::{Copied, Places, Store, StoreError};
+use quorate_service::commands::operator_args::SecretArgument;
+use quorate_service::commands::store_args::StoreArgs;
+use quorate_service::say;
 #[cfg(feature = "shared")]
 use serde_json::json;
-
-use super::operator_args::SecretArgument;
-use super::store_args::StoreArgs;
 
 /// The flags that locate a store that several aggregators share.
 #[derive(Clone, Debug, Default, Args)]
@@ -64,7 +64,11 @@ impl SharedArgs {
 impl SharedArgs {
     /// The same options: this program knows no other places.
     pub(super) fn with(&self, how: StoreOptions) -> anyhow::Result<StoreOptions> {
-        if self.database.is_some() { Err(super::lacks("--database", "shared")) } else { Ok(how) }
+        if self.database.is_some() {
+            Err(quorate_service::commands::lacks("--database", "shared"))
+        } else {
+            Ok(how)
+        }
     }
 }
 
@@ -93,7 +97,7 @@ pub(super) struct CopyArgs {
 #[cfg(not(feature = "shared"))]
 #[expect(clippy::unused_async, reason = "as the one that copies")]
 pub(super) async fn copy(_: CopyArgs) -> anyhow::Result<()> {
-    Err(super::lacks("`quorate store copy`", "shared"))
+    Err(quorate_service::commands::lacks("`quorate store copy`", "shared"))
 }
 
 #[cfg(feature = "shared")]

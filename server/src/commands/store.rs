@@ -6,14 +6,15 @@ use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
 use quorate_client::api::JobStatus;
-use quorate_client::store::{Batch, DATABASE, Store, StoreError, StoreOptions, folder};
+use quorate_runtime::store::{Batch, DATABASE, Store, StoreError, StoreOptions, folder};
+use quorate_service::commands::operator_args::Operator;
+use quorate_service::commands::store_args::{NewKeyArgs, StoreArgs};
+use quorate_service::say;
 use serde_json::json;
 
-use super::client::{id_in, short};
 use super::confirm_clock::{self, ConfirmClockArgs};
-use super::operator_args::Operator;
+use super::job_ids::{id_in, short};
 use super::shared::{self, SharedArgs};
-use super::store_args::{NewKeyArgs, StoreArgs};
 
 /// Number of jobs that `store size` lists.
 const JOBS: usize = 10;

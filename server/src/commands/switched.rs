@@ -3,11 +3,10 @@
 use std::path::Path;
 
 use quorate_client::api::{Checkup, JobStatus, ListedToken};
-use quorate_client::invitations::{KnownService, ServiceKind};
-use quorate_client::service::Service;
-
-use super::client;
-use crate::access::OPERATOR_TOKEN;
+use quorate_runtime::invitations::{KnownService, ServiceKind};
+use quorate_runtime::service::Service;
+use quorate_service::access::OPERATOR_TOKEN;
+use quorate_service::commands::client;
 
 /// Whether everybody on its machine may use a service: it then lists its tokens to somebody who shows none.
 pub(super) async fn is_open(known: &KnownService) -> bool {

@@ -7,22 +7,23 @@ use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{Args, Subcommand};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_client::api::{ListedToken, NewToken, TokenDetails, TokenRequest, TokenRole};
-use quorate_client::clock::now_ms;
-use quorate_client::invitations::{InvitationLine, ServiceKind, lines_in};
 use quorate_client::payments::civil::format_time;
-use quorate_client::transport::CallError;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::text::Clean;
 use quorate_protocols::wire::Name;
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::invitations::{InvitationLine, ServiceKind, lines_in};
+use quorate_runtime::transport::CallError;
+use quorate_service::access::trail::PersonTrail;
+use quorate_service::access::{is_person, role_name};
+use quorate_service::commands::operator_args::{Operator, SecretArgument, token_in};
+use quorate_service::commands::serve::parse_name;
+use quorate_service::say;
 use serde_json::Value;
 
 use super::join::from_input;
 use super::log::fetch_trail;
-use super::operator_args::{Operator, SecretArgument, token_in};
-use super::serve::parse_name;
 use super::switched::{is_open, say_switched};
-use crate::access::trail::PersonTrail;
-use crate::access::{is_person, role_name};
 
 /// Arguments of `quorate token`.
 #[derive(Debug, Args)]

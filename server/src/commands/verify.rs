@@ -15,13 +15,14 @@ use quorate_protocols::tlog::policy::LogPolicy;
 use quorate_protocols::tlog::verify::{
     ClaimedModel, ExportedFiles, LogVerdict, verify_logs, verify_model,
 };
+use quorate_service::commands::operator_args::at;
+use quorate_service::say;
 use serde_json::{Value, json};
 
 use super::dossier::{format_log_page, format_log_text};
 use super::job::result::sigma_total;
 use super::log::parse_job;
 use super::log_export::DownloadedLog;
-use super::operator_args::at;
 
 /// The maximum size of one service's export, in bytes. The command holds all exports in memory.
 const MAX_EXPORT_BYTES: u64 = 4 << 30;

@@ -140,130 +140,6 @@ impl Drop for Browser {
 }
 
 #[test]
-fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
-    let world = ProcessDeployment::start();
-    let token = |name: &str, role: &str| {
-        let mut create = quorate();
-        create.args(["token", "create", name, "--role", role, "--store"]);
-        let done = create.arg(world.path("agg")).output().unwrap();
-        assert!(done.status.success(), "{}", text(&done.stderr));
-        text(&done.stdout).trim().to_owned()
-    };
-    let (ana, auditor) = (token("ana", "creator"), token("auditor", "observer"));
-    let browser = Browser::start();
-    let console = format!("{}/console", world.aggregator);
-    let log_in = |token: &str| {
-        browser.open(&console);
-        browser.write("#token", token);
-        browser.click("main button");
-    };
-    log_in("mellon");
-    assert!(browser.text().contains("this is not a token"), "{}", browser.text());
-    // A token of another service, or of nobody.
-    log_in(&ana.replacen("quorate-token-1.", "quorate-token-1.B", 1));
-    assert!(browser.text().contains("Log in"), "{}", browser.text());
-    log_in(&ana);
-    browser.reads("There are no jobs yet");
-
-    let markup = "<img src=x onerror=\"document.title='run'\">";
-    let file = |title: &str, quorum: u32| {
-        format!(
-            "title = '''{title}'''\nmax_parties = 5\nquorum = {quorum}\ngrace_seconds = 0.2\n\
-             [sum]\ndim = 3\nrounds = 2\nmax_abs = 1000000\n"
-        )
-    };
-    let create = |file: &str| {
-        browser.open(&format!("{console}/new"));
-        browser.write("#file", file);
-        browser.click("main button");
-    };
-    create("title = 5\n");
-    assert!(browser.text().contains("line 1, column 9"), "{}", browser.text());
-    assert_eq!(browser.run("document.querySelector('#file').value"), "title = 5\n");
-    create(&file(markup, 5));
-    assert_eq!(browser.run("document.querySelector('h1').innerText"), markup);
-    browser.click("main p a");
-    browser.click("main button");
-    assert!(browser.text().contains("cancelled, 0 of 2"), "{}", browser.text());
-    create(&file("monthly totals", 3));
-    let id = browser.run("document.querySelector('main code').innerText");
-    let page = browser.run("location.href");
-    assert!(page.ends_with(&id), "{page}");
-
-    // From here on the page is not loaded again: it follows by itself.
-    browser.run("window.here = true");
-    let sees = |what: &str| {
-        browser.reads(what);
-        assert_eq!(browser.run("window.here"), "true");
-    };
-    let bad = world.write("bad.csv", "1,2,3\n");
-    assert!(!world.party("bank-4", &bad, &["--job", &id]).output().unwrap().status.success());
-    // Why is not for others.
-    sees(&format!("left: {}", Code::PartyLeft.reason()));
-    let values = [[111_111, 20, 3], [222_222, 30, 4], [444_444, 40, 5]];
-    let mut parties = Vec::new();
-    for (index, [a, b, c]) in values.into_iter().enumerate() {
-        let name = format!("bank-{}", index + 1);
-        let data = world.write(&format!("{name}.csv"), &format!("{a},{b},{c}\n{c},{b},{a}\n"));
-        if index == 2 {
-            sees("2 of 3 parties are here: bank-1, bank-2");
-            if std::env::var_os("QUORATE_BLESS").is_some() {
-                let image = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/console.png");
-                std::fs::write(image, browser.screenshot()).unwrap();
-            }
-        }
-        parties.push(world.spawn(&name, &data, &["--job", &id]));
-        sees(&name);
-    }
-    assert!(parties.iter_mut().all(ChildProcess::ends));
-    sees("done, 2 of 2");
-    let token = world.write("ana.token", &ana);
-    let result = world.job(&["--token", token.to_str().unwrap(), "result", &id]);
-    let sum = "777777";
-    assert!(text(&result.stdout).contains(sum), "{}", text(&result.stderr));
-
-    let no_sum = |url: &str, what: &str| {
-        browser.open(url);
-        let (page, source) = (browser.text(), browser.run("document.documentElement.outerHTML"));
-        assert!(page.contains(what) && !source.contains(sum), "{page}");
-    };
-    no_sum(&page, "bank-1, bank-2, bank-3");
-    no_sum(&console, markup);
-
-    // What statistics tell is for who asked.
-    let stats = include_str!("../../../docs/examples/stats.toml");
-    create(&stats.replace("max_parties = 5", "max_parties = 3"));
-    let id = browser.run("document.querySelector('main code').innerText");
-    let rows = "amount,country,fraud\n10,de,0\n20,fr,0\n30,de,1\n40,it,0\n";
-    let join = |bank: usize| {
-        let data = world.write(&format!("stats-{bank}.csv"), rows);
-        world.spawn(&format!("bank-{bank}"), &data, &["--job", &id])
-    };
-    let mut parties: Vec<ChildProcess> = (1..=3).map(join).collect();
-    assert!(parties.iter_mut().all(ChildProcess::ends));
-    browser.reads("done, 1 of 1");
-    let found = format!("{console}/jobs/{id}/found");
-    browser.open(&found);
-    assert!(browser.text().contains("rows: 12"), "{}", browser.text());
-
-    browser.open(&console);
-    assert_eq!(browser.run("document.title"), "Jobs – Quorate");
-    browser.click("nav button");
-    assert!(browser.text().contains("Log in"), "{}", browser.text());
-    log_in(&auditor);
-    browser.reads("Log out auditor");
-    no_sum(&page, "bank-1, bank-2, bank-3");
-    no_sum(&format!("{console}/events"), "round.result");
-    // Nor what a few small numbers could be guessed by.
-    assert!(browser.text().contains("3 members") && !browser.text().contains("members, sum"));
-    no_sum(&format!("{console}/budgets"), "No job has added noise yet.");
-    browser.open(&found);
-    assert!(!browser.text().contains("rows: 12"), "{}", browser.text());
-    browser.open(&format!("{console}/new"));
-    assert!(browser.text().contains("access is limited to creators of jobs"), "{}", browser.text());
-}
-
-#[test]
 fn facts_are_sent_as_they_are_committed() {
     let world = ProcessDeployment::start();
     // The facts after `last`, up to the creation of so many jobs.
@@ -321,4 +197,138 @@ fn who_has_no_token_any_more_sees_no_further_facts() {
             assert!(!String::from_utf8_lossy(&part).contains("token.revoked"));
         }
     });
+}
+
+/// Tests that need a browser.
+mod external {
+    use super::*;
+
+    #[test]
+    fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
+        let world = ProcessDeployment::start();
+        let token = |name: &str, role: &str| {
+            let mut create = quorate();
+            create.args(["token", "create", name, "--role", role, "--store"]);
+            let done = create.arg(world.path("agg")).output().unwrap();
+            assert!(done.status.success(), "{}", text(&done.stderr));
+            text(&done.stdout).trim().to_owned()
+        };
+        let (ana, auditor) = (token("ana", "creator"), token("auditor", "observer"));
+        let browser = Browser::start();
+        let console = format!("{}/console", world.aggregator);
+        let log_in = |token: &str| {
+            browser.open(&console);
+            browser.write("#token", token);
+            browser.click("main button");
+        };
+        log_in("mellon");
+        assert!(browser.text().contains("this is not a token"), "{}", browser.text());
+        // A token of another service, or of nobody.
+        log_in(&ana.replacen("quorate-token-1.", "quorate-token-1.B", 1));
+        assert!(browser.text().contains("Log in"), "{}", browser.text());
+        log_in(&ana);
+        browser.reads("There are no jobs yet");
+
+        let markup = "<img src=x onerror=\"document.title='run'\">";
+        let file = |title: &str, quorum: u32| {
+            format!(
+                "title = '''{title}'''\nmax_parties = 5\nquorum = {quorum}\ngrace_seconds = 0.2\n\
+                 [sum]\ndim = 3\nrounds = 2\nmax_abs = 1000000\n"
+            )
+        };
+        let create = |file: &str| {
+            browser.open(&format!("{console}/new"));
+            browser.write("#file", file);
+            browser.click("main button");
+        };
+        create("title = 5\n");
+        assert!(browser.text().contains("line 1, column 9"), "{}", browser.text());
+        assert_eq!(browser.run("document.querySelector('#file').value"), "title = 5\n");
+        create(&file(markup, 5));
+        assert_eq!(browser.run("document.querySelector('h1').innerText"), markup);
+        browser.click("main p a");
+        browser.click("main button");
+        assert!(browser.text().contains("cancelled, 0 of 2"), "{}", browser.text());
+        create(&file("monthly totals", 3));
+        let id = browser.run("document.querySelector('main code').innerText");
+        let page = browser.run("location.href");
+        assert!(page.ends_with(&id), "{page}");
+
+        // From here on the page is not loaded again: it follows by itself.
+        browser.run("window.here = true");
+        let sees = |what: &str| {
+            browser.reads(what);
+            assert_eq!(browser.run("window.here"), "true");
+        };
+        let bad = world.write("bad.csv", "1,2,3\n");
+        assert!(!world.party("bank-4", &bad, &["--job", &id]).output().unwrap().status.success());
+        // Why is not for others.
+        sees(&format!("left: {}", Code::PartyLeft.reason()));
+        let values = [[111_111, 20, 3], [222_222, 30, 4], [444_444, 40, 5]];
+        let mut parties = Vec::new();
+        for (index, [a, b, c]) in values.into_iter().enumerate() {
+            let name = format!("bank-{}", index + 1);
+            let data = world.write(&format!("{name}.csv"), &format!("{a},{b},{c}\n{c},{b},{a}\n"));
+            if index == 2 {
+                sees("2 of 3 parties are here: bank-1, bank-2");
+                if std::env::var_os("QUORATE_BLESS").is_some() {
+                    let image = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/console.png");
+                    std::fs::write(image, browser.screenshot()).unwrap();
+                }
+            }
+            parties.push(world.spawn(&name, &data, &["--job", &id]));
+            sees(&name);
+        }
+        assert!(parties.iter_mut().all(ChildProcess::ends));
+        sees("done, 2 of 2");
+        let token = world.write("ana.token", &ana);
+        let result = world.job(&["--token", token.to_str().unwrap(), "result", &id]);
+        let sum = "777777";
+        assert!(text(&result.stdout).contains(sum), "{}", text(&result.stderr));
+
+        let no_sum = |url: &str, what: &str| {
+            browser.open(url);
+            let (page, source) =
+                (browser.text(), browser.run("document.documentElement.outerHTML"));
+            assert!(page.contains(what) && !source.contains(sum), "{page}");
+        };
+        no_sum(&page, "bank-1, bank-2, bank-3");
+        no_sum(&console, markup);
+
+        // What statistics tell is for who asked.
+        let stats = include_str!("../../../docs/examples/stats.toml");
+        create(&stats.replace("max_parties = 5", "max_parties = 3"));
+        let id = browser.run("document.querySelector('main code').innerText");
+        let rows = "amount,country,fraud\n10,de,0\n20,fr,0\n30,de,1\n40,it,0\n";
+        let join = |bank: usize| {
+            let data = world.write(&format!("stats-{bank}.csv"), rows);
+            world.spawn(&format!("bank-{bank}"), &data, &["--job", &id])
+        };
+        let mut parties: Vec<ChildProcess> = (1..=3).map(join).collect();
+        assert!(parties.iter_mut().all(ChildProcess::ends));
+        browser.reads("done, 1 of 1");
+        let found = format!("{console}/jobs/{id}/found");
+        browser.open(&found);
+        assert!(browser.text().contains("rows: 12"), "{}", browser.text());
+
+        browser.open(&console);
+        assert_eq!(browser.run("document.title"), "Jobs – Quorate");
+        browser.click("nav button");
+        assert!(browser.text().contains("Log in"), "{}", browser.text());
+        log_in(&auditor);
+        browser.reads("Log out auditor");
+        no_sum(&page, "bank-1, bank-2, bank-3");
+        no_sum(&format!("{console}/events"), "round.result");
+        // Nor what a few small numbers could be guessed by.
+        assert!(browser.text().contains("3 members") && !browser.text().contains("members, sum"));
+        no_sum(&format!("{console}/budgets"), "No job has added noise yet.");
+        browser.open(&found);
+        assert!(!browser.text().contains("rows: 12"), "{}", browser.text());
+        browser.open(&format!("{console}/new"));
+        assert!(
+            browser.text().contains("access is limited to creators of jobs"),
+            "{}",
+            browser.text()
+        );
+    }
 }

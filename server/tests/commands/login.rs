@@ -22,7 +22,7 @@ use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
 use super::console::Browser;
-use super::neighbours::start_service;
+use super::external::start_service;
 use super::{PATIENCE, ProcessDeployment, quorate, text};
 
 type FormFields = BTreeMap<String, String>;
@@ -180,82 +180,6 @@ impl TestProvider {
             ask.header("cookie", cookie).send().await.unwrap().text().await.unwrap()
         })
     }
-}
-
-#[test]
-fn people_and_programs_come_with_the_logins_of_their_organisation() {
-    let provider = TestProvider::start("none");
-    let world = ProcessDeployment::start_with(&[
-        "--oidc-issuer",
-        &provider.known.url,
-        "--oidc-client",
-        "quorate",
-        "--oidc-role",
-        "operator=admins",
-        "--oidc-role",
-        "creator=modellers",
-    ]);
-    let console = format!("{}/console", world.aggregator);
-    let browser = Browser::start();
-    browser.open(&console);
-    browser.click("main a.button");
-    browser.reads("There are no jobs yet");
-    assert!(browser.text().contains("Log out oidc:ana"), "{}", browser.text());
-    browser.open(&format!("{console}/new"));
-    browser.write(
-        "#file",
-        "title = 'ours'\nmax_parties = 3\nquorum = 3\n[sum]\ndim = 3\nmax_abs = 9\n",
-    );
-    browser.click("main button");
-    browser.reads("ours");
-    // Nobody begins a login for somebody else.
-    browser.open(&format!("{console}/sso/back?code=c-1&state=1"));
-    assert!(
-        browser.text().contains("this login did not start at this service"),
-        "{}",
-        browser.text()
-    );
-
-    let list = |token: &str| {
-        let file = world.write("token", token);
-        let done = world.job(&["--token", file.to_str().unwrap(), "list"]);
-        text(&done.stdout) + &text(&done.stderr)
-    };
-    let ask = |token: &str| {
-        let ask = reqwest::Client::new().get(format!("{}/v1/jobs", world.aggregator));
-        let answer = provider.runtime.block_on(ask.bearer_auth(token).send()).unwrap();
-        answer.status().as_u16()
-    };
-    let good = provider.known.token(&json!({}));
-    assert_eq!(ask(&good), 200);
-    assert!(list(&good).contains("ours"), "{}", list(&good));
-    for (more, status) in [
-        (json!({ "groups": ["staff"] }), 403),
-        (json!({ "groups": "modellers" }), 200),
-        // The name of one group.
-        (json!({ "groups": "staff modellers" }), 403),
-        // The program that asked for a token is not the one that it is for.
-        (json!({ "azp": "another" }), 200),
-        (json!({ "azp": "another", "aud": ["another", "quorate"] }), 200),
-        (json!({ "azp": "quorate", "aud": "another" }), 401),
-        (json!({ "exp": 1_000_000 }), 401),
-        (json!({ "sub": "" }), 403),
-        (json!({ "nbf": 9_000_000_000_u64 }), 401),
-    ] {
-        assert_eq!(ask(&provider.known.token(&more)), status, "{more}");
-    }
-    let (header, rest) = good.split_once('.').unwrap();
-    let none = BASE64URL.encode(r#"{"alg":"none","kid":"1"}"#);
-    let secret = BASE64URL.encode(r#"{"alg":"HS256","kid":"1"}"#);
-    for header in [none, secret, header.to_lowercase()] {
-        assert_eq!(ask(&format!("{header}.{rest}")), 401, "{header}");
-    }
-
-    // Without the provider those who are known go on.
-    provider.serving.abort();
-    assert_eq!(ask(&good), 200);
-    browser.open(&console);
-    assert!(browser.text().contains("ours"), "{}", browser.text());
 }
 
 /// Checking a login reads the store, and so does the stream that the check guards.
@@ -511,4 +435,85 @@ fn a_restore_revokes_the_tokens_that_the_provider_issued_before_it() {
     world.until(|| now_s() > started_s);
     world.write("new", &provider.known.token(&json!({ "iat": started_s + 61 })));
     world.run("job --token new list");
+}
+
+/// Tests that need a browser.
+mod external {
+    use super::*;
+
+    #[test]
+    fn people_and_programs_come_with_the_logins_of_their_organisation() {
+        let provider = TestProvider::start("none");
+        let world = ProcessDeployment::start_with(&[
+            "--oidc-issuer",
+            &provider.known.url,
+            "--oidc-client",
+            "quorate",
+            "--oidc-role",
+            "operator=admins",
+            "--oidc-role",
+            "creator=modellers",
+        ]);
+        let console = format!("{}/console", world.aggregator);
+        let browser = Browser::start();
+        browser.open(&console);
+        browser.click("main a.button");
+        browser.reads("There are no jobs yet");
+        assert!(browser.text().contains("Log out oidc:ana"), "{}", browser.text());
+        browser.open(&format!("{console}/new"));
+        browser.write(
+            "#file",
+            "title = 'ours'\nmax_parties = 3\nquorum = 3\n[sum]\ndim = 3\nmax_abs = 9\n",
+        );
+        browser.click("main button");
+        browser.reads("ours");
+        // Nobody begins a login for somebody else.
+        browser.open(&format!("{console}/sso/back?code=c-1&state=1"));
+        assert!(
+            browser.text().contains("this login did not start at this service"),
+            "{}",
+            browser.text()
+        );
+
+        let list = |token: &str| {
+            let file = world.write("token", token);
+            let done = world.job(&["--token", file.to_str().unwrap(), "list"]);
+            text(&done.stdout) + &text(&done.stderr)
+        };
+        let ask = |token: &str| {
+            let ask = reqwest::Client::new().get(format!("{}/v1/jobs", world.aggregator));
+            let answer = provider.runtime.block_on(ask.bearer_auth(token).send()).unwrap();
+            answer.status().as_u16()
+        };
+        let good = provider.known.token(&json!({}));
+        assert_eq!(ask(&good), 200);
+        assert!(list(&good).contains("ours"), "{}", list(&good));
+        for (more, status) in [
+            (json!({ "groups": ["staff"] }), 403),
+            (json!({ "groups": "modellers" }), 200),
+            // The name of one group.
+            (json!({ "groups": "staff modellers" }), 403),
+            // The program that asked for a token is not the one that it is for.
+            (json!({ "azp": "another" }), 200),
+            (json!({ "azp": "another", "aud": ["another", "quorate"] }), 200),
+            (json!({ "azp": "quorate", "aud": "another" }), 401),
+            (json!({ "exp": 1_000_000 }), 401),
+            (json!({ "sub": "" }), 403),
+            (json!({ "nbf": 9_000_000_000_u64 }), 401),
+        ] {
+            assert_eq!(ask(&provider.known.token(&more)), status, "{more}");
+        }
+        let (header, rest) = good.split_once('.').unwrap();
+        let none = BASE64URL.encode(r#"{"alg":"none","kid":"1"}"#);
+        let secret = BASE64URL.encode(r#"{"alg":"HS256","kid":"1"}"#);
+        for header in [none, secret, header.to_lowercase()] {
+            assert_eq!(ask(&format!("{header}.{rest}")), 401, "{header}");
+        }
+
+        // Without the provider those who are known go on.
+        provider.serving.abort();
+        assert_eq!(ask(&good), 200);
+        browser.open(&console);
+        assert!(browser.text().contains("ours"), "{}", browser.text());
+    }
 }

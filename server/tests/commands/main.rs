@@ -9,19 +9,25 @@ use std::process::{Command, Output};
 use quorate_tests::testbed::{ChildProcess, PATIENCE, Testbed, isolated_command, text, wait_until};
 use serde_json::Value;
 
-mod alerts;
 mod audit;
 mod bound;
 mod console;
+mod crash;
+mod demo;
+mod external;
+mod files;
 mod job_keys;
 mod login;
 mod monthly;
-mod neighbours;
 mod operations;
 mod own_rows;
 mod proxy;
 mod queue;
+mod readme;
+mod reference;
+mod released;
 mod restores;
+mod routes;
 mod row_limits;
 mod services;
 mod stores;
@@ -83,13 +89,8 @@ impl ProcessDeployment {
     /// With further arguments of the authority and the aggregator.
     fn start_as(authority: &[&str], aggregator: &[&str]) -> Self {
         let mut testbed = Testbed::new(PROGRAM);
-        let mut serve = |name: &str, role: &str, more: &[&str]| {
-            let mut command = testbed.command(role);
-            command.args(more).arg("--store").arg(testbed.path(name));
-            testbed.serve_command(name, &mut command)
-        };
-        let authority = serve("auth-1", "authority --name auth-1", authority);
-        let aggregator = serve("agg", &format!("aggregator --authority {authority}"), aggregator);
+        let authority = testbed.authority("auth-1").args(authority).serve();
+        let aggregator = testbed.aggregator("agg", &[&authority]).args(aggregator).serve();
         testbed.aggregator_url = Some(aggregator.clone());
         let world = Self { testbed, aggregator, authority };
         world.until(|| {
@@ -105,13 +106,11 @@ impl ProcessDeployment {
 
     /// Starts a killed service at its former address, with these further arguments.
     fn resume(&mut self, name: &str, arguments: &str) {
-        let (role, url) = match name {
-            "agg" => (format!("aggregator --authority {}", self.authority), &self.aggregator),
-            _ => (format!("authority --name {name}"), &self.authority),
+        let service = match name {
+            "agg" => self.testbed.aggregator(name, &[&self.authority]).at(&self.aggregator),
+            _ => self.testbed.authority(name).at(&self.authority),
         };
-        let address = url.trim_start_matches("http://");
-        let mut command = self.command(&format!("{role} --listen {address} {arguments}"));
-        self.serve_command(name, command.env_remove("QUORATE_AGGREGATOR"));
+        service.with(arguments).serve();
     }
 
     fn job(&self, arguments: &[&str]) -> Output {

@@ -1,7 +1,6 @@
 //! Tests what operators see when a setting, a file or a store is wrong.
 
 use quorate_tests::testbed::{Testbed, isolated_command, text, wait_until};
-use quorate_tests::{Bucket, Postgres};
 
 use super::{PROGRAM, ProcessDeployment, fetch};
 
@@ -45,28 +44,6 @@ fn get_with_token(url: &str, token: &str) -> (u16, String) {
 }
 
 #[test]
-fn metrics_and_doctor_report_a_database_that_is_down() {
-    let (postgres, bucket, mut world) = (Postgres::start(), Bucket::start(), Testbed::new(PROGRAM));
-    let authority = world.serve("a", "authority --name a --store a");
-    let mut command = world.command(&format!("aggregator --store agg --authority {authority}"));
-    command.args(["--database", &postgres.database(), "--vectors", &bucket.url()]);
-    let url = world.serve_command("agg", command.envs(bucket.settings()));
-    let collector = world.run("token create prometheus --role metrics --store agg");
-    let creator = world.run("token create anna --role creator --store agg");
-    let metrics = format!("{url}/metrics");
-    let shows = |line: &str| get_with_token(&metrics, &collector).1.contains(line);
-    wait_until("a working store", || shows("\nquorate_store_up 1"));
-
-    postgres.stop();
-    assert!(shows("\nquorate_store_up 0"));
-    assert_ne!(get_with_token(&metrics, &creator).0, 200);
-    let found = world.fail("doctor --store agg");
-    assert!(found.contains("STORE_UNAVAILABLE") && found.contains("PostgreSQL"), "{found}");
-    postgres.resume();
-    wait_until("a working store", || shows("\nquorate_store_up 1"));
-}
-
-#[test]
 fn a_backup_from_before_a_rotation_does_not_count() {
     let mut world = ProcessDeployment::start();
     let reader = world.run("backup --make-key reader.key");
@@ -88,29 +65,6 @@ fn a_backup_from_before_a_rotation_does_not_count() {
     check(&world, false);
     world.run(&back_up);
     check(&world, true);
-}
-
-#[test]
-fn the_renewal_that_doctor_prints_keeps_tokens_valid() {
-    let mut world = Testbed::new(PROGRAM);
-    let shell = |world: &Testbed, line: &str| {
-        let done =
-            isolated_command("sh").args(["-c", line]).current_dir(world.folder()).output().unwrap();
-        assert!(done.status.success(), "{line}: {}", text(&done.stderr));
-    };
-    let create = "openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -days 5 -subj /CN=a \
-                  -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE";
-    shell(&world, create);
-    world.serve("a", "authority --name a --store a --tls-cert cert.pem --tls-key key.pem");
-    world.write("token", &world.run("token create ana --role operator --store a"));
-    let found = world.fail("doctor --store a");
-    let remedy = found.lines().find(|line| line.contains("keep the same key")).unwrap();
-    shell(&world, remedy.split('`').nth(1).unwrap());
-    wait_until("the renewal", || world.log("a").contains("reloaded the certificate"));
-    world.run("token list --token token");
-    assert!(!world.log("a").contains("another root"));
-    shell(&world, create);
-    wait_until("the warning", || world.log("a").contains("another root"));
 }
 
 #[test]
@@ -155,5 +109,61 @@ fn an_error_does_not_repeat_a_long_toml_file() {
                 said.len()
             );
         }
+    }
+}
+
+/// Tests that need other programs.
+mod external {
+    use quorate_tests::{Bucket, Postgres};
+
+    use super::*;
+
+    #[test]
+    fn metrics_and_doctor_report_a_database_that_is_down() {
+        let (postgres, bucket, mut world) =
+            (Postgres::start(), Bucket::start(), Testbed::new(PROGRAM));
+        let authority = world.serve("a", "authority --name a --store a");
+        let mut command = world.command(&format!("aggregator --store agg --authority {authority}"));
+        command.args(["--database", &postgres.database(), "--vectors", &bucket.url()]);
+        let url = world.serve_command("agg", command.envs(bucket.settings()));
+        let collector = world.run("token create prometheus --role metrics --store agg");
+        let creator = world.run("token create anna --role creator --store agg");
+        let metrics = format!("{url}/metrics");
+        let shows = |line: &str| get_with_token(&metrics, &collector).1.contains(line);
+        wait_until("a working store", || shows("\nquorate_store_up 1"));
+
+        postgres.stop();
+        assert!(shows("\nquorate_store_up 0"));
+        assert_ne!(get_with_token(&metrics, &creator).0, 200);
+        let found = world.fail("doctor --store agg");
+        assert!(found.contains("STORE_UNAVAILABLE") && found.contains("PostgreSQL"), "{found}");
+        postgres.resume();
+        wait_until("a working store", || shows("\nquorate_store_up 1"));
+    }
+
+    #[test]
+    fn the_renewal_that_doctor_prints_keeps_tokens_valid() {
+        let mut world = Testbed::new(PROGRAM);
+        let shell = |world: &Testbed, line: &str| {
+            let done = isolated_command("sh")
+                .args(["-c", line])
+                .current_dir(world.folder())
+                .output()
+                .unwrap();
+            assert!(done.status.success(), "{line}: {}", text(&done.stderr));
+        };
+        let create = "openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -days 5 -subj /CN=a \
+                      -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE";
+        shell(&world, create);
+        world.serve("a", "authority --name a --store a --tls-cert cert.pem --tls-key key.pem");
+        world.write("token", &world.run("token create ana --role operator --store a"));
+        let found = world.fail("doctor --store a");
+        let remedy = found.lines().find(|line| line.contains("keep the same key")).unwrap();
+        shell(&world, remedy.split('`').nth(1).unwrap());
+        wait_until("the renewal", || world.log("a").contains("reloaded the certificate"));
+        world.run("token list --token token");
+        assert!(!world.log("a").contains("another root"));
+        shell(&world, create);
+        wait_until("the warning", || world.log("a").contains("another root"));
     }
 }

@@ -74,40 +74,48 @@ fn parties_find_their_job_behind_more_than_a_page_of_others() {
     world.until(|| world.status(&job)["outcome"]["status"] == "done");
 }
 
-#[test]
-fn the_console_pages_and_filters_jobs() {
-    let world = ProcessDeployment::start();
-    let jobs = enqueue(&world, 60, 3);
-    world.run(&format!("job cancel {}", jobs[7]));
-    let browser = Browser::start();
-    let titles = || {
-        let page = browser.text();
-        let numbers = page
-            .lines()
-            .filter_map(|line| line.strip_prefix("Sum ")?.split(' ').next()?.parse().ok());
-        numbers.collect::<Vec<u32>>()
-    };
-    browser.open(&format!("{}/console", world.aggregator));
-    let mut all = titles();
-    assert_eq!(all.len(), 50);
-    browser.click("a[rel=next]");
-    all.extend(titles());
-    assert!(!browser.text().contains("Older"));
-    all.sort_unstable();
-    assert_eq!(all, (0..60).collect::<Vec<_>>());
+/// Tests that need a browser.
+mod external {
+    use super::*;
 
-    // An update of the page keeps what was typed.
-    browser.write("input[name=text]", "sUM 5");
-    world.run(&format!("job cancel {}", jobs[0]));
-    world.until(|| {
-        browser.text().lines().any(|line| line.starts_with("Sum 0 ") && line.contains("cancelled"))
-    });
-    browser.click("form[role=search] button");
-    assert_eq!(titles().len(), 11);
-    browser.open(&format!("{}/console?state=cancelled", world.aggregator));
-    assert_eq!(titles(), [7, 0]);
-    browser.open(&format!("{}/console?text={}", world.aggregator, &jobs[33][..12]));
-    assert_eq!(titles(), [33]);
-    browser.open(&format!("{}/console?text=%22%3E%3Cb%3Ebold", world.aggregator));
-    assert!(browser.text().contains("No job matches") && !browser.text().contains("bold"));
+    #[test]
+    fn the_console_pages_and_filters_jobs() {
+        let world = ProcessDeployment::start();
+        let jobs = enqueue(&world, 60, 3);
+        world.run(&format!("job cancel {}", jobs[7]));
+        let browser = Browser::start();
+        let titles = || {
+            let page = browser.text();
+            let numbers = page
+                .lines()
+                .filter_map(|line| line.strip_prefix("Sum ")?.split(' ').next()?.parse().ok());
+            numbers.collect::<Vec<u32>>()
+        };
+        browser.open(&format!("{}/console", world.aggregator));
+        let mut all = titles();
+        assert_eq!(all.len(), 50);
+        browser.click("a[rel=next]");
+        all.extend(titles());
+        assert!(!browser.text().contains("Older"));
+        all.sort_unstable();
+        assert_eq!(all, (0..60).collect::<Vec<_>>());
+
+        // An update of the page keeps what was typed.
+        browser.write("input[name=text]", "sUM 5");
+        world.run(&format!("job cancel {}", jobs[0]));
+        world.until(|| {
+            browser
+                .text()
+                .lines()
+                .any(|line| line.starts_with("Sum 0 ") && line.contains("cancelled"))
+        });
+        browser.click("form[role=search] button");
+        assert_eq!(titles().len(), 11);
+        browser.open(&format!("{}/console?state=cancelled", world.aggregator));
+        assert_eq!(titles(), [7, 0]);
+        browser.open(&format!("{}/console?text={}", world.aggregator, &jobs[33][..12]));
+        assert_eq!(titles(), [33]);
+        browser.open(&format!("{}/console?text=%22%3E%3Cb%3Ebold", world.aggregator));
+        assert!(browser.text().contains("No job matches") && !browser.text().contains("bold"));
+    }
 }

@@ -3,8 +3,6 @@
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Command, Stdio};
 
-use quorate_tests::{Bucket, Postgres};
-
 use super::{ChildProcess, ProcessDeployment, quorate, text};
 
 /// Creates an operator's token in a file of its name.
@@ -89,57 +87,6 @@ fn an_operator_declares_a_restore_that_keeps_the_files() {
     assert!(is_suspended(&world, "anna"));
 }
 
-/// Starts a command on a shared store, and waits for its first line of output.
-fn start_shared(
-    world: &ProcessDeployment,
-    arguments: &str,
-    (database, bucket): (&str, &Bucket),
-) -> ChildProcess {
-    let mut command = quorate();
-    command.args(arguments.split(' ')).args(["--store", "agg", "--database", database]);
-    command.args(["--vectors", &bucket.url()]).envs(bucket.settings());
-    command.current_dir(world.folder()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut running = ChildProcess(command.spawn().unwrap());
-    let mut line = String::new();
-    BufReader::new(running.0.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
-    assert!(!line.is_empty(), "{arguments}");
-    running
-}
-
-#[test]
-fn a_database_from_a_dump_loses_its_credentials_but_a_moved_store_does_not() {
-    let (mut world, bucket, server) =
-        (ProcessDeployment::start(), Bucket::start(), Postgres::start());
-    let (first, second) = (server.database(), server.database());
-    create(&world, "anna", "--store agg");
-    world.kill("agg");
-    assert!(start_shared(&world, "store copy", (&first, &bucket)).ends());
-    let address = world.aggregator.trim_start_matches("http://");
-    let serve = format!("aggregator --listen {address} --authority {}", world.authority);
-    let running = start_shared(&world, &serve, (&first, &bucket));
-    assert!(!is_suspended(&world, "anna"));
-    let said = world.fail("log export --token anna --out logs");
-    assert!(said.contains("NO_LOG") && !world.path("logs").exists(), "{said}");
-    run_shell(&world, &format!("cp agg/operator.token old; pg_dump -d '{first}' >dump"));
-
-    // An open transaction hides later audit events, but must not hide who created a token.
-    let mut psql = Command::new("psql");
-    psql.args(["-XAtq", "-d", &first]).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut psql = ChildProcess(psql.spawn().unwrap());
-    writeln!(psql.0.stdin.as_mut().unwrap(), "BEGIN; SELECT pg_current_xact_id();").unwrap();
-    BufReader::new(psql.0.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
-    create(&world, "spare", "--token anna");
-    assert_eq!(world.run("token revoke --person anna --store agg").lines().count(), 2);
-
-    drop((psql, running));
-    run_shell(&world, &format!("psql -Xq -v ON_ERROR_STOP=1 -d '{second}' -f dump >/dev/null"));
-    let _running = start_shared(&world, &serve, (&second, &bucket));
-    assert!(is_suspended(&world, "anna"));
-    assert!(world.fail("token list --token old").contains("TOKEN_REFUSED"));
-    world.run("token keep anna --store agg");
-    assert!(!is_suspended(&world, "anna"));
-}
-
 #[test]
 fn a_suspended_job_is_shown_as_suspended() {
     let mut world = ProcessDeployment::start();
@@ -160,4 +107,62 @@ fn a_suspended_job_is_shown_as_suspended() {
     check(true);
     world.run(&format!("store resume {job} --store copy"));
     check(false);
+}
+
+/// Tests that need other programs.
+mod external {
+    use quorate_tests::{Bucket, Postgres};
+
+    use super::*;
+
+    /// Starts a command on a shared store, and waits for its first line of output.
+    fn start_shared(
+        world: &ProcessDeployment,
+        arguments: &str,
+        (database, bucket): (&str, &Bucket),
+    ) -> ChildProcess {
+        let mut command = quorate();
+        command.args(arguments.split(' ')).args(["--store", "agg", "--database", database]);
+        command.args(["--vectors", &bucket.url()]).envs(bucket.settings());
+        command.current_dir(world.folder()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut running = ChildProcess(command.spawn().unwrap());
+        let mut line = String::new();
+        BufReader::new(running.0.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
+        assert!(!line.is_empty(), "{arguments}");
+        running
+    }
+
+    #[test]
+    fn a_database_from_a_dump_loses_its_credentials_but_a_moved_store_does_not() {
+        let (mut world, bucket, server) =
+            (ProcessDeployment::start(), Bucket::start(), Postgres::start());
+        let (first, second) = (server.database(), server.database());
+        create(&world, "anna", "--store agg");
+        world.kill("agg");
+        assert!(start_shared(&world, "store copy", (&first, &bucket)).ends());
+        let address = world.aggregator.trim_start_matches("http://");
+        let serve = format!("aggregator --listen {address} --authority {}", world.authority);
+        let running = start_shared(&world, &serve, (&first, &bucket));
+        assert!(!is_suspended(&world, "anna"));
+        let said = world.fail("log export --token anna --out logs");
+        assert!(said.contains("NO_LOG") && !world.path("logs").exists(), "{said}");
+        run_shell(&world, &format!("cp agg/operator.token old; pg_dump -d '{first}' >dump"));
+
+        // An open transaction hides later audit events, but must not hide who created a token.
+        let mut psql = Command::new("psql");
+        psql.args(["-XAtq", "-d", &first]).stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut psql = ChildProcess(psql.spawn().unwrap());
+        writeln!(psql.0.stdin.as_mut().unwrap(), "BEGIN; SELECT pg_current_xact_id();").unwrap();
+        BufReader::new(psql.0.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
+        create(&world, "spare", "--token anna");
+        assert_eq!(world.run("token revoke --person anna --store agg").lines().count(), 2);
+
+        drop((psql, running));
+        run_shell(&world, &format!("psql -Xq -v ON_ERROR_STOP=1 -d '{second}' -f dump >/dev/null"));
+        let _running = start_shared(&world, &serve, (&second, &bucket));
+        assert!(is_suspended(&world, "anna"));
+        assert!(world.fail("token list --token old").contains("TOKEN_REFUSED"));
+        world.run("token keep anna --store agg");
+        assert!(!is_suspended(&world, "anna"));
+    }
 }

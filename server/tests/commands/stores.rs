@@ -3,8 +3,6 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use quorate_tests::{Bucket, Postgres};
-
 use quorate_tests::testbed::LoggedService;
 
 use super::{ChildProcess, ProcessDeployment, fetch, quorate, text};
@@ -89,26 +87,6 @@ fn the_command_of_the_timer_writes_a_backup_that_recovers_the_authority() {
 }
 
 #[test]
-fn systemd_accepts_the_backup_units() {
-    let (from, dir) =
-        (Path::new(env!("CARGO_MANIFEST_DIR")).join("deb"), tempfile::tempdir().unwrap());
-    let mut verify = Command::new("systemd-analyze");
-    verify.args(["verify", "--man=no"]);
-    for kind in ["service", "timer"] {
-        let unit = std::fs::read_to_string(from.join(format!("quorate-backup@.{kind}"))).unwrap();
-        let instance = dir.path().join(format!("quorate-backup@main.{kind}"));
-        std::fs::write(&instance, unit.replace("/usr/bin/quorate", env!("CARGO_BIN_EXE_quorate")))
-            .unwrap();
-        verify.arg(instance);
-    }
-    let Ok(done) = verify.output() else {
-        return quorate_tests::unchecked("backup units", "systemd-analyze is not installed");
-    };
-    let said = text(&done.stderr);
-    assert!(done.status.success() && !said.contains("quorate-backup"), "{said}");
-}
-
-#[test]
 fn a_restored_aggregator_names_the_jobs_that_cannot_resume() {
     let mut world = ProcessDeployment::start();
     let file = "title = 't'\nmax_parties = 2\nquorum = 2\ncollect_seconds = 10\n[sum]\ndim = 2\nmax_abs = 9999\nrounds = 5000\n";
@@ -151,51 +129,93 @@ fn the_doctor_reports_a_party_that_is_ahead_of_the_store() {
     assert!(!is_reported(4));
 }
 
-#[test]
-fn a_shared_store_keeps_its_identity_and_its_tokens_under_a_new_key() {
-    let (world, bucket, database) =
-        (ProcessDeployment::start(), Bucket::start(), Postgres::common());
-    world.write("old", &"1".repeat(64));
-    world.write("new", &"2".repeat(64));
-    let shared = |arguments: &str| {
-        let mut command = quorate();
-        command.args(arguments.split(' ')).args(["--store", "node", "--vectors", &bucket.url()]);
-        command.env("QUORATE_DATABASE", &database).envs(bucket.settings());
-        command.current_dir(world.folder()).stderr(Stdio::null());
-        command
-    };
-    let start = |key: &str| {
-        let role = format!(
-            "aggregator --listen 127.0.0.1:0 --authority {} --store-key {key}",
-            world.authority
+/// Tests that need other programs.
+mod external {
+    use quorate_tests::{Bucket, Postgres};
+
+    use super::*;
+
+    #[test]
+    fn systemd_accepts_the_backup_units() {
+        let (from, dir) =
+            (Path::new(env!("CARGO_MANIFEST_DIR")).join("deb"), tempfile::tempdir().unwrap());
+        let mut verify = Command::new("systemd-analyze");
+        verify.args(["verify", "--man=no"]);
+        for kind in ["service", "timer"] {
+            let unit =
+                std::fs::read_to_string(from.join(format!("quorate-backup@.{kind}"))).unwrap();
+            let instance = dir.path().join(format!("quorate-backup@main.{kind}"));
+            std::fs::write(
+                &instance,
+                unit.replace("/usr/bin/quorate", env!("CARGO_BIN_EXE_quorate")),
+            )
+            .unwrap();
+            verify.arg(instance);
+        }
+        let Ok(done) = verify.output() else {
+            return quorate_tests::unchecked("backup units", "systemd-analyze is not installed");
+        };
+        let said = text(&done.stderr);
+        assert!(done.status.success() && !said.contains("quorate-backup"), "{said}");
+    }
+
+    #[test]
+    fn a_shared_store_keeps_its_identity_and_its_tokens_under_a_new_key() {
+        let (world, bucket, database) =
+            (ProcessDeployment::start(), Bucket::start(), Postgres::common());
+        world.write("old", &"1".repeat(64));
+        world.write("new", &"2".repeat(64));
+        let shared = |arguments: &str| {
+            let mut command = quorate();
+            command.args(arguments.split(' ')).args([
+                "--store",
+                "node",
+                "--vectors",
+                &bucket.url(),
+            ]);
+            command.env("QUORATE_DATABASE", &database).envs(bucket.settings());
+            command.current_dir(world.folder()).stderr(Stdio::null());
+            command
+        };
+        let start = |key: &str| {
+            let role = format!(
+                "aggregator --listen 127.0.0.1:0 --authority {} --store-key {key}",
+                world.authority
+            );
+            let running = LoggedService::start(&mut shared(&role), &world.log_path("node")).ok()?;
+            let mut verify = None;
+            world.until(|| {
+                let about = fetch(&running.url(), "GET", "/v1/aggregator", "").unwrap();
+                verify = serde_json::from_str::<serde_json::Value>(&about)
+                    .unwrap()
+                    .get("verify")
+                    .cloned();
+                verify.is_some()
+            });
+            Some((running, verify))
+        };
+        let (running, before) = start("old").unwrap();
+        world.run("token create anna --role observer --store node");
+        let early = shared("store rekey --store-key old --new-key new");
+        let early: Vec<_> = early
+            .get_args()
+            .map(|word| if word == "node" { "other".as_ref() } else { word })
+            .collect();
+        let early = quorate()
+            .args(early)
+            .env("QUORATE_DATABASE", &database)
+            .envs(bucket.settings())
+            .current_dir(world.folder())
+            .output();
+        assert!(text(&early.unwrap().stderr).contains("stop all aggregators"));
+        drop(running);
+        assert!(
+            shared("store rekey --store-key old --new-key new").output().unwrap().status.success()
         );
-        let running = LoggedService::start(&mut shared(&role), &world.log_path("node")).ok()?;
-        let mut verify = None;
-        world.until(|| {
-            let about = fetch(&running.url(), "GET", "/v1/aggregator", "").unwrap();
-            verify =
-                serde_json::from_str::<serde_json::Value>(&about).unwrap().get("verify").cloned();
-            verify.is_some()
-        });
-        Some((running, verify))
-    };
-    let (running, before) = start("old").unwrap();
-    world.run("token create anna --role observer --store node");
-    let early = shared("store rekey --store-key old --new-key new");
-    let early: Vec<_> =
-        early.get_args().map(|word| if word == "node" { "other".as_ref() } else { word }).collect();
-    let early = quorate()
-        .args(early)
-        .env("QUORATE_DATABASE", &database)
-        .envs(bucket.settings())
-        .current_dir(world.folder())
-        .output();
-    assert!(text(&early.unwrap().stderr).contains("stop all aggregators"));
-    drop(running);
-    assert!(shared("store rekey --store-key old --new-key new").output().unwrap().status.success());
-    assert!(start("old").is_none());
-    let (_running, after) = start("new").unwrap();
-    assert_eq!(before, after);
-    assert!(world.run("token list --person operator --store node").contains("anna"));
-    assert!(world.run("log --store node --person anna").contains("token.created"));
+        assert!(start("old").is_none());
+        let (_running, after) = start("new").unwrap();
+        assert_eq!(before, after);
+        assert!(world.run("token list --person operator --store node").contains("anna"));
+        assert!(world.run("log --store node --person anna").contains("token.created"));
+    }
 }

@@ -11,17 +11,11 @@ mod strict;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use quorate_crypto::keys::Identity;
-use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_crypto::merkle::Hash;
 use quorate_crypto::threshold::conformance::KeyFixture;
 use quorate_crypto::threshold::elgamal::ElGamal;
 use quorate_crypto::threshold::elgamal::choice::ChoiceKey;
 use quorate_crypto::threshold::{ThresholdKey, ThresholdScheme};
-use rand_chacha::ChaCha20Rng;
-use rand_core::{Rng, SeedableRng};
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-
 use quorate_protocols::job::{AcceptanceMinimums, AuthorityKey, RosterEntry};
 use quorate_protocols::machine::{AuditEvent, Context, Output, Peer};
 use quorate_protocols::policy::{Charge, NoiseSpec};
@@ -39,22 +33,12 @@ use quorate_protocols::pv4fad::{
 };
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::{Name, Signed, decode, encode};
+use rand_chacha::ChaCha20Rng;
+use rand_core::{Rng, SeedableRng};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
-/// A name.
-#[must_use]
-pub fn name(text: &str) -> Name {
-    Name::new(text).unwrap()
-}
-
-/// The keys of a role: a function of its name.
-#[must_use]
-pub fn identity(of: &Name) -> Identity {
-    let half = |what: &str| hash_parts(what, &[of.as_str().as_bytes()]).0;
-    let mut bytes = [0; 64];
-    bytes[..32].copy_from_slice(&half("sim signing"));
-    bytes[32..].copy_from_slice(&half("sim exchange"));
-    Identity::from_bytes(&bytes)
-}
+pub use crate::fixtures::{identity, name};
 
 fn entry(of: &Name) -> RosterEntry {
     RosterEntry::of(of, 0, &identity(of))

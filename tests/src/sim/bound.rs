@@ -18,12 +18,13 @@ use quorate_protocols::round::bound::{
     ExpectedAnswers, draw_coin,
 };
 use quorate_protocols::wire::submission::{BlobRef, SubmitHeader};
-use quorate_protocols::wire::{Body as _, Name, Signed, decode};
+use quorate_protocols::wire::{Body as _, Signed, decode};
 use quorate_protocols::workload::{
     Column, ColumnKind, ModelSpec, Robust, RobustSpec, Schema, TrainSpec,
 };
 
 use super::scenario::Scenario;
+use crate::fixtures::name;
 
 /// Each attack, with the check that stops it.
 pub const CHECKS: [(Check, Scenario); 8] = [
@@ -43,10 +44,6 @@ const ROUND: u32 = 1;
 const CLIP: i64 = 3 << 24;
 /// Position of the first weight in a plaintext.
 const WEIGHTS: usize = 6;
-
-fn name(text: &str) -> Name {
-    Name::new(text).expect("a name")
-}
 
 /// All roles of a robust training whose 2,101 weights are sketched.
 struct BoundStage {

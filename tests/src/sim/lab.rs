@@ -7,16 +7,13 @@ use quorate_crypto::conformance::{open, write_message};
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::keys::{Identity, KeyBinding, SharedKey};
 use quorate_crypto::masking::{SecAggPlus, with_members};
-use quorate_crypto::merkle::{CHUNK_BYTES, Hash, hash_parts, leaf_hash, root};
+use quorate_crypto::merkle::{CHUNK_BYTES, Hash, leaf_hash, root};
 use quorate_crypto::schemes;
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{
     KeyedNonce, Label, Nonce, PadSuite, Ring, SchemeError, StepInput, SumContext, SumScheme,
 };
 use quorate_crypto::threshold::{AUTHORITY, HolderInput, KeySecret, PartyInput, ThresholdScheme};
-use rand_chacha::ChaCha20Rng;
-use rand_core::{Rng, SeedableRng};
-
 use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
 use quorate_protocols::job::{
     AuthorityKey, Deadlines, Manifest, Privacy, RosterEntry, ThresholdSpec,
@@ -36,30 +33,10 @@ use quorate_protocols::wire::{Name, Signed};
 use quorate_protocols::workload::{
     Column, ColumnKind, EvaluatedSpec, LocalSpec, ModelSpec, Schema, TrainSpec, Workload,
 };
+use rand_chacha::ChaCha20Rng;
+use rand_core::Rng;
 
-/// A name from a literal.
-///
-/// # Panics
-/// When it is none.
-#[must_use]
-pub fn name(text: &str) -> Name {
-    Name::new(text).unwrap()
-}
-
-/// Seeded randomness for one purpose: streams of different words never meet.
-#[must_use]
-pub fn stream(seed: u64, what: &str, parts: &[&[u8]]) -> ChaCha20Rng {
-    let mut all: Vec<&[u8]> = vec![what.as_bytes()];
-    let seed = seed.to_le_bytes();
-    all.push(&seed);
-    all.extend_from_slice(parts);
-    ChaCha20Rng::from_seed(hash_parts("quorate/sim/1", &all).0)
-}
-
-/// Uniform enough in `low..=high` for a simulation.
-pub fn draw(rng: &mut ChaCha20Rng, low: u64, high: u64) -> u64 {
-    low + rng.next_u64() % (high - low + 1)
-}
+pub use crate::fixtures::{draw, name, stream};
 
 /// Length and tree hash of `bytes`.
 #[must_use]

@@ -6,6 +6,7 @@
 #[cfg(feature = "in-process")]
 pub mod in_process;
 mod process;
+mod service;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -16,6 +17,7 @@ use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 pub use process::{ChildProcess, LoggedService, find_address};
+pub use service::ServiceBuilder;
 
 /// Far longer than any step takes, so that only a hang reaches it.
 pub const PATIENCE: Duration = Duration::from_secs(300);
@@ -99,8 +101,19 @@ impl Testbed {
         process::read_log(&self.log_path(name), 0)
     }
 
+    /// Returns the program for a command of `quorate`, and its arguments. As in the packages, `quorate-authority` runs the
+    /// authority if it stands beside `quorate`. The demos and the manual's examples test `quorate authority`.
+    pub fn choose_program<'a>(&self, arguments: &'a str) -> (PathBuf, &'a str) {
+        let own = self.program.with_file_name("quorate-authority");
+        match arguments.strip_prefix("authority ") {
+            Some(rest) if own.is_file() => (own, rest),
+            _ => (self.program.clone(), arguments),
+        }
+    }
+
     pub fn command(&self, arguments: &str) -> Command {
-        let mut command = isolated_command(&self.program);
+        let (program, arguments) = self.choose_program(arguments);
+        let mut command = isolated_command(program);
         command.args(arguments.split_whitespace()).current_dir(self.folder());
         command.envs(self.aggregator_url.iter().map(|url| ("QUORATE_AGGREGATOR", url)));
         command

@@ -10,18 +10,13 @@ pub mod fuzz;
 mod rows;
 pub mod trees;
 
-pub use rows::GivenRows;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::oprf::{Blinder, Evaluated};
 use quorate_crypto::psi::{self, IdentifierHash, PartyRows, PartyTags, TAG_BYTES, TagList};
 use quorate_crypto::sum::{Label, Nonce};
-use rand_chacha::ChaCha20Rng;
-use rand_core::{Rng, SeedableRng};
-use serde::de::DeserializeOwned;
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_protocols::enrol::Enrolled;
 use quorate_protocols::fedv::aggregator::{self, Intersect, VerticalAggregatorJob};
 use quorate_protocols::fedv::align::{self, AlignedRows, Next, Tags};
@@ -38,7 +33,7 @@ use quorate_protocols::fedv::work::{
     Order, Participant, PartyBatch, row_bits, stored_rows, with_stored,
 };
 use quorate_protocols::fedv::{check_epoch, shape_of, spec};
-use quorate_protocols::job::{AcceptanceMinimums, AuthorityKey, JobPackage, Manifest, RosterEntry};
+use quorate_protocols::job::{AcceptanceMinimums, JobPackage, Manifest, RosterEntry};
 use quorate_protocols::machine::{Context, Output, Peer};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
@@ -48,8 +43,14 @@ use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::{BlobRef, SubmitHeader};
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 use quorate_protocols::workload::{
-    Block, Column, ColumnKind, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec, Workload,
+    Block, Column, ColumnKind, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec,
 };
+use rand_chacha::ChaCha20Rng;
+use rand_core::{Rng, SeedableRng};
+use serde::de::DeserializeOwned;
+
+use crate::fixtures::{authority_name, happens, name, vertical_manifest};
+pub use rows::GivenRows;
 use rows::MadeUp;
 
 /// How unkind a run is, in percent.
@@ -194,10 +195,6 @@ struct VerticalSimulation {
     charges: BTreeSet<(Name, Hash, u32)>,
 }
 
-fn name(text: &str) -> Name {
-    Name::new(text).unwrap_or_else(|_| unreachable!("a legal name"))
-}
-
 fn load<T: DeserializeOwned>(bytes: &[u8]) -> T {
     decode(bytes).unwrap_or_else(|rejection| panic!("a stored machine does not load: {rejection}"))
 }
@@ -208,7 +205,7 @@ impl VerticalSimulation {
         let aggregator_identity = Identity::generate(&mut rng);
         let authorities: Vec<AuthoritySim> = (0..plan.authorities)
             .map(|i| AuthoritySim {
-                name: name(&format!("authority-{i}")),
+                name: authority_name(i),
                 identity: Identity::generate(&mut rng),
                 machine: None,
             })
@@ -257,19 +254,12 @@ impl VerticalSimulation {
         };
         let mut salt = [0; 16];
         rng.fill_bytes(&mut salt);
-        let keys_of = |sim: &AuthoritySim| AuthorityKey::of(&sim.name, 1, &sim.identity);
-        let manifest = Manifest {
-            title: "simulated".into(),
-            salt,
-            max_parties: u32::try_from(plan.features.len()).unwrap_or(u32::MAX),
-            ..Manifest::plain(
-                name("lab"),
-                aggregator_identity.verify_key(),
-                authorities.iter().map(keys_of).collect(),
-                quorate_protocols::fedv::PROTOCOL_ID,
-                Workload::Vertical(spec),
-            )
-        };
+        let plain = vertical_manifest(
+            &aggregator_identity,
+            authorities.iter().map(|sim| &sim.identity),
+            spec,
+        );
+        let manifest = Manifest { title: "simulated".into(), salt, ..plain };
         // Every party has the common rows and some of its own, in an order of its own.
         let count = plan.rows.0 + plan.rows.1;
         let identifiers: Vec<Vec<u32>> = (0..plan.features.len())
@@ -351,7 +341,7 @@ impl VerticalSimulation {
     }
 
     fn percent(&mut self, chance: u32) -> bool {
-        self.rng.next_u32() % 100 < chance
+        happens(&mut self.rng, chance)
     }
 
     fn send(&mut self, parcel: Parcel) {

@@ -25,14 +25,6 @@ impl StoreFixture {
         }
     }
 
-    fn each() -> Vec<Self> {
-        vec![
-            Self::embedded(),
-            #[cfg(feature = "shared")]
-            shared::place(),
-        ]
-    }
-
     async fn open(&self) -> Store {
         Store::open_with(&self.dir.path().join("a/b"), &self.how).await.unwrap()
     }
@@ -61,95 +53,82 @@ fn fact(predicate: &str) -> AuditRecord {
     }
 }
 
-#[tokio::test]
-async fn everything_is_there_after_a_restart() {
-    for place in StoreFixture::each() {
-        let store = place.open().await;
-        store
-            .commit(
-                Batch::new()
-                    .put_machine("party", "job", 0, vec![0, 255, 0])
-                    .fact(fact("joined"))
-                    .fact(fact("submitted"))
-                    .put_record("peer", "bank-1", b"key".to_vec()),
-            )
-            .await
-            .unwrap();
-        store.close().await;
+async fn everything_is_there_after_a_restart(place: StoreFixture) {
+    let store = place.open().await;
+    store
+        .commit(
+            Batch::new()
+                .put_machine("party", "job", 0, vec![0, 255, 0])
+                .fact(fact("joined"))
+                .fact(fact("submitted"))
+                .put_record("peer", "bank-1", b"key".to_vec()),
+        )
+        .await
+        .unwrap();
+    store.close().await;
 
-        let store = place.open().await;
-        assert_eq!(store.load_machine("party", "job").await.unwrap(), Some((1, vec![0, 255, 0])));
-        assert_eq!(store.load_machine("authority", "job").await.unwrap(), None);
-        assert_eq!(store.list_machines("party").await.unwrap(), ["job"]);
-        let facts = facts(&store, 0, 2).await;
-        let later = store.facts_since(facts[0].seq, 10).await.unwrap();
-        assert_eq!(later, [AuditEntry { seq: facts[0].seq + 1, fact: fact("submitted") }]);
-        assert_eq!(store.last_fact().await.unwrap(), later[0].seq);
-        assert_eq!(store.facts_since(0, 1).await.unwrap().len(), 1);
-        assert_eq!(store.job_facts_since("job", 0, 9).await.unwrap().len(), 2);
-        assert!(store.job_facts_since("another", 0, 9).await.unwrap().is_empty());
-        assert_eq!(store.get_record("peer", "bank-1").await.unwrap().as_deref(), Some(&b"key"[..]));
-    }
+    let store = place.open().await;
+    assert_eq!(store.load_machine("party", "job").await.unwrap(), Some((1, vec![0, 255, 0])));
+    assert_eq!(store.load_machine("authority", "job").await.unwrap(), None);
+    assert_eq!(store.list_machines("party").await.unwrap(), ["job"]);
+    let facts = facts(&store, 0, 2).await;
+    let later = store.facts_since(facts[0].seq, 10).await.unwrap();
+    assert_eq!(later, [AuditEntry { seq: facts[0].seq + 1, fact: fact("submitted") }]);
+    assert_eq!(store.last_fact().await.unwrap(), later[0].seq);
+    assert_eq!(store.facts_since(0, 1).await.unwrap().len(), 1);
+    assert_eq!(store.job_facts_since("job", 0, 9).await.unwrap().len(), 2);
+    assert!(store.job_facts_since("another", 0, 9).await.unwrap().is_empty());
+    assert_eq!(store.get_record("peer", "bank-1").await.unwrap().as_deref(), Some(&b"key"[..]));
 }
 
-#[tokio::test]
-async fn a_conflict_stores_nothing() {
-    for place in StoreFixture::each() {
-        let store = place.open().await;
-        let put = |version| Batch::new().fact(fact("f")).put_machine("m", "x", version, vec![1]);
-        store.commit(put(0)).await.unwrap();
-        store.commit(put(1)).await.unwrap();
-        for (stale, expected) in [(put(1), 1), (put(0), 0), (put(3), 3)] {
-            match store.commit(stale).await {
-                Err(StoreError::Conflict { expected: e, found: 2, .. }) => assert_eq!(e, expected),
-                other => panic!("{other:?}"),
-            }
+async fn a_conflict_stores_nothing(place: StoreFixture) {
+    let store = place.open().await;
+    let put = |version| Batch::new().fact(fact("f")).put_machine("m", "x", version, vec![1]);
+    store.commit(put(0)).await.unwrap();
+    store.commit(put(1)).await.unwrap();
+    for (stale, expected) in [(put(1), 1), (put(0), 0), (put(3), 3)] {
+        match store.commit(stale).await {
+            Err(StoreError::Conflict { expected: e, found: 2, .. }) => assert_eq!(e, expected),
+            other => panic!("{other:?}"),
         }
-        assert_eq!(facts(&store, 0, 2).await.len(), 2);
     }
+    assert_eq!(facts(&store, 0, 2).await.len(), 2);
 }
 
-#[tokio::test]
-async fn only_one_of_two_concurrent_writers_wins() {
-    for place in StoreFixture::each() {
-        let store = place.open().await;
-        let tasks: Vec<_> = (0..8u8)
-            .map(|i| {
-                let store = store.clone();
-                tokio::spawn(async move {
-                    store.commit(Batch::new().put_machine("m", "x", 0, vec![i])).await.is_ok()
-                })
+async fn only_one_of_two_concurrent_writers_wins(place: StoreFixture) {
+    let store = place.open().await;
+    let tasks: Vec<_> = (0..8u8)
+        .map(|i| {
+            let store = store.clone();
+            tokio::spawn(async move {
+                store.commit(Batch::new().put_machine("m", "x", 0, vec![i])).await.is_ok()
             })
-            .collect();
-        let mut wins = 0;
-        for task in tasks {
-            wins += usize::from(task.await.unwrap());
-        }
-        assert_eq!(wins, 1);
+        })
+        .collect();
+    let mut wins = 0;
+    for task in tasks {
+        wins += usize::from(task.await.unwrap());
     }
+    assert_eq!(wins, 1);
 }
 
-#[tokio::test]
-async fn a_new_record_is_not_replaced() {
-    for place in StoreFixture::each() {
-        let store = place.open().await;
-        store.commit(Batch::new().insert_new_record("r", "a_1", vec![1])).await.unwrap();
-        let again =
-            Batch::new().put_record("r", "b", vec![9]).insert_new_record("r", "a_1", vec![2]);
-        assert!(matches!(store.commit(again).await, Err(StoreError::Exists { .. })));
-        store
-            .commit(Batch::new().put_record("r", "a%1", vec![3]).put_record("r", "a_2", vec![4]))
-            .await
-            .unwrap();
-        let keys = |rows: Vec<(String, Vec<u8>)>| rows.into_iter().map(|r| r.0).collect::<Vec<_>>();
-        assert_eq!(keys(store.list_records("r", "").await.unwrap()), ["a%1", "a_1", "a_2"]);
-        assert_eq!(keys(store.list_records("r", "a_").await.unwrap()), ["a_1", "a_2"]);
-        store
-            .commit(Batch::new().put_record("r", "a_1", vec![7]).del_record("r", "a_2"))
-            .await
-            .unwrap();
-        assert_eq!(store.list_records("r", "a_").await.unwrap(), [("a_1".into(), vec![7])]);
-    }
+async fn a_new_record_is_not_replaced(place: StoreFixture) {
+    let store = place.open().await;
+    store.commit(Batch::new().insert_new_record("r", "a_1", vec![1])).await.unwrap();
+    let again = Batch::new().put_record("r", "b", vec![9]).insert_new_record("r", "a_1", vec![2]);
+    assert!(matches!(store.commit(again).await, Err(StoreError::Exists { .. })));
+    store
+        .commit(Batch::new().put_record("r", "a%1", vec![3]).put_record("r", "a_2", vec![4]))
+        .await
+        .unwrap();
+    let keys = |rows: Vec<(String, Vec<u8>)>| rows.into_iter().map(|r| r.0).collect::<Vec<_>>();
+    assert_eq!(keys(store.list_records("r", "").await.unwrap()), ["a%1", "a_1", "a_2"]);
+    assert_eq!(keys(store.list_records("r", "a_").await.unwrap()), ["a_1", "a_2"]);
+    store
+        .commit(Batch::new().put_record("r", "a_1", vec![7]).del_record("r", "a_2"))
+        .await
+        .unwrap();
+    assert_eq!(store.list_records("r", "a_").await.unwrap(), [("a_1".into(), vec![7])]);
 }
 
 #[tokio::test]
@@ -255,25 +234,20 @@ async fn a_probe_reaches_the_disk_each_time() {
     }
 }
 
-#[tokio::test]
-async fn a_commit_outlives_its_caller() {
-    for place in StoreFixture::each() {
-        let store = place.open().await;
-        {
-            let mut commit = Box::pin(store.commit(Batch::new().put_record("r", "k", vec![1])));
-            // Polled once, so that its task exists, then dropped.
-            let waker = std::task::Waker::noop();
-            let _ = commit.as_mut().poll(&mut std::task::Context::from_waker(waker));
-        }
-        let stored = async {
-            while store.get_record("r", "k").await.unwrap().is_none() {
-                tokio::task::yield_now().await;
-            }
-        };
-        tokio::time::timeout(Duration::from_secs(60), stored)
-            .await
-            .expect("the commit was cancelled");
+async fn a_commit_outlives_its_caller(place: StoreFixture) {
+    let store = place.open().await;
+    {
+        let mut commit = Box::pin(store.commit(Batch::new().put_record("r", "k", vec![1])));
+        // Polled once, so that its task exists, then dropped.
+        let waker = std::task::Waker::noop();
+        let _ = commit.as_mut().poll(&mut std::task::Context::from_waker(waker));
     }
+    let stored = async {
+        while store.get_record("r", "k").await.unwrap().is_none() {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), stored).await.expect("the commit was cancelled");
 }
 
 #[tokio::test]
@@ -302,68 +276,57 @@ async fn scrubbed_rows_leave_both_files() {
     assert!(!holds());
 }
 
-#[tokio::test]
-async fn batches_that_wait_together_are_refused_alone() {
-    for place in StoreFixture::each() {
-        let store = place.open().await;
-        store.commit(Batch::new().put_machine("m", "taken", 0, vec![0])).await.unwrap();
-        let batch = |index: u32| {
-            let audit_event = AuditRecord {
-                at_ms: 1,
-                job: String::new(),
-                actor: index.to_string(),
-                predicate: "p".to_owned(),
-                body: serde_json::Value::Null,
-            };
-            let batch = Batch::new().fact(audit_event).put_record("r", &index.to_string(), vec![1]);
-            // Every third one cannot be stored, and what it wrote before that must go with it.
-            if index.is_multiple_of(3) {
-                batch.put_machine("m", "taken", 7, vec![1])
-            } else {
-                batch
-            }
+async fn batches_that_wait_together_are_refused_alone(place: StoreFixture) {
+    let store = place.open().await;
+    store.commit(Batch::new().put_machine("m", "taken", 0, vec![0])).await.unwrap();
+    let batch = |index: u32| {
+        let audit_event = AuditRecord {
+            at_ms: 1,
+            job: String::new(),
+            actor: index.to_string(),
+            predicate: "p".to_owned(),
+            body: serde_json::Value::Null,
         };
-        let commit = |index| {
-            let (store, batch) = (store.clone(), batch(index));
-            tokio::spawn(async move { store.commit(batch).await })
-        };
-        let running: Vec<_> = (0..60).map(commit).collect();
-        for (index, done) in (0u32..).zip(running) {
-            let done = done.await.unwrap();
-            assert_eq!(done.is_err(), index.is_multiple_of(3), "{index}: {done:?}");
-            assert!(done.is_ok() || matches!(done, Err(StoreError::Conflict { found: 1, .. })));
-        }
-        assert_eq!(store.list_keys("r", "").await.unwrap().len(), 40);
-        let facts = facts(&store, 0, 40).await;
-        assert_eq!(facts.len(), 40);
-        assert!(
-            store.is_shared()
-                || facts.iter().zip(1..).all(|(audit_event, seq)| audit_event.seq == seq)
-        );
+        let batch = Batch::new().fact(audit_event).put_record("r", &index.to_string(), vec![1]);
+        // Every third one cannot be stored, and what it wrote before that must go with it.
+        if index.is_multiple_of(3) { batch.put_machine("m", "taken", 7, vec![1]) } else { batch }
+    };
+    let commit = |index| {
+        let (store, batch) = (store.clone(), batch(index));
+        tokio::spawn(async move { store.commit(batch).await })
+    };
+    let running: Vec<_> = (0..60).map(commit).collect();
+    for (index, done) in (0u32..).zip(running) {
+        let done = done.await.unwrap();
+        assert_eq!(done.is_err(), index.is_multiple_of(3), "{index}: {done:?}");
+        assert!(done.is_ok() || matches!(done, Err(StoreError::Conflict { found: 1, .. })));
     }
+    assert_eq!(store.list_keys("r", "").await.unwrap().len(), 40);
+    let facts = facts(&store, 0, 40).await;
+    assert_eq!(facts.len(), 40);
+    assert!(
+        store.is_shared() || facts.iter().zip(1..).all(|(audit_event, seq)| audit_event.seq == seq)
+    );
 }
 
-#[tokio::test]
-async fn one_query_for_several_records_equals_one_query_for_each() {
-    for place in StoreFixture::each() {
-        let store = place.open().await;
-        let stored = [("a", "j/1"), ("a", "j/2"), ("a", "k/1"), ("b", "j/1"), ("c", "j/1")];
-        let put = |batch: Batch, (kind, key): &(&str, &str)| {
-            batch.put_record(kind, key, format!("{kind} {key}").into_bytes())
-        };
-        store.commit(stored.iter().fold(Batch::new(), put)).await.unwrap();
-        let names = [("b", "j/1"), ("b", "j/2"), ("a", "j/2"), ("b", "j/1"), ("d", "j/1")];
-        let mut expected = Vec::new();
-        for len in 0..=names.len() {
-            assert_eq!(store.get_records(&names[..len]).await.unwrap(), expected);
-            if let Some((kind, key)) = names.get(len) {
-                expected.push(store.get_record(kind, key).await.unwrap());
-            }
+async fn one_query_for_several_records_equals_one_query_for_each(place: StoreFixture) {
+    let store = place.open().await;
+    let stored = [("a", "j/1"), ("a", "j/2"), ("a", "k/1"), ("b", "j/1"), ("c", "j/1")];
+    let put = |batch: Batch, (kind, key): &(&str, &str)| {
+        batch.put_record(kind, key, format!("{kind} {key}").into_bytes())
+    };
+    store.commit(stored.iter().fold(Batch::new(), put)).await.unwrap();
+    let names = [("b", "j/1"), ("b", "j/2"), ("a", "j/2"), ("b", "j/1"), ("d", "j/1")];
+    let mut expected = Vec::new();
+    for len in 0..=names.len() {
+        assert_eq!(store.get_records(&names[..len]).await.unwrap(), expected);
+        if let Some((kind, key)) = names.get(len) {
+            expected.push(store.get_record(kind, key).await.unwrap());
         }
-        let listed = store.list_keys_of_kinds(&["b", "d", "a"], "j/").await.unwrap();
-        let expected = [stored[0], stored[1], stored[3]];
-        assert_eq!(listed, expected.map(|(kind, key)| (kind.to_owned(), key.to_owned())));
     }
+    let listed = store.list_keys_of_kinds(&["b", "d", "a"], "j/").await.unwrap();
+    let expected = [stored[0], stored[1], stored[3]];
+    assert_eq!(listed, expected.map(|(kind, key)| (kind.to_owned(), key.to_owned())));
 }
 
 #[tokio::test]
@@ -389,43 +352,83 @@ async fn what_can_wait_is_written_before_the_next_batch() {
     assert_eq!(store.load_machine("m", "x").await.unwrap(), Some((5, vec![4])));
 }
 
-#[tokio::test]
-async fn chunks_come_back_or_are_refused() {
-    for place in StoreFixture::each() {
-        let store = place.open().await;
-        let blobs = store.blobs();
-        let bytes = Bytes::from(vec![7u8; 1000]);
-        let hash = leaf_hash(&bytes);
-        assert!(!blobs.has_chunk("job/a", &hash, 1000).await.unwrap());
-        assert!(matches!(blobs.get_chunk("job/a", &hash).await, Err(StoreError::NoChunk(_))));
-        for namespace in ["job/a", "job/b", "job2", "job"] {
-            blobs.put_chunk(namespace, &hash, bytes.clone()).await.unwrap();
-            blobs.put_chunk(namespace, &hash, bytes.clone()).await.unwrap();
-            assert_eq!(blobs.get_chunk(namespace, &hash).await.unwrap(), bytes);
-        }
-        if !store.is_shared() {
-            // A flipped bit on the disk is noticed.
-            let file = store.dir().join(format!("blobs/job/b/{hash}.chunk"));
-            let mut damaged = std::fs::read(&file).unwrap();
-            damaged[5] ^= 1;
-            std::fs::write(&file, damaged).unwrap();
-            assert!(matches!(blobs.get_chunk("job/b", &hash).await, Err(StoreError::Damaged(_))));
-        }
-        blobs.delete_namespace("job").await.unwrap();
-        blobs.delete_namespace("job").await.unwrap();
-        assert!(!blobs.has_chunk("job/a", &hash, 1000).await.unwrap());
-        assert!(blobs.has_chunk("job2", &hash, 1000).await.unwrap());
-        assert!(!blobs.has_chunk("job2", &hash, 999).await.unwrap(), "another length is not it");
-        blobs.put_chunk("job/a", &hash, bytes.clone()).await.unwrap();
-        assert!(blobs.has_chunk("job/a", &hash, 1000).await.unwrap());
-        let long = "x".repeat(129);
-        for bad in ["", "/", "a//b", "../a", "a/..", "a b", "a.b", "/a", "a/", long.as_str()] {
-            let refused = blobs.put_chunk(bad, &Hash([0; 32]), bytes.clone()).await;
-            assert!(matches!(refused, Err(StoreError::BadNamespace)), "{bad}");
-            assert!(matches!(blobs.delete_namespace(bad).await, Err(StoreError::BadNamespace)));
-        }
+async fn chunks_come_back_or_are_refused(place: StoreFixture) {
+    let store = place.open().await;
+    let blobs = store.blobs();
+    let bytes = Bytes::from(vec![7u8; 1000]);
+    let hash = leaf_hash(&bytes);
+    assert!(!blobs.has_chunk("job/a", &hash, 1000).await.unwrap());
+    assert!(matches!(blobs.get_chunk("job/a", &hash).await, Err(StoreError::NoChunk(_))));
+    for namespace in ["job/a", "job/b", "job2", "job"] {
+        blobs.put_chunk(namespace, &hash, bytes.clone()).await.unwrap();
+        blobs.put_chunk(namespace, &hash, bytes.clone()).await.unwrap();
+        assert_eq!(blobs.get_chunk(namespace, &hash).await.unwrap(), bytes);
+    }
+    if !store.is_shared() {
+        // A flipped bit on the disk is noticed.
+        let file = store.dir().join(format!("blobs/job/b/{hash}.chunk"));
+        let mut damaged = std::fs::read(&file).unwrap();
+        damaged[5] ^= 1;
+        std::fs::write(&file, damaged).unwrap();
+        assert!(matches!(blobs.get_chunk("job/b", &hash).await, Err(StoreError::Damaged(_))));
+    }
+    blobs.delete_namespace("job").await.unwrap();
+    blobs.delete_namespace("job").await.unwrap();
+    assert!(!blobs.has_chunk("job/a", &hash, 1000).await.unwrap());
+    assert!(blobs.has_chunk("job2", &hash, 1000).await.unwrap());
+    assert!(!blobs.has_chunk("job2", &hash, 999).await.unwrap(), "another length is not it");
+    blobs.put_chunk("job/a", &hash, bytes.clone()).await.unwrap();
+    assert!(blobs.has_chunk("job/a", &hash, 1000).await.unwrap());
+    let long = "x".repeat(129);
+    for bad in ["", "/", "a//b", "../a", "a/..", "a b", "a.b", "/a", "a/", long.as_str()] {
+        let refused = blobs.put_chunk(bad, &Hash([0; 32]), bytes.clone()).await;
+        assert!(matches!(refused, Err(StoreError::BadNamespace)), "{bad}");
+        assert!(matches!(blobs.delete_namespace(bad).await, Err(StoreError::BadNamespace)));
     }
 }
 
+async fn a_record_is_replaced_only_as_it_was_read(place: StoreFixture) {
+    let store = place.open().await;
+    let swap = |before: Option<u8>, value: u8| {
+        let before = before.map(|before| vec![before]);
+        let batch = Batch::new().put_record("r", "beside", vec![value]);
+        store.commit(batch.swap_record("r", "k", before, vec![value]))
+    };
+    swap(None, 1).await.unwrap();
+    swap(Some(1), 2).await.unwrap();
+    for (before, value) in [(None, 7), (Some(1), 8)] {
+        let refused = swap(before, value).await;
+        assert!(matches!(refused, Err(StoreError::Exists { .. })), "{refused:?}");
+    }
+    assert_eq!(store.get_record("r", "beside").await.unwrap(), Some(vec![2]));
+}
+
+/// Defines the tests that every kind of store must pass, on the fixture that `$place` creates.
+macro_rules! test_store {
+    ($place:expr) => {
+        test_store!($place;
+            everything_is_there_after_a_restart
+            a_conflict_stores_nothing
+            only_one_of_two_concurrent_writers_wins
+            a_new_record_is_not_replaced
+            a_commit_outlives_its_caller
+            batches_that_wait_together_are_refused_alone
+            one_query_for_several_records_equals_one_query_for_each
+            chunks_come_back_or_are_refused
+            a_record_is_replaced_only_as_it_was_read
+        );
+    };
+    ($place:expr; $($test:ident)+) => {$(
+        #[tokio::test]
+        async fn $test() {
+            super::$test($place).await;
+        }
+    )+};
+}
+
+mod embedded {
+    test_store!(super::StoreFixture::embedded());
+}
+
 #[cfg(feature = "shared")]
-mod shared;
+mod external;

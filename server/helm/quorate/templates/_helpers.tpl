@@ -81,9 +81,10 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- if .Values.joining }}
   {{- $args = prepend $args "join" }}
 {{- else }}
-  {{- $args = prepend $args .Values.role }}
   {{- if eq .Values.role "authority" }}
     {{- $args = append $args (printf "--name=%s" (.Values.name | default .Release.Name)) }}
+  {{- else }}
+    {{- $args = prepend $args "aggregator" }}
   {{- end }}
   {{- $args = append $args (printf "--listen=0.0.0.0:%s" (include "quorate.port" .)) }}
   {{- $args = append $args (printf "--public-url=%s" (include "quorate.url" .)) }}

@@ -52,6 +52,9 @@ spec:
         - name: quorate
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- if and (eq .Values.role "authority") (not .Values.joining) }}
+          command: [/quorate-authority]
+          {{- end }}
           args:
             {{- include "quorate.args" . | nindent 12 }}
           {{- if .Values.joining }}

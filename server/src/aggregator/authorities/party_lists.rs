@@ -9,15 +9,15 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
-use quorate_client::clock::os_rng;
-use quorate_client::store::{Batch, StoreError};
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
+use quorate_runtime::clock::os_rng;
+use quorate_runtime::store::{Batch, StoreError};
+use quorate_service::access::{NO_REVOCATIONS, REVOCATIONS_HEADER};
 use rand_core::Rng as _;
 
 use super::AuthorityClients;
-use crate::access::{NO_REVOCATIONS, REVOCATIONS_HEADER};
 use crate::aggregator::records::REVOCATION_NOTICE;
 
 /// The shortest time between two readings that an unknown caller can cause.

@@ -8,10 +8,10 @@ use quorate_client::vectors::read_sum;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::round::aggregator::AggregatorJob;
+use quorate_service::http::Problem;
+use quorate_service::http::problem::Answer;
 
 use super::super::{Aggregator, results};
-use crate::http::Problem;
-use crate::http::problem::Answer;
 
 /// A line for each thing that the sum tells; none where there is no such sum.
 pub(super) async fn lines(aggregator: &Aggregator, job: &Hash) -> Answer<Vec<String>> {

@@ -5,17 +5,17 @@ use core::fmt::Write as _;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_client::api::{JobOutcome, JobStatus, RoundReport, TokenRole, job_examples};
 use quorate_client::payments::civil::format_time;
-use quorate_client::store::AuditEntry;
 use quorate_protocols::policy::Spent;
 use quorate_protocols::text::Escaped;
 use quorate_protocols::wire::Name;
+use quorate_runtime::store::AuditEntry;
+use quorate_service::access::Principal;
+use quorate_service::audit_log::log_routes::EventReceipt;
+use quorate_service::audit_log::service_log::NO_LOG;
 
-use crate::access::Principal;
 use crate::aggregator::ResultEntry;
 use crate::aggregator::authorities::DELTA;
 use crate::aggregator::jobs::{JobSelection, STATES};
-use crate::audit_log::log_routes::EventReceipt;
-use crate::audit_log::service_log::NO_LOG;
 
 /// Rounds that a job's page shows.
 pub(super) const ROUNDS: u32 = 20;

@@ -1,7 +1,6 @@
 //! Hands the authority its letters, one after the other, and takes what it answers; tells it when the
 //! job is over.
 
-use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::pv4fad::Envelope;
 use quorate_protocols::pv4fad::relay::{Close, PaymentsMessage};
@@ -9,11 +8,12 @@ use quorate_protocols::rejection::Rejection;
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Name, Signed, Verified, decode, encode};
+use quorate_runtime::store::Batch;
+use quorate_service::driver::Failure;
 
 use crate::aggregator::Aggregator;
 use crate::aggregator::authorities::{AuthorityAnswer, FIRST_DELAY, MAX_DELAY};
 use crate::aggregator::records::CLOSE_ACCOUNTS;
-use crate::driver::Failure;
 
 /// Where a job stands, for this task.
 enum RelayStanding {

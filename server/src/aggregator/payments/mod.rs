@@ -12,7 +12,6 @@ use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::routing::MethodFilter;
 use quorate_client::api::MAX_WAIT_MS;
-use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::machine::Peer;
 use quorate_protocols::pv4fad::Envelope;
@@ -21,15 +20,15 @@ use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, Outcome};
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::{Signed, Verified};
+use quorate_runtime::store::Batch;
+use quorate_service::access::rights::{Right, Routes};
+use quorate_service::audit_log::redaction;
+use quorate_service::driver::Failure;
+use quorate_service::http::Problem;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::{Aggregator, SharedAggregator};
-use crate::access::rights::{Right, Routes};
-use crate::audit_log::redaction;
-use crate::driver::Failure;
-use crate::http::Problem;
-use crate::http::problem::Answer;
-use crate::routes;
-
 pub(super) use forward::forward;
 pub(super) use relay_queue::RelayQueues;
 

@@ -8,18 +8,18 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use quorate_client::clock::now_ms;
-use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::pv4fad::Envelope;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, Verified, decode, encode};
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::store::{AuditRecord, Batch, Store, StoreError};
+use quorate_service::driver::Failure;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::sync::watch;
 
 use crate::aggregator::records::{CLOSED_BOX, LAST_LETTER, LETTER, LETTER_BODY, TAKEN_LETTERS};
-use crate::driver::Failure;
 
 /// Most letters, and bytes of letters, that one role has waiting for another.
 const MAX_WAITING: usize = if cfg!(test) { 5 } else { 4096 };
@@ -359,8 +359,7 @@ impl RelayQueues {
             })
             .await;
         let Some(number) = or_none(first)? else { return Ok((None, news)) };
-        let body = store.get_record(LETTER_BODY, &key(job, authority, number)).await?;
-        let body = body.ok_or(StoreError::BadNumber)?;
+        let body = store.require_record(LETTER_BODY, &key(job, authority, number)).await?;
         Ok((Some((number, decode(&body)?)), news))
     }
 

@@ -13,9 +13,6 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::routing::MethodFilter;
 use quorate_client::api::{JobStatus, VerticalQuery, VerticalView};
-use quorate_client::blob::{Blob, BlobReader};
-use quorate_client::clock::now_ms;
-use quorate_client::store::Batch;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::fedv::aggregator::{
     Intersect, VerticalAggregatorEvent, VerticalAggregatorJob,
@@ -24,18 +21,21 @@ use quorate_protocols::fedv::messages::VerticalPartyView;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::encode;
 use quorate_protocols::wire::message::Message;
+use quorate_runtime::blob::{Blob, BlobReader};
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::store::Batch;
+use quorate_service::access::Principal;
+use quorate_service::access::rights::{Right, Routes};
+use quorate_service::audit_log::redaction;
+use quorate_service::driver::Driver;
+use quorate_service::http::Problem;
+use quorate_service::http::blob::{chunk_response, leaves_response};
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::frame::{ServedMachine, poll};
 use super::{Aggregator, SharedAggregator};
-use crate::access::Principal;
-use crate::access::rights::{Right, Routes};
 use crate::aggregator::records::{COMMON_TAGS, common_space};
-use crate::audit_log::redaction;
-use crate::driver::Driver;
-use crate::http::Problem;
-use crate::http::blob::{chunk_response, leaves_response};
-use crate::http::problem::Answer;
-use crate::routes;
 
 impl ServedMachine for VerticalAggregatorJob {
     /// That of its tags.

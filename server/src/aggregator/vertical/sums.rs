@@ -4,12 +4,12 @@ use axum::extract::{Path, State};
 use quorate_crypto::fe::keystream::add;
 use quorate_crypto::sum::Ring;
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_service::driver::Failure;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
 
 use super::tags::read_upload;
 use crate::aggregator::SharedAggregator;
-use crate::driver::Failure;
-use crate::http::problem::Answer;
-use crate::routes;
 
 /// `GET /v1/jobs/{job}/vertical/sums/{label}`.
 ///

@@ -1,8 +1,5 @@
 //! The common rows of a vertical job: its parties' tags are compared.
 
-use quorate_client::backoff::Backoff;
-use quorate_client::blob::BlobWriter;
-use quorate_client::store::Batch;
 use quorate_client::vectors::bulk_ref;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::psi::{TAG_BYTES, TagList, common, encode_tags};
@@ -11,6 +8,9 @@ use quorate_protocols::fedv::aggregator::{Intersect, VerticalAggregatorEvent};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::wire::submission::BlobRef;
+use quorate_runtime::backoff::Backoff;
+use quorate_runtime::blob::BlobWriter;
+use quorate_runtime::store::Batch;
 
 use crate::aggregator::Aggregator;
 use crate::aggregator::authorities::MAX_DELAY;
@@ -49,7 +49,7 @@ async fn try_intersect(aggregator: &Aggregator, job: Hash, work: &Intersect) -> 
         aggregator.vertical.handle(job, vec![event], Batch::new()).await?;
         return Ok(());
     }
-    let bytes = quorate_client::ports::compute(move || encode_tags(&common(&lists))).await?;
+    let bytes = quorate_runtime::ports::compute(move || encode_tags(&common(&lists))).await?;
     let mut writer = BlobWriter::for_record(store.blobs(), &common_space(&job));
     writer.write(&bytes).await?;
     let blob = writer.finish().await?;

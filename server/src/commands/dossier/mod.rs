@@ -9,9 +9,10 @@ use std::path::PathBuf;
 use anyhow::Context as _;
 use clap::Args;
 use quorate_protocols::tlog::verify::LogReport;
+use quorate_service::commands::client::address;
+use quorate_service::commands::operator_args::{AGGREGATOR, SecretArgument, asked};
+use quorate_service::say;
 
-use super::client::address;
-use super::operator_args::{AGGREGATOR, SecretArgument, asked};
 use claims::{Dossier, StatedClaims};
 use sources::Sources;
 

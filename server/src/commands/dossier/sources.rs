@@ -6,8 +6,8 @@ use anyhow::{Context as _, bail};
 use quorate_client::api::{Evaluation, Hex32, JobStatus};
 use quorate_client::learn::continued::continues_from;
 use quorate_client::learn::model_document::ModelDocument;
-use quorate_client::service::Service;
 use quorate_protocols::job::Manifest;
+use quorate_runtime::service::Service;
 
 use crate::commands::job::find;
 use crate::commands::job::opened::{MOST_EARLIER, OpenedJob};

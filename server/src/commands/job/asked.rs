@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use quorate_client::api::{JobOutcome, JobStatus, WorkloadKind, listed};
-use quorate_client::service::Service;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::wire::Name;
+use quorate_runtime::service::Service;
 
 /// Patience with the list of jobs, which may be long.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -7,9 +7,9 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::fedv::label_charge;
 use quorate_protocols::job::{JobPackage, Manifest};
 use quorate_protocols::policy::{Mechanism, NoiseSpec, RHO_BITS, Spent, Unit};
+use quorate_runtime::service::Service;
+use quorate_service::say;
 use serde::Serialize;
-
-use quorate_client::service::Service;
 
 /// The account of one job at one authority; epsilon at the job's delta.
 #[derive(Debug, Serialize)]

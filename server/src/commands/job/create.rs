@@ -10,7 +10,6 @@ use quorate_client::api::{
     AggregatorInfo, AuthorityInfo, Hex32, JobCreated, JobFile, JobOutcome, JobSpec, JobStatus,
     ListedAuthority,
 };
-use quorate_client::clock::now_ms;
 use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
@@ -19,12 +18,14 @@ use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::policy::Spent;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::WORKLOAD_TABLES;
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::service::Service;
+use quorate_service::commands::client::service;
+use quorate_service::commands::serve::parse_name;
+use quorate_service::say;
 
 use super::from_schema::{self, JobFlags};
 use super::{asked, budget, outcome_text};
-use crate::commands::client::service;
-use crate::commands::serve::parse_name;
-use quorate_client::service::Service;
 
 /// Patience with an authority, which this machine may not be allowed to reach.
 const AUTHORITY_PATIENCE: Duration = Duration::from_secs(2);

@@ -16,14 +16,18 @@ use clap::{Args, Subcommand};
 use quorate_client::api::{JobOutcome, JobStatus, listed};
 use quorate_client::learn::evaluate::versus::ModelComparison;
 use quorate_client::payments::civil::format_time;
-use quorate_client::service::Service;
 use quorate_protocols::job::JobPackage;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::WorkloadKind;
+use quorate_runtime::service::Service;
+use quorate_service::commands::client::address;
+use quorate_service::commands::operator_args::{
+    AGGREGATOR, AUTHORITY, Operator, SecretArgument, asked,
+};
+use quorate_service::say;
 use serde_json::Value;
 
-use super::client::{address, id_in, one_job, short};
-use super::operator_args::{AGGREGATOR, AUTHORITY, Operator, SecretArgument, asked};
+use crate::commands::job_ids::{id_in, one_job, short};
 
 /// Arguments of `quorate job`.
 #[derive(Debug, Args)]

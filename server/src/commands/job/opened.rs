@@ -8,12 +8,8 @@ use anyhow::{Context as _, bail, ensure};
 use quorate_client::api::{
     Evaluation, FinalModel, JobCompanions, JobStatus, MAX_FINAL_MODEL_BYTES, PartyView,
 };
-use quorate_client::blob::{BlobReader, Transfer, download};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::{ModelFile, OpenedRound};
-use quorate_client::service::Service;
-use quorate_client::store::Blobs;
-use quorate_client::transport::CallError;
 use quorate_client::vectors::{bulk_info, read_sum};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{JobPackage, Manifest};
@@ -22,6 +18,10 @@ use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Verified};
+use quorate_runtime::blob::{BlobReader, Transfer, download};
+use quorate_runtime::service::Service;
+use quorate_runtime::store::Blobs;
+use quorate_runtime::transport::CallError;
 
 /// Most earlier trainings that are followed.
 pub(in crate::commands) const MOST_EARLIER: usize = 100;

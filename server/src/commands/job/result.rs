@@ -6,12 +6,13 @@ use anyhow::Context as _;
 use quorate_client::api::{JobFile, JobStatus};
 use quorate_client::learn::row_limit::RowLimit;
 use quorate_client::result_file::{replace_file, write_result};
-use quorate_client::service::Service;
 use quorate_client::vectors::read_means;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::policy::Mechanism;
 use quorate_protocols::policy::noise::round_scale;
 use quorate_protocols::workload::Purpose;
+use quorate_runtime::service::Service;
+use quorate_service::say;
 use serde_json::{Value, json};
 
 use super::opened::OpenedJob;

@@ -16,18 +16,19 @@ use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::train::unlearn::{NoisyRetraining, Taught, Unlearned, unlearned};
 use quorate_client::result_file::replace_file;
-use quorate_client::service::Service;
 use quorate_client::table::args::TableArgs;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Purpose;
+use quorate_runtime::service::Service;
+use quorate_service::commands::client::service;
+use quorate_service::commands::serve::parse_name;
+use quorate_service::say;
 use serde_json::json;
 
 use super::find;
 use super::opened::{MOST_EARLIER, OpenedJob, companions};
-use crate::commands::client::service;
-use crate::commands::serve::parse_name;
 
 /// Maximum time to wait for an authority, which this machine may not be allowed to reach.
 const AUTHORITY_TIMEOUT: Duration = Duration::from_secs(2);

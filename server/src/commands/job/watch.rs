@@ -6,12 +6,13 @@ use std::time::Duration;
 use anyhow::bail;
 use indicatif::{ProgressBar, ProgressStyle};
 use quorate_client::api::{JobOutcome, JobStatus, WorkloadKind};
-use quorate_client::clock::now_ms;
-use quorate_client::pace::Pace;
 use quorate_client::party::ThrottledMessage;
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::pace::Pace;
+use quorate_runtime::service::Service;
+use quorate_service::say;
 
 use super::{calibration_lines, fetch_suspension, opened_text, outcome_text};
-use quorate_client::service::Service;
 
 /// Time between looks.
 const EVERY: Duration = Duration::from_millis(500);

@@ -3,11 +3,12 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use quorate_service::commands::client::address;
+use quorate_service::commands::operator_args::{AGGREGATOR, SecretArgument, asked};
 
-use crate::commands::client::{address, short};
 use crate::commands::job::create::submit;
 use crate::commands::job::from_schema::{JobFlags, comparison};
-use crate::commands::operator_args::{AGGREGATOR, SecretArgument, asked};
+use crate::commands::job_ids::short;
 
 /// Create a job that compares two models on new rows from all parties, and print its id.
 #[derive(Debug, Args)]

@@ -8,6 +8,7 @@ use clap::Args;
 use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::result_file::replace_file;
+use quorate_service::say;
 use serde_json::json;
 
 /// Export a model to XGBoost, ONNX, PMML or SQL.

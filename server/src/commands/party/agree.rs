@@ -6,9 +6,10 @@ use anyhow::Context as _;
 use clap::Args;
 use quorate_client::party::Party;
 use quorate_protocols::wire::Name;
+use quorate_service::commands::store_args::StoreArgs;
+use quorate_service::say;
 
 use super::{ServiceFlags, services};
-use crate::commands::store_args::StoreArgs;
 
 /// Arguments of `quorate party agree`.
 #[derive(Debug, Args)]

@@ -14,8 +14,8 @@ use quorate_protocols::workload::Purpose;
 
 use super::consent::{OwnerConsent, OwnerDecision};
 use super::{Participation, lines, work};
-use crate::commands::client::short;
 use crate::commands::job::outcome_text;
+use crate::commands::job_ids::short;
 
 /// Time between looks at the jobs while there is none to take part in.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

@@ -13,10 +13,11 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use clap::Args;
 use quorate_client::api::{Hex32, JobStatus, WorkloadKind};
-use quorate_client::clock::now_ms;
 use quorate_client::party::DEFAULT_DATA_SET;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::wire::Name;
+use quorate_runtime::clock::now_ms;
+use quorate_service::say;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 

@@ -10,11 +10,12 @@ use quorate_client::table_memory::{
     erase_copies, list_copies, search_copies,
 };
 use quorate_protocols::wire::Name;
+use quorate_service::commands::serve::parse_name;
+use quorate_service::commands::store_args::StoreArgs;
+use quorate_service::say;
 use serde_json::json;
 
 use crate::commands::key::open;
-use crate::commands::serve::parse_name;
-use crate::commands::store_args::StoreArgs;
 
 /// Arguments of `quorate party list-copies`.
 #[derive(Debug, Args)]

@@ -7,6 +7,7 @@ use quorate_client::learn::audit::{ExposedRow, ExposedRows, ExposureRequest, fin
 use quorate_client::learn::data::Table;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::table::args::TableArgs;
+use quorate_service::say;
 use serde_json::json;
 
 use crate::commands::rows::write;

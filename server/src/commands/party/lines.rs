@@ -9,8 +9,8 @@ use quorate_client::learn::compare::{JointAndOwn, ModelQuality};
 use quorate_client::party::PartyEvent;
 use quorate_protocols::wire::Name;
 
-use crate::commands::client::short;
 use crate::commands::job::outcome_text;
+use crate::commands::job_ids::short;
 
 /// Fewer cases tell little of which model is better.
 const FEW_CASES: usize = 100;

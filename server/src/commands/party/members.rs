@@ -3,8 +3,8 @@
 use quorate_client::api::ListedParty;
 use quorate_client::payments::civil::format_time;
 use quorate_protocols::wire::Name;
-
-use crate::commands::operator_args::Operator;
+use quorate_service::commands::operator_args::Operator;
+use quorate_service::say;
 
 pub(super) async fn list(operator: &Operator, json: bool) -> anyhow::Result<()> {
     let parties: Vec<ListedParty> = operator.authority()?.json("/v1/parties").await?;

@@ -18,7 +18,6 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
-use quorate_client::accountant::Accountant;
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::party::{
     DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyEvent,
@@ -26,7 +25,6 @@ use quorate_client::party::{
 };
 use quorate_client::result_file::{replace_file, write_result};
 use quorate_client::schema_file::PartySchema;
-use quorate_client::store::StoreOptions;
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{OwnColumns, Table, TableOrigin, spreadsheet_text, to_numpy};
 use quorate_client::vertical::part;
@@ -35,17 +33,20 @@ use quorate_protocols::policy::Spent;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::VerticalSpec;
+use quorate_runtime::accountant::Accountant;
+use quorate_runtime::store::StoreOptions;
+use quorate_service::commands::operator_args::{AGGREGATOR, Operator};
+use quorate_service::commands::serve::parse_name;
+use quorate_service::commands::store_args::StoreArgs;
+use quorate_service::http::observe::end_logs;
+use quorate_service::http::serve::signals;
+use quorate_service::say;
 use serde_json::{Value, json};
 
 use self::consent::UnderWay;
-use super::client::{id_in, one_job};
 use super::job::outcome_text;
 use super::key::open;
-use super::operator_args::{AGGREGATOR, Operator};
-use super::serve::parse_name;
-use super::store_args::StoreArgs;
-use crate::http::observe::end_logs;
-use crate::http::serve::signals;
+use crate::commands::job_ids::{id_in, one_job};
 
 /// Arguments of `quorate party`.
 #[derive(Debug, Args)]

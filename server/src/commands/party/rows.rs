@@ -10,6 +10,7 @@ use quorate_client::learn::train::poisoned::{
     RepairMethod, RowCheck, RowRepair, RowVerdict, check_rows, plan_repair,
 };
 use quorate_client::table::args::TableArgs;
+use quorate_service::say;
 use serde_json::json;
 
 use crate::commands::rows::{texts, write};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use quorate_client::clock::now_ms;
 use quorate_client::party::PartyEvent;
+use quorate_runtime::clock::now_ms;
 
 /// Minimum time between two progress reports, in milliseconds.
 const INTERVAL_MS: u64 = 3000;

@@ -35,13 +35,13 @@ use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::BlobRef;
 use quorate_protocols::wire::{Name, Signed};
 use quorate_protocols::workload::{
-    Block, Column, ColumnKind, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec,
-    VerticalTrees, Workload,
+    Block, Column, ColumnKind, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec, VerticalTrees,
 };
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
 use super::{name, spec_of};
+use crate::fixtures::{happens, vertical_manifest};
 
 /// The rows and settings of a run. The first party holds the labels.
 #[derive(Clone)]
@@ -208,11 +208,7 @@ impl TreeWorld {
         let own = Identity::generate(&mut rng);
         let identities: Vec<Identity> =
             (0..plan.authorities).map(|_| Identity::generate(&mut rng)).collect();
-        let key = |(number, identity): (usize, &Identity)| {
-            AuthorityKey::of(&name(&format!("authority-{number}")), 1, identity)
-        };
-        let keys = identities.iter().enumerate().map(key).collect();
-        let (protocol, spec) = (quorate_protocols::fedv::PROTOCOL_ID, plan.spec());
+        let spec = plan.spec();
         let party = |(number, block): (usize, &Block)| {
             let identity = Identity::generate(&mut rng);
             let (entry, worker) =
@@ -220,16 +216,7 @@ impl TreeWorld {
             TreeParty { entry, identity, machine: None, worker, trees: Vec::new() }
         };
         let parties: Vec<TreeParty> = spec.blocks.iter().enumerate().map(party).collect();
-        let manifest = Manifest {
-            max_parties: u32::try_from(parties.len()).unwrap(),
-            ..Manifest::plain(
-                name("lab"),
-                own.verify_key(),
-                keys,
-                protocol,
-                Workload::Vertical(spec),
-            )
-        };
+        let manifest = vertical_manifest(&own, &identities, spec);
         let cx = Context { now_ms: 0, identity: &own, rng: &mut rng };
         let (aggregator, _) = VerticalAggregatorJob::create(&cx, manifest.clone()).unwrap();
         let register = |(identity, key): (Identity, &AuthorityKey)| {
@@ -290,7 +277,7 @@ impl TreeWorld {
     }
 
     fn is_unlucky(&mut self) -> bool {
-        self.rng.next_u32() % 100 < self.plan.faults
+        happens(&mut self.rng, self.plan.faults)
     }
 
     fn at_aggregator(&mut self, event: VerticalAggregatorEvent) {

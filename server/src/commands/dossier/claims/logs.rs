@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use quorate_client::payments::civil::format_time;
-use quorate_client::service::Service;
 use quorate_protocols::text::listed;
 use quorate_protocols::tlog::verify::{JobSummary, LogReport, LogVerdict, LoggedAct};
 use quorate_protocols::wire::Name;
+use quorate_runtime::service::Service;
 
 use super::{AGGREGATOR, ClaimSection, ClaimSupport, Dossier, MANIFEST};
 use crate::aggregator::ResultEntry;

@@ -1,0 +1,41 @@
+//! `GET /v1/authority`: the name and public keys of this authority; and by which signatures they followed
+//! earlier ones.
+
+use axum::Json;
+use axum::extract::State;
+use quorate_runtime::api::{AuthorityInfo, ServiceAnswer};
+use quorate_runtime::clock::now_ms;
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
+use serde::Serialize;
+
+use super::{SharedAuthority, epochs};
+
+/// An authority's description of itself, with the state of its recovery.
+#[derive(Debug, Serialize)]
+pub(crate) struct AuthorityDescription {
+    #[serde(flatten)]
+    answer: ServiceAnswer<AuthorityInfo>,
+    /// Whether the authority rejects jobs until its operator completes a recovery.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    needs_review: bool,
+}
+
+pub(crate) async fn about(State(authority): State<SharedAuthority>) -> Json<AuthorityDescription> {
+    let identity = authority.driver.identity();
+    let answer = ServiceAnswer::current(AuthorityInfo {
+        name: authority.config.name.clone(),
+        tenant: authority.config.tenant.clone(),
+        epoch: authority.driver.epoch(),
+        verify: identity.verify_key().into(),
+        exchange: identity.exchange_key().into(),
+        now_ms: Some(now_ms()),
+    });
+    let needs_review = authority.accounts_closed || !authority.review_findings().is_empty();
+    Json(AuthorityDescription { answer, needs_review })
+}
+
+/// `GET /v1/authority/successions`, oldest first.
+pub(crate) async fn successions(State(authority): State<SharedAuthority>) -> Answer {
+    routes::packed(&epochs::successions(authority.driver.store()).await?)
+}

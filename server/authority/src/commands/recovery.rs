@@ -1,0 +1,333 @@
+//! `quorate authority recover | review | accounts | rotate`: restores and new keys for an authority that is stopped.
+
+use std::path::PathBuf;
+
+use anyhow::{bail, ensure};
+use clap::{Args, Subcommand};
+use quorate_protocols::job::JobPackage;
+use quorate_protocols::json::Hex32;
+use quorate_protocols::wire::Name;
+use quorate_runtime::accountant::Books;
+use quorate_runtime::service::Service;
+use quorate_runtime::store::{DATABASE, Store, StoreError, StoreOptions};
+use quorate_runtime::transport::CallError;
+use quorate_service::commands::operator_args::at;
+use quorate_service::commands::serve::parse_name;
+use quorate_service::commands::store_args::StoreArgs;
+use quorate_service::say;
+use serde::Deserialize;
+
+use crate::encrypted;
+use crate::recovery::{
+    AggregatorCharges, Renewed, find_uncharged, most_charged, open_accounts, recover,
+    replace_tls_root, rotate,
+};
+use crate::review::{ReviewDecisions, ReviewOutcome, review};
+
+/// The store of an authority that is stopped.
+#[derive(Debug, Args)]
+pub(super) struct Stopped {
+    /// Folder of the authority's store.
+    #[arg(long, value_name = "DIR")]
+    store: PathBuf,
+    #[command(flatten)]
+    store_args: StoreArgs,
+}
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Recovery {
+    /// Recover the authority from a backup, or from an older copy of its store.
+    ///
+    /// The authority gets new keys, which parties and the aggregator accept automatically. All jobs that it
+    /// approved earlier end, because its votes in them are lost. Afterwards, decide about the parties and the
+    /// history of sums with `quorate authority review`, and restore the privacy accounts with `quorate authority accounts`.
+    Recover {
+        #[command(flatten)]
+        of: Stopped,
+        /// Backup file. --store must then be a new folder.
+        #[arg(long, value_name = "FILE.age", requires = "identity")]
+        backup: Option<PathBuf>,
+        /// File with the secret key of `age` that decrypts the backup.
+        #[arg(long, value_name = "FILE", requires = "backup")]
+        identity: Option<PathBuf>,
+        /// Tenant, for a store of an early version that did not record it.
+        #[arg(long, value_parser = parse_name)]
+        tenant: Option<Name>,
+    },
+    /// Decide about the parties and the history of sums after a recovery.
+    ///
+    /// A backup lacks all later sums, removals of parties and replacements of keys. The authority rejects the jobs that depend
+    /// on them until you have decided. Without further flags, the command lists the open decisions.
+    Review {
+        #[command(flatten)]
+        of: Stopped,
+        /// Another authority of the same jobs: a file with a token (role observer), or its address if it needs none. Its sums
+        /// are added, and parties whose keys it does not accept are removed. Can be repeated.
+        #[arg(long = "as-at", value_name = "TOKEN|URL")]
+        as_at: Vec<String>,
+        /// Party that was removed after the backup, or whose keys were replaced or rotated. Can be repeated.
+        #[arg(long, value_name = "NAME", value_parser = parse_name)]
+        remove: Vec<Name>,
+        /// Confirmation that the keys of all parties without --remove are still valid.
+        #[arg(long, conflicts_with = "as_at")]
+        keep_parties: bool,
+        /// Acceptance of the risk that a new sum, subtracted from a sum since the backup, reveals a party's figures.
+        #[arg(long, conflicts_with = "as_at")]
+        accept_forgotten_sums: bool,
+        /// Party that the sums of the other authority may leave without companions, because its owner agreed to be seen alone.
+        /// Later sums can reveal its figures. Can be repeated.
+        #[arg(long, value_name = "NAME", value_parser = parse_name, requires = "as_at")]
+        accept_exposed: Vec<Name>,
+    },
+    /// Replace the authority's keys. Parties and the aggregator accept the new keys automatically.
+    ///
+    /// Running jobs finish under the old keys, which are erased after 90 days. If the store or a backup was
+    /// stolen, add --new-tls-root, and give every party a new invitation: `quorate invite --all`.
+    Rotate {
+        #[command(flatten)]
+        of: Stopped,
+        /// Replacement of the root of the authority's own TLS certificates. All parties and the aggregator then need a new
+        /// invitation, and all tokens must be created again.
+        #[arg(long)]
+        new_tls_root: bool,
+        /// Tenant, for a store of an early version that did not record it.
+        #[arg(long, value_parser = parse_name)]
+        tenant: Option<Name>,
+    },
+    /// Open the privacy accounts after a recovery.
+    Accounts {
+        #[command(flatten)]
+        of: Stopped,
+        /// Another authority of the same jobs, whose charges are taken over: a file with a token (role
+        /// observer), or its address where it needs none. May be given several times.
+        #[arg(long = "as-at", value_name = "TOKEN|URL", required_unless_present = "in_full")]
+        as_at: Vec<String>,
+        /// Token or address of the aggregator, if there is no other authority. All rounds are charged for every job that
+        /// may have been running, and for every job of the aggregator that these accounts lack.
+        #[arg(long, value_name = "TOKEN|URL", conflicts_with = "as_at")]
+        in_full: Option<String>,
+        /// Acceptance of the risk that the aggregator does not know the cost of every job, so that parties spend more epsilon
+        /// than their budgets allow.
+        #[arg(long, requires = "in_full")]
+        accept_missing_jobs: bool,
+    },
+}
+
+impl Stopped {
+    async fn open(&self, older: bool) -> anyhow::Result<Store> {
+        let options = StoreOptions { older, ..self.store_args.options()? };
+        match Store::open_with(&self.store, &options).await {
+            Err(StoreError::Locked(dir)) => {
+                bail!("{} is in use: stop the authority first", dir.display())
+            }
+            opened => Ok(opened?),
+        }
+    }
+
+    /// The same of a store that is there.
+    async fn known(&self, older: bool) -> anyhow::Result<Store> {
+        if !self.store.join(DATABASE).is_file() {
+            bail!(
+                "{} is not a store; recover the authority from a backup with --backup",
+                self.store.display()
+            );
+        }
+        self.open(older).await
+    }
+}
+
+pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
+    match action {
+        Recovery::Recover { of, backup, identity, tenant } => {
+            let backup = match backup.zip(identity) {
+                Some((backup, identity)) => Some(encrypted::open(&backup, &identity)?),
+                None => None,
+            };
+            let store = match backup {
+                Some(_) => of.open(false).await?,
+                None => of.known(true).await?,
+            };
+            let Renewed { name, epoch, parties, .. } =
+                recover(&store, backup.as_ref().map(|bytes| bytes.as_slice()), tenant).await?;
+            store.close().await;
+            say!(
+                "{name}: new keys of epoch {epoch}; jobs that it approved earlier cannot continue"
+            );
+            say!(
+                "{parties} parties are enrolled as in the copy, which lacks later removals, replaced or rotated keys, and sums"
+            );
+            say!(
+                "jobs that depend on these are rejected until you decide: quorate authority review --store {}",
+                of.store.display()
+            );
+            say!("create tokens and invitations again");
+            say!(
+                "make a new backup once the authority is running, because parties reject keys recovered from older backups"
+            );
+            say!(
+                "jobs with noise wait until its accounts are compared: quorate authority accounts --store {}",
+                of.store.display()
+            );
+        }
+        Recovery::Review {
+            of,
+            as_at,
+            remove,
+            keep_parties,
+            accept_forgotten_sums,
+            accept_exposed,
+        } => {
+            let mut others = Vec::new();
+            for place in &as_at {
+                others.push(at(place)?.packed("/v1/history").await?);
+            }
+            let decisions = ReviewDecisions {
+                others,
+                remove,
+                keeps_parties: keep_parties,
+                accepts_forgotten_sums: accept_forgotten_sums,
+                accept_exposed,
+            };
+            let store = of.known(false).await?;
+            let outcome = review(&store, &decisions).await?;
+            store.close().await;
+            print_review(&outcome);
+        }
+        Recovery::Rotate { of, tenant, new_tls_root } => {
+            let store = of.known(false).await?;
+            let Renewed { name, epoch, .. } = rotate(&store, tenant).await?;
+            if new_tls_root {
+                replace_tls_root(&store).await?;
+            }
+            store.close().await;
+            say!("{name}: new keys of epoch {epoch}; running jobs finish with the old keys");
+            if new_tls_root {
+                say!(
+                    "the next start creates a new TLS root; then run `quorate invite --all` and `quorate invite --aggregator`, \
+                     and create all tokens again"
+                );
+            } else {
+                say!(
+                    "the TLS root is unchanged, so earlier copies of the store still pass TLS; after a theft, run this command \
+                     with --new-tls-root"
+                );
+            }
+            say!(
+                "make a new backup once the authority is running, because parties reject keys recovered from older backups"
+            );
+        }
+        Recovery::Accounts { of, as_at, in_full, accept_missing_jobs } => {
+            let mut others: Vec<Books> = Vec::new();
+            for place in &as_at {
+                others.push(at(place)?.packed("/v1/accounts").await?);
+            }
+            let created = match in_full {
+                Some(place) => fetch_charges(&at(&place)?, accept_missing_jobs).await?,
+                None => AggregatorCharges::default(),
+            };
+            let store = of.known(false).await?;
+            let unknown = find_uncharged(&store, &created.unknown).await?;
+            if let Some(first) = unknown.first() {
+                let count = unknown.len();
+                let gap = format!(
+                    "the aggregator has deleted {count} jobs without keeping their cost, among them {first}"
+                );
+                check_accepted(&gap, accept_missing_jobs)?;
+            }
+            open_accounts(&store, &others, &created.books).await?;
+            store.close().await;
+            say!(
+                "the accounts are open; the authority's `/v1/budget` shows the spent privacy budget"
+            );
+        }
+    }
+    Ok(())
+}
+
+fn print_review(outcome: &ReviewOutcome) {
+    for party in &outcome.removed {
+        say!(
+            "{party} is removed; to admit its current keys, run `quorate invite {party} --replace`"
+        );
+    }
+    if outcome.is_aggregator_removed {
+        say!("the aggregator's key is outdated and removed; run `quorate invite --aggregator`");
+    }
+    for entry in &outcome.unconfirmed {
+        let key = hex::encode(entry.verify.0);
+        say!("unconfirmed  {:20}  epoch {}  key {key:.16}", entry.party.as_str(), entry.epoch);
+    }
+    if !outcome.unconfirmed.is_empty() {
+        say!(
+            "to confirm the parties, add --as-at with another authority; or add --keep-parties, with --remove NAME for each \
+             party that was removed or has other keys (`quorate key show` at the party)"
+        );
+    }
+    if outcome.is_history_incomplete {
+        say!(
+            "jobs over tables are rejected, because a new sum minus a forgotten sum can reveal a party's figures; add --as-at \
+             with another authority, or accept this risk with --accept-forgotten-sums"
+        );
+    } else if outcome.unconfirmed.is_empty() {
+        say!("the review is complete");
+    }
+}
+
+/// Fails because of a `gap` in the aggregator's charges, unless the operator has accepted it.
+fn check_accepted(gap: &str, is_accepted: bool) -> anyhow::Result<()> {
+    ensure!(
+        is_accepted,
+        "{gap}, so spent epsilon may be missing and the accounts stay closed; use --as-at with another authority, or accept \
+         this risk with --accept-missing-jobs"
+    );
+    eprintln!("warning: {gap}, so spent epsilon may be missing");
+    Ok(())
+}
+
+/// Returns the most that the jobs of an aggregator may have cost.
+async fn fetch_charges(
+    aggregator: &Service,
+    accepts_gaps: bool,
+) -> anyhow::Result<AggregatorCharges> {
+    // An authority answers the same route in another format.
+    let _: serde_json::Value = aggregator.json("/v1/aggregator").await?;
+    match aggregator.packed::<AggregatorCharges>("/v1/accounts").await {
+        Ok(charges) if charges.is_restored => {
+            check_accepted(
+                "the aggregator was restored from a copy and may lack jobs",
+                accepts_gaps,
+            )?;
+            Ok(charges)
+        }
+        Err(CallError::Refused { status: 404, .. }) => {
+            check_accepted("the aggregator's version does not report deleted jobs", accepts_gaps)?;
+            Ok(AggregatorCharges {
+                books: created(aggregator).await?,
+                ..AggregatorCharges::default()
+            })
+        }
+        answer => Ok(answer?),
+    }
+}
+
+/// Returns the most that the jobs in an aggregator's list may have cost.
+async fn created(aggregator: &Service) -> anyhow::Result<Books> {
+    #[derive(Deserialize)]
+    struct ListedJob {
+        job: Hex32,
+    }
+    let mut books = Books::default();
+    for ListedJob { job } in aggregator.json::<Vec<ListedJob>>("/v1/jobs").await? {
+        match aggregator.packed::<JobPackage>(&format!("/v1/jobs/{job}/package")).await {
+            Ok(package) => {
+                if let Some((data_set, charges)) = most_charged(&package.manifest) {
+                    books.add(&data_set, job.into(), &charges);
+                }
+            }
+            // It was never signed off.
+            Err(CallError::Refused { .. }) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(books)
+}

@@ -1,0 +1,155 @@
+//! What each route of the authority does, for its OpenAPI document.
+
+use quorate_protocols::internal::{BudgetQuery, GivenDataSet};
+use quorate_protocols::policy::Spent;
+use quorate_protocols::tlog::exchange::{LogUpdate, RelayedQuery};
+use quorate_runtime::api::{AuthorityInfo, ListedParty, NewBackup, NewInvitation, NewLine};
+use quorate_runtime::blob::WithChunks;
+use quorate_service::openapi::{
+    Operation, get, many, nothing, octets, one, send, service, shared, text,
+};
+
+pub fn list() -> Vec<Operation> {
+    let mut all = shared();
+    all.extend([
+        send(
+            "POST /v1/log/updates",
+            "Returns the newest checkpoint and a release, which the aggregator relays to a party",
+            one::<RelayedQuery>(),
+            one::<LogUpdate>(),
+        ),
+        get(
+            "GET /v1/authority",
+            "Returns the identity of the authority",
+            service::<AuthorityInfo>(),
+        ),
+        get(
+            "GET /v1/authority/successions",
+            "Returns the authority's earlier keys, each with its signature on the next key",
+            octets(),
+        ),
+        send(
+            "POST /v1/enrollments",
+            "Enrols the keys of a party or of the aggregator",
+            octets(),
+            octets(),
+        ),
+        send(
+            "POST /v1/invitations",
+            "Creates invitations",
+            one::<NewInvitation>(),
+            many::<NewLine>(),
+        )
+        .with(201),
+        get("GET /v1/parties", "Lists all parties", many::<ListedParty>()),
+        get("DELETE /v1/parties/{party}", "Removes a party from all future rounds", nothing()),
+        send(
+            "POST /v1/services",
+            "Registers the aggregator from its invitation",
+            text("text/plain"),
+            nothing(),
+        ),
+        get(
+            "GET /v1/budget",
+            "Returns the privacy budget that each data set has spent",
+            many::<Spent>(),
+        )
+        .query::<BudgetQuery>(),
+        get(
+            "GET /v1/parties/{party}/data-sets",
+            "Lists a party's data sets that opened sums have included",
+            many::<GivenDataSet>(),
+        ),
+        send(
+            "POST /v1/consents",
+            "Records an owner's signed decision on whether others may learn a data set's figures",
+            octets(),
+            nothing(),
+        )
+        .with(204),
+        get(
+            "GET /v1/accounts",
+            "Returns all charges to privacy budgets, for another authority to compare",
+            octets(),
+        ),
+        get(
+            "GET /v1/history",
+            "Returns the parties and the history of sums, for another authority to compare",
+            octets(),
+        ),
+        send(
+            "POST /v1/backup",
+            "Returns a backup, encrypted to the keys in the authority's settings",
+            one::<NewBackup>(),
+            octets(),
+        ),
+        send("POST /v1/jobs", "Approves the manifest of a job", octets(), octets()),
+        send(
+            "POST /v1/jobs/{job}/promises",
+            "Returns a prepare vote for a frozen set of contributors",
+            octets(),
+            octets(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/keys",
+            "Releases the functional key for a set that has all prepare votes",
+            octets(),
+            octets(),
+        )
+        .query::<WithChunks>(),
+        send(
+            "POST /v1/jobs/{job}/releases/long",
+            "Votes for a frozen set and streams its long key at once, as a job's only authority",
+            octets(),
+            octets(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/bounds",
+            "Answers a party's proof of its bound",
+            octets(),
+            octets(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/releases",
+            "Votes for a frozen set and releases its key at once, as a job's only authority",
+            octets(),
+            octets(),
+        ),
+        get(
+            "GET /v1/jobs/{job}/keys/{label}/leaves",
+            "Returns the chunk hashes of a functional key",
+            octets(),
+        )
+        .query::<WithChunks>(),
+        get(
+            "GET /v1/jobs/{job}/keys/{label}/chunks/{index}",
+            "Returns one chunk of a functional key",
+            octets(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/key-posts",
+            "Exchanges the contributions to a threshold key",
+            octets(),
+            octets(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/tombstones",
+            "Aborts an attempt or a job, and returns the abort certificate",
+            octets(),
+            octets(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/vertical",
+            "Evaluates blinded identifiers and releases keys for a vertical job",
+            octets(),
+            octets(),
+        ),
+        send(
+            "POST /v1/jobs/{job}/payments",
+            "Handles the messages of a payments job",
+            octets(),
+            octets(),
+        ),
+    ]);
+    all
+}

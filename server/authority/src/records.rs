@@ -1,0 +1,33 @@
+//! What an authority stores: the kinds of its records. Machines of jobs stand under the names of their protocols, ledgers,
+//! facts and tokens in files of their own. Who changes one of these changes a stored format.
+
+pub(crate) use quorate_service::records::RELEASED_KEY;
+
+/// Its keys: one record.
+pub(crate) const IDENTITY: &str = "authority";
+/// Kind of the records with whose store it is: its name, and under [`TENANT`] its tenant.
+pub(crate) const NAME: &str = "authority-name";
+/// Its tenant.
+pub(crate) const TENANT: &str = "tenant";
+/// Kind of the records with the keys of parties.
+pub(crate) const PARTY: &str = "party";
+/// Kind of the records with what else is known of them. Parties of the first format have none.
+pub(crate) const MEMBER: &str = "member";
+/// The record of the aggregator that was invited.
+pub(crate) const INVITED_AGGREGATOR: &str = "invited-aggregator";
+/// Kind of the records with what posts leave secret, by job and number of the call.
+pub(crate) const KEY_SECRET: &str = "key-secret";
+/// Kind of the record with the first epoch whose jobs go on.
+pub(crate) const FIRST_EPOCH: &str = "first-epoch";
+/// Kind of the record with the successions of the keys, oldest first.
+pub(crate) const SUCCESSIONS: &str = "succession";
+/// Kind of the record with what running jobs may have cost; there until the accounts were compared.
+pub(crate) const CLOSED_ACCOUNTS: &str = "accounts-closed";
+/// Kind of the record with the time of the last backup, in milliseconds.
+pub(crate) const LAST_BACKUP: &str = "last-backup";
+/// Kind of the records of the differencing guard: the ledger of companions, and the jobs that are older than it.
+pub(crate) const COMPANIONS: &str = "companions";
+/// Kind of the records of frozen sets, by hash.
+pub(crate) const FREEZE: &str = "freeze";
+/// Kind of the record that exists from a recovery until the operator has decided about the sums that the history lacks.
+pub(crate) const HISTORY_INCOMPLETE: &str = "history-incomplete";

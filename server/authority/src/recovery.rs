@@ -1,0 +1,377 @@
+//! What outlives an authority's jobs and keys, and how it begins anew with that: after a loss from a backup or
+//! from an older copy of its store, and when its keys are replaced.
+//!
+//! Exchange keys, shares and jobs are in no backup: with the aggregator's disk they would open every
+//! ciphertext.
+
+use anyhow::{Context as _, bail};
+use quorate_crypto::keys::Identity;
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::continuity::{SignedSuccession, Succession};
+use quorate_protocols::fedv;
+use quorate_protocols::job::{AuthorityKey, Manifest};
+use quorate_protocols::policy::JobCharges;
+use quorate_protocols::round::authority::AuthorityJob;
+use quorate_protocols::stored::Stored;
+use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_runtime::accountant::Books;
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::identity::StoredIdentity;
+use quorate_runtime::internal::joining;
+use quorate_runtime::store::{AuditRecord, Batch, Store};
+use quorate_service::access;
+use quorate_service::http::tls;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use zeroize::{Zeroize as _, Zeroizing};
+
+use super::records::{
+    CLOSED_ACCOUNTS, COMPANIONS, HISTORY_INCOMPLETE, IDENTITY, INVITED_AGGREGATOR, LAST_BACKUP,
+    MEMBER, NAME, PARTY, SUCCESSIONS, TENANT,
+};
+use super::{epochs, members};
+
+/// How a backup begins, before it is encrypted.
+const FORMAT: &[u8] = b"quorate-backup-1\n";
+/// Kinds of the records that outlive jobs and keys. Invitations and tokens do not: one that was used or revoked
+/// since would count again.
+const LASTING: [&str; 10] = [
+    NAME,
+    PARTY,
+    COMPANIONS,
+    MEMBER,
+    INVITED_AGGREGATOR,
+    SUCCESSIONS,
+    joining::SERVICE,
+    access::CLOSED,
+    access::HOSTS,
+    tls::KIND,
+];
+
+/// All that lasts. It holds the signature key and that of the certificates.
+#[derive(Serialize, Deserialize)]
+struct Lasting {
+    key: AuthorityKey,
+    signing: [u8; 32],
+    records: Vec<(String, String, Vec<u8>)>,
+    books: Books,
+    /// What jobs that may go on cost at most.
+    running: Books,
+}
+
+impl Drop for Lasting {
+    fn drop(&mut self) {
+        self.signing.zeroize();
+        self.records.iter_mut().for_each(|(.., value)| value.zeroize());
+    }
+}
+
+/// The most that the jobs of an aggregator may have cost.
+#[derive(Default, Serialize, Deserialize)]
+pub struct AggregatorCharges {
+    /// All rounds of all jobs, including erased jobs.
+    pub books: Books,
+    /// Jobs that an earlier version erased without keeping their cost.
+    pub unknown: Vec<Hash>,
+    /// Whether the store comes from a copy, so that whole jobs may be missing.
+    pub is_restored: bool,
+}
+
+/// What a job costs at most, and on which data set.
+pub fn most_charged(manifest: &Manifest) -> Option<(Name, JobCharges)> {
+    let (charge, rounds) = match fedv::label_charge(manifest) {
+        Some(charge) => (charge, 1),
+        None => (manifest.charge(0)?, manifest.workload.charges()),
+    };
+    Some((charge.noise.data_set.clone(), JobCharges::in_full(&charge.noise, 0..rounds)))
+}
+
+async fn manifests<M: Stored>(
+    store: &Store,
+    kind: &str,
+    manifest: impl Fn(&M) -> &Manifest,
+) -> anyhow::Result<Vec<Manifest>> {
+    let mut all = Vec::new();
+    for id in store.list_machines(kind).await? {
+        let Some((_, state)) = store.load_machine(kind, &id).await? else { continue };
+        let machine = M::from_state(&state).with_context(|| format!("job {id}"))?;
+        all.push(manifest(&machine).clone());
+    }
+    Ok(all)
+}
+
+impl Lasting {
+    async fn of(store: &Store) -> anyhow::Result<Self> {
+        let name = name_of(store).await?.context("this is not an authority's store")?;
+        let keys = StoredIdentity::load(store, IDENTITY).await?.context("it has no keys")?;
+        let (mut signing, secret) = ([0; 32], keys.identity.to_bytes());
+        signing.copy_from_slice(secret.expose().split_at(32).0);
+        let key = public(&name, &keys);
+        let mut records = Vec::new();
+        for kind in LASTING {
+            let of_kind = store.list_records(kind, "").await?;
+            records.extend(of_kind.into_iter().map(|(key, value)| (kind.to_owned(), key, value)));
+        }
+        let mut running = closed(store).await?.unwrap_or_default();
+        let jobs = manifests(store, super::JOB, AuthorityJob::manifest).await?;
+        let vertical = fedv::authority::VerticalAuthorityJob::manifest;
+        let vertical = manifests(store, "vertical-authority-job", vertical).await?;
+        for manifest in jobs.iter().chain(&vertical) {
+            if let Some((data_set, charges)) = most_charged(manifest) {
+                running.add(&data_set, manifest.hash(), &charges);
+            }
+        }
+        Ok(Self { key, signing, records, books: Books::read(store).await?, running })
+    }
+}
+
+fn public(name: &Name, keys: &StoredIdentity) -> AuthorityKey {
+    let (verify, exchange) = (keys.identity.verify_key(), keys.identity.exchange_key());
+    AuthorityKey { name: name.clone(), epoch: keys.epoch, verify, exchange }
+}
+
+/// The authority that a store belongs to.
+pub(crate) async fn name_of(store: &Store) -> anyhow::Result<Option<Name>> {
+    let name = store.get_record(NAME, "").await?;
+    Ok(name.map(|name| Name::new(&String::from_utf8_lossy(&name))).transpose()?)
+}
+
+async fn closed(store: &Store) -> anyhow::Result<Option<Books>> {
+    let record = store.get_record(CLOSED_ACCOUNTS, "").await?;
+    Ok(record.map(|record| decode_own(&record)).transpose()?)
+}
+
+/// Whether jobs with noise wait until the accounts were compared.
+pub(super) async fn accounts_closed(store: &Store) -> anyhow::Result<bool> {
+    Ok(closed(store).await?.is_some())
+}
+
+/// What a backup holds, in the clear.
+pub(super) async fn backup(store: &Store) -> anyhow::Result<Zeroizing<Vec<u8>>> {
+    let lasting = Zeroizing::new(encode(&Lasting::of(store).await?));
+    // One allocation of the whole length: a growing one leaves secrets behind.
+    let mut bytes = Zeroizing::new(Vec::with_capacity(FORMAT.len() + lasting.len()));
+    bytes.extend_from_slice(FORMAT);
+    bytes.extend_from_slice(&lasting);
+    Ok(bytes)
+}
+
+/// An authority's name and the epoch of its new keys.
+#[derive(Clone, Debug)]
+pub struct Renewed {
+    /// Its name.
+    pub name: Name,
+    /// Epoch of its keys.
+    pub epoch: u32,
+    /// Whether jobs with noise wait until the accounts are compared.
+    pub accounts_closed: bool,
+    /// How many parties are enrolled.
+    pub parties: usize,
+}
+
+/// An epoch by the clock: a backup that is older than these keys cannot come to it again.
+fn next_epoch(before: u32) -> u32 {
+    let now = u32::try_from(now_ms() / 1000).unwrap_or(u32::MAX);
+    now.max(before.saturating_add(1))
+}
+
+/// The tenant of an authority, from the record of it; stores of the first format have none.
+fn tenant_of(known: Option<&[u8]>, given: Option<Name>) -> anyhow::Result<Name> {
+    let known = known.map(|name| Name::new(&String::from_utf8_lossy(name))).transpose()?;
+    match (known, given) {
+        (Some(known), Some(given)) if known != given => {
+            bail!("this authority serves tenant {known}, not {given}")
+        }
+        (Some(tenant), _) | (None, Some(tenant)) => Ok(tenant),
+        (None, None) => Ok(Name::new("default")?),
+    }
+}
+
+fn succession(
+    tenant: Name,
+    (old, signing): (AuthorityKey, &Identity),
+    new: &StoredIdentity,
+) -> SignedSuccession {
+    let new_key = public(&old.name, new);
+    SignedSuccession::new(Succession { tenant, old, new: new_key }, signing, &new.identity)
+}
+
+pub(super) fn fact(name: &Name, predicate: &str, epoch: u32) -> AuditRecord {
+    let (actor, predicate) = (name.to_string(), predicate.to_owned());
+    AuditRecord {
+        at_ms: now_ms(),
+        job: String::new(),
+        actor,
+        predicate,
+        body: json!({ "epoch": epoch }),
+    }
+}
+
+/// Begins new keys with what lasts of a store, or of a backup for a fresh one; jobs and secrets of before are
+/// erased.
+///
+/// # Errors
+/// A store that belongs to nobody without a backup, or to somebody with one; a backup that is none; failures
+/// of the store, which is then as before.
+///
+/// # Security
+/// No job that was signed off before goes on, so nobody can have a round of it promised twice.
+pub async fn recover(
+    store: &Store,
+    backup: Option<&[u8]>,
+    tenant: Option<Name>,
+) -> anyhow::Result<Renewed> {
+    let lasting = match backup {
+        None => Lasting::of(store).await?,
+        Some(bytes) => {
+            if let Some(name) = name_of(store).await? {
+                bail!(
+                    "this store already belongs to authority {name}; omit --backup to recover from the store's contents, or \
+                     restore the backup into a fresh --store"
+                );
+            }
+            if !store.list_keys("identity", "").await?.is_empty() {
+                bail!(
+                    "this store belongs to a party or an aggregator; restore the backup into a fresh --store"
+                );
+            }
+            let lasting = bytes.strip_prefix(FORMAT).map(decode_own::<Lasting>);
+            let lasting = lasting.context("this is not an authority's backup")??;
+            if let Some((kind, ..)) =
+                lasting.records.iter().find(|(kind, ..)| !LASTING.contains(&kind.as_str()))
+            {
+                bail!("this backup contains {kind:?}, which an authority never writes to a backup");
+            }
+            lasting
+        }
+    };
+    let mut batch = Batch::new().del_all();
+    for (kind, key, value) in &lasting.records {
+        batch = batch.put_record(kind, key, value.clone());
+    }
+    let record = |kind: &str, key: &str| {
+        let mut of_kind = lasting.records.iter().filter(|(of, ..)| of == kind);
+        of_kind.find(|(_, of, _)| of == key).map(|(.., value)| value.as_slice())
+    };
+    for (_, party, _) in lasting.records.iter().filter(|(kind, ..)| kind == PARTY) {
+        batch = members::put_unconfirmed(batch, &Name::new(party)?, record(MEMBER, party))?;
+    }
+    batch = batch.put_record(HISTORY_INCOMPLETE, "", Vec::new());
+    let tenant = tenant_of(record(NAME, TENANT), tenant)?;
+    let chain = record(SUCCESSIONS, "").map(decode_own).transpose()?;
+    let mut chain: Vec<SignedSuccession> = chain.unwrap_or_default();
+    let mut secret = Zeroizing::new([0; 64]);
+    secret.split_at_mut(32).0.copy_from_slice(&lasting.signing);
+    let old = Identity::from_bytes(&secret);
+    let new = StoredIdentity::generate(next_epoch(lasting.key.epoch));
+    let name = lasting.key.name.clone();
+    chain.push(succession(tenant, (lasting.key.clone(), &old), &new));
+    batch = epochs::keep(epochs::retire(new.put(batch, IDENTITY), new.epoch), &chain);
+    batch = lasting.books.write(batch).put_record(CLOSED_ACCOUNTS, "", encode(&lasting.running));
+    let reason = match backup {
+        Some(_) => {
+            "recovered from a backup; the log starts again, and all earlier events are missing"
+        }
+        None => {
+            "recovered from a copy of the store; the log starts again, and events after that copy are missing"
+        }
+    };
+    let restart =
+        AuditRecord { body: json!({ "reason": reason }), ..fact(&name, "log.restarted", 0) };
+    batch = batch.renewed().fact(restart).fact(fact(&name, "authority.recovered", new.epoch));
+    store.commit(batch).await?;
+    store.blobs().delete_all().await?;
+    store.scrub().await?;
+    Ok(Renewed { parties: parties(store).await?, name, epoch: new.epoch, accounts_closed: true })
+}
+
+/// Replaces the keys by new ones; jobs under way end under the old ones.
+///
+/// # Errors
+/// A store of nobody, failures of the store.
+pub async fn rotate(store: &Store, tenant: Option<Name>) -> anyhow::Result<Renewed> {
+    let name = name_of(store).await?.context("this is not an authority's store")?;
+    let old = StoredIdentity::load(store, IDENTITY).await?.context("it has no keys")?;
+    let tenant = tenant_of(store.get_record(NAME, TENANT).await?.as_deref(), tenant)?;
+    let new = StoredIdentity::generate(next_epoch(old.epoch));
+    let mut chain = epochs::successions(store).await?;
+    chain.push(succession(tenant, (public(&name, &old), &old.identity), &new));
+    // Its epoch is the time in seconds, or later, and never the same.
+    let batch = old.put(Batch::new(), &epochs::slot(IDENTITY, new.epoch.into()));
+    let batch = epochs::keep(new.put(batch, IDENTITY), &chain);
+    // Parties cannot follow an authority that is recovered from an earlier backup, so that backup no longer counts.
+    let batch = batch.del_record(LAST_BACKUP, "");
+    store.commit(batch.fact(fact(&name, "authority.rotated", new.epoch))).await?;
+    let (parties, accounts_closed) = (parties(store).await?, accounts_closed(store).await?);
+    Ok(Renewed { name, epoch: new.epoch, accounts_closed, parties })
+}
+
+/// Erases the root of the authority's own certificates, so that the next start creates a new one. Unused invitations end,
+/// because they name the old root and a stolen store contains their secrets.
+pub(crate) async fn replace_tls_root(store: &Store) -> anyhow::Result<()> {
+    let name = name_of(store).await?.context("this is not an authority's store")?;
+    let ended = access::Invitations::end_all(store).await;
+    let (batch, invited) = ended.map_err(|problem| anyhow::anyhow!("{}", problem.detail()))?;
+    let body = json!({ "ended_invitations": invited });
+    let event = AuditRecord { body, ..fact(&name, "tls.replaced", 0) };
+    store.commit(batch.del_records(tls::KIND, "").fact(event)).await?;
+    Ok(store.scrub().await?)
+}
+
+/// Returns the `jobs` of which the accounts know nothing, not even that they were running.
+pub(crate) async fn find_uncharged(store: &Store, jobs: &[Hash]) -> anyhow::Result<Vec<Hash>> {
+    let mut books = Books::read(store).await?;
+    books.merge(&closed(store).await?.unwrap_or_default());
+    Ok(jobs.iter().filter(|job| !books.knows(job)).copied().collect())
+}
+
+fn list_charges(books: &Books) -> impl Iterator<Item = (&Hash, &JobCharges)> {
+    books.0.values().flatten()
+}
+
+async fn parties(store: &Store) -> anyhow::Result<usize> {
+    Ok(store.list_keys(PARTY, "").await?.len())
+}
+
+/// Opens the accounts after a recovery, with the charges that other authorities know: nothing is opened
+/// without all of them, so theirs are whole. A running job that none of `others` knows is charged in full, and
+/// so is one of `created` that these accounts do not know.
+///
+/// # Errors
+/// Accounts that are open, charges with a meaningless epsilon or delta, failures of the store.
+pub async fn open_accounts(store: &Store, others: &[Books], created: &Books) -> anyhow::Result<()> {
+    let Some(mut running) = closed(store).await? else {
+        bail!(
+            "the privacy accounts of this authority are already open; this command is needed only after `quorate authority \
+             recover`"
+        )
+    };
+    for (job, charges) in others.iter().chain([created]).flat_map(list_charges) {
+        if !charges.is_valid() {
+            bail!(
+                "the imported charges of job {job} have an invalid epsilon or delta, so the accounts stay closed; use another source"
+            );
+        }
+    }
+    let mut books = Books::read(store).await?;
+    for (data_set, jobs) in &created.0 {
+        for (job, charges) in jobs.iter().filter(|(job, _)| !books.knows(job)) {
+            running.add(data_set, *job, charges);
+        }
+    }
+    others.iter().for_each(|other| books.merge(other));
+    for (data_set, jobs) in &running.0 {
+        for (job, charges) in jobs {
+            if !others.iter().any(|other| other.knows(job)) {
+                books.add(data_set, *job, charges);
+            }
+        }
+    }
+    let name = name_of(store).await?.context("this is not an authority's store")?;
+    let compared = json!({ "compared_with": others.len() });
+    let audit_event = AuditRecord { body: compared, ..fact(&name, "accounts.opened", 0) };
+    store
+        .commit(books.write(Batch::new()).del_record(CLOSED_ACCOUNTS, "").fact(audit_event))
+        .await?;
+    Ok(())
+}

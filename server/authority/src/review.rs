@@ -1,0 +1,306 @@
+//! Implements the review after a recovery. A backup lacks all later sums, removals of parties and replacements of keys, so
+//! the authority rejects the jobs that depend on them until its operator has decided.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, ensure};
+use axum::extract::State;
+use quorate_crypto::keys::VerifyKey;
+use quorate_protocols::job::{Manifest, RosterEntry};
+use quorate_protocols::policy::companions::CompanionHistory;
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::authority::Directory as _;
+use quorate_protocols::wire::Name;
+use quorate_runtime::api::Finding;
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::store::{AuditRecord, Batch, Store, StoreError};
+use quorate_service::http::problem::Answer;
+use quorate_service::routes;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::companions::{self, DifferencingGuard};
+use super::members::Members;
+use super::records::{HISTORY_INCOMPLETE, INVITED_AGGREGATOR, NAME, TENANT};
+use super::{Authority, SharedAuthority, recovery};
+
+const REMEDY: &str = "stop the authority and run `quorate authority review --store DIR`";
+
+/// The state with which one authority helps another one after a recovery.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct AuthorityHistory {
+    name: Name,
+    tenant: Name,
+    /// The current keys of the parties that are not removed.
+    parties: Vec<RosterEntry>,
+    aggregator: Option<VerifyKey>,
+    sums: CompanionHistory,
+}
+
+/// An operator's decisions in a review.
+pub(crate) struct ReviewDecisions {
+    /// Other authorities to compare with.
+    pub others: Vec<AuthorityHistory>,
+    /// Parties that were removed, or whose keys have changed.
+    pub remove: Vec<Name>,
+    /// Whether the keys of all other parties are still valid.
+    pub(crate) keeps_parties: bool,
+    /// Whether the history may stay incomplete.
+    pub(crate) accepts_forgotten_sums: bool,
+    /// Parties that the sums of the other authorities may leave without companions.
+    pub(crate) accept_exposed: Vec<Name>,
+}
+
+/// The result of a review.
+pub(crate) struct ReviewOutcome {
+    /// The parties that this review has removed.
+    pub removed: Vec<Name>,
+    /// Whether this review has removed the aggregator.
+    pub(crate) is_aggregator_removed: bool,
+    /// The parties that still need a decision.
+    pub(crate) unconfirmed: Vec<RosterEntry>,
+    /// Whether the history still needs a decision.
+    pub(crate) is_history_incomplete: bool,
+}
+
+pub(super) async fn is_history_incomplete(store: &Store) -> Result<bool, StoreError> {
+    Ok(store.get_record(HISTORY_INCOMPLETE, "").await?.is_some())
+}
+
+/// Applies an operator's decisions to the store of a stopped authority, in one commit.
+pub(crate) async fn review(
+    store: &Store,
+    decisions: &ReviewDecisions,
+) -> anyhow::Result<ReviewOutcome> {
+    let ReviewDecisions { others, remove, keeps_parties, accepts_forgotten_sums, accept_exposed } =
+        decisions;
+    let name = recovery::name_of(store).await?.context("this is not an authority's store")?;
+    let tenant = store.get_record(NAME, TENANT).await?;
+    for other in others {
+        let is_same_tenant =
+            tenant.as_ref().is_none_or(|own| own == other.tenant.as_str().as_bytes());
+        ensure!(
+            other.name != name && is_same_tenant,
+            "--as-at names authority {} of tenant {}; it must name another authority of the same tenant",
+            other.name,
+            other.tenant
+        );
+    }
+    let members = Members::load(store, 0).await?;
+    for party in remove {
+        ensure!(
+            members.keys_of(party).is_some(),
+            "no party {party} is enrolled here, so nothing was changed; correct --remove"
+        );
+    }
+    let (mut batch, mut kept, mut removed) = (Batch::new(), Vec::new(), Vec::new());
+    let mut unconfirmed = Vec::new();
+    for entry in members.names().filter_map(|party| members.keys_of(party)) {
+        let (party, is_open) = (&entry.party, members.is_unconfirmed(&entry.party));
+        // Newer keys are not taken over, because a dishonest authority could then speak for the party here.
+        let is_outdated = is_open && others.iter().any(|other| !other.parties.contains(entry));
+        if is_outdated || remove.contains(party) {
+            batch = members.put_review(batch, party, false);
+            removed.push(party.clone());
+        } else if is_open && (*keeps_parties || !others.is_empty()) {
+            batch = members.put_review(batch, party, true);
+            kept.push(party.clone());
+        } else if is_open {
+            unconfirmed.push(entry.clone());
+        }
+    }
+    let mut aggregators = others.iter().filter_map(|other| other.aggregator);
+    let is_aggregator_removed =
+        members.aggregator.is_some_and(|own| aggregators.any(|theirs| theirs != own));
+    if is_aggregator_removed {
+        batch = batch.del_record(INVITED_AGGREGATOR, "");
+    }
+    let was_incomplete = is_history_incomplete(store).await?;
+    let is_accepted = was_incomplete && others.is_empty() && *accepts_forgotten_sums;
+    let is_decided = is_accepted || !others.is_empty();
+    if is_decided {
+        let own = DifferencingGuard::open(store).await?.ledger();
+        let mut sums = CompanionHistory::clone(&own);
+        others.iter().for_each(|other| sums.merge(&other.sums));
+        let exposed = own.find_exposed(&sums, |party| members.organisation(party));
+        let exposed = exposed.iter().map(|data| &data.party);
+        let names: BTreeSet<&str> =
+            exposed.filter(|party| !accept_exposed.contains(party)).map(Name::as_str).collect();
+        ensure!(
+            names.is_empty(),
+            "nothing was changed, because the history from --as-at leaves these parties without companions, so later sums \
+             could reveal their figures: {}; ask each owner whether it agreed to be seen alone, and if so add \
+             --accept-exposed NAME; otherwise the other authority may be dishonest, so do not use its history",
+            Vec::from_iter(names).join(", ")
+        );
+        if is_accepted {
+            sums.withdraw_consents();
+        }
+        if was_incomplete {
+            batch = batch.and(companions::write_review_time(now_ms()));
+        }
+        batch = batch.and(companions::write(&sums)).del_record(HISTORY_INCOMPLETE, "");
+    }
+    if !batch.is_empty() {
+        let compared: Vec<&Name> = others.iter().map(|other| &other.name).collect();
+        let body = json!({
+            "compared_with": compared, "kept": kept, "removed": removed,
+            "aggregator_removed": is_aggregator_removed, "forgotten_sums_accepted": is_accepted,
+            "exposed_accepted": accept_exposed,
+        });
+        let event = AuditRecord { body, ..recovery::fact(&name, "recovery.reviewed", 0) };
+        store.commit(batch.fact(event)).await?;
+    }
+    let is_history_incomplete = was_incomplete && !is_decided;
+    Ok(ReviewOutcome { removed, is_aggregator_removed, unconfirmed, is_history_incomplete })
+}
+
+impl Authority {
+    /// Rejects a job that depends on something that the backup may lack.
+    pub(super) fn check_reviewed(&self, manifest: &Manifest) -> Result<(), Rejection> {
+        let (name, members) = (&self.config.name, self.parties());
+        if self.is_history_incomplete && manifest.needs_companions() {
+            let why = format!(
+                "authority {name} was recovered and lacks the sums since its backup, so this job could expose a party; its \
+                 operator must {REMEDY}"
+            );
+            return Err(Rejection::new(Code::NoCompanions, why));
+        }
+        // An authority with older keys rejects outdated keys of parties. If it was recovered as well, it applies this rule
+        // itself, so two recovered authorities never rely on each other.
+        let has_older_authority = manifest
+            .authorities
+            .iter()
+            .any(|key| key.name != *name && key.epoch < members.first_epoch);
+        if members.unconfirmed().next().is_some() && !has_older_authority {
+            return Err(self.reject_unconfirmed());
+        }
+        Ok(())
+    }
+
+    /// Returns the rejection of a request that relies on keys from the backup.
+    pub(super) fn reject_unconfirmed(&self) -> Rejection {
+        let why = format!(
+            "authority {} was recovered and may list keys of parties that are no longer valid; its operator must {REMEDY}",
+            self.config.name
+        );
+        Rejection::new(Code::WrongState, why)
+    }
+
+    /// Returns a finding for each decision that is still open.
+    pub(super) fn review_findings(&self) -> Vec<Finding> {
+        let members = self.parties();
+        let names: Vec<&str> = members.unconfirmed().map(Name::as_str).collect();
+        let parties = (!names.is_empty()).then(|| {
+            let what = format!(
+                "these parties may have been removed, or their keys replaced, after the backup: {}",
+                names.join(", ")
+            );
+            Finding::problem("PARTIES_UNCONFIRMED", &what, REMEDY)
+        });
+        let history = self.is_history_incomplete.then(|| {
+            let what = "the sums since the backup are unknown, so jobs over tables are rejected";
+            Finding::problem("HISTORY_INCOMPLETE", what, REMEDY)
+        });
+        parties.into_iter().chain(history).collect()
+    }
+}
+
+/// `GET /v1/history`: returns the parties and the history of sums, for another authority that was recovered.
+pub(super) async fn history(State(authority): State<SharedAuthority>) -> Answer {
+    let (members, config) = (authority.parties(), &authority.config);
+    if authority.is_history_incomplete || members.unconfirmed().next().is_some() {
+        let why = format!(
+            "authority {} was recovered too, and its own review is not complete; its operator must {REMEDY}",
+            config.name
+        );
+        return Err(Rejection::new(Code::WrongState, why).into());
+    }
+    routes::packed(&AuthorityHistory {
+        name: config.name.clone(),
+        tenant: config.tenant.clone(),
+        parties: members.names().filter_map(|party| members.enrolled(party)).collect(),
+        aggregator: members.aggregator,
+        sums: CompanionHistory::clone(&authority.companions.ledger()),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_protocols::policy::companions::{Consent, DataSet, Tables};
+
+    use super::*;
+
+    fn name(text: &str) -> Name {
+        Name::new(text).unwrap()
+    }
+
+    fn data_set(bank: u32) -> DataSet {
+        DataSet { party: name(&format!("bank-{bank}")), id: [0; 16] }
+    }
+
+    /// Returns a history with one sum over the first `count` banks.
+    fn sum_of(count: u32) -> CompanionHistory {
+        let tables: Tables = (1..=count).map(|bank| (data_set(bank), 0)).collect();
+        let mut sums = CompanionHistory::default();
+        sums.open(&tables);
+        sums
+    }
+
+    /// Returns the store of a recovered authority that knows a sum over five banks.
+    async fn open_recovered() -> (tempfile::TempDir, Store) {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).await.unwrap();
+        DifferencingGuard::open(&store).await.unwrap();
+        let batch = companions::write(&sum_of(5))
+            .put_record(NAME, "", b"auth-1".to_vec())
+            .put_record(HISTORY_INCOMPLETE, "", Vec::new());
+        store.commit(batch).await.unwrap();
+        (dir, store)
+    }
+
+    fn compare_with(sums: CompanionHistory) -> ReviewDecisions {
+        let (tenant, parties) = (name("default"), Vec::new());
+        let other =
+            AuthorityHistory { name: name("auth-2"), tenant, parties, aggregator: None, sums };
+        ReviewDecisions {
+            others: vec![other],
+            remove: Vec::new(),
+            keeps_parties: false,
+            accepts_forgotten_sums: false,
+            accept_exposed: Vec::new(),
+        }
+    }
+
+    #[tokio::test]
+    async fn a_review_exposes_only_parties_that_the_operator_names() {
+        let (_dir, store) = open_recovered().await;
+        let mut decisions = compare_with(sum_of(3));
+        decisions.accept_exposed.push(name("bank-4"));
+        let error = review(&store, &decisions).await.err().unwrap().to_string();
+        assert!(error.contains("figures: bank-5;"), "{error}");
+        assert!(is_history_incomplete(&store).await.unwrap());
+        assert_eq!(*DifferencingGuard::open(&store).await.unwrap().ledger(), sum_of(5));
+        decisions.accept_exposed.push(name("bank-5"));
+        assert!(!review(&store, &decisions).await.unwrap().is_history_incomplete);
+    }
+
+    #[tokio::test]
+    async fn a_consent_from_before_the_review_cannot_be_replayed() {
+        let forgetting = ReviewDecisions {
+            others: Vec::new(),
+            accepts_forgotten_sums: true,
+            ..compare_with(sum_of(5))
+        };
+        for decisions in [forgetting, compare_with(sum_of(5))] {
+            let (_dir, store) = open_recovered().await;
+            let (tenant, at_ms) = (name("default"), now_ms() - 1000);
+            let old = Consent { tenant, data: data_set(5), seen_alone: true, at_ms };
+            review(&store, &decisions).await.unwrap();
+            let guard = DifferencingGuard::open(&store).await.unwrap();
+            assert_eq!(guard.check_fresh(&old).unwrap_err().code, Code::WrongState);
+            assert!(guard.check_fresh(&Consent { seen_alone: false, ..old.clone() }).is_ok());
+            assert!(guard.check_fresh(&Consent { at_ms: now_ms() + 1000, ..old }).is_ok());
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! What the command lines of `quorate` and `quorate-authority` share.
+
+pub mod access_args;
+pub mod client;
+pub mod operator_args;
+pub mod process;
+pub mod serve;
+pub mod settings;
+pub mod store_args;
+
+use std::process::ExitCode;
+
+use clap::Args;
+use quorate_runtime::transport::use_proxy;
+
+use crate::http::observe::{LogFormat, init_logs};
+
+/// The version and the commit of this build.
+pub const VERSION: &str =
+    concat!(env!("CARGO_PKG_VERSION"), " (", env!("QUORATE_BUILD_COMMIT"), ")");
+
+/// Prints a line to standard output. A reader that went away, such as `head`, ends the command
+/// quietly.
+#[macro_export]
+macro_rules! say {
+    ($($text:tt)*) => {
+        $crate::commands::write_line(format_args!($($text)*))
+    };
+}
+
+/// The flags of every command.
+#[derive(Debug, Args)]
+pub struct GlobalArgs {
+    /// Filter for the log on standard error, such as `info` or `warn,quorate_server=debug`.
+    #[arg(long, global = true, env = "QUORATE_LOG")]
+    log: Option<String>,
+    /// Log output as one JSON object per line.
+    #[arg(long, global = true, env = "QUORATE_LOG_JSON")]
+    log_json: bool,
+    /// Forward proxy for services on other machines, as HOST:PORT. The default is HTTPS_PROXY.
+    #[arg(long, global = true, value_name = "URL", env = "QUORATE_PROXY", hide_env_values = true)]
+    proxy: Option<String>,
+}
+
+impl GlobalArgs {
+    /// Sets up the log and the proxy of this process.
+    ///
+    /// # Errors
+    /// A malformed filter or proxy.
+    pub fn apply(&self, is_service: bool) -> anyhow::Result<()> {
+        let filter = self.log.as_deref().unwrap_or(if is_service { "info" } else { "warn" });
+        init_logs(if self.log_json { LogFormat::Json } else { LogFormat::Pretty }, filter)?;
+        Ok(self.proxy.as_deref().map_or(Ok(()), use_proxy)?)
+    }
+}
+
+/// The exit status of the program. The comments on the variants appear in `docs/reference.md`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExitStatus {
+    /// The command succeeded, or SIGTERM or SIGINT stopped a service or party gracefully.
+    Success = 0,
+    /// The command failed, `quorate doctor` found a problem, or `quorate verify` found a contradiction. The output explains why.
+    Failure = 1,
+    /// A flag or a settings file is invalid, or `quorate verify` lacks evidence. The systemd units do not restart the program after this status.
+    Usage = 2,
+}
+
+impl From<ExitStatus> for ExitCode {
+    fn from(status: ExitStatus) -> Self {
+        Self::from(status as u8)
+    }
+}
+
+/// Of a flag or command for which this program has no code.
+pub fn lacks(what: &str, feature: &str) -> anyhow::Error {
+    anyhow::anyhow!(
+        "{what} requires the feature `{feature}`, which this build lacks; run `cargo install --locked --path \
+         server` to build with all features"
+    )
+}
+
+/// Implements [`say!`].
+pub fn write_line(text: std::fmt::Arguments<'_>) {
+    use std::io::Write as _;
+    if let Err(error) = writeln!(std::io::stdout().lock(), "{text}") {
+        let quiet = error.kind() == std::io::ErrorKind::BrokenPipe;
+        if !quiet {
+            eprintln!("error: cannot write to standard output: {error}");
+        }
+        std::process::exit(i32::from(!quiet));
+    }
+}

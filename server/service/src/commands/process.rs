@@ -1,0 +1,91 @@
+//! What both programs do around their command: the allocator, the threads and the exit status.
+
+use std::ffi::OsString;
+use std::io::Write as _;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+
+use super::ExitStatus;
+use crate::http::observe::end_logs;
+
+/// How long short work on other threads, such as writing a file, may take once the command is done.
+const LAST_WORK: Duration = Duration::from_millis(200);
+
+/// Lets all threads share one heap. Each further one of glibc's keeps what was freed in it: over many rounds
+/// that comes to megabytes, and a service waits for disk and network, not for its allocator.
+fn share_heap() {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    // SAFETY: sets a parameter of the allocator, before there is a second thread.
+    unsafe {
+        libc::mallopt(libc::M_ARENA_MAX, 1);
+    }
+}
+
+/// Lets the heap keep some chunks of vectors, of a mebibyte each: fresh memory costs more than what is done with it.
+fn keep_chunks() {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    // SAFETY: sets parameters of the allocator, before there is a second thread.
+    unsafe {
+        libc::mallopt(libc::M_MMAP_THRESHOLD, 4 << 20);
+        libc::mallopt(libc::M_TRIM_THRESHOLD, 32 << 20);
+        // Every long allocation would first merge the short blocks of the fast bins. The threads' own caches suffice.
+        libc::mallopt(libc::M_MXFAST, 0);
+    }
+}
+
+/// What a command needs of its process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProcessKind {
+    Service,
+    Party,
+    Other,
+}
+
+/// Parses a command line after its settings file was expanded. Exits the process if the line or the file is invalid.
+pub fn parse<T: clap::Parser>(expand: fn(Vec<OsString>) -> anyhow::Result<Vec<OsString>>) -> T {
+    keep_chunks();
+    T::parse_from(expand(std::env::args_os().collect()).unwrap_or_else(|error| {
+        say(format_args!("{error:#}"));
+        std::process::exit(ExitStatus::Usage as i32)
+    }))
+}
+
+/// Runs a command to its end, and reports its error.
+pub fn run(kind: ProcessKind, command: BoxFuture<'static, anyhow::Result<()>>) -> ExitCode {
+    if kind == ProcessKind::Service {
+        share_heap();
+    }
+    let mut threads = if kind == ProcessKind::Party {
+        // It waits for its peers and its disk, each time for the next step of one job: on one thread no step wakes
+        // another. What it computes has threads of its own.
+        tokio::runtime::Builder::new_current_thread()
+    } else {
+        tokio::runtime::Builder::new_multi_thread()
+    };
+    let runtime = match threads.enable_all().build() {
+        Ok(runtime) => runtime,
+        Err(error) => {
+            say(format_args!("cannot start the worker threads: {error}"));
+            return ExitStatus::Failure.into();
+        }
+    };
+    let done = runtime.block_on(command);
+    // Stores are closed and their commits on the disk. A long computation, such as the search for a
+    // key, is not waited for: it is begun again after the next start.
+    runtime.shutdown_timeout(LAST_WORK);
+    end_logs();
+    match done {
+        Ok(()) => ExitStatus::Success.into(),
+        Err(error) => {
+            say(format_args!("{error:#}"));
+            ExitStatus::Failure.into()
+        }
+    }
+}
+
+/// Tells an error, if anybody can hear it: standard error may be a full disk or a program that has ended.
+fn say(error: std::fmt::Arguments<'_>) {
+    let _ = writeln!(std::io::stderr(), "error: {error}");
+}

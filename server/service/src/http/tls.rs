@@ -1,0 +1,435 @@
+//! The certificate of a service: made by a small authority of its own, or the operator's files.
+//!
+//! Its own certificates live 30 days and are renewed after 10, in the process; clients trust the root that
+//! the service's lines name. Files are read again when they change.
+
+use std::fmt;
+use std::io;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, PoisonError, RwLock};
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context as _, bail};
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::store::Store;
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
+    Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
+};
+use rustls::ServerConfig;
+use rustls::client::verify_server_name;
+use rustls::crypto::aws_lc_rs;
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName};
+use rustls::server::{ClientHello, ParsedCertificate, ResolvesServerCert};
+use rustls::sign::CertifiedKey;
+use rustls::version::TLS13;
+use time::OffsetDateTime;
+
+const DAY_S: u64 = 86_400;
+/// A certificate begins before it is made: clocks of others may be behind.
+const BACKDATED_S: u64 = 7 * DAY_S;
+const LIFE_S: u64 = 30 * DAY_S;
+const RENEWED_AFTER_S: u64 = 10 * DAY_S;
+const ROOT_LIFE_S: u64 = 20 * 365 * DAY_S;
+/// How often files and dates are looked at.
+const LOOK: Duration = Duration::from_secs(5);
+
+/// Kind of the records with a service's own certificate authority.
+pub const KIND: &str = "tls";
+/// Key of its record.
+const ROOT: &str = "root";
+
+/// An operator's certificate.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TlsFiles {
+    /// The chain in PEM, the service's own certificate first.
+    pub cert: PathBuf,
+    /// Its private key in PEM.
+    pub key: PathBuf,
+}
+
+/// What a service shows to those who connect.
+pub struct Tls {
+    source: CertificateSource,
+    shown: Arc<ServedCertificate>,
+}
+
+enum CertificateSource {
+    Own { root: Root, names: Vec<String> },
+    Files(TlsFiles),
+}
+
+/// A service's own certificate authority.
+struct Root {
+    name: String,
+    key: PrivatePkcs8KeyDer<'static>,
+    cert: CertificateDer<'static>,
+}
+
+struct CurrentCertificate {
+    key: Arc<CertifiedKey>,
+    made_s: u64,
+    /// Of the files.
+    changed: Option<SystemTime>,
+    /// Why the files that have changed since are not in use.
+    rejection: Option<String>,
+}
+
+struct ServedCertificate(RwLock<CurrentCertificate>);
+
+impl fmt::Debug for ServedCertificate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Shown")
+    }
+}
+
+impl ResolvesServerCert for ServedCertificate {
+    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        Some(Arc::clone(&self.0.read().unwrap_or_else(PoisonError::into_inner).key))
+    }
+}
+
+fn now_s() -> u64 {
+    now_ms() / 1000
+}
+
+fn date(seconds: u64) -> OffsetDateTime {
+    let seconds = i64::try_from(seconds).unwrap_or(i64::MAX);
+    OffsetDateTime::from_unix_timestamp(seconds).unwrap_or(OffsetDateTime::UNIX_EPOCH)
+}
+
+fn params(
+    name: &str,
+    names: &[String],
+    from_s: u64,
+    life_s: u64,
+) -> anyhow::Result<CertificateParams> {
+    let mut params = CertificateParams::new(names)?;
+    let mut subject = DistinguishedName::new();
+    subject.push(DnType::CommonName, name);
+    params.distinguished_name = subject;
+    params.not_before = date(from_s.saturating_sub(BACKDATED_S));
+    params.not_after = date(from_s.saturating_add(life_s));
+    params.use_authority_key_identifier_extension = true;
+    Ok(params)
+}
+
+fn root_params(name: &str, from_s: u64) -> anyhow::Result<CertificateParams> {
+    let mut params = params(name, &[], from_s, ROOT_LIFE_S)?;
+    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+    Ok(params)
+}
+
+impl Root {
+    /// The stored one, or a new one for the service of this name.
+    async fn load(store: &Store, name: &str) -> anyhow::Result<Self> {
+        let record = match store.get_record(KIND, ROOT).await? {
+            Some(record) => record,
+            None => store.first_record(KIND, ROOT, Self::make(name)?).await?,
+        };
+        let (name, key, cert): (String, Vec<u8>, Vec<u8>) =
+            quorate_protocols::wire::decode(&record)?;
+        Ok(Self { name, key: key.into(), cert: cert.into() })
+    }
+
+    /// The record of a new one.
+    fn make(name: &str) -> anyhow::Result<Vec<u8>> {
+        let mut mark = [0; 4];
+        getrandom::fill(&mut mark)?;
+        // Clients that know several roots tell them apart by name.
+        let name = format!("Quorate {name} {}", hex::encode(mark));
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
+        let cert = root_params(&name, now_s())?.self_signed(&key)?;
+        let record = (&name, key.serialized_der(), cert.der().as_ref());
+        Ok(quorate_protocols::wire::encode(&record))
+    }
+
+    fn certify(&self, names: &[String], now_s: u64) -> anyhow::Result<CertifiedKey> {
+        let own = KeyPair::from_pkcs8_der_and_sign_algo(&self.key, &PKCS_ECDSA_P256_SHA256)?;
+        let issuer = Issuer::new(root_params(&self.name, now_s)?, own);
+        let mut params = params("Quorate service", names, now_s, LIFE_S)?;
+        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
+        let cert = params.signed_by(&key, &issuer)?;
+        let chain = vec![cert.der().clone(), self.cert.clone()];
+        certified(chain, PrivatePkcs8KeyDer::from(key.serialize_der()).into())
+    }
+}
+
+fn certified(
+    chain: Vec<CertificateDer<'static>>,
+    key: PrivateKeyDer<'static>,
+) -> anyhow::Result<CertifiedKey> {
+    Ok(CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider())?)
+}
+
+/// The certificates of a file in PEM, one at least.
+///
+/// # Errors
+/// A file that cannot be read or holds none.
+pub fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
+    let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+    let all = read.context("it cannot be read as PEM certificates")?;
+    if all.is_empty() {
+        bail!("it contains no PEM certificate");
+    }
+    Ok(all)
+}
+
+impl TlsFiles {
+    fn changed(&self) -> io::Result<SystemTime> {
+        let of = |path: &Path| std::fs::metadata(path)?.modified();
+        Ok(of(&self.cert)?.max(of(&self.key)?))
+    }
+
+    fn read(&self) -> anyhow::Result<CertifiedKey> {
+        let cert = self.cert.display();
+        let chain = certificates(&self.cert).with_context(|| format!("--tls-cert {cert}"))?;
+        if let Some(defect) = chain.first().and_then(find_defect) {
+            // Not an error, because a balancer that connects to the service may accept the certificate.
+            tracing::warn!("parties will reject --tls-cert {cert}: {defect}");
+        }
+        let key = PrivateKeyDer::from_pem_file(&self.key).with_context(|| {
+            format!("--tls-key {} is not a PEM private key", self.key.display())
+        })?;
+        certified(chain, key).with_context(|| {
+            format!("--tls-key {} does not belong to --tls-cert {cert}", self.key.display())
+        })
+    }
+}
+
+impl Tls {
+    /// The operator's certificate, or one of the service `name`'s own for these host names and addresses.
+    ///
+    /// # Errors
+    /// Files that are no certificate and its key, failures of the store.
+    pub async fn open(
+        store: &Store,
+        name: &str,
+        names: Vec<String>,
+        files: Option<TlsFiles>,
+    ) -> anyhow::Result<Self> {
+        let source = match files {
+            Some(files) => CertificateSource::Files(files),
+            None => CertificateSource::Own { root: Root::load(store, name).await?, names },
+        };
+        let current = source.make()?;
+        if let Some(why) = current.find_invalid_date() {
+            tracing::warn!("parties will reject --tls-cert: {why}");
+        }
+        Ok(Self { source, shown: Arc::new(ServedCertificate(RwLock::new(current))) })
+    }
+
+    /// The certificate above the service's own: what its lines name for others to trust.
+    #[must_use]
+    pub fn root(&self) -> Option<Vec<u8>> {
+        match &self.source {
+            CertificateSource::Own { root, .. } => Some(root.cert.to_vec()),
+            // One that others have signed is replaced with its renewal: then this system's roots count.
+            CertificateSource::Files(_) => {
+                let current = self.shown.0.read().unwrap_or_else(PoisonError::into_inner);
+                let last = current.key.cert.last().filter(|cert| is_self_issued(cert));
+                last.map(|cert| cert.to_vec())
+            }
+        }
+    }
+
+    /// For the handshakes of TLS 1.3, and no earlier version.
+    ///
+    /// # Errors
+    /// None that a build meets which passed its tests.
+    pub fn config(&self) -> anyhow::Result<Arc<ServerConfig>> {
+        let provider = Arc::new(aws_lc_rs::default_provider());
+        let shown: Arc<dyn ResolvesServerCert> = Arc::<ServedCertificate>::clone(&self.shown);
+        let mut config = ServerConfig::builder_with_provider(provider)
+            .with_protocol_versions(&[&TLS13])?
+            .with_no_client_auth()
+            .with_cert_resolver(shown);
+        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        Ok(Arc::new(config))
+    }
+
+    /// Renews what is due; never ends.
+    pub async fn keep(&self) {
+        loop {
+            self.renew();
+            tokio::time::sleep(LOOK).await;
+        }
+    }
+
+    fn renew(&self) {
+        let current = self.shown.0.read().unwrap_or_else(PoisonError::into_inner);
+        let due = match &self.source {
+            CertificateSource::Own { .. } => now_s().abs_diff(current.made_s) > RENEWED_AFTER_S,
+            CertificateSource::Files(files) => match files.changed() {
+                Ok(changed) => current.changed != Some(changed),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot read the certificate files");
+                    false
+                }
+            },
+        };
+        drop(current);
+        let made = due.then(|| self.source.make());
+        let mut current = self.shown.0.write().unwrap_or_else(PoisonError::into_inner);
+        let rejection = match made {
+            None => None,
+            Some(Ok(new)) => match new.find_invalid_date() {
+                Some(why) if current.find_invalid_date().is_none() => Some(why.to_owned()),
+                why => {
+                    if let Some(why) = why {
+                        tracing::warn!("parties will reject --tls-cert: {why}");
+                    }
+                    if current.read_root().is_some_and(|root| Some(root) != new.read_root()) {
+                        tracing::warn!(
+                            "the new certificate has another root or self-signed key, so parties and tokens that trust the \
+                             previous one cannot connect; put the previous files back, or restart the service and issue new \
+                             invitations and tokens"
+                        );
+                    }
+                    *current = new;
+                    tracing::info!("reloaded the certificate");
+                    None
+                }
+            },
+            // Key and certificate are two files, which change one after the other.
+            Some(Err(error)) => Some(format!("{error:#}")),
+        };
+        if let Some(why) = rejection.as_ref().filter(|_| rejection != current.rejection) {
+            tracing::warn!("the service keeps its previous certificate: {why}");
+        }
+        current.rejection = rejection;
+    }
+
+    /// Returns the operator's files if their certificate is self-signed. Clients then trust its key and its subject.
+    pub(crate) fn self_signed_files(&self) -> Option<&TlsFiles> {
+        let CertificateSource::Files(files) = &self.source else { return None };
+        let current = self.shown.0.read().unwrap_or_else(PoisonError::into_inner);
+        current.key.cert.first().is_some_and(is_self_issued).then_some(files)
+    }
+
+    /// Returns why the service does not use the certificate files that changed last.
+    #[doc(hidden)]
+    pub fn rejection(&self) -> Option<String> {
+        self.shown.0.read().unwrap_or_else(PoisonError::into_inner).rejection.clone()
+    }
+
+    /// Returns whether the certificate that the service shows is valid for a host name or address.
+    pub(crate) fn is_valid_for(&self, host: &str) -> bool {
+        let current = self.shown.0.read().unwrap_or_else(PoisonError::into_inner);
+        let cert = current.key.cert.first().and_then(|cert| ParsedCertificate::try_from(cert).ok());
+        let name = ServerName::try_from(host).ok();
+        cert.zip(name).is_some_and(|(cert, name)| verify_server_name(&cert, &name).is_ok())
+    }
+
+    /// Whole days until the shown certificate ends, if that can be told.
+    #[must_use]
+    pub fn days_left(&self) -> Option<i64> {
+        Some(self.seconds_left()?.div_euclid(86_400))
+    }
+
+    /// The same in seconds.
+    pub(crate) fn seconds_left(&self) -> Option<i64> {
+        let current = self.shown.0.read().unwrap_or_else(PoisonError::into_inner);
+        let end = not_after(current.key.cert.first()?)?;
+        Some(end - i64::try_from(now_s()).ok()?)
+    }
+}
+
+impl CurrentCertificate {
+    /// Returns the subject and the public key of the root, if the chain ends with one.
+    fn read_root(&self) -> Option<(Vec<u8>, Vec<u8>)> {
+        let root = self.key.cert.last().filter(|cert| is_self_issued(cert))?;
+        let (_, root) = x509_parser::parse_x509_certificate(root).ok()?;
+        Some((root.subject().as_raw().to_vec(), root.public_key().raw.to_vec()))
+    }
+
+    /// Returns why clients reject the certificate at the current time.
+    fn find_invalid_date(&self) -> Option<&'static str> {
+        let (_, cert) = x509_parser::parse_x509_certificate(self.key.cert.first()?).ok()?;
+        let now = i64::try_from(now_s()).ok()?;
+        if now > cert.validity().not_after.timestamp() {
+            Some("the certificate in the file has expired")
+        } else if now < cert.validity().not_before.timestamp() {
+            Some("the certificate in the file is not valid yet")
+        } else {
+            None
+        }
+    }
+}
+
+impl CertificateSource {
+    fn make(&self) -> anyhow::Result<CurrentCertificate> {
+        let (key, changed) = match self {
+            Self::Own { root, names } => (root.certify(names, now_s())?, None),
+            Self::Files(files) => {
+                let changed = files.changed().with_context(|| {
+                    format!("--tls-cert {} or its key cannot be read", files.cert.display())
+                })?;
+                (files.read()?, Some(changed))
+            }
+        };
+        Ok(CurrentCertificate { key: Arc::new(key), made_s: now_s(), changed, rejection: None })
+    }
+}
+
+/// When a certificate ends, in seconds since 1970.
+#[must_use]
+pub fn not_after(cert: &CertificateDer<'_>) -> Option<i64> {
+    let (_, cert) = x509_parser::parse_x509_certificate(cert).ok()?;
+    Some(cert.validity().not_after.timestamp())
+}
+
+/// Returns why the clients of parties reject a server certificate under any root, with the remedy.
+fn find_defect(cert: &CertificateDer<'_>) -> Option<&'static str> {
+    let (_, cert) = x509_parser::parse_x509_certificate(cert).ok()?;
+    let usage = cert.extended_key_usage().ok().flatten();
+    if cert.is_ca() {
+        Some(
+            "it is marked as a certificate authority (CA:TRUE); issue it with `openssl req -addext \
+             basicConstraints=critical,CA:FALSE`",
+        )
+    } else if !matches!(cert.subject_alternative_name(), Ok(Some(_))) {
+        Some(
+            "it has no subjectAltName; issue it with `openssl req -addext subjectAltName=DNS:HOST`",
+        )
+    } else if usage.is_some_and(|usage| !usage.value.server_auth) {
+        Some(
+            "it is not for servers; issue it with `openssl req -addext extendedKeyUsage=serverAuth`",
+        )
+    } else {
+        None
+    }
+}
+
+fn is_self_issued(cert: &CertificateDer<'_>) -> bool {
+    x509_parser::parse_x509_certificate(cert)
+        .is_ok_and(|(_, cert)| cert.subject().as_raw() == cert.issuer().as_raw())
+}
+
+/// The host names and addresses that a service's own certificate is for.
+#[must_use]
+pub fn own_names(listen: IpAddr, host: Option<&str>) -> Vec<String> {
+    let mut names = vec!["localhost".to_owned(), "127.0.0.1".to_owned(), "::1".to_owned()];
+    if !listen.is_unspecified() {
+        names.push(listen.to_string());
+    }
+    names.extend(host.map(|host| host.trim_matches(['[', ']']).to_owned()));
+    names.extend(hostname());
+    names.sort_unstable();
+    names.dedup();
+    names
+}
+
+/// What this machine calls itself.
+#[must_use]
+pub fn hostname() -> Option<String> {
+    let uname = rustix::system::uname();
+    let name = uname.nodename().to_str().ok()?;
+    let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '.');
+    (!name.is_empty() && name.chars().all(fits)).then(|| name.to_ascii_lowercase())
+}

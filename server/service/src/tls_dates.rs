@@ -1,0 +1,41 @@
+//! Explains problems with the dates of TLS certificates, for `quorate doctor`.
+
+/// Describes the end of a certificate. `days` is the remaining time, rounded down.
+pub(crate) fn describe_expiry(days: i64) -> String {
+    match days {
+        i64::MIN..=-3 => format!("the certificate expired {} days ago", -(days + 1)),
+        -2 => "the certificate expired 1 day ago".to_owned(),
+        -1 => "the certificate expired less than a day ago".to_owned(),
+        0 => "the certificate expires in less than a day".to_owned(),
+        1 => "the certificate expires in 1 day".to_owned(),
+        _ => format!("the certificate expires in {days} days"),
+    }
+}
+
+/// Returns the remedy for a failed connection, which is `usual` unless the `error` is about a date.
+pub fn choose_remedy(error: &str, usual: &'static str) -> &'static str {
+    let error = error.to_lowercase().replace(' ', "");
+    if ["expired", "notvalidyet", "notyetvalid", "clock"].iter().any(|sign| error.contains(*sign)) {
+        return "check the clocks of this machine and of the service; if both are right, renew the service's certificate";
+    }
+    usual
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{choose_remedy, describe_expiry};
+
+    #[test]
+    fn an_expired_certificate_is_described_in_the_past() {
+        assert_eq!(describe_expiry(-10), "the certificate expired 9 days ago");
+        assert_eq!(describe_expiry(5), "the certificate expires in 5 days");
+    }
+
+    #[test]
+    fn an_error_about_a_date_points_to_the_clocks() {
+        for error in ["certificate expired", "certificate not valid yet", "NotValidYet"] {
+            assert!(choose_remedy(error, "firewall").contains("clocks"), "{error}");
+        }
+        assert_eq!(choose_remedy("connection refused", "firewall"), "firewall");
+    }
+}

@@ -1,0 +1,39 @@
+//! What the README tells a new user to do.
+
+use std::fmt::Write as _;
+use std::path::Path;
+use std::process::Command;
+
+const README: &str = include_str!("../../../README.md");
+
+/// The lines between the first fence of this language and its end.
+fn block(language: &str) -> &'static str {
+    let (_, from) = README.split_once(&format!("\n```{language}\n")).expect("a block");
+    from.split_once("\n```").expect("its end").0
+}
+
+#[test]
+fn a_real_job_sums_what_three_banks_know() {
+    let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
+    let path = std::env::var("PATH").unwrap_or_default();
+    let done = Command::new("timeout")
+        .args(["--kill-after=5", "120", "sh", "-c", block("sh")])
+        .env("PATH", format!("{}:{path}", program.parent().unwrap().display()))
+        .env_remove("QUORATE_AGGREGATOR")
+        .output()
+        .unwrap();
+    let (printed, said) =
+        (String::from_utf8_lossy(&done.stdout), String::from_utf8_lossy(&done.stderr));
+    assert!(printed.lines().any(|line| line == "sum: [6,30,300]"), "{printed}\n{said}");
+}
+
+/// The example of the SDK is compiled with its documentation.
+#[test]
+fn the_example_of_the_sdk_is_the_documented_one() {
+    let source = include_str!("../../../client-sdk/src/party/mod.rs");
+    let mut example = String::new();
+    for line in block("rust").lines() {
+        writeln!(example, "//! {line}").unwrap();
+    }
+    assert!(source.contains(&example), "{example}");
+}

@@ -1,0 +1,339 @@
+//! One authority, one aggregator and the parties of five jobs, as processes with given folders and ports.
+
+use std::fmt::Write as _;
+use std::fs::write;
+
+use anyhow::{Context as _, Result};
+use quorate_tests::testbed::{Testbed, wait_until};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+const AGGREGATOR: &str = "127.0.0.1:24710";
+const AUTHORITY: &str = "127.0.0.1:24711";
+/// Rounds of the sums.
+const ROUNDS: u32 = 40;
+/// Values of a sum.
+const DIM: i64 = 4;
+
+/// A job of the fleet.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct FleetJob {
+    pub(crate) kind: String,
+    pub(crate) id: String,
+    /// Rounds opened when the fleet was stopped.
+    pub(crate) opened: u64,
+    /// Each party's name, its file, and its own options.
+    parties: Vec<(String, String, Vec<String>)>,
+    /// What the last round of a plain sum adds up to.
+    pub(crate) last_sum: Option<Vec<i64>>,
+}
+
+/// A testbed whose services listen at the addresses that the fixtures have pinned.
+pub(crate) struct ReleasedFleet(pub(crate) Testbed);
+
+impl ReleasedFleet {
+    pub(crate) fn new(binary: &str) -> Self {
+        let mut testbed = Testbed::new(binary);
+        testbed.aggregator_url = Some(format!("http://{AGGREGATOR}"));
+        Self(testbed)
+    }
+
+    /// Starts the two services and waits until they are ready.
+    pub(crate) fn services(&mut self) {
+        let own = format!("--store authority --aggregator http://{AGGREGATOR} --any-data-set");
+        let authority = self.0.authority("auth-1").at(AUTHORITY).with(&own).serve();
+        self.0.aggregator("aggregator", &[&authority]).at(AGGREGATOR).serve();
+        wait_until("the services", || get(&format!("http://{AGGREGATOR}/readyz")).is_ok());
+    }
+
+    fn command(&self, arguments: &[&str]) -> String {
+        self.0.run(&arguments.join(" ")).trim().to_owned()
+    }
+
+    /// Starts the parties of a job.
+    pub(crate) fn parties(&mut self, job: &FleetJob) {
+        for (name, file, options) in &job.parties {
+            let (id, options) = (&job.id, options.join(" "));
+            let arguments = format!(
+                "party --name {name} --store party-{name} --data {file} --job {id} \
+                 --aggregator http://{AGGREGATOR} --authority http://{AUTHORITY} {options}"
+            );
+            self.0.start(name, &arguments);
+        }
+    }
+
+    fn status(job: &FleetJob) -> Result<Value> {
+        get(&format!("http://{AGGREGATOR}/v1/jobs/{}", job.id))
+    }
+
+    /// Rounds opened so far, and whether the job is over.
+    pub(crate) fn progress(&self, job: &FleetJob) -> Result<(u64, bool)> {
+        let status = Self::status(job)?;
+        Ok((status["opened"].as_u64().context("no rounds")?, !status["outcome"].is_null()))
+    }
+
+    /// Waits until a job has done some of its work.
+    pub(crate) fn under_way(&self, job: &FleetJob) -> Result<()> {
+        until("every job is under way", || {
+            let status = Self::status(job)?;
+            let phase = status["phase"].as_str().unwrap_or_default();
+            Ok(status["opened"].as_u64() > Some(1) || phase == "Carrying")
+        })
+    }
+
+    /// How a job ends.
+    pub(crate) fn ended(&mut self, job: &FleetJob) -> Result<Value> {
+        let mut outcome = Value::Null;
+        until("the job ends", || {
+            outcome = Self::status(job)?["outcome"].take();
+            Ok(!outcome.is_null())
+        })?;
+        for (name, ..) in &job.parties {
+            self.0.ends(name);
+        }
+        Ok(outcome)
+    }
+
+    pub(crate) fn last_sum(&self, job: &FleetJob) -> Result<Vec<i64>> {
+        let result: Value =
+            serde_json::from_str(&self.command(&["job", "--json", "result", &job.id]))?;
+        Ok(serde_json::from_value(result["sum"].clone())?)
+    }
+
+    /// Writes the parties' files and creates one job of each kind.
+    pub(crate) fn create(&self) -> Result<Vec<FleetJob>> {
+        let mut jobs = Vec::new();
+        for (kind, toml) in [("sum", SUM), ("threshold", THRESHOLD)] {
+            let mut parties = Vec::new();
+            for party in 0..3 {
+                let file = format!("{kind}-{party}.csv");
+                let line = |round: u32| {
+                    let values = (0..DIM).map(|at| value(party, round, at).to_string());
+                    values.collect::<Vec<_>>().join(",") + "\n"
+                };
+                write(self.0.path(&file), (0..ROUNDS).map(line).collect::<String>())?;
+                parties.push((format!("{kind}-{party}"), file, Vec::new()));
+            }
+            let last = (0..DIM).map(|at| (0..3).map(|party| value(party, ROUNDS - 1, at)).sum());
+            let last_sum = (kind == "sum").then(|| last.collect());
+            jobs.push(self.job(kind, toml, parties, last_sum)?);
+        }
+        let (rows, columns) = self.tables()?;
+        jobs.push(self.job("training", TRAINING, rows, None)?);
+        jobs.push(self.job("vertical", VERTICAL, columns, None)?);
+        let generate = ["data", "payments", "--rows", "2000", "--banks", "3", "--out", "payments"];
+        self.command(&generate);
+        let scores = ["--scores", "scores.csv", "--score-rows", "10"].map(str::to_owned);
+        let mut parties =
+            vec![("network".to_owned(), "payments/network.csv".to_owned(), scores.to_vec())];
+        let mut banks: Vec<String> = Vec::new();
+        for entry in std::fs::read_dir(self.0.path("payments"))? {
+            let file = entry?.file_name().to_string_lossy().into_owned();
+            if let Some(bank) = file.strip_suffix(".csv").filter(|name| name.starts_with("bank")) {
+                banks.push(bank.to_owned());
+            }
+        }
+        banks.sort();
+        for bank in &banks {
+            let name = payments_name(bank);
+            parties.push((name, format!("payments/{bank}.csv"), Vec::new()));
+        }
+        let names: Vec<String> =
+            banks.iter().map(|bank| format!("{:?}", payments_name(bank))).collect();
+        let toml = PAYMENTS.replace("BANKS", &names.join(", "));
+        jobs.push(self.job("payments", &toml, parties, None)?);
+        Ok(jobs)
+    }
+
+    fn job(
+        &self,
+        kind: &str,
+        toml: &str,
+        parties: Vec<(String, String, Vec<String>)>,
+        last_sum: Option<Vec<i64>>,
+    ) -> Result<FleetJob> {
+        write(self.0.path("job.toml"), toml)?;
+        let id = self.command(&["job", "create", "job.toml"]);
+        Ok(FleetJob { kind: kind.to_owned(), id, opened: 0, parties, last_sum })
+    }
+
+    /// One table, cut by rows for training and by columns for the vertical job.
+    #[expect(clippy::type_complexity, reason = "the parties of two jobs")]
+    fn tables(
+        &self,
+    ) -> Result<(Vec<(String, String, Vec<String>)>, Vec<(String, String, Vec<String>)>)> {
+        let (mut rows, mut columns) = (Vec::new(), Vec::new());
+        for party in 0..3 {
+            let mut own_rows = "a,b,c,d,e,f,y\n".to_owned();
+            let names = ["id,a,b,y\n", "id,c,d\n", "id,e,f\n"];
+            let mut own_columns = names[party].to_owned();
+            for row in 0..240_usize {
+                // A fixed sequence of numbers in [-1, 1] is all that the models need.
+                let x: Vec<f64> =
+                    (0..6).map(|column| ((row * 7 + column * 3) as f64 * 0.7).sin()).collect();
+                let y = u8::from(x[0] + x[2] - x[4] + ((row * 5) as f64).cos() * 0.5 > 0.0);
+                if row % 3 == party {
+                    let x: Vec<String> = x.iter().map(|x| format!("{x:.4}")).collect();
+                    writeln!(own_rows, "{},{y}", x.join(","))?;
+                }
+                let (left, right) = (x[2 * party], x[2 * party + 1]);
+                let label = match party {
+                    0 if row < 220 => format!(",{y}"),
+                    0 => ",".to_owned(),
+                    _ => String::new(),
+                };
+                writeln!(own_columns, "c{row},{left:.4},{right:.4}{label}")?;
+            }
+            let (by_rows, by_columns) =
+                (format!("training-{party}.csv"), format!("vertical-{party}.csv"));
+            write(self.0.path(&by_rows), own_rows)?;
+            write(self.0.path(&by_columns), own_columns)?;
+            rows.push((format!("training-{party}"), by_rows, Vec::new()));
+            columns.push((format!("vertical-{party}"), by_columns, Vec::new()));
+        }
+        Ok((rows, columns))
+    }
+}
+
+/// A party's value: another one in each round, since vectors may not repeat.
+fn value(party: i64, round: u32, at: i64) -> i64 {
+    (party * 131 + i64::from(round) * 17 + at * 7) % 997 - 400
+}
+
+fn until(what: &str, mut is_done: impl FnMut() -> Result<bool>) -> Result<()> {
+    let mut last = Ok(false);
+    wait_until(what, || {
+        last = is_done();
+        !matches!(last, Ok(false))
+    });
+    last.map(drop)
+}
+
+/// The JSON at an address, by a client that the services know nothing of.
+fn get(url: &str) -> Result<Value> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(async {
+        let client = reqwest::Client::builder().no_proxy().build()?;
+        let answer = client.get(url).send().await?.error_for_status()?.text().await?;
+        Ok(serde_json::from_str(&answer).unwrap_or(Value::Null))
+    })
+}
+
+const SUM: &str = r#"
+title = "sum"
+max_parties = 3
+quorum = 3
+[sum]
+dim = 4
+rounds = 40
+max_abs = 1000
+"#;
+
+const THRESHOLD: &str = r#"
+title = "threshold"
+scheme = "elgamal"
+ring = 32
+max_parties = 3
+quorum = 3
+[threshold]
+threshold = 2
+[privacy]
+data_set = "visits"
+epsilon = 400.0
+clip = 2000.0
+[sum]
+dim = 4
+rounds = 40
+max_abs = 1000
+"#;
+
+const TRAINING: &str = r#"
+title = "training"
+max_parties = 3
+quorum = 3
+k_min = 3
+[train]
+rounds = 40
+max_rows = 1000
+seed = 1
+[train.model.logistic]
+l2 = 1e-3
+[train.local]
+epochs = 2
+batch = 16
+learning_rate = 0.5
+prox_mu = 0.03
+[train.schema]
+target = "y"
+classes = ["0", "1"]
+columns = [
+  { name = "a", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+  { name = "b", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+  { name = "c", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+  { name = "d", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+  { name = "e", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+  { name = "f", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+]
+"#;
+
+const VERTICAL: &str = r#"
+title = "vertical"
+max_parties = 3
+quorum = 2
+[vertical]
+holder = "vertical-0"
+target = "y"
+target_kind = { classes = ["0", "1"] }
+identifiers = ["id"]
+model = { logistic = { taylor = false } }
+epochs = 40
+batch = 40
+learning_rate = 0.5
+momentum = 0.5
+labels = { noise = { epsilon = 8.0, delta = 1e-5 } }
+max_rows = 1000
+[[vertical.blocks]]
+party = "vertical-0"
+columns = [
+  { name = "a", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+  { name = "b", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+]
+[[vertical.blocks]]
+party = "vertical-1"
+columns = [
+  { name = "c", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+  { name = "d", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+]
+[[vertical.blocks]]
+party = "vertical-2"
+columns = [
+  { name = "e", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+  { name = "f", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
+]
+"#;
+
+/// The name by which payments know the bank whose accounts are in the file `bank-01`.
+fn payments_name(file: &str) -> String {
+    file.replace('-', "")
+}
+
+const PAYMENTS: &str = r#"
+title = "payments"
+scheme = "elgamal"
+ring = 32
+max_parties = 4
+quorum = 3
+[threshold]
+threshold = 2
+[privacy]
+data_set = "accounts"
+epsilon = 4.0
+[payments]
+network = "network"
+banks = [BANKS]
+trees = 5
+depth = 3
+rows_per_account = 2
+max_rows = 100000
+queries = { total = 10000, per_window = 5000, window_ms = 3600000, per_account = 1000 }
+"#;

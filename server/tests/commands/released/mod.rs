@@ -1,0 +1,114 @@
+//! Stores that an earlier version left in the middle of its jobs: this version opens them and brings every
+//! job to its end.
+//!
+//! `server/tests/released/format-N.tar.gz` holds the folders of one authority, one aggregator and the parties of five running jobs,
+//! all killed at one moment, for each format of stored data; that of format 2 has the parties of the sums alone.
+//! Addresses are pinned in them, so the services
+//! listen where they did. A fixture is made by the binary of the version:
+//!
+//! ```text
+//! QUORATE_FLEET_BY=path/to/quorate QUORATE_FLEET_FORMAT=3 cargo test --workspace --test commands -- --ignored released::make
+//! ```
+
+mod fleet;
+
+use std::path::Path;
+use std::process::Command;
+use std::sync::{Mutex, PoisonError};
+
+use anyhow::{Context as _, Result, ensure};
+use fleet::{FleetJob, ReleasedFleet};
+
+/// The fleets listen on the same ports.
+static PORTS: Mutex<()> = Mutex::new(());
+
+fn fixture(format: u32) -> String {
+    format!("{}/tests/released/format-{format}.tar.gz", env!("CARGO_MANIFEST_DIR"))
+}
+
+fn tar(arguments: &[&str], folder: &Path) -> Result<()> {
+    let status = Command::new("tar").args(arguments).current_dir(folder).status()?;
+    ensure!(status.success(), "tar {arguments:?}: {status}");
+    Ok(())
+}
+
+#[test]
+fn jobs_of_format_1_go_on() -> Result<()> {
+    go_on(1, |_| true)
+}
+
+#[test]
+fn jobs_of_format_2_go_on() -> Result<()> {
+    // Its vectors alone lie elsewhere than those of this version.
+    go_on(2, |job| job.last_sum.is_some())
+}
+
+#[test]
+fn jobs_of_format_4_go_on() -> Result<()> {
+    go_on(4, |_| true)
+}
+
+#[test]
+fn jobs_of_format_5_go_on() -> Result<()> {
+    go_on(5, |_| true)
+}
+
+#[test]
+fn jobs_of_format_6_go_on() -> Result<()> {
+    go_on(6, |_| true)
+}
+
+fn go_on(format: u32, chosen: impl Fn(&FleetJob) -> bool) -> Result<()> {
+    let _alone = PORTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut fleet = ReleasedFleet::new(env!("CARGO_BIN_EXE_quorate"));
+    tar(&["-xzf", &fixture(format)], fleet.0.folder())?;
+    let jobs: Vec<FleetJob> = serde_json::from_slice(&std::fs::read(fleet.0.path("jobs.json"))?)?;
+    let jobs: Vec<FleetJob> = jobs.into_iter().filter(chosen).collect();
+    ensure!(!jobs.is_empty(), "no job is left");
+    fleet.services();
+    for job in &jobs {
+        let (before, _) = fleet.progress(job)?;
+        // The services finish a round by themselves if all its parts were in.
+        let opened = job.opened..=job.opened + 1;
+        ensure!(opened.contains(&before), "{}: {before} rounds, not {opened:?}", job.kind);
+        fleet.parties(job);
+    }
+    for job in &jobs {
+        let outcome = fleet.ended(job).with_context(|| job.kind.clone())?;
+        ensure!(outcome["status"] == "done", "{}: {outcome}", job.kind);
+        if let Some(expected) = &job.last_sum {
+            let sum = fleet.last_sum(job)?;
+            ensure!(sum == *expected, "{}: {sum:?}, not {expected:?}", job.kind);
+        }
+    }
+    Ok(())
+}
+
+/// Writes a fixture with the binary that `QUORATE_FLEET_BY` names, of the format that it writes.
+#[test]
+#[ignore = "makes a fixture of a released version"]
+fn make() -> Result<()> {
+    let binary = std::env::var("QUORATE_FLEET_BY").context("QUORATE_FLEET_BY names no binary")?;
+    let format =
+        std::env::var("QUORATE_FLEET_FORMAT").context("QUORATE_FLEET_FORMAT is not set")?;
+    let mut fleet = ReleasedFleet::new(&binary);
+    fleet.services();
+    let mut jobs = fleet.create()?;
+    // The slowest first, so that all are under way at one moment and none is over.
+    for job in jobs.iter().rev() {
+        fleet.parties(job);
+        fleet.under_way(job)?;
+    }
+    fleet.0.kill_all();
+    // What each had opened by then is read from its store, with the services started again.
+    fleet.services();
+    for job in &mut jobs {
+        let (opened, over) = fleet.progress(job)?;
+        ensure!(!over, "{} is over already: try again", job.kind);
+        job.opened = opened;
+        println!("{}: {opened} rounds", job.kind);
+    }
+    fleet.0.kill_all();
+    std::fs::write(fleet.0.path("jobs.json"), serde_json::to_vec_pretty(&jobs)?)?;
+    tar(&["-czf", &fixture(format.parse()?), "--exclude=*.log", "."], fleet.0.folder())
+}

@@ -1,0 +1,63 @@
+//! Builds the command line of a service in a [`Testbed`].
+
+use std::ffi::OsStr;
+use std::process::Command;
+
+use super::Testbed;
+
+/// A service before its start. Unless its arguments say otherwise, its store has its name, and it listens on a free port.
+#[derive(Debug)]
+#[must_use = "`serve` starts the service"]
+pub struct ServiceBuilder<'a> {
+    testbed: &'a mut Testbed,
+    name: String,
+    command: Command,
+}
+
+impl Testbed {
+    pub fn authority(&mut self, name: &str) -> ServiceBuilder<'_> {
+        self.service(name, &format!("authority --name {name}"))
+    }
+
+    /// Prepares an aggregator for the authorities at these URLs.
+    pub fn aggregator(&mut self, name: &str, authorities: &[&str]) -> ServiceBuilder<'_> {
+        let flags = authorities.iter().flat_map(|url| ["--authority", url]);
+        self.service(name, "aggregator").args(flags)
+    }
+
+    fn service(&mut self, name: &str, role: &str) -> ServiceBuilder<'_> {
+        let mut command = self.command(role);
+        command.env_remove("QUORATE_AGGREGATOR");
+        ServiceBuilder { testbed: self, name: name.to_owned(), command }
+    }
+}
+
+impl ServiceBuilder<'_> {
+    /// Adds arguments that are separated by spaces.
+    pub fn with(self, arguments: &str) -> Self {
+        self.args(arguments.split_whitespace())
+    }
+
+    pub fn args(mut self, arguments: impl IntoIterator<Item: AsRef<OsStr>>) -> Self {
+        self.command.args(arguments);
+        self
+    }
+
+    pub fn envs<'v>(mut self, variables: impl IntoIterator<Item = (&'v str, String)>) -> Self {
+        self.command.envs(variables);
+        self
+    }
+
+    /// Listens at an address, or at that of a URL.
+    pub fn at(self, address: &str) -> Self {
+        self.args(["--listen", address.trim_start_matches("http://")])
+    }
+
+    /// Starts the service, waits until it listens, and returns its URL.
+    pub fn serve(mut self) -> String {
+        if !self.command.get_args().any(|word| word == "--store") {
+            self.command.arg("--store").arg(self.testbed.path(&self.name));
+        }
+        self.testbed.serve_command(&self.name, &mut self.command)
+    }
+}
