@@ -19,21 +19,27 @@ FUZZ_SECONDS ?= 60
 PEERS_ARGS ?=
 TFHE := --manifest-path tfhe/Cargo.toml --target-dir target --locked
 
-PYTHON_PROFILE ?= release
-# The program without what takes minutes to compile and no demo needs. The whole workspace resolves features, so that
-# `make test` finds most of it compiled.
-LEAN := --workspace --bin quorate --no-default-features --locked
+# The program without what takes minutes to compile and no demo needs. Most of the workspace resolves features, so that
+# `make test` finds the dependencies compiled; the Python crate would switch `workbooks` on.
+LEAN := --workspace --exclude quorate-python --bin quorate --no-default-features --locked
 STEP := scripts/step.sh
+# Always the whole workspace, so that nothing is compiled twice: selecting a package with -p would resolve other features.
+TEST := $(CARGO) test --workspace --locked
+# The modules of tests that `make test` leaves out: those that need other programs, and the long sweeps.
+SECOND_TIER := external:: long::
+# Tests that start services mostly wait.
+export RUST_TEST_THREADS ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
-.PHONY: help demo python test test-all rest others tfhe tfhe-lint lint bench bench-peers soak drills upgrade mutant fuzz deb image times clean setup setup-dev
+.PHONY: help demo python test test-all test-rest test-python test-wheel checks tfhe lint bench bench-peers soak drills upgrade mutant \
+	fuzz programs deb image times clean setup setup-lint setup-dev
 
 help:
 	@echo "make demo    five banks train one model through key authorities and an aggregator"
 	@echo "             (DEMO_ARGS='--rounds 5 --no-faults' passes options on)"
-	@echo "make test    all tests in Rust: simulation, attacks, mutants, crashes, services, the manual"
-	@echo "make test-all   and lints, documents, benches once, the Python package, tfhe"
-	@echo "make python  the wheel of the package quorate-client, installed and tested"
-	@echo "make tfhe    lints and tests of quorate-tfhe"
+	@echo "make test    every protocol, command and stored format; needs no server"
+	@echo "make test-all   and the browser, PostgreSQL, proxies, long sweeps, lints, the Python package, tfhe"
+	@echo "make python  the wheel of the package quorate-client; make test-wheel also tests it"
+	@echo "make tfhe    the tests of quorate-tfhe"
 	@echo "make lint    layers, licences, format and lints"
 	@echo "make bench   criterion benches, one measured sum per served scheme, vertical training"
 	@echo "make bench-peers   the mean of long vectors beside Flower, SecAgg+, CKKS and Paillier"
@@ -50,19 +56,22 @@ help:
 setup:
 	@scripts/setup.sh
 
+setup-lint:
+	@scripts/setup.sh rustfmt clippy
+
 setup-dev:
-	@scripts/setup.sh rustfmt clippy tests
+	@scripts/setup.sh venv tests
 
 # The second opinion runs outside the binary and shares no code with it: a script trains pooled logistic regression on
 # the same fold, and check_demo.py compares.
 demo: setup
 	@echo "Compiling the services: up to ten minutes on two cores the first time, seconds after that."
 	@echo "Then five banks train a model together, and a script checks it: half a minute."
-	CARGO_INCREMENTAL=0 $(CARGO) build $(LEAN)
+	$(CARGO) build $(LEAN)
 	$(BUILT)/quorate demo --check $(DEMO_ARGS)
 	$(PYTHON) scripts/check_demo.py --out $(DEMO_OUT)
 
-lint: setup-dev
+lint: setup-lint
 	$(CARGO) xtask names >/dev/null
 	$(CARGO) xtask layers
 	$(CARGO) xtask licences
@@ -72,54 +81,55 @@ lint: setup-dev
 # `cargo fmt` does not find the modules that the list of workloads declares.
 	rustfmt --check protocols/src/workload/*.rs models/src/learn/*.rs
 	$(CARGO) clippy --workspace --all-targets --locked -- -D warnings
-# Both programs as they are built alone: with the features of the workspace around them, one that is missing shows not.
+# The programs as they are built alone, because the workspace can hide a missing feature.
 	$(CARGO) clippy $(LEAN) -- -D warnings
 	$(CARGO) check --locked -p quorate-server
+	$(CARGO) check --locked -p quorate-authority
 
-# One profile and the whole workspace each time, so that nothing is compiled twice: selecting a package with -p would
-# resolve other features.
-test: setup-dev
-	@echo "Compiling and running all tests: up to half an hour on two cores the first time, minutes after a change."
-	@$(STEP) "tests in Rust" $(CARGO) test --workspace --locked
+test: setup
+	@echo "Compiling and running the tests: up to half an hour on two cores the first time."
+	@$(STEP) "tests in Rust" $(TEST) -- $(SECOND_TIER:%=--skip %)
 	@$(STEP) --report
 
-test-all: test rest
-
-# What is slow and rarely fails.
-rest: others
-	@$(STEP) "Python package" $(MAKE) python PYTHON_PROFILE=dev
-	@$(STEP) "tfhe" $(MAKE) tfhe
+test-all: test test-rest test-python checks tfhe
 	@$(STEP) --report
 
-# All of it but what CI does beside other steps.
-others: setup-dev
+test-rest: setup-dev
+	@$(STEP) "other programs and long sweeps" $(TEST) --lib --test commands --test protocols -- $(SECOND_TIER)
+	@$(STEP) "deployments and opendp" $(TEST) --test deployment --test opendp
+	@$(STEP) "ciphertexts of python-paillier" scripts/phe_interop.sh
+	@$(STEP) "benches, once" $(TEST) --bench '*'
+
+test-python: setup-dev
+	@$(STEP) "Python package" scripts/python.sh dev
+
+# What mostly compiles, so that CI can run it while tests wait.
+checks: setup-lint
+	@$(STEP) "lints" $(MAKE) lint
+	@$(STEP) "documents" $(CARGO) doc --workspace --no-deps --locked
 	@$(STEP) "a scheme of one's own" env CARGO_TARGET_DIR=target/own $(CARGO) test --locked --manifest-path lab/example/Cargo.toml
 	@$(STEP) "security of the lattice sets" $(PYTHON) scripts/lattice.py
 	@$(STEP) "graphs of pairwise masks" $(PYTHON) scripts/graph.py
 	@$(STEP) "second opinion" $(PYTHON) scripts/check_demo.py --self-test
-	@$(STEP) "lints" $(MAKE) lint
-	@$(STEP) "ciphertexts of python-paillier" scripts/phe_interop.sh
-	@$(STEP) "benches, once" $(CARGO) test --workspace --locked --bench '*'
-	@$(STEP) "documents" $(CARGO) doc --workspace --no-deps --locked
-	@$(STEP) --report
+	@$(STEP) "format of tfhe" $(CARGO) fmt --manifest-path tfhe/Cargo.toml --check
+	@$(STEP) "lints of tfhe" $(CARGO) clippy $(TFHE) --all-targets -- -D warnings
 
 # A workspace of its own, which is never built with the others; the folder is shared, because most of its
 # dependencies are the same.
-tfhe: tfhe-lint
-	$(CARGO) test $(TFHE)
-	$(CARGO) doc $(TFHE) --no-deps
+tfhe: setup
+	@$(STEP) "tests of tfhe" $(CARGO) test $(TFHE)
+	@$(STEP) "documents of tfhe" $(CARGO) doc $(TFHE) --no-deps
 
-tfhe-lint: setup-dev
-	$(CARGO) fmt --manifest-path tfhe/Cargo.toml --check
-	$(CARGO) clippy $(TFHE) --all-targets -- -D warnings
+python:
+	@scripts/setup.sh venv
+	scripts/wheel.sh
 
-# The wheel of the package quorate-client in target/wheels/release, installed alone and tested. Profile `dev` takes
-# what the tests have built.
-python: setup
-	scripts/python.sh $(PYTHON_PROFILE)
+test-wheel: python setup-dev
+	scripts/python.sh release
 
 # Other systems in an environment of their own; nothing but loopback is used once they are installed.
-bench-peers: setup
+bench-peers:
+	@scripts/setup.sh venv
 	$(CARGO) build --release --locked -p quorate-server
 	@test -x $(TOOLS)/peers/bin/python || $(PYTHON) -m venv $(TOOLS)/peers
 	@$(TOOLS)/peers/bin/pip install --quiet --disable-pip-version-check -r benches/peers/requirements.txt
@@ -134,12 +144,12 @@ bench: setup
 	target/release/quorate bench sum --scheme elgamal --parties 10 --dim 10000 --bits 20 --json
 	target/release/quorate bench vertical --rows 100000 --json
 
-soak: setup
+soak: setup-dev
 	QUORATE_SIM_SEEDS=$${QUORATE_SIM_SEEDS:-100000} QUORATE_CRASH_JOBS=$${QUORATE_CRASH_JOBS:-500} \
-		$(CARGO) test --release --workspace --locked -- --include-ignored
+		$(TEST) --release -- --include-ignored
 
 mutant: setup
-	QUORATE_MUTANT=$(CHECK) $(CARGO) test --workspace --locked --test attacks
+	QUORATE_MUTANT=$(CHECK) $(TEST) --test protocols attacks::
 
 fuzz: setup
 	@command -v cargo-fuzz >/dev/null || { echo "needs: cargo install cargo-fuzz, and a nightly toolchain"; exit 1; }
@@ -147,8 +157,8 @@ fuzz: setup
 		$(CARGO) +nightly fuzz run $$target -- -max_total_time=$(FUZZ_SECONDS); \
 	done
 
-drills: setup
-	$(CARGO) test --workspace --locked --test network -- drills
+drills: setup-dev
+	$(TEST) --test deployment -- drills
 
 # The earlier program is built in a folder of its own, as the tests' own program is.
 upgrade: EARLIER ?= c04b42b
@@ -157,21 +167,23 @@ upgrade: setup-dev
 	@test -d $(OLD)/source || git worktree add --detach $(OLD)/source $(EARLIER)
 	git -C $(OLD)/source checkout --quiet --detach $(EARLIER)
 	cd $(OLD)/source && CARGO_TARGET_DIR=$(OLD) $(CARGO) build --locked -p quorate-server
-	QUORATE_EARLIER=$(OLD)/debug/quorate $(CARGO) test --workspace --locked --test network --test replicas \
+	QUORATE_EARLIER=$(OLD)/debug/quorate $(TEST) --test deployment \
 		-- --include-ignored another_version newer_version
 
-# The licences of what is linked into the binary go with it.
-deb: setup
-	@test -x $(TOOLS)/bin/cargo-deb || $(CARGO) install cargo-deb --version '^3.8' --locked --root $(TOOLS)
-	@mkdir -p $(RELEASE)
+# Two builds, so that the authority gets no feature of the other program. The licences of what is linked go with them.
+programs: setup
+	$(CARGO) build --release --locked -p quorate-server
+	$(CARGO) build --release --locked -p quorate-authority
 	@$(PYTHON) server/deb/notices.py | gzip -9n >$(RELEASE)/notices.txt.gz
-	@$(TOOLS)/bin/cargo-deb -p quorate-server --locked
+
+deb: programs
+	@test -x $(TOOLS)/bin/cargo-deb || $(CARGO) install cargo-deb --version '^3.8' --locked --root $(TOOLS)
+	@$(TOOLS)/bin/cargo-deb -p quorate-server --no-build
 
 image: BUILDER ?= $(firstword $(shell command -v buildah podman docker))
-image: setup
+image:
 	@test -n "$(BUILDER)" || { echo "needs buildah, podman or docker"; exit 1; }
-	$(CARGO) build --release --locked -p quorate-server
-	@$(PYTHON) server/deb/notices.py | gzip -9n >$(RELEASE)/notices.txt.gz
+	$(MAKE) programs
 	@server/container/root.sh $(RELEASE)/{quorate,notices.txt.gz,image}
 	$(BUILDER) build --tag "$$($(RELEASE)/quorate --version | cut -d ' ' -f 1,2 | tr ' ' :)" --file server/container/Containerfile $(RELEASE)/image
 

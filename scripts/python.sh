@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Builds the Python package, installs it alone in a fresh environment, and tests it. With the argument `dev` it has the
-# program and the profile of the tests: built sooner, and too large to be sent.
+# Installs a wheel alone in a fresh environment, and runs our Python tests and those of the last release against it. With the
+# argument `dev` the wheel holds what `make test` has built; with `release` it is that of `make python`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-PROFILE=${1:-release}
+PROFILE=${1:-dev}
 HERE=$PWD
 SOURCE=$HERE/client-sdk/python
 TARGET=${CARGO_TARGET_DIR:-$HERE/target}
 WHEELS=$TARGET/wheels/$PROFILE
 TOOLS=$HERE/target/tools/python
-LIMIT=$((16 << 20))
+RELEASED=641469f9
 
 # What the tests need, in an environment that is kept.
 install_tools() {
@@ -22,30 +22,12 @@ if ! install_tools; then
 	CI=${CI:-} exec scripts/step.sh --unchecked "Python package" "its tools could not be installed"
 fi
 
-cp LICENSE-* "$SOURCE/"
-rm -rf "$WHEELS"
-if [ "$PROFILE" = release ]; then
-	# Without GMP, whose licence asks more of who sends it.
-	"${CARGO:-cargo}" build --profile wheel --locked -p quorate-server --no-default-features --features full
-	# Packed harder than a wheel can: the package unpacks it when it is first used.
-	rm -f "$SOURCE/python/quorate_client/_bin/quorate"
-	"$TOOLS/bin/python" -c 'import lzma, sys; sys.stdout.buffer.write(lzma.compress(sys.stdin.buffer.read(), preset=9))' \
-		<"$TARGET/wheel/quorate" >"$SOURCE/python/quorate_client/_bin/quorate.xz"
-	"$TOOLS/bin/maturin" build --locked --profile wheel --interpreter "$TOOLS/bin/python" \
-		--manifest-path "$SOURCE/Cargo.toml" --target-dir "$TARGET" --out "$WHEELS"
-else
-	# What `make test` has built, packed as it is: another build would compile all crates with other features.
-	"${CARGO:-cargo}" build --locked --workspace --all-targets
-	PARTS=$TARGET/wheels/parts
-	rm -rf "$PARTS"
-	mkdir -p "$PARTS" "$WHEELS"
-	(cd "$SOURCE" && "$TOOLS/bin/maturin" pep517 write-dist-info --metadata-directory "$PARTS" \
-		--interpreter "$TOOLS/bin/python" >/dev/null)
-	cp -r "$SOURCE/python/quorate_client" "$PARTS/"
-	rm -f "$PARTS"/quorate_client/_bin/*
-	strip -o "$PARTS/quorate_client/_bin/quorate" "$TARGET/debug/quorate"
-	strip -o "$PARTS/quorate_client/_core.abi3.so" "$TARGET/debug/lib_core.so"
-	"$TOOLS/bin/wheel" pack "$PARTS" --dest-dir "$WHEELS"
+if [ "$PROFILE" = dev ]; then
+	# The targets of the tests, so that no crate is compiled again with other features.
+	"${CARGO:-cargo}" build --locked --workspace --lib --bins --test commands
+	rm -rf "$WHEELS"
+	PATH=$TOOLS/bin:$PATH pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation \
+		--config-settings "built=$TARGET/debug" --wheel-dir "$WHEELS" .
 fi
 WHEEL=$(ls "$WHEELS"/*.whl)
 
@@ -57,9 +39,6 @@ trap 'rm -rf "$FRESH"' EXIT
 (cd "$FRESH" && env -u QUORATE_BIN "$FRESH/env/bin/python" -m quorate_client.doctor)
 
 if [ "$PROFILE" = release ]; then
-	size=$(stat -c %s "$WHEEL")
-	echo "$(basename "$WHEEL"): $size bytes"
-	[ "$size" -le $LIMIT ] || { echo "the wheel has over $LIMIT bytes" >&2; exit 1; }
 	"$TOOLS/bin/abi3audit" --strict "$WHEEL"
 	for version in 3.11 3.12 3.13; do
 		"$TOOLS/bin/pip" download --quiet --disable-pip-version-check --no-deps --no-index --find-links "$WHEELS" \
@@ -71,7 +50,20 @@ fi
 cd "$SOURCE"
 "$TOOLS/bin/ruff" format --check .
 "$TOOLS/bin/ruff" check .
-"$TOOLS/bin/mypy" python/quorate_client
+"$TOOLS/bin/mypy" python/quorate_client build_backend.py
 cd "$FRESH"
 "$TOOLS/bin/python" -m mypy.stubtest quorate_client._core
 "$TOOLS/bin/python" -m pytest -q -p no:cacheprovider "$SOURCE/tests"
+
+# The tests of the last release, unedited, beside its data and its manual. An unchanged file has just passed, unless it reads
+# the manual or a helper has changed.
+git -C "$HERE" archive $RELEASED client-sdk/python data docs README.md | tar -x -C "$FRESH"
+cd "$FRESH/client-sdk/python"
+options=()
+if diff -rq -x 'test_*.py' -x __pycache__ -x requirements.txt tests "$SOURCE/tests"; then
+	for file in tests/test_*.py; do
+		if cmp -s "$file" "$SOURCE/$file" && ! grep -q '"docs"' "$file"; then options+=("--ignore=$file"); fi
+	done
+fi
+while read -r test _; do options+=("--deselect=$test"); done < <(grep -v '^#' "$HERE/tests/released/python.txt")
+"$TOOLS/bin/python" -m pytest -q -p no:cacheprovider tests "${options[@]}"

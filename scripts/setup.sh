@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes a fresh Debian with Rust ready to build. Arguments: what is also needed, rustup components or `tests`.
+# Makes a fresh Debian with Rust ready to build. Arguments: what is also needed, rustup components, `venv` or `tests`.
 # Missing system packages are installed by root and named in one line to everybody else.
 set -euo pipefail
 
@@ -11,17 +11,18 @@ fail() {
 # A C compiler builds the bundled SQLite and, with m4, GMP; the demo's second opinion is a Python script.
 missing=()
 command -v cc >/dev/null || missing+=(build-essential)
-command -v pkg-config >/dev/null || missing+=(pkg-config)
 command -v python3 >/dev/null || missing+=(python3)
-python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
 command -v m4 >/dev/null || missing+=(m4)
-# Hosts and clocks of the tests.
-command -v ip >/dev/null || missing+=(iproute2)
-command -v faketime >/dev/null || missing+=(faketime)
-command -v openssl >/dev/null || missing+=(openssl)
-# What tests drive or start: a browser, an image, a database, balancers.
+type -P kill >/dev/null || missing+=(procps)
+case " $* " in
+    *" venv "*) python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv) ;;
+esac
+# What `make test-all` drives or starts: hosts and clocks, a browser, an image, a database, balancers.
 case " $* " in
     *" tests "*)
+        command -v ip >/dev/null || missing+=(iproute2)
+        command -v faketime >/dev/null || missing+=(faketime)
+        command -v openssl >/dev/null || missing+=(openssl)
         command -v chromedriver >/dev/null || missing+=(chromium-driver)
         command -v buildah >/dev/null || missing+=(buildah)
         compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null || missing+=(postgresql)
@@ -69,7 +70,7 @@ for component in "$@"; do
     case "$component" in
         rustfmt) probe=(cargo fmt --version) ;;
         clippy) probe=(cargo clippy --version) ;;
-        tests) continue ;;
+        tests | venv) continue ;;
         *) fail "unknown component $component" ;;
     esac
     "${probe[@]}" >/dev/null 2>&1 && continue

@@ -37,9 +37,13 @@ case "$1" in
 		shift
 		echo "== $name"
 		begun=$SECONDS
-		"$@" 2>&1 | tee "$NOTES/log.txt"
+		log=$(mktemp)
+		trap 'rm -f "$log"' EXIT
+		"$@" 2>&1 | tee "$log"
 		# What cargo, rustdoc and pytest print at the end of each run.
-		tests=$(sed -nE 's/^(test result: ok\. )?([0-9]+) passed.*/\2/p' "$NOTES/log.txt" | awk '{ sum += $1 } END { print sum + 0 }')
+		tests=$(sed -nE 's/^(test result: ok\. )?([0-9]+) passed.*/\2/p' "$log" | awk '{ sum += $1 } END { print sum + 0 }')
+		# A report can have removed the folder meanwhile.
+		mkdir -p "$NOTES"
 		printf '%s\t%d\t%d\n' "$name" $((SECONDS - begun)) "$tests" >>"$STEPS"
 		;;
 esac

@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# How long a newcomer and CI wait: a fresh clone of what is committed, with nothing compiled, runs `make demo`, then
-# `make test`; another one .ci/run. Prints minutes of time and of all cores together. Wants a quiet machine.
-# usage: times.sh [demo|ci]...
+# How long a newcomer and CI wait: each command runs in a fresh clone of what is committed, with nothing compiled. Prints
+# minutes of time and of all cores together. Wants a quiet machine.
+# usage: times.sh [demo|test|ci|install|authority]...
 set -euo pipefail
 here=$(cd "$(dirname "$0")/.." && pwd)
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
+# GMP would otherwise come from the cache of an earlier build.
+export GMP_MPFR_SYS_CACHE=
 unset CARGO_TARGET_DIR CARGO_BUILD_BUILD_DIR CARGO_INCREMENTAL
 
 timed() {
@@ -28,17 +30,16 @@ fresh() {
 }
 
 echo "$(nproc) cores, $(rustc --version)"
-[ $# -gt 0 ] || set -- demo ci
+[ $# -gt 0 ] || set -- demo test ci install authority
 for one in "$@"; do
 	fresh
 	case "$one" in
-		demo)
-			timed "make demo" make demo
-			timed "make test after it" make test
-			;;
+		demo | test) timed "make $one" make "$one" ;;
+		install) timed "cargo install" cargo install --locked --path server --root "$place" ;;
+		authority) timed "cargo install, authority" cargo install --locked --path server/authority --root "$place" ;;
 		ci) timed ".ci/run alone" env CARGO_BUILD_BUILD_DIR="$PWD/target" .ci/run ;;
 		*)
-			echo "usage: times.sh [demo|ci]..." >&2
+			echo "usage: times.sh [demo|test|ci|install|authority]..." >&2
 			exit 2
 			;;
 	esac

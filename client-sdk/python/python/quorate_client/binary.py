@@ -23,7 +23,7 @@ IGNORED_VARIABLES = ("QUORATE_AGGREGATOR", "QUORATE_TOKEN")
 def path() -> str:
     """Returns the path of the program `quorate`: the value of QUORATE_BIN, or else the program in the package.
 
-    An installation from source includes no program, so it uses the one on PATH. The version must match, because an
+    An editable installation includes no program, so it uses the one on PATH. The version must match, because an
     unrelated project has a program of the same name.
     """
     chosen = os.environ.get("QUORATE_BIN")
