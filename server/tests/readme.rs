@@ -1,15 +1,38 @@
-//! What the README tells a new user to do.
+//! What the README and `docs/vectors.md` tell a new user to do.
 
 use std::fmt::Write as _;
 use std::path::Path;
 use std::process::Command;
 
 const README: &str = include_str!("../../README.md");
+const VECTORS: &str = include_str!("../../docs/vectors.md");
 
 /// The lines between the first fence of this language and its end.
-fn block(language: &str) -> &'static str {
-    let (_, from) = README.split_once(&format!("\n```{language}\n")).expect("a block");
+fn block(page: &'static str, language: &str) -> &'static str {
+    let (_, from) = page.split_once(&format!("\n```{language}\n")).expect("a block");
     from.split_once("\n```").expect("its end").0
+}
+
+#[test]
+fn two_commands_turn_a_table_into_scores() {
+    let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
+    let path = std::env::var("PATH").unwrap_or_default();
+    let folder = tempfile::tempdir().unwrap();
+    let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("../data");
+    std::os::unix::fs::symlink(data, folder.path().join("data")).unwrap();
+    let done = Command::new("timeout")
+        .args(["--kill-after=5", "300", "sh", "-e", "-c", block(README, "sh")])
+        .current_dir(folder.path())
+        .env("PATH", format!("{}:{path}", program.parent().unwrap().display()))
+        .output()
+        .unwrap();
+    let (printed, said) =
+        (String::from_utf8_lossy(&done.stdout), String::from_utf8_lossy(&done.stderr));
+    assert!(done.status.success(), "{printed}\n{said}");
+    for line in block(README, "text").lines() {
+        let start = line.trim_end_matches('…');
+        assert!(printed.lines().any(|own| own.starts_with(start)), "{line}\n{printed}");
+    }
 }
 
 #[test]
@@ -17,7 +40,7 @@ fn a_real_job_sums_what_three_banks_know() {
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
     let path = std::env::var("PATH").unwrap_or_default();
     let done = Command::new("timeout")
-        .args(["--kill-after=5", "120", "sh", "-c", block("sh")])
+        .args(["--kill-after=5", "120", "sh", "-c", block(VECTORS, "sh")])
         .env("PATH", format!("{}:{path}", program.parent().unwrap().display()))
         .env_remove("QUORATE_AGGREGATOR")
         .output()
@@ -32,7 +55,7 @@ fn a_real_job_sums_what_three_banks_know() {
 fn the_example_of_the_sdk_is_the_documented_one() {
     let source = include_str!("../../client-sdk/src/party/mod.rs");
     let mut example = String::new();
-    for line in block("rust").lines() {
+    for line in block(VECTORS, "rust").lines() {
         writeln!(example, "//! {line}").unwrap();
     }
     assert!(source.contains(&example), "{example}");

@@ -8,16 +8,16 @@ import matplotlib
 import pytest
 
 DOCS = Path(__file__).parents[3] / "docs"
+# The examples of each page continue from those of the page before it.
+PAGES = {"python": ["python.md"], "guide": ["training.md", "models.md", "changes.md"]}
 
 
 @pytest.mark.filterwarnings("ignore")
-@pytest.mark.parametrize("page", ["python", "guide"])
+@pytest.mark.parametrize("page", PAGES)
 def test_the_manuals_examples_run(page, monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     names = {"__name__": "manual"}
-    # The examples of the topic pages continue from those of the main page.
-    files = [DOCS / f"{page}.md", *sorted((DOCS / page).glob("*.md"))]
-    text = "".join(file.read_text() for file in files)
+    text = "".join((DOCS / file).read_text() for file in PAGES[page])
     examples = re.findall(r"^```python\n(.*?)^```", text, re.M | re.S)
     assert len(examples) > 5
     try:
@@ -29,7 +29,7 @@ def test_the_manuals_examples_run(page, monkeypatch, tmp_path):
 
 
 def test_the_readmes_examples_print_what_they_promise(capsys):
-    text = (DOCS.parent / "README.md").read_text()
+    text = (DOCS.parent / "README.md").read_text() + (DOCS / "vectors.md").read_text()
     for code in re.findall(r"^```python\n(.*?)^```", text, re.M | re.S):
         exec(compile(code, "README.md", "exec"), {"__name__": "readme"})
     promised = re.findall(r"^print\(.*  # (.*)$", text, re.M)

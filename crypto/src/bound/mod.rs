@@ -1,4 +1,4 @@
-//! Implements a proof that the plaintext of a `pad` ciphertext is short. `docs/proved-bound.md` has the analysis.
+//! Implements a proof that the plaintext of a `pad` ciphertext is short. `docs/spec/bound.md` has the analysis.
 //!
 //! The aggregator holds the ciphertext and each authority can compute one pad, so together they hold shares of the
 //! plaintext. Each of them shortens its share by the same [sketch](Sketcher). The party then proves a limit on the shared

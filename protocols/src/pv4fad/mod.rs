@@ -34,7 +34,7 @@
 //!
 //! # Security
 //! Decisional Diffie-Hellman, a random oracle; parties follow the protocol or are named. See
-//! [`CARD`] for what each role learns, `docs/payments/checks.md` for the numbered checks W1 to W17,
+//! [`CARD`] for what each role learns, `docs/spec/payments.md` for the numbered checks W1 to W17,
 //! and [`choice`](quorate_crypto::threshold::elgamal::choice) for the proofs. Noise covers training
 //! accounts through the opened cells. No noise on an output hides the flag of the account that is
 //! queried: see the card.

@@ -24,7 +24,7 @@ blocks. The minimum number of contributors does not count the label holder, so i
 `round_timeout_seconds` applies to each batch and to the alignment of rows. `straggler_grace_seconds` is the time to
 wait for missing parties before an epoch begins without them.
 
-With `model = { boost = {} }`, the parties train [boosted trees](vertical-trees.md). Such a job has one or two authorities,
+With `model = { boost = {} }`, the parties train [boosted trees](columns.md#boosted-trees). Such a job has one or two authorities,
 and none of the keys that are marked as keys of linear models.
 
 `[privacy]` is rejected, because the key `labels` sets the noise.

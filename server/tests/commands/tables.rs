@@ -8,13 +8,10 @@ use super::*;
 
 const TUTORIAL: &str = include_str!("../../../docs/tutorial.md");
 
-/// Returns the guide, followed by its topic pages, whose examples continue from those of the guide.
+/// Returns the pages of the guide, in the order in which their examples continue each other.
 fn read_guide() -> String {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-    let topics = docs.join("guide").read_dir().unwrap();
-    let mut pages: Vec<PathBuf> = topics.map(|entry| entry.unwrap().path()).collect();
-    pages.sort();
-    pages.insert(0, docs.join("guide.md"));
+    let pages = ["training.md", "models.md", "changes.md"].map(|page| docs.join(page));
     pages.iter().map(|page| std::fs::read_to_string(page).unwrap()).collect()
 }
 

@@ -1,4 +1,4 @@
-"""Secure averaging for Flower apps. docs/python/flower.md lists what the server learns.
+"""Secure averaging for Flower apps. docs/leakage.md lists what the server learns.
 
 ```python
 import quorate_client.flower

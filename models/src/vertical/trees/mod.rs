@@ -1,4 +1,4 @@
-//! A party's part of boosted trees over the columns of several parties: see `docs/vertical-trees.md`.
+//! A party's part of boosted trees over the columns of several parties: see `docs/spec/vertical.md`.
 
 mod blend;
 mod last;

@@ -1,6 +1,18 @@
 //! Draws a tree on a party's own columns without a label, and sets its leaves from noised sums.
 //!
-//! The rules are those of "Drawing a tree" and "Leaf values" in `docs/vertical-trees.md`.
+//! An owner alternates between two kinds of tree. `docs/spec/vertical.md` gives the values of their leaves.
+//!
+//! A *general tree* splits every node that is above the maximum depth and has 2 x `min_rows` labelled rows. It takes the first
+//! of four random tries that leaves `min_rows` rows on each side. A try draws a column, half of the time uniformly and otherwise
+//! by importance. It cuts a number at the quantile 1 / (1 + e^-x), with x uniform within 2 of zero, or within 5 in every second
+//! general tree, so that cuts also reach the tails. Missing numbers go left. It cuts a category at the level of a random row.
+//!
+//! A *single-column tree* cuts one number into at most 12 leaves, or one category into at most 9. It doubles the learning rate,
+//! up to 1.
+//!
+//! A split whose sides have `n_a` and `n_b` rows and the noised sums `G_a` and `G_b` adds
+//! `n_a n_b / (n_a + n_b) * ((G_a / n_a - G_b / n_b)^2 - v)` to its column's *importance*, where `v` is the variance of the noise
+//! in that difference. Importance decays with each tree. It depends only on opened sums, so it costs no privacy budget.
 
 use rand_chacha::ChaCha20Rng;
 use rand_core::Rng as _;

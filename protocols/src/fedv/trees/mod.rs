@@ -1,4 +1,4 @@
-//! Boosted trees over columns that different parties hold, as `docs/vertical-trees.md` specifies them.
+//! Boosted trees over columns that different parties hold, as `docs/spec/vertical.md` specifies them.
 //!
 //! A tree belongs to one party, its *owner*, which draws it on its own columns without seeing a label. The other parties
 //! upload their parts of each row's residual under pads. The owner learns one noised sum for each leaf.

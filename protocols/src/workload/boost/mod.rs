@@ -42,8 +42,8 @@ in XGBoost's format, under the key `xgboost`.
 New trees begin while earlier trees still grow. Their gradients use the levels that the earlier trees have reached. With
 `edition = 4`, four trees begin in every round, and 100 trees of depth 6 take 32 rounds. With `edition = 3`, one tree
 begins in every round, and they take 107 rounds. With `edition = 2`, each tree waits until the previous one is complete,
-as in XGBoost, and they take 602 rounds. The guide explains [which edition a job
-uses](guide/models.md#how-boosted-trees-are-trained).
+as in XGBoost, and they take 602 rounds. The manual explains [which edition a job
+uses](training.md#boosted-trees).
 
 Every class has the same influence on the bins. With two classes, 32 of 64 bins lie where the rare class lies. A value
 that many rows share gets its own bin.
