@@ -1,6 +1,39 @@
 //! The named checks. With the feature `mutants` a test can switch one off and must then see its
 //! suite fail: a check whose loss nobody notices is not tested. `make mutant CHECK=Floor` runs the
 //! suites with one check off, by the variable `QUORATE_MUTANT`.
+//!
+//! The mutants weaken these numbered checks of the specifications in `docs/spec`:
+//!
+//! | mutant | checks |
+//! |---|---|
+//! | `Signature` | A1, A5, P1, G1, G4, K1, K2, H1, W1, W17, B5 |
+//! | `Label` | A3, A4, A5, P3, P9, G1 |
+//! | `Floor` | A4, A6, P4, H4, W5, W9, T3, T7, T10 |
+//! | `Indicator` | A7 |
+//! | `OneOpening` | A9, W10, W14, S1, S5, T4 |
+//! | `Tombstones` | A9, P6 |
+//! | `AllPromises` | A13, H4 |
+//! | `Enrolled` | A4, K6 |
+//! | `ModelHash` | P5, H3 |
+//! | `LabelOnce` | P7, P8, W4, W8, W12, T1 |
+//! | `Late` | G2 |
+//! | `CheckSlot` | G5, T6 |
+//! | `Minima` | A2, P2, W3, T9 |
+//! | `ModelOnce` | A10 |
+//! | `Budget` | T4 |
+//! | `OneShare` | H5, W11, S2, S5, T2 |
+//! | `KeyPosts` | K3, K5 |
+//! | `OneSet` | A14, P10, T8 |
+//! | `NoGap` | A8, P11 |
+//! | `OneGroup` | P12 |
+//! | `FreshMasks` | P13, T1 |
+//! | `SameValues` | P14, T2 |
+//! | `MembersOnly` | H8 |
+//! | `Companions` | A15 |
+//! | `Bound` | B4 |
+//! | `BoundSeed` | B2, B6 |
+//! | `BoundHeader` | B3 |
+//! | `BoundAnswers` | B7 |
 
 /// A check that the safety of a round rests on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
