@@ -79,37 +79,6 @@ fn shapes_and_the_sum_scheme_conform() {
 }
 
 #[test]
-fn every_quorum_opens_fifty_parties_at_their_extremes_in_full_size() {
-    let fixture = full(5, 3, 1);
-    let shape = shape(6, 50, 64);
-    // Both extremes in every party: sums of 50 times the least and the most 64-bit number.
-    let plains: Vec<Vec<i64>> =
-        (0..50).map(|party| vec![i64::MIN, i64::MAX, -1, 0, 1, i64::from(party)]).collect();
-    let key = PAILLIER.load(&fixture.public).unwrap();
-    let mut sum = key.sum(&shape);
-    for (party, values) in (0..).zip(&plains) {
-        let mut reply = vec![0; PAILLIER.reply_bytes(&shape).unwrap()];
-        let binding = checks::binding(party);
-        key.encrypt(&shape, &binding, values, &Secret::new([9; 32]), &mut reply).unwrap();
-        key.verify_reply(&shape, &binding, &reply).unwrap();
-        sum.add(&reply).unwrap();
-    }
-    let expected = checks::plain_sum(&plains);
-    // 50 * 2^63 is a multiple of 2^64.
-    assert_eq!(expected, [0, -50, -50, 0, 50, 1225]);
-    let summed = CheckedSum::of(&PAILLIER, &fixture, shape, plains, sum, 1);
-    let mut opened = 0;
-    for (a, b, c) in (1..=5).flat_map(|a| (1..a).flat_map(move |b| (1..b).map(move |c| (a, b, c))))
-    {
-        assert_eq!(summed.open(&[0, a, b, c]).as_ref(), Ok(&expected));
-        assert!(summed.open(&[0, a, b]).is_err() && summed.open(&[a, b, c]).is_err());
-        opened += 1;
-    }
-    assert_eq!(opened, 10);
-    assert!(summed.open(&[1, 2, 3, 4, 5]).is_err(), "all holders without the authority");
-}
-
-#[test]
 fn sums_of_the_full_size_reach_beyond_32_bits() {
     let fixture = full(1, 1, 1);
     let shape = shape(4, 50, 40);
@@ -615,5 +584,42 @@ fn the_test_primes_are_safe_primes() {
         for prime in [prime, half] {
             assert!(prime.is_probably_prime(25) != rug::integer::IsPrime::No);
         }
+    }
+}
+
+/// Tests that `make test` leaves out for their length.
+mod long {
+    use super::*;
+
+    #[test]
+    fn every_quorum_opens_fifty_parties_at_their_extremes_in_full_size() {
+        let fixture = full(5, 3, 1);
+        let shape = shape(6, 50, 64);
+        // Both extremes in every party: sums of 50 times the least and the most 64-bit number.
+        let plains: Vec<Vec<i64>> =
+            (0..50).map(|party| vec![i64::MIN, i64::MAX, -1, 0, 1, i64::from(party)]).collect();
+        let key = PAILLIER.load(&fixture.public).unwrap();
+        let mut sum = key.sum(&shape);
+        for (party, values) in (0..).zip(&plains) {
+            let mut reply = vec![0; PAILLIER.reply_bytes(&shape).unwrap()];
+            let binding = checks::binding(party);
+            key.encrypt(&shape, &binding, values, &Secret::new([9; 32]), &mut reply).unwrap();
+            key.verify_reply(&shape, &binding, &reply).unwrap();
+            sum.add(&reply).unwrap();
+        }
+        let expected = checks::plain_sum(&plains);
+        // 50 * 2^63 is a multiple of 2^64.
+        assert_eq!(expected, [0, -50, -50, 0, 50, 1225]);
+        let summed = CheckedSum::of(&PAILLIER, &fixture, shape, plains, sum, 1);
+        let mut opened = 0;
+        for (a, b, c) in
+            (1..=5).flat_map(|a| (1..a).flat_map(move |b| (1..b).map(move |c| (a, b, c))))
+        {
+            assert_eq!(summed.open(&[0, a, b, c]).as_ref(), Ok(&expected));
+            assert!(summed.open(&[0, a, b]).is_err() && summed.open(&[a, b, c]).is_err());
+            opened += 1;
+        }
+        assert_eq!(opened, 10);
+        assert!(summed.open(&[1, 2, 3, 4, 5]).is_err(), "all holders without the authority");
     }
 }

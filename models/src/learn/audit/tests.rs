@@ -160,24 +160,6 @@ fn a_network_that_knows_its_rows_by_heart_is_found_out() {
     }
 }
 
-#[test]
-fn noise_withstands_the_attacks_and_a_broken_sampler_raises_the_alarm() {
-    let mut spec = TrainSpec::steps_for(schema(COLUMNS), ModelSpec::Mlp { hidden: 12, l2: 0.0 });
-    spec.rounds = 120;
-    let workload = Workload::Train(spec);
-    let own = parties();
-    let setting = setting(&workload, &own, 0.5);
-    for (regime, alarm) in [(NoiseRegime::Hybrid, false), (NoiseRegime::NoPrivacy, true)] {
-        let state = setting.train(regime, Draws::Aggregate(1), |_, _| {}).unwrap();
-        let found = audited(&workload, &[(119, &state)], Some((0.5, 1e-6)));
-        assert_eq!(found.audit.alarm, alarm, "{found:#?}");
-        assert_eq!(found.lines().iter().any(|line| line.starts_with("ALARM")), alarm);
-        let spec = audit_spec(&workload, &[(119, &state)], Some((0.5, 1e-6)));
-        let full = audited_in_full(&[(ROWS / 2, ROWS / 2); 3], spec);
-        assert_eq!(full.audit.alarm, alarm, "{:#?}", full.rates);
-    }
-}
-
 /// A bank with few other rows has thresholds that take many for members, and it has more members: no leak, but a sum over
 /// banks whose shares differ would look like one.
 #[test]
@@ -298,4 +280,28 @@ fn a_leak_among_the_worst_fits_is_found() {
     // The only tests are 100 right guesses of 100, and 1,000 of 1,900. They share the doubt.
     let share = (0.05 / 2.0f64).powf(0.01);
     assert!((epsilon - libm::log(share / (1.0 - share))).abs() < 1e-6, "{epsilon}");
+}
+
+/// Tests that `make test` leaves out for their length.
+mod long {
+    use super::*;
+
+    #[test]
+    fn noise_withstands_the_attacks_and_a_broken_sampler_raises_the_alarm() {
+        let mut spec =
+            TrainSpec::steps_for(schema(COLUMNS), ModelSpec::Mlp { hidden: 12, l2: 0.0 });
+        spec.rounds = 120;
+        let workload = Workload::Train(spec);
+        let own = parties();
+        let setting = setting(&workload, &own, 0.5);
+        for (regime, alarm) in [(NoiseRegime::Hybrid, false), (NoiseRegime::NoPrivacy, true)] {
+            let state = setting.train(regime, Draws::Aggregate(1), |_, _| {}).unwrap();
+            let found = audited(&workload, &[(119, &state)], Some((0.5, 1e-6)));
+            assert_eq!(found.audit.alarm, alarm, "{found:#?}");
+            assert_eq!(found.lines().iter().any(|line| line.starts_with("ALARM")), alarm);
+            let spec = audit_spec(&workload, &[(119, &state)], Some((0.5, 1e-6)));
+            let full = audited_in_full(&[(ROWS / 2, ROWS / 2); 3], spec);
+            assert_eq!(full.audit.alarm, alarm, "{:#?}", full.rates);
+        }
+    }
 }
