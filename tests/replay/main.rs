@@ -2,7 +2,9 @@
 //!
 //! Each world has a process of its own, because tokio draws the order in which `select!` looks at its branches from a counter
 //! of the process. To see the log of one world: `QUORATE_WORLD=SEED[:PROCESS:POINT[:MUTANT]] cargo test --workspace --test replay
-//! -- --exact one_world --nocapture`.
+//! -- --exact one_world --nocapture`. Point 2n - 1 is before the process's transaction n, and point 2n is after it.
+//!
+//! The code under test must spawn tasks, compute on other threads and send requests through `runtime/src/ports`.
 
 mod libc;
 mod payments;

@@ -152,7 +152,7 @@ fn samples_read_back() {
 /// Writes what the fuzzers of vertical and payments jobs begin with: every message, view and state of the
 /// simulators, behind the bytes by which the target tells them apart.
 #[test]
-#[ignore = "writes files: docs/testing.md says when"]
+#[ignore = "writes files: CONTRIBUTING.md says when"]
 fn seeds_of_the_fuzzers() -> std::io::Result<()> {
     let corpus = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/corpus");
     let write = |target: &str, kind: &[u8], bytes: &[u8]| {

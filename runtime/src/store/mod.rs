@@ -6,7 +6,19 @@
 //! repeats it until the peer has answered: there is no queue beside it. Vectors go to [`Blobs`] first, which returns when they are
 //! on the disk, so a committed row never names a chunk that a power loss can take away.
 //!
+//! SQLite runs with a write-ahead log and `synchronous=FULL`. Writes that wait at the same time share one sync.
+//!
 //! # Security
+//!
+//! | data | erased |
+//! |---|---|
+//! | a party's plaintexts and ciphertexts | when their round has a result |
+//! | ciphertexts and functional keys of an attempt | when the attempt is over; for exact boosted trees, the next attempt |
+//! | remains of short plaintexts in SQLite's log | when the log is reused, at the latest when the job ends |
+//! | a functional key at an authority | when the key of a later round is stored |
+//!
+//! While an authority has a job's long-term keys, it can compute the unstored keys of the last two rounds again, also with
+//! `--retain`. A party keeps the results of `[sum]` jobs and its latest model.
 //!
 //! The folder has mode 0700 and its files 0600; every opening closes what a copy or a restore has
 //! left open to other users. Deleted rows are overwritten inside the database (`secure_delete`); the

@@ -2,7 +2,8 @@
 //!
 //! What the processes say to each other goes through the database alone. Versions keep a machine whole whoever
 //! writes it; [turns](Store::turn) spare them from working in vain, and [leases](Store::leases) say who runs a
-//! job.
+//! job. A lease lasts 5 s, and each process reads the versions of watched jobs every 50 ms. Audit events are numbered by their
+//! transaction, and a reader sees one only when no earlier one can still appear.
 
 use std::collections::HashMap;
 use std::error::Error;

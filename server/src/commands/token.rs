@@ -275,7 +275,7 @@ fn report_remaining_access(person: &str, tokens: &[TokenDetails]) {
     }
     eprintln!(
         "note: if {person} could read the store or a backup key, also review `quorate log --person operator` and replace \
-         the keys; see \"Remove a person who leaves\" in docs/operations/access.md"
+         the keys; see \"Remove a person who leaves\" in docs/access.md"
     );
 }
 

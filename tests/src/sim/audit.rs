@@ -1,4 +1,7 @@
 //! What must hold in every run, checked as it happens, and what the run covered.
+//!
+//! Every opened sum is exact, no round is opened twice, a repeated request gets the same bytes, no label has a second plaintext
+//! or nonce, and only cheaters are blamed. In the end each authority has charged exactly what it released.
 
 use std::collections::{BTreeMap, BTreeSet};
 

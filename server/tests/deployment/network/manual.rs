@@ -1,4 +1,4 @@
-//! The half hour of docs/deploy.md, as it is written there: each block runs on the host that stands before it.
+//! The commands of docs/deploy.md, as it is written there: each block runs on the host that stands before it.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
