@@ -72,6 +72,7 @@ demo: setup
 	$(PYTHON) scripts/check_demo.py --out $(DEMO_OUT)
 
 lint: setup-lint
+	$(CARGO) test --locked -p xtask --bin xtask
 	$(CARGO) xtask names >/dev/null
 	$(CARGO) xtask layers
 	$(CARGO) xtask licences
@@ -87,7 +88,7 @@ lint: setup-lint
 	$(CARGO) check --locked -p quorate-authority
 
 test: setup
-	@echo "Compiling and running the tests: up to half an hour on two cores the first time."
+	@echo "Compiling and running the tests: about 35 minutes on two cores the first time."
 	@$(STEP) "tests in Rust" $(TEST) -- $(SECOND_TIER:%=--skip %)
 	@$(STEP) --report
 

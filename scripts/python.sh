@@ -24,7 +24,7 @@ fi
 
 if [ "$PROFILE" = dev ]; then
 	# The targets of the tests, so that no crate is compiled again with other features.
-	"${CARGO:-cargo}" build --locked --workspace --lib --bins --test commands
+	"${CARGO:-cargo}" build --locked --workspace --lib --bin quorate --test commands
 	rm -rf "$WHEELS"
 	PATH=$TOOLS/bin:$PATH pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation \
 		--config-settings "built=$TARGET/debug" --wheel-dir "$WHEELS" .
