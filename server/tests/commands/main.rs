@@ -30,6 +30,7 @@ mod restores;
 mod routes;
 mod row_limits;
 mod services;
+mod small_commands;
 mod stores;
 mod tables;
 mod traces;
