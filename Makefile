@@ -27,8 +27,9 @@ STEP := scripts/step.sh
 TEST := $(CARGO) test --workspace --locked
 # The modules of tests that `make test` leaves out: those that need other programs, and the long sweeps.
 SECOND_TIER := external:: long::
+CORES := $(shell getconf _NPROCESSORS_ONLN)
 # Tests that start services mostly wait.
-export RUST_TEST_THREADS ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
+export RUST_TEST_THREADS ?= $(shell echo $$((2 * $(CORES))))
 
 .PHONY: help demo python test test-all test-rest test-python test-wheel checks tfhe lint bench bench-peers soak drills upgrade mutant \
 	fuzz programs deb image times clean setup setup-lint setup-dev
@@ -97,7 +98,9 @@ test-all: test test-rest test-python checks tfhe
 
 test-rest: setup-dev
 	@$(STEP) "other programs and long sweeps" $(TEST) --lib --test commands --test protocols -- $(SECOND_TIER)
-	@$(STEP) "deployments and opendp" $(TEST) --test deployment --test opendp
+	@$(STEP) "deployments and opendp" $(TEST) --test deployment --test opendp -- --skip replicas::
+# These move long vectors and hardly wait: more of them than cores would look like jobs that hang.
+	@$(STEP) "several aggregators" $(TEST) --test deployment -- replicas:: --test-threads $(CORES)
 	@$(STEP) "ciphertexts of python-paillier" scripts/phe_interop.sh
 	@$(STEP) "benches, once" $(TEST) --bench '*'
 
