@@ -13,6 +13,7 @@ use quorate_runtime::store::StoreOptions;
 use quorate_runtime::store::{Copied, Places, Store, StoreError};
 use quorate_service::commands::operator_args::SecretArgument;
 use quorate_service::commands::store_args::StoreArgs;
+#[cfg(feature = "shared")]
 use quorate_service::say;
 #[cfg(feature = "shared")]
 use serde_json::json;
