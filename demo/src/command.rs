@@ -30,7 +30,7 @@ enum AnyModel {
     Logistic,
     /// A neural network with one hidden layer, by federated averaging (hybrid-alpha).
     Mlp,
-    /// Gradient-boosted trees, as in XGBoost (hybrid-alpha), or drawn by each party on its own columns (fedv).
+    /// Gradient-boosted trees: sealed with the scheme pad (hybrid-alpha), or drawn by each party on its own columns (fedv).
     Boost,
     /// An ID3 decision tree from noisy counts (threshold).
     Id3,

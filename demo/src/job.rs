@@ -19,6 +19,7 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::{OpenedSum, read_sum};
 use quorate_protocols::policy::Spent;
 use quorate_protocols::round::messages::{ResultRecord, RoundOpen};
+use quorate_protocols::sealed::read_result;
 use quorate_protocols::wire::{Signed, Verified};
 use serde::de::DeserializeOwned;
 
@@ -212,14 +213,18 @@ impl Followed {
         );
         let bytes = self.sum(&record).await?;
         let manifest = &self.manifest;
-        let sum = read_sum(
-            &manifest.payload(round)?,
-            manifest.ring,
-            &manifest.code,
-            manifest.workload.max_rows(),
-            record.members.len() as u64,
-            &bytes,
-        )?;
+        let sum = if manifest.is_sealed() {
+            read_result(manifest, round, &bytes)?
+        } else {
+            read_sum(
+                &manifest.payload(round)?,
+                manifest.ring,
+                &manifest.code,
+                manifest.workload.max_rows(),
+                record.members.len() as u64,
+                &bytes,
+            )?
+        };
         self.state = self.state.advance(&manifest.workload, round, &sum)?;
         self.opened += 1;
         Ok(WatchedRound { record, sum, state: self.state.clone() })

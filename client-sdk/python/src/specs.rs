@@ -15,9 +15,9 @@ use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{AgreedSchema, PartySchema, agree_on};
 use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_protocols::workload::{ModelSpec, Schema, TrainSpec, WORKLOAD_TABLES, Workload};
-use serde_json::json;
+use serde_json::{Value, json};
 
-use crate::errors::{misused, warn};
+use crate::errors::{misused, of_party, warn};
 use crate::frames::Frame;
 
 /// Returns the old and the standard name of each renamed job key.
@@ -113,6 +113,48 @@ pub(crate) fn read_job(py: Python<'_>, text: &str) -> PyResult<(String, Option<S
     let note = positive.filter(|positive| positive.is_default && job != written);
     let job = serde_json::to_string(&job).map_err(|error| misused(py, error))?;
     Ok((job, note.map(|note| note.to_string())))
+}
+
+/// Returns the keys of a job file's `[boost]` that sealed trees keep, or `None` if it has no such table.
+#[pyfunction]
+pub(crate) fn written_tree_keys(text: &str) -> Option<Vec<&'static str>> {
+    let job = JobFile::read(text).ok()?;
+    job.boost.is_some().then(|| job.list_kept_tree_keys())
+}
+
+/// Chooses between sealed and exact trees. Returns the request without `format` and `sealed`, and a note if the trees are exact.
+///
+/// `written` lists the keys of `[boost]` that the author chose, if the others are defaults. `can_seal` asks the aggregator.
+#[pyfunction]
+#[pyo3(signature = (request, written, can_seal))]
+pub(crate) fn settle_sealing(
+    py: Python<'_>,
+    request: String,
+    written: Option<Vec<String>>,
+    can_seal: &Bound<'_, PyAny>,
+) -> PyResult<(String, Option<String>)> {
+    let Ok(mut job) = serde_json::from_str::<JobFile>(&request) else {
+        // The aggregator reports the fault.
+        return Ok((request, None));
+    };
+    if let Some(written) = written {
+        job.omit_tree_keys();
+        written.iter().for_each(|key| job.keep_tree_key(key));
+    }
+    let before = job.spec.clone();
+    let can_seal = job.has_trees() && can_seal.call0()?.is_truthy()?;
+    let note = job.settle_sealing(can_seal).map_err(|rejection| of_party(py, &rejection.into()))?;
+    // The rest stays as it was written, because earlier aggregators reject keys that this version would add.
+    let mut keys: serde_json::Map<String, Value> =
+        serde_json::from_str(&request).map_err(|error| misused(py, error))?;
+    keys.retain(|key, _| key != "format" && key != "sealed");
+    if job.boost != before.boost {
+        keys.insert("boost".to_owned(), json!(job.boost));
+    }
+    if job.tune != before.tune {
+        keys.insert("tune".to_owned(), json!(job.tune));
+    }
+    Ok((Value::Object(keys).to_string(), note))
 }
 
 /// Returns the default of `prove_bound`. `robust` is the value of that key as JSON, or `null`.

@@ -14,9 +14,10 @@ use quorate_client::api::JobSpec;
 use quorate_client::learn::LearnError;
 use quorate_client::learn::data::Dataset;
 use quorate_client::learn::metrics::{Metrics, judge};
-use quorate_client::learn::plaintext_reference::alone;
+use quorate_client::learn::plaintext_reference::{alone, replay_sealed};
 use quorate_client::learn::pooled::pooled_logistic;
 use quorate_client::table::ReadOptions;
+use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, ModelSpec, TrainSpec, Workload};
@@ -115,11 +116,13 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let prepared = source.prepare(options.fold, options.parties, &out)?;
     let workload = training(options, &prepared);
 
-    let pooled = {
+    let start_reference = |workload: &Workload, joint: Option<ModelState>| {
         let (workload, train) = (workload.clone(), prepared.pooled.clone());
         let test = prepared.test.clone();
-        tokio::task::spawn_blocking(move || reference(&workload, &train, &test))
+        tokio::task::spawn_blocking(move || reference(&workload, joint.as_ref(), train, &test))
     };
+    // The reference of sealed trees waits for their bins.
+    let pooled = (!workload.is_sealed()).then(|| start_reference(&workload, None));
     let noise = {
         let banks =
             prepared.banks.iter().map(|bank| Ok((Name::new(&bank.name)?, bank.rows.clone())));
@@ -150,6 +153,11 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
         options.parties,
         prepared.test.rows
     );
+    if workload.is_sealed() {
+        println!("the trees are sealed, so no histogram is opened");
+    } else if options.model == DemoModel::Boost {
+        println!("the trees are exact, so their sums reveal rare rows; --scheme pad seals them");
+    }
     let spec = job_spec(options, &source, &prepared, workload);
     let (mut fleet, mut followed) = harness.create_job(&out, &spec).await?;
     for bank in &prepared.banks {
@@ -162,6 +170,9 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let frozen = followed.frozen().await?;
     drop(fleet);
 
+    let pooled = pooled.unwrap_or_else(|| {
+        start_reference(&followed.manifest().workload, Some(followed.state().clone()))
+    });
     let pooled: Metrics =
         pooled.await.context("training of the pooled baseline was interrupted")??;
     let noise = noise.await.context("the noise simulation was interrupted")??;
@@ -181,6 +192,7 @@ fn training(options: &RoundsOptions, prepared: &PreparedData) -> Workload {
     let model = match options.model {
         DemoModel::Boost => {
             let spec = BoostSpec::default_for(prepared.schema.clone());
+            let spec = if options.scheme == "pad" { spec.with_sealed_defaults() } else { spec };
             return Workload::Boost(BoostSpec {
                 trees: options.rounds.unwrap_or(12),
                 depth: 4,
@@ -206,12 +218,26 @@ fn training(options: &RoundsOptions, prepared: &PreparedData) -> Workload {
 }
 
 /// What all rows in one place give: logistic regression, or the same trees.
-fn reference(workload: &Workload, train: &Dataset, test: &Dataset) -> Result<Metrics, LearnError> {
-    match workload {
-        Workload::Boost(_) => {
-            judge(workload, &DEFAULT_CODE, &alone(workload, &DEFAULT_CODE, train)?, test)
+///
+/// Sealed trees take the bins of the `joint` model. With few trees, the noise in the bins would otherwise decide the comparison.
+fn reference(
+    workload: &Workload,
+    joint: Option<&ModelState>,
+    train: Dataset,
+    test: &Dataset,
+) -> Result<Metrics, LearnError> {
+    match (workload, joint) {
+        (Workload::Boost(spec), Some(joint)) => {
+            let max_rows = spec.max_rows.max(train.rows as u64);
+            let pooled = Workload::Boost(BoostSpec { max_rows, ..spec.clone() });
+            let tables = [("pooled".to_owned(), train)].into();
+            let state = replay_sealed(&pooled, &DEFAULT_CODE, joint, &tables)?;
+            judge(&pooled, &DEFAULT_CODE, &state, test)
         }
-        _ => pooled_logistic(workload.schema().ok_or(LearnError::State)?, train, test),
+        (Workload::Boost(_), None) => {
+            judge(workload, &DEFAULT_CODE, &alone(workload, &DEFAULT_CODE, &train)?, test)
+        }
+        _ => pooled_logistic(workload.schema().ok_or(LearnError::State)?, &train, test),
     }
 }
 

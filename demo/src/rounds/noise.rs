@@ -18,15 +18,18 @@ const DELTA: f64 = 1e-6;
 /// Draws of the noise behind every mean.
 const SEEDS: u64 = 3;
 
-/// The AUC on held-out rows over epsilon: of both kinds of trees with noise, and without noise of `exact` on all rows in
+/// The AUC on held-out rows over epsilon: of both kinds of trees with noise, and without noise of `trained` on all rows in
 /// one place and on those of each bank alone.
 pub(super) fn curves(
-    exact: &BoostSpec,
+    trained: &BoostSpec,
     banks: &[(Name, Dataset)],
     pooled: &Dataset,
     test: &Dataset,
 ) -> Result<Vec<Curve>, LearnError> {
-    let noisy = BoostSpec { sketch: false, learning_rate: 0.3, ..exact.clone() };
+    // Trees with noise cannot be sealed.
+    let (max_rows, seed) = (trained.max_rows, trained.seed);
+    let exact = BoostSpec { max_rows, seed, ..BoostSpec::default_for(trained.schema.clone()) };
+    let noisy = BoostSpec { sketch: false, learning_rate: 0.3, ..exact };
     // Where every sum is noisy, small leaves and many rounds tell little.
     let drawn =
         BoostSpec { splits: Splits::Random, trees: 100, depth: 5, l2: 50.0, ..noisy.clone() };
@@ -59,7 +62,7 @@ pub(super) fn curves(
         let points = points.collect::<Result<_, LearnError>>()?;
         all.push(Curve { name: name.to_owned(), points });
     }
-    let workload = Workload::Boost(exact.clone());
+    let workload = Workload::Boost(trained.clone());
     let auc = |rows: &Dataset| {
         let state = alone(&workload, &DEFAULT_CODE, rows)?;
         judge(&workload, &DEFAULT_CODE, &state, test).map(|metrics| metrics.auc)

@@ -1,5 +1,6 @@
 //! The other process of a check: it trains in the clear from the banks' files and the recorded
-//! sets, and never sees an update or an opened sum.
+//! sets, and never sees an update or an opened sum. Of sealed trees it takes the bins and the initial score from `model.json`,
+//! because they carry noise.
 //!
 //! Of a vertical job it gets the parties' files and seeds, and never sees a score, a product or a
 //! weight; of a payments job files, seeds and row ids, and never a count or a score.
@@ -10,15 +11,17 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
 use quorate_client::learn::data::{Dataset, Table};
-use quorate_client::learn::plaintext_reference::{FrozenSet, replay};
+use quorate_client::learn::model_file::ModelFile;
+use quorate_client::learn::plaintext_reference::{FrozenSet, replay, replay_sealed};
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::record::{read_accounts, read_payments};
 use quorate_client::payments::replay as payments;
 use quorate_client::vertical::replay::{VerticalReplay, model_hash, repeat};
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{PaymentsJobSpec, VerticalSpec, Workload};
+use quorate_protocols::workload::{PaymentsJobSpec, ScoredModel, VerticalSpec, Workload};
 use serde::{Deserialize, Serialize};
 
 use crate::folder::read_json;
@@ -92,11 +95,26 @@ pub fn retrain(config: &Path) -> anyhow::Result<Hash> {
         let rows: Vec<usize> = (0..table.rows()).collect();
         datasets.insert(party.name.clone(), Dataset::of_job(&table, &config.workload, &rows)?.0);
     }
+    if config.workload.is_sealed() {
+        let model = ModelFile::read(&folder.join("model.json"))?;
+        let state = replay_sealed(&config.workload, &config.code, &model.state, &datasets)?;
+        return Ok(hash_compared(&config.workload, config.code, &state));
+    }
     let sets: Vec<FrozenSet> = frozen
         .into_iter()
         .map(|set| FrozenSet { round: set.round, attempt: set.attempt, members: set.members })
         .collect();
     Ok(replay(&config.workload, &config.code, &config.job, &sets, &datasets)?.hash())
+}
+
+/// Returns the hash by which the demo compares models. Of sealed trees it covers only the finished trees, because the rest of
+/// their state carries noise.
+pub(super) fn hash_compared(workload: &Workload, code: FixedPoint, state: &ModelState) -> Hash {
+    if !workload.is_sealed() {
+        return state.hash();
+    }
+    let finished = ScoredModel::new(workload, code, state);
+    finished.state.hash_in(&finished.workload)
 }
 
 /// Joins the parties' files and trains over all their columns at once.

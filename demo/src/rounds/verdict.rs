@@ -48,7 +48,9 @@ impl<'a> Verdict<'a> {
         } else {
             ("AUC", last.auc, pooled.auc)
         };
-        let model_hash = hex::encode(followed.state().hash().0);
+        let manifest = followed.manifest();
+        let hash = plain::hash_compared(&manifest.workload, manifest.code, followed.state());
+        let model_hash = hex::encode(hash.0);
         let plain_model_hash = None;
         Ok(Self {
             prepared,
@@ -235,6 +237,9 @@ impl<'a> Verdict<'a> {
                 ""
             };
             let what = match options.model {
+                DemoModel::Boost if self.followed.manifest().is_sealed() => {
+                    "the same trees trained on the pooled rows with the same bins"
+                }
                 DemoModel::Boost => "the same trees trained on the pooled rows",
                 _ => "pooled logistic regression",
             };

@@ -20,6 +20,7 @@ use utoipa::openapi::{Deprecated, Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use super::keys::{RENAMED_KEYS, released_key, standard_key};
+use super::sealing::{OmittedKeys, WrittenTrees};
 use super::settings::JobSettings;
 use super::spec::{SPEC_FIELDS, has_newer_table, newer_tables, one_workload_required};
 use super::{JobSpec, defaults};
@@ -42,6 +43,15 @@ pub struct JobFile {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
 #[non_exhaustive]
 pub struct NewerKeys {
+    /// Version of the defaults. With 2, `[boost]` trains sealed trees if it can, and the keys that it leaves out then take the
+    /// defaults of sealed trees. Default: 1. Limits: 1 or 2.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub format: Option<u32>,
+    /// Whether boosted trees are sealed, so that only the trees are opened. With true, a job that cannot be sealed is rejected.
+    /// Default: true with `format = 2` if the job can be sealed and `[boost]` has no `edition`, otherwise false. Limits: true
+    /// requires `[boost]` with best splits, the scheme `pad`, 64 bits, no `[privacy]`, and at least two authorities.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sealed: Option<bool>,
     /// The positive class, such as `"fraud"`, to which alerts, precision and recall refer. You can also set it in the schema.
     /// Default: chosen by name, otherwise the last class. Limits: one of two classes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -68,6 +78,8 @@ pub struct NewerKeys {
     /// The workload, if [`JobSpec`] has no field for its table.
     #[serde(skip)]
     pub workload: Option<Workload>,
+    #[serde(skip)]
+    pub(super) omitted: OmittedKeys,
 }
 
 impl JobRequest for JobSpec {}
@@ -115,9 +127,10 @@ impl JobFile {
         }
         // The reader of a job file chooses the order of growth. So a client of an earlier version, whose parties cannot grow
         // staggered trees, still creates jobs that they can run.
-        if let Some(boost) = &mut job.spec.boost
+        if !job.is_undecided()
+            && job.newer.omitted.contains("edition")
+            && let Some(boost) = &mut job.spec.boost
             && let Some(edition) = Self::choose_edition(Some(&job.spec.scheme), boost)
-            && table.get("boost").is_some_and(|keys| keys.get("edition").is_none())
         {
             boost.edition = edition;
         }
@@ -148,19 +161,20 @@ impl JobFile {
         Ok(toml::to_string(self)?.lines().map(rename).collect())
     }
 
-    /// Returns the job without newer keys, which take effect.
+    /// Returns the job without newer keys, which take effect. It assumes that the services can seal trees.
     ///
     /// # Errors
-    /// As [`JobFile::settle_positive`].
+    /// As [`JobFile::settle_positive`], and if the job demands sealed trees that its settings do not allow.
     pub fn into_spec(self) -> Result<JobSpec, Rejection> {
-        Ok(self.into_settings()?.into_spec())
+        Ok(self.into_settings(true)?.into_spec())
     }
 
-    fn into_settings(mut self) -> Result<JobSettings, Rejection> {
+    fn into_settings(mut self, can_services_seal: bool) -> Result<JobSettings, Rejection> {
+        self.settle_sealing(can_services_seal)?;
         if self.newer.positive.is_some() {
             self.settle_positive()?;
         }
-        let NewerKeys { positive: _, match_names, prove_bound, scaling, mut workload } = self.newer;
+        let NewerKeys { match_names, prove_bound, scaling, mut workload, .. } = self.newer;
         let mut settings = JobSettings::from(self.spec);
         if prove_bound == Some(true) {
             settings.prove_bound()?;
@@ -193,7 +207,12 @@ impl JobFile {
         authorities: Vec<AuthorityKey>,
         salt: [u8; 16],
     ) -> Result<Manifest, Rejection> {
-        self.into_settings()?.into_manifest(tenant, aggregator, authorities, salt)
+        self.into_settings(authorities.len() > 1)?.into_manifest(
+            tenant,
+            aggregator,
+            authorities,
+            salt,
+        )
     }
 
     /// Puts the class to find last, as [`choose_positive`] decides, and returns it. `None` if the job has no two classes, or
@@ -278,9 +297,20 @@ impl Serialize for JobFile {
             spec: &'a JobSpec,
             #[serde(flatten)]
             workload: &'a Option<Workload>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            boost: Option<toml::Table>,
         }
-        let Self { newer, spec } = self;
-        FlatJobFile { newer, spec, workload: &newer.workload }.serialize(serializer)
+        let (newer, mut spec, mut boost) = (&self.newer, Cow::Borrowed(&self.spec), None);
+        // A key that is written would no longer take the default of sealed trees.
+        if self.is_undecided()
+            && !newer.omitted.is_empty()
+            && let Some(trees) = spec.to_mut().boost.take()
+        {
+            let mut table = toml::Table::try_from(trees).map_err(serde::ser::Error::custom)?;
+            table.retain(|key, _| !newer.omitted.contains(key));
+            boost = Some(table);
+        }
+        FlatJobFile { newer, spec: &spec, workload: &newer.workload, boost }.serialize(serializer)
     }
 }
 
@@ -301,11 +331,12 @@ impl<'de> Visitor<'de> for FileVisitor {
 
     fn visit_map<M: MapAccess<'de>>(self, map: M) -> Result<JobFile, M::Error> {
         let mut newer = NewerKeys::default();
-        let keys = NewerKeysFilter { map, newer: &mut newer };
+        let mut boost = None;
+        let keys = NewerKeysFilter { map, newer: &mut newer, boost: &mut boost };
         // Faults keep their lines, which `#[serde(flatten)]` would lose.
         // The derived function of the type, which knows the first keys only.
         let spec = JobSpec::deserialize(MapAccessDeserializer::new(keys))?;
-        Ok(JobFile { newer, spec })
+        Ok(JobFile { newer, spec: JobSpec { boost, ..spec } })
     }
 }
 
@@ -313,6 +344,7 @@ impl<'de> Visitor<'de> for FileVisitor {
 struct NewerKeysFilter<'a, M> {
     map: M,
     newer: &'a mut NewerKeys,
+    boost: &'a mut Option<BoostSpec>,
 }
 
 impl<'de, M: MapAccess<'de>> MapAccess<'de> for NewerKeysFilter<'_, M> {
@@ -327,6 +359,16 @@ impl<'de, M: MapAccess<'de>> MapAccess<'de> for NewerKeysFilter<'_, M> {
             match self.map.next_key_seed(KeySeed(&mut seed))? {
                 None => return Ok(None),
                 Some(Key::Older(key)) => return Ok(Some(key)),
+                Some(Key::Format) => self.newer.format = self.map.next_value()?,
+                Some(Key::Sealed) => self.newer.sealed = self.map.next_value()?,
+                Some(Key::Boost) => {
+                    if let Some(WrittenTrees(trees, omitted)) = self.map.next_value()? {
+                        self.newer.omitted = omitted;
+                        if self.boost.replace(trees).is_some() {
+                            return Err(M::Error::duplicate_field("boost"));
+                        }
+                    }
+                }
                 Some(Key::Positive) => self.newer.positive = self.map.next_value()?,
                 Some(Key::ProveBound) => self.newer.prove_bound = self.map.next_value()?,
                 Some(Key::MatchNames) => self.newer.match_names = self.map.next_value()?,
@@ -347,6 +389,9 @@ impl<'de, M: MapAccess<'de>> MapAccess<'de> for NewerKeysFilter<'_, M> {
 
 /// A key of a job file.
 enum Key<K> {
+    Format,
+    Sealed,
+    Boost,
     Positive,
     ProveBound,
     MatchNames,
@@ -365,6 +410,9 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeySeed<'_, K> {
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
         let key = String::deserialize(deserializer)?;
         match key.as_str() {
+            "format" => return Ok(Key::Format),
+            "sealed" => return Ok(Key::Sealed),
+            "boost" => return Ok(Key::Boost),
             "positive" => return Ok(Key::Positive),
             "prove_bound" => return Ok(Key::ProveBound),
             "match_names" => return Ok(Key::MatchNames),
@@ -378,7 +426,7 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeySeed<'_, K> {
         if !SPEC_FIELDS.iter().any(|known| known == field) {
             let known = SPEC_FIELDS.iter().map(|field| standard_key(field));
             let known = known
-                .chain(["positive", "prove_bound", "match_names", "scaling"])
+                .chain(["format", "sealed", "positive", "prove_bound", "match_names", "scaling"])
                 .chain(newer_tables().map(|table| table.key));
             let known = known.collect::<Vec<_>>().join("`, `");
             return Err(D::Error::custom(format!(

@@ -7,6 +7,7 @@ mod keys;
 #[cfg(test)]
 mod reference_tests;
 mod scaling;
+mod sealing;
 mod settings;
 mod spec;
 mod status;

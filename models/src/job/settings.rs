@@ -185,6 +185,9 @@ impl JobSettings {
                     names.join(", ")
                 )));
             }
+            (_, None) if workload.is_sealed() && !proves_bound => {
+                (quorate_protocols::sealed::PROTOCOL_ID, None)
+            }
             (_, None) if proves_bound => (quorate_protocols::proved_bound::PROTOCOL_ID, None),
             (_, None) if matches!(workload, Workload::Vertical(_)) => {
                 (quorate_protocols::fedv::PROTOCOL_ID, None)
@@ -233,7 +236,10 @@ impl JobSettings {
 }
 
 /// Takes the workload out, of which there is one.
-fn take_workload(keys: &mut JobSpec, newer: Option<Workload>) -> Result<Workload, Rejection> {
+pub(super) fn take_workload(
+    keys: &mut JobSpec,
+    newer: Option<Workload>,
+) -> Result<Workload, Rejection> {
     let bad = |why: &str| Err(Rejection::new(Code::BadManifest, why));
     let next = match &keys.next {
         None => None,

@@ -52,6 +52,7 @@ impl Learner for TuneLearner {
         let parties = u32::try_from(parties).unwrap_or(u32::MAX);
         let next = JobSpec::of_workload(&file.title, parties, best);
         let next = JobFile::from(JobSpec { quorum: parties, ..next }).naming_positive();
+        let next = next.preferring_sealed();
         Ok(json!({ "tuning": found, "next_job": next }))
     }
 

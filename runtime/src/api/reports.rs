@@ -42,7 +42,7 @@ pub struct RoundReport {
     pub attempt: u16,
     /// Members, sorted.
     pub members: Vec<Name>,
-    /// Bytes of ciphertext and headers that parties sent.
+    /// Bytes of ciphertext and headers that parties sent. For sealed trees it is an upper bound.
     pub bytes_up: u64,
     /// Bytes of opened sums that parties fetch, one copy per member.
     pub bytes_down: u64,

@@ -123,6 +123,37 @@ impl<T> ServiceAnswer<T> {
     }
 }
 
+/// The optional protocols that a service supports. The service returns them in one object with its [`ServiceAnswer`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+#[doc(hidden)]
+pub struct ServiceFeatures {
+    /// Whether the service supports sealed trees. An aggregator does if it has at least two authorities that support them.
+    /// Older services omit it.
+    #[serde(default)]
+    pub sealed_trees: bool,
+}
+
+/// A service's identity with its features.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+#[doc(hidden)]
+pub struct WithFeatures<T> {
+    /// Identity of the service.
+    #[serde(flatten)]
+    pub info: T,
+    /// Optional protocols that the service supports.
+    #[serde(flatten)]
+    pub features: ServiceFeatures,
+}
+
+impl<T> WithFeatures<T> {
+    /// Adds the features of a service of this version.
+    pub const fn current(info: T, sealed_trees: bool) -> Self {
+        Self { info, features: ServiceFeatures { sealed_trees } }
+    }
+}
+
 /// The response to a request that created a job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct JobCreated {

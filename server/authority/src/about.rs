@@ -3,7 +3,7 @@
 
 use axum::Json;
 use axum::extract::State;
-use quorate_runtime::api::{AuthorityInfo, ServiceAnswer};
+use quorate_runtime::api::{AuthorityInfo, ServiceAnswer, WithFeatures};
 use quorate_runtime::clock::now_ms;
 use quorate_service::http::problem::Answer;
 use quorate_service::routes;
@@ -15,7 +15,7 @@ use super::{SharedAuthority, epochs};
 #[derive(Debug, Serialize)]
 pub(crate) struct AuthorityDescription {
     #[serde(flatten)]
-    answer: ServiceAnswer<AuthorityInfo>,
+    answer: WithFeatures<ServiceAnswer<AuthorityInfo>>,
     /// Whether the authority rejects jobs until its operator completes a recovery.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     needs_review: bool,
@@ -32,7 +32,7 @@ pub(crate) async fn about(State(authority): State<SharedAuthority>) -> Json<Auth
         now_ms: Some(now_ms()),
     });
     let needs_review = authority.accounts_closed || !authority.review_findings().is_empty();
-    Json(AuthorityDescription { answer, needs_review })
+    Json(AuthorityDescription { answer: WithFeatures::current(answer, true), needs_review })
 }
 
 /// `GET /v1/authority/successions`, oldest first.

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
-use quorate_client::api::{AggregatorInfo, ListedAuthority, ServiceAnswer};
+use quorate_client::api::{AggregatorInfo, ListedAuthority, ServiceAnswer, WithFeatures};
 use quorate_runtime::clock::now_ms;
 use quorate_service::http::problem::Answer;
 
@@ -10,7 +10,7 @@ use super::SharedAggregator;
 
 pub(crate) async fn about(
     State(aggregator): State<SharedAggregator>,
-) -> Answer<Json<ServiceAnswer<AggregatorInfo>>> {
+) -> Answer<Json<WithFeatures<ServiceAnswer<AggregatorInfo>>>> {
     let authorities = aggregator.authorities.all()?.into_iter().map(|known| ListedAuthority {
         url: known.url,
         name: known.info.name,
@@ -18,10 +18,11 @@ pub(crate) async fn about(
         verify: known.info.verify,
         exchange: known.info.exchange,
     });
-    Ok(Json(ServiceAnswer::current(AggregatorInfo {
+    let answer = ServiceAnswer::current(AggregatorInfo {
         tenant: aggregator.tenant.clone(),
         verify: aggregator.driver.identity().verify_key().into(),
         authorities: authorities.collect(),
         now_ms: Some(now_ms()),
-    })))
+    });
+    Ok(Json(WithFeatures::current(answer, aggregator.authorities.can_seal())))
 }

@@ -48,13 +48,14 @@ pub(crate) async fn create(
 pub(super) async fn made(
     aggregator: &Aggregator,
     (principal, asker): (&Principal, &Asker),
-    job: JobFile,
+    mut job: JobFile,
     earlier: Option<EarlierModel>,
 ) -> Answer<Hash> {
     let mut salt = [0; 16];
     os_rng().fill_bytes(&mut salt);
     aggregator.authorities.follow().await;
     let authorities = aggregator.authorities.all()?.iter().map(|known| known.info.key()).collect();
+    job.settle_sealing(aggregator.authorities.can_seal())?;
     let verify = aggregator.driver.identity().verify_key();
     let manifest = job.into_manifest(aggregator.tenant.clone(), verify, authorities, salt)?;
     let (job, kind) = (manifest.hash(), MachineKind::for_manifest(&manifest));

@@ -57,7 +57,10 @@ pub(crate) async fn report(
         let members = result.members.len() as u64;
         let BlobRef { len, .. } = result.sum;
         let full = manifest.step_bytes(result.round, STEP_SUBMIT).unwrap_or(0);
-        let ciphertext = full.saturating_sub(manifest.count_trimmed_bytes(result.round, len));
+        // A sealed result does not show how much the parties left out, so their uploads count in full.
+        let trimmed =
+            if manifest.is_sealed() { 0 } else { manifest.count_trimmed_bytes(result.round, len) };
+        let ciphertext = full.saturating_sub(trimmed);
         let up = OPENING_BYTES + 32 * chunk_count(ciphertext) + ciphertext;
         RoundReport {
             round: result.round,

@@ -53,6 +53,28 @@ fn a_demo_on_awkward_data_survives_its_faults_and_equals_training_in_the_clear()
 }
 
 #[test]
+fn the_demos_sealed_trees_survive_its_faults_and_equal_training_in_the_clear() {
+    let folder = tempfile::tempdir().unwrap();
+    let out = folder.path().join("out");
+    let flags = "demo --check --model boost --data credit_default --parties 4 --rounds 4 --out";
+    let done = quorate(&flags.split(' ').chain(out.to_str()).collect::<Vec<_>>());
+    let printed = text(&done.stdout);
+    assert!(done.status.success(), "{printed}\n{}", text(&done.stderr));
+    assert!(printed.contains("the trees are sealed") && printed.contains("is killed"), "{printed}");
+    let summary = read(&out.join("demo.json"));
+    assert_eq!(summary["model_hash"], summary["plain_model_hash"]);
+
+    // The comparison can fail: without one bank's rows the trees differ.
+    let file = out.join("plain.json");
+    let mut config = read(&file);
+    config["parties"].as_array_mut().unwrap().pop();
+    std::fs::write(&file, config.to_string()).unwrap();
+    let plain = text(&quorate(&["plain", "--config", file.to_str().unwrap()]).stdout);
+    assert!(plain.starts_with("model hash "), "{plain}");
+    assert!(!plain.contains(summary["model_hash"].as_str().unwrap()));
+}
+
+#[test]
 fn an_installed_binary_needs_no_file_beside_it() {
     let folder = tempfile::tempdir().unwrap();
     let (here, nothing) = (folder.path().join("here"), folder.path().join("nothing"));

@@ -2,6 +2,7 @@
 
 use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
+use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::portfolio;
 
 use super::*;
@@ -70,7 +71,9 @@ fn the_tutorial_and_the_guide_run_as_written() {
     let card = read("model-card.md");
     assert!(card.contains("| bank\\-3 |") || card.contains("| bank-3 |"), "{card}");
     assert!(card.contains("Predicts fraud (0, 1)") && card.contains("- AUC: 0."), "{card}");
-    assert!(card.contains("can rebuild the rows of a rare class"), "{card}");
+    assert!(!card.contains("can rebuild the rows of a rare class"), "{card}");
+    let is_sealed = |name: &str| ModelFile::read(&folder.join(name)).unwrap().workload.is_sealed();
+    assert!(is_sealed("model.json"));
 
     // The guide continues in the tutorial's folder, and leaves it to the reader to stop the servers.
     let guide = extract_script(&read_guide());
@@ -80,6 +83,7 @@ fn the_tutorial_and_the_guide_run_as_written() {
     assert!(jobs.lines().count() > 5, "{jobs}");
     assert!(jobs.lines().skip(1).all(|job| job.contains(" done ")), "{jobs}");
     assert_ne!(hash("updated.json"), hash("model.json"));
+    assert!(is_sealed("updated.json"));
 }
 
 /// Only one bank has new rows next month. The others' are the same, and they take part all the same.
@@ -139,6 +143,8 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
         let (card, _) =
             run_script(&format!("quorate card {}", models[0].display()), last.parent().unwrap());
         assert_eq!(card.contains("- Trees: 7\n"), kind == "boost", "{card}");
+        let has_warning = card.contains("can rebuild the rows of a rare class");
+        assert_eq!(has_warning, kind == "boost", "{card}");
         assert_ne!(first["model_hash"], next["model_hash"]);
         assert_eq!(first["state"]["moments"], next["state"]["moments"]);
     }

@@ -70,22 +70,34 @@ class Aggregator:
             raise
 
     def create(self, spec: JobSpec | Mapping[str, Any] | str | PathLike[str]) -> str:
-        """Creates a job from a specification, a dictionary, or the path of a job file, and returns its id."""
-        path = "/v1/jobs"
+        """Creates a job from a specification, a dictionary, or the path of a job file, and returns its id.
+
+        It warns if the job trains exact trees without noise.
+        """
+        path, written = "/v1/jobs", None
         if isinstance(spec, Continue):
             earlier = spec.model.document
             path += f"?earlier_job={earlier['job']}&earlier_model={earlier['model_hash']}"
         if isinstance(spec, Sum | Average) and spec.match_names is None:
             return self._create_by_name(spec.to_dict())
         if isinstance(spec, JobSpec):
-            spec = spec.to_dict()
+            written = spec._written_tree_keys()
+            spec = ({} if written is None else {"format": 2}) | spec.to_dict()
         elif not isinstance(spec, Mapping):
-            text, note = _core.read_job(Path(spec).expanduser().read_text(encoding="utf-8"))
-            spec = json.loads(text)
+            file = Path(spec).expanduser().read_text(encoding="utf-8")
+            text, note = _core.read_job(file)
+            spec, written = json.loads(text), _core.written_tree_keys(file)
             if note:
                 warnings.warn(note, stacklevel=2)
-        created = self._ask("POST", path, json.dumps(with_old_keys(_settle_bound(spec))))
+        request = json.dumps(with_old_keys(_settle_bound(spec)))
+        request, note = _core.settle_sealing(request, written, self._can_seal)
+        created = self._ask("POST", path, request)
+        if note:
+            warnings.warn(note, stacklevel=2)
         return str(created["job"])
+
+    def _can_seal(self) -> bool:
+        return bool(self._ask("GET", "/v1/aggregator").get("sealed_trees"))
 
     def _create_by_name(self, spec: dict[str, Any]) -> str:
         """Creates a job with `match_names`, or without it if the aggregator rejects only that key."""

@@ -32,6 +32,13 @@ WORKLOADS: list[dict[str, Any]] = json.loads(_core.workloads())
 SpecClass = TypeVar("SpecClass", bound=type)
 
 
+class _ExactDefault(int):
+    """A default that applies only to exact trees. The type tells it from an argument with the same value."""
+
+
+EXACT_TREES, EXACT_DEPTH = _ExactDefault(100), _ExactDefault(6)
+
+
 def with_old_keys(table: Table) -> dict[str, Any]:
     """Returns a job or a table with the old names of renamed keys, which every aggregator accepts."""
     renamed = {}
@@ -108,6 +115,10 @@ class JobSpec:
         if getattr(self, "match_names", None):
             spec["match_names"] = True
         return spec | self._general_keys()
+
+    def _written_tree_keys(self) -> list[str] | None:
+        """Returns the keys of `[boost]` that the caller chose, or `None` if the job has no default trees."""
+        return None
 
     def _general_keys(self) -> dict[str, Any]:
         keys = _without_none(
@@ -243,6 +254,8 @@ class Train(JobSpec):
 class Boost(JobSpec):
     """Boosted trees, trained on the rows of all parties.
 
+    The defaults in the signature are those of exact trees. Sealed trees have their own for the settings that you omit.
+
     Args:
         schema: Columns that every party must have.
         trees: Number of trees. With more than two classes, each class gets this many.
@@ -252,16 +265,27 @@ class Boost(JobSpec):
         options: Other keys of the table `[boost]`, such as `learning_rate`, `l2`, `splits` and `patience`.
         subsample: Fraction of the rows that each tree uses.
         colsample: Fraction of the columns that each tree may split.
+        sealed: Whether only the trees are opened. The default is `True` if the services and settings allow it. The
+            sums of exact trees reveal the rows of a rare class.
     """
 
     schema: Schema
-    trees: int = 100
-    depth: int = 6
+    trees: int = EXACT_TREES
+    depth: int = EXACT_DEPTH
     number: tuple[str, float, float] | None = None
     validation_fraction: float | None = None
     options: Table = field(default_factory=dict)
     subsample: float | None = field(default=None, kw_only=True)
     colsample: float | None = field(default=None, kw_only=True)
+    sealed: bool | None = field(default=None, kw_only=True)
+
+    def _written_tree_keys(self) -> list[str]:
+        named = _without_none(trees=self.trees, depth=self.depth, colsample=self.colsample)
+        chosen = [key for key, value in named.items() if not isinstance(value, _ExactDefault)]
+        return [*chosen, *self.options]
+
+    def _general_keys(self) -> dict[str, Any]:
+        return _without_none(sealed=self.sealed) | super()._general_keys()
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[boost]`."""
@@ -289,7 +313,7 @@ class Boost(JobSpec):
         table |= with_old_keys(_without_none(subsample=self.subsample, colsample=self.colsample))
         table |= with_old_keys(self.options)
         edition = _core.choose_edition(self.settings.get("scheme"), json.dumps(table))
-        return {"boost": _without_none(edition=edition) | table} | held_out
+        return {"boost": _without_none(edition=None if self.sealed else edition) | table} | held_out
 
 
 @dataclass(frozen=True)
@@ -322,6 +346,10 @@ class Tune(JobSpec):
     training: Train | Boost
     tries: int = 32
     options: Table = field(default_factory=dict)
+
+    def _written_tree_keys(self) -> list[str] | None:
+        is_exact = isinstance(self.training, Boost) and self.training.sealed is False
+        return None if is_exact else self.training._written_tree_keys()
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[tune]`."""

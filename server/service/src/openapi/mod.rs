@@ -11,7 +11,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::http::header::CONTENT_TYPE;
 use axum::routing::MethodFilter;
-use quorate_runtime::api::ServiceAnswer;
+use quorate_runtime::api::{ServiceAnswer, ServiceFeatures};
 use quorate_runtime::invitations::ServiceKind;
 use serde_json::{Map, Value, json};
 use utoipa::openapi::path::Parameter;
@@ -68,6 +68,11 @@ pub fn service<T: ToSchema>() -> BodyContent {
     // Of a generic type its own part is not among those that it names.
     T::schemas(&mut content.parts);
     content.parts.push((T::name().into_owned(), T::schema()));
+    let BodyContent { kinds, parts } = one::<ServiceFeatures>();
+    for (own, features) in content.kinds.values_mut().zip(kinds.values()) {
+        own["schema"] = json!({ "allOf": [own["schema"].take(), features["schema"]] });
+    }
+    content.parts.extend(parts);
     content
 }
 

@@ -35,7 +35,18 @@ pub(super) async fn lines(aggregator: &Aggregator, job: &Hash) -> Answer<Vec<Str
     Ok(lines)
 }
 
-/// Whether there are such lines.
+/// Returns what a job reveals if it trains exact trees without noise.
+pub(super) async fn describe_exact_trees(aggregator: &Aggregator, job: &Hash) -> Option<String> {
+    let describe = |machine: &AggregatorJob| {
+        let manifest = machine.manifest();
+        let has_trees = manifest.workload.has_boosted_trees();
+        let is_exact = !manifest.is_sealed() && manifest.privacy.noise().is_none();
+        (has_trees && is_exact).then(|| manifest.workload.tells())
+    };
+    aggregator.driver.read(job, describe).await.ok().flatten()
+}
+
+/// Whether [`lines`] returns any.
 pub(super) async fn has_lines(aggregator: &Aggregator, job: &Hash) -> bool {
     let tells = |machine: &AggregatorJob| {
         machine.result_count() == 1 && machine.manifest().workload.tells_at_once()

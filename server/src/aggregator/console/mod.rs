@@ -364,7 +364,8 @@ async fn show(
     // A shared store has no entries.
     let entries =
         cosigning::list_entries(&aggregator, &job, pages::ROUNDS).await.unwrap_or_default();
-    Ok(Html(pages::job(&principal, &status, (&rounds, &entries, tells))))
+    let revealed = found::describe_exact_trees(&aggregator, &job).await;
+    Ok(Html(pages::job(&principal, &status, (&rounds, &entries, tells), revealed.as_deref())))
 }
 
 async fn found(

@@ -228,6 +228,7 @@ pub(super) fn job(
     principal: &Principal,
     job: &JobStatus,
     (rounds, entries, tells): (&[RoundReport], &[ResultEntry], bool),
+    revealed_by_exact_trees: Option<&str>,
 ) -> String {
     let mut main =
         format!("<h1><bdi>{}</bdi></h1><p><code>{}</code></p>", Escaped(&job.title), job.job);
@@ -246,6 +247,14 @@ pub(super) fn job(
         time(job.created_ms),
         job.floor
     );
+    if let Some(revealed) = revealed_by_exact_trees {
+        let _ = write!(
+            main,
+            "<p class=\"note\">This job trains exact trees, which reveal {}. To get sealed trees, create a job with \
+             <code>sealed = true</code>.</p>",
+            Escaped(revealed)
+        );
+    }
     parties(&mut main, job);
     if let Some(newest) = job.held_out.last() {
         let _ = write!(main, "<h2>Model quality</h2><p>{}</p>", Escaped(&newest.to_string()));

@@ -8,7 +8,7 @@ use clap::Args;
 use futures_util::future::join_all;
 use quorate_client::api::{
     AggregatorInfo, AuthorityInfo, Hex32, JobCreated, JobFile, JobOutcome, JobSpec, JobStatus,
-    ListedAuthority,
+    ListedAuthority, ServiceFeatures,
 };
 use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::model_file::ModelFile;
@@ -149,6 +149,10 @@ struct JobKeyArgs {
     /// for robust training with the scheme pad and without groups.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     prove_bound: Option<bool>,
+    /// Exact trees instead of sealed trees. Their sums reveal the rows of a rare class to the aggregator, the job's creator and
+    /// every party.
+    #[arg(long, conflicts_with_all = ["vertical", "stats", "evaluate", "audit"])]
+    exact: bool,
     /// Fraction of the rows that each boosted tree uses, from 0.01 to 1.
     #[arg(long, value_name = "FRACTION")]
     subsample: Option<f64>,
@@ -158,14 +162,19 @@ struct JobKeyArgs {
 }
 
 impl JobKeyArgs {
-    fn apply(&self, mut spec: JobSpec) -> anyhow::Result<JobSpec> {
+    fn apply(&self, job: &mut JobFile) -> anyhow::Result<()> {
+        job.newer.prove_bound = self.prove_bound.or(job.newer.prove_bound);
+        if self.exact {
+            job.newer.sealed = Some(false);
+        }
+        if self.colsample.is_some() {
+            job.keep_tree_key("colsample");
+        }
+        let spec = &mut job.spec;
         spec.collect_seconds = self.round_timeout_seconds.unwrap_or(spec.collect_seconds);
         spec.grace_seconds = self.straggler_grace_seconds.unwrap_or(spec.grace_seconds);
-        spec.suite = self.pad_cipher.clone().unwrap_or(spec.suite);
+        spec.suite = self.pad_cipher.as_ref().unwrap_or(&spec.suite).clone();
         spec.ring = self.modulus_bits.unwrap_or(spec.ring);
-        if self.prove_bound == Some(true) {
-            spec = spec.with_proved_bound()?;
-        }
         if self.subsample.or(self.colsample).is_some() {
             let tuned = spec.tune.as_mut().and_then(|tune| tune.boost.as_mut());
             let trees = spec.boost.as_mut().or(tuned).context(
@@ -174,7 +183,7 @@ impl JobKeyArgs {
             trees.row_share = self.subsample.unwrap_or(trees.row_share);
             trees.column_share = self.colsample.unwrap_or(trees.column_share);
         }
-        Ok(spec)
+        Ok(())
     }
 }
 
@@ -192,7 +201,7 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
         args.settings.warn_of_training_flags(args.from.is_some());
     }
     let earlier = args.from.as_deref().map(ModelFile::read).transpose()?;
-    let spec = match (&args.file, &args.train, &earlier) {
+    let mut job = match (&args.file, &args.train, &earlier) {
         (Some(file), ..) => {
             let text = read_text(file)
                 .with_context(|| format!("cannot read the job file {}", file.display()))?;
@@ -201,13 +210,12 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
             if let Some(positive) = job.settle_positive()? {
                 eprintln!("note: {positive}");
             }
-            job.newer.prove_bound = args.keys.prove_bound.or(job.newer.prove_bound);
-            job.into_spec()?
+            job
         }
         (None, Some(schema), _) => {
-            let spec = from_schema::training(schema, &args.settings)?;
-            let is_proved = args.keys.prove_bound.is_none() && spec.proves_bound_by_default();
-            if is_proved { spec.with_proved_bound()? } else { spec }
+            let mut job = from_schema::training(schema, &args.settings)?;
+            job.newer.prove_bound = Some(job.proves_bound_by_default());
+            job
         }
         (None, None, Some(model)) => {
             if model.workload.is_robust() {
@@ -216,9 +224,9 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
                      scratch with the job file"
                 );
             }
-            from_schema::next(model, &args.settings)?
+            from_schema::next(model, &args.settings)?.into()
         }
-        (None, None, None) => match (&args.stats, args.evaluate.as_slice()) {
+        (None, None, None) => JobFile::from(match (&args.stats, args.evaluate.as_slice()) {
             (Some(schema), _) => from_schema::statistics(schema, &args.by, &args.settings)?,
             (None, [file]) => {
                 let apart = GroupingRule { by: args.by.clone(), groups: args.group.clone() };
@@ -251,9 +259,16 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
                 args.lone_scores,
                 &args.settings,
             )?,
-        },
+        }),
     };
-    submit(client, json, args.keys.apply(spec)?, earlier.as_ref()).await.map(drop)
+    args.keys.apply(&mut job)?;
+    // Without an answer the creation fails, because a guess could turn sealed trees into exact ones.
+    let can_seal =
+        job.has_trees() && client.json::<ServiceFeatures>("/v1/aggregator").await?.sealed_trees;
+    let exact_note = job.settle_sealing(can_seal)?;
+    submit(client, json, job.into_spec()?, earlier.as_ref()).await?;
+    exact_note.iter().for_each(|note| eprintln!("note: {note}"));
+    Ok(())
 }
 
 /// Creates a job, prints its id, and returns it. The training goes on from an `earlier` model, if there is one.

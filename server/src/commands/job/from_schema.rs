@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
-use quorate_client::api::JobSpec;
+use quorate_client::api::{JobFile, JobSpec};
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::continued::continued;
 use quorate_client::learn::evaluate::versus::compared;
@@ -40,7 +40,7 @@ fn models() -> PossibleValuesParser {
 /// Settings of a job without a file.
 #[derive(Debug, Args)]
 pub(in crate::commands) struct JobFlags {
-    /// Model to train. The default is boosted trees with --train, and logistic regression with --vertical.
+    /// Model to train. The default is boosted trees with --train, which are sealed if the services allow it, and logistic regression with --vertical.
     #[arg(long, value_parser = models(), conflicts_with = "file")]
     model: Option<String>,
     /// Number of parties (with --train, --stats, --evaluate or --audit).
@@ -183,17 +183,23 @@ impl JobFlags {
     }
 }
 
-/// A job of averaged weights over tables with this schema.
+/// A training on tables with this schema, with the defaults of `format = 2`.
 ///
 /// # Errors
 /// When the file is no schema or has no target.
-pub(super) fn training(file: &Path, settings: &JobFlags) -> anyhow::Result<JobSpec> {
+pub(super) fn training(file: &Path, settings: &JobFlags) -> anyhow::Result<JobFile> {
     let schema = with_target(file)?;
     let (request, title) = (settings.wish()?, settings.title(&schema.target));
     let model = settings.trained();
     let usual = USUAL.iter().find(|usual| usual.name == model).context("unknown model")?;
     let workload = settings.limit_rows((usual.workload)(schema, &request), request.parties)?;
-    Ok(settings.job(&title, request.parties, workload))
+    let mut job = JobFile::from(settings.job(&title, request.parties, workload));
+    job.newer.format = Some(2);
+    job.omit_tree_keys();
+    if settings.rounds.is_some() {
+        job.keep_tree_key("trees");
+    }
+    Ok(job)
 }
 
 /// The schema in a file, with a note about the class that the job looks for.

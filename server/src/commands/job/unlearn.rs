@@ -38,7 +38,7 @@ const BUDGET_NAME: &str = "unlearning";
 /// The kind of sums in a job that retrains from scratch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum RetrainMode {
-    /// The same training as before. It requires the leaving party's consent, or new rows.
+    /// The same training as before, so sealed trees stay sealed. It requires the leaving party's consent, or new rows.
     Exact,
     /// Logistic regression with noise that hides a whole party. It requires no consent.
     Noisy,

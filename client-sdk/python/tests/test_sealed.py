@@ -1,0 +1,72 @@
+"""The choice between sealed and exact trees."""
+
+import warnings
+from dataclasses import replace
+
+import numpy as np
+import pandas as pd
+import pytest
+
+import quorate_client as quorate
+
+SEALED_EDITION = 5
+RNG = np.random.default_rng(0)
+ROWS = pd.DataFrame({"a": RNG.normal(size=1500)}).assign(y=lambda rows: (rows["a"] > 0) * 1)
+SCHEMA = quorate.Schema.infer(ROWS, "y")
+
+
+def train(q, spec):
+    """Returns the model, the settings of its trees, and the warnings of the job's creation."""
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        job = q.create(spec)
+    model = q.run(lambda party: party.open(job).fit(ROWS.iloc[party.index :: 3]))[0]
+    return model, model.document["workload"]["boost"], [str(one.message) for one in caught]
+
+
+def write_file(path, general):
+    path.write_text(
+        f'title = "t"\nmax_parties = 3\n{general}\n[boost]\ntrees = 2\n[boost.schema]\ntarget = "y"\n'
+        'classes = ["0", "1"]\ncolumns = [{ name = "a", kind.numeric = { offset = 0.0, scale_log2 = 3 } }]'
+    )
+    return path
+
+
+def test_trees_are_sealed_by_default_and_arguments_win(tmp_path):
+    spec = quorate.Boost(SCHEMA, trees=2, parties=3)
+    with quorate.local(parties=3) as q:
+        _, defaults, said = train(q, write_file(tmp_path / "new.toml", "format = 2"))
+        assert (defaults["edition"], said) == (SEALED_EDITION, [])
+        keys = ["edition", "trees", "depth", "l2", "gamma", "min_rows", "column_share"]
+        expected = {key: defaults[key] for key in keys}
+        model, trees, said = train(q, spec)
+        assert ({key: trees[key] for key in keys}, said) == (expected, [])
+        # These are the defaults of exact trees.
+        _, trees, _ = train(q, replace(spec, depth=6, options={"l2": 10.0}, sealed=True))
+        assert {key: trees[key] for key in keys} == expected | {"depth": 6, "l2": 10.0}
+        _, trees, said = train(q, quorate.Continue(model, rounds=1, parties=3))
+        assert (trees["edition"], trees["trees"], said) == (SEALED_EDITION, 3, [])
+
+        _, trees, [note] = train(q, replace(spec, sealed=False))
+        assert (trees["edition"], trees["depth"], trees["gamma"]) == (3, 6, 1.0)
+        assert "rebuild the rows of a rare class" in note
+        _, trees, [note] = train(q, write_file(tmp_path / "old.toml", ""))
+        assert (trees["edition"], trees["depth"], trees["gamma"]) == (3, 6, 0.0)
+        assert "to get sealed trees, add format = 2, whose defaults are" in note
+
+        ranges = {"trees": [2, 3]}
+        job = q.create(quorate.Tune(spec, tries=4, parties=3, options={"ranges": ranges}))
+        tuned = q.run(lambda party: party.open(job).tune(ROWS.iloc[party.index :: 3]))[0]
+        _, trees, _ = train(q, tuned.job)
+        assert {key: trees[key] for key in keys} == expected | {"trees": tuned.best["trees"]}
+
+
+def test_one_authority_gives_exact_trees_unless_sealing_is_demanded():
+    spec = quorate.Boost(SCHEMA, trees=2, parties=3)
+    with quorate.local(parties=3, authorities=1) as q:
+        _, trees, [note] = train(q, spec)
+        assert (trees["edition"], trees["depth"], trees["gamma"]) == (3, 6, 1.0)
+        assert "at least two authorities" in note
+        with pytest.raises(quorate.Error, match="cannot seal the trees") as failure:
+            q.create(replace(spec, sealed=True))
+        assert failure.value.code == "BAD_MANIFEST"
