@@ -281,20 +281,25 @@ impl Identity {
         Ok(SharedKey(key))
     }
 
+    /// Returns the Diffie-Hellman secret of both exchange keys, without remembering it.
+    pub(crate) fn agree_once(
+        &self,
+        peer: &ExchangeKey,
+    ) -> Result<Secret<[u8; 32]>, ZeroSharedSecret> {
+        let secret = self.exchange.diffie_hellman(&PublicKey::from(peer.0));
+        secret.was_contributory().then(|| Secret::new(*secret.as_bytes())).ok_or(ZeroSharedSecret)
+    }
+
     /// The Diffie-Hellman secret of both exchange keys.
     fn agree(&self, peer: &ExchangeKey) -> Result<Arc<Secret<[u8; 32]>>, ZeroSharedSecret> {
         let mut agreed = self.agreed.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = agreed.get(peer) {
             return Ok(Arc::clone(known));
         }
-        let secret = self.exchange.diffie_hellman(&PublicKey::from(peer.0));
-        if !secret.was_contributory() {
-            return Err(ZeroSharedSecret);
-        }
+        let secret = Arc::new(self.agree_once(peer)?);
         if agreed.len() >= MAX_AGREED {
             agreed.clear();
         }
-        let secret = Arc::new(Secret::new(*secret.as_bytes()));
         agreed.insert(*peer, Arc::clone(&secret));
         Ok(secret)
     }

@@ -19,6 +19,8 @@ pub mod merkle;
 pub mod oprf;
 pub mod psi;
 pub mod schemes;
+#[doc(hidden)]
+pub mod search;
 pub mod secret;
 pub mod sum;
 pub mod threshold;

@@ -1,0 +1,249 @@
+//! Implements the [rule](super::rule) as a circuit.
+//!
+//! Candidate `c` of node `n` has lane `c nodes + n`, so each member of a tournament's group is a run of lanes. A monotone constraint
+//! would be one more test of a candidate: the sign of D against two bits of the aggregator.
+
+use super::gates::{Bits, Circuit, ONE, Wire, ZERO, constant};
+use super::roles::EvaluatorRole::{Aggregator, Searcher};
+use super::rule::{DROPPED_BITS, OCTAVE, SplitRule, Stage, fraction, lg, stages};
+
+/// The numbers that the evaluators put in. Both have a share of each, except for the last two, which are the aggregator's.
+#[derive(Clone, Copy)]
+pub(super) enum Number {
+    Gradient,
+    /// H + l2.
+    Curvature,
+    /// T.
+    Total,
+    /// D.
+    Apart,
+    /// a.
+    LeftCurvature,
+    /// b.
+    RightCurvature,
+    LeftGradient,
+    /// The rows of both sides, with their offset.
+    Rows,
+    /// The largest discount less the candidate's.
+    Bonus,
+    IsRoot,
+}
+
+impl Number {
+    pub(super) const ALL: [Self; 10] = [
+        Self::Gradient,
+        Self::Curvature,
+        Self::Total,
+        Self::Apart,
+        Self::LeftCurvature,
+        Self::RightCurvature,
+        Self::LeftGradient,
+        Self::Rows,
+        Self::Bonus,
+        Self::IsRoot,
+    ];
+
+    /// Returns whether the number has a lane for each node, and not for each candidate.
+    pub(super) const fn is_of_node(self) -> bool {
+        matches!(self, Self::Gradient | Self::Curvature | Self::Total | Self::IsRoot)
+    }
+}
+
+/// Bits of a sum of gradients, with its sign.
+const GRADIENT_BITS: usize = 32;
+const CURVATURE_BITS: usize = 31;
+/// Bits of a discounted score, which has an offset of twice [`COMPLEMENT`].
+const KEY_BITS: usize = 14;
+/// The complement of the logarithm of a curvature is this less the logarithm.
+const COMPLEMENT: i64 = 2047;
+/// How wide adders trade gates against layers.
+const SPARSITY: u32 = 1;
+
+/// What competes in a tournament. The key comes first, with the validity as its highest bit.
+type Entry = Vec<Bits>;
+
+impl Circuit {
+    fn shares(&mut self, number: Number, bits: usize, lanes: usize) -> [Bits; 2] {
+        [Aggregator, Searcher].map(|owner| self.input((owner, number as usize), bits, lanes))
+    }
+
+    fn shared(&mut self, number: Number, bits: usize, lanes: usize) -> Bits {
+        let [first, second] = self.shares(number, bits, lanes);
+        self.add(&first, &second, SPARSITY)
+    }
+
+    fn magnitude(&mut self, signed: &[Wire]) -> Bits {
+        let (bits, sign) = signed.split_at(signed.len() - 1);
+        bits.iter().map(|bit| self.xor(*bit, sign[0])).collect()
+    }
+
+    /// Returns the products of all subsets of three wires.
+    fn monomials(&mut self, wires: &[Wire]) -> Bits {
+        let product = |subset: usize| {
+            let chosen: Bits =
+                (0..3).filter(|at| subset >> at & 1 == 1).map(|at| wires[at]).collect();
+            self.all(&chosen)
+        };
+        (0..8).map(product).collect()
+    }
+
+    /// Returns the logarithm of an unsigned number, and whether the number is 0.
+    fn lg(&mut self, number: &[Wire], sparsity: u32) -> (Bits, Wire) {
+        let bits = number.len();
+        let zeros: Bits = self.not(number).into_iter().rev().collect();
+        let mut is_below: Bits = self.all_so_far(&zeros, sparsity).into_iter().rev().collect();
+        is_below.push(ONE);
+        let leads: Bits = (0..bits).map(|at| self.xor(is_below[at], is_below[at + 1])).collect();
+        let shifted = |by: usize| self.dot((by..bits).map(|at| (leads[at], number[at - by])));
+        let mantissa: Bits = (1..=6).rev().map(shifted).collect();
+        let (low, high) = (self.monomials(&mantissa[..3]), self.monomials(&mantissa[3..]));
+        // The Moebius transform turns the table into the coefficients of polynomials.
+        let mut table: Vec<i64> = (0..64).map(fraction).collect();
+        for bit in (0..6).map(|bit| 1 << bit) {
+            (0..64)
+                .filter(|term| term & bit != 0)
+                .for_each(|term| table[term] ^= table[term ^ bit]);
+        }
+        let mut log = Vec::new();
+        for bit in 0..6 {
+            let factor = |row: &[i64]| {
+                self.xor_all(
+                    row.iter()
+                        .zip(&low)
+                        .filter(|(of, _)| *of >> bit & 1 == 1)
+                        .map(|(_, wire)| *wire),
+                )
+            };
+            let factors: Bits = table.chunks(8).map(factor).collect();
+            log.push(self.dot(high.iter().copied().zip(factors)));
+        }
+        for bit in 0..bits.next_power_of_two().ilog2() {
+            log.push(self.xor_all((0..bits).filter(|at| at >> bit & 1 == 1).map(|at| leads[at])));
+        }
+        (log, is_below[0])
+    }
+
+    /// Returns the code of a value, or zeros unless `is_shown`. `gradient` is a sign and the result of [`Self::lg`].
+    fn value(
+        &mut self,
+        rule: &SplitRule,
+        (sign, (log, is_zero)): (Wire, &(Bits, Wire)),
+        complement: &[Wire],
+        is_shown: Wire,
+    ) -> Bits {
+        // Bit 12 is set from the least value on.
+        let offset = constant((1 << 12) - COMPLEMENT + OCTAVE * rule.value_octaves, 13);
+        let steps = self.add_three([log, complement, &offset], 13);
+        let (size, above) = steps[DROPPED_BITS as usize..12].split_at(rule.value_bits as usize);
+        let (zeros, has_gradient) = (self.not(above), self.xor(*is_zero, ONE));
+        let (fits, counts) = (self.all(&zeros), self.all(&[steps[12], has_gradient, is_shown]));
+        let overflows = self.xor(fits, ONE);
+        let code: Bits = size.iter().map(|bit| self.or(*bit, overflows)).chain([sign]).collect();
+        code.into_iter().map(|bit| self.and(bit, counts)).collect()
+    }
+
+    /// Returns the first best member of each group, followed by its place in the group.
+    fn compete(&mut self, entry: &Entry, stage: Stage, nodes: usize) -> Entry {
+        let lanes = stage.stride * nodes;
+        let member = |place: usize| -> Entry {
+            entry.iter().map(|number| self.slice(number, place * lanes, lanes)).collect()
+        };
+        let members: Vec<Entry> = (0..stage.members).map(member).collect();
+        let mut beats = vec![Vec::new(); members.len()];
+        for later in 0..members.len() {
+            for earlier in 0..later {
+                let is_better = self.is_greater(&members[later][0], &members[earlier][0]);
+                beats[later].push(is_better);
+                beats[earlier].push(self.xor(is_better, ONE));
+            }
+        }
+        let wins: Bits = beats.iter().map(|beats| self.all(beats)).collect();
+        let choose = |(field, number): (usize, &Bits)| -> Bits {
+            let bit = |bit| {
+                self.dot(wins.iter().zip(&members).map(|(wins, own)| (*wins, own[field][bit])))
+            };
+            (0..number.len()).map(bit).collect()
+        };
+        let mut winner: Entry = entry.iter().enumerate().map(choose).collect();
+        let places = || wins.iter().enumerate();
+        let digit = |bit| {
+            self.xor_all(places().filter(|(at, _)| at >> bit & 1 == 1).map(|(_, wins)| *wins))
+        };
+        winner.push((0..stage.digit_bits()).map(digit).collect());
+        winner
+    }
+}
+
+/// Returns the circuit that searches so many nodes with so many candidates each.
+pub(super) fn build(rule: &SplitRule, nodes: usize, candidates: usize) -> Circuit {
+    let (mut c, lanes) = (Circuit::new(), nodes * candidates);
+    let doubled = |log: &[Wire]| [&[ZERO], log].concat();
+    let complement_of = |c: &mut Circuit, number, lanes| {
+        let curvature = c.shared(number, CURVATURE_BITS, lanes);
+        let log = c.lg(&curvature, SPARSITY).0;
+        c.not(&log)
+    };
+
+    // Step 3 of the rule: the two bars of each node, with the offset of the scores.
+    let gradient = c.shared(Number::Gradient, GRADIENT_BITS, nodes);
+    let size = c.magnitude(&gradient);
+    let log_gradient = c.lg(&size, 0);
+    let curvature = complement_of(&mut c, Number::Curvature, nodes);
+    let offset = constant(lg(rule.l2) + COMPLEMENT, KEY_BITS);
+    let penalty = c.add_three([&doubled(&log_gradient.0), &curvature, &offset], KEY_BITS);
+    let total = complement_of(&mut c, Number::Total, nodes);
+    let (total, offset) = (c.not(&total), constant(rule.log_gamma + 2 * COMPLEMENT, KEY_BITS));
+    let gamma = c.add_three([&total, &offset, &[]], KEY_BITS);
+
+    // Step 2: the score of each candidate.
+    let apart = c.shared(Number::Apart, 64, lanes);
+    let apart = c.magnitude(&apart);
+    let apart = c.lg(&apart, SPARSITY).0;
+    let left = complement_of(&mut c, Number::LeftCurvature, lanes);
+    let right = complement_of(&mut c, Number::RightCurvature, lanes);
+    let score = c.compress([&doubled(&apart), &left, &right], KEY_BITS);
+
+    // Step 3: the tests of each candidate.
+    let row_bits = rule.row_bits as usize;
+    let rows = c.shared(Number::Rows, 2 * row_bits, lanes);
+    let too_light = constant(COMPLEMENT + 1 - lg(rule.least_weight + rule.l2), left.len());
+    let heavy = [&left, &right].map(|complement| c.is_greater(&too_light, complement));
+    let is_large = c.all(&[rows[row_bits - 1], rows[2 * row_bits - 1], heavy[0], heavy[1]]);
+    let gains = [penalty, gamma].map(|bar| {
+        let bar = c.not(&bar);
+        let bar = c.repeat(&bar, lanes);
+        c.add_three([&score[0], &score[1], &bar], KEY_BITS + 1)[KEY_BITS]
+    });
+    let gains = c.all(&gains);
+
+    // Step 4: the tournament. The left gradient stays in shares, so that only the winner's needs an adder.
+    let bonus = c.input((Aggregator, Number::Bonus as usize), 10, lanes);
+    let mut key = c.add_three([&score[0], &score[1], &bonus], KEY_BITS);
+    key.push(c.and(is_large, gains));
+    let [first, second] = c.shares(Number::LeftGradient, GRADIENT_BITS, lanes);
+    let entry = vec![key, first, second, left, right];
+    let winner = stages(candidates).fold(entry, |entry, stage| c.compete(&entry, stage, nodes));
+    let splits = winner[0][KEY_BITS];
+
+    // Step 5: the values.
+    let is_root = c.input((Aggregator, Number::IsRoot as usize), 1, nodes)[0];
+    let is_shown = c.or(splits, is_root);
+    let mut outputs = vec![splits];
+    outputs.extend(c.value(
+        rule,
+        (gradient[GRADIENT_BITS - 1], &log_gradient),
+        &curvature,
+        is_shown,
+    ));
+    let left = c.add(&winner[1], &winner[2], 0);
+    let negated = c.not(&gradient);
+    // The complement of G - GL, which has the same magnitude and the other sign.
+    let right = c.add_three([&negated, &winner[1], &winner[2]], GRADIENT_BITS);
+    for (side, flip, curvature) in [(left, ZERO, &winner[3]), (right, ONE, &winner[4])] {
+        let (size, sign) = (c.magnitude(&side), c.xor(side[GRADIENT_BITS - 1], flip));
+        let log = c.lg(&size, 0);
+        outputs.extend(c.value(rule, (sign, &log), curvature, splits));
+    }
+    outputs.extend(winner[5..].concat().into_iter().map(|bit| c.and(bit, splits)));
+    c.finish(outputs)
+}

@@ -1,0 +1,55 @@
+//! Implements the search for the best split of tree nodes on secret shares, in the three-party masked sharing of ASTRA (Chaudhari,
+//! Choudhury, Patra and Suresh, CCSW 2019, section 3).
+//!
+//! The aggregator and the searcher hold additive shares of each node's sums, and evaluate a circuit together. The dealer sees no
+//! data, and sends the aggregator its share of the products of masks. `docs/spec/sealed.md` is the specification.
+//!
+//! Only Quorate's own crates may use this module; it can change in any release.
+#![expect(
+    clippy::indexing_slicing,
+    reason = "indices come from our own circuit, never from a peer"
+)]
+
+mod circuit;
+mod gates;
+mod lanes;
+mod roles;
+mod rule;
+mod secrets;
+
+#[cfg(test)]
+mod tests;
+
+use core::ops::Range;
+
+pub use roles::{Evaluator, EvaluatorRole, MalformedStep, deal};
+pub use rule::{MOST_DISCOUNT, NodeDecision, NodeHints, SplitRule, log_steps};
+pub use secrets::{RunSecret, SEAL_BYTES, SecretUse};
+
+/// Most nodes and candidates that are searched together. A step then stays below 4 MiB.
+const PART_LANES: usize = 1 << 16;
+
+/// The public parameters of a search.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SearchShape {
+    pub rule: SplitRule,
+    pub nodes: usize,
+    /// Candidates of each node, at least 1.
+    pub candidates: usize,
+}
+
+/// Returns the number of words of a node: G and H, then GL, HL and the [rows](SplitRule::pack_rows) of each candidate.
+#[must_use]
+pub const fn count_node_words(candidates: usize) -> usize {
+    2 + 3 * candidates
+}
+
+impl SearchShape {
+    /// Returns the nodes of a part. The parts run one after another, which bounds messages and memory.
+    #[must_use]
+    pub fn part(&self, number: u32) -> Option<Range<usize>> {
+        let most = (PART_LANES / (self.candidates + 1)).max(1);
+        let start = most.checked_mul(number as usize).filter(|start| *start < self.nodes)?;
+        Some(start..self.nodes.min(start + most))
+    }
+}

@@ -1,0 +1,191 @@
+//! Implements the rule that chooses a node's split, in the clear. The circuit computes the same word.
+//!
+//! Let a = HL + l2, b = H - HL + l2, T = a + b and D = GL T - G a. XGBoost's gain (Chen and Guestrin, KDD 2016, equation 7) is
+//! (D^2 / (a b) - G^2 l2 / (H + l2)) / T. So the best candidate has the largest score 2 lg D - lg a - lg b.
+
+/// Steps of a logarithm in one octave.
+pub(super) const OCTAVE: i64 = 64;
+/// Low bits of a logarithm that a value drops, so that values differ by a quarter of an octave.
+pub(super) const DROPPED_BITS: u32 = 4;
+/// Largest discount of a score.
+pub const MOST_DISCOUNT: u16 = 1023;
+
+/// The settings of the rule. Sums and settings have the same unit, in which |G|, |GL| and T stay below 2^31.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SplitRule {
+    /// At least 1.
+    pub l2: i64,
+    /// Least H of each side, to within the precision of the logarithm of H + l2.
+    pub least_weight: i64,
+    /// The [logarithm](log_steps) of the least gain, from -2047 to 2047.
+    pub log_gamma: i64,
+    /// Least rows of each side, at least 1.
+    pub min_rows: u32,
+    /// Bits of a side's rows, at most 32. `min_rows` of all parties together stay below the highest bit.
+    pub row_bits: u32,
+    /// Bits of a value without its sign, 5 or 6.
+    pub value_bits: u32,
+    /// Values below 2^-this count as 0. At most 16.
+    pub value_octaves: i64,
+}
+
+/// What the aggregator adds to the search of one node.
+#[derive(Clone, Debug, Default)]
+pub struct NodeHints {
+    /// A root's value is opened even if the root does not split.
+    pub is_root: bool,
+    /// What each candidate's score loses in the tournament, at most [`MOST_DISCOUNT`]. Missing entries are 0.
+    pub discounts: Vec<u16>,
+}
+
+/// All that is opened of a node.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct NodeDecision {
+    /// The winning candidate. A cheating role can make it any number.
+    pub winner: Option<usize>,
+    /// -G / (H + l2) of the node, of its left child and of its right child.
+    pub values: [f64; 3],
+}
+
+/// Returns 64 log2 x, rounded.
+#[must_use]
+#[expect(clippy::cast_possible_truncation, reason = "a float cast saturates")]
+pub fn log_steps(x: f64) -> i64 {
+    (libm::log2(x) * OCTAVE as f64).round() as i64
+}
+
+/// Returns the fraction of a logarithm, given the six bits after the leading one.
+pub(super) fn fraction(mantissa: usize) -> i64 {
+    static TABLE: std::sync::LazyLock<[i64; 64]> = std::sync::LazyLock::new(|| {
+        core::array::from_fn(|bits| log_steps(1.0 + (bits as f64 + 0.5) / 64.0).min(OCTAVE - 1))
+    });
+    TABLE[mantissa]
+}
+
+/// Returns |x|, or |x| - 1 for a negative x, which costs a circuit no gate.
+const fn magnitude(x: i128) -> u128 {
+    (x ^ (x >> 127)).cast_unsigned()
+}
+
+/// Returns about 64 log2 |x|.
+pub(super) fn lg(x: impl Into<i128>) -> i64 {
+    let x = magnitude(x.into()).max(1);
+    let mantissa = (x << x.leading_zeros() >> 121) & 63;
+    OCTAVE * i64::from(x.ilog2()) + fraction(mantissa as usize)
+}
+
+/// One stage of the tournament: entry `k` of the next stage is the first best of the entries `k + j stride`.
+#[derive(Clone, Copy)]
+pub(super) struct Stage {
+    pub(super) stride: usize,
+    pub(super) members: usize,
+}
+
+impl Stage {
+    /// Returns the number of bits that name a member.
+    pub(super) const fn digit_bits(self) -> u32 {
+        self.members.next_power_of_two().ilog2()
+    }
+}
+
+/// Returns the stages of a tournament. The first and widest stage has groups of 4, which need fewer comparisons than groups of 8.
+pub(super) fn stages(candidates: usize) -> impl Iterator<Item = Stage> {
+    let (mut entries, mut radix) = (candidates, 4);
+    core::iter::from_fn(move || {
+        let stride = (entries > 1).then(|| entries.div_ceil(core::mem::replace(&mut radix, 8)))?;
+        Some(Stage { stride, members: core::mem::replace(&mut entries, stride).div_ceil(stride) })
+    })
+}
+
+impl SplitRule {
+    /// Returns a party's word for the rows on both sides of a candidate. Counts above `min_rows` would change no decision.
+    #[must_use]
+    pub fn pack_rows(&self, left: i64, right: i64) -> i64 {
+        let most = i64::from(self.min_rows);
+        left.min(most) + (right.min(most) << self.row_bits)
+    }
+
+    /// Returns what sets the highest bit of each side that has enough rows.
+    pub(super) fn row_offset(&self) -> i64 {
+        let offset = (1 << (self.row_bits - 1)) - i64::from(self.min_rows);
+        offset + (offset << self.row_bits)
+    }
+
+    fn encode_value(&self, gradient: i64, curvature: i64) -> u64 {
+        let steps = lg(gradient) - lg(curvature) + OCTAVE * self.value_octaves;
+        if steps < 0 || magnitude(gradient.into()) == 0 {
+            return 0;
+        }
+        let size = (steps.cast_unsigned() >> DROPPED_BITS).min((1 << self.value_bits) - 1);
+        size | u64::from(gradient < 0) << self.value_bits
+    }
+
+    fn decode_value(&self, code: u64) -> f64 {
+        let size = code & ((1 << self.value_bits) - 1);
+        let octaves = (size as f64 + 0.5) * f64::from(1 << DROPPED_BITS) / OCTAVE as f64;
+        let sign = if code >> self.value_bits & 1 == 1 { 1.0 } else { -1.0 };
+        if size == 0 { 0.0 } else { sign * libm::exp2(octaves - self.value_octaves as f64) }
+    }
+
+    /// Returns the word that a search opens for a node with these [sums](super::count_node_words).
+    ///
+    /// From its lowest bit, the word holds whether the node splits, the three values, and the winner's place in each stage.
+    ///
+    /// # Security
+    /// This function needs the sums in the clear. It serves references and a party's own models.
+    #[must_use]
+    pub fn decide_vartime(&self, node: &[i64], hints: &NodeHints) -> u64 {
+        let Some((&[g, h], candidates)) = node.split_first_chunk() else { return 0 };
+        let (candidates, total) = (candidates.as_chunks::<3>().0, h + 2 * self.l2);
+        let bar = (2 * lg(g) + lg(self.l2) - lg(h + self.l2)).max(self.log_gamma + lg(total));
+        let least = lg(self.least_weight + self.l2);
+        let key = |(number, &[gl, hl, rows]): (usize, &[i64; 3])| {
+            let (a, b) = (hl + self.l2, total - hl - self.l2);
+            let apart = i128::from(gl) * i128::from(total) - i128::from(g) * i128::from(a);
+            let (score, rows) =
+                (2 * lg(apart) - lg(a) - lg(b), rows.wrapping_add(self.row_offset()));
+            let has_rows =
+                (rows >> (self.row_bits - 1)) & (rows >> (2 * self.row_bits - 1)) & 1 == 1;
+            let is_valid = has_rows && lg(a).min(lg(b)) >= least && score > bar;
+            let discount = hints.discounts.get(number).copied().unwrap_or(0);
+            is_valid.then(|| score - i64::from(discount))
+        };
+        // An entry is its key, its candidate and its places so far.
+        let keys = candidates.iter().enumerate().map(key).enumerate();
+        let mut entries: Vec<_> = keys.map(|(number, key)| (key, number, 0u64)).collect();
+        let mut shift = 1 + 3 * (self.value_bits + 1);
+        for stage in stages(candidates.len()) {
+            for group in 0..stage.stride {
+                let members = (0u64..).zip(entries[group..].iter().step_by(stage.stride));
+                let best = members.min_by_key(|(_, (key, ..))| core::cmp::Reverse(*key));
+                if let Some((place, &(key, number, places))) = best {
+                    entries[group] = (key, number, places | place << shift);
+                }
+            }
+            entries.truncate(stage.stride);
+            shift += stage.digit_bits();
+        }
+        let own = self.encode_value(g, h + self.l2);
+        let Some(&(Some(_), winner, places)) = entries.first() else {
+            return if hints.is_root { own << 1 } else { 0 };
+        };
+        let [gl, hl, _] = candidates[winner];
+        let sides = [(gl, hl), (g - gl, h - hl)].map(|(g, h)| self.encode_value(g, h + self.l2));
+        let width = self.value_bits + 1;
+        1 | (own | sides[0] << width | sides[1] << (2 * width)) << 1 | places
+    }
+
+    /// Reads an opened word. Every word has a meaning, so that no job fails on bits that a cheating role has steered.
+    #[must_use]
+    pub fn read_decision(&self, candidates: usize, word: u64) -> NodeDecision {
+        let width = self.value_bits + 1;
+        let values = [0, 1, 2].map(|number| self.decode_value(word >> (1 + number * width)));
+        let (mut places, mut winner) = (word >> (1 + 3 * width), 0);
+        for stage in stages(candidates) {
+            let place = places & ((1 << stage.digit_bits()) - 1);
+            winner += usize::try_from(place).unwrap_or(0) * stage.stride;
+            places >>= stage.digit_bits();
+        }
+        NodeDecision { winner: (word & 1 == 1).then_some(winner), values }
+    }
+}

@@ -1,0 +1,177 @@
+//! Compares the search on shares with the rule in the clear, and the rule with exact gains.
+
+use rand_chacha::ChaCha20Rng;
+use rand_core::{Rng as _, SeedableRng as _};
+
+use super::*;
+use crate::keys::Identity;
+use crate::merkle::Hash;
+
+const UNIT: i64 = 256;
+const RULE: SplitRule = SplitRule {
+    l2: 10 * UNIT,
+    least_weight: UNIT,
+    log_gamma: 10 * 64,
+    min_rows: 20,
+    row_bits: 8,
+    value_bits: 5,
+    value_octaves: 6,
+};
+
+fn seeds() -> [RunSecret; 2] {
+    let [own, peer] = [1, 2].map(|byte| Identity::from_bytes(&[byte; 64]));
+    let agree =
+        |pair| RunSecret::agree((&own, &peer.exchange_key()), pair, &Hash([3; 32])).unwrap();
+    ["first", "second"].map(agree)
+}
+
+/// Returns a node whose sums have any size up to the limit. Some candidates repeat, and some lie at the minimums.
+fn draw_node(rng: &mut ChaCha20Rng, rule: &SplitRule, candidates: usize) -> (Vec<i64>, NodeHints) {
+    let mut below = |end: i64| (rng.next_u64() % end.max(1).cast_unsigned()).cast_signed();
+    let (h, most) = (((1 << 30) - 2 * rule.l2) >> below(31), (1 << 29) >> below(30));
+    let g = (below(2 * most + 1) - most) >> (4 * below(3));
+    let mut node = vec![g, h];
+    for _ in 0..candidates {
+        let hl = if below(8) == 0 {
+            (rule.least_weight + below(99) - 49).clamp(0, h)
+        } else {
+            below(h + 1)
+        };
+        let rows = [(); 2].map(|()| i64::from(rule.min_rows) + below(12) - 1);
+        let left = [below(2 * most + 1) - most, hl, rows[0] + (rows[1] << rule.row_bits)];
+        let repeated = node.last_chunk::<3>().copied().filter(|_| below(4) == 0);
+        node.extend(repeated.unwrap_or(left));
+    }
+    let most = [0, 9, i64::from(MOST_DISCOUNT) + 1][usize::try_from(below(3)).unwrap()];
+    let discounts = (0..candidates).map(|_| u16::try_from(below(most)).unwrap()).collect();
+    (node, NodeHints { is_root: below(2) == 0, discounts })
+}
+
+/// Returns the opened words, the number of requests, and the bytes of the aggregator, the searcher and the dealer.
+fn search(shape: &SearchShape, sums: &[i64], hints: &[NodeHints]) -> (Vec<u64>, usize, [usize; 3]) {
+    let (mut rng, seeds) = (ChaCha20Rng::seed_from_u64(9), seeds());
+    let pads: Vec<u64> = sums.iter().map(|_| rng.next_u64()).collect();
+    let masked: Vec<u64> =
+        sums.iter().zip(&pads).map(|(sum, pad)| sum.cast_unsigned().wrapping_sub(*pad)).collect();
+    let (mut words, mut requests, mut bytes) = (Vec::new(), 0, [0; 3]);
+    for part in (0..).take_while(|part| shape.part(*part).is_some()) {
+        let dealing = deal(shape, part, [&seeds[0], &seeds[1]]).unwrap();
+        bytes[2] += dealing.len();
+        let role = (EvaluatorRole::Aggregator, &seeds[0]);
+        let mut aggregator =
+            Evaluator::new(role, (shape, part), (&masked, hints), dealing).unwrap();
+        let role = (EvaluatorRole::Searcher, &seeds[1]);
+        let mut searcher = Evaluator::new(role, (shape, part), (&pads, &[]), Vec::new()).unwrap();
+        let mut request = aggregator.answer(&[]).unwrap();
+        let halves = loop {
+            assert_eq!(searcher.finish(), None);
+            let answer = searcher.answer(&request).unwrap();
+            assert!(request.len().max(answer.len()) < (4 << 20) - 1024);
+            (requests, bytes[0], bytes[1]) =
+                (requests + 1, bytes[0] + request.len(), bytes[1] + answer.len());
+            request = aggregator.answer(&answer).unwrap();
+            if let Some(halves) = aggregator.finish() {
+                break halves;
+            }
+        };
+        words.extend(halves.iter().zip(searcher.finish().unwrap()).map(|(own, other)| own ^ other));
+    }
+    (words, requests, bytes)
+}
+
+fn compare(shape: &SearchShape, seed: u64) -> (usize, usize, [usize; 3]) {
+    let mut rng = ChaCha20Rng::seed_from_u64(seed);
+    let draw = |_| draw_node(&mut rng, &shape.rule, shape.candidates);
+    let (nodes, hints): (Vec<_>, Vec<_>) = (0..shape.nodes).map(draw).unzip();
+    let (words, requests, bytes) = search(shape, &nodes.concat(), &hints);
+    assert_eq!(words.len(), shape.nodes);
+    for ((node, hints), word) in nodes.iter().zip(&hints).zip(&words) {
+        assert_eq!(*word, shape.rule.decide_vartime(node, hints), "{shape:?}: {node:?} {hints:?}");
+    }
+    (words.iter().filter(|word| *word & 1 == 1).count(), requests, bytes)
+}
+
+#[test]
+fn the_circuit_opens_the_word_of_the_rule() {
+    let coarse = SplitRule { l2: 1, least_weight: 0, log_gamma: -2047, min_rows: 1, ..RULE };
+    let fine = SplitRule { value_bits: 6, value_octaves: 16, row_bits: 32, ..RULE };
+    let heavy = SplitRule { l2: 1 << 28, log_gamma: 1200, ..RULE };
+    for (seed, rule) in (0..).zip([RULE, coarse, fine, heavy]) {
+        let (mut all, mut split) = (0, 0);
+        for (nodes, candidates) in
+            [(1, 1), (700, 1), (513, 2), (300, 5), (65, 9), (63, 33), (7, 240)]
+        {
+            all += nodes;
+            split += compare(&SearchShape { rule, nodes, candidates }, seed).0;
+        }
+        assert!(
+            split > all / 20 && split < all - all / 20,
+            "{rule:?}: {split} of {all} nodes split"
+        );
+    }
+}
+
+#[test]
+fn a_wide_round_runs_in_parts() {
+    let shape =
+        SearchShape { rule: SplitRule { row_bits: 32, ..RULE }, nodes: 70, candidates: 1024 };
+    assert_eq!([0, 1, 2].map(|part| shape.part(part)), [Some(0..63), Some(63..70), None]);
+    compare(&shape, 5);
+}
+
+#[test]
+fn a_usual_round_has_the_stated_cost() {
+    let (_, requests, bytes) = compare(&SearchShape { rule: RULE, nodes: 60, candidates: 240 }, 6);
+    assert_eq!((requests, bytes.map(|bytes| bytes / (60 * 240))), (40, [188, 187, 157]));
+}
+
+#[test]
+fn the_winner_has_nearly_the_best_gain_and_its_values() {
+    let mut rng = ChaCha20Rng::seed_from_u64(7);
+    let worth = |g: i64, h: i64| (g as f64).powi(2) / (h + RULE.l2) as f64;
+    for _ in 0..2000 {
+        let node = draw_node(&mut rng, &RULE, 40).0;
+        let (g, h, candidates) = (node[0], node[1], node[2..].as_chunks::<3>().0);
+        let gain = |[gl, hl, _]: &[i64; 3]| worth(*gl, *hl) + worth(g - gl, h - hl) - worth(g, h);
+        let has_rows = |rows: i64| (rows & 255).min(rows >> 8) >= 20;
+        let is_large =
+            |[_, hl, rows]: &&[i64; 3]| *hl.min(&(h - hl)) >= 5 * UNIT / 4 && has_rows(*rows);
+        let best = candidates.iter().filter(is_large).map(gain).fold(0.0, f64::max);
+        let found = RULE.read_decision(40, RULE.decide_vartime(&node, &NodeHints::default()));
+        let Some(winner) = found.winner.map(|winner| candidates[winner]) else {
+            assert!(best < 4.4 * UNIT as f64 + 0.1 * worth(g, h), "{node:?}");
+            assert_eq!(found.values, [0.0; 3]);
+            continue;
+        };
+        let [gl, hl, rows] = winner;
+        assert!(has_rows(rows) && hl.min(h - hl) >= 3 * UNIT / 4, "{node:?}");
+        assert!(gain(&winner) >= 0.92 * best - 0.1 * worth(g, h), "{node:?}");
+        for (value, (g, h)) in found.values.into_iter().zip([(g, h), (gl, hl), (g - gl, h - hl)]) {
+            let exact = (-g as f64 / (h + RULE.l2) as f64).clamp(-3.7, 3.7);
+            assert!((value - exact).abs() <= (0.12 * exact.abs()).max(0.02), "{value} for {exact}");
+        }
+    }
+}
+
+#[test]
+fn messages_of_a_wrong_length_are_rejected() {
+    let (shape, seeds) = (SearchShape { rule: RULE, nodes: 2, candidates: 3 }, seeds());
+    let new =
+        |role, dealing| Evaluator::new((role, &seeds[0]), (&shape, 0), (&[0; 22], &[]), dealing);
+    assert!(new(EvaluatorRole::Aggregator, vec![0; 100]).is_err());
+    for len in [1, 127, 129, 1 << 20] {
+        let mut searcher = new(EvaluatorRole::Searcher, Vec::new()).unwrap();
+        assert_eq!(searcher.answer(&vec![0; len]), Err(MalformedStep), "{len}");
+    }
+}
+
+#[test]
+fn a_message_opens_only_with_its_secret_purpose_and_number() {
+    let [own, other] = seeds();
+    let sealed = own.seal(SecretUse::Request, 4, b"step".to_vec());
+    assert_eq!(own.open(SecretUse::Request, 4, &sealed).unwrap(), b"step");
+    assert_eq!(own.open(SecretUse::Request, 5, &sealed), None);
+    assert_eq!(own.open(SecretUse::Answer, 4, &sealed), None);
+    assert_eq!(other.open(SecretUse::Request, 4, &sealed), None);
+    assert_eq!(own.open(SecretUse::Request, 4, &sealed[1..]), None);
+}
