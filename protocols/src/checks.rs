@@ -34,6 +34,13 @@
 //! | `BoundSeed` | B2, B6 |
 //! | `BoundHeader` | B3 |
 //! | `BoundAnswers` | B7 |
+//! | `SealedKey` | R1 |
+//! | `StepOnce` | R2 |
+//! | `FreshRun` | R3 |
+//! | `RunBinding` | R4 |
+//! | `OneSearch` | R5 |
+//! | `SealedShape` | R6 |
+//! | `SealedPolicy` | R7 |
 
 /// A check that the safety of a round rests on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -101,11 +108,25 @@ pub enum Check {
     BoundHeader = 30,
     /// A party uploads only after every authority has answered its proof correctly.
     BoundAnswers = 31,
+    /// The searcher's key leaves out the sums of the nodes.
+    SealedKey = 32,
+    /// The searcher answers the steps of a run in order, and each in one way.
+    StepOnce = 33,
+    /// Each run of a search has a fresh nonce of the searcher.
+    FreshRun = 34,
+    /// The seeds of a run depend on all of its terms.
+    RunBinding = 35,
+    /// One run of a round is opened.
+    OneSearch = 36,
+    /// The shape of a search follows from the manifest and the signed headers.
+    SealedShape = 37,
+    /// A party that requires sealing rejects other jobs over its table.
+    SealedPolicy = 38,
 }
 
 impl Check {
     /// All checks.
-    pub const ALL: [Self; 31] = [
+    pub const ALL: [Self; 38] = [
         Self::Signature,
         Self::Label,
         Self::Floor,
@@ -137,6 +158,13 @@ impl Check {
         Self::BoundSeed,
         Self::BoundHeader,
         Self::BoundAnswers,
+        Self::SealedKey,
+        Self::StepOnce,
+        Self::FreshRun,
+        Self::RunBinding,
+        Self::OneSearch,
+        Self::SealedShape,
+        Self::SealedPolicy,
     ];
 }
 

@@ -25,6 +25,8 @@ pub mod registry;
 pub mod rejection;
 pub mod role;
 pub mod round;
+#[doc(hidden)]
+pub mod sealed;
 pub mod security_properties;
 pub mod stored;
 pub mod text;

@@ -132,6 +132,13 @@ pub enum PayloadKind {
         /// Their fractional bits.
         bits: u8,
     },
+    /// A round of sealed trees. Its sum is never opened, and its words have no bounds that a reader could check.
+    Sealed {
+        /// Words of the nodes, which stay in secret shares.
+        sums: u64,
+        /// Counts that are opened with noise.
+        open: u64,
+    },
 }
 
 /// The word of a gradient and a second derivative, or of sums of them: the first in its upper half, and the second, at least
@@ -239,7 +246,9 @@ impl PayloadSpec {
             PayloadKind::HeldOut { weights, cells } => {
                 weights.saturating_add(1).saturating_add(cells)
             }
-            PayloadKind::Statistics { sums, cells } => sums.saturating_add(cells),
+            PayloadKind::Statistics { sums, cells } | PayloadKind::Sealed { sums, open: cells } => {
+                sums.saturating_add(cells)
+            }
             PayloadKind::Slopes { sums, held_out: 0 }
             | PayloadKind::Pairs { sums, held_out: 0, .. } => sums,
             PayloadKind::Slopes { sums, held_out } | PayloadKind::Pairs { sums, held_out, .. } => {
@@ -273,7 +282,9 @@ impl PayloadSpec {
     /// Returns the number of words of gradients and second derivatives at the start of the body.
     pub(crate) const fn histogram_words(&self) -> u64 {
         match self.kind {
-            PayloadKind::Slopes { sums, .. } | PayloadKind::Pairs { sums, .. } => sums,
+            PayloadKind::Slopes { sums, .. }
+            | PayloadKind::Pairs { sums, .. }
+            | PayloadKind::Sealed { sums, .. } => sums,
             _ => 0,
         }
     }
@@ -299,6 +310,7 @@ impl PayloadSpec {
             PayloadKind::Statistics { .. } => 9,
             PayloadKind::Slopes { .. } => 10,
             PayloadKind::Pairs { .. } => 11,
+            PayloadKind::Sealed { .. } => 12,
         }
     }
 
@@ -340,7 +352,7 @@ impl PayloadSpec {
                 Ok(1 << (2 * MOMENT_BITS))
             }
             PayloadKind::Counts { .. } => Ok(1),
-            PayloadKind::Slopes { .. } => Ok(1 << SLOPE_BITS),
+            PayloadKind::Slopes { .. } | PayloadKind::Sealed { .. } => Ok(1 << SLOPE_BITS),
             PayloadKind::Pairs { bits, .. } => Ok((1 << (32 + u32::from(bits))) + (1 << bits)),
             PayloadKind::Vector { max_abs, .. } => Ok(u128::from(max_abs)),
             PayloadKind::Rotated { unit, .. } => Ok(u128::from(unit)),
@@ -426,6 +438,9 @@ impl PayloadSpec {
     ) -> Result<(), PayloadError> {
         if body.len() as u64 != self.body_len() {
             return Err(PayloadError::Length { expected: self.body_len(), got: body.len() as u64 });
+        }
+        if let PayloadKind::Sealed { .. } = self.kind {
+            return Ok(());
         }
         let unit = i128::try_from(self.unit(code)?).map_err(|_| CodecError::BadCode)?;
         let (rows, noise) = (i128::from(rows), i128::from(noise));

@@ -5,7 +5,7 @@ use quorate_crypto::sum::Family;
 use crate::job::Manifest;
 use crate::rejection::Rejection;
 use crate::security_properties::SecurityProperties;
-use crate::{fedv, hybrid_alpha, masking, proved_bound, pv4fad, threshold};
+use crate::{fedv, hybrid_alpha, masking, proved_bound, pv4fad, sealed, threshold};
 
 /// A protocol this build speaks.
 #[derive(Clone, Copy, Debug)]
@@ -26,14 +26,16 @@ pub static PROTOCOLS: &[ProtocolInfo] = &[
     ProtocolInfo { id: pv4fad::PROTOCOL_ID, name: "pv4fad", card: &pv4fad::CARD },
     ProtocolInfo { id: masking::PROTOCOL_ID, name: "secagg-plus", card: &masking::CARD },
     ProtocolInfo { id: proved_bound::PROTOCOL_ID, name: "proved-bound", card: &proved_bound::CARD },
+    ProtocolInfo { id: sealed::PROTOCOL_ID, name: "sealed-trees", card: &sealed::CARD },
 ];
 
 /// The kind of schemes that a protocol takes; `None` if this build does not speak it.
 pub(crate) const fn family(protocol: u16) -> Option<Family> {
     match protocol {
-        hybrid_alpha::PROTOCOL_ID | fedv::PROTOCOL_ID | proved_bound::PROTOCOL_ID => {
-            Some(Family::FunctionalEncryption)
-        }
+        hybrid_alpha::PROTOCOL_ID
+        | fedv::PROTOCOL_ID
+        | proved_bound::PROTOCOL_ID
+        | sealed::PROTOCOL_ID => Some(Family::FunctionalEncryption),
         threshold::PROTOCOL_ID | pv4fad::PROTOCOL_ID => Some(Family::Threshold),
         masking::PROTOCOL_ID => Some(Family::PairwiseMasking),
         _ => None,
@@ -44,8 +46,13 @@ pub(crate) const fn family(protocol: u16) -> Option<Family> {
 type ManifestRule = fn(&Manifest) -> Result<(), Rejection>;
 
 /// The rules of all protocols.
-pub(crate) static CHECKS: &[ManifestRule] =
-    &[threshold::check, masking::check, fedv::manifest::check, pv4fad::manifest::check];
+pub(crate) static CHECKS: &[ManifestRule] = &[
+    sealed::check,
+    threshold::check,
+    masking::check,
+    fedv::manifest::check,
+    pv4fad::manifest::check,
+];
 
 /// The account of jobs that add noise to labels instead of sums.
 pub(crate) use fedv::manifest::account as label_noise_account;

@@ -10,7 +10,7 @@ use quorate_crypto::fe::rlwe::Rlwe;
 use quorate_crypto::masking::SecAggPlus;
 use quorate_crypto::sum::SumScheme as _;
 use quorate_protocols::rejection::Code;
-use quorate_tests::sim::scenario;
+use quorate_tests::sim::{scenario, sealed};
 use systems::{ALL, PublishedSystem, ServedSystem, System, VICTIM};
 
 /// F1: the first legal key is tried on the ciphertexts of the victim alone, coordinate by
@@ -129,7 +129,7 @@ fn honest_sums_open_on_every_system() {
 /// below a party's minimums, and the rest: each is refused with its stable code, which the log shows.
 #[test]
 fn every_scripted_attack_is_refused_with_its_code() {
-    for (check, attack) in scenario::SCENARIOS {
+    for (check, attack) in scenario::SCENARIOS.into_iter().chain(sealed::CHECKS) {
         assert_eq!(attack(), Ok(()), "{check:?}");
     }
     assert_eq!(scenario::receipt_not_honoured(), Ok(()));

@@ -5,14 +5,14 @@
 use std::panic::catch_unwind;
 
 use quorate_protocols::checks::{Check, disable};
-use quorate_tests::sim::{bound, masked, scenario, sweep};
+use quorate_tests::sim::{bound, masked, scenario, sealed, sweep};
 
 #[test]
 fn no_check_can_be_removed_unnoticed() {
     disable(None);
     assert_eq!(sweep(0..20, 2).failures.len(), 0, "the simulation fails with all checks on");
     let mut survivors = Vec::new();
-    let attacks = || scenario::SCENARIOS.iter().chain(&bound::CHECKS);
+    let attacks = || scenario::SCENARIOS.iter().chain(&bound::CHECKS).chain(&sealed::CHECKS);
     let named = |check: &Check| attacks().any(|(stopped, _)| stopped == check);
     assert!(Check::ALL.iter().all(named), "an attack per check");
     for &(check, attack) in attacks().chain(&masked::CHECKS) {

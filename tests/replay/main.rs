@@ -8,6 +8,7 @@
 
 mod libc;
 mod payments;
+mod sealed;
 mod sums;
 mod vertical;
 
@@ -50,6 +51,8 @@ pub(crate) enum WorldKind {
     Vertical,
     /// `payments`: a network and three banks train a forest and score payments.
     Payments,
+    /// `sealed`: they train sealed trees, with a second authority.
+    Sealed,
     /// `once`: a party leaves the job and its creator cancels it. Both say so only once.
     EndsEarly,
 }
@@ -73,6 +76,7 @@ impl ReplayWorld {
             WorldKind::Threshold => ":threshold",
             WorldKind::Vertical => ":vertical",
             WorldKind::Payments => ":payments",
+            WorldKind::Sealed => ":sealed",
             WorldKind::EndsEarly => ":once",
         };
         format!("{}{crash}{mutant}{kind}", self.seed)
@@ -90,6 +94,7 @@ impl ReplayWorld {
             Some(&"threshold") => WorldKind::Threshold,
             Some(&"vertical") => WorldKind::Vertical,
             Some(&"payments") => WorldKind::Payments,
+            Some(&"sealed") => WorldKind::Sealed,
             Some(&"once") => WorldKind::EndsEarly,
             _ => WorldKind::Sums,
         };
@@ -107,7 +112,7 @@ impl ReplayWorld {
             crash,
             reports_early: mutant == Some(EARLY),
             deferred_event: mutant.filter(|name| *name != EARLY),
-            computations_read: kind == WorldKind::Payments,
+            computations_read: matches!(kind, WorldKind::Payments | WorldKind::Sealed),
         }
     }
 
@@ -201,6 +206,24 @@ fn sums_are_exact_whoever_crashes() -> Result<()> {
         Ok(log.contains("CRASH").then_some(()))
     })?;
     ensure!(crashes.len() > 10, "{} crashes", crashes.len());
+    Ok(())
+}
+
+#[test]
+fn sealed_trees_are_those_in_the_clear_whoever_crashes() -> Result<()> {
+    let world = |seed: u64| {
+        let process =
+            ["authority", "aggregator", sums::DEALER, "p0"][usize::try_from(seed % 4).unwrap_or(0)];
+        // The seeds begin after the transactions of starting and enrolling.
+        let crash = Some((process.to_owned(), 18 + seed / 4 * 3 % 40));
+        ReplayWorld { crash, kind: WorldKind::Sealed, ..ReplayWorld::new(seed) }
+    };
+    let crashes = look_at((0..seeds(20)).map(world), |world| {
+        let log = world.log()?;
+        ensure!(is_good(&log), "{}", log.lines().last().unwrap_or_default());
+        Ok(log.contains("CRASH").then_some(()))
+    })?;
+    ensure!(crashes.len() >= 10, "{} crashes", crashes.len());
     Ok(())
 }
 

@@ -18,9 +18,11 @@ use quorate_tests::testbed::in_process::ServiceRole;
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
-use crate::{WorldKind, libc, payments, vertical};
+use crate::{WorldKind, libc, payments, sealed, vertical};
 
 pub(crate) const PROCESSES: [&str; 5] = ["authority", "aggregator", "p0", "p1", "p2"];
+/// The second authority, in worlds with sealed trees.
+pub(crate) const DEALER: &str = "dealer";
 const DIM: u64 = 16;
 const ROUNDS: u32 = 2;
 /// Time of the world after which a job must have ended.
@@ -58,10 +60,11 @@ pub(crate) fn run(plan: WorldPlan, kind: WorldKind) -> (String, Result<()>) {
 
 struct ReplayedServices {
     folder: PathBuf,
-    authority: SocketAddr,
+    /// The URLs of the authorities.
+    authorities: Vec<String>,
     aggregator: SocketAddr,
     /// Keep the ports for this world. Its services are called without sockets.
-    listeners: [std::net::TcpListener; 2],
+    listeners: [std::net::TcpListener; 3],
     sums: Arc<Mutex<PartySums>>,
     processes: Vec<(ProcessId, &'static str)>,
     kind: WorldKind,
@@ -80,33 +83,45 @@ fn vector(party: &str, round: u32) -> Vec<i64> {
 
 impl ReplayedServices {
     async fn new(folder: PathBuf, kind: WorldKind) -> Result<Self> {
-        let listeners = [
-            std::net::TcpListener::bind("127.0.0.1:0")?,
-            std::net::TcpListener::bind("127.0.0.1:0")?,
-        ];
+        let bind = || std::net::TcpListener::bind("127.0.0.1:0");
+        let listeners = [bind()?, bind()?, bind()?];
         listeners.iter().try_for_each(|one| one.set_nonblocking(true))?;
-        let [authority, aggregator] = [listeners[0].local_addr()?, listeners[1].local_addr()?];
+        let aggregator = listeners[1].local_addr()?;
+        let mut authorities = vec![url(listeners[0].local_addr()?)];
+        let dealer = (kind == WorldKind::Sealed).then_some(DEALER);
+        authorities.extend(dealer.and(Some(url(listeners[2].local_addr()?))));
         // A payments job needs three banks besides the network.
-        let names = PROCESSES.into_iter().chain((kind == WorldKind::Payments).then_some("p3"));
+        let names = dealer
+            .into_iter()
+            .chain(PROCESSES)
+            .chain((kind == WorldKind::Payments).then_some("p3"));
         let processes = names.map(|name| (world::add_process(name), name)).collect();
-        Ok(Self { folder, authority, aggregator, listeners, sums: Arc::default(), processes, kind })
+        Ok(Self {
+            folder,
+            authorities,
+            aggregator,
+            listeners,
+            sums: Arc::default(),
+            processes,
+            kind,
+        })
     }
 
     /// Starts a process, for the first time or after a crash.
     fn start(&self, (process, name): (ProcessId, &'static str), job: Option<Hash>) -> Result<()> {
         let store = self.folder.join(name);
         match name {
-            "authority" | "aggregator" => {
-                let (role, listener) = if name == "authority" {
+            "authority" | "aggregator" | DEALER => {
+                let (role, listener) = if name != "aggregator" {
                     let role = ServiceRole::Authority {
-                        name: Name::new("a0")?,
+                        name: Name::new(if name == DEALER { "a1" } else { "a0" })?,
                         minimums: AcceptanceMinimums::default(),
                         max_epsilon: None,
                         aggregator: Some(url(self.aggregator)),
                     };
-                    (role, &self.listeners[0])
+                    (role, &self.listeners[if name == DEALER { 2 } else { 0 }])
                 } else {
-                    let authorities = vec![url(self.authority)];
+                    let authorities = self.authorities.clone();
                     (ServiceRole::Aggregator { authorities }, &self.listeners[1])
                 };
                 let listener = TcpListener::from_std(listener.try_clone()?)?;
@@ -116,14 +131,14 @@ impl ReplayedServices {
                 });
             }
             party => {
-                let kind = self.kind;
+                let (kind, folder) = (self.kind, self.folder.clone());
                 let name = if kind == WorldKind::Payments {
                     payments::party_name(party)?
                 } else {
                     party.to_owned()
                 };
                 let mut config = PartyConfig::new(&name, &url(self.aggregator), store)?;
-                config.authorities = vec![url(self.authority)];
+                config.authorities.clone_from(&self.authorities);
                 config.replayable = kind == WorldKind::Payments;
                 let (job, sums) = (job.context("a job")?, Arc::clone(&self.sums));
                 world::spawn_in(process, async move {
@@ -131,6 +146,9 @@ impl ReplayedServices {
                         let connected = Party::connect(config).await?;
                         anyhow::Ok(match kind {
                             WorldKind::Vertical => vertical::train(&connected, job).await?,
+                            WorldKind::Sealed => sealed::train(&connected, job, &folder)
+                                .await
+                                .map(|()| Vec::new())?,
                             WorldKind::Payments => {
                                 payments::take_part(&connected, job).await.map(|()| Vec::new())?
                             }
@@ -159,7 +177,7 @@ impl ReplayedServices {
     }
 
     async fn play(&self) -> Result<()> {
-        let (services, parties) = self.processes.split_at(2);
+        let (services, parties) = self.processes.split_at(1 + self.authorities.len());
         services.iter().try_for_each(|process| self.start(*process, None))?;
         let http = Transport::new(Duration::ZERO)?;
         let ready = Ask::get(format!("{}/readyz", url(self.aggregator)));
@@ -180,6 +198,7 @@ impl ReplayedServices {
             },
             WorldKind::Vertical => vertical::job(),
             WorldKind::Payments => payments::job()?,
+            WorldKind::Sealed => sealed::job(),
             WorldKind::Sums | WorldKind::EndsEarly => spec,
         };
         let job = loop {
@@ -199,7 +218,7 @@ impl ReplayedServices {
         let sums = self.sums.lock().unwrap_or_else(PoisonError::into_inner);
         check(
             &sums,
-            if matches!(self.kind, WorldKind::Vertical | WorldKind::Payments) {
+            if matches!(self.kind, WorldKind::Vertical | WorldKind::Payments | WorldKind::Sealed) {
                 0
             } else {
                 ROUNDS as usize
@@ -212,7 +231,7 @@ impl ReplayedServices {
     /// A party leaves a job, and then its creator cancels it. What the aggregator has acknowledged must be true after a crash.
     async fn end_early(&self, http: &Transport, job: Hash) -> Result<()> {
         let mut config = PartyConfig::new("p0", &url(self.aggregator), self.folder.join("p0"))?;
-        config.authorities = vec![url(self.authority)];
+        config.authorities.clone_from(&self.authorities);
         let party = loop {
             match Party::connect(config.clone()).await {
                 Ok(party) => break party,

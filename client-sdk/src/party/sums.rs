@@ -292,7 +292,8 @@ impl AcceptedResults {
             attempt: fields.attempt,
             members,
             included: fields.members.contains(&job.party.name),
-            rows: advanced.as_ref().map(|step| step.rows),
+            // Sealed trees open the rows only once, and with noise.
+            rows: advanced.as_ref().map(|step| step.rows).filter(|_| !job.manifest.is_sealed()),
             loss: advanced.as_ref().and_then(|step| step.loss),
             state: advanced.as_ref().map(|step| step.hash.into()),
         });
@@ -308,9 +309,7 @@ impl AcceptedResults {
         round: u32,
         sum: &BlobRef,
     ) -> Result<BlobReader, PartyError> {
-        let width = job.manifest.ring.word_bytes() as u64;
-        let full = sum.len + job.manifest.count_trimmed_bytes(round, sum.len);
-        if Some(full) != job.manifest.payload(round)?.dim().checked_mul(width) {
+        if !job.manifest.fits_result(round, sum.len)? {
             let why = "the result's sum does not have the length that the job requires";
             return Err(Rejection::new(Code::WrongLength, why).into());
         }

@@ -11,6 +11,7 @@ use quorate_protocols::payload::{
     self, OpenedSum, PayloadError, PayloadKind, PayloadSpec, check_part,
 };
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::sealed::read_result;
 use quorate_protocols::workload::Purpose;
 
 use super::{EngineError, blocking, ranges, read_coordinates, working};
@@ -56,6 +57,9 @@ pub async fn read_sum(
     let bytes = sum.read(0..sum.bulk().info().len).await?;
     let manifest = Arc::clone(manifest);
     working(bytes.len() <= BRIEF_BYTES, move || {
+        if manifest.is_sealed() {
+            return Ok(read_result(&manifest, round, &bytes)?);
+        }
         let spec = manifest.payload(round)?;
         let mut sum = checked(&manifest, &spec, members, &bytes)?;
         let extra = usize::try_from(manifest.workload.layout_words()).unwrap_or(0);
@@ -126,7 +130,9 @@ pub async fn advance(
     }
     let opened = read_sum(manifest, round, members, sum).await?;
     let full = spec.dim().saturating_mul(manifest.ring.word_bytes() as u64);
-    if sum.bulk().info().len < full - manifest.count_unused_bytes(round, state) {
+    if !manifest.is_sealed()
+        && sum.bulk().info().len < full - manifest.count_unused_bytes(round, state)
+    {
         let why = "the opened sum leaves out cells that can hold rows";
         return Err(Rejection::new(Code::CheckSlot, why).into());
     }

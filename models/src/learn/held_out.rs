@@ -5,8 +5,9 @@ use std::fmt;
 
 use quorate_crypto::fixed::FixedPoint;
 use quorate_protocols::payload::{LOSS_BITS, OpenedSum, PayloadKind};
+use quorate_protocols::sealed::{TABLE_CELLS, remove_noise};
 use quorate_protocols::workload::{
-    Buckets, FINE_LIMIT, RealTarget, SCORE_BINS, SCORE_LIMIT, Workload,
+    BoostStep, Buckets, FINE_LIMIT, RealTarget, SCORE_BINS, SCORE_LIMIT, Workload,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -168,6 +169,9 @@ pub(super) struct Bins {
 impl Bins {
     /// Those of held-out rows.
     pub(super) const HELD_OUT: Self = Self { count: SCORE_BINS, limit: SCORE_LIMIT };
+    /// Those of the validation table of sealed trees.
+    pub(super) const SEALED: Self = Self { count: TABLE_CELLS / 2, limit: SCORE_LIMIT };
+
     /// So many, up to the limit of evaluations.
     pub(super) const fn wide(count: u32) -> Self {
         Self { count: count as usize, limit: FINE_LIMIT }
@@ -233,6 +237,11 @@ impl Evaluation {
             | PayloadKind::Pairs { sums, held_out: 1.., .. } => {
                 (sums, 2f64.powi(-LOSS_BITS.cast_signed()))
             }
+            PayloadKind::Sealed { open, .. } => {
+                let table =
+                    sum.body.get(sum.body.len().checked_sub(usize::try_from(open).ok()?)?..)?;
+                return Self::of_sealed(workload, round, table);
+            }
             _ => return None,
         };
         let (losses, cells) = sum.body.get(usize::try_from(start).ok()?..)?.split_first()?;
@@ -250,6 +259,30 @@ impl Evaluation {
             log_loss: loss,
             ..Self::of_rows(Bins::HELD_OUT, cells, workload.has_margins())
         })
+    }
+
+    /// Returns what the open words of a round of sealed trees tell, if they are the validation table. Its counts carry noise.
+    fn of_sealed(workload: &Workload, round: u32, table: &[i64]) -> Option<Self> {
+        let Workload::Boost(spec) = workload.whole() else { return None };
+        let step = spec.step(workload.whole_round(round)).0;
+        if matches!(step, BoostStep::Sketch | BoostStep::Cells)
+            || table.iter().all(|count| *count == 0)
+        {
+            return None;
+        }
+        let round = round.saturating_sub(1);
+        if let Some(target) = spec.real {
+            // Noise in an empty cell of large errors would outweigh all rows.
+            let cells = (0..).zip(table).filter(|(_, rows)| **rows >= LEAST_ROWS.cast_signed());
+            let add = |(rows, sum), (cell, own): (i32, &i64)| {
+                (rows + *own as f64, sum + *own as f64 * libm::exp2(1.5 - f64::from(cell)))
+            };
+            let (rows, squares) = cells.fold((0.0, 0.0), add);
+            let rmse = (rows > 0.0).then(|| target.scale() * (squares / rows).sqrt());
+            return Some(Self { round, rmse, ..Self::of_number(total(&remove_noise(table))) });
+        }
+        let cells: Vec<i64> = table.chunks(Bins::SEALED.count).flat_map(remove_noise).collect();
+        Some(Self { round, ..Self::of_rows(Bins::SEALED, &cells, false) })
     }
 
     /// What rows tell by bucket of half their error, where the target is a number.
@@ -292,6 +325,16 @@ impl Evaluation {
             calibration,
         }
     }
+}
+
+/// Returns the cell of a squared error in the validation table of sealed trees. The first cell begins at 2, and each next one at half.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a float cast saturates"
+)]
+pub(super) fn find_error_cell(square: f64) -> usize {
+    ((2.0 - libm::log2(square)) as usize).min(TABLE_CELLS - 1)
 }
 
 /// Six digits: the bins tell no more.

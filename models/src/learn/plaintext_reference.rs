@@ -49,6 +49,40 @@ pub fn replay(
     Ok(state)
 }
 
+/// Retrains sealed trees in the clear over all `datasets`, and returns the final state.
+///
+/// The bins and the initial score carry the authorities' noise, so they come from the job's `model`.
+///
+/// # Errors
+/// [`LearnError::State`] unless workload and model are boosted trees, and otherwise as [`replay`].
+pub fn replay_sealed(
+    workload: &Workload,
+    code: &FixedPoint,
+    model: &ModelState,
+    datasets: &BTreeMap<String, Dataset>,
+) -> Result<ModelState, LearnError> {
+    let (mut state, first) = match (workload, model.boost()) {
+        (Workload::Boost(spec), Some(boost)) => {
+            (ModelState::of_trees(spec, boost.going_on(spec, &[])), spec.first_round(0))
+        }
+        (Workload::Next(next), Some(_)) => (next.state.clone(), 0),
+        _ => return Err(LearnError::State),
+    };
+    let mut kept = Learners::new();
+    for round in first..workload.rounds() {
+        let set = FrozenSet { round, attempt: 0, members: datasets.keys().cloned().collect() };
+        let next = state.advance(
+            workload,
+            round,
+            &summed(workload, code, &state, &set, datasets, &mut kept)?,
+        )?;
+        if core::mem::replace(&mut state, next) == state {
+            break;
+        }
+    }
+    Ok(state)
+}
+
 /// Trains as a job of one party would, and returns the final state.
 ///
 /// # Errors

@@ -16,6 +16,7 @@ use crate::model::ModelState;
 use crate::payload::TRIM_WORDS;
 use crate::rejection::Rejection;
 use crate::round::STEP_KEY;
+use crate::sealed::SealedRound;
 
 impl Manifest {
     /// Returns whether the parties of this job leave out the unused end of their histograms.
@@ -75,6 +76,19 @@ impl Manifest {
     /// As [`Manifest::step_bytes`].
     pub fn key_bytes(&self, round: u32, len: u64) -> Result<u64, Rejection> {
         Ok(self.step_bytes(round, STEP_KEY)?.saturating_sub(self.count_trimmed_bytes(round, len)))
+    }
+
+    /// Returns whether the opened sum of a round can have `len` bytes.
+    ///
+    /// # Errors
+    /// As [`Manifest::payload`].
+    #[doc(hidden)]
+    pub fn fits_result(&self, round: u32, len: u64) -> Result<bool, Rejection> {
+        if self.is_sealed() {
+            return Ok(len == SealedRound::of(self, round, 0)?.result_bytes());
+        }
+        let full = self.payload(round)?.dim().checked_mul(self.ring.word_bytes() as u64);
+        Ok(len.checked_add(self.count_trimmed_bytes(round, len)) == full)
     }
 
     /// Returns whether submissions of these lengths all leave out the same words.

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_crypto::keys::ExchangeKey;
+use quorate_crypto::keys::{ExchangeKey, Identity, KeyBinding, SharedKey};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{Label, Nonce, SumShape};
 use quorate_crypto::threshold::{AUTHORITY, KeyPost};
@@ -115,7 +115,44 @@ impl ComputeKey {
     /// # Errors
     /// As [`Manifest::shape`].
     pub fn shape(&self, manifest: &Manifest) -> Result<SumShape, Rejection> {
-        manifest.trimmed_shape(self.round, submitted_bytes(&self.members))
+        manifest.trimmed_shape(self.round, self.submitted_bytes())
+    }
+
+    pub(crate) fn submitted_bytes(&self) -> u64 {
+        submitted_bytes(&self.members)
+    }
+
+    /// Returns the keys that an authority shares with the members, each with its submission's nonce.
+    ///
+    /// # Errors
+    /// [`Code::KeysRetired`] if the authority has other keys than the manifest.
+    #[doc(hidden)]
+    pub fn shared_keys(
+        &self,
+        manifest: &Manifest,
+        (me, identity): (&Name, &Identity),
+    ) -> Result<Vec<(SharedKey, Nonce)>, Rejection> {
+        let authority_key = identity.exchange_key();
+        // Once the keys of an old epoch are erased, the current keys would give a released label a second, different key.
+        if manifest.authority(me).is_none_or(|own| own.exchange != authority_key) {
+            let why = "this authority has erased the keys with which it approved the job; create the job again";
+            return Err(Rejection::new(Code::KeysRetired, why));
+        }
+        let derive = |member: &KeyMember| {
+            let binding = KeyBinding {
+                tenant: manifest.tenant.as_str(),
+                authority: me.as_str(),
+                party: member.party.as_str(),
+                authority_key,
+                party_key: member.exchange,
+                epoch: member.epoch,
+            };
+            let key = identity.shared_key(&member.exchange, &binding);
+            key.map(|key| (key, member.nonce)).map_err(|error| {
+                Rejection::new(Code::BadRoster, format!("{}: {error}", member.party))
+            })
+        };
+        self.members.iter().map(derive).collect()
     }
 }
 
@@ -301,6 +338,13 @@ impl AuthorityJob {
         let is_released =
             |ledger: &RoundHistory| matches!(ledger.live, Some(LiveAttempt::Released(_)));
         self.rounds.iter().rfind(|(_, ledger)| is_released(ledger)).map(|(round, _)| *round)
+    }
+
+    /// Returns the newest set whose key was released.
+    pub(crate) fn newest_release(&self) -> Option<ComputeKey> {
+        let round = self.released_round()?;
+        let set = self.rounds.get(&round)?.live.as_ref()?.promised();
+        Some(ComputeKey { round, label: set.label, members: set.members.clone() })
     }
 
     /// The released functional key of a label, if any.
@@ -780,7 +824,7 @@ impl AuthorityJob {
             return Err(Bug("a key was computed for a label that was not released".into()));
         };
         let submitted = submitted_bytes(&released.promised.members);
-        let expected = self.manifest.key_bytes(round, submitted).unwrap_or(0);
+        let expected = self.manifest.key_bytes_of(&me, round, submitted).unwrap_or(0);
         if key.len != expected {
             return Err(Bug(format!("a key of {} bytes, {expected} expected", key.len)));
         }

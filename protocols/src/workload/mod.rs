@@ -24,7 +24,7 @@ list_workloads!(define_workloads $);
 mod audit;
 mod average;
 mod bayes;
-mod boost;
+pub(crate) mod boost;
 mod bounds;
 mod buckets;
 mod by_name;

@@ -156,7 +156,8 @@ impl ModelState {
     ) -> Result<Self, ModelError> {
         let payload = workload.payload(round).ok_or(ModelError::Round(round))?;
         let (expected, got) = (payload.body_len(), sum.body.len() as u64);
-        if got != expected {
+        // Sealed trees also take a result, which is shorter than their sum.
+        if got != expected && !workload.is_sealed() {
             return Err(ModelError::Length { expected, got });
         }
         each!(workload, spec => spec.next(self, round, sum), alone _ => Err(ModelError::Round(round)))

@@ -271,6 +271,11 @@ impl TuneSpec {
     pub(super) fn check(&self) -> Result<(), WorkloadError> {
         match (&self.train, &self.boost) {
             (Some(spec), None) if spec.steps.is_none() => {}
+            (None, Some(spec)) if spec.is_sealed() => {
+                return Err(WorkloadError::Missing(
+                    "[tune] cannot train sealed trees; remove edition",
+                ));
+            }
             (None, Some(spec)) if spec.real.is_none() => {}
             _ => {
                 return Err(WorkloadError::Missing(

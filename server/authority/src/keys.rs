@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
-use quorate_crypto::keys::{KeyBinding, SharedKey};
+use quorate_crypto::keys::SharedKey;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{Label, Nonce, SumContext};
 use quorate_protocols::job::Manifest;
@@ -19,7 +19,8 @@ use quorate_protocols::round::authority::{
     AuthorityEvent, AuthorityJob, AuthorityWork, ComputeKey,
 };
 use quorate_protocols::round::messages::{KeyRequest, Message};
-use quorate_runtime::blob::{Blob, BlobReader, WithChunks};
+use quorate_protocols::sealed::make_key;
+use quorate_runtime::blob::{Blob, BlobReader, BlobWriter, WithChunks};
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::vectors::{bulk_ref, key_to_bulk, key_to_reader, sum_context};
 use quorate_runtime::machine::in_context;
@@ -174,10 +175,16 @@ pub(super) async fn compute_transient(
     manifest: &Manifest,
     work: &ComputeKey,
 ) -> Result<BlobReader, Problem> {
-    let members = shared_keys(authority, manifest, work)?;
-    let context = key_context(manifest, work)?;
     let space = namespace(job, &work.label);
     let output = (authority.driver.store().blobs(), space.as_str());
+    if manifest.is_sealed() {
+        let writer =
+            write_sealed(authority, manifest, work, BlobWriter::transient(output.0, &space))
+                .await?;
+        return writer.into_reader().await.map_err(|error| Problem::internal(&error));
+    }
+    let members = shared_keys(authority, manifest, work)?;
+    let context = key_context(manifest, work)?;
     let made = key_to_reader(manifest.sum_scheme()?, context, members, output).await;
     made.map_err(|error| Problem::internal(&error))
 }
@@ -209,11 +216,17 @@ async fn functional(
     manifest: &Manifest,
     work: &ComputeKey,
 ) -> Result<Blob, Problem> {
+    let space = namespace(job, &work.label);
+    let output = (authority.driver.store().blobs(), space.as_str());
+    if manifest.is_sealed() {
+        let writer =
+            write_sealed(authority, manifest, work, BlobWriter::for_record(output.0, &space))
+                .await?;
+        return writer.finish().await.map_err(|error| Problem::internal(&error));
+    }
     let members =
         if manifest.is_masked() { Vec::new() } else { shared_keys(authority, manifest, work)? };
     let context = key_context(manifest, work)?;
-    let space = namespace(job, &work.label);
-    let output = (authority.driver.store().blobs(), space.as_str());
     let made = key_to_bulk(manifest.sum_scheme()?, context, members, output).await;
     made.map_err(|error| Problem::internal(&error))
 }
@@ -240,30 +253,23 @@ fn shared_keys(
     manifest: &Manifest,
     work: &ComputeKey,
 ) -> Result<Vec<(SharedKey, Nonce)>, Rejection> {
-    let identity = authority.driver.identity();
-    // Once the keys of an old epoch are erased, the current keys would give a released label a second, different key.
-    if manifest
-        .authority(&authority.config.name)
-        .is_none_or(|own| own.exchange != identity.exchange_key())
-    {
-        let why = "this authority has erased the keys with which it approved the job; create the job again";
-        return Err(Rejection::new(Code::KeysRetired, why));
-    }
-    let derive = |member: &quorate_protocols::round::authority::KeyMember| {
-        let binding = KeyBinding {
-            tenant: manifest.tenant.as_str(),
-            authority: authority.config.name.as_str(),
-            party: member.party.as_str(),
-            authority_key: identity.exchange_key(),
-            party_key: member.exchange,
-            epoch: member.epoch,
-        };
-        identity
-            .shared_key(&member.exchange, &binding)
-            .map(|key| (key, member.nonce))
-            .map_err(|error| Rejection::new(Code::BadRoster, format!("{}: {error}", member.party)))
-    };
-    work.members.iter().map(derive).collect()
+    work.shared_keys(manifest, (&authority.config.name, authority.driver.identity()))
+}
+
+/// Computes the functional key of a released set of sealed trees, and writes it.
+async fn write_sealed(
+    authority: &Authority,
+    manifest: &Manifest,
+    work: &ComputeKey,
+    mut writer: BlobWriter,
+) -> Result<BlobWriter, Problem> {
+    let (name, identity) = (authority.config.name.clone(), authority.driver.shared_identity());
+    let (manifest, work) = (manifest.clone(), work.clone());
+    let key =
+        quorate_runtime::ports::compute(move || make_key(&manifest, &work, (&name, &identity)));
+    let key = key.await.map_err(|_| Failure::Interrupted)??;
+    writer.write(&key).await.map_err(|error| Problem::internal(&error))?;
+    Ok(writer)
 }
 
 /// Labels of earlier rounds whose keys are still stored: a later round is only promised once they

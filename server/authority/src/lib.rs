@@ -36,6 +36,7 @@ pub mod recovery;
 mod releases;
 mod review;
 mod revocations;
+mod search;
 mod services;
 mod vertical;
 
@@ -132,6 +133,7 @@ pub(crate) struct Authority {
     enrolling: Arc<tokio::sync::Mutex<()>>,
     /// One lock per label or key call whose answer is being computed.
     computing: Mutex<HashMap<Hash, Arc<tokio::sync::Mutex<()>>>>,
+    searches: search::SearcherRuns,
     /// For ciphertexts.
     http: Connections,
     /// Where the aggregator is.
@@ -330,6 +332,7 @@ async fn open_and_serve(
             parties: Arc::clone(&parties),
             enrolling: Arc::clone(&enrolling),
             computing: Mutex::default(),
+            searches: search::SearcherRuns::default(),
             http: http.clone(),
             aggregator: Arc::clone(&aggregator),
             guard: Arc::clone(&guard),
@@ -404,6 +407,7 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
         .on(M::POST, "/v1/services", operator, services::join)
         .long(M::POST, "/v1/jobs", service, jobs::register)
         .on(M::POST, &job("bounds"), service, bounds::answer)
+        .long(M::POST, &job("search"), service, search::answer)
         .long(M::POST, &job("promises"), service, prepare_votes::promise)
         .long(M::POST, &job("key-posts"), service, key_posts::post)
         .long(M::POST, &job("keys"), service, keys::release)

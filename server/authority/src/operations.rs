@@ -110,6 +110,12 @@ pub fn list() -> Vec<Operation> {
             octets(),
         ),
         send(
+            "POST /v1/jobs/{job}/search",
+            "Takes a step of the search for the splits of sealed trees",
+            octets(),
+            octets(),
+        ),
+        send(
             "POST /v1/jobs/{job}/releases",
             "Votes for a frozen set and releases its key at once, as a job's only authority",
             octets(),

@@ -31,3 +31,5 @@ pub(crate) const COMPANIONS: &str = "companions";
 pub(crate) const FREEZE: &str = "freeze";
 /// Kind of the record that exists from a recovery until the operator has decided about the sums that the history lacks.
 pub(crate) const HISTORY_INCOMPLETE: &str = "history-incomplete";
+/// Kind of the records with the newest opened run of a search, by job.
+pub(crate) const OPENED_SEARCH: &str = "opened-search";

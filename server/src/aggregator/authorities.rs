@@ -8,7 +8,9 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use quorate_client::api::{AuthorityInfo, Finding, ListedParty, ProblemBody, from_json};
+use quorate_client::api::{
+    AuthorityInfo, Finding, ListedParty, ProblemBody, WithFeatures, from_json,
+};
 use quorate_client::joining;
 use quorate_client::keys;
 use quorate_client::vectors::bulk_info;
@@ -39,6 +41,8 @@ use party_lists::PartyLists;
 /// Longest time for a request; a functional key of a long vector, or a threshold key, is computed
 /// within it, or asked for again.
 const TIMEOUT: Duration = Duration::from_secs(55);
+/// Longest answer of the dealer for one part of a search.
+const MOST_DEALT_BYTES: usize = 32 << 20;
 /// The delta at which epsilons are shown.
 pub(super) const DELTA: f64 = 1e-6;
 /// How often authorities are asked for news.
@@ -72,6 +76,8 @@ pub(crate) struct AuthorityClients {
     tenant: Name,
     urls: Vec<String>,
     known: RwLock<Vec<PinnedEndpoint>>,
+    /// Whether each authority supported sealed trees in its last answer, by address.
+    seals: RwLock<HashMap<String, bool>>,
     lists: PartyLists,
     guard: Arc<AccessGuard>,
     http: Connections,
@@ -118,7 +124,7 @@ impl AuthorityClients {
             }
         }
         let (known, lists, guard) = (RwLock::new(known), PartyLists::default(), Arc::clone(guard));
-        Ok(Self { store, tenant, urls, known, lists, guard, http })
+        Ok(Self { store, tenant, urls, known, seals: RwLock::default(), lists, guard, http })
     }
 
     /// All authorities.
@@ -138,6 +144,15 @@ impl AuthorityClients {
         }
         let why = format!("waiting for the first connection to {}", missing.join(", "));
         Err(Rejection::new(Code::Unavailable, why))
+    }
+
+    /// Returns whether there are enough authorities for sealed trees, and all support them.
+    ///
+    /// An authority that has not answered since this process started counts as a supporter. Otherwise its outage would turn
+    /// new jobs into exact trees.
+    pub(crate) fn can_seal(&self) -> bool {
+        let seals = self.seals.read().unwrap_or_else(PoisonError::into_inner);
+        self.urls.len() > 1 && seals.values().all(|is_supported| *is_supported)
     }
 
     /// The connections to authorities.
@@ -232,7 +247,12 @@ impl AuthorityClients {
 
     /// Asks an authority who it is, and learns its clock.
     async fn meet_one(&self, url: &str) -> anyhow::Result<()> {
-        let mut info: AuthorityInfo = from_json(&self.get(&format!("{url}/v1/authority")).await?)?;
+        let WithFeatures::<AuthorityInfo> { mut info, features, .. } =
+            from_json(&self.get(&format!("{url}/v1/authority")).await?)?;
+        self.seals
+            .write()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(url.to_owned(), features.sealed_trees);
         let its_now_ms = info.now_ms.take();
         if info.tenant != self.tenant {
             bail!(
@@ -432,38 +452,56 @@ impl AuthorityClients {
                 );
             }
         };
-        let asked = self.http.request(Method::POST, &path).timeout(TIMEOUT);
-        let answer = match quorate_runtime::ports::send(asked.body(request.to_wire())).await {
-            Ok(answer) => answer,
-            Err(error) => return AuthorityAnswer::Later(error.without_url().to_string()),
-        };
-        self.http.heard(&path, answer.headers());
-        let status = answer.status();
-        if let Err(error) = self.note_revocations(&url, status, answer.headers()).await {
-            return AuthorityAnswer::Later(error.to_string());
-        }
-        let body = match bounded(answer, MESSAGE_BYTES).await {
-            Ok(body) => body,
-            Err(error) => return AuthorityAnswer::Later(error.to_string()),
-        };
-        if status.is_success() {
-            return match Message::from_wire(&body) {
+        match self.exchange((&url, &path), request.to_wire(), MESSAGE_BYTES).await {
+            Ok(Ok(body)) => match Message::from_wire(&body) {
                 Ok(message) => AuthorityAnswer::Message(message),
                 Err(rejection) => AuthorityAnswer::Later(rejection.to_string()),
-            };
+            },
+            Ok(Err(rejection)) => AuthorityAnswer::Refused(rejection),
+            Err(why) => AuthorityAnswer::Later(why),
+        }
+    }
+
+    /// Sends one request of a search to an authority, as [`Self::exchange`] does.
+    pub(super) async fn search(
+        &self,
+        to: &Name,
+        job: &Hash,
+        request: Vec<u8>,
+    ) -> Result<Result<Vec<u8>, Rejection>, String> {
+        let url = self.url(to).ok_or("its address is not known")?;
+        self.exchange((&url, &format!("{url}/v1/jobs/{job}/search")), request, MOST_DEALT_BYTES)
+            .await
+    }
+
+    /// Posts a request once, and returns an answer of at most `most` bytes or a refusal for good. The outer error may pass.
+    async fn exchange(
+        &self,
+        (url, path): (&str, &str),
+        request: Vec<u8>,
+        most: usize,
+    ) -> Result<Result<Vec<u8>, Rejection>, String> {
+        let asked = self.http.request(Method::POST, path).timeout(TIMEOUT);
+        let answer = quorate_runtime::ports::send(asked.body(request)).await;
+        let answer = answer.map_err(|error| error.without_url().to_string())?;
+        self.http.heard(path, answer.headers());
+        let status = answer.status();
+        self.note_revocations(url, status, answer.headers())
+            .await
+            .map_err(|error| error.to_string())?;
+        let body = bounded(answer, most).await.map_err(|error| error.to_string())?;
+        if status.is_success() {
+            return Ok(Ok(body));
         }
         // Only a code of the protocol is an answer for good; anything else, such as a proxy's own
         // error, may pass.
         let problem: ProblemBody = serde_json::from_slice(&body).unwrap_or_default();
-        let code = Code::parse(&problem.code);
-        match code {
+        match Code::parse(&problem.code) {
             Some(code) if code != Code::Unavailable && status.is_client_error() => {
                 let rejection = Rejection::new(code, problem.detail);
-                AuthorityAnswer::Refused(
-                    problem.concerns.into_iter().fold(rejection, Rejection::concerning),
-                )
+                Ok(Err(problem.concerns.into_iter().fold(rejection, Rejection::concerning)))
             }
-            _ => AuthorityAnswer::Later(format!("status {status} {}", problem.code)),
+            _ => Err(format!("status {status} {}", problem.code)),
         }
     }
 }

@@ -25,7 +25,7 @@ use quorate_service::routes;
 use serde::Serialize;
 
 use super::authorities::{AuthorityAnswer, MAX_DELAY};
-use super::records::{BOUND, FUNCTIONAL_KEY, PARTIAL, UPLOAD};
+use super::records::{BOUND, FUNCTIONAL_KEY, PARTIAL, SEARCH_HALVES, UPLOAD};
 use super::submissions::SubmissionPlace;
 use super::tasks::{JobTask, JobTasks, wanted};
 use super::{Aggregator, SharedAggregator, key_space, states, submission_queue, uploads_space};
@@ -273,7 +273,7 @@ async fn ask<M: ServedMachine>(aggregator: &Aggregator, job: Hash, to: &Name, re
 async fn sweep<M: ServedMachine>(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
     let store = M::driver(aggregator).store();
     let mut listed = Vec::new();
-    let kinds = [BOUND, UPLOAD, FUNCTIONAL_KEY, PARTIAL];
+    let kinds = [BOUND, UPLOAD, FUNCTIONAL_KEY, PARTIAL, SEARCH_HALVES];
     for (kind, key) in store.list_keys_of_kinds(&kinds, &format!("{job}/")).await? {
         let label = key.split('/').nth(1).and_then(|text| routes::label_id(text).ok());
         listed.extend(label.map(|label| (kind, key, label)));

@@ -33,6 +33,7 @@ mod retention;
 pub(crate) mod rotation;
 mod rounds;
 mod running;
+mod search;
 mod shares;
 mod spent_uploads;
 mod states;

@@ -27,7 +27,9 @@ use super::records::{FUNCTIONAL_KEY, PARTIAL, RESULT, UPLOAD};
 use super::results::result_key;
 use super::rounds::record_key;
 use super::submissions::{split_record, upload_key};
-use super::{Aggregator, evaluations, key_space, outcomes, result_space, states, upload_space};
+use super::{
+    Aggregator, evaluations, key_space, outcomes, result_space, search, states, upload_space,
+};
 
 /// Opens a sum and hands it to the machine; repeats after failures of this side.
 pub(super) async fn open(aggregator: &Aggregator, job: Hash, work: OpenSum) {
@@ -280,6 +282,13 @@ async fn decrypt(
         let record = record.with_context(|| format!("no share of {holder} is stored"))?;
         let space = key_space(job, &work.label);
         partials.push(stored(store, &space, Blob::from_record(&record)?, reference)?);
+    }
+    if manifest.is_sealed() {
+        let result =
+            search::make_result(aggregator, (job, manifest), work, (&ciphertexts, &keys)).await?;
+        let mut writer = BlobWriter::for_record(store.blobs(), &result_space(job, work.round));
+        writer.write(&result).await?;
+        return Ok(writer.finish().await?);
     }
     let scheme = manifest.sum_scheme()?;
     let members = work.ciphertexts.iter().map(|(party, _)| party);

@@ -56,6 +56,8 @@ pub(crate) const ERASED_CHARGES: &str = "erased-charges";
 pub(crate) const REMOVED_PARTY: &str = "removed-party";
 /// Kind of the records of a shared store that change when an authority reports a revocation, by the authority's address.
 pub(crate) const REVOCATION_NOTICE: &str = "revocation-notice";
+/// Kind of the records with the aggregator's halves of a complete search, by job, label and run.
+pub(crate) const SEARCH_HALVES: &str = "search-halves";
 /// Kind of the record with the aggregator's earlier public keys.
 pub(crate) const EARLIER_KEYS: &str = "earlier-keys";
 

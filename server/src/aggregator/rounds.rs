@@ -160,7 +160,7 @@ async fn fetch_key(
     appended: Option<BlobStream>,
 ) -> anyhow::Result<Batch> {
     let look = |machine: &AggregatorJob| {
-        let ((_, live), expected) = (machine.live_attempt()?, machine.key_bytes()?);
+        let ((_, live), expected) = (machine.live_attempt()?, machine.key_bytes_of(from)?);
         let key = signed.verify(&machine.manifest().authority(from)?.verify).ok()?;
         (key.label == live && key.key.len == expected).then_some((live, key.key))
     };

@@ -521,6 +521,11 @@ impl Lab {
     /// The functional key authority `a` computes.
     #[must_use]
     pub fn functional_key(&self, a: usize, work: &ComputeKey) -> Vec<u8> {
+        if self.manifest.is_sealed() {
+            let AuthorityKeys { name, identity, .. } = &self.authorities[a];
+            return quorate_protocols::sealed::make_key(&self.manifest, work, (name, identity))
+                .unwrap();
+        }
         let shared: Vec<SharedKey> = work
             .members
             .iter()
@@ -599,6 +604,10 @@ impl Lab {
             }
             PayloadKind::Counts { cells } => {
                 (0..cells).map(|_| draw(&mut rng, 0, rows).cast_signed()).collect()
+            }
+            // Sums that the rule of a search has room for.
+            PayloadKind::Sealed { .. } => {
+                (0..payload.body_len()).map(|_| draw(&mut rng, 0, 9).cast_signed() << 16).collect()
             }
             PayloadKind::HeldOut { weights, .. } => {
                 let bound = payload.unit(code).unwrap() * u128::from(rows);

@@ -23,6 +23,7 @@ pub mod masked;
 mod party_driver;
 mod rollback;
 pub mod scenario;
+pub mod sealed;
 pub mod stage;
 pub mod world;
 

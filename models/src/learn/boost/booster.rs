@@ -1,5 +1,7 @@
 //! What the rows of a party add to the sums of a round.
 
+mod sealed;
+
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
@@ -43,6 +45,7 @@ pub struct Booster {
     /// Memory that every round uses again.
     spare_rows: Vec<u32>,
     spare_cells: Vec<i64>,
+    sealed: sealed::SealedMemory,
 }
 
 impl Booster {
@@ -69,6 +72,7 @@ impl Booster {
         };
         own.round = boost.round;
         let body = match step {
+            _ if spec.is_sealed() => own.sealed(spec, boost, data),
             BoostStep::Sketch => own.sketch(spec, data),
             BoostStep::Cells => own.cells(spec, boost, data),
             BoostStep::Level(_) | BoostStep::Last => own.sums(spec, boost, data),
@@ -102,12 +106,7 @@ impl Booster {
         let words = usize::try_from(spec.count_histogram_words(boost.round));
         let mut body = vec![0; words.map_err(|_| LearnError::State)?];
         let spec = &*spec.with_precision_for(&boost.cuts);
-        if !self.places.is_empty() || data.rows == 0 {
-            let binned = BinnedRows::of(spec, boost, &core::mem::take(&mut self.places))?;
-            self.scores = vec![boost.base; spec.outputs() * data.rows];
-            self.keys = if spec.pair_bits == 0 { Vec::new() } else { keys(&binned, data) };
-            self.table = TrainingRows::new(spec, binned);
-        }
+        self.bin_rows(spec, boost, data)?;
         if boost.open_nodes(spec).next().is_some() {
             self.catch_up(spec, boost, data)?;
             match spec.pair_words() {
@@ -116,12 +115,33 @@ impl Booster {
             }
         }
         if spec.validates_in(boost.round) {
-            let grown = boost.grown(spec).0;
-            self.add_trees(spec, grown.get(self.validated..).ok_or(LearnError::State)?, true);
-            self.validated = grown.len();
+            self.validate(spec, boost.grown(spec).0)?;
             body.extend(self.told(spec, data)?);
         }
         Ok(body)
+    }
+
+    /// Puts the rows into their bins, unless an earlier round has.
+    fn bin_rows(
+        &mut self,
+        spec: &BoostSpec,
+        boost: &Boost,
+        data: &Dataset,
+    ) -> Result<(), LearnError> {
+        if !self.places.is_empty() || data.rows == 0 {
+            let binned = BinnedRows::of(spec, boost, &core::mem::take(&mut self.places))?;
+            self.scores = vec![boost.base; spec.outputs() * data.rows];
+            self.keys = if spec.pair_bits == 0 { Vec::new() } else { keys(&binned, data) };
+            self.table = TrainingRows::new(spec, binned);
+        }
+        Ok(())
+    }
+
+    /// Brings the scores of the validation rows to these trees, which must continue the trees before.
+    fn validate(&mut self, spec: &BoostSpec, trees: &[BoostTree]) -> Result<(), LearnError> {
+        self.add_trees(spec, trees.get(self.validated..).ok_or(LearnError::State)?, true);
+        self.validated = trees.len();
+        Ok(())
     }
 
     /// Adds complete trees to the scores of the validation rows, or to those of the training rows.
@@ -213,8 +233,10 @@ impl Booster {
             }
             added = grown;
             let all = compute_slopes(spec, (bundle.start, level), data, (&reached, &self.keys));
-            let shared: Vec<_> =
-                all.into_iter().map(|own| Arc::new(SharedSlopes::new(round, own, data))).collect();
+            let shared: Vec<_> = all
+                .into_iter()
+                .map(|own| Arc::new(SharedSlopes::new(spec, round, own, data)))
+                .collect();
             let growing = self.growing.range_mut(start - self.trained..end - self.trained);
             growing.zip(shared.iter().cycle()).for_each(|(own, slopes)| own.set_slopes(slopes));
         }
@@ -270,7 +292,12 @@ impl Booster {
             for rows in rows {
                 let histogram = body.split_off_mut(..layout.cells).ok_or(LearnError::State)?;
                 let rows = own.select_counted(rows, &mut self.spare_rows);
-                self.table.count((own, &layout), rows, &mut self.spare_cells, histogram);
+                self.table.count(
+                    (|row| own.words(row), &layout),
+                    rows,
+                    &mut self.spare_cells,
+                    histogram,
+                );
             }
         }
         Ok(())
@@ -283,33 +310,35 @@ impl Booster {
         let scores = self.scores.chunks_exact(spec.outputs());
         let rows = scores.zip(data.weighted_labels()).zip(&self.held_out);
         for ((scores, (label, weight)), _) in rows.filter(|(_, held_out)| **held_out) {
-            let loss = if spec.real.is_some() {
-                if let Some(rows) = cells.first_mut() {
-                    *rows += weight;
-                }
-                let score = scores.first().map_or(0.0, |score| *score as f64 * SCORE_UNIT);
-                let miss = 2.0 * score - real_value(label);
-                miss * miss
-            } else {
-                let chances = leanings(spec, scores);
-                let odds: Vec<f64> = match (scores, chances.as_slice()) {
-                    ([score], _) if spec.class_weights.is_empty() => {
-                        vec![*score as f64 * SCORE_UNIT]
-                    }
-                    ([_], [other, own]) => vec![libm::log(own / other)],
-                    _ => chances.iter().map(|p| libm::log(p / (1.0 - p))).collect(),
-                };
-                Bins::HELD_OUT.tally(&mut cells, &odds, (label as usize, weight));
-                -libm::log(chances.get(label as usize).copied().unwrap_or(0.0))
-            };
+            let (loss, odds) = judge_row(spec, scores, label);
+            match cells.first_mut() {
+                Some(rows) if spec.real.is_some() => *rows += weight,
+                _ => Bins::HELD_OUT.tally(&mut cells, &odds, (label as usize, weight)),
+            }
             #[expect(clippy::cast_possible_truncation, reason = "at most 16")]
-            let fixed =
-                (loss.min(ROW_LOSS.clip) * f64::from(1u32 << LOSS_BITS)).round_ties_even() as i64;
+            let fixed = (loss * f64::from(1u32 << LOSS_BITS)).round_ties_even() as i64;
             losses += weight * fixed;
         }
         cells.insert(0, losses);
         Ok(cells)
     }
+}
+
+/// Returns the loss of a row with these scores and, unless the target is a number, the log-odds of each output.
+fn judge_row(spec: &BoostSpec, scores: &[i64], label: u32) -> (f64, Vec<f64>) {
+    if spec.real.is_some() {
+        let score = scores.first().map_or(0.0, |score| *score as f64 * SCORE_UNIT);
+        let miss = 2.0 * score - real_value(label);
+        return ((miss * miss).min(ROW_LOSS.clip), Vec::new());
+    }
+    let chances = leanings(spec, scores);
+    let odds = match (scores, chances.as_slice()) {
+        ([score], _) if spec.class_weights.is_empty() => vec![*score as f64 * SCORE_UNIT],
+        ([_], [other, own]) => vec![libm::log(own / other)],
+        _ => chances.iter().map(|p| libm::log(p / (1.0 - p))).collect(),
+    };
+    let loss = -libm::log(chances.get(label as usize).copied().unwrap_or(0.0));
+    (loss.min(ROW_LOSS.clip), odds)
 }
 
 /// Of each row whether no tree sees it; rows are given by their buckets, which are known before the bins. Of equal rows

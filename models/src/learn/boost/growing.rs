@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use quorate_protocols::model::BoostTree;
 use quorate_protocols::payload::pair;
+use quorate_protocols::workload::BoostSpec;
 
 use super::super::data::Dataset;
 use super::histogram::{TrainingRows, add};
@@ -79,13 +80,22 @@ pub(super) struct SharedSlopes {
     round: Option<u32>,
     weighted: Vec<RowSlopes>,
     /// Whether each row enters the histograms. Most rows of a common class do not, because their slopes are 0 after rounding.
+    /// Sealed trees enter every row, and this says whether it adds to the number of rows.
     is_counted: Vec<bool>,
 }
 
 impl SharedSlopes {
     /// A row of weight 0 takes the same way as the others, with slopes of 0, so that time does not show it.
-    pub(super) fn new(round: u32, mut slopes: Vec<RowSlopes>, data: &Dataset) -> Self {
-        let is_counted = slopes.iter().map(|slopes| *slopes != [0, 0]).collect();
+    pub(super) fn new(
+        spec: &BoostSpec,
+        round: u32,
+        mut slopes: Vec<RowSlopes>,
+        data: &Dataset,
+    ) -> Self {
+        let is_counted = match spec.is_sealed() {
+            true => data.weighted_labels().map(|(_, weight)| weight != 0).collect(),
+            false => slopes.iter().map(|slopes| *slopes != [0, 0]).collect(),
+        };
         for (slopes, (_, weight)) in slopes.iter_mut().zip(data.weighted_labels()) {
             *slopes = slopes.map(|slope| slope * i32::from(weight != 0));
         }
@@ -165,6 +175,13 @@ impl GrowingTree {
     pub(super) fn words<const W: usize>(&self, row: u32) -> [i64; W] {
         let slopes = self.slopes.weighted[row as usize].map(i64::from);
         core::array::from_fn(|word| if W == 1 { pair(slopes) } else { slopes[word] })
+    }
+
+    /// Returns a row's gradient, and its second derivative above `bits` bits that count it.
+    #[inline]
+    pub(super) fn words_with_rows(&self, row: u32, bits: u32) -> [i64; 2] {
+        let [g, h] = self.words(row);
+        [g, h << bits | i64::from(self.slopes.is_counted[row as usize])]
     }
 
     /// Returns the sum of the slopes of some rows.

@@ -6,7 +6,6 @@ use quorate_protocols::model::{BoostSplit, BoostTree};
 use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout};
 
 use super::BinnedRows;
-use super::growing::GrowingTree;
 
 /// Rows whose values are fetched together.
 const AT_A_TIME: usize = 64;
@@ -87,10 +86,10 @@ impl TrainingRows {
         self.cells.right_values(split)
     }
 
-    /// Writes the histogram of some rows to `histogram`. `scratch` holds only zeros before and after the call.
+    /// Writes the histogram of some rows to `histogram`, given the `words` of each row. `scratch` holds only zeros before and after the call.
     pub(super) fn count<const W: usize>(
         &self,
-        (tree, layout): (&GrowingTree, &HistogramLayout),
+        (words, layout): (impl Fn(u32) -> [i64; W], &HistogramLayout),
         rows: &[u32],
         scratch: &mut Vec<i64>,
         histogram: &mut [[i64; W]],
@@ -104,7 +103,7 @@ impl TrainingRows {
             let wanted;
             (wanted, later) =
                 later.split_at(later.partition_point(|own| own.column < group.columns.end));
-            self.count_columns(tree, wanted, rows, scratch);
+            self.count_columns(&words, wanted, rows, scratch);
             for own in wanted {
                 let from = &scratch[usize::from(self.starts[own.column])..];
                 let to = &mut histogram[own.start..][..own.width];
@@ -121,7 +120,7 @@ impl TrainingRows {
     /// Adds the slopes of some rows to the cells of the wanted columns of one group, and possibly of other columns of the group.
     fn count_columns<const W: usize>(
         &self,
-        tree: &GrowingTree,
+        words: &impl Fn(u32) -> [i64; W],
         wanted: &[ColumnCells],
         rows: &[u32],
         sums: &mut [[i64; W]; SCRATCH_CELLS],
@@ -137,7 +136,7 @@ impl TrainingRows {
             for (row, slopes) in rows.iter().zip(&mut slopes) {
                 let cells = self.cells.row(*row);
                 touched ^= cells[first] ^ cells[last];
-                *slopes = tree.words(*row);
+                *slopes = words(*row);
             }
             core::hint::black_box(touched);
             for (row, slopes) in rows.iter().zip(slopes) {
@@ -158,5 +157,10 @@ impl TrainingRows {
 
 #[inline(always)]
 pub(super) fn add<const W: usize>(sum: &mut [i64; W], words: [i64; W]) {
-    sum.iter_mut().zip(words).for_each(|(sum, word)| *sum = sum.wrapping_add(word));
+    // Without an iterator, because builds for tests would call one for every cell.
+    let mut word = 0;
+    while word < W {
+        sum[word] = sum[word].wrapping_add(words[word]);
+        word += 1;
+    }
 }

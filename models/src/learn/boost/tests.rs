@@ -1,3 +1,5 @@
+mod sealed;
+
 use std::path::Path;
 
 use quorate_crypto::merkle::Hash;

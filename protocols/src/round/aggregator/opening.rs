@@ -77,7 +77,7 @@ impl AggregatorJob {
         let claimed = key.peek()?;
         let verify = self.charter.authority_key(&claimed.authority)?;
         let key = key.verify(&verify)?;
-        let key_bytes = self.key_bytes();
+        let key_bytes = self.key_bytes_of(&claimed.authority);
         let AggregatorPhase::Releasing(bound) = &mut self.phase else {
             return Ok(Vec::new());
         };

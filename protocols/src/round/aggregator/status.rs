@@ -85,6 +85,15 @@ impl AggregatorJob {
         self.charter.manifest.key_bytes(attempt.open.fields.round, submitted).ok()
     }
 
+    /// As [`Self::key_bytes`], for one authority. The searcher of sealed trees has a shorter key.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn key_bytes_of(&self, authority: &Name) -> Option<u64> {
+        let attempt = self.attempt()?;
+        let submitted = attempt.headers.values().next()?.ciphertext.len;
+        self.charter.manifest.key_bytes_of(authority, attempt.open.fields.round, submitted).ok()
+    }
+
     /// Results so far.
     #[must_use]
     pub fn result_count(&self) -> u32 {

@@ -4,6 +4,7 @@ use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::ser::SerializeTuple as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::sealed::SEALED_EDITION;
 use super::{BoostSpec, RealTarget, Schema, Splits};
 
 /// The fields that jobs of the first edition have, in their order.
@@ -15,7 +16,8 @@ struct FirstEditionFields<S> {
     depth: u32,
     splits: Splits,
     bins: u32,
-    /// Whether there is a sketch; in later editions 2 more.
+    /// Whether there is a sketch; in later editions 2 more. Sealed trees have 4 more, so that an earlier version
+    /// cannot read their jobs, and never releases the pads of their histograms.
     sketch: u8,
     learning_rate: f64,
     l2: f64,
@@ -52,7 +54,7 @@ impl Serialize for BoostSpec {
             depth: self.depth,
             splits: self.splits,
             bins: self.bins,
-            sketch: u8::from(self.sketch) + 2 * u8::from(is_later),
+            sketch: u8::from(self.sketch) + 2 * (u8::from(is_later) + u8::from(self.is_sealed())),
             learning_rate: self.learning_rate,
             l2: self.l2,
             gamma: self.gamma,
@@ -102,10 +104,12 @@ impl<'de> Visitor<'de> for Editions {
         let first: FirstEditionFields<Schema> = parts.next_element()?.ok_or_else(missing)?;
         let later = match first.sketch {
             0 | 1 => Later { edition: 1, max_step: 0.0, class_weights: Vec::new(), pair_bits: 0 },
-            2 | 3 => parts.next_element()?.ok_or_else(missing)?,
+            2..=5 => parts.next_element()?.ok_or_else(missing)?,
             _ => return Err(A::Error::custom("unknown rules")),
         };
-        if (later.edition > 1) != (first.sketch > 1) {
+        if (later.edition > 1, later.edition == SEALED_EDITION)
+            != (first.sketch > 1, first.sketch > 3)
+        {
             return Err(A::Error::custom("unknown rules"));
         }
         Ok(BoostSpec {

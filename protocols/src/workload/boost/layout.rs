@@ -86,6 +86,9 @@ impl BoostSpec {
     /// The cuts follow from opened sums. A choice by a party's own rows would reveal how often they repeat.
     #[must_use]
     pub fn with_precision_for(&self, cuts: &[Vec<u32>]) -> Cow<'_, Self> {
+        if self.is_sealed() {
+            return Cow::Owned(Self { pair_bits: 0, ..self.clone() });
+        }
         if self.pair_bits == 0 || !self.is_staggered() {
             return Cow::Borrowed(self);
         }

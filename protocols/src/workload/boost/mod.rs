@@ -2,10 +2,13 @@
 
 mod bins;
 mod bundles;
+pub(crate) mod candidates;
 mod encoding;
 mod forest;
 mod layout;
+pub(crate) mod noisy_bins;
 mod schedule;
+pub(crate) mod sealed;
 mod splits;
 mod trees;
 
@@ -34,7 +37,10 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     python_method: "fit",
     examples: &[example!("boost"), example!("boost-private")],
     documentation: r#"
-Apart from rounding, the trees are the same as if one party had all the rows. The first two rounds sum
+[Sealed trees](training.md#boosted-trees) open only the model. Exact trees open histograms, and the rest of this section
+describes them.
+
+Apart from rounding, exact trees are the same as if one party had all the rows. The first two rounds sum
 sketches of every column, from which all parties derive the same bins. Each further round sums the gradients and second
 derivatives for one level of every growing tree. Without noise, both usually share one word. The model file also holds the trees
 in XGBoost's format, under the key `xgboost`.
@@ -75,7 +81,7 @@ const MOST_PAIR_BITS: u8 = 14;
 /// a thousand is of the rare class.
 const LEAST_PAIR_BITS: u8 = 8;
 
-/// The latest rules; see [`BoostSpec::edition`].
+/// The latest rules of exact trees; see [`BoostSpec::edition`].
 pub const BOOST_EDITION: u8 = 4;
 /// The latest rules under which one tree of each output begins in every round.
 const STAGGERED_EDITION: u8 = 3;
@@ -147,7 +153,7 @@ pub struct BoostSpec {
     /// Seed of all random choices. Default: `0`.
     #[serde(default)]
     pub seed: u64,
-    /// Version of the rules for bins, leaves and the order of growth. With 4, four trees begin in every round, and with 3
+    /// Version of the rules for bins, leaves and the order of growth. With 5, the trees are sealed. With 4, four trees begin in every round, and with 3
     /// one tree. With 2, trees grow one after another, which parties of earlier versions can do too. Existing jobs and models
     /// keep their version. Default: 4 or 3 in a job file with the scheme `pad`, otherwise 2.
     #[serde(default = "defaults::first_edition")]
@@ -161,7 +167,7 @@ pub struct BoostSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub class_weights: Vec<f64>,
     /// Fractional bits of a gradient and a second derivative that share one word, which halves the upload. With 0, each
-    /// has its own word. The aggregator ignores a job file's value. Default: set by the aggregator, from the schema, `max_parties` and `max_rows`.
+    /// has its own word. For sealed trees, the low bits that a party drops from its sums. The aggregator ignores a job file's value. Default: set by the aggregator, from the schema, `max_parties` and `max_rows`.
     #[serde(default)]
     pub pair_bits: u8,
 }
@@ -417,6 +423,9 @@ impl BoostSpec {
     /// Equal rows are rounded alike, so their errors add up. If the schema has only categories, or so few cells that
     /// rows must repeat, each number therefore gets its own word. [Few bins](Self::with_precision_for) have the same effect later.
     pub(super) fn with_room(self, terms: &JobTerms) -> Self {
+        if self.is_sealed() {
+            return Self { pair_bits: self.count_dropped_bits(terms.parties), ..self };
+        }
         let rows = u64::from(terms.parties).saturating_mul(self.max_rows);
         let has_few_cells = self.widths().fold(1, u64::saturating_mul) < rows;
         let is_coarse = (has_few_cells || self.features().all(|levels| levels.is_some()))
@@ -448,7 +457,12 @@ impl BoostSpec {
             }
         }
         within("depth", u64::from(self.depth), 1, u64::from(MAX_BOOST_DEPTH))?;
-        within("trees", u64::from(self.trees), 1, u64::from(MAX_ROUNDS / self.tree_rounds()) - 2)?;
+        within(
+            "trees",
+            u64::from(self.trees),
+            1,
+            u64::from(MAX_ROUNDS / self.tree_rounds()) - if self.is_sealed() { 5 } else { 2 },
+        )?;
         within("bins", u64::from(self.bins), 3, u64::from(MAX_BOOST_BINS))?;
         real("learning_rate", self.learning_rate, 1e-6, 10.0)?;
         real("l2", self.l2, 0.0, 1e6)?;
@@ -463,8 +477,7 @@ impl BoostSpec {
             ));
         }
         within("max_rows", self.max_rows, 1, MAX_ROWS)?;
-        within("edition", u64::from(self.edition), 1, u64::from(BOOST_EDITION))?;
-        within("pair_bits", u64::from(self.pair_bits), 0, u64::from(MOST_PAIR_BITS))?;
+        within("edition", u64::from(self.edition), 1, u64::from(sealed::SEALED_EDITION))?;
         real("max_step", self.max_step, 0.0, 1e6)?;
         if !self.class_weights.is_empty() {
             let classes = self.schema.classes.len() as u64;
@@ -473,6 +486,10 @@ impl BoostSpec {
         self.class_weights
             .iter()
             .try_for_each(|weight| real("class_weights", *weight, 1e-3, 1e6))?;
+        if self.is_sealed() {
+            return self.check_sealed();
+        }
+        within("pair_bits", u64::from(self.pair_bits), 0, u64::from(MOST_PAIR_BITS))?;
         within("sketch", self.sketch_cells().max(self.fine_cells()), 1, MAX_DIM)?;
         within("values of a round", self.count_widest_round(), 1, MAX_DIM)
     }
@@ -482,6 +499,9 @@ impl BoostSpec {
     /// Trees grow one after another if the job asks for it, if a round would otherwise be too long, or with noise. A round
     /// with several levels needs more noise than the same levels in rounds of their own.
     pub(super) fn with_current_edition(self, has_noise: bool) -> Self {
+        if self.is_sealed() {
+            return self;
+        }
         let staggered = Self { edition: STAGGERED_EDITION, ..self.clone() };
         let edition = if has_noise || !self.is_staggered() || !staggered.has_rounds_within(MAX_DIM)
         {
@@ -500,7 +520,7 @@ impl BoostSpec {
             real: self.real.as_ref(),
             holds_out: self.held_out_permille > 0,
             needs_every_sum: true,
-            erases_sums: self.is_staggered(),
+            erases_sums: self.is_staggered() && !self.is_sealed(),
             detail: Detail::SameRows,
             is_of_all: true,
             clip: Some(1.0),
@@ -517,6 +537,9 @@ fn pair_bits(rows: u64) -> u8 {
 
 impl Summed for BoostSpec {
     fn payload(&self, round: u32) -> PayloadKind {
+        if self.is_sealed() {
+            return self.sealed_payload(round);
+        }
         let sums = match self.step(round).0 {
             BoostStep::Sketch => return PayloadKind::Counts { cells: self.sketch_cells() },
             BoostStep::Cells => return PayloadKind::Counts { cells: self.fine_cells() },
@@ -584,6 +607,9 @@ impl Summed for BoostSpec {
     }
 
     fn noise_fault(&self, noise: &NoiseSpec) -> Option<&'static str> {
+        if self.is_sealed() {
+            return Some("sealed trees take no [privacy]; remove it, or set sealed = false");
+        }
         if noise.unit == Unit::Party {
             return Some("trees hide records, not parties");
         }
@@ -603,6 +629,14 @@ impl Summed for BoostSpec {
     }
 
     fn tells(&self) -> String {
+        if self.is_sealed() {
+            return format!(
+                "up to {} trees with rounded values, and counts with noise: of each numeric column without the class, of each \
+                 class, and of any validation rows. No histogram is opened, unless two of the aggregator and the first two \
+                 authorities collude. Like every model, the trees can reveal that a known row was used",
+                self.trees
+            );
+        }
         format!(
             "a histogram of each numeric column; then the distribution of the rows in every node of up to {} trees. \
              Over all parties, each bin has at least {} rows and each leaf at least 4, but other cells may have \
@@ -614,6 +648,7 @@ impl Summed for BoostSpec {
 
     fn name(&self) -> &'static str {
         match self.splits {
+            Splits::Best if self.is_sealed() => "sealed boosted trees",
             Splits::Best => "boosted trees",
             Splits::Random => "boosted trees with splits that were drawn",
         }

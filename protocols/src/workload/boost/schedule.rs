@@ -6,7 +6,10 @@
 
 use core::ops::Range;
 
-use super::{BoostSpec, MAX_BOOST_DEPTH, SEQUENTIAL_EDITION, Splits};
+use quorate_crypto::search::count_node_words;
+
+use super::sealed::SEALED_EDITION;
+use super::{BoostSpec, MAX_BOOST_DEPTH, SEQUENTIAL_EDITION, Splits, noisy_bins};
 
 /// Largest `learning_rate` x `depth` of staggered trees. Up to `depth` trees correct the same error before the first correction
 /// shows in the gradients, so larger steps overshoot.
@@ -26,9 +29,14 @@ pub enum BoostStep {
 }
 
 impl BoostSpec {
-    /// Returns whether several trees grow at the same time, one level apart.
+    /// Returns whether several trees can grow at the same time, one level apart. Sealed trees always keep their state in this way.
     #[must_use]
     pub const fn is_staggered(&self) -> bool {
+        self.is_sealed() || self.overlaps()
+    }
+
+    /// Returns whether a tree begins before the previous one is complete.
+    const fn overlaps(&self) -> bool {
         self.edition > SEQUENTIAL_EDITION
             && matches!(self.splits, Splits::Best)
             && self.learning_rate * self.depth as f64 <= MOST_OVERLAP
@@ -50,7 +58,7 @@ impl BoostSpec {
 
     /// Returns the maximum number of bundles that grow at the same time.
     pub(super) const fn bundles_at_a_time(&self) -> u32 {
-        if self.is_staggered() { self.tree_rounds() } else { 1 }
+        if self.overlaps() { self.tree_rounds() } else { 1 }
     }
 
     /// Returns the number of rounds from the beginning of one bundle to the beginning of the next.
@@ -63,6 +71,7 @@ impl BoostSpec {
         match (self.sketch, self.edition) {
             (false, _) => 0,
             (true, 1) => 1,
+            (true, SEALED_EDITION) => noisy_bins::ROUNDS,
             (true, _) => 2,
         }
     }
@@ -80,10 +89,13 @@ impl BoostSpec {
         after_last.saturating_add(self.bundles_at_a_time() - 1)
     }
 
-    /// Rounds: the sketches, those of the trees, and one for held-out rows.
+    /// Rounds: the sketches, those of the trees, and one for held-out rows. Sealed trees with early stopping compare the last trees
+    /// in a round of its own.
     #[must_use]
     pub const fn rounds(&self) -> u32 {
-        self.growing_rounds().saturating_add((self.held_out_permille > 0) as u32)
+        let last =
+            (self.held_out_permille > 0) as u32 + (self.is_sealed() && self.patience > 0) as u32;
+        self.growing_rounds().saturating_add(last)
     }
 
     /// Returns the trees of each output that grow in a round. All earlier trees are complete.
@@ -123,6 +135,11 @@ impl BoostSpec {
     /// Returns the number of words that the histograms of a round can take.
     #[must_use]
     pub fn count_histogram_words(&self, round: u32) -> u64 {
+        if self.is_sealed() {
+            return self
+                .count_searched_nodes(round)
+                .saturating_mul(count_node_words(self.count_candidates()) as u64);
+        }
         let nodes =
             self.growing(round).map(|tree| self.opened_nodes(round - self.first_round(tree)));
         let words = self.count_node_cells().saturating_mul(self.pair_words() as u64);

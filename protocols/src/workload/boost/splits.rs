@@ -7,7 +7,7 @@ use super::{BoostNode, BoostSpec, BoostSplit, HistogramLayout, SCORE_BITS};
 use crate::payload::{SLOPE_BITS, unpair};
 
 /// Rows that stand behind a leaf for sure.
-const LEAST_ROWS: f64 = 4.0;
+pub(super) const LEAST_ROWS: f64 = 4.0;
 
 /// 2^[`SLOPE_BITS`]: the unit of the sums.
 const UNIT: f64 = (1u64 << SLOPE_BITS) as f64;
@@ -23,7 +23,7 @@ const BELOW_ROUNDING: f64 = 1.0 - 1e-9;
     clippy::cast_possible_truncation,
     reason = "meant to be rounded, and a float cast saturates"
 )]
-fn round_leaf(weight: f64) -> i64 {
+pub(super) fn round_leaf(weight: f64) -> i64 {
     (f64::from(weight as f32) * SCORE_ONE) as i64
 }
 

@@ -1,6 +1,7 @@
 //! Boosted trees from opened sums. Scores are sums of whole numbers, so everybody grows the same trees.
 
 use quorate_crypto::merkle::hash_parts;
+use quorate_crypto::search::count_node_words;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 use serde::{Deserialize, Serialize};
@@ -66,7 +67,8 @@ pub struct BoostTree {
 pub struct BoostNode {
     /// What a row adds to its score here, in units of 2^-[`SCORE_BITS`].
     pub leaf: i64,
-    /// Sum of second derivatives, as it was opened. An inner node of a bundled tree has the sum over its children.
+    /// Sum of second derivatives, as it was opened. An inner node of a bundled tree has the sum over its children. Sealed
+    /// trees have 0.
     pub hessian: i64,
     /// How it goes on, unless it is a leaf.
     pub split: Option<BoostSplit>,
@@ -142,6 +144,11 @@ impl Boost {
             }
             first.cuts = vec![cuts; numbers];
             first.begin(spec);
+        } else if spec.is_sealed() {
+            first.cuts = vec![
+                super::noisy_bins::even_grid();
+                spec.features().filter(Option::is_none).count()
+            ];
         }
         first
     }
@@ -149,6 +156,9 @@ impl Boost {
     /// The next state, from the opened sums of a round. Where held-out rows show that training is over, it is this one:
     /// a state that comes back ends a job.
     pub(super) fn grow(&self, spec: &BoostSpec, sum: &OpenedSum) -> Result<Self, ModelError> {
+        if spec.is_sealed() {
+            return self.grow_sealed(spec, &sum.body);
+        }
         let mut next = Self {
             round: self.round.saturating_add(1),
             cuts: self.cuts.clone(),
@@ -219,6 +229,11 @@ impl Boost {
 
     /// Returns the number of words that the histograms of the [open nodes](Self::open_nodes) take.
     pub(crate) fn count_open_words(&self, spec: &BoostSpec) -> u64 {
+        if spec.is_sealed() {
+            let nodes =
+                self.open_nodes(spec).count() + usize::from(spec.compares_loss_in(self.round));
+            return (nodes * count_node_words(spec.count_candidates())) as u64;
+        }
         let spec = &*spec.with_precision_for(&self.cuts);
         let iterations: Vec<usize> =
             self.open_nodes(spec).map(|(tree, _)| tree / spec.outputs()).collect();
@@ -352,8 +367,16 @@ impl Boost {
         Ok(())
     }
 
+    /// Keeps a staggered tree of each output among the growing trees, although it has nothing left to split.
+    pub(super) fn keep_growing(&mut self, spec: &BoostSpec, iteration: u32) {
+        self.open.push((
+            iteration.saturating_mul(u32::try_from(spec.outputs()).unwrap_or(u32::MAX)),
+            NO_NODE,
+        ));
+    }
+
     /// Begins the trees that the schedule has added in this round.
-    fn begin(&mut self, spec: &BoostSpec) {
+    pub(super) fn begin(&mut self, spec: &BoostSpec) {
         for tree in count_iterations(spec, &self.trees)..spec.growing(self.round).end {
             self.begin_tree(spec, tree);
         }
@@ -514,7 +537,7 @@ pub(super) fn seeded(what: &str, spec: &BoostSpec, of: &[u8]) -> ChaCha20Rng {
 }
 
 /// A number below another one, nearly uniform: it is a share of 2^64.
-fn below(rng: &mut ChaCha20Rng, end: u64) -> u64 {
+pub(super) fn below(rng: &mut ChaCha20Rng, end: u64) -> u64 {
     let product = u128::from(rng.next_u64()) * u128::from(end);
     u64::try_from(product >> 64).unwrap_or(0)
 }

@@ -419,7 +419,8 @@ pub(super) async fn observe(mut request: Request, next: Next) -> Response {
     let by = by.unwrap_or_default();
     let ms = seconds * 1e3;
     span.in_scope(|| {
-        if status < 400 && POLLED.contains(&labels[0].1.as_str()) && asks(&method, &path) {
+        let route = labels[0].1.as_str();
+        if status < 400 && (route == SEARCH || POLLED.contains(&route) && asks(&method, &path)) {
             tracing::debug!(%method, path, status, bytes_in, bytes_out, ms, by, "answered");
         } else {
             tracing::info!(%method, path, status, bytes_in, bytes_out, ms, by, "answered");
@@ -429,6 +430,8 @@ pub(super) async fn observe(mut request: Request, next: Next) -> Response {
     response
 }
 
+/// The route of sealed trees, which gets about 40 requests in every round.
+const SEARCH: &str = "/v1/jobs/{job}/search";
 /// Routes that are asked again and again while nothing happens.
 const POLLED: [&str; 12] = [
     "/healthz",

@@ -9,6 +9,7 @@
 //! `QUORATE_CRASH_JOBS` (default 20) and `QUORATE_CRASH_SEED` choose how many jobs and which moments.
 
 mod proxy;
+mod sealed;
 mod threshold;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,0 +1,222 @@
+//! Sealed trees in the clear: what parties upload, and what follows from the rule.
+
+use quorate_crypto::search::count_node_words;
+use quorate_protocols::sealed::draw_candidates;
+
+use super::*;
+use crate::learn::metrics::Metrics;
+use crate::learn::plaintext_reference::replay_sealed;
+
+fn seal(spec: BoostSpec, parties: u32) -> BoostSpec {
+    let terms = JobTerms { parties, ..JobTerms::default() };
+    let Workload::Boost(spec) = Workload::Boost(spec.into_sealed()).settled(&terms) else {
+        unreachable!()
+    };
+    spec
+}
+
+fn thirds(data: &Dataset) -> Vec<Dataset> {
+    cut(data, &Vec::from_iter(0..data.rows), &[data.rows / 3, data.rows / 2, data.rows])
+}
+
+fn score_rows(spec: &BoostSpec, state: &ModelState, data: &Dataset) -> Vec<Vec<f64>> {
+    crate::learn::model_file::leanings(&Workload::Boost(spec.clone()), &DEFAULT_CODE, state, data)
+        .unwrap()
+}
+
+#[test]
+fn a_party_uploads_the_sums_of_its_rows_on_each_side() {
+    let (plain, mut data) = credit(&credit_table(), 1500);
+    data.numeric.iter_mut().step_by(11).for_each(|value| *value = f64::NAN);
+    // Each tree waits for the one before it, so its slopes follow from complete trees.
+    let spec = seal(BoostSpec { learning_rate: 0.5, trees: 2, column_share: 0.7, ..plain }, 3);
+    let (rule, width, mut checked) =
+        (spec.split_rule(), count_node_words(spec.count_candidates()), 0);
+    let states = all_states(&spec, &data);
+    for state in &states[3..states.len() - 1] {
+        let boost = trees(state).unwrap();
+        let body = Booster::contribution(&mut None, &spec, state, &data).unwrap();
+        let rows = BinnedRows::new(&spec, boost, &data).unwrap();
+        for ((number, node), words) in boost.open_nodes(&spec).zip(body.chunks(width)) {
+            let inside = rows
+                .rows()
+                .zip(&data.labels)
+                .filter(|(row, _)| boost.trees[number].leaf(row, &rows.bins) == node);
+            let slopes = |(row, label): (_, &u32)| {
+                let mut score = [boost.base];
+                rows.add(&boost.trees[..number], row, &mut score);
+                let chance = slopes::chance(score[0]);
+                (
+                    row,
+                    [chance - f64::from(*label), chance * (1.0 - chance)]
+                        .map(|slope| (slope * 1_048_576.0).round_ties_even()),
+                )
+            };
+            let inside: Vec<_> = inside.map(slopes).collect();
+            let add = |counts: &dyn Fn(&[u16]) -> bool| {
+                let own = || inside.iter().filter(|(row, _)| counts(row));
+                #[expect(clippy::cast_possible_truncation, reason = "a small sum")]
+                let sum = |word: usize| {
+                    (own().map(|(_, slopes)| slopes[word]).sum::<f64>() / 4096.0 + 0.5).floor()
+                        as i64
+                };
+                [sum(0), sum(1), i64::try_from(own().count()).unwrap()]
+            };
+            let all = add(&|_| true);
+            let mut expected = all[..2].to_vec();
+            for own in draw_candidates(&spec, &boost.cuts, number) {
+                let split = BoostSplit {
+                    column: own.column,
+                    value: own.value,
+                    missing_left: own.missing_left,
+                    first: 0,
+                };
+                let column = own.column as usize;
+                let [g, h, left] =
+                    add(&|row| split.child(row[column].into(), rows.bins[column]) == 0);
+                expected.extend([g, h, rule.pack_rows(left, all[2] - left)]);
+            }
+            expected.resize(width, 0);
+            assert_eq!(words, expected, "tree {number}, node {node}");
+            checked += 1;
+        }
+    }
+    assert!(checked >= 10, "{checked}");
+}
+
+#[test]
+fn leaves_have_their_least_rows_and_no_sums_and_the_trees_learn() {
+    let (plain, data) = credit(&credit_table(), 3000);
+    // At the limit of rows, the unit of the sums is 2.
+    for max_rows in [1 << 20, (1 << 31) / 3 - 100] {
+        let spec = seal(BoostSpec { trees: 24, min_rows: 60, max_rows, ..plain.clone() }, 3);
+        let state = trained(&spec, &thirds(&data));
+        let boost = trees(&state).unwrap();
+        let rows = BinnedRows::new(&spec, boost, &data).unwrap();
+        assert!(state.is_well_formed(&Workload::Boost(spec.clone())) && boost.trees.len() == 24);
+        for tree in &boost.trees {
+            let mut counts = vec![0; tree.nodes.len()];
+            rows.rows().for_each(|row| counts[tree.leaf(row, &rows.bins) as usize] += 1);
+            assert!(
+                tree.nodes
+                    .iter()
+                    .zip(counts)
+                    .all(|(node, rows)| node.hessian == 0 && (node.split.is_some() || rows >= 60))
+            );
+        }
+        let labels: Vec<usize> = data.labels.iter().map(|label| *label as usize).collect();
+        let auc = Metrics::of_chances(&score_rows(&spec, &state, &data), &labels).auc;
+        assert!(auc > 0.75, "{auc} with max_rows {max_rows}");
+    }
+}
+
+#[test]
+fn several_classes_and_a_number_are_learnt() {
+    let table = credit_table();
+    let (mut spec, mut data) = credit(&table, 1500);
+    spec.schema.classes = ["a", "b", "c"].map(String::from).into();
+    let numbers = data.numeric.len() / data.rows;
+    let mut first: Vec<f64> = data.numeric.iter().copied().step_by(numbers).collect();
+    let values = first.clone();
+    first.sort_by(f64::total_cmp);
+    data.labels = values
+        .iter()
+        .map(|value| u32::from(*value > first[500]) + u32::from(*value > first[1000]))
+        .collect();
+    let spec = seal(BoostSpec { trees: 12, ..spec }, 3);
+    let chances = score_rows(&spec, &trained(&spec, &thirds(&data)), &data);
+    let right =
+        chances.iter().zip(&data.labels).filter(|(own, label)| own[**label as usize] > 0.5).count();
+    assert!(right > 1400, "{right} of 1500");
+
+    let (spec, data) = amounts(&table, 3000);
+    let spec = seal(BoostSpec { trees: 40, held_out_permille: 300, ..spec }, 3);
+    let (state, told) = course(&spec, &thirds(&data), None);
+    let held_out = split(&spec, &data).unwrap().1;
+    let truth: Vec<f64> = held_out
+        .labels
+        .iter()
+        .map(|label| 1_048_576.0 * crate::learn::data::real_value(*label))
+        .collect();
+    let error = |scores: Vec<f64>| {
+        (scores.iter().zip(&truth).map(|(a, b)| (a - b).powi(2)).sum::<f64>() / truth.len() as f64)
+            .sqrt()
+    };
+    let found = error(score_rows(&spec, &state, &held_out).concat());
+    let mean = error(vec![truth.iter().sum::<f64>() / truth.len() as f64; truth.len()]);
+    assert!(found < 0.5 * mean, "{found} against {mean}");
+    let [told] = &told[..] else { panic!("{told:?}") };
+    let count = |own: &Dataset| split(&spec, own).unwrap().1.rows as u64;
+    assert_eq!(told.rows, thirds(&data).iter().map(count).sum::<u64>());
+    assert!((0.3..1.2).contains(&(told.rmse.unwrap() / found)), "{told:?} for {found}");
+}
+
+#[test]
+fn early_stopping_keeps_the_best_trees_and_opens_one_table() {
+    let (plain, data) = credit(&credit_table(), 1500);
+    for (learning_rate, trees, patience, is_stopped) in
+        [(0.1, 200, 8, true), (0.6, 40, 2, true), (0.02, 8, 4, false)]
+    {
+        let spec = seal(
+            BoostSpec {
+                learning_rate,
+                trees,
+                patience,
+                held_out_permille: 300,
+                l2: 1.0,
+                ..plain.clone()
+            },
+            3,
+        );
+        let (state, told) = course(&spec, &thirds(&data), None);
+        let (boost, workload) = (super::trees(&state).unwrap(), Workload::Boost(spec.clone()));
+        let (kept, grown) = (boost.chosen(&spec).len(), boost.trees.len());
+        assert_eq!(
+            grown - kept,
+            if is_stopped { patience as usize } else { 0 },
+            "{kept} of {grown}"
+        );
+        assert!(
+            kept > 0 && (grown < trees as usize) == is_stopped && state.is_well_formed(&workload)
+        );
+        let held_out = split(&spec, &data).unwrap().1;
+        let labels: Vec<usize> = held_out.labels.iter().map(|label| *label as usize).collect();
+        let exact =
+            Metrics::of_chances(&score_rows(&spec, &state, &held_out), &labels).auc;
+        let [told] = &told[..] else { panic!("{told:?}") };
+        assert_eq!(told.rows, held_out.rows as u64);
+        assert!(!is_stopped || (told.auc.unwrap() - exact).abs() < 0.04, "{told:?} for {exact}");
+    }
+}
+
+#[test]
+fn a_continued_training_equals_a_longer_one() {
+    let (plain, data) = credit(&credit_table(), 1500);
+    let [short, long] = [8, 16].map(|trees| seal(BoostSpec { trees, ..plain.clone() }, 3));
+    let first = trained(&short, &thirds(&data));
+    let state =
+        ModelState::of_trees(&long, trees(&first).unwrap().going_on(&long, first.sealed_trees()));
+    let next = Workload::Next(Box::new(NextSpec {
+        workload: long.clone().into(),
+        first: long.first_round(8),
+        state,
+    }));
+    next.check().unwrap();
+    let tables = ["a", "b", "c"].map(String::from).into_iter().zip(thirds(&data)).collect();
+    assert_eq!(
+        replay_sealed(&next, &DEFAULT_CODE, &first, &tables).unwrap(),
+        trained(&long, &thirds(&data))
+    );
+}
+
+#[test]
+fn the_open_counts_ignore_the_class() {
+    let (plain, data) = credit(&credit_table(), 600);
+    let (spec, mut reversed) = (seal(plain, 3), data.select(&Vec::from_iter(0..data.rows)));
+    reversed.labels.reverse();
+    for state in &all_states(&spec, &data)[..3] {
+        let [own, other] = [&data, &reversed]
+            .map(|data| Booster::contribution(&mut None, &spec, state, data).unwrap());
+        assert_eq!(own, other);
+    }
+}

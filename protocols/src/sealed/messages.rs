@@ -1,0 +1,87 @@
+//! Defines the requests of a search, and the run that they belong to.
+
+use quorate_crypto::keys::{ExchangeKey, Identity};
+use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_crypto::search::RunSecret;
+use quorate_crypto::sum::Label;
+use serde::{Deserialize, Serialize};
+
+use crate::checks::{Check, holds};
+use crate::postcard_body;
+use crate::rejection::{Code, Rejection};
+use crate::wire::{Signed, encode};
+
+/// The aggregator begins a run of the search in a released round.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Begin {
+    pub label: Label,
+    pub nodes: usize,
+    pub candidates: usize,
+    /// A key that the aggregator uses for this run only.
+    pub exchange: ExchangeKey,
+}
+postcard_body!(Begin, "quorate/search-begin/1");
+
+impl Begin {
+    /// Returns the name of the run, given the searcher's nonce (R4).
+    #[must_use]
+    pub fn run(&self, nonce: &Hash) -> Hash {
+        let terms =
+            if holds(Check::RunBinding, false) { self.label.0.to_vec() } else { encode(self) };
+        hash_parts("quorate/search-run/1", &[&terms, &nonce.0])
+    }
+}
+
+/// The aggregator has stored its halves of a run's outputs, and asks for the searcher's.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenRun {
+    pub run: Hash,
+}
+postcard_body!(OpenRun, "quorate/search-open/1");
+
+/// A request of the aggregator. The answers are bytes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum SearchRequest {
+    /// To the searcher, which answers with a nonce of 32 bytes.
+    Begin(Signed<Begin>),
+    /// To the dealer, which answers with the encrypted dealing of a part.
+    Deal { begin: Signed<Begin>, nonce: Hash, part: u32 },
+    /// To the searcher, which answers with its encrypted step. The numbers continue from part to part.
+    Step {
+        run: Hash,
+        number: u32,
+        #[serde(with = "serde_bytes")]
+        sealed: Vec<u8>,
+    },
+    /// To the searcher, which answers with one word for each node.
+    Open(Signed<OpenRun>),
+}
+
+/// Two of the three servers.
+#[derive(Clone, Copy)]
+pub(super) enum ServerPair {
+    AggregatorAndSearcher,
+    AggregatorAndDealer,
+    SearcherAndDealer,
+}
+
+impl ServerPair {
+    pub(super) fn agree(
+        self,
+        own: &Identity,
+        peer: &ExchangeKey,
+        run: &Hash,
+    ) -> Result<RunSecret, Rejection> {
+        let pair = match self {
+            Self::AggregatorAndSearcher => "aggregator, searcher",
+            Self::AggregatorAndDealer => "aggregator, dealer",
+            Self::SearcherAndDealer => "searcher, dealer",
+        };
+        RunSecret::agree((own, peer), pair, run)
+            .map_err(|error| Rejection::new(Code::BadKey, error.to_string()))
+    }
+}
+
+pub(super) fn malformed(what: &str) -> Rejection {
+    Rejection::new(Code::Malformed, format!("{what} does not belong to this run of the search"))
+}

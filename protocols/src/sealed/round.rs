@@ -1,0 +1,119 @@
+//! Implements the layout of a sealed round's vectors, keys and result.
+//!
+//! | vector | words |
+//! |---|---|
+//! | upload | check slots, rows, the sums of each node, open words |
+//! | searcher's key | check slots, rows, open words |
+//! | result | check slots, rows, one word for each node, open words |
+//!
+//! # Security
+//! The positions follow from the manifest, the round and the length in the parties' signed headers. The aggregator chooses none.
+
+use core::ops::Range;
+
+use quorate_crypto::search::{SearchShape, count_node_words};
+
+use crate::checks::{Check, holds};
+use crate::job::Manifest;
+use crate::payload::{CHECK_SLOTS, OpenedSum};
+use crate::rejection::{Code, Rejection};
+use crate::wire::Name;
+
+/// Words before the sums.
+#[expect(clippy::cast_possible_truncation, reason = "four slots")]
+pub(super) const HEAD: usize = CHECK_SLOTS as usize + 1;
+
+/// The layout of one round of sealed trees.
+#[derive(Clone, Debug)]
+pub struct SealedRound {
+    /// The search. It has no nodes if the round opens only counts.
+    pub shape: SearchShape,
+    /// The words of an upload whose pads the searcher keeps.
+    pub(super) sealed: Range<usize>,
+    pub(super) open: usize,
+    /// Words of a result for its nodes.
+    pub(super) decisions: usize,
+    /// Variance of one authority's noise in an open word.
+    pub(super) variance: u64,
+    /// Whether the rows are opened. Fresh noise in every round would average out.
+    pub(super) opens_rows: bool,
+}
+
+pub(super) fn read_words(bytes: &[u8]) -> impl Iterator<Item = u64> {
+    bytes.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word))
+}
+
+pub(super) fn write_words(words: &[u64]) -> Vec<u8> {
+    words.iter().flat_map(|word| word.to_le_bytes()).collect()
+}
+
+impl SealedRound {
+    /// Returns the layout of a round whose uploads have `submitted` bytes.
+    ///
+    /// # Errors
+    /// [`Code::WrongState`] unless the job trains sealed trees, and [`Code::OutOfOrder`] past its last round.
+    pub fn of(manifest: &Manifest, round: u32, submitted: u64) -> Result<Self, Rejection> {
+        let sealed = manifest.workload.find_sealed(round);
+        let (spec, whole) = sealed.ok_or_else(|| {
+            Rejection::new(Code::WrongState, "this job does not train sealed trees")
+        })?;
+        let size = |words: u64| usize::try_from(words).unwrap_or(0);
+        let (words, open) =
+            (size(manifest.trimmed_shape(round, submitted)?.dim), size(spec.count_open(whole)));
+        let (sealed, candidates) = (HEAD..words - open, spec.count_candidates());
+        Ok(Self {
+            shape: SearchShape {
+                rule: spec.split_rule(),
+                nodes: sealed.len() / count_node_words(candidates),
+                candidates,
+            },
+            sealed,
+            open,
+            decisions: size(spec.count_searched_nodes(whole)),
+            variance: spec.noise_variance(whole, round == 0),
+            opens_rows: round == 0,
+        })
+    }
+
+    /// Returns the length of the round's result, in bytes.
+    #[must_use]
+    pub const fn result_bytes(&self) -> u64 {
+        8 * (HEAD + self.decisions + self.open) as u64
+    }
+}
+
+impl Manifest {
+    /// Returns the length of one authority's key for submissions of `len` bytes.
+    ///
+    /// # Errors
+    /// As [`Manifest::key_bytes`].
+    #[doc(hidden)]
+    pub fn key_bytes_of(&self, authority: &Name, round: u32, len: u64) -> Result<u64, Rejection> {
+        match self.keeps_pads(authority) {
+            true => Ok(8 * (HEAD + SealedRound::of(self, round, len)?.open) as u64),
+            false => self.key_bytes(round, len),
+        }
+    }
+
+    /// Returns whether an authority leaves the sums of the nodes out of its keys (R1).
+    pub(super) fn keeps_pads(&self, authority: &Name) -> bool {
+        let is_searcher =
+            self.search_authorities().is_some_and(|[first, _]| first.name == *authority);
+        !holds(Check::SealedKey, !is_searcher)
+    }
+}
+
+/// Reads the result of a round of sealed trees. Any words of the right length are a result.
+///
+/// # Errors
+/// [`Code::CheckSlot`] for another length.
+pub fn read_result(manifest: &Manifest, round: u32, bytes: &[u8]) -> Result<OpenedSum, Rejection> {
+    if bytes.len() as u64 != SealedRound::of(manifest, round, 0)?.result_bytes() {
+        return Err(Rejection::new(
+            Code::CheckSlot,
+            "the result of sealed trees has a wrong length",
+        ));
+    }
+    let mut words = read_words(bytes).skip(HEAD - 1).map(u64::cast_signed);
+    Ok(OpenedSum { rows: words.next().unwrap_or(0).max(0).unsigned_abs(), body: words.collect() })
+}

@@ -1,0 +1,232 @@
+//! Implements the bins of sealed trees, from counts that ignore the class and carry noise.
+//!
+//! Each of three rounds counts the rows in 256 cells of every numeric column. The first cells are a public grid, and later ones are
+//! narrow where the previous round found rows. Noise is removed from the cumulative counts, where it is small beside the rows.
+
+use super::{Boost, BoostSpec, Buckets, SCORE_BITS};
+
+/// Number of rounds that count cells.
+pub(super) const ROUNDS: u32 = 3;
+/// Cells of a numeric column. One more word counts its missing values.
+pub const SKETCH_CELLS: usize = 256;
+/// The last cut of a column with missing values. It lies beyond all values, so it separates the missing ones.
+#[expect(clippy::cast_possible_truncation, reason = "1,389 buckets")]
+pub(super) const MISSING_CUT: u32 = (Buckets::COUNT as u32) << 16;
+/// Places between two cuts, at least. A cut much closer to a value could fall on its other side in single precision.
+const GRID: u32 = 128;
+/// Most that a count can be. Opened words are limited to it, so that no sum of them overflows.
+const MOST_COUNT: i64 = 1 << 33;
+
+/// Returns the variance of one authority's noise. A row adds 1 to a count of each numeric column in each round, so all these counts
+/// together move by at most one deviation.
+pub(super) fn variance(spec: &BoostSpec) -> u64 {
+    (u64::from(ROUNDS) * count_numbers(spec)).max(36)
+}
+
+fn count_numbers(spec: &BoostSpec) -> u64 {
+    spec.features().filter(Option::is_none).count() as u64
+}
+
+/// Returns the words of a round: the counts of each numeric column, and in round 0 the rows of each class. A numeric target has its
+/// rows and their sum.
+pub(super) fn count_words(spec: &BoostSpec, round: u32) -> u64 {
+    let totals = if spec.real.is_some() { 2 } else { spec.schema.classes.len() as u64 };
+    count_numbers(spec) * (SKETCH_CELLS as u64 + 1) + if round == 0 { totals } else { 0 }
+}
+
+/// Returns the cuts of the first round.
+pub(super) fn even_grid() -> Vec<u32> {
+    divide(&[], &[1])
+}
+
+/// Returns counts that are not negative and have nearly the same cumulative sums: the mean of the least monotone function above
+/// these sums and the greatest one below them.
+#[must_use]
+pub fn remove_noise(counts: &[i64]) -> Vec<i64> {
+    let add = |sum: &mut i64, count: &i64| {
+        *sum += (*count).clamp(-MOST_COUNT, MOST_COUNT);
+        Some(*sum)
+    };
+    let mut sums: Vec<i64> = counts.iter().scan(0, add).collect();
+    let total = sums.last().map_or(0, |total| (*total).max(0));
+    let (mut lower, mut least) = (sums.clone(), total);
+    for sum in lower.iter_mut().rev() {
+        least = least.min(*sum).max(0);
+        *sum = least;
+    }
+    let (mut greatest, mut before) = (0, 0);
+    for (sum, lower) in sums.iter_mut().zip(lower) {
+        greatest = greatest.max(*sum).min(total);
+        let middle = i64::midpoint(greatest, lower);
+        *sum = middle - core::mem::replace(&mut before, middle);
+    }
+    sums
+}
+
+/// Returns cuts that divide the weight of the cells between `cuts` evenly, as if it were even within a cell.
+fn divide(cuts: &[u32], weights: &[i64]) -> Vec<u32> {
+    let (all, cells) = (weights.iter().sum::<i64>(), SKETCH_CELLS.cast_signed() as i64);
+    let (mut found, mut start, mut below, mut next) = (Vec::new(), 0, 0, 1);
+    for (end, weight) in cuts.iter().copied().chain([MISSING_CUT]).zip(weights) {
+        while next < cells && next * all < (below + weight) * cells {
+            let within = i128::from(end - start) * i128::from(next * all - below * cells)
+                / i128::from(weight * cells);
+            found.push((start + u32::try_from(within).unwrap_or(0)) / GRID * GRID);
+            next += 1;
+        }
+        (start, below) = (end, below + weight);
+    }
+    found.dedup();
+    found
+}
+
+/// Returns the cuts between the bins, which are some of the cuts between the cells.
+///
+/// Bins are narrower towards both ends, where a rare class tends to lie. A value that many rows share counts as little more than a
+/// bin, so that it leaves the other bins to the other values.
+fn choose(cuts: &[u32], counts: &[i64], bins: u32, least_rows: i64) -> Vec<u32> {
+    let rows: i64 = counts.iter().sum();
+    let mut most = rows;
+    for _ in 0..16 {
+        most = (2 * counts.iter().map(|count| most.min(*count)).sum::<i64>() / i64::from(bins))
+            .max(least_rows);
+    }
+    let all = counts.iter().map(|count| most.min(*count)).sum::<i64>() as f64;
+    let wanted = |cut: u32| {
+        let even = f64::from(cut) / f64::from(bins);
+        all * even * even * (3.0 - 2.0 * even)
+    };
+    let (mut found, mut next, mut weight, mut below, mut at_last_cut) = (Vec::new(), 1, 0, 0, 0);
+    for ((cut, count), following) in cuts.iter().zip(counts).zip(counts.iter().skip(1)) {
+        (weight, below) = (weight + most.min(*count), below + count);
+        let reached = (weight + most.min(*following) / 2) as f64;
+        if next < bins
+            && reached >= wanted(next)
+            && (below - at_last_cut).min(rows - below) >= least_rows
+        {
+            found.push(*cut);
+            at_last_cut = below;
+            next = (next + 1..bins).find(|cut| wanted(*cut) > reached).unwrap_or(bins);
+        }
+    }
+    found
+}
+
+/// Returns the score that every row begins with.
+fn find_base(spec: &BoostSpec, totals: &[i64], deviation: f64) -> i64 {
+    let rows = |count: i64| (count.min(MOST_COUNT) as f64).max(deviation / 2.0);
+    let score = match (totals, spec.real) {
+        ([count, sum], Some(_)) => (*sum as f64 / rows(*count)).clamp(-1.0, 1.0) / 2.0,
+        ([first, second], None) => libm::log(rows(*second) / rows(*first)) + spec.shift(1),
+        _ => 0.0,
+    };
+    #[expect(clippy::cast_possible_truncation, reason = "a logarithm of a ratio of counts")]
+    let fixed = (score * (1u64 << SCORE_BITS) as f64).round_ties_even() as i64;
+    fixed
+}
+
+/// Sets the cuts and the initial score of `next`, from the open words of the round before it.
+pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64]) {
+    let deviation = (2 * variance(spec)).isqrt().cast_signed();
+    let (counts, totals) = words.split_at(words.len().min(next.cuts.len() * (SKETCH_CELLS + 1)));
+    if next.round == 1 {
+        next.base = find_base(spec, totals, deviation as f64);
+    }
+    for (cuts, counts) in next.cuts.iter_mut().zip(counts.as_chunks::<{ SKETCH_CELLS + 1 }>().0) {
+        let [counts @ .., missing] = counts;
+        let counts = remove_noise(counts.get(..=cuts.len()).unwrap_or(counts));
+        if next.round == ROUNDS {
+            let has_missing = *missing >= 3 * deviation;
+            *cuts = choose(cuts, &counts, spec.bins - u32::from(has_missing), spec.min_rows.into());
+            cuts.extend(has_missing.then_some(MISSING_CUT));
+        } else if counts.iter().any(|count| *count > 0) {
+            // Square roots keep cells in the tails, and beside a value that most rows share.
+            let weights: Vec<i64> = counts.iter().map(|count| (count << 8).isqrt()).collect();
+            *cuts = divide(cuts, &weights);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_crypto::dp::{DiscreteGaussian, Ratio};
+    use rand_chacha::ChaCha20Rng;
+    use rand_core::{Rng as _, SeedableRng as _};
+
+    use super::*;
+    use crate::workload::{Column, ColumnKind, Schema};
+
+    fn one_column() -> BoostSpec {
+        let columns = vec![Column {
+            name: "x".into(),
+            kind: ColumnKind::Numeric { offset: 0.0, scale_log2: 0 },
+        }];
+        BoostSpec::default_for(Schema {
+            columns,
+            target: "t".into(),
+            classes: vec!["0".into(), "1".into()],
+        })
+        .into_sealed()
+    }
+
+    /// Returns the cuts of a column with these values, after three rounds with the noise of two authorities.
+    fn find_cuts(values: &[f64], missing: i64) -> Vec<u32> {
+        let (spec, mut rng) = (one_column(), ChaCha20Rng::seed_from_u64(1));
+        let noise = DiscreteGaussian::new(Ratio::above(72.0, 0).unwrap()).unwrap();
+        let mut boost = Boost::new(&spec);
+        for round in 0..ROUNDS {
+            let mut words = vec![0; usize::try_from(count_words(&spec, round)).unwrap()];
+            for value in values {
+                words[boost.cuts[0].partition_point(|cut| *cut <= Buckets::place(*value))] += 1;
+            }
+            words[SKETCH_CELLS] = missing;
+            noise.add_to(&mut rng, &mut words);
+            boost.round += 1;
+            refine(&spec, &mut boost, &words);
+        }
+        boost.cuts.remove(0)
+    }
+
+    fn count_bins(cuts: &[u32], values: &[f64]) -> Vec<usize> {
+        let mut rows = vec![0; cuts.len() + 1];
+        values.iter().for_each(|value| {
+            rows[cuts.partition_point(|cut| *cut <= Buckets::place(*value))] += 1
+        });
+        rows.into_iter().filter(|rows| *rows > 0).collect()
+    }
+
+    #[test]
+    fn every_year_has_a_bin_although_the_range_begins_at_0() {
+        let years: Vec<f64> = (0..3000).map(|row| f64::from(2015 + row % 10) / 2048.0).collect();
+        let cuts = find_cuts(&years, 0);
+        assert_eq!(count_bins(&cuts, &years), [300; 10]);
+        assert!(cuts.len() < 20 && !cuts.contains(&MISSING_CUT), "{cuts:?}");
+    }
+
+    #[test]
+    fn a_value_that_most_rows_share_leaves_the_other_bins_to_the_rest() {
+        let value = |row: u32| if row.is_multiple_of(20) { f64::from(row) / 1e5 } else { 0.0 };
+        let values: Vec<f64> = (0..100_000).map(value).collect();
+        let cuts = find_cuts(&values, 100);
+        assert!(count_bins(&cuts, &values).len() >= 40 && cuts.len() < 64, "{cuts:?}");
+        assert_eq!(cuts.last(), Some(&MISSING_CUT));
+    }
+
+    #[test]
+    fn any_words_give_ordered_cuts() {
+        let (spec, mut rng) = (one_column(), ChaCha20Rng::seed_from_u64(2));
+        for shift in 0..64 {
+            let mut boost = Boost::new(&spec);
+            for _ in 0..ROUNDS {
+                let words: Vec<i64> =
+                    (0..SKETCH_CELLS + 3).map(|_| rng.next_u64().cast_signed() >> shift).collect();
+                boost.round += 1;
+                refine(&spec, &mut boost, &words);
+                assert!(
+                    boost.cuts[0].is_sorted_by(|a, b| a < b) && boost.cuts[0].len() < SKETCH_CELLS
+                );
+            }
+            assert!(boost.has_sound(&spec, &[]), "{boost:?}");
+        }
+    }
+}

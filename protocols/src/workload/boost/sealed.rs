@@ -1,0 +1,390 @@
+//! Implements sealed trees as a workload: their settings, the length of their rounds, and the state that follows from opened words.
+//!
+//! A party uploads the sums of every node that is searched, and then the *open words*. A result has one word for each of these
+//! nodes, and the open words with the authorities' noise. [`crate::sealed`] gets from the one to the other.
+
+use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_crypto::search::{NodeHints, SplitRule, count_node_words, log_steps};
+
+use super::bundles::GainDiscounts;
+use super::candidates::{Candidate, draw_candidates};
+use super::splits::{LEAST_ROWS, round_leaf};
+use super::{BestTrees, Boost, BoostNode, BoostSpec, BoostSplit, BoostStep, SCORE_BITS};
+use super::{ModelError, Splits, Workload, WorkloadError, noisy_bins, real, within};
+use crate::job::MAX_PARTIES;
+use crate::payload::{PayloadKind, SLOPE_BITS};
+use crate::wire::encode;
+use crate::workload::ModelState;
+
+/// The value of [`BoostSpec::edition`] for sealed trees.
+pub(super) const SEALED_EDITION: u8 = 5;
+/// Most rows of all parties together. A sum's unit is then 4, which is still below the effect of `l2`.
+const MOST_ROWS: u64 = 1 << 32;
+/// Most words of a round. The servers hold their shares in memory.
+const MOST_WORDS: u64 = 1 << 24;
+/// Bits of the largest sum. The product of two sums then fits a word.
+const SUM_BITS: u32 = 30;
+
+/// Cells of the validation table for each output: the other classes by score, then its own class. For a number, the rows by error.
+pub const TABLE_CELLS: usize = 64;
+
+impl Workload {
+    /// Returns whether this workload trains sealed trees.
+    #[must_use]
+    pub const fn is_sealed(&self) -> bool {
+        matches!(self.whole(), Self::Boost(spec) if spec.is_sealed())
+    }
+
+    /// Returns whether this workload trains boosted trees on the parties' rows, sealed or not.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn has_boosted_trees(&self) -> bool {
+        matches!(self.whole(), Self::Boost(_))
+    }
+
+    /// Returns the model from which this workload continues a training.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn find_starting_model(&self) -> Option<&ModelState> {
+        match self {
+            Self::Next(next) => Some(&next.state),
+            _ => None,
+        }
+    }
+
+    /// Returns the settings of sealed trees, and the number that a round of this job has in the whole training.
+    pub(crate) const fn find_sealed(&self, round: u32) -> Option<(&BoostSpec, u32)> {
+        match self.whole() {
+            Self::Boost(spec) if spec.is_sealed() => Some((spec, self.whole_round(round))),
+            _ => None,
+        }
+    }
+}
+
+impl ModelState {
+    /// Returns the name of the complete trees of a sealed training. A training that continues from them starts with the same name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn name_sealed_model(&self, workload: &Workload) -> Option<Hash> {
+        let (spec, boost) = (workload.find_sealed(0)?.0, self.boost()?);
+        let model = (&spec.schema, &spec.real, &boost.cuts, boost.base, boost.chosen(spec));
+        Some(hash_parts("quorate/sealed-model/1", &[&encode(&model)]))
+    }
+}
+
+impl BoostSpec {
+    /// Returns whether the servers choose the splits on secret shares, and open no histogram.
+    #[must_use]
+    pub const fn is_sealed(&self) -> bool {
+        self.edition == SEALED_EDITION
+    }
+
+    /// Returns sealed trees with the same settings.
+    #[must_use]
+    pub fn into_sealed(self) -> Self {
+        Self { edition: SEALED_EDITION, pair_bits: 0, ..self }
+    }
+
+    /// Returns exact trees with the same settings.
+    #[must_use]
+    pub fn into_exact(self) -> Self {
+        Self { edition: self.choose_edition(), pair_bits: 0, ..self }
+    }
+
+    /// Returns sealed trees with the defaults that `docs/performance.md` measures.
+    #[must_use]
+    pub fn with_sealed_defaults(self) -> Self {
+        // The gains of a number depend on its unit, so no minimum suits all of them.
+        let gamma = if self.real.is_some() { 0.0 } else { 1.0 };
+        let (trees, depth, learning_rate, l2) = (200, 4, 0.125, 10.0);
+        let (min_rows, column_share, bins) = (20, 1.0, 128);
+        Self {
+            trees,
+            depth,
+            learning_rate,
+            l2,
+            gamma,
+            min_rows,
+            column_share,
+            bins,
+            ..self.into_sealed()
+        }
+    }
+
+    /// Returns the number of low bits that so many parties must drop from their sums.
+    pub(crate) fn count_dropped_bits(&self, parties: u32) -> u8 {
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "a cast saturates"
+        )]
+        let penalty = (2.0 * self.l2).ceil() as u64;
+        let largest = u64::from(parties).saturating_mul(self.max_rows).saturating_add(penalty);
+        let bits = u64::BITS - largest.saturating_sub(1).leading_zeros();
+        u8::try_from((bits + SLOPE_BITS).saturating_sub(SUM_BITS)).unwrap_or(u8::MAX)
+    }
+
+    pub(super) fn check_sealed(&self) -> Result<(), WorkloadError> {
+        if self.splits != Splits::Best {
+            return Err(WorkloadError::Missing(
+                "sealed trees require splits = \"best\"; remove splits, or set sealed = false",
+            ));
+        }
+        real("l2 of sealed trees", self.l2, 1e-3, 1e6)?;
+        within("min_rows of sealed trees", u64::from(self.min_rows), 1, 1 << 20)?;
+        within("pair_bits", u64::from(self.pair_bits), 0, u64::from(SLOPE_BITS) + 3)?;
+        within(
+            "values of a round of sealed trees",
+            self.count_widest_round().max(self.count_open(0)),
+            1,
+            MOST_WORDS,
+        )
+    }
+
+    /// Returns why so many parties cannot train these sealed trees, if they cannot.
+    pub(crate) fn find_sealed_fault(&self, parties: u32) -> Option<String> {
+        let most = MOST_ROWS / u64::from(parties.max(1));
+        if self.max_rows > most {
+            return Some(format!(
+                "sealed trees of {parties} parties take at most {most} rows of each; lower max_rows"
+            ));
+        }
+        let bits = self.count_dropped_bits(parties);
+        (self.pair_bits != bits).then(|| {
+            format!("pair_bits is {}, but these sealed trees require {bits}", self.pair_bits)
+        })
+    }
+
+    /// Returns the rule by which the servers choose splits.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn split_rule(&self) -> SplitRule {
+        let unit = libm::exp2(f64::from(SLOPE_BITS) - f64::from(self.pair_bits));
+        #[expect(clippy::cast_possible_truncation, reason = "bounded by `check`")]
+        let fixed = |value: f64| (value * unit).round() as i64;
+        // The unit leaves room for no more parties than these.
+        let parties =
+            (1u64 << (SUM_BITS - SLOPE_BITS + u32::from(self.pair_bits))) / self.max_rows.max(1);
+        let parties = if self.pair_bits == 0 {
+            MAX_PARTIES.into()
+        } else {
+            parties.clamp(1, MAX_PARTIES.into())
+        };
+        // The gradients of a number are small if its range is much wider than its spread.
+        let (value_bits, value_octaves) = if self.real.is_some() { (6, 16) } else { (5, 6) };
+        SplitRule {
+            l2: fixed(self.l2).max(1),
+            least_weight: fixed(LEAST_ROWS * self.most_curvature()),
+            log_gamma: log_steps(self.gamma / self.score_unit().powi(2) * unit).clamp(-2047, 2047),
+            min_rows: self.min_rows,
+            row_bits: (parties * u64::from(self.min_rows)).max(1).ilog2() + 2,
+            value_bits,
+            value_octaves,
+        }
+    }
+
+    /// Returns whether a round asks if the newest trees are better than the best ones. Its first node then holds the change of the
+    /// validation loss in place of G.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn compares_loss_in(&self, round: u32) -> bool {
+        self.patience > 0 && self.validates_in(round) && self.growing(round).start > 0
+    }
+
+    /// Returns the most nodes that a round of sealed trees searches.
+    pub(crate) fn count_searched_nodes(&self, round: u32) -> u64 {
+        let of_tree = |tree| (self.outputs() as u64) << (round - self.first_round(tree));
+        self.growing(round).map(of_tree).sum::<u64>() + u64::from(self.compares_loss_in(round))
+    }
+
+    /// Returns the number of open words of a round of sealed trees. With early stopping, any round can be the last.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn count_open(&self, round: u32) -> u64 {
+        let may_be_last = self.patience > 0 || round >= self.growing_rounds();
+        match self.step(round).0 {
+            BoostStep::Sketch | BoostStep::Cells => noisy_bins::count_words(self, round),
+            _ if self.held_out_permille > 0 && may_be_last => (TABLE_CELLS * self.outputs()) as u64,
+            _ => 0,
+        }
+    }
+
+    /// Returns the variance of the noise that the searcher and the dealer each add to the open words of a round.
+    pub(crate) fn noise_variance(&self, round: u32, opens_rows: bool) -> u64 {
+        let opens_bins = matches!(self.step(round).0, BoostStep::Sketch | BoostStep::Cells);
+        if opens_bins || opens_rows { noisy_bins::variance(self) } else { 4 }
+    }
+
+    pub(super) fn sealed_payload(&self, round: u32) -> PayloadKind {
+        PayloadKind::Sealed {
+            sums: self.count_histogram_words(round),
+            open: self.count_open(round),
+        }
+    }
+
+    /// Returns the value of an opened step, with the bound and the learning rate.
+    fn scale_step(&self, step: f64) -> f64 {
+        let bound = if self.max_step > 0.0 { self.max_step } else { f64::INFINITY };
+        step.clamp(-bound, bound) * self.learning_rate
+    }
+}
+
+impl Boost {
+    /// Returns whether the next round of sealed trees counts the validation table, which ends the job.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn counts_table(&self, spec: &BoostSpec) -> bool {
+        let has_last_comparison = spec.patience > 0 && self.round == spec.growing_rounds();
+        spec.held_out_permille > 0
+            && !self.trees.is_empty()
+            && self.open.is_empty()
+            && !has_last_comparison
+    }
+
+    /// Returns the open nodes of each growing tree, with the tree's number and level.
+    fn list_open_trees(&self, spec: &BoostSpec) -> Vec<(usize, (u32, u32), Vec<u32>)> {
+        let open: Vec<_> = self.open_nodes(spec).collect();
+        let of_tree = |nodes: &[(usize, u32)]| {
+            let number = nodes.first().map_or(0, |(tree, _)| *tree);
+            let iteration = u32::try_from(number / spec.outputs()).unwrap_or(u32::MAX);
+            let level = self.round.saturating_sub(spec.first_round(iteration));
+            (number, (iteration, level), nodes.iter().map(|(_, node)| *node).collect())
+        };
+        open.chunk_by(|a, b| a.0 == b.0).map(of_tree).collect()
+    }
+
+    /// Returns what the aggregator adds to the search of each node of the next round.
+    pub(crate) fn list_hints(&self, spec: &BoostSpec) -> Vec<NodeHints> {
+        let comparison = spec
+            .compares_loss_in(self.round)
+            .then(|| NodeHints { is_root: true, discounts: Vec::new() });
+        let mut hints = Vec::from_iter(comparison);
+        for (number, (iteration, level), nodes) in self.list_open_trees(spec) {
+            let candidates = draw_candidates(spec, &self.cuts, number);
+            let mut discounts = GainDiscounts::new(spec, iteration, level + 1);
+            for node in nodes {
+                let mut of_column = |own: &[Candidate]| {
+                    let steps = -discounts.draw().map_or(0, log_steps);
+                    let most = quorate_crypto::search::MOST_DISCOUNT;
+                    core::iter::repeat_n(
+                        u16::try_from(steps).map_or(most, |own| own.min(most)),
+                        own.len(),
+                    )
+                };
+                // Each level of a category competes like a column of its own.
+                let columns = candidates.chunk_by(|a, b| a.column == b.column && !a.is_level);
+                hints.push(NodeHints {
+                    is_root: node == 0,
+                    discounts: columns.flat_map(&mut of_column).collect(),
+                });
+            }
+        }
+        hints
+    }
+
+    /// Returns the result of a search, computed in the clear from the sum of all uploads and without noise.
+    fn reveal(&self, spec: &BoostSpec, sum: &[i64]) -> Vec<i64> {
+        let (rule, width) = (spec.split_rule(), count_node_words(spec.count_candidates()));
+        let size = |words: u64| usize::try_from(words).unwrap_or(0);
+        let (nodes, open) =
+            sum.split_at(sum.len().saturating_sub(size(spec.count_open(self.round))));
+        let decide =
+            |(node, hints): (_, NodeHints)| rule.decide_vartime(node, &hints).cast_signed();
+        let mut words: Vec<i64> =
+            nodes.chunks_exact(width).zip(self.list_hints(spec)).map(decide).collect();
+        words.resize(size(spec.count_searched_nodes(self.round)), 0);
+        [words.as_slice(), open].concat()
+    }
+
+    /// Returns the next state of sealed trees. `body` is a result, or for a reference the whole sum.
+    pub(super) fn grow_sealed(&self, spec: &BoostSpec, body: &[i64]) -> Result<Self, ModelError> {
+        let (nodes, open) = (spec.count_searched_nodes(self.round), spec.count_open(self.round));
+        let got = body.len() as u64;
+        if nodes > 0 && got == spec.count_histogram_words(self.round) + open {
+            return self.grow_sealed(spec, &self.reveal(spec, body));
+        } else if got != nodes + open {
+            return Err(ModelError::Length { expected: nodes + open, got });
+        }
+        let mut next = Self { round: self.round.saturating_add(1), ..self.clone() };
+        if let BoostStep::Sketch | BoostStep::Cells = spec.step(self.round).0 {
+            noisy_bins::refine(spec, &mut next, body);
+        } else if self.counts_table(spec) {
+            // A state that comes back ends the job.
+            return Ok(if next.round < spec.rounds() { self.clone() } else { next });
+        } else {
+            let (rule, candidates) = (spec.split_rule(), spec.count_candidates());
+            let mut decisions =
+                body.iter().map(|word| rule.read_decision(candidates, word.cast_unsigned()));
+            if spec.compares_loss_in(self.round) {
+                let has_fallen = decisions.next().is_some_and(|change| change.values[0] > 0.0);
+                if !next.judge_sealed(spec, self.grown(spec).0.len(), has_fallen) {
+                    next.trees = self.grown(spec).0.to_vec();
+                    next.open.clear();
+                    return Ok(next);
+                }
+            }
+            next.open.clear();
+            let mut open = self.list_open_trees(spec).into_iter().peekable();
+            for iteration in spec.growing(self.round) {
+                let known = next.open.len();
+                while let Some((number, place, nodes)) =
+                    open.next_if(|(_, (own, _), _)| *own == iteration)
+                {
+                    let candidates = draw_candidates(spec, &self.cuts, number);
+                    for (node, found) in nodes.into_iter().zip(&mut decisions) {
+                        let winner = found.winner.and_then(|winner| candidates.get(winner));
+                        next.split_sealed(spec, (number, node), place, (winner, found.values))?;
+                    }
+                }
+                if next.open.len() == known
+                    && self.round + 1 < spec.first_round(iteration) + spec.depth
+                {
+                    next.keep_growing(spec, iteration);
+                }
+            }
+        }
+        next.begin(spec);
+        Ok(next)
+    }
+
+    /// Notes whether the first `trees` are the best so far, and returns whether the training goes on.
+    fn judge_sealed(&mut self, spec: &BoostSpec, trees: usize, has_fallen: bool) -> bool {
+        let trees = u32::try_from(trees / spec.outputs()).unwrap_or(u32::MAX);
+        let best = self.best.filter(|_| !has_fallen).map_or(trees, |best| best.trees);
+        self.best = Some(BestTrees { trees: best, loss: 0, rows: 0 });
+        trees.saturating_sub(best) < spec.patience
+    }
+
+    /// Gives a node its split and its children, as [`SplitRule::make_child`](super::splits::SplitRule::make_child) does.
+    fn split_sealed(
+        &mut self,
+        spec: &BoostSpec,
+        (number, node): (usize, u32),
+        (iteration, level): (u32, u32),
+        (winner, steps): (Option<&Candidate>, [f64; 3]),
+    ) -> Result<(), ModelError> {
+        let tree = self.trees.get_mut(number).ok_or(ModelError::NotASum)?;
+        let first = u32::try_from(tree.nodes.len()).map_err(|_| ModelError::NotASum)?;
+        let found = tree.nodes.get_mut(node as usize).ok_or(ModelError::NotASum)?;
+        let [own, left, right] = steps.map(|step| spec.scale_step(step));
+        if node == 0 {
+            found.leaf = round_leaf(own);
+        }
+        let Some(&Candidate { column, value, missing_left, .. }) = winner else { return Ok(()) };
+        found.split = Some(BoostSplit { column, value, missing_left, first });
+        let (parent, share) = (
+            found.leaf as f64 / (1u64 << SCORE_BITS) as f64,
+            spec.share_of_level(iteration, level + 1),
+        );
+        let child = |step: f64| BoostNode {
+            leaf: round_leaf(parent + share * (step - own)),
+            ..BoostNode::default()
+        };
+        tree.nodes.extend([left, right].map(child));
+        if level + 1 < spec.depth {
+            let number = u32::try_from(number).map_err(|_| ModelError::NotASum)?;
+            self.open.extend([(number, first), (number, first + 1)]);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,155 @@
+//! Kills each server of sealed trees before and after each kind of request of a search.
+
+use std::collections::BTreeMap;
+use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::mpsc::{Sender, channel};
+use std::sync::{Arc, Mutex};
+
+use quorate_client::learn::data::Dataset;
+use quorate_client::learn::model_file::ModelFile;
+use quorate_client::learn::plaintext_reference::replay_sealed;
+use quorate_client::table::Table;
+use quorate_tests::testbed::{PATIENCE, Testbed};
+
+use crate::PROGRAM;
+
+/// The kinds of requests, in the order of their encoding.
+const KINDS: [&str; 4] = ["Begin", "Deal", "Step", "Open"];
+const SERVERS: [&str; 3] = ["agg", "auth-1", "auth-2"];
+const BANKS: [&str; 3] = ["north", "south", "west"];
+
+/// A request of a search, whether it was answered, and where the test says whether it passes.
+type Sighting = (&'static str, bool, Sender<bool>);
+
+fn may_pass(test: &Sender<Sighting>, kind: &'static str, is_answered: bool) -> io::Result<()> {
+    let (verdict, heard) = channel();
+    let _ = test.send((kind, is_answered, verdict));
+    if heard.recv().unwrap_or(true) { Ok(()) } else { Err(io::ErrorKind::BrokenPipe.into()) }
+}
+
+/// Starts a proxy for an authority that shows the test each request of a search, and each answer. Returns its URL.
+fn watch(authority: &str, test: Sender<Sighting>) -> String {
+    let (listener, upstream) =
+        (TcpListener::bind("127.0.0.1:0").unwrap(), authority.replace("http://", ""));
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let Ok(server) = TcpStream::connect(&upstream) else { continue };
+            let shared = Arc::new((client, server, Mutex::new(None), test.clone()));
+            for relay in [relay_requests, relay_answers] {
+                let shared = Arc::clone(&shared);
+                std::thread::spawn(move || {
+                    let _ = relay(&shared);
+                    let _ = [&shared.0, &shared.1].map(|side| side.shutdown(Shutdown::Both));
+                });
+            }
+        }
+    });
+    url
+}
+
+/// The client, the server, the kind of request that waits for its answer, and the test.
+type Connection = (TcpStream, TcpStream, Mutex<Option<&'static str>>, Sender<Sighting>);
+
+fn relay_requests((client, server, waiting, test): &Connection) -> io::Result<()> {
+    let mut client = BufReader::new(client);
+    loop {
+        let mut head = String::new();
+        while !head.ends_with("\r\n\r\n") {
+            if client.read_line(&mut head)? == 0 {
+                return Ok(());
+            }
+        }
+        let len = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+        let mut body = vec![0; len.unwrap_or(0)];
+        client.read_exact(&mut body)?;
+        if head.contains("/search HTTP") {
+            let kind = KINDS[usize::from(body[0])];
+            may_pass(test, kind, false)?;
+            *waiting.lock().unwrap() = Some(kind);
+        }
+        { server }.write_all(&[head.as_bytes(), &body].concat())?;
+    }
+}
+
+fn relay_answers((client, server, waiting, test): &Connection) -> io::Result<()> {
+    let mut buffer = vec![0; 1 << 20];
+    client.set_nodelay(true)?;
+    while let count @ 1.. = { server }.read(&mut buffer)? {
+        if let Some(kind) =
+            waiting.lock().unwrap().take().filter(|_| buffer.starts_with(b"HTTP/1.1 200"))
+        {
+            may_pass(test, kind, true)?;
+        }
+        { client }.write_all(&buffer[..count])?;
+    }
+    Ok(())
+}
+
+#[test]
+fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
+    let mut world = Testbed::new(PROGRAM);
+    let (test, sightings) = channel();
+    let authorities = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
+    let proxies = authorities.each_ref().map(|url| watch(url, test.clone()));
+    let proxies = proxies.each_ref().map(String::as_str);
+    let aggregator = world.aggregator("agg", &proxies).serve();
+    world.aggregator_url = Some(aggregator.clone());
+    let text = include_str!("../../../../data/ionosphere.csv");
+    let (header, rows) = text.split_once('\n').unwrap();
+    world.write("all.csv", text);
+    world.write(
+        "schema.toml",
+        &world.run("schema infer all.csv --target good --ignore id --ignore fold"),
+    );
+    let job = world.run("job create --train schema.toml --parties 3 --rounds 24").trim().to_owned();
+    for (place, bank) in BANKS.into_iter().enumerate() {
+        let own: Vec<&str> = rows.lines().skip(place).step_by(BANKS.len()).collect();
+        world.write(&format!("{bank}.csv"), &format!("{header}\n{}\n", own.join("\n")));
+        let services = format!("--authority {} --authority {}", authorities[0], authorities[1]);
+        world.start(bank, &format!("party --name {bank} {services} --store {bank} --job {job} --data {bank}.csv --model {bank}.json"));
+    }
+
+    for (kind, is_answered) in KINDS.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
+        for (place, server) in SERVERS.into_iter().enumerate() {
+            // Steps are hit in the middle of a run.
+            let mut passing = if kind == "Step" { 1 + 13 * place } else { 1 };
+            let verdict = loop {
+                let (seen, was_answered, verdict) = sightings.recv_timeout(PATIENCE).unwrap();
+                passing -= usize::from((seen, was_answered) == (kind, is_answered));
+                if passing == 0 {
+                    break verdict;
+                }
+            };
+            world.kill(server);
+            match place.checked_sub(1) {
+                Some(number) => world.authority(server).at(&authorities[number]).serve(),
+                None => world.aggregator(server, &proxies).at(&aggregator).serve(),
+            };
+            verdict.send(false).unwrap();
+        }
+    }
+    drop(sightings);
+    BANKS.into_iter().for_each(|bank| world.ends(bank));
+
+    let model = ModelFile::read(&world.path("north.json")).unwrap();
+    let read = |bank: &str| {
+        let table = Table::read(&world.path(&format!("{bank}.csv"))).unwrap();
+        (
+            bank.to_owned(),
+            Dataset::of_job(&table, &model.workload, &Vec::from_iter(0..table.rows())).unwrap().0,
+        )
+    };
+    let expected =
+        replay_sealed(&model.workload, &model.code, &model.state, &BTreeMap::from(BANKS.map(read)))
+            .unwrap();
+    assert_eq!((model.workload.is_sealed(), expected.sealed_trees().len()), (true, 24));
+    assert!(expected.sealed_trees().iter().all(|tree| tree.nodes.len() > 1));
+    assert_eq!(model.hash(), expected.hash());
+    let facts = crate::fetch(&authorities[0], "GET", "/v1/facts?after=0", "").unwrap();
+    let facts: Vec<serde_json::Value> = serde_json::from_str(&facts).unwrap();
+    let opened = facts.iter().filter(|fact| fact["predicate"] == "search.opened");
+    let rounds: Vec<u64> = opened.map(|fact| fact["body"]["round"].as_u64().unwrap()).collect();
+    assert!(rounds.len() >= 6 && rounds.is_sorted_by(|a, b| a < b), "{rounds:?}");
+}
