@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use anyhow::Context as _;
 use quorate_protocols::job::{Manifest, Privacy};
@@ -124,7 +125,7 @@ impl<F: FnMut(u32) -> anyhow::Result<Vec<i64>> + Send> LocalTraining for VectorT
 struct JobRows {
     workload: Workload,
     has_noise: bool,
-    data: Dataset,
+    data: Arc<Dataset>,
     /// Why none of them counts, if a column loses more than the owner wants.
     lost: Option<String>,
     /// Whether the party has compared them with the rows of the job's earlier rounds.
@@ -239,6 +240,14 @@ impl CsvTrainer {
     #[must_use]
     pub fn lost(&self) -> Option<&str> {
         self.rows.as_ref()?.lost.as_deref()
+    }
+
+    /// Returns the rows that [`CsvTrainer::check`] has read for a sealed job, to count covers on them once it is done.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn share_sealed_rows(&self) -> Option<Arc<Dataset>> {
+        let rows = self.rows.as_ref().filter(|rows| rows.workload.is_sealed())?;
+        Some(Arc::clone(&rows.data))
     }
 
     /// Reads the file, so that its owner hears what of it does not fit the job. Rows that do not fit follow
@@ -398,7 +407,7 @@ impl CsvTrainer {
             self.notes.extend(told);
             self.losses = fitted.losses;
             let lost = self.judge_losses(unknown_classes(&table, workload), has_noise);
-            let (workload, data) = (workload.clone(), fitted.rows);
+            let (workload, data) = (workload.clone(), Arc::new(fitted.rows));
             self.rows = Some(JobRows { workload, has_noise, data, lost, is_pinned: false });
             self.learner = None;
         }

@@ -25,12 +25,13 @@ mod _core {
     #[pymodule_export]
     use super::rounds::PyRounds;
     #[pymodule_export]
-    use super::scoring::{export, features, inputs, reasons, save, scores};
+    use super::scoring::{export, features, inputs, read_covers, reasons, save, scores};
     #[pymodule_export]
     use super::service::PyService;
     #[pymodule_export]
     use super::specs::{
         audit, choose_edition, choose_proof, comparison, continuation, drift, evaluation, finding,
-        infer, job_schema, join, read_job, renamed_keys, threshold, training, workloads,
+        infer, job_schema, join, read_job, renamed_keys, settle_sealing, threshold, training,
+        workloads, written_tree_keys,
     };
 }

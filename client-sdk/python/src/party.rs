@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use pyo3::prelude::*;
 use quorate_client::api::{Hex32, JobOutcome};
+use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{DataSource, PartyConfig, PartyData, PartyError, PaymentsPart};
 use quorate_client::schema_file::PartySchema;
 use quorate_client::store::StoreOptions;
@@ -30,6 +31,7 @@ struct ConnectionSettings {
     min_k: u32,
     min_colluders: u32,
     require_privacy: bool,
+    require_sealed: bool,
     max_epsilon: Option<f64>,
     data_set: Option<String>,
     allow_repeats: bool,
@@ -72,6 +74,8 @@ impl ConnectionSettings {
 pub(crate) struct PyParty {
     party: quorate_client::Party,
     waits: WaitCanceller,
+    /// The share of a column that may be lost, unless the caller says.
+    most_lost: f64,
 }
 
 impl PyParty {
@@ -94,7 +98,7 @@ impl PyParty {
         let settings: ConnectionSettings =
             serde_json::from_str(settings).map_err(|error| misused(py, error))?;
         let waits = WaitCanceller::default();
-        let seen_alone = settings.seen_alone;
+        let ConnectionSettings { seen_alone, require_sealed, .. } = settings;
         let connected = waits.wait(py, async {
             let mut config = settings.config(store).await?;
             if let Some(listener) = listener {
@@ -109,10 +113,15 @@ impl PyParty {
             }
             let party = quorate_client::Party::connect(config).await?;
             party.set_seen_alone(seen_alone);
+            party.require_sealed(require_sealed);
             Ok(party)
         })?;
         let party = connected.map_err(|error| of_party(py, &error))?;
-        Ok(Self { party, waits })
+        Ok(Self {
+            party,
+            waits,
+            most_lost: quorate_client::Party::choose_most_lost(require_sealed),
+        })
     }
 
     /// Its name.
@@ -178,7 +187,7 @@ impl PyParty {
     ) -> PyResult<String> {
         let job = Self::job(py, job)?;
         let mut source = DataSource::from(TableOrigin::from(frame));
-        source.most_lost = lose.unwrap_or(source.most_lost);
+        source.most_lost = lose.unwrap_or(self.most_lost);
         source.score = score.unwrap_or(source.score);
         let done = self.waits.wait(py, async {
             if let Some(file) = schema {
@@ -209,11 +218,13 @@ async fn take_part(
 ) -> anyhow::Result<Value> {
     let left = match party.bring(job.into(), source).await? {
         PartyData::Rounds(trainer) => {
+            let rows = trainer.share_sealed_rows();
             let finished = party.run(job.into(), *trainer).await?;
             // A job that has ended without its sum has no model.
             is_done(&finished.outcome)?;
-            let model = party.model_document(job.into(), &finished).await?.document(None)?;
-            json!({ "model": model })
+            let model = party.model_document(job.into(), &finished).await?;
+            let covers = rows.map(|rows| OwnCovers::count(&model, &rows)).transpose()?.flatten();
+            json!({ "model": model.document(None)?, "covers": covers })
         }
         PartyData::Columns(spec, table) if spec.trees().is_some() => {
             let finished = party.run_vertical_trees(job.into(), table.clone()).await?;

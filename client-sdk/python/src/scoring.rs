@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
-use quorate_client::learn::boost;
+use quorate_client::learn::boost::{self, OwnCovers};
 use quorate_client::learn::data::Dataset;
 use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::features::Design;
@@ -44,6 +44,10 @@ fn read_frame(
     Ok((table, data))
 }
 
+fn parse_covers(py: Python<'_>, covers: Option<&str>) -> PyResult<Option<OwnCovers>> {
+    covers.map(serde_json::from_str).transpose().map_err(|error| misused(py, error))
+}
+
 /// For each row a value for each class, as 64-bit floats; the model is its file's text.
 #[pyfunction]
 #[pyo3(signature = (model, frame, own=None))]
@@ -62,20 +66,26 @@ pub(crate) fn scores<'py>(
 
 /// How much each feature moved the score of each row, as JSON: `features`, `rows`, and the `count` largest as `texts`.
 #[pyfunction]
-#[pyo3(signature = (model, frame, count, own=None))]
+#[pyo3(signature = (model, frame, count, own=None, covers=None))]
 pub(crate) fn reasons(
     py: Python<'_>,
     model: &str,
     frame: &Frame,
     count: usize,
     own: Option<PathBuf>,
+    covers: Option<&str>,
 ) -> PyResult<String> {
     let file: ModelFile = serde_json::from_str(model).map_err(|error| misused(py, error))?;
     let schema = file.schema().map_err(|error| misused(py, error))?;
     let (mut table, data) = read_frame(py, schema, frame, own)?;
     // Otherwise each reason would scan its column of timestamps again.
     table.add_derived_columns(&schema.columns);
-    let found = py.detach(|| Reasons::new(&file, &data)).map_err(|error| misused(py, error))?;
+    let covers = parse_covers(py, covers)?;
+    let found = py.detach(|| match covers {
+        Some(covers) => covers.explain(&file, &data),
+        None => Reasons::new(&file, &data),
+    });
+    let found = found.map_err(|error| misused(py, error))?;
     let texts: Vec<String> = (0..found.rows.len())
         .map(|row| found.describe_with_values(row, count, &table, row))
         .collect();
@@ -85,14 +95,21 @@ pub(crate) fn reasons(
 
 /// A model as a file of another system, and what that file reads, as JSON; the model is its file's text.
 #[pyfunction]
+#[pyo3(signature = (model, format, covers=None))]
 pub(crate) fn export<'py>(
     py: Python<'py>,
     model: &str,
     format: &str,
+    covers: Option<&str>,
 ) -> PyResult<(Bound<'py, PyBytes>, String)> {
     let file: ModelFile = serde_json::from_str(model).map_err(|error| misused(py, error))?;
     let format: ExportFormat = format.parse().map_err(|error: String| misused(py, error))?;
-    let found = py.detach(|| file.export(format)).map_err(|error| misused(py, error))?;
+    let covers = parse_covers(py, covers)?.filter(|_| format == ExportFormat::Xgboost);
+    let found = py.detach(|| match covers {
+        Some(covers) => covers.export_xgboost(&file),
+        None => file.export(format),
+    });
+    let found = found.map_err(|error| misused(py, error))?;
     let ExportedModel { content, inputs, .. } = found;
     let inputs = serde_json::to_string(&inputs).map_err(|error| misused(py, error))?;
     Ok((PyBytes::new(py, &content), inputs))
@@ -100,9 +117,28 @@ pub(crate) fn export<'py>(
 
 /// Writes the text of a model's file, and returns where it is: beside the named file if that holds a model and the text is none.
 #[pyfunction]
-pub(crate) fn save(py: Python<'_>, text: &str, path: PathBuf) -> PyResult<PathBuf> {
+#[pyo3(signature = (text, path, covers=None))]
+pub(crate) fn save(
+    py: Python<'_>,
+    text: &str,
+    path: PathBuf,
+    covers: Option<&str>,
+) -> PyResult<PathBuf> {
     let file: ModelFile = serde_json::from_str(text).map_err(|error| misused(py, error))?;
-    Ok(write_result(&path, file.job, text.as_bytes())?)
+    let place = write_result(&path, file.job, text.as_bytes())?;
+    if let Some(covers) = parse_covers(py, covers)? {
+        covers.write_beside(&place)?;
+    }
+    Ok(place)
+}
+
+/// Returns the covers beside the file of a model as JSON, if there are any; `text` is the content of that file.
+#[pyfunction]
+pub(crate) fn read_covers(py: Python<'_>, text: &str, path: PathBuf) -> PyResult<Option<String>> {
+    // Other results have no covers.
+    let Ok(file) = serde_json::from_str::<ModelFile>(text) else { return Ok(None) };
+    let covers = OwnCovers::read_beside(&path, &file).map_err(|error| misused(py, error))?;
+    Ok(covers.map(|covers| serde_json::json!(covers).to_string()))
 }
 
 /// For each row the standardised features of a model with weights, as 64-bit floats; the model is its file's text.

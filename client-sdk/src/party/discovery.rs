@@ -32,6 +32,7 @@ impl PartyCore {
             return Ok(());
         }
         refuse_identifiers(&manifest.workload)?;
+        self.check_starting_model(manifest).await?;
         vertical::trees::check_lone_scores(self, manifest)?;
         self.check_seen_alone(manifest)
     }
@@ -111,6 +112,7 @@ impl Party {
                 format!("the job names its parties, and {name} is not among them; check --name");
             return Err(Rejection::new(Code::UnknownParty, why));
         }
+        self.inner.sealing.check(manifest)?;
         self.inner.trusted().minima.check(manifest)
     }
 

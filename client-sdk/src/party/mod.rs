@@ -51,6 +51,7 @@ mod records;
 mod reuse_guard;
 mod rounds;
 mod run;
+mod sealing;
 mod sums;
 mod tables;
 mod training;
@@ -169,6 +170,7 @@ struct PartyCore {
     extends: AtomicBool,
     /// Whether the owner agrees that the only other party learns this one's own figures.
     seen_alone: AtomicBool,
+    sealing: sealing::SealingPolicy,
     cosigner: cosigning::PartyCosigner,
     /// The job whose package was fetched last, and that package. Joining reads it three times, and it never changes.
     last_package: tokio::sync::Mutex<Option<(Hex32, Bytes)>>,
@@ -410,6 +412,7 @@ impl Party {
             events,
             extends: AtomicBool::new(true),
             seen_alone: AtomicBool::new(false),
+            sealing: sealing::SealingPolicy::default(),
             cosigner: cosigning::PartyCosigner::default(),
             last_package: tokio::sync::Mutex::default(),
         };
@@ -725,6 +728,7 @@ async fn off_thread<T: Send + 'static>(
 /// Fetches the package of a job to join, waiting until every authority approved. A new job must not name people or accounts.
 async fn fetch_package(inner: &PartyCore, job: &Hex32) -> Result<JobPackage, PartyError> {
     let package = load_package(inner, job).await?;
+    inner.sealing.check(&package.manifest)?;
     inner.check_values(&package.manifest).await?;
     Ok(package)
 }

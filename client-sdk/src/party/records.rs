@@ -13,6 +13,8 @@ pub(super) const MACHINE: &str = "party";
 pub(super) const BULK: &str = "bulk";
 /// Accepted result records, by job and round.
 pub(super) const RESULT: &str = "result";
+/// The jobs that trained sealed models with this party, by the name of the model.
+pub(super) const SEALED_MODEL: &str = "sealed-model";
 /// Namespaces to erase, written in the commit that makes them garbage.
 pub(super) const GARBAGE: &str = "garbage";
 

@@ -59,6 +59,7 @@ impl<'a> JobRun<'a> {
         let machine = match Host::<PartyJob>::load(&party.store, MACHINE, &id).await? {
             Some(machine) => {
                 party.trusted().minima.check_running(machine.manifest())?;
+                party.sealing.check(machine.manifest())?;
                 machine
             }
             None => {
@@ -93,6 +94,7 @@ impl<'a> JobRun<'a> {
             round: job.machine.next_round(),
             rounds: job.manifest.workload.rounds(),
         });
+        party.warn_of_exact_trees(&job.manifest);
         Ok(Self { job, results, contributor: Contributor::default(), holder: KeyHolder::default() })
     }
 
@@ -156,6 +158,10 @@ impl<'a> JobRun<'a> {
                 self.sweep().await?;
                 self.results.confirm_results(&mut self.job).await?;
                 if outcome == Outcome::Done {
+                    self.job
+                        .party
+                        .remember_sealed_model(&self.job.manifest, &self.results.model)
+                        .await?;
                     if self.job.manifest.workload.holds_out() {
                         let why =
                             "training a model on our own rows alone, for comparison".to_owned();

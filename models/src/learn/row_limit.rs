@@ -24,7 +24,7 @@ pub enum RowCut {
     No,
     /// The result does not show whether a table exceeded the limit.
     Possible,
-    /// The total is exactly what it would be if every table exceeded the limit.
+    /// The total is what it would be if every table exceeded the limit.
     Likely,
 }
 
@@ -45,7 +45,7 @@ impl RowLimit {
     #[must_use]
     pub fn of_result(model: &ModelFile, first_rows: u64) -> Option<Self> {
         let workload = &model.workload;
-        workload.schema()?;
+        let columns = workload.schema()?.columns.len() as u64;
         let (max_rows, first) = (workload.max_table_rows(), &model.history.first()?.members);
         let hides_records = model.noise.as_ref().is_some_and(|noise| noise.unit == Unit::Record);
         let sampled = drawn_rows(max_rows);
@@ -55,12 +55,14 @@ impl RowLimit {
         let has_all_parties = members.all(|party| first.contains(party));
         // A party holds out up to about half of its sample, and the sum may count only the rest.
         let least = if workload.holds_out() { sampled / 3 } else { sampled };
+        // Four deviations of the noise in a sealed job's total, whose variance is at most 6 per column, or 72.
+        let margin = if workload.is_sealed() { (96 * columns.max(12)).isqrt() } else { 0 };
+        let all_sampled = sampled.saturating_mul(first.len() as u64);
         let cut = if !shows_rows {
             RowCut::Possible
-        } else if sampled_rows.is_some() && first_rows == sampled.saturating_mul(first.len() as u64)
-        {
+        } else if sampled_rows.is_some() && first_rows.abs_diff(all_sampled) <= margin {
             RowCut::Likely
-        } else if has_all_parties && first_rows < least {
+        } else if has_all_parties && first_rows.saturating_add(margin) < least {
             RowCut::No
         } else {
             RowCut::Possible

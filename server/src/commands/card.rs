@@ -8,8 +8,27 @@ use clap::Args;
 use quorate_client::learn::model_document::{ModelDocument, ModelOrigin};
 use quorate_client::learn::row_limit::{RowCut, RowLimit};
 use quorate_protocols::policy::NoiseSpec;
+use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{ColumnKind, Missing, Quantity};
 use quorate_service::say;
+
+/// What a sealed job has in place of differential privacy.
+pub(super) const SEALED_NOISE: &str =
+    "none on the trees; the opened counts carry fixed noise that draws on no privacy budget";
+
+/// The caveat on every figure from the validation rows of a sealed job.
+pub(super) const NOISY_FIGURES: &str = "a sealed job counts its validation rows in coarse bins and with noise, so these \
+    figures are approximate, most of all for few rows";
+
+/// Returns the limits of a sealed job's promise. `authorities` are in the order of the manifest.
+pub(super) fn describe_trust<'a>(mut authorities: impl Iterator<Item = &'a Name>) -> String {
+    let [searcher, dealer] = [(); 2].map(|()| authorities.next().map_or("unknown", Name::as_str));
+    format!(
+        "This assumes honest roles: a cheating server or party can steer the opened bits. Any two of the \
+         aggregator, the searcher {searcher} and the dealer {dealer} together can see the histograms, and either of these \
+         authorities together with a party can remove its half of the noise."
+    )
+}
 
 /// Arguments of `quorate card`.
 #[derive(Debug, Args)]
@@ -64,7 +83,8 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
         writeln!(out, "- Trees: {trees}")?;
     }
     let rounds = model.history.len();
-    writeln!(out, "- Opened sums: {rounds}")?;
+    let label = if model.workload.is_sealed() { "Sealed rounds" } else { "Opened sums" };
+    writeln!(out, "- {label}: {rounds}")?;
     if model.workload.scaling().is_some() {
         writeln!(out, "- Means and variances: declared in the job")?;
     } else if has_inherited_scaling(model) {
@@ -81,7 +101,9 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     }
     let names: Vec<String> = model.authorities.iter().map(ToString::to_string).collect();
     writeln!(out, "- Key authorities: {}", list(&names))?;
+    let is_sealed = model.workload.is_sealed();
     match &model.noise {
+        None if is_sealed => writeln!(out, "- Differential privacy: {SEALED_NOISE}")?,
         None => writeln!(out, "- Differential privacy: none, the sums are exact")?,
         Some(noise) => writeln!(out, "- Differential privacy: {}", spent(noise, rounds)?)?,
     }
@@ -104,7 +126,8 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     writeln!(out)?;
 
     if let Some(last) = model.evaluation() {
-        writeln!(out, "## On {} rows that the parties held out\n", last.rows)?;
+        let about = if is_sealed { "about " } else { "" };
+        writeln!(out, "## On {about}{} rows that the parties held out\n", last.rows)?;
         let figure =
             |value: Option<f64>| value.map_or("not available".to_owned(), |x| format!("{x:.4}"));
         match last.rmse {
@@ -125,6 +148,9 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
                     figure(last.log_loss)
                 )?;
             }
+        }
+        if is_sealed {
+            writeln!(out, "Note: {NOISY_FIGURES}.\n")?;
         }
         if let Some(doubt) = last.doubt() {
             writeln!(out, "Note: {doubt}.\n")?;
@@ -151,17 +177,18 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     }
     let importance = model.importance()?;
     if !importance.is_empty() {
-        writeln!(out, "## Feature importance\n\n| column | share of the gain |\n|---|---|")?;
+        let measure = if is_sealed { "splits" } else { "gain" };
+        writeln!(out, "## Feature importance\n\n| column | share of the {measure} |\n|---|---|")?;
         for (column, share) in importance.iter().take(20) {
             writeln!(out, "| {} | {share:.3} |", plain(column))?;
         }
         writeln!(out)?;
     }
-    writeln!(
-        out,
-        "## What the job revealed\n\nThe opened sums reveal {}.\n",
-        plain(&model.workload.tells())
-    )?;
+    let lead = if is_sealed { "The job opened" } else { "The opened sums reveal" };
+    writeln!(out, "## What the job revealed\n\n{lead} {}.\n", plain(&model.workload.tells()))?;
+    if is_sealed {
+        writeln!(out, "{}\n", plain(&describe_trust(model.authorities.iter())))?;
+    }
     if let Some(origin) = &model.provenance.origin {
         let job = origin
             .model

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};
-use quorate_client::learn::boost::XgboostFile;
+use quorate_client::learn::boost::{OwnCovers, XgboostFile};
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::reasons::Reasons;
@@ -18,6 +18,7 @@ use quorate_client::table::{OwnColumns, spreadsheet_text};
 use quorate_client::trainer::refuse_lost;
 use quorate_protocols::workload::Schema;
 
+use super::card::NOISY_FIGURES;
 use super::rows::{number, texts, write};
 
 /// Arguments of `quorate predict`.
@@ -148,7 +149,7 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
         table.add_derived_columns(&schema.columns);
     }
     let reasons = (count > 0 || args.contributions.is_some())
-        .then(|| Reasons::new(&model, &data.select(&rows)))
+        .then(|| explain(&args.model, &model, &data.select(&rows)))
         .transpose()?;
     if let (Some(path), Some(reasons)) = (&args.contributions, &reasons) {
         write_contributions(path, (&table, id), &rows, reasons)?;
@@ -198,6 +199,21 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
         done => done.context("cannot write the scores"),
     }
+}
+
+/// Returns the reasons of rows, for sealed trees with the covers beside the model's file.
+fn explain(path: &Path, model: &ModelDocument, data: &Dataset) -> anyhow::Result<Reasons> {
+    if let Some(covers) = OwnCovers::read_beside(path, model)? {
+        return Ok(covers.explain(model, data)?);
+    }
+    if model.workload.is_sealed() {
+        eprintln!(
+            "note: the reasons weigh all leaves equally, because {} has no covers for this model; `quorate party --model` \
+             writes those of your rows",
+            OwnCovers::locate(path).display()
+        );
+    }
+    Ok(Reasons::new(model, data)?)
 }
 
 /// Returns the first column that the model does not use, and whose first rows all have different values.
@@ -317,10 +333,14 @@ fn chosen(
     let score = |row: &usize| scores[*row].last().copied().unwrap_or(0.0);
     let mut rows = all;
     rows.sort_by(|a, b| score(b).total_cmp(&score(a)));
+    let noise =
+        if model.workload.is_sealed() { format!("\nnote: {NOISY_FIGURES}") } else { String::new() };
     if let Some(wanted) = args.precision {
         let threshold = AlertChoice::Precision(wanted).find_threshold(model.evaluation())?;
         let from = threshold.probability;
-        eprintln!("note: alerts are the rows with a score of at least {from:.4}. {threshold}");
+        eprintln!(
+            "note: alerts are the rows with a score of at least {from:.4}. {threshold}{noise}"
+        );
         rows.retain(|row| score(row) >= from);
     }
     let Some(most) = args.alerts else { return Ok((rows, args.reasons.unwrap_or(3))) };
@@ -338,7 +358,7 @@ fn chosen(
     if let (Some(last), None) = (rows.last().map(score), args.precision)
         && let Ok(worth) = AlertChoice::Score(last).find_threshold(model.evaluation())
     {
-        eprintln!("note: the lowest of these alerts has a score of {last:.4}. {worth}");
+        eprintln!("note: the lowest of these alerts has a score of {last:.4}. {worth}{noise}");
     }
     Ok((rows, args.reasons.unwrap_or(3)))
 }

@@ -106,7 +106,15 @@ mod tests {
         };
         assert_eq!(
             names(&cards["protocols"]),
-            ["hybrid-alpha", "threshold", "fedv", "pv4fad", "secagg-plus", "proved-bound"]
+            [
+                "hybrid-alpha",
+                "threshold",
+                "fedv",
+                "pv4fad",
+                "secagg-plus",
+                "proved-bound",
+                "sealed-trees"
+            ]
         );
         assert!(names(&cards["schemes"]).contains(&"pad".to_owned()));
         let text = as_text();

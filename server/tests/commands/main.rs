@@ -29,6 +29,8 @@ mod released;
 mod restores;
 mod routes;
 mod row_limits;
+mod sealed_models;
+mod sealed_default;
 mod services;
 mod small_commands;
 mod stores;

@@ -111,7 +111,8 @@ class Party:
     The other arguments define which jobs the party accepts. `min_k` is the minimum number of honest contributors to
     a sum, in addition to `min_colluders` colluding ones. `max_epsilon` is the privacy budget for all jobs together.
     With `require_privacy`, the party rejects jobs without noise, and jobs with an epsilon above 10 unless
-    `max_epsilon` allows more.
+    `max_epsilon` allows more. With `require_sealed`, it rejects every job over its table, unless the job trains sealed
+    trees or adds noise with an epsilon of at most 10.
 
     `data_set` names the party's rows, such as a month. Each data set has its own privacy budget. With
     `allow_repeats`, the party may send the same values to several jobs, although comparing the results can reveal
@@ -134,6 +135,7 @@ class Party:
         min_k: int = 2,
         min_colluders: int = 0,
         require_privacy: bool = False,
+        require_sealed: bool = False,
         max_epsilon: float | None = None,
         data_set: str | None = None,
         allow_repeats: bool = False,
@@ -152,6 +154,7 @@ class Party:
                 "min_k": min_k,
                 "min_colluders": min_colluders,
                 "require_privacy": require_privacy,
+                "require_sealed": require_sealed,
                 "max_epsilon": max_epsilon,
                 "data_set": data_set,
                 "allow_repeats": allow_repeats,
@@ -480,7 +483,8 @@ class Job:
         A repeated call returns the stored model. To train on other rows, create a new job.
         """
         self._check("fit")
-        return Model(self._take_part(data, schema, lose, None)["model"])
+        left = self._take_part(data, schema, lose, None)
+        return Model(left["model"], left["covers"])
 
     def vertical(
         self, data: Any, *, schema: Any = None, lose: float | None = None, reasons: bool = False

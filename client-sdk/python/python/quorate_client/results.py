@@ -8,7 +8,7 @@ import tempfile
 import textwrap
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -240,6 +240,9 @@ class Model:
 
     #: The file's content.
     document: dict[str, Any]
+    #: For sealed trees, the number of this party's own rows in each leaf, by which reasons weigh the leaves. No job
+    #: receives them, but a pickle contains them. `Model(model.document)` is the model without them.
+    covers: dict[str, Any] | None = field(default=None, compare=False)
 
     def __repr__(self) -> str:
         kind = next(iter(self.document.get("workload", {})), "?")
@@ -269,21 +272,25 @@ class Model:
         return list(self.document.get("absent_parties", []))
 
     def save(self, path: str | PathLike[str]) -> None:
-        """Writes the file atomically.
+        """Writes the file atomically. The `covers` of `model.json` go to `model.covers.json`.
 
         If the file holds a model and this document is another result, such as an evaluation, the method keeps the
         model. It writes to another file in the same folder, and names that file in a warning.
         """
         path = Path(path).expanduser()
-        place = _core.save(json.dumps(self.document), path)
+        place = _core.save(json.dumps(self.document), path, self._dump_covers())
         if place != path:
             warnings.warn(f"{path} keeps its model; this result is in {place}", stacklevel=2)
 
     @classmethod
     def read(cls, path: str | PathLike[str]) -> Model:
-        """Reads the file."""
-        with open(Path(path).expanduser(), encoding="utf-8") as file:
-            return cls(json.load(file))
+        """Reads the file, and its `covers` if they are beside it."""
+        path = Path(path).expanduser()
+        text = path.read_text(encoding="utf-8")
+        return cls(json.loads(text), json.loads(_core.read_covers(text, path) or "null"))
+
+    def _dump_covers(self) -> str | None:
+        return None if self.covers is None else json.dumps(self.covers)
 
     def card(self, path: str | PathLike[str] | None = None) -> str:
         """Returns the model card in Markdown, as `quorate card` prints it. With `path`, also writes it to that file."""
@@ -299,9 +306,15 @@ class Model:
         """Exports the model as `xgboost`, `onnx`, `pmml` or `sql`.
 
         Returns the inputs of the exported model: each has a `name`, what it `holds`, and how to write a `missing`
-        value.
+        value. A file for XGBoost contains the `covers`, with a warning.
         """
-        content, inputs = _core.export(json.dumps(self.document), format)
+        content, inputs = _core.export(json.dumps(self.document), format, self._dump_covers())
+        if self.covers is not None and format.lower() == "xgboost":
+            warnings.warn(
+                f"the covers in {path} count your own rows in each node; to share the file, export "
+                "`Model(model.document)`",
+                stacklevel=2,
+            )
         with open(Path(path).expanduser(), "wb") as file:
             file.write(content)
         found: list[dict[str, str]] = json.loads(inputs)
@@ -322,12 +335,17 @@ class Model:
     def to_xgboost(self) -> Any:
         """Returns boosted trees as an `xgboost.Booster`.
 
-        Its input is `xgboost.DMatrix(model.features(frame), feature_names=booster.feature_names)`.
+        Its input is `xgboost.DMatrix(model.features(frame), feature_names=booster.feature_names)`. If the booster
+        contains the `covers`, its attribute `quorate_covers` says so.
         """
         import xgboost
 
+        if self.covers is None:
+            content = json.dumps(self._trees(), ensure_ascii=False).encode()
+        else:
+            content, _ = _core.export(json.dumps(self.document), "xgboost", self._dump_covers())
         booster = xgboost.Booster()
-        booster.load_model(bytearray(json.dumps(self._trees(), ensure_ascii=False).encode()))
+        booster.load_model(bytearray(content))
         return booster
 
     def scores(
@@ -355,7 +373,8 @@ class Model:
         """Returns the positions of the alerts in a frame, highest score first, as `quorate predict` selects them.
 
         With `precision`, alerts are the rows above the score that reached this precision on the validation rows.
-        `number` selects that many rows, and `share` that fraction of the rows.
+        `number` selects that many rows, and `share` that fraction of the rows. A sealed job counts its validation rows
+        with noise, so its precision is approximate.
         """
         if (precision, number, share).count(None) != 2:
             raise ValueError("choose alerts by one of precision, number and share")
@@ -388,8 +407,9 @@ class Model:
         return dict(zip(names, values.T, strict=True))
 
     def _explain(self, data: Any, count: int, schema: Schema | str | PathLike[str] | None) -> Any:
+        model, covers = json.dumps(self.document), self._dump_covers()
         with _schema_file(schema) as own:
-            return json.loads(_core.reasons(json.dumps(self.document), to_frame(data), count, own))
+            return json.loads(_core.reasons(model, to_frame(data), count, own, covers))
 
     def suspicious(self, data: Any) -> list[dict[str, Any]]:
         """Returns the rows of a frame that may have been poisoned, as `quorate party check-rows` does.

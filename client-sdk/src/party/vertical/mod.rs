@@ -155,6 +155,7 @@ pub(super) async fn run(
     let (machine, rows) = match known {
         Some(machine) => {
             party.trusted().minima.check_running(machine.manifest())?;
+            party.sealing.check(machine.manifest())?;
             let rows = party.store.require_record(ROWS, &id).await?;
             let rows = postcard::from_bytes(&rows).map_err(|_| StoreError::BadNumber)?;
             (machine, rows)

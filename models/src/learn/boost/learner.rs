@@ -1,6 +1,6 @@
 //! Boosted trees at a party.
 
-use quorate_protocols::model::ModelState;
+use quorate_protocols::model::{Boost, ModelState};
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::workload::{BoostSpec, ColumnPart, Schema, Splits, Workload};
 use serde_json::{Value, json};
@@ -14,10 +14,12 @@ use super::super::learner::{
 };
 use super::super::model_file::ModelFile;
 use super::super::reasons::Reasons;
+use super::covers::OwnCovers;
 use super::portable::portable;
+use super::shapley::compute_contributions;
 use super::{
-    BinnedRows, Booster, contributions, feature_names, features, importance, leanings, split,
-    to_xgboost, trees, xgboost_names,
+    BinnedRows, Booster, feature_names, features, importance, leanings, split, to_xgboost, trees,
+    xgboost_names,
 };
 use crate::table::TimePart;
 
@@ -35,6 +37,21 @@ fn inputs_of(
         ExpectedInput { name, holds, missing }
     };
     names.enumerate().map(input).collect()
+}
+
+/// Returns the Shapley values of each row's likeliest output.
+pub(super) fn explain(
+    spec: &BoostSpec,
+    boost: &Boost,
+    own: Option<&OwnCovers>,
+    data: &Dataset,
+) -> Result<Reasons, LearnError> {
+    let all = compute_contributions(spec, boost, own, data)?;
+    let total = |moved: &Vec<f64>| moved.iter().sum::<f64>();
+    let likeliest =
+        |outputs: Vec<Vec<f64>>| outputs.into_iter().max_by(|a, b| total(a).total_cmp(&total(b)));
+    let rows = all.into_iter().filter_map(likeliest).collect();
+    Ok(Reasons { features: feature_names(spec), rows })
 }
 
 /// Trees that are added to so many.
@@ -107,13 +124,7 @@ impl Learner for BoostLearner {
 
     /// Exact Shapley values, those of XGBoost's `pred_contribs`.
     fn reasons(&self, model: Model<'_>, data: &Dataset) -> Result<Reasons, LearnError> {
-        let all = contributions(&self.spec, trees(model.state)?, data)?;
-        let total = |moved: &Vec<f64>| moved.iter().sum::<f64>();
-        let likeliest = |outputs: Vec<Vec<f64>>| {
-            outputs.into_iter().max_by(|a, b| total(a).total_cmp(&total(b)))
-        };
-        let rows = all.into_iter().filter_map(likeliest).collect();
-        Ok(Reasons { features: feature_names(&self.spec), rows })
+        explain(&self.spec, trees(model.state)?, None, data)
     }
 
     fn importance(&self, state: &ModelState) -> Result<Vec<(String, f64)>, LearnError> {
@@ -126,7 +137,12 @@ impl Learner for BoostLearner {
             return Ok(json!({}));
         }
         let importance = self.importance(&file.state)?;
-        Ok(json!({ "importance": importance, "xgboost": to_xgboost(&self.spec, &file.state)? }))
+        let mut keys =
+            json!({ "importance": importance, "xgboost": to_xgboost(&self.spec, &file.state)? });
+        if self.spec.is_sealed() {
+            keys["importance_by"] = "splits".into();
+        }
+        Ok(keys)
     }
 
     /// Of trees that held-out rows chose, the later ones are not scored with.
@@ -157,6 +173,8 @@ impl Learner for BoostLearner {
         let grown = trees(state)?.chosen(spec).len() / spec.outputs();
         let trees = u32::try_from(grown.max(1)).unwrap_or(spec.trees);
         let own = BoostSpec { held_out_permille: 0, patience: 0, trees, ..spec.clone() };
+        // A party on its own needs no sealing, and would search all thresholds.
+        let own = if own.is_sealed() { own.into_exact() } else { own };
         Ok(Some(HeldOutParts { seen, held_out, own: Workload::Boost(own) }))
     }
 

@@ -1,6 +1,7 @@
 //! Boosted trees: what they say of rows, and in [`Booster`] what a party's rows add to the sums.
 
 mod booster;
+mod covers;
 mod foreign;
 mod growing;
 mod histogram;
@@ -15,6 +16,8 @@ use quorate_protocols::model::{Boost, BoostNode, BoostSplit, BoostTree, ModelSta
 use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, ColumnPart, Missing, Workload};
 
 pub use booster::{Booster, split};
+#[doc(hidden)]
+pub use covers::OwnCovers;
 pub use foreign::XgboostFile;
 pub(super) use learner::USUAL;
 pub use shapley::contributions;
@@ -213,8 +216,11 @@ fn probabilities(scores: &[i64]) -> Vec<f64> {
     parts.into_iter().map(|part| part / all).collect()
 }
 
-/// By how much the split of a node made the loss smaller, as XGBoost counts it: twice.
+/// By how much the split of a node made the loss smaller, as XGBoost counts it: twice. Sealed trees do not reveal it.
 fn gain(spec: &BoostSpec, tree: &BoostTree, node: &BoostNode) -> f64 {
+    if spec.is_sealed() {
+        return 0.0;
+    }
     // A leaf's value is its weight -G / (H + l2), of which the learning rate counts.
     let worth = |node: Option<&BoostNode>| {
         let Some(node) = node else { return 0.0 };
@@ -227,7 +233,7 @@ fn gain(spec: &BoostSpec, tree: &BoostTree, node: &BoostNode) -> f64 {
     unit * unit * (worth(left) + worth(right) - worth(Some(node))).max(0.0)
 }
 
-/// Columns by their share of what all splits gained, the most important first.
+/// Columns by their share of what all splits gained, the most important first. In sealed trees every split counts 1.
 ///
 /// # Errors
 /// [`LearnError::State`] when the state has no trees.
@@ -238,7 +244,7 @@ pub fn importance(spec: &BoostSpec, state: &ModelState) -> Result<Vec<(String, f
         for node in &tree.nodes {
             let column = node.split.and_then(|split| gains.get_mut(split.column as usize));
             if let Some((_, sum)) = column {
-                *sum += gain(spec, tree, node);
+                *sum += if spec.is_sealed() { 1.0 } else { gain(spec, tree, node) };
             }
         }
     }

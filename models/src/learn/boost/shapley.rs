@@ -1,13 +1,15 @@
 //! How much each feature moved a score: exact Shapley values, as XGBoost's `pred_contribs`.
 //!
 //! Lundberg, Erion and Lee (2018), "Consistent Individualized Feature Attribution for Tree Ensembles", Algorithm 2. What a
-//! feature is not known of goes both ways, by the second derivatives behind each child.
+//! feature is not known of goes both ways, by the second derivatives behind each child, or in sealed trees by its
+//! [cover](super::covers).
 
 use quorate_protocols::model::{Boost, BoostTree};
 use quorate_protocols::workload::BoostSpec;
 
 use super::super::LearnError;
 use super::super::data::Dataset;
+use super::covers::{OwnCovers, add_covers};
 use super::{BinnedRows, SCORE_UNIT, unweighted};
 
 /// A feature on the way to a node.
@@ -129,6 +131,16 @@ pub fn contributions(
     boost: &Boost,
     data: &Dataset,
 ) -> Result<Vec<Vec<Vec<f64>>>, LearnError> {
+    compute_contributions(spec, boost, None, data)
+}
+
+/// As [`contributions`], with a party's own covers if it has any.
+pub(super) fn compute_contributions(
+    spec: &BoostSpec,
+    boost: &Boost,
+    own: Option<&OwnCovers>,
+    data: &Dataset,
+) -> Result<Vec<Vec<Vec<f64>>>, LearnError> {
     let binned = BinnedRows::new(spec, boost, data)?;
     let mut count = 0;
     let firsts: Vec<usize> = spec
@@ -139,7 +151,7 @@ pub fn contributions(
             first
         })
         .collect();
-    let (trees, outputs) = (boost.chosen(spec), spec.outputs());
+    let (trees, outputs) = (add_covers(spec, boost, own), spec.outputs());
     let start = unweighted(spec, &vec![boost.base; outputs]);
     let begins = (0..outputs).map(|output| {
         let trees = trees.iter().skip(output).step_by(outputs);

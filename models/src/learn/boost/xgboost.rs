@@ -2,13 +2,14 @@
 
 use std::collections::HashSet;
 
-use quorate_protocols::model::ModelState;
+use quorate_protocols::model::{Boost, ModelState};
 use quorate_protocols::workload::{BoostSpec, Column, ColumnPart};
 use serde_json::{Value, json};
 
 use super::super::LearnError;
 use super::super::data::Dataset;
 use super::booster::SLOPE_UNIT;
+use super::covers::{OwnCovers, add_covers};
 use super::portable::Edges;
 use super::{SCORE_UNIT, gain, leanings, trees, unweighted};
 
@@ -55,7 +56,15 @@ fn accepted(names: Vec<String>) -> Vec<String> {
 /// # Errors
 /// [`LearnError::State`] when the state has no trees.
 pub fn to_xgboost(spec: &BoostSpec, state: &ModelState) -> Result<Value, LearnError> {
-    let boost = trees(state)?;
+    write_xgboost(spec, trees(state)?, None)
+}
+
+/// As [`to_xgboost`], with a party's own covers if it has any.
+pub(super) fn write_xgboost(
+    spec: &BoostSpec,
+    boost: &Boost,
+    own: Option<&OwnCovers>,
+) -> Result<Value, LearnError> {
     let unit = spec.score_unit() * SCORE_UNIT;
     let (names, mut first) = (xgboost_names(spec), 0);
     // The first feature of each column.
@@ -75,7 +84,7 @@ pub fn to_xgboost(spec: &BoostSpec, state: &ModelState) -> Result<Value, LearnEr
         None => unweighted(spec, &vec![boost.base; outputs]),
     };
     let mut trees = Vec::new();
-    for tree in boost.chosen(spec) {
+    for tree in &*add_covers(spec, boost, own) {
         let (mut left, mut right, mut parents) =
             (Vec::new(), Vec::new(), vec![i32::MAX; tree.nodes.len()]);
         let (mut indices, mut conditions, mut defaults) = (Vec::new(), Vec::new(), Vec::new());

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
 use clap::Args;
+use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::result_file::replace_file;
@@ -22,6 +23,10 @@ pub(in crate::commands) struct ExportArgs {
     /// Output file. The default is standard output.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
+    /// Export without the counts of your own rows. By default, sealed trees in XGBoost's format contain those in
+    /// MODEL.covers.json, so that XGBoost computes the same reasons as `quorate predict`.
+    #[arg(long)]
+    no_covers: bool,
     /// Description of the exported model's inputs and output, as JSON.
     #[arg(long, requires = "out")]
     json: bool,
@@ -29,9 +34,21 @@ pub(in crate::commands) struct ExportArgs {
 
 pub(super) fn run(args: &ExportArgs) -> anyhow::Result<()> {
     let model = ModelFile::read(&args.model)?;
-    let exported = model
-        .export(args.format)
-        .with_context(|| format!("cannot export {}", args.model.display()))?;
+    let covers = match args.format {
+        ExportFormat::Xgboost if !args.no_covers => OwnCovers::read_beside(&args.model, &model)?,
+        _ => None,
+    };
+    let exported = match &covers {
+        Some(covers) => covers.export_xgboost(&model),
+        None => model.export(args.format),
+    };
+    let exported = exported.with_context(|| format!("cannot export {}", args.model.display()))?;
+    if covers.is_some() {
+        eprintln!(
+            "warning: {}; to share the file, export it with --no-covers",
+            OwnCovers::EXPORT_NOTE
+        );
+    }
     let ExportedModel { content, inputs, output } = &exported;
     match &args.out {
         Some(file) => {
@@ -51,10 +68,10 @@ pub(super) fn run(args: &ExportArgs) -> anyhow::Result<()> {
         }
     }
     if args.json {
-        say!(
-            "{}",
-            json!({ "format": args.format, "out": args.out, "inputs": inputs, "output": output })
-        );
+        let report = json!({
+            "format": args.format, "out": args.out, "inputs": inputs, "output": output, "own_covers": covers.is_some(),
+        });
+        say!("{report}");
         return Ok(());
     }
     eprintln!("The file computes {output}. It reads:");

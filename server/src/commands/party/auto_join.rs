@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use anyhow::bail;
+use anyhow::{anyhow, bail};
 use futures_util::future::select_all;
 use quorate_client::api::{Hex32, JobOutcome, JobStatus, MAX_OFFERS};
 use quorate_client::party::{DataSource, Party, PartyData, PartyError, PartyEvent, reads_first};
@@ -248,6 +248,10 @@ impl Search<'_> {
         let accepted = if is_joined { Ok(()) } else { self.party.may_join(&manifest).await };
         // What others see of this choice depends on the names of the columns, and on nothing else in the file.
         let fit = match accepted {
+            Ok(()) if self.opens_rows(&manifest) => Err(anyhow!(
+                "it would sum single rows of your file, which --require-sealed forbids; if the file holds vectors, allow this \
+                 kind of job with --allow-job"
+            )),
             Ok(()) => self.args.source()?.has_columns(self.party.name(), &manifest).await,
             Err(rejection) => Err(rejection.into()),
         };
@@ -257,6 +261,14 @@ impl Search<'_> {
         }
         self.suitable.insert(status.job, manifest);
         self.ask(status)
+    }
+
+    /// Returns whether a job of vectors would get around `--require-sealed`: it reads row r of a numeric table in round r.
+    fn opens_rows(&self, manifest: &Manifest) -> bool {
+        self.args.require_sealed
+            && manifest.workload.vector_len().is_some()
+            && !manifest.hides_records()
+            && !self.args.allowed.names_kind(manifest)
     }
 
     /// Whether the owner agrees to a job, as far as there is a word.

@@ -62,6 +62,11 @@ fn kind(text: &str) -> Result<WorkloadKind, String> {
 }
 
 impl Allowed {
+    /// Returns whether the owner has named the kind of this job.
+    pub(super) fn names_kind(&self, manifest: &Manifest) -> bool {
+        self.allow_job.contains(&WorkloadKind::from(&manifest.workload))
+    }
+
     /// Why a job is outside of what is allowed; empty if it is not.
     fn outside(&self, manifest: &Manifest, me: &Name, begun: usize) -> Vec<String> {
         let (kind, floor) = (WorkloadKind::from(&manifest.workload), manifest.floor());

@@ -19,6 +19,8 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use quorate_client::api::{Hex32, JobOutcome};
+use quorate_client::learn::boost::OwnCovers;
+use quorate_client::learn::data::Dataset;
 use quorate_client::party::{
     DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyEvent,
     PaymentsPart, VerticalFinished,
@@ -44,6 +46,7 @@ use quorate_service::say;
 use serde_json::{Value, json};
 
 use self::consent::UnderWay;
+use super::card::describe_trust;
 use super::job::outcome_text;
 use super::key::open;
 use crate::commands::job_ids::{id_in, one_job};
@@ -227,6 +230,11 @@ struct Participation {
     /// Rejection of jobs without noise, and of jobs with an epsilon above 10 unless --max-epsilon allows more.
     #[arg(long)]
     require_privacy: bool,
+    /// Rejection of every job over the party's table, unless it trains sealed trees that are coarse enough, or adds noise
+    /// with an epsilon of at most 10. This includes exact statistics, evaluations and audits. With --auto-join, sums and
+    /// averages also need --allow-job. With --schema, sealed trees must predict the target of that file.
+    #[arg(long)]
+    require_sealed: bool,
     /// Maximum total epsilon that jobs may spend on this party's data, at the smaller of the job's delta and 1e-6. With this flag the party
     /// rejects jobs without noise.
     #[arg(long, value_name = "EPSILON")]
@@ -255,7 +263,7 @@ struct Participation {
     #[arg(long, value_name = "FILE.csv")]
     reasons: Option<PathBuf>,
     /// Output file for the model, written when the job ends, for `quorate predict` and `quorate card`. A newer model
-    /// replaces it. Other results, such as evaluations and audits, go to a separate file in the same folder. A vertical
+    /// replaces it. With sealed trees, FILE.covers.json gets the counts of this party's rows, for reasons. Other results, such as evaluations and audits, go to a separate file in the same folder. A vertical
     /// job writes only this party's weights or trees, which cannot score rows. An averaging job writes
     /// the last mean, in NumPy format if the name ends with .npy.
     #[arg(long, value_name = "FILE.json")]
@@ -279,7 +287,8 @@ impl Participation {
         let mut source = DataSource::from(TableOrigin::File(self.data.clone()));
         (source.options, source.own, source.weight) = (self.table.options(), own, self.weight);
         source.options.vector.clone_from(&self.columns);
-        source.most_lost = self.max_unusable_share.unwrap_or(source.most_lost);
+        source.most_lost =
+            self.max_unusable_share.unwrap_or(Party::choose_most_lost(self.require_sealed));
         source.score = self.score_rows.unwrap_or(source.score);
         Ok(source)
     }
@@ -394,6 +403,12 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
     };
     let party = Party::connect_with(config, &how).await.context("cannot connect")?;
     party.set_seen_alone(args.seen_alone);
+    party.require_sealed(args.require_sealed);
+    if let Some(file) = &args.schema
+        && let Some(target) = PartySchema::read(file)?.adapted().target
+    {
+        party.pin_sealed_target(target);
+    }
     party.require_cosigned(args.cosigned == "required");
     let Some(text) = &args.job else {
         return auto_join::run(&party, &args).await;
@@ -417,6 +432,15 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
 async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<()> {
     let manifest = party.manifest(job.into()).await?;
     party.may_join(&manifest).await?;
+    party.warn_of_exact_trees(&manifest);
+    if manifest.is_sealed() {
+        let authorities = manifest.authorities.iter().map(|key| &key.name);
+        eprintln!(
+            "note: the job opens {}. {}",
+            manifest.workload.tells(),
+            describe_trust(authorities)
+        );
+    }
     let notes = party.preview(&manifest, source).await?;
     notes.iter().for_each(|note| party.report(note));
     if notes.is_empty() {
@@ -457,10 +481,11 @@ async fn until_end(
     let outcome = match data {
         PartyData::Rounds(trainer) => {
             let lost = trainer.lost().map(str::to_owned);
+            let rows = trainer.share_sealed_rows();
             let finished = party.run(job.into(), *trainer).await?;
             // A job that ended before its first sum has no model.
             if let Some(file) = args.model.as_ref().filter(|_| finished.rounds > 0) {
-                write_model(party, job, &finished, file).await?;
+                write_model(party, job, (&finished, rows.as_deref()), file).await?;
             }
             // The others saw a party like all others. Its owner's scripts must not.
             if let (Some(lost), Outcome::Done) = (lost, &finished.outcome) {
@@ -554,22 +579,36 @@ fn beginning_of_id(text: &str) -> Result<String, String> {
         .to_owned())
 }
 
-/// Writes down the model of a job of rounds, or its last mean.
+/// Writes down the model of a job of rounds, or its last mean. Sealed trees get the covers of `rows` beside them.
 async fn write_model(
     party: &Party,
     job: Hex32,
-    finished: &Finished,
+    (finished, rows): (&Finished, Option<&Dataset>),
     file: &Path,
 ) -> anyhow::Result<()> {
     let manifest = party.manifest(job.into()).await?;
     if manifest.workload.has_reals() {
-        return match party.mean(job.into()).await? {
-            Some((mean, values)) => keep_result(party, job, file, &mean_file(file, &mean, &values)),
-            None => Ok(()),
-        };
+        if let Some((mean, values)) = party.mean(job.into()).await? {
+            keep_result(party, job, file, &mean_file(file, &mean, &values))?;
+        }
+        return Ok(());
     }
     let model = party.model_document(job.into(), finished).await?;
-    keep_result(party, job, file, Value::Object(model.document(None)?).to_string().as_bytes())
+    let content = Value::Object(model.document(None)?).to_string();
+    let place = keep_result(party, job, file, content.as_bytes())?;
+    if let Some(rows) = rows
+        && let Some(covers) = OwnCovers::count(&model, rows)?
+        && let Err(error) = covers.write_beside(&place)
+    {
+        // The model scores without them, and its folder may accept no second file.
+        let file = OwnCovers::locate(&place);
+        let detail = format!(
+            "cannot write {} ({error}), so reasons will weigh all leaves equally",
+            file.display()
+        );
+        party.report(&PartyEvent::DataNote { detail });
+    }
+    Ok(())
 }
 
 /// A mean as the file's name asks for it.
@@ -581,15 +620,15 @@ fn mean_file(file: &Path, mean: &Mean, values: &[f64]) -> Vec<u8> {
     json!({ "round": round, "members": members, "rows": rows, "mean": values }).to_string().into()
 }
 
-/// Writes the result of a job, beside the file if that holds a model and the result is none.
-fn keep_result(party: &Party, job: Hex32, file: &Path, content: &[u8]) -> anyhow::Result<()> {
+/// Writes the result of a job, beside the file if that holds a model and the result is none. Returns where it is.
+fn keep_result(party: &Party, job: Hex32, file: &Path, content: &[u8]) -> anyhow::Result<PathBuf> {
     let place = write_result(file, job, content)
         .with_context(|| format!("cannot write {}", file.display()))?;
     if place != file {
         let (model, result) = (file.display().to_string(), place.display().to_string());
         party.report(&PartyEvent::ModelKept { model, result });
     }
-    Ok(())
+    Ok(place)
 }
 
 fn write(file: &Path, text: impl AsRef<[u8]>) -> anyhow::Result<()> {

@@ -12,6 +12,7 @@ use quorate_protocols::workload::{Schema, Workload};
 use serde::{Deserialize, Serialize};
 
 use super::described::{Described, asked_columns, quoted, settings, visible};
+use crate::commands::card::{SEALED_NOISE, describe_trust};
 
 /// Most columns that are shown, unless all are asked for.
 const FEW_COLUMNS: usize = 24;
@@ -49,6 +50,9 @@ pub(super) struct ApprovalRequest {
     party: Name,
     /// What the sums of the job tell.
     opens: String,
+    /// Whom a sealed job relies on; empty for other jobs.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    trust: String,
     noise: String,
     /// The parties that are there already.
     present: Vec<Name>,
@@ -79,14 +83,19 @@ impl ApprovalRequest {
                 noise.data_set
             ),
             (None, Some(account)) => format!("on the labels, on data set {account}"),
+            (None, None) if manifest.is_sealed() => SEALED_NOISE.to_owned(),
             (None, None) => "none: the decrypted results are exact".to_owned(),
         };
+        let trust = manifest
+            .is_sealed()
+            .then(|| describe_trust(manifest.authorities.iter().map(|key| &key.name)));
         Self {
             job: status.job,
             title: manifest.title.clone(),
             kind: status.workload,
             party: party.clone(),
             opens: manifest.workload.tells(),
+            trust: trust.unwrap_or_default(),
             noise,
             present,
             min_parties: manifest.floor(),
@@ -114,6 +123,7 @@ impl ApprovalRequest {
             }
         };
         line("opens", &self.opens);
+        line("trust", &self.trust);
         let mut columns = asked_columns(&self.workload, &self.party, whole);
         let all = columns.len();
         if !whole && all > FEW_COLUMNS {
@@ -140,7 +150,7 @@ impl ApprovalRequest {
 
 #[cfg(test)]
 mod tests {
-    use quorate_client::api::JobSpec;
+    use quorate_client::api::JobFile;
     use quorate_crypto::keys::{ExchangeKey, VerifyKey};
     use quorate_protocols::job::AuthorityKey;
     use serde_json::json;
@@ -152,15 +162,20 @@ mod tests {
     }
 
     fn request(job: &str, me: &str) -> ApprovalRequest {
-        let spec: JobSpec = toml::from_str(job).unwrap();
-        let authority = AuthorityKey {
-            name: name("a"),
+        request_at(job, me, &["a"])
+    }
+
+    fn request_at(job: &str, me: &str, authorities: &[&str]) -> ApprovalRequest {
+        let spec: JobFile = toml::from_str(job).unwrap();
+        let authority = |(key, own): (u8, &&str)| AuthorityKey {
+            name: name(own),
             epoch: 0,
-            verify: VerifyKey([1; 32]),
-            exchange: ExchangeKey([1; 32]),
+            verify: VerifyKey([key; 32]),
+            exchange: ExchangeKey([key; 32]),
         };
+        let authorities = (1..).zip(authorities).map(authority).collect();
         let manifest =
-            spec.into_manifest(name("t"), VerifyKey([9; 32]), vec![authority], [7; 16]).unwrap();
+            spec.into_manifest(name("t"), VerifyKey([9; 32]), authorities, [7; 16]).unwrap();
         let status = json!({
             "job": "ab".repeat(32), "title": "", "workload": WorkloadKind::from(&manifest.workload), "scheme": "pad",
             "phase": "Gathering", "round": 0, "attempt": 0, "opened": 0, "rounds": 1, "floor": 2, "joined": ["bank-2"],
@@ -261,6 +276,15 @@ mod tests {
         let text =
             request(include_str!("../../../../docs/examples/boost.toml"), "bank-1").text(false);
         assert!(text.contains("every party can rebuild the rows of a rare class"), "{text}");
+    }
+
+    #[test]
+    fn sealed_trees_say_whom_they_trust() {
+        let job = "format = 2\ntitle = 't'\nmax_parties = 3\nquorum = 3\n[boost.schema]\ntarget = 't'\nclasses = ['0', '1']\n\
+                   columns = [{ name = 'x', kind = 'weekday' }]\n";
+        let text = request_at(job, "bank-1", &["a", "b"]).text(false);
+        assert!(text.contains("the searcher a and the dealer b together"), "{text}");
+        assert!(!text.contains("rebuild") && !text.contains("are exact"), "{text}");
     }
 
     #[test]

@@ -239,6 +239,7 @@ async fn run(
         match Host::<TreePartyJob>::load(&party.store, TREE_MACHINE, &id).await? {
             Some(machine) => {
                 party.trusted().minima.check_running(machine.manifest())?;
+                party.sealing.check(machine.manifest())?;
                 let rows = load::<Vec<u32>>(party, ROWS, &id).await?.unwrap_or_default();
                 let earlier = load_earlier(party, machine.manifest()).await?;
                 let trees = match &earlier {

@@ -155,7 +155,8 @@ fn describe_job(job: &JobSummary, standing: ClaimSupport) -> ClaimSection {
             part.claim("Privacy budget spent", spent, standing, by);
         }
         (None, Some(false)) => {
-            part.claim("Privacy budget spent", "none: the sums are exact", standing, by_manifest);
+            let spent = "none: the job has no differential privacy";
+            part.claim("Privacy budget spent", spent, standing, by_manifest);
         }
         (None, _) => {
             part.unknown("Privacy budget spent", "the exports lack the manifest or the charges")

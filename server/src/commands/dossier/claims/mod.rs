@@ -16,7 +16,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::sources::{CheckedJob, Sources};
-use crate::commands::card::{holds, parties, spent, trees_from};
+use crate::commands::card::{SEALED_NOISE, describe_trust, holds, parties, spent, trees_from};
 
 /// What only people know.
 #[derive(Clone, Debug, Default, Args)]
@@ -240,7 +240,8 @@ fn origin(Sources { training, earlier, lost, .. }: &Sources) -> Option<ClaimSect
         let members = |job: &CheckedJob| {
             let all = job.model.history.iter().flat_map(|round| round.members.iter());
             let names: BTreeSet<&str> = all.map(|member| member.as_str()).collect();
-            let rows = job.rows.map_or("not known".to_owned(), |rows| rows.to_string());
+            let about = if job.manifest.is_sealed() { "about " } else { "" };
+            let rows = job.rows.map_or("not known".to_owned(), |rows| format!("{about}{rows}"));
             vec![job.model.title.clone(), names.into_iter().collect::<Vec<_>>().join(", "), rows]
         };
         part.table(
@@ -262,11 +263,12 @@ fn data(
 ) -> anyhow::Result<ClaimSection> {
     let mut part = ClaimSection::new("Training data");
     part.said("Source and period of the data", said.data.as_deref(), "--data");
+    let about = if manifest.is_sealed() { "about " } else { "" };
     match rows {
         Some(rows) => part.recomputed(
             *is_erased,
             "Rows supplied by the parties",
-            rows,
+            format!("{about}{rows}"),
             "the first opened sum, to which each party adds its row count",
         ),
         None => part.unknown("Rows supplied by the parties", "the sums do not reveal this count"),
@@ -276,7 +278,7 @@ fn data(
         let by = "a later opened sum";
         part.claim(
             "Rows held out for validation and not used for training",
-            known.rows,
+            format!("{about}{}", known.rows),
             standing,
             by,
         );
@@ -371,8 +373,16 @@ fn leaks(
 ) -> anyhow::Result<ClaimSection> {
     let CheckedJob { manifest, model, .. } = training;
     let mut part = ClaimSection::new("Privacy");
-    part.proved("The opened sums reveal", manifest.workload.tells(), MANIFEST);
+    if manifest.is_sealed() {
+        // No signature shows that the servers kept their shares to themselves.
+        let by = "the protocol's security properties (quorate security)";
+        part.stated("The job opened", manifest.workload.tells(), by);
+        part.stated("Limits of sealing", describe_trust(model.authorities.iter()), by);
+    } else {
+        part.proved("The opened sums reveal", manifest.workload.tells(), MANIFEST);
+    }
     match manifest.privacy.noise() {
+        None if manifest.is_sealed() => part.proved("Noise", SEALED_NOISE, MANIFEST),
         None => part.proved("Noise", "none: the sums are exact", MANIFEST),
         Some(noise) => {
             let spent = spent(noise, model.history.len())?;

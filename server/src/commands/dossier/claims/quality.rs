@@ -7,6 +7,7 @@ use quorate_client::learn::evaluate::{
 };
 
 use super::{AGGREGATOR, ClaimSection, ClaimSupport, MANIFEST, SUMS, Sources};
+use crate::commands::card::NOISY_FIGURES;
 use crate::commands::dossier::sources::CheckedJob;
 use crate::commands::drift::NO_CHANGE_FOUND;
 
@@ -47,6 +48,9 @@ pub(super) fn parts(
         let rows = vec![[vec!["held out of the training".to_owned()], figures(known)].concat()];
         let standing = if *is_computed { ClaimSupport::Proved } else { ClaimSupport::Stated };
         quality.table("On the validation rows", standing, &header("data"), rows);
+        if training.manifest.is_sealed() {
+            quality.proved("Noise in the validation figures", NOISY_FIGURES, MANIFEST);
+        }
         if let Some(doubt) = known.doubt() {
             let by = if *is_computed { SUMS } else { AGGREGATOR };
             quality.claim("Note on the validation rows", doubt, standing, by);

@@ -1,0 +1,124 @@
+//! Implements a party's requirement of sealed trees, and its warning of exact ones.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use quorate_protocols::job::Manifest;
+use quorate_protocols::model::ModelState;
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::sealed::check_sealed_policy;
+
+use super::records::SEALED_MODEL;
+use super::{Party, PartyCore, PartyError, PartyEvent};
+use crate::store::Batch;
+use crate::trainer::MOST_LOST;
+
+/// What the owner requires of jobs over this party's table.
+#[derive(Default)]
+pub(super) struct SealingPolicy {
+    is_required: AtomicBool,
+    /// The only column that sealed trees may predict, by the job's name.
+    target: OnceLock<String>,
+}
+
+impl SealingPolicy {
+    fn is_required(&self) -> bool {
+        self.is_required.load(Ordering::Relaxed)
+    }
+
+    /// Rejects a new or resumed job that could reveal single rows, if the owner requires sealing.
+    pub(super) fn check(&self, manifest: &Manifest) -> Result<(), Rejection> {
+        if !self.is_required() {
+            return Ok(());
+        }
+        check_sealed_policy(manifest)?;
+        let schema = manifest.workload.schema().filter(|_| manifest.is_sealed());
+        match (schema, self.target.get()) {
+            (Some(schema), Some(own)) if schema.target != *own => Err(Rejection::new(
+                Code::BelowMinima,
+                format!(
+                    "this party requires sealing, but the job predicts {:?}, and the party's schema file names {own:?}; \
+                     ask for a job with that target",
+                    schema.target
+                ),
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Party {
+    /// Sets whether this party rejects every job over its table that neither is sealed nor has noise that hides records.
+    ///
+    /// The rejection has [`Code::BelowMinima`], and also ends this party's part in a job that it resumes. Off by default.
+    pub fn require_sealed(&self, is_required: bool) {
+        self.inner.sealing.is_required.store(is_required, Ordering::Relaxed);
+    }
+
+    /// Names the only target that this party accepts while it requires sealing. Later calls have no effect.
+    ///
+    /// # Security
+    /// A creator that chooses the target can choose a class that only one row has.
+    #[doc(hidden)]
+    pub fn pin_sealed_target(&self, target: String) {
+        self.inner.sealing.target.get_or_init(|| target);
+    }
+
+    /// Returns the default of [`DataSource::most_lost`](super::DataSource::most_lost). With sealing required, classes or a range
+    /// that fit only a few rows make no row count.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn choose_most_lost(requires_sealing: bool) -> f64 {
+        if requires_sealing { MOST_LOST } else { 1.0 }
+    }
+
+    /// Warns the owner with a [`PartyEvent::DataNote`] if a job grows boosted trees from sums that give rows away.
+    #[doc(hidden)]
+    pub fn warn_of_exact_trees(&self, manifest: &Manifest) {
+        self.inner.warn_of_exact_trees(manifest);
+    }
+}
+
+impl PartyCore {
+    pub(super) fn warn_of_exact_trees(&self, manifest: &Manifest) {
+        let has_trees = manifest.workload.has_boosted_trees();
+        if has_trees && !manifest.is_sealed() && !manifest.hides_records() {
+            let detail = "these trees are not sealed, so the aggregator, the job's creator and every party can rebuild the \
+                rows of a rare class, such as frauds, from the job's sums";
+            self.report(&PartyEvent::DataNote { detail: detail.to_owned() });
+        }
+    }
+
+    /// Rejects a sealed job that continues from a model that this party has not trained, if the owner requires sealing.
+    ///
+    /// # Security
+    /// Trees that the creator has written can cancel the gradients of all rows but one, whose values the next tree then shows.
+    pub(super) async fn check_starting_model(&self, manifest: &Manifest) -> Result<(), PartyError> {
+        let workload = &manifest.workload;
+        let name =
+            workload.find_starting_model().and_then(|model| model.name_sealed_model(workload));
+        if let Some(name) = name.filter(|_| self.sealing.is_required())
+            && self.store.get_record(SEALED_MODEL, &name.to_string()).await?.is_none()
+        {
+            let why = "this party requires sealing, but the job continues from a model that the party has not trained, which \
+                could single out a row; ask for a training from the start";
+            return Err(Rejection::new(Code::BelowMinima, why).into());
+        }
+        Ok(())
+    }
+
+    /// Stores the name of a finished job's model if it is sealed, so that a later job may continue from it.
+    pub(super) async fn remember_sealed_model(
+        &self,
+        manifest: &Manifest,
+        model: &ModelState,
+    ) -> Result<(), PartyError> {
+        if let Some(name) = model.name_sealed_model(&manifest.workload) {
+            let job = manifest.hash().0.to_vec();
+            self.store
+                .commit(Batch::new().put_record(SEALED_MODEL, &name.to_string(), job))
+                .await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,165 @@
+//! Implements the covers of sealed trees: the weights by which Shapley values average over the two sides of a split.
+//!
+//! # Security
+//! A sealed job opens no sums over a node, so each party counts its own rows. These counts must stay with the party. They
+//! therefore never enter a [`ModelFile`], which manifests of later jobs carry to the aggregator.
+
+use std::borrow::Cow;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use quorate_protocols::json::Hex32;
+use quorate_protocols::model::{Boost, BoostTree};
+use quorate_protocols::payload::SLOPE_BITS;
+use quorate_protocols::workload::{BoostSpec, Workload};
+use serde::{Deserialize, Serialize};
+
+use super::super::LearnError;
+use super::super::data::Dataset;
+use super::super::export::{ExportFormat, ExportedModel};
+use super::super::model_file::ModelFile;
+use super::super::reasons::Reasons;
+use super::learner::explain;
+use super::xgboost::write_xgboost;
+use super::{BinnedRows, trees};
+use crate::result_file::replace_file;
+
+/// The number of one party's own rows in each leaf of a model of sealed trees.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct OwnCovers {
+    /// The [hash](ModelFile::hash) of the model.
+    model_hash: Hex32,
+    /// Rows by tree and node; 0 for an inner node.
+    leaf_rows: Vec<Vec<u32>>,
+}
+
+fn find_sealed(model: &ModelFile) -> Option<(&BoostSpec, &Boost)> {
+    match &model.workload {
+        Workload::Boost(spec) if spec.is_sealed() => Some((spec, model.state.boost()?)),
+        _ => None,
+    }
+}
+
+impl OwnCovers {
+    /// The warning for an export that contains the covers.
+    pub const EXPORT_NOTE: &str =
+        "the covers (sum_hessian) count the exporting party's own rows in each node";
+
+    /// Counts the rows of `data`. Returns `None` unless the model consists of sealed trees.
+    ///
+    /// # Errors
+    /// [`LearnError::State`] when the rows are of another schema.
+    pub fn count(model: &ModelFile, data: &Dataset) -> Result<Option<Self>, LearnError> {
+        let Some((spec, boost)) = find_sealed(model) else { return Ok(None) };
+        let rows = BinnedRows::new(spec, boost, &data.counted())?;
+        let leaf_rows = super::scoring::count_leaves(&rows, boost.chosen(spec));
+        Ok(Some(Self { model_hash: model.hash().into(), leaf_rows }))
+    }
+
+    /// Returns the file that holds the covers of the model in `model_path`: `model.covers.json` for `model.json`.
+    #[must_use]
+    pub fn locate(model_path: &Path) -> PathBuf {
+        model_path.with_extension("covers.json")
+    }
+
+    /// Writes the covers beside their model's file, unless that is a device or a pipe.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn write_beside(&self, model_path: &Path) -> io::Result<()> {
+        if !model_path.is_file() {
+            return Ok(());
+        }
+        replace_file(&Self::locate(model_path), &serde_json::to_vec(self)?)
+    }
+
+    /// Reads the covers beside a model's file. Returns `None` if there are none, or only those of another model.
+    ///
+    /// # Errors
+    /// [`LearnError::Io`], and [`LearnError::Data`] when the file is damaged.
+    pub fn read_beside(model_path: &Path, model: &ModelFile) -> Result<Option<Self>, LearnError> {
+        if find_sealed(model).is_none() {
+            return Ok(None);
+        }
+        let path = Self::locate(model_path);
+        let bytes = match std::fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            read => {
+                read.map_err(|source| LearnError::Io { path: path.display().to_string(), source })?
+            }
+        };
+        let covers: Self = serde_json::from_slice(&bytes).map_err(|error| {
+            LearnError::Data(format!("{} holds no covers ({error}); delete it", path.display()))
+        })?;
+        Ok(Some(covers).filter(|covers| covers.model_hash == model.hash().into()))
+    }
+
+    /// As [`Reasons::new`], relative to this party's rows.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] when the covers are of another model, [`LearnError::State`] when the rows are of another schema.
+    pub fn explain(&self, model: &ModelFile, data: &Dataset) -> Result<Reasons, LearnError> {
+        let (spec, boost) = self.check_model(model)?;
+        explain(spec, boost, Some(self), data)
+    }
+
+    /// As [`ModelFile::export`] for XGBoost, the only format with covers. The file's attribute `quorate_covers` says that it
+    /// contains them.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] when the covers are of another model.
+    pub fn export_xgboost(&self, model: &ModelFile) -> Result<ExportedModel, LearnError> {
+        let (spec, _) = self.check_model(model)?;
+        let mut file = write_xgboost(spec, trees(&model.state)?, Some(self))?;
+        file["learner"]["attributes"]["quorate_covers"] = Self::EXPORT_NOTE.into();
+        let content = serde_json::to_vec(&file).map_err(|_| LearnError::State)?;
+        Ok(ExportedModel { content, ..model.export(ExportFormat::Xgboost)? })
+    }
+
+    fn check_model<'a>(
+        &self,
+        model: &'a ModelFile,
+    ) -> Result<(&'a BoostSpec, &'a Boost), LearnError> {
+        let fits = |(spec, boost): &(&BoostSpec, &Boost)| {
+            let sizes = boost.chosen(spec).iter().map(|tree| tree.nodes.len());
+            self.model_hash == model.hash().into() && sizes.eq(self.leaf_rows.iter().map(Vec::len))
+        };
+        find_sealed(model).filter(fits).ok_or_else(|| {
+            LearnError::Data("the covers do not belong to this model; leave them out".to_owned())
+        })
+    }
+}
+
+/// Returns the trees that score rows, with a cover in the `hessian` of every node. A leaf of a sealed tree counts 1 more than
+/// the party's rows in it, so that no cover is 0.
+pub(super) fn add_covers<'a>(
+    spec: &BoostSpec,
+    boost: &'a Boost,
+    own: Option<&OwnCovers>,
+) -> Cow<'a, [BoostTree]> {
+    let mut trees = Cow::Borrowed(boost.chosen(spec));
+    if !spec.is_sealed() {
+        return trees;
+    }
+    for (number, tree) in trees.to_mut().iter_mut().enumerate() {
+        let rows = own.and_then(|own| own.leaf_rows.get(number));
+        // Children follow their parent.
+        for place in (0..tree.nodes.len()).rev() {
+            tree.nodes[place].hessian = match tree.nodes[place].split {
+                Some(split) => {
+                    let children = tree.nodes.iter().skip(split.first as usize).take(2);
+                    children.fold(0i64, |sum, child| sum.saturating_add(child.hessian))
+                }
+                None => {
+                    let rows = rows.and_then(|rows| rows.get(place)).copied().unwrap_or(0);
+                    (i64::from(rows) + 1) << SLOPE_BITS
+                }
+            };
+        }
+    }
+    trees
+}
+
+#[cfg(test)]
+mod tests;

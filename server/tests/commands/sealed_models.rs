@@ -1,0 +1,196 @@
+//! Tests what banks get from a sealed job: model files, covers, exports, the card, the dossier and the logs.
+
+use quorate_tests::testbed::{Testbed, text, wait_until};
+use serde_json::Value;
+
+use super::PROGRAM;
+
+const BANKS: [&str; 3] = ["bank-0", "bank-1", "bank-2"];
+const REJECTION: &str = "MANIFEST_BELOW_MINIMA: this party requires sealing";
+const EXACT_WARNING: &str = "these trees are not sealed";
+
+/// Starts two authorities and an aggregator. Writes each bank's table, and its settings as `quorate init` prints them.
+fn start() -> Testbed {
+    let mut world = Testbed::new(PROGRAM);
+    let [first, second] = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
+    world.aggregator_url = Some(world.aggregator("agg", &[&first, &second]).serve());
+    for (bank, name) in BANKS.into_iter().enumerate() {
+        let row = |row: usize| {
+            let (amount, channel) = ((row * 37 + bank * 11) % 1000, ["web", "shop"][row % 7 % 2]);
+            let is_fraud = amount > 700 && channel == "web";
+            format!("{amount},{channel},{}\n", if is_fraud { "yes" } else { "no" })
+        };
+        let rows: String = (0..1000 + 100 * bank).map(row).collect();
+        world.write(&format!("{name}.csv"), &format!("amount,channel,fraud\n{rows}"));
+        let settings = world.run(&format!(
+            "init party --name {name} --store {name} --data {name}.csv --model {name}.json --authority {first} \
+             --authority {second}"
+        ));
+        assert!(settings.contains("\nrequire-sealed = true\n"), "{settings}");
+        world.write(&format!("{name}.toml"), &settings);
+    }
+    world.write("s.toml", &world.run("schema infer bank-0.csv --target fraud"));
+    world
+}
+
+fn create(world: &Testbed, flags: &str) -> String {
+    let mut job = String::new();
+    // The aggregator may not have met its authorities yet.
+    wait_until("a job", || {
+        let output = world.attempt(&format!("job create {flags}"));
+        job = text(&output.stdout).trim().to_owned();
+        output.status.success()
+    });
+    job
+}
+
+/// Runs a command that must succeed, and returns both of its outputs.
+fn run_loudly(world: &Testbed, arguments: &str) -> String {
+    let done = world.attempt(arguments);
+    assert!(done.status.success(), "{arguments}: {}", text(&done.stderr));
+    text(&done.stdout) + &text(&done.stderr)
+}
+
+#[track_caller]
+fn assert_says(said: &str, phrases: &[&str]) {
+    for phrase in phrases {
+        assert!(said.contains(phrase), "{phrase:?} is missing in:\n{said}");
+    }
+}
+
+#[test]
+fn banks_get_one_sealed_model_and_keep_their_covers() {
+    let mut world = start();
+    let job = create(&world, "--train s.toml --parties 3 --rounds 12 --validation-fraction 0.3");
+    let limits = "Any two of the aggregator, the searcher auth-1 and the dealer auth-2 together";
+    let checked = run_loudly(&world, &format!("party --config bank-0.toml --job {job} --check"));
+    assert_says(&checked, &[limits, "the data fit"]);
+    for name in BANKS {
+        world.start(name, &format!("party --config {name}.toml --job {job}"));
+    }
+    for name in BANKS {
+        world.ends(name);
+        let log = world.log(name);
+        assert!(!log.contains(EXACT_WARNING) && !log.contains(" 0 rows"), "{log}");
+        assert_says(&log, &["joint model: ", "our own rows alone: "]);
+    }
+
+    let read = |file: &str| -> Value {
+        serde_json::from_slice(&std::fs::read(world.path(file)).unwrap()).unwrap()
+    };
+    world.run(&format!("job result {job} --out shared.json"));
+    let (model, shared) = (read("bank-0.json"), read("shared.json"));
+    assert!(model == read("bank-1.json") && model == read("bank-2.json"));
+    assert!(model["state"] == shared["state"] && model["xgboost"] == shared["xgboost"]);
+    assert_eq!(model["importance_by"], "splits");
+    let state = model["state"].to_string();
+    assert_eq!(state.matches("\"hessian\":").count(), state.matches("\"hessian\":0,").count());
+
+    // The root of a tree covers all of a bank's rows, and 1 for each leaf.
+    for (flags, rows) in [
+        ("bank-0.json", 1000),
+        ("bank-2.json", 1200),
+        ("bank-2.json --no-covers", 0),
+        ("shared.json", 0),
+    ] {
+        let done =
+            world.attempt(&format!("model export {flags} --format xgboost --out x.json --json"));
+        let (report, file): (Value, _) =
+            (serde_json::from_slice(&done.stdout).unwrap(), read("x.json"));
+        assert_eq!(report["own_covers"], rows > 0);
+        assert_eq!(text(&done.stderr).contains("own rows"), rows > 0);
+        assert_eq!(file["learner"]["attributes"]["quorate_covers"].is_string(), rows > 0);
+        assert_eq!(file == model["xgboost"], rows == 0);
+        let tree = &file["learner"]["gradient_booster"]["model"]["trees"][0];
+        let leaves = tree["parents"].as_array().unwrap().len().div_ceil(2);
+        assert_eq!(tree["sum_hessian"][0], (rows + leaves) as f64);
+    }
+    let [own, plain] = ["bank-0", "shared"].map(|file| {
+        let flags = format!("--precision 0.7 --contributions {file}.why --out alerts.csv");
+        let said = run_loudly(&world, &format!("predict {file}.json bank-0.csv {flags}"));
+        assert_says(&said, &["with noise, so these figures are approximate"]);
+        assert_eq!(said.contains("weigh all leaves equally"), file == "shared", "{said}");
+        std::fs::read_to_string(world.path(&format!("{file}.why"))).unwrap()
+    });
+    assert!(own != plain && own.lines().count() == plain.lines().count());
+
+    let card = world.run("card bank-0.json");
+    assert_says(&card, &[limits, "share of the splits", "## On about", "figures are approximate"]);
+    world.run(&format!("dossier {job} --out dossier.html"));
+    let dossier = std::fs::read_to_string(world.path("dossier.html")).unwrap();
+    assert_says(&dossier, &[limits, "parties</th><td>about 3", "figures are approximate"]);
+    for page in [card, dossier] {
+        assert!(!page.contains("sums are exact") && !page.contains("can rebuild"), "{page}");
+    }
+
+    world.run("log export --store agg --out logs");
+    world.run("log export --store auth-1 --out logs --with-sets");
+    world.run("log export --store auth-2 --out logs");
+    world.write("policy.txt", &world.run("log policy --store bank-0 --with-models"));
+    for file in ["bank-0.json", "shared.json"] {
+        let done = world.attempt(&format!("verify logs --policy policy.txt --model {file}"));
+        let said = text(&done.stdout) + &text(&done.stderr);
+        assert_says(&said, &["Verdict: proved", "holds the last model of this job"]);
+        assert!(!said.contains("exact"), "{said}");
+    }
+}
+
+#[test]
+fn a_bank_that_requires_sealing_stays_out_of_exact_jobs() {
+    let mut world = start();
+    let job = create(&world, "--train s.toml --parties 3 --rounds 2 --exact");
+
+    // A sum would read the table row by row.
+    let sum = "title = \"rows\"\nmax_parties = 3\nquorum = 3\n[sum]\ndim = 3\nmax_abs = 1000\n";
+    world.write("sum.toml", sum);
+    create(&world, "sum.toml");
+    world.start("any", "party --config bank-2.toml --auto-join");
+    wait_until("both jobs to be skipped", || world.log("any").matches("is skipped").count() == 2);
+    assert_says(&world.log("any"), &[REJECTION, "it would sum single rows"]);
+
+    // Without the requirement a bank joins with a warning, and with it the bank does not resume.
+    let strict = std::fs::read_to_string(world.path("bank-1.toml")).unwrap();
+    world.write("lax.toml", &strict.replace("require-sealed = true", "require-sealed = false"));
+    let checked = world.run(&format!("party --config lax.toml --job {job} --check"));
+    assert_says(&checked, &[EXACT_WARNING]);
+    world.start("lax", &format!("party --config lax.toml --job {job}"));
+    wait_until("the warning", || world.log("lax").contains(EXACT_WARNING));
+    world.kill("lax");
+    for name in ["bank-1", "bank-0"] {
+        let refused = world.fail(&format!("party --config {name}.toml --job {job}"));
+        assert_says(&refused, &[REJECTION, "ask for sealed trees or for noise"]);
+    }
+}
+
+#[test]
+fn a_bank_that_requires_sealing_lets_no_creator_aim_at_one_row() {
+    let mut world = start();
+    let first = create(&world, "--train s.toml --parties 3 --rounds 4");
+    for name in BANKS {
+        world.start(name, &format!("party --config {name}.toml --job {first}"));
+    }
+    for name in BANKS {
+        world.ends(name);
+    }
+
+    // Only the model that the banks have trained may be continued.
+    let model = std::fs::read_to_string(world.path("bank-0.json")).unwrap();
+    let mut crafted: Value = serde_json::from_str(&model).unwrap();
+    crafted["state"]["progress"]["Boost"]["trees"][0]["nodes"][1]["leaf"] = 1_000.into();
+    world.write("crafted.json", &crafted.to_string());
+    let next = create(&world, "--from crafted.json --rounds 4");
+    let refused = world.fail(&format!("party --config bank-0.toml --job {next}"));
+    assert_says(&refused, &[REJECTION, "a model that the party has not trained"]);
+    let next = create(&world, "--from bank-0.json --rounds 4");
+    world.run(&format!("party --config bank-0.toml --job {next} --check"));
+
+    // One row in a thousand has the amount 37.
+    let aimed = "format = 2\ntitle = 'aimed'\nmax_parties = 3\nquorum = 3\n[boost.schema]\ntarget = 'amount'\n\
+        classes = ['none', '37']\ncolumns = [{ name = 'channel', kind = { category = { levels = ['web', 'shop'] } } }]\n";
+    world.write("aimed.toml", aimed);
+    let check =
+        format!("party --config bank-0.toml --job {} --check", create(&world, "aimed.toml"));
+    assert_says(&world.fail(&format!("{check} --schema s.toml")), &[REJECTION, "names \"fraud\""]);
+    let done = world.attempt(&check);
+    assert_says(&(text(&done.stdout) + &text(&done.stderr)), &["no row of this party counts"]);
+}
