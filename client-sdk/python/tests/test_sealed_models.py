@@ -60,4 +60,4 @@ def test_a_bank_can_require_sealing(tmp_path):
         bank = quorate.Party(tmp_path / "bank", name="bank", require_sealed=True, **services)
         with bank, pytest.raises(quorate.Refused) as refused:
             bank.open(job).fit(rows)
-    assert refused.value.code == "BELOW_MINIMA"
+    assert refused.value.code == "MANIFEST_BELOW_MINIMA"
