@@ -33,6 +33,8 @@ class Relay:
         self.loop = asyncio.new_event_loop()
         self.thread = threading.Thread(target=self.loop.run_forever)
         self.servers: list[asyncio.Server] = []
+        #: Bytes that went to each address, and bytes that came from it.
+        self.traffic: dict[str, list[int]] = {}
 
     def __enter__(self) -> Self:
         self.thread.start()
@@ -53,27 +55,34 @@ class Relay:
     def route(self, url: str) -> str:
         """Returns an address that leads to `url` through this relay."""
         port = urlsplit(url).port
+        self.traffic[url] = [0, 0]
 
         async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             with contextlib.closing(writer), contextlib.suppress(OSError):
                 # The handshake of TCP takes one round trip.
                 await asyncio.sleep(2 * self.delay)
                 answers, requests = await asyncio.open_connection("127.0.0.1", port)
-                await asyncio.gather(self.forward(reader, requests), self.forward(answers, writer))
+                sizes = await asyncio.gather(
+                    self.forward(reader, requests), self.forward(answers, writer)
+                )
+                self.traffic[url] = [a + b for a, b in zip(self.traffic[url], sizes, strict=True)]
 
         listening = asyncio.start_server(accept, "127.0.0.1", 0, limit=READ_BYTES)
         self.servers.append(asyncio.run_coroutine_threadsafe(listening, self.loop).result())
         return f"http://127.0.0.1:{self.servers[-1].sockets[0].getsockname()[1]}"
 
-    async def forward(self, source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
-        """Copies one direction of a connection until it ends."""
+    async def forward(self, source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> int:
+        """Copies one direction of a connection until it ends, and returns the number of bytes."""
         underway: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue()
 
-        async def receive() -> None:
+        async def receive() -> int:
+            size = 0
             with contextlib.suppress(OSError):
                 while part := await source.read(READ_BYTES):
+                    size += len(part)
                     underway.put_nowait((self.loop.time() + self.delay, part))
             underway.put_nowait((self.loop.time() + self.delay, b""))
+            return size
 
         async def deliver() -> None:
             with contextlib.closing(sink), contextlib.suppress(OSError):
@@ -85,7 +94,8 @@ class Relay:
                     sink.write(part)
                     await sink.drain()
 
-        await asyncio.gather(receive(), deliver())
+        size, _ = await asyncio.gather(receive(), deliver())
+        return size
 
 
 def measure(

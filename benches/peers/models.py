@@ -106,11 +106,18 @@ def write_job_file(schema: Path, model: str, parties: int) -> Path:
 
 
 def together(
-    binary: Path, task: Task, model: str, more: tuple[str, ...] = (), *, has_job_file: bool = False
+    binary: Path,
+    task: Task,
+    model: str,
+    more: tuple[str, ...] = (),
+    *,
+    has_job_file: bool = False,
+    serve: Callable[[Path, Path], Services] = Services,
 ) -> Trained:
     """Trains with the commands of the manual; `more` are further arguments of `quorate job create`.
 
     The job has the settings of `--train`, or with `has_job_file` the defaults of a job file.
+    `serve` makes the services from the program and a folder.
     """
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
@@ -130,7 +137,7 @@ def together(
         schema = folder / "schema.toml"
         run("schema", "check", *(str(file.with_suffix(".toml")) for file in files), out=schema)
         task.later.drop(columns=task.target).to_csv(folder / "new.csv", index=False)
-        with Services(binary, folder) as services:
+        with serve(binary, folder) as services:
             settings = ["--train", str(schema), "--model", model, "--parties", str(len(files))]
             if has_job_file:
                 settings = [str(write_job_file(schema, model, len(files)))]
