@@ -74,7 +74,9 @@ fn two_authorities_seal_by_default_and_written_settings_win() {
     assert_eq!(read_about(&world.aggregator, "aggregator")["sealed_trees"], true);
     let train = "--train s.toml --parties 3";
     let (_, sealed, note) = create(&world, train);
-    assert_eq!((&sealed, note), (&sealed.clone().with_sealed_defaults(), None));
+    let defaults =
+        BoostSpec { pair_bits: sealed.pair_bits, ..sealed.clone().with_sealed_defaults() };
+    assert_eq!((&sealed, note), (&defaults, None));
     let flags = create(&world, &format!("{train} --rounds 100 --colsample 0.5")).1;
     assert_eq!(flags, BoostSpec { trees: 100, column_share: 0.5, ..sealed.clone() });
     let deep = BoostSpec { depth: 6, ..sealed.clone() };
@@ -185,7 +187,9 @@ fn jobs_that_follow_a_sealed_model_or_a_tuning_are_sealed() {
     assert_eq!(run(&next)["row_limit"]["cut"], "possible");
 
     world.run(&format!("job unlearn {job} --party bank-3 --retrain exact --out again.toml"));
-    assert_eq!(create(&world, "again.toml").1, trees);
+    // The unit of the sums follows from the number of parties.
+    let again = create(&world, "again.toml").1;
+    assert_eq!(BoostSpec { pair_bits: trees.pair_bits, ..again }, trees);
     let single = ProcessDeployment::start();
     prepare(&single);
     for (flag, file) in [("--from", format!("{job}.json")), ("", "again.toml".to_owned())] {
@@ -194,9 +198,9 @@ fn jobs_that_follow_a_sealed_model_or_a_tuning_are_sealed() {
     }
 
     let (tuning, tuned, note) = create(&world, &format!("{train} --tune"));
-    assert_eq!((tuned.is_sealed(), tuned.gamma, note), (false, trees.gamma, None));
+    assert_eq!((tuned.is_sealed(), tuned.bins, note), (false, trees.bins, None));
     run(&tuning);
     world.run(&format!("job result {tuning} --next best.toml"));
     let best = create(&world, "best.toml").1;
-    assert_eq!((best.is_sealed(), best.gamma, best.min_rows), (true, trees.gamma, trees.min_rows));
+    assert_eq!((best.is_sealed(), best.gamma, best.bins), (true, trees.gamma, trees.bins));
 }
