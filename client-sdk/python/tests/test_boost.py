@@ -102,7 +102,8 @@ def test_banks_are_as_good_as_xgboost_on_all_rows(name, target, tmp_path):
 
 
 @pytest.mark.filterwarnings("ignore")
-def test_a_number_is_predicted_and_held_out_rows_end_the_training(tmp_path):
+@pytest.mark.parametrize("sealed", [False, True])
+def test_a_number_is_predicted_and_held_out_rows_end_the_training(sealed, tmp_path):
     rows = rows_of("credit_default").iloc[:6000]
     schema = quorate.Schema.infer(rows.drop(columns="bill_amt1"))
     spec = quorate.Boost(
@@ -113,6 +114,7 @@ def test_a_number_is_predicted_and_held_out_rows_end_the_training(tmp_path):
         number=("bill_amt1", -(2.0**19), 2.0**19),
         held_out=0.2,
         options={"learning_rate": 0.9, "patience": 2},
+        sealed=sealed,
     )
     with quorate.local(parties=3) as q:
         job = q.create(spec)
@@ -120,7 +122,10 @@ def test_a_number_is_predicted_and_held_out_rows_end_the_training(tmp_path):
         status = q.aggregator.status(job)
     assert status["outcome"] == {"status": "done"} and status["opened"] < status["rounds"]
     errors = [told["rmse"] for told in status["held_out"]]
-    assert min(errors) < 0.35 * errors[0]
+    if sealed:
+        assert len(errors) == 1 and errors[0] < 0.4 * rows["bill_amt1"].std()
+    else:
+        assert min(errors) < 0.35 * errors[0]
     model = models[0]
     booster = model.to_xgboost()
     features = xgboost.DMatrix(model.features(rows), feature_names=booster.feature_names)
