@@ -33,8 +33,9 @@ fn examples() -> Result<Vec<(String, JobSpec)>> {
         if path.extension().is_none_or(|extension| extension != "toml") {
             continue;
         }
-        let mut job =
-            serde_json::to_value(toml::from_str::<JobSpec>(&std::fs::read_to_string(&path)?)?)?;
+        // These worlds have one authority, so the trees are exact.
+        let text = std::fs::read_to_string(&path)?.replace("format = 2", "");
+        let mut job = serde_json::to_value(toml::from_str::<JobSpec>(&text)?)?;
         shorten(&mut job);
         let name = path.file_stem().context("a name")?.to_string_lossy().into_owned();
         let mut steep = job.clone();

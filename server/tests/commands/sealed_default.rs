@@ -183,8 +183,7 @@ fn jobs_that_follow_a_sealed_model_or_a_tuning_are_sealed() {
     assert!(error.contains("the model has sealed trees"), "{error}");
     let (next, continued, note) = create(&world, &format!("--from {job}.json --rounds 2"));
     assert_eq!((continued, note), (BoostSpec { trees: 5, ..trees.clone() }, None));
-    // A continued training opens no number of rows.
-    assert_eq!(run(&next)["row_limit"]["cut"], "possible");
+    assert_eq!(run(&next)["row_limit"]["cut"], "no");
 
     world.run(&format!("job unlearn {job} --party bank-3 --retrain exact --out again.toml"));
     // The unit of the sums follows from the number of parties.

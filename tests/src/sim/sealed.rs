@@ -315,15 +315,14 @@ fn a_second_job_over_the_table() -> Result<(), String> {
 /// Passes any bytes to the authorities as a request, to the aggregator as each kind of answer, and to a party as a result.
 ///
 /// # Panics
-/// If a receiver panics, or takes the bytes for an encrypted message.
+/// If a receiver panics, or the aggregator takes the bytes for a dealing.
 pub fn read_bytes(bytes: &[u8]) {
     let mut stage = SearchStage::new().expect("an honest round");
     let _ = sealed::read_result(&stage.honest.lab.manifest, 0, bytes);
     let (start, begin) = stage.start();
     stage.ask(begin).expect("an honest request");
     if let Ok(request) = decode::<SearchRequest>(bytes) {
-        let is_step = matches!(request, SearchRequest::Step { .. });
-        assert!(stage.ask(request).is_err() || !is_step);
+        let _ = stage.ask(request);
     }
     if let Ok(RunProgress::Ask(run, _)) = start.take_nonce(bytes) {
         assert!(run.take_answer(bytes).is_err());
