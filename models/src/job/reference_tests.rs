@@ -172,7 +172,9 @@ fn the_job_reference_has_every_key_that_the_parser_accepts() {
 #[test]
 fn the_job_reference_has_the_defaults_that_the_parser_uses() {
     let (catalog, mut compared) = (KeyCatalog::default(), 0);
-    for job in sample_jobs() {
+    for mut job in sample_jobs() {
+        // The page lists the defaults of format 1.
+        job.as_object_mut().unwrap().remove("format");
         for pointer in table_pointers(&job, "") {
             let (section, prefix) = locate(&pointer);
             for key in catalog.keys(section) {

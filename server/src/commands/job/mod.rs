@@ -406,7 +406,8 @@ mod tests {
     use super::*;
 
     fn manifest(text: &str) -> Manifest {
-        let spec: JobSpec = toml::from_str(text).unwrap();
+        // With one authority, `job create` makes trees exact.
+        let spec: JobSpec = toml::from_str(&text.replace("format = 2", "")).unwrap();
         let authority = AuthorityKey {
             name: Name::new("a").unwrap(),
             epoch: 0,
