@@ -58,8 +58,7 @@ impl RowLimit {
         // Four deviations of the noise in a sealed job's total, whose variance is at most 6 per column, or 72.
         let margin = if workload.is_sealed() { (96 * columns.max(12)).isqrt() } else { 0 };
         let all_sampled = sampled.saturating_mul(first.len() as u64);
-        // The continued training of sealed trees opens no total.
-        let cut = if !shows_rows || (workload.is_sealed() && first_rows == 0) {
+        let cut = if !shows_rows {
             RowCut::Possible
         } else if sampled_rows.is_some() && first_rows.abs_diff(all_sampled) <= margin {
             RowCut::Likely

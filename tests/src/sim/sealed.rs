@@ -337,6 +337,12 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_default_training_has_few_rounds() {
+        // Three rounds of counts, 50 bundles, and three more levels of the last one.
+        assert_eq!(BoostSpec { sketch: true, ..trees() }.rounds(), 56);
+    }
+
+    #[test]
     fn no_damaged_request_makes_a_receiver_panic() {
         let mut stage = SearchStage::new().unwrap();
         let mut requests = stage.search(2).unwrap().1;

@@ -96,8 +96,9 @@ impl BoostSpec {
     pub fn with_sealed_defaults(self) -> Self {
         // The gains of a number depend on its unit, so no minimum suits all of them.
         let gamma = if self.real.is_some() { 0.0 } else { 1.0 };
-        let (trees, depth, learning_rate, l2) = (200, 4, 0.125, 10.0);
-        let (min_rows, column_share, bins) = (20, 1.0, 128);
+        // With a larger rate, trees are not bundled, and take four times the rounds.
+        let (trees, depth, learning_rate, l2) = (200, 4, 0.1, 10.0);
+        let (min_rows, column_share, bins) = (20, 1.0, 64);
         Self {
             trees,
             depth,
