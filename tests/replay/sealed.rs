@@ -62,7 +62,12 @@ fn table(name: &str) -> String {
 struct WithoutMemory(CsvTrainer);
 
 impl LocalTraining for WithoutMemory {
-    fn contribution(&mut self, job: &Manifest, round: u32, state: &ModelState) -> Result<Contribution> {
+    fn contribution(
+        &mut self,
+        job: &Manifest,
+        round: u32,
+        state: &ModelState,
+    ) -> Result<Contribution> {
         self.0.contribution(job, round, state)
     }
 }
@@ -71,7 +76,8 @@ impl LocalTraining for WithoutMemory {
 pub(crate) async fn train(party: &Party, job: Hash, folder: &Path) -> Result<()> {
     let file = folder.join(format!("{}.csv", party.name()));
     std::fs::write(&file, table(party.name().as_str()))?;
-    let finished = party.run(job, WithoutMemory(CsvTrainer::new(party.name().clone(), file))).await?;
+    let finished =
+        party.run(job, WithoutMemory(CsvTrainer::new(party.name().clone(), file))).await?;
     ensure!(finished.outcome == Outcome::Done, "{:?}", finished.outcome);
     let (workload, rows, mut tables) = (workload(), Vec::from_iter(0..ROWS), BTreeMap::new());
     for name in ["p0", "p1", "p2"] {

@@ -47,8 +47,6 @@ def test_reasons_use_own_covers_and_equal_those_of_xgboost(tmp_path):
         own.export("xgboost", tmp_path / "trees.json")
 
     own.save(tmp_path / "model.json")
-    assert quorate.Model.read(tmp_path / "model.json").covers is None
-    own.save(tmp_path / "model.json", covers=True)
     assert "leaf_rows" not in (tmp_path / "model.json").read_text()
     assert quorate.Model.read(tmp_path / "model.json").covers == own.covers
 

@@ -27,7 +27,6 @@ use crate::checks::{Check, holds};
 use crate::job::{AuthorityKey, Manifest};
 use crate::rejection::{Code, Rejection};
 use crate::security_properties::{Guarantee, SecurityProperties};
-use crate::workload::BoostSpec;
 
 /// Number of this protocol in manifests.
 pub const PROTOCOL_ID: u16 = 7;
@@ -58,9 +57,6 @@ pub const CARD: SecurityProperties = SecurityProperties {
         "The servers and the parties follow the protocol. One that cheats can steer the opened bits, but gets no more of them.",
     ],
 };
-
-/// The most leaves of each output with which trees count as sealed for a party.
-const MOST_LEAVES: u64 = 1 << 14;
 
 impl Manifest {
     /// Returns whether this job trains sealed trees.
@@ -103,29 +99,6 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
     bad(format!("sealed trees require {required}; change that, or set sealed = false"))
 }
 
-/// Returns the setting by which the trees from round `first` on could show single rows, with its remedy.
-fn find_fine_setting(spec: &BoostSpec, first: u32) -> Option<String> {
-    // The gains of a number depend on its unit.
-    let least_gamma = if spec.real.is_some() { 0.0 } else { 1.0 };
-    let minimums = [
-        ("min_rows", f64::from(spec.min_rows), 20.0),
-        ("gamma", spec.gamma, least_gamma),
-        ("l2", spec.l2, 10.0),
-    ];
-    if let Some((key, value, least)) = minimums.iter().find(|(_, value, least)| value < least) {
-        return Some(format!(
-            "{key} is {value}, so the trees could show single rows; ask for at least {least}"
-        ));
-    }
-    let trees = u64::from(spec.trees.saturating_sub(spec.growing(first).start));
-    (trees.saturating_mul(2u64.saturating_pow(spec.depth)) > MOST_LEAVES).then(|| {
-        format!(
-            "{trees} trees of depth {} could show single rows; ask for at most {MOST_LEAVES} leaves in all",
-            spec.depth
-        )
-    })
-}
-
 /// Rejects a job that could reveal single rows of a party's table.
 ///
 /// # Errors
@@ -133,7 +106,7 @@ fn find_fine_setting(spec: &BoostSpec, first: u32) -> Option<String> {
 pub fn check_sealed_policy(manifest: &Manifest) -> Result<(), Rejection> {
     let workload = &manifest.workload;
     let fault = match workload.find_sealed(0) {
-        Some((spec, first)) => match find_fine_setting(spec, first) {
+        Some((spec, first)) => match spec.find_fine_setting(first) {
             Some(fault) => fault,
             None => return Ok(()),
         },

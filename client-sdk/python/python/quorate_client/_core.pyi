@@ -30,14 +30,17 @@ __all__ = [
     "inputs",
     "job_schema",
     "join",
+    "read_covers",
     "read_job",
     "reasons",
     "renamed_keys",
     "save",
     "scores",
+    "settle_sealing",
     "threshold",
     "training",
     "workloads",
+    "written_tree_keys",
 ]
 
 class Error(Exception):

@@ -271,14 +271,14 @@ class Model:
         """The parties that took part in the job, but whose rows the last sum lacks."""
         return list(self.document.get("absent_parties", []))
 
-    def save(self, path: str | PathLike[str], *, covers: bool = False) -> None:
-        """Writes the file atomically. With `covers`, those of `model.json` go to `model.covers.json`.
+    def save(self, path: str | PathLike[str]) -> None:
+        """Writes the file atomically. The `covers` of `model.json` go to `model.covers.json`.
 
         If the file holds a model and this document is another result, such as an evaluation, the method keeps the
         model. It writes to another file in the same folder, and names that file in a warning.
         """
         path = Path(path).expanduser()
-        place = _core.save(json.dumps(self.document), path, self._dump_covers() if covers else None)
+        place = _core.save(json.dumps(self.document), path, self._dump_covers())
         if place != path:
             warnings.warn(f"{path} keeps its model; this result is in {place}", stacklevel=2)
 

@@ -22,6 +22,8 @@ pub(super) const SEALED_EDITION: u8 = 5;
 const MOST_ROWS: u64 = 1 << 32;
 /// Most words of a round. The servers hold their shares in memory.
 const MOST_WORDS: u64 = 1 << 24;
+/// The most leaves of each output with which trees count as sealed for a party.
+const MOST_LEAVES: u64 = 1 << 14;
 /// Bits of the largest sum. The product of two sums then fits a word.
 const SUM_BITS: u32 = 30;
 
@@ -154,6 +156,29 @@ impl BoostSpec {
         (self.pair_bits != bits).then(|| {
             format!("pair_bits is {}, but these sealed trees require {bits}", self.pair_bits)
         })
+    }
+
+    /// Returns the setting by which the trees from round `first` on could show single rows, with its remedy.
+    pub(crate) fn find_fine_setting(&self, first: u32) -> Option<String> {
+        // The gains of a number depend on its unit.
+        let least_gamma = if self.real.is_some() { 0.0 } else { 1.0 };
+        let minimums = [
+            ("min_rows", f64::from(self.min_rows), 20.0),
+            ("gamma", self.gamma, least_gamma),
+            ("l2", self.l2, 10.0),
+        ];
+        if let Some((key, value, least)) = minimums.iter().find(|(_, value, least)| value < least) {
+            return Some(format!(
+                "{key} is {value}, so the trees could show single rows; ask for at least {least}"
+            ));
+        }
+        let trees = u64::from(self.trees.saturating_sub(self.growing(first).start));
+        (trees.saturating_mul(2u64.saturating_pow(self.depth)) > MOST_LEAVES).then(|| {
+        format!(
+            "{trees} trees of depth {} could show single rows; ask for at most {MOST_LEAVES} leaves in all",
+            self.depth
+        )
+    })
     }
 
     /// Returns the rule by which the servers choose splits.

@@ -181,8 +181,7 @@ fn early_stopping_keeps_the_best_trees_and_opens_one_table() {
         );
         let held_out = split(&spec, &data).unwrap().1;
         let labels: Vec<usize> = held_out.labels.iter().map(|label| *label as usize).collect();
-        let exact =
-            Metrics::of_chances(&score_rows(&spec, &state, &held_out), &labels).auc;
+        let exact = Metrics::of_chances(&score_rows(&spec, &state, &held_out), &labels).auc;
         let [told] = &told[..] else { panic!("{told:?}") };
         assert_eq!(told.rows, held_out.rows as u64);
         assert!(!is_stopped || (told.auc.unwrap() - exact).abs() < 0.04, "{told:?} for {exact}");
