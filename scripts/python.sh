@@ -53,7 +53,10 @@ cd "$SOURCE"
 "$TOOLS/bin/mypy" python/quorate_client build_backend.py
 cd "$FRESH"
 "$TOOLS/bin/python" -m mypy.stubtest quorate_client._core
-"$TOOLS/bin/python" -m pytest -q -p no:cacheprovider "$SOURCE/tests"
+run_tests() {
+	PYTHONPATH=$HERE/tests/released "$TOOLS/bin/python" -m pytest -q -p no:cacheprovider -p exact_trees "$@"
+}
+run_tests "$SOURCE/tests"
 
 # The tests of the last release, unedited, beside its data and its manual. An unchanged file has just passed, unless it reads
 # the manual or a helper has changed.
@@ -66,4 +69,4 @@ if diff -rq -x 'test_*.py' -x __pycache__ -x requirements.txt tests "$SOURCE/tes
 	done
 fi
 while read -r test _; do options+=("--deselect=$test"); done < <(grep -v '^#' "$HERE/tests/released/python.txt")
-"$TOOLS/bin/python" -m pytest -q -p no:cacheprovider tests "${options[@]}"
+run_tests tests "${options[@]}"

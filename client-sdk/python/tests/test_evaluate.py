@@ -176,5 +176,4 @@ def test_two_models_with_other_columns_are_compared_on_the_same_rows(rows, tmp_p
     figures = {"average": {"dim": 1, "rounds": 1, "max_rows": 1}}
     with pytest.warns(UserWarning, match="keeps its model"):
         quorate.Model(models[0].document | {"workload": figures}).save(place)
-    others = set(tmp_path.iterdir()) - {place, tmp_path / "model.covers.json"}
-    assert quorate.Model.read(place) == models[0] and len(others) == 1
+    assert quorate.Model.read(place) == models[0] and len(list(tmp_path.iterdir())) == 2
