@@ -189,7 +189,8 @@ mod tests {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let names = list(&root).unwrap();
         assert_eq!(names.findings, [""; 0]);
-        let boost = "Workload::Boost: models/src/job/file.rs, models/src/job/spec.rs";
-        assert!(names.lines.iter().any(|line| line.starts_with(boost)));
+        let boost = names.lines.iter().find(|line| line.starts_with("Workload::Boost: ")).unwrap();
+        assert!(boost.contains("models/src/job/file.rs, "), "{boost}");
+        assert!(boost.contains("models/src/job/spec.rs, "), "{boost}");
     }
 }
