@@ -160,8 +160,7 @@ def train(
             common += [f"--authority={url}" for url in urls]
             begun, parties = time.monotonic(), []
             for file in files:
-                own = ["--seen-alone"] if is_pair else []
-                own = ["--scores", str(scores)] if file == files[0] else own
+                own = ["--scores", str(scores)] if file == files[0] else ["--seen-alone"]
                 parties.append(start("party", file.stem, [*common, "--data", str(file), *own]))
             # The number of steps is known once the label holder has aligned its rows.
             wait_until(lambda: services.read(f"/v1/jobs/{job}")["rounds"] > 0, services)

@@ -7,6 +7,8 @@
 
 pub mod api;
 pub mod engine;
+#[doc(hidden)]
+pub mod internal;
 pub mod joining;
 pub mod keys;
 pub mod party;

@@ -21,7 +21,7 @@ use crate::learn::learner::{Learner, Model, RoundInput, contribute};
 use crate::numbers::VectorDigest;
 pub use crate::scoring::{MOST_LOST, OTHERWISE};
 use crate::table::{self, LevelIndex, OwnColumns, ReadOptions, Reading, Table, TableOrigin};
-use crate::table_memory::TableMemory;
+use crate::table_memory::{ExaminedTable, TableMemory};
 use crate::values::{EncodedVector, Unfit};
 
 /// Computes a party's exact contributions, to which the driver adds the noise of the job; runs on a
@@ -68,12 +68,18 @@ pub trait LocalTraining: Send {
         None
     }
 
-    /// Takes the memory of the tables that this party gave before, by which small changes of a table wait. Called before the
+    /// Takes the memory of the tables that this party gave before, which gives this table its version. Called before the
     /// first round. A trainer that reads no table needs none.
     fn remember(&mut self, _memory: TableMemory) {}
 
-    /// Forgets the table, because the job gets an earlier one: the next contribution reads it again.
+    /// Forgets the table: the next contribution reads it again.
     fn forget(&mut self) {}
+
+    /// Reads the table, which the memory compares with the rows that a resumed job has counted.
+    #[doc(hidden)]
+    fn read_rows(&mut self, _job: &Manifest) -> anyhow::Result<()> {
+        Ok(())
+    }
 
     /// How the final model of a job does beside one of this party's rows alone, for its owner; `None` where nothing tells.
     /// Asked once, when the job is done.
@@ -126,10 +132,12 @@ struct JobRows {
     workload: Workload,
     has_noise: bool,
     data: Arc<Dataset>,
-    /// Why none of them counts, if a column loses more than the owner wants.
+    /// Why the result does not rest on these rows as their owner wants.
     lost: Option<String>,
-    /// Whether the party has compared them with the rows of the job's earlier rounds.
-    is_pinned: bool,
+    /// Whether none of them counts.
+    is_empty: bool,
+    /// What the party stores of them before it counts them.
+    examined: Option<ExaminedTable>,
 }
 
 /// Contributes a file: rows of a table to a job that trains, vectors to a job of plain sums or means.
@@ -209,7 +217,8 @@ impl CsvTrainer {
     ///
     /// # Security
     /// The party takes part all the same, with a weight of 0, so that the other parties learn nothing of its values. In a
-    /// job with noise its rows count, because one row could decide about all of them. [`CsvTrainer::notes`] and
+    /// job with noise its rows count, because one row could decide about all of them. Unless the owner agrees to be seen alone, the
+    /// first exact sum on a data set decides for all later ones, because two sums would show the table. [`CsvTrainer::notes`] and
     /// [`CsvTrainer::lost`] tell the owner what happened.
     #[must_use]
     pub const fn losing(mut self, most_lost: f64) -> Self {
@@ -236,10 +245,15 @@ impl CsvTrainer {
         &self.losses
     }
 
-    /// Why none of the rows counts in the job, if [`CsvTrainer::losing`] has left them out.
+    /// Why none of the rows counts in the job, or why they count although [`CsvTrainer::losing`] would leave them out.
     #[must_use]
     pub fn lost(&self) -> Option<&str> {
         self.rows.as_ref()?.lost.as_deref()
+    }
+
+    /// Returns whether [`CsvTrainer::check`] has read a table in which no row counts.
+    pub(crate) fn has_no_rows(&self) -> bool {
+        self.rows.as_ref().is_some_and(|rows| rows.data.count() == 0)
     }
 
     /// Returns the rows that [`CsvTrainer::check`] has read for a sealed job, to count covers on them once it is done.
@@ -394,52 +408,64 @@ impl CsvTrainer {
             let mut table = self.read(schema, has_noise)?;
             let units = self.own.warn_of_units(&table);
             table.adapt(&self.own.for_table(&table))?;
-            // Stored derived columns would hide the doubts about their timestamps.
+            let mut copied = None;
+            if let Some(memory) = &self.memory {
+                (table, copied) = memory.finish_with_copy(table)?;
+            }
             let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
             let zones = table.warn_of_local_times(&schema.columns);
-            let mut told = Vec::new();
-            if let Some(memory) = self.memory.as_ref().filter(|_| job.shows_changes()) {
-                table.add_derived_columns(&schema.columns);
-                (table, told) = memory.remember(table)?;
-            }
             let fitted = Fitted::of_job(&table, job, self.party.as_str())?;
             self.notes = [table.notes(), &units, &doubts, &fitted.notes, &zones].concat();
-            self.notes.extend(told);
+            self.notes.extend(copied);
             self.losses = fitted.losses;
-            let lost = self.judge_losses(unknown_classes(&table, workload), has_noise);
+            let why = self.judge_losses(unknown_classes(&table, workload));
+            // One row more could tip the balance, and noise would not hide that all others count for it.
+            let is_lost = why.is_some() && !has_noise;
+            let mut examined = self.examine(table, job, is_lost)?;
+            self.notes.extend(examined.iter_mut().flat_map(|own| std::mem::take(&mut own.notes)));
+            let is_empty = examined.as_ref().map_or(is_lost, ExaminedTable::is_empty);
+            let lost = match why {
+                Some(why) if is_empty => Some(format!("{NONE_COUNTS}. {why}")),
+                Some(why) if has_noise => Some(format!("{ALL_COUNT}. {why}")),
+                Some(why) => Some(format!("{COUNTS_AS_BEFORE}. {why}")),
+                None => is_empty.then(|| EMPTY_AS_BEFORE.to_owned()),
+            };
+            self.notes.extend(lost.clone());
             let (workload, data) = (workload.clone(), Arc::new(fitted.rows));
-            self.rows = Some(JobRows { workload, has_noise, data, lost, is_pinned: false });
+            let lost = lost.filter(|_| !has_noise);
+            self.rows = Some(JobRows { workload, has_noise, data, lost, is_empty, examined });
             self.learner = None;
         }
         self.rows.as_ref().context("no rows")
     }
 
-    /// Makes sure that `round` gets the same rows as the job's earlier rounds.
-    fn pin_rows(&mut self, job: &Manifest, round: u32) -> anyhow::Result<()> {
-        let needs_pin = job.shows_changes() && job.workload.rounds() > 1;
-        if let Some(memory) = self.memory.as_ref().filter(|_| needs_pin)
-            && let Some(rows) = self.rows.as_mut().filter(|rows| !rows.is_pinned)
+    /// Compares the table with those that the party gave before.
+    fn examine(
+        &self,
+        mut table: Table,
+        job: &Manifest,
+        is_lost: bool,
+    ) -> anyhow::Result<Option<ExaminedTable>> {
+        let Some(memory) = &self.memory else { return Ok(None) };
+        // A job with noise reads each cell on its own, but one file must be one table for all jobs.
+        if let Some(schema) = job.workload.schema().filter(|_| job.privacy.noise().is_some())
+            && let Ok(mut whole) = self.read(schema, false)
+            && whole.adapt(&self.own.for_table(&whole)).is_ok()
         {
-            memory.pin_rows(round, &rows.data, rows.lost.is_some())?;
-            rows.is_pinned = true;
+            table = whole;
         }
-        Ok(())
+        memory.examine(&table, job, is_lost).map(Some)
     }
 
-    /// Returns why no row counts, if a column loses more than the owner wants, and notes what the owner should know.
-    /// `classes` are the share of the rows whose target is no class, and what to say about it.
-    fn judge_losses(&mut self, classes: Option<(f64, String)>, has_noise: bool) -> Option<String> {
+    /// Returns why the rows should not count, if a column loses more than the owner wants. `classes` are the share of the rows
+    /// whose target is no class, and what to say about it.
+    fn judge_losses(&mut self, classes: Option<(f64, String)>) -> Option<String> {
         let classes_beyond =
             |most| Some(classes.as_ref().filter(|(share, _)| *share > most)?.1.clone());
         let lost = refuse_lost(&self.losses, self.most_lost).err().map(|why| why.to_string());
-        let Some(why) = lost.or_else(|| classes_beyond(self.most_lost)) else {
-            self.notes.extend(classes_beyond(MOST_LOST));
-            return None;
-        };
-        // One row more could tip the balance, and noise would not hide that all others count for it.
-        let what = if has_noise { ALL_COUNT } else { NONE_COUNTS };
-        self.notes.push(format!("{what}. {why}"));
-        self.notes.last().filter(|_| !has_noise).cloned()
+        let why = lost.or_else(|| classes_beyond(self.most_lost));
+        self.notes.extend(classes_beyond(MOST_LOST).filter(|_| why.is_none()));
+        why
     }
 
     /// Reads the table by the rules of the job. A row that cannot be read is left out: the other parties would see it if
@@ -517,6 +543,10 @@ fn unknown_classes(table: &Table, workload: &Workload) -> Option<(f64, String)> 
 /// What becomes of rows of which a column loses more than their owner wants.
 const NONE_COUNTS: &str =
     "no row of this party counts in the job, because too many values are lost";
+const COUNTS_AS_BEFORE: &str = "too many values are lost, but all rows count, because leaving them out of an exact sum would \
+    show them in the difference to earlier sums";
+const EMPTY_AS_BEFORE: &str = "no row of this party counts in the job, because its last exact sum on this data set had none, and \
+    the difference would show them; to let them count, consent with --seen-alone";
 const ALL_COUNT: &str = "too many values are lost, but all rows count because the job adds noise; to withdraw, \
     leave the job (quorate party leave)";
 
@@ -534,7 +564,14 @@ pub fn refuse_lost(losses: &[UnusableValues], most: f64) -> anyhow::Result<()> {
 
 impl LocalTraining for CsvTrainer {
     fn remember(&mut self, memory: TableMemory) {
-        self.memory.get_or_insert(memory);
+        if self.memory.is_none() {
+            self.memory = Some(memory);
+            self.forget();
+        }
+    }
+
+    fn read_rows(&mut self, job: &Manifest) -> anyhow::Result<()> {
+        self.rows(job).map(drop)
     }
 
     fn forget(&mut self) {
@@ -595,13 +632,16 @@ impl LocalTraining for CsvTrainer {
         }
         let party = self.party.clone();
         self.rows(job)?;
-        self.pin_rows(job, round)?;
+        let examined = self.rows.as_mut().and_then(|rows| rows.examined.take());
+        if let Some((memory, examined)) = self.memory.as_ref().zip(examined) {
+            memory.commit(examined)?;
+        }
         let mut learner = self.learner.take();
-        let JobRows { data, lost, .. } = self.rows(job)?;
+        let JobRows { data, is_empty, .. } = self.rows(job)?;
         let model = Model { code: &job.code, state };
         let turn = RoundInput { model, data, party: party.as_str(), round };
         let own = contribute(&mut learner, &job.workload, &turn);
-        let (rows, body) = if lost.is_some() {
+        let (rows, body) = if *is_empty {
             // The own contribution is dropped. It was computed because a quick answer would show that there are no rows.
             let data = &Dataset::empty();
             contribute(&mut None, &job.workload, &RoundInput { data, ..turn })?

@@ -234,12 +234,20 @@ impl Fleet {
         for service in self.services() {
             if let Some(status) = service.ended()?
                 && !status.success()
+                && !was_late(service)
             {
                 bail!("{} ended with {status}\n{}", service.name(), service.log_tail());
             }
         }
         Ok(())
     }
+}
+
+/// Returns whether a bank saw a job end without being in any sum, which the demo's own faults can cause.
+fn was_late(bank: &ServiceProcess) -> bool {
+    let log = bank.log();
+    ["\"event\":\"finished\"", "\"included\":false"].iter().all(|key| log.contains(key))
+        && !log.contains("\"included\":true")
 }
 
 /// What is read of a bank's report.

@@ -3,6 +3,8 @@
 //! This crate reads and writes files. It has no network, store or executor.
 
 mod draw;
+#[doc(hidden)]
+pub mod internal;
 pub mod job;
 pub mod learn;
 pub mod numbers;

@@ -44,15 +44,22 @@ pub fn write_result(file: &Path, job: Hex32, content: &[u8]) -> io::Result<PathB
         Ok(known) if known.is_file() => ResultKind::of(&fs::read(file)?),
         _ => ResultKind::Figures,
     };
-    let mut place = file.to_owned();
     if before != ResultKind::Figures && before != ResultKind::of(content) {
-        let part = |part: Option<&std::ffi::OsStr>| {
-            part.unwrap_or_default().to_string_lossy().into_owned()
-        };
+        return write_beside(file, job, content);
+    }
+    replace_file(file, content)?;
+    Ok(file.to_owned())
+}
+
+pub(crate) fn write_beside(file: &Path, job: Hex32, content: &[u8]) -> io::Result<PathBuf> {
+    let mut place = file.to_owned();
+    if file.is_file() {
         let id: String = job.to_string().chars().take(8).collect();
-        let mut name = format!("{}-{id}", part(file.file_stem()));
-        if file.extension().is_some() {
-            name = format!("{name}.{}", part(file.extension()));
+        let mut name = file.file_stem().unwrap_or_default().to_owned();
+        name.push(format!("-{id}"));
+        if let Some(extension) = file.extension() {
+            name.push(".");
+            name.push(extension);
         }
         place.set_file_name(name);
     }

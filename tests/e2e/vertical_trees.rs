@@ -16,6 +16,7 @@ use quorate_protocols::workload::{LabelPrivacy, VerticalTrees, Workload};
 use quorate_tests::vertical::trees::TreePlan;
 use tokio::task::JoinHandle;
 
+use crate::at_rest::list_remains;
 use crate::harness::{Deployment, PATIENCE, name, unlocked, until};
 
 const ROWS: u32 = 500;
@@ -87,7 +88,7 @@ async fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<
     let job = create(&world, &plan).await?;
     let mut running = Vec::new();
     for party in 0..3 {
-        running.push(start(&world, job, (party, table(&plan, party, 0)?), false).await?);
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), true).await?);
     }
     for (opened, victim) in [(2, 1), (4, 0)] {
         until(async || world.status(job).await.is_ok_and(|status| status.opened >= opened)).await?;
@@ -99,8 +100,7 @@ async fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<
         } else {
             world.authorities[1].restart().await?;
         }
-        running
-            .insert(victim, start(&world, job, (victim, table(&plan, victim, 0)?), false).await?);
+        running.insert(victim, start(&world, job, (victim, table(&plan, victim, 0)?), true).await?);
     }
     let ended = end(running).await?;
     assert_eq!(ended.iter().map(|own| own.part.trees.len()).collect::<Vec<_>>(), [4, 4, 4]);
@@ -116,6 +116,11 @@ async fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<
         assert!((sum - opened).abs() < 1.0 / 256.0 + 1e-6, "{sum}, {opened}");
     }
 
+    // A later job needs the trees, but no row of the training.
+    for party in ["party-0", "party-1", "party-2"] {
+        world.party(party).await?.erase_rows(job, &Outcome::Done).await?;
+        assert_eq!(list_remains(&world.config(party)?.store).await?, [""; 0], "{party}");
+    }
     let later = TreePlan {
         trees: VerticalTrees { trees_of: Some(job.into()), ..plan.trees },
         ..plan.clone()
@@ -123,7 +128,7 @@ async fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<
     let job = create(&world, &later).await?;
     let mut running = Vec::new();
     for party in 0..3 {
-        running.push(start(&world, job, (party, table(&plan, party, LABELLED)?), false).await?);
+        running.push(start(&world, job, (party, table(&plan, party, LABELLED)?), true).await?);
     }
     let holder = end(running).await?.remove(0);
     assert_eq!(by_row(&holder, LABELLED), scores);
@@ -139,7 +144,7 @@ async fn a_party_cosigns_the_logs_at_the_end_of_a_job_of_trees() -> Result<()> {
     let job = create(&world, &plan).await?;
     let mut running = Vec::new();
     for party in 0..3 {
-        running.push(start(&world, job, (party, table(&plan, party, 0)?), false).await?);
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), true).await?);
     }
     end(running).await?;
     let folder = world.config("party-2")?.store;
@@ -158,7 +163,7 @@ async fn the_label_holder_cosigns_before_it_trains_the_last_model() -> Result<()
     let job = create(&world, &plan).await?;
     let mut running = Vec::new();
     for party in 0..3 {
-        running.push(start(&world, job, (party, table(&plan, party, 0)?), false).await?);
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), true).await?);
     }
     end(running).await?;
     let folder = world.config("party-0")?.store;
@@ -169,7 +174,7 @@ async fn the_label_holder_cosigns_before_it_trains_the_last_model() -> Result<()
     store.commit(forget).await?;
     store.close().await;
 
-    let again = start(&world, job, (0, table(&plan, 0, 0)?), false).await?;
+    let again = start(&world, job, (0, table(&plan, 0, 0)?), true).await?;
     assert!(tokio::time::timeout(PATIENCE, again).await??.is_err());
     unlocked(&folder).await?;
     let store = Store::open(&folder).await?;
@@ -186,7 +191,7 @@ async fn a_party_keeps_no_trees_for_scoring_if_the_job_ends_before_its_scores() 
     let job = create(&world, &plan).await?;
     let mut running = Vec::new();
     for party in 0..3 {
-        running.push(start(&world, job, (party, table(&plan, party, 0)?), false).await?);
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), true).await?);
     }
     end(running).await?;
     let folder = world.config("party-2")?.store;
@@ -198,7 +203,7 @@ async fn a_party_keeps_no_trees_for_scoring_if_the_job_ends_before_its_scores() 
     store.commit(forget).await?;
     store.close().await;
 
-    end(vec![start(&world, job, (2, table(&plan, 2, 0)?), false).await?]).await?;
+    end(vec![start(&world, job, (2, table(&plan, 2, 0)?), true).await?]).await?;
     unlocked(&folder).await?;
     let store = Store::open(&folder).await?;
     assert!(store.list_records(PART, "").await?.is_empty());
@@ -213,7 +218,7 @@ async fn a_party_rejects_a_scoring_job_that_lacks_an_authority_of_the_training()
     let job = create(&world, &plan).await?;
     let mut running = Vec::new();
     for party in 0..3 {
-        running.push(start(&world, job, (party, table(&plan, party, 0)?), false).await?);
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), true).await?);
     }
     let mut part = end(running).await?.remove(2).part;
     assert_eq!(part.authorities, [name("a0")]);
@@ -229,7 +234,7 @@ async fn a_party_rejects_a_scoring_job_that_lacks_an_authority_of_the_training()
 
     let trees = VerticalTrees { trees_of: Some(id), ..plan.trees };
     let later = create(&world, &TreePlan { trees, ..plan.clone() }).await?;
-    let task = start(&world, later, (2, table(&plan, 2, LABELLED)?), false).await?;
+    let task = start(&world, later, (2, table(&plan, 2, LABELLED)?), true).await?;
     let Err(PartyError::Refused(rejection)) = tokio::time::timeout(PATIENCE, task).await?? else {
         panic!("the party does not reject the job")
     };
@@ -253,4 +258,34 @@ async fn a_job_of_two_parties_needs_the_consent_of_the_party_without_labels() ->
     }
     assert_eq!(end(running).await?[0].scores.len(), 100);
     Ok(())
+}
+
+/// Each party has one column, so its score gives that column away.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_party_sends_no_revealing_scores_without_consent() -> Result<()> {
+    let (world, plan) = (Deployment::one(None).await?, plan(3));
+    let run = async |plan: &TreePlan, first: usize, agrees: bool| {
+        let (job, mut running) = (create(&world, plan).await?, Vec::new());
+        for party in 0..3 {
+            let own = (party, table(plan, party, first)?);
+            running.push(start(&world, job, own, party == 1 || agrees).await?);
+        }
+        anyhow::Ok((job, running))
+    };
+    let expect_stop = async |mut running: Vec<TreeTask>| {
+        let stopped = tokio::time::timeout(PATIENCE, running.remove(2)).await??;
+        let Err(PartyError::Refused(rejection)) = stopped else { panic!("the party goes on") };
+        assert_eq!(rejection.code, Code::PartyLeft);
+        assert!(rejection.detail.contains("your score explains"), "{rejection}");
+        for task in running {
+            let ended = tokio::time::timeout(PATIENCE, task).await??;
+            assert!(!ended.is_ok_and(|ended| ended.outcome == Outcome::Done));
+        }
+        anyhow::Ok(())
+    };
+    expect_stop(run(&plan, 0, false).await?.1).await?;
+    let (job, running) = run(&plan, 0, true).await?;
+    end(running).await?;
+    let trees = VerticalTrees { trees_of: Some(job.into()), ..plan.trees };
+    expect_stop(run(&TreePlan { trees, ..plan.clone() }, LABELLED, false).await?.1).await
 }

@@ -41,6 +41,12 @@ create_exception!(
     Error,
     "The job ended before it produced the requested result."
 );
+create_exception!(
+    quorate_client,
+    WorseModel,
+    Error,
+    "A model did not replace a file whose model is clearly better on this party's rows."
+);
 create_exception!(quorate_client, Unreachable, Error, "A service could not be reached.");
 
 /// An error of type `T` with a code.
@@ -136,6 +142,10 @@ pub(crate) fn of_round(py: Python<'_>, error: &PartyError) -> PyErr {
         }
         other => of_party(py, other),
     }
+}
+
+pub(crate) fn of_worse_model(py: Python<'_>, error: &impl ToString) -> PyErr {
+    coded::<WorseModel>(py, "WORSE_MODEL", error.to_string())
 }
 
 /// An error of work on tables, which may be that of a party.

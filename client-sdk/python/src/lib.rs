@@ -15,7 +15,7 @@ mod waiting;
 #[pyo3::pymodule]
 mod _core {
     #[pymodule_export]
-    use super::errors::{BudgetSpent, Error, JobEnded, Refused, Repeated, Unreachable};
+    use super::errors::{BudgetSpent, Error, JobEnded, Refused, Repeated, Unreachable, WorseModel};
     #[pymodule_export]
     use super::frames::Frame;
     #[pymodule_export]

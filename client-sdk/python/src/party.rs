@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use pyo3::prelude::*;
 use quorate_client::api::{Hex32, JobOutcome};
+use quorate_client::internal::{
+    check_counted, check_scored, decline_job, describe_lost_rows, find_reversed_labels,
+};
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{DataSource, PartyConfig, PartyData, PartyError, PaymentsPart};
 use quorate_client::schema_file::PartySchema;
@@ -12,6 +15,7 @@ use quorate_client::store::StoreOptions;
 use quorate_client::table::TableOrigin;
 use quorate_client::vertical::part;
 use quorate_protocols::job::Outcome;
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -192,6 +196,10 @@ impl PyParty {
         let done = self.waits.wait(py, async {
             if let Some(file) = schema {
                 source.own = PartySchema::read(&file)?.own();
+                if let Some(why) = find_reversed_labels(source.clone(), &file).await? {
+                    decline_job(&self.party, job).await;
+                    return Err(PartyError::from(Rejection::new(Code::DataUnfit, why)).into());
+                }
             }
             take_part(&self.party, job, source, reasons).await
         })?;
@@ -218,10 +226,11 @@ async fn take_part(
 ) -> anyhow::Result<Value> {
     let left = match party.bring(job.into(), source).await? {
         PartyData::Rounds(trainer) => {
-            let rows = trainer.share_sealed_rows();
+            let (rows, lost) = (trainer.share_sealed_rows(), describe_lost_rows(&trainer));
             let finished = party.run(job.into(), *trainer).await?;
             // A job that has ended without its sum has no model.
             is_done(&finished.outcome)?;
+            check_counted(party, job.into(), lost).await?;
             let model = party.model_document(job.into(), &finished).await?;
             let covers = rows.map(|rows| OwnCovers::count(&model, &rows)).transpose()?.flatten();
             json!({ "model": model.document(None)?, "covers": covers })
@@ -229,12 +238,14 @@ async fn take_part(
         PartyData::Columns(spec, table) if spec.trees().is_some() => {
             let finished = party.run_vertical_trees(job.into(), table.clone()).await?;
             is_done(&finished.outcome)?;
+            check_scored(&finished)?;
             let model = finished.part.document(&finished.manifest)?;
             let scored = finished.scored.iter().zip(&finished.scores);
             let scores: Vec<(usize, [f64; 1])> =
                 scored.map(|(row, score)| (*row, [*score])).collect();
             let reasons = with_reasons.then(|| finished.reasons(&table)).transpose()?;
             let reasons = reasons.map(|own| json!({ "rows": finished.scored, "features": own.features, "values": own.rows }));
+            party.erase_rows(job.into(), &finished.outcome).await?;
             json!({ "model": model, "scores": scores, "reasons": reasons })
         }
         PartyData::Columns(spec, table) => {
@@ -245,6 +256,7 @@ async fn take_part(
             let manifest = party.manifest(job.into()).await?;
             let model = part::document(&manifest, &spec, party.name(), own, &finished.weights)?;
             let scores: Vec<(usize, Vec<f64>)> = finished.scored(&spec).collect();
+            party.erase_rows(job.into(), &finished.outcome).await?;
             json!({ "model": model, "scores": scores })
         }
         PartyData::Payments(part) => {
@@ -262,6 +274,7 @@ async fn take_part(
                 let scored = network.scores.iter().map(|(row, score)| (*row, *score, id(row)));
                 scored.collect::<Vec<(usize, f64, String)>>()
             });
+            party.erase_rows(job.into(), &finished.outcome).await?;
             json!({ "scores": scores })
         }
     };

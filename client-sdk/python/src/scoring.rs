@@ -4,19 +4,21 @@ use std::path::PathBuf;
 
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
+use quorate_client::internal::{SavedModel, save_model};
 use quorate_client::learn::boost::{self, OwnCovers};
 use quorate_client::learn::data::Dataset;
 use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::features::Design;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::reasons::Reasons;
+use quorate_client::party::DataSource;
 use quorate_client::result_file::write_result;
 use quorate_client::schema_file::PartySchema;
 use quorate_client::scoring::RowsToScore;
 use quorate_client::table::{ReadOptions, Table, TableOrigin};
 use quorate_protocols::workload::{BoostSpec, Schema};
 
-use crate::errors::{misused, warn};
+use crate::errors::{misused, of_any, of_worse_model, warn};
 use crate::frames::Frame;
 
 /// The rows of a frame as a model reads them; `own` is the party's schema file. Its owner is warned of what does not fit.
@@ -116,20 +118,40 @@ pub(crate) fn export<'py>(
 }
 
 /// Writes the text of a model's file, and returns where it is: beside the named file if that holds a model and the text is none.
+///
+/// With a party's `rows`, its name and its schema file, it raises an error instead of replacing a clearly better model.
 #[pyfunction]
-#[pyo3(signature = (text, path, covers=None))]
+#[pyo3(signature = (text, path, covers=None, rows=None, party="", own=None))]
 pub(crate) fn save(
     py: Python<'_>,
     text: &str,
     path: PathBuf,
     covers: Option<&str>,
+    rows: Option<&Frame>,
+    party: &str,
+    own: Option<PathBuf>,
 ) -> PyResult<PathBuf> {
     let file: ModelFile = serde_json::from_str(text).map_err(|error| misused(py, error))?;
-    let place = write_result(&path, file.job, text.as_bytes())?;
+    let (place, worse) = match rows.filter(|_| path.is_file()) {
+        None => (write_result(&path, file.job, text.as_bytes())?, None),
+        Some(rows) => {
+            let mut source = DataSource::from(TableOrigin::from(rows));
+            let saved = py.detach(|| {
+                if let Some(own) = own {
+                    source.own = PartySchema::read(&own)?.own();
+                }
+                save_model(&path, (&file, text.as_bytes()), (&source, party))
+            });
+            let SavedModel { place, worse, warning, .. } =
+                saved.map_err(|error| of_any(py, &error))?;
+            warn(py, warning.into_iter().collect())?;
+            (place, worse)
+        }
+    };
     if let Some(covers) = parse_covers(py, covers)? {
         covers.write_beside(&place)?;
     }
-    Ok(place)
+    worse.map_or(Ok(place), |worse| Err(of_worse_model(py, &worse)))
 }
 
 /// Returns the covers beside the file of a model as JSON, if there are any; `text` is the content of that file.

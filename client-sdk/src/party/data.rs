@@ -105,8 +105,8 @@ impl Party {
         brought
     }
 
-    /// Returns what the owner should know before `source` is given to a job, such as which table would count. Joins nothing and
-    /// stores nothing.
+    /// Returns what the owner should know before `source` is given to a job, such as a change that may stop
+    /// the party. Joins nothing and stores nothing of the table.
     ///
     /// # Errors
     /// As [`Party::bring`].
@@ -116,8 +116,8 @@ impl Party {
         source: DataSource,
     ) -> anyhow::Result<Vec<PartyEvent>> {
         source.clone().has_columns(self.name(), manifest).await?;
+        self.check_scaling(manifest, &source).await?;
         let memory = self.inner.memory(manifest).await?;
-        let memory = memory.map(|memory| TableMemory { is_preview: true, ..memory });
         Ok(source.read_with(self.name(), manifest, memory).await?.1)
     }
 
@@ -132,6 +132,7 @@ impl Party {
         if !reads_first(manifest) {
             self.enter(job).await?;
         }
+        self.check_scaling(manifest, &source).await?;
         let memory = self.inner.memory(manifest).await?;
         let (data, notes) = source.read_with(self.name(), manifest, memory).await?;
         notes.iter().for_each(|note| self.report(note));

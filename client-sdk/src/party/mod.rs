@@ -39,12 +39,14 @@ mod cosigning;
 mod data;
 mod differencing_guard;
 mod discovery;
+mod ending;
 mod error;
 mod event;
 mod holder;
 mod job;
 mod leaving;
 mod log_records;
+pub(crate) mod own_checks;
 mod payments;
 mod recomputing;
 mod records;
@@ -58,6 +60,7 @@ mod training;
 mod trusted;
 mod vertical;
 mod waiting;
+pub(crate) mod worse_model;
 
 pub use config::PartyConfig;
 pub use data::{DataSource, PartyData, reads_first};
@@ -77,6 +80,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::internal::SALT_HEADER;
 use quorate_protocols::job::{AcceptancePolicy, JobPackage, Manifest, Outcome, RosterEntry};
 use quorate_protocols::machine::{AuditEvent, Output};
 use quorate_protocols::model::ModelState;
@@ -85,6 +89,7 @@ use quorate_protocols::role::Role;
 use quorate_protocols::round::messages::{Join, Message, ResultRecord};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, decode};
 use quorate_protocols::workload::Workload;
+use quorate_runtime::internal::open_accountant;
 use tokio::sync::watch;
 
 use crate::accountant::{Accountant, BudgetError};
@@ -160,8 +165,10 @@ struct PartyCore {
     data_set: Name,
     /// Held while it is noted with whom the data set is counted.
     counting: tokio::sync::Mutex<Option<differencing_guard::Settled>>,
-    /// Held while it is settled which table a job gets.
+    /// Held while the history of a data set changes.
     table_turn: Arc<tokio::sync::Mutex<()>>,
+    /// Whether every authority knows that a small change of a table is no companion.
+    marks_small_changes: bool,
     ledgers: Accountant,
     noise_seed: Option<[u8; 32]>,
     replayable: bool,
@@ -172,6 +179,7 @@ struct PartyCore {
     seen_alone: AtomicBool,
     sealing: sealing::SealingPolicy,
     cosigner: cosigning::PartyCosigner,
+    running: ending::RunningJobs,
     /// The job whose package was fetched last, and that package. Joining reads it three times, and it never changes.
     last_package: tokio::sync::Mutex<Option<(Hex32, Bytes)>>,
 }
@@ -284,6 +292,7 @@ impl PartyCore {
         let join = Join { manifest: manifest.hash(), entry: self.entry.clone(), certificates };
         let join = join.signed(&self.keys.identity).to_wire();
         let ask = Ask::post(format!("{}/parties", self.job_url(job)), join);
+        let ask = ask.with_header(SALT_HEADER, "1".to_owned());
         match self.http.insist(calls::AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
             // The job is over, as the next view will say.
             Err(error) if error.is(Code::WrongState) => Ok(()),
@@ -360,6 +369,7 @@ impl Party {
         let http = Transport::new(config.patience)?
             .telling(move |error| throttle.say(&PartyEvent::Waiting { why: error.to_string() }));
         keys::pin_party(&store, &config.name).await?;
+        store.seal_inputs().await?;
         joining::trust(&store, &http).await?;
         let ServiceAnswer { info: aggregator, accepts } =
             keys::meet_and_ask_aggregator(&store, &http, &aggregator_url).await?;
@@ -368,7 +378,7 @@ impl Party {
             return Err(PartyError::Config(other));
         }
         let mut authorities: Vec<PinnedAuthority> = Vec::new();
-        let mut clocks = Vec::new();
+        let (mut clocks, mut marks_small_changes) = (Vec::new(), true);
         for url in &urls {
             let sent = now_ms();
             let (authority, clock, taken) = keys::meet_and_ask(&store, &http, url).await?;
@@ -385,12 +395,15 @@ impl Party {
                     authority.key.name, authority.tenant, aggregator.tenant
                 )));
             }
+            marks_small_changes &= taken.submit_header >= 3;
             clocks.extend(clock.map(|theirs| (authority.key.name.to_string(), sent, theirs)));
             authorities.push(authority);
         }
         let (keys, _) = keys::enrol(&store, &http, &config.name, &authorities).await?;
         let certificates = keys::all_certificates(&store).await?;
         let policy = AcceptancePolicy::with_limit(config.minima, config.max_epsilon);
+        let (limit, account) = (config.max_epsilon, Some(data_set.clone()));
+        let ledgers = open_accountant(&store, limit, account, policy.require_noise).await?;
         let trusted = Trusted::new(authorities, certificates, policy.clone())?;
         let inner = PartyCore {
             store,
@@ -403,10 +416,11 @@ impl Party {
             aggregator: aggregator.verify.into(),
             authorities: TrustedAuthorities::new(policy, trusted),
             allow_repeated_plaintexts: config.allow_repeated_plaintexts,
-            ledgers: Accountant::new(config.max_epsilon, Some(data_set.clone())),
+            ledgers,
             data_set,
             counting: tokio::sync::Mutex::default(),
             table_turn: Arc::default(),
+            marks_small_changes,
             noise_seed: config.noise_seed,
             replayable: config.replayable,
             events,
@@ -414,6 +428,7 @@ impl Party {
             seen_alone: AtomicBool::new(false),
             sealing: sealing::SealingPolicy::default(),
             cosigner: cosigning::PartyCosigner::default(),
+            running: ending::RunningJobs::default(),
             last_package: tokio::sync::Mutex::default(),
         };
         inner.accept(accepts);
@@ -421,6 +436,7 @@ impl Party {
             inner.check_clock(&peer, sent, theirs);
         }
         inner.report(&PartyEvent::Connected { party: inner.name.clone(), epoch: inner.keys.epoch });
+        inner.erase_ended_jobs().await;
         Ok(Self { inner: Arc::new(inner) })
     }
 
@@ -569,9 +585,15 @@ impl Party {
         run: impl Future<Output = Result<T, PartyError>> + Send + 'a,
     ) -> Compiled<'a, T> {
         let run: Compiled<'a, T> = Box::pin(run);
-        Box::pin(
-            async move { self.inner.or_leave(job, self.inner.cosigning(job, run).await).await },
-        )
+        Box::pin(async move {
+            let running = self.inner.running.add(job.into());
+            let done = self.inner.or_leave(job, self.inner.cosigning(job, run).await).await;
+            drop(running);
+            if !matches!(&done, Err(PartyError::Call(error)) if error.is_transient()) {
+                self.inner.erase_ended_jobs().await;
+            }
+            done
+        })
     }
 
     /// Takes part in a job of plain sums with the vector that `vector` returns for each round, and

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::JobFile;
-use crate::schema_file::PartySchema;
+use crate::schema_file::keys::SchemaKeys;
 
 /// The old and the standard name of each renamed job key.
 ///
@@ -70,7 +70,7 @@ impl Default for KeyCatalog {
         let mut schemas = NamedSchemas::new();
         let mut sections = BTreeMap::from([
             ("Job", add_schemas::<JobFile>(&mut schemas)),
-            ("Schema files", add_schemas::<PartySchema>(&mut schemas)),
+            ("Schema files", add_schemas::<SchemaKeys>(&mut schemas)),
             ("Privacy", "PrivacyTable".to_owned()),
             ("Threshold", "ThresholdTable".to_owned()),
             ("Schema", "Schema".to_owned()),

@@ -51,9 +51,9 @@ pub struct Dataset {
 /// # Security
 /// Which rows count depends on what is judged or learnt, the class or score, and on no other column. Otherwise two jobs over the
 /// same tables, with and without a column, would show by subtraction the rows of the one party that does not fill it in.
-pub(super) struct TableRead {
+pub(crate) struct TableRead {
     /// The rows. One that has no class does not count.
-    pub(super) rows: Dataset,
+    pub(crate) rows: Dataset,
     /// What the job has no place for in the rows that count, column by column.
     pub(super) losses: Vec<UnusableValues>,
     /// Why the first row does not count, if any does not.
@@ -524,7 +524,7 @@ impl Dataset {
     ///
     /// # Errors
     /// [`LearnError::Data`] when a column is absent, [`LearnError::State`] when the job takes no table.
-    pub(super) fn read_all(table: &Table, workload: &Workload) -> Result<TableRead, LearnError> {
+    pub(crate) fn read_all(table: &Table, workload: &Workload) -> Result<TableRead, LearnError> {
         let schema = workload.schema().ok_or(LearnError::State)?;
         let target = schema.has_target().then(|| table.position(&schema.target)).transpose()?;
         for column in &schema.columns {

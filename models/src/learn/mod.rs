@@ -30,6 +30,7 @@ pub mod positive;
 pub mod progress;
 pub mod reasons;
 pub mod row_limit;
+pub(crate) mod scaling_check;
 pub mod split;
 pub mod stats;
 pub mod sweep;

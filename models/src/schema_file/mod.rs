@@ -5,6 +5,7 @@
 //! That line stays with the party, whose data are read by it.
 
 mod agreement;
+pub(crate) mod keys;
 mod released;
 mod renames;
 
@@ -27,11 +28,12 @@ use crate::table::{
 };
 use agreement::OPEN;
 pub use agreement::agree_on;
+use keys::SchemaKeys;
 pub use released::{SchemaFile, agree};
 
 /// What a party tells of its columns; as a TOML file.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "SchemaKeys", deny_unknown_fields)]
 pub struct PartySchema {
     /// Name of the column to predict, if the party has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -101,22 +103,28 @@ pub fn shorten_toml_error(error: toml::de::Error) -> toml::de::Error {
     short.map_or(error, serde::de::Error::custom)
 }
 
+impl SchemaKeys {
+    fn read(path: &Path) -> Result<Self, LearnError> {
+        let shown = path.display();
+        let text =
+            read_text(path).map_err(|source| LearnError::Io { path: shown.to_string(), source })?;
+        toml::from_str(&text).map_err(|error| {
+            // It shows the line, which can be a whole model.
+            let short = |line: &str| line.chars().take(LONGEST_LINE).collect::<String>();
+            let why: Vec<String> =
+                shorten_toml_error(error).to_string().lines().map(short).collect();
+            LearnError::Data(format!("{shown} is not a schema file: {}", why.join("\n")))
+        })
+    }
+}
+
 impl PartySchema {
     /// Reads a file.
     ///
     /// # Errors
     /// [`LearnError::Io`], and [`LearnError::Data`] with the line that is wrong.
     pub fn read(path: &Path) -> Result<Self, LearnError> {
-        let shown = path.display();
-        let text =
-            read_text(path).map_err(|source| LearnError::Io { path: shown.to_string(), source })?;
-        let file: Self = toml::from_str(&text).map_err(|error| {
-            // It shows the line, which can be a whole model.
-            let short = |line: &str| line.chars().take(LONGEST_LINE).collect::<String>();
-            let why: Vec<String> =
-                shorten_toml_error(error).to_string().lines().map(short).collect();
-            LearnError::Data(format!("{shown} is not a schema file: {}", why.join("\n")))
-        })?;
+        let (file, shown) = (Self::from(SchemaKeys::read(path)?), path.display());
         for (column, texts) in &file.values {
             if let Some((own, _)) = texts.iter().find(|(_, job)| job.as_str() == OPEN) {
                 return Err(LearnError::Data(format!(

@@ -10,7 +10,9 @@ use quorate_tests::testbed::{ChildProcess, PATIENCE, Testbed, isolated_command, 
 use serde_json::Value;
 
 mod audit;
+mod bad_models;
 mod bound;
+mod budget;
 mod console;
 mod crash;
 mod demo;
@@ -33,6 +35,7 @@ mod sealed_default;
 mod sealed_models;
 mod services;
 mod small_commands;
+mod statuses;
 mod stores;
 mod tables;
 mod traces;

@@ -76,8 +76,8 @@ fn one_label_does_not_change_how_the_other_noised_labels_are_read() {
     let flags = ["--job", job.trim(), "--scores", scores.to_str().unwrap()];
     let mut parties = [
         world.spawn("lender", &lender, &flags),
-        world.spawn("bureau", &others, &flags[..2]),
-        world.spawn("shop", &others, &flags[..2]),
+        world.spawn("bureau", &others, &["--job", job.trim(), "--seen-alone"]),
+        world.spawn("shop", &others, &["--job", job.trim(), "--seen-alone"]),
     ];
     assert!(parties.iter_mut().all(ChildProcess::ends), "{}", world.log("lender"));
     let scores = std::fs::read_to_string(scores).unwrap();

@@ -202,6 +202,11 @@ impl Testbed {
         self.running.clear();
     }
 
+    /// Waits for a process to exit, with any status.
+    pub fn exits(&mut self, name: &str) {
+        self.running.remove(name).unwrap().ends();
+    }
+
     /// Waits for a process to exit. It must succeed.
     pub fn ends(&mut self, name: &str) {
         assert!(self.running.remove(name).unwrap().ends(), "{name}: {}", self.log(name));

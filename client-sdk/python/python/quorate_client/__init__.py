@@ -13,7 +13,7 @@ print(sums[0].values, sums[0].members)
 
 from typing import TYPE_CHECKING, Any
 
-from ._core import BudgetSpent, Error, JobEnded, Refused, Repeated, Unreachable
+from ._core import BudgetSpent, Error, JobEnded, Refused, Repeated, Unreachable, WorseModel
 from .aggregator import Aggregator
 from .jobs import (
     GENERATED,
@@ -70,6 +70,7 @@ __all__ = [
     "Tuned",
     "Unreachable",
     "Vertical",
+    "WorseModel",
     "local",
 ]
 __all__.extend(GENERATED)

@@ -79,10 +79,10 @@ class Aggregator:
             earlier = spec.model.document
             path += f"?earlier_job={earlier['job']}&earlier_model={earlier['model_hash']}"
         if isinstance(spec, Sum | Average) and spec.match_names is None:
-            return self._create_by_name(spec.to_dict())
+            return self._create_by_name(spec._format() | spec.to_dict())
         if isinstance(spec, JobSpec):
             written = spec._written_tree_keys()
-            spec = ({} if written is None else {"format": 2}) | spec.to_dict()
+            spec = spec._format() | spec.to_dict()
         elif not isinstance(spec, Mapping):
             file = Path(spec).expanduser().read_text(encoding="utf-8")
             text, note = _core.read_job(file)
@@ -144,10 +144,21 @@ class Aggregator:
                 return
             time.sleep(LOOK)
 
+    def wait(self, job: str) -> dict[str, Any]:
+        """Waits until a job ends, and returns its status. It raises an error whenever `quorate job watch` fails."""
+        *_, status = self.watch(job)
+        outcome = status["outcome"]
+        if outcome["status"] != "done":
+            error = _core.JobEnded(outcome.get("detail", "the job was cancelled"))
+            error.code = outcome.get("code", "CANCELLED")
+            raise error
+        return self._run(["job", "watch"], [job])
+
     def result(self, job: str, *, round: int | None = None) -> dict[str, Any]:
         """Fetches and verifies the result of a job, as `quorate job result` does.
 
-        The default `round` is the last decrypted round. For a training, `Model(result)` is the model after that round.
+        Without a `round`, it raises an error if the job failed or is still training. For a training,
+        `Model(result)` is the model after that round.
         """
         return self._run(["job", "result"], [job], round=round)
 

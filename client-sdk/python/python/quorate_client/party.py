@@ -24,7 +24,7 @@ from .arrays import describe_array, describe_layout, flatten, label_order, to_ar
 from .frames import to_frame
 from .jobs import WORKLOADS
 from .results import Evaluation, Mean, Model, Opened, Part, Scores, Statistics, Tuned
-from .schema import _schema_file
+from .schema import Schema, _schema_file
 
 Listener = Callable[[dict[str, Any]], None]
 #: Seconds without a word: before a wait is told, and between two lines about what a call does.
@@ -109,7 +109,7 @@ class Party:
     `authorities`.
 
     The other arguments define which jobs the party accepts. `min_k` is the minimum number of honest contributors to
-    a sum, in addition to `min_colluders` colluding ones. `max_epsilon` is the privacy budget for all jobs together.
+    a sum, in addition to `min_colluders` colluding ones. `max_epsilon` is the budget, which the store remembers.
     With `require_privacy`, the party rejects jobs without noise, and jobs with an epsilon above 10 unless
     `max_epsilon` allows more. With `require_sealed`, it rejects every job over its table, unless the job trains sealed
     trees or adds noise with an epsilon of at most 10.
@@ -437,8 +437,8 @@ class Job:
 
         A repeated call returns the stored result. `schema` is this party's own `Schema` or its file. It maps the
         data to the job's columns. `lose` is the maximum fraction of a column that may be outside the job's range or
-        categories. If a column exceeds it, the party warns you and contributes no rows, which the others cannot see.
-        In a job with noise, the party only warns you.
+        categories. If a column exceeds it, the party contributes no rows, which the others cannot see. In a job with
+        noise, it only warns you. Every method that takes a frame raises `Refused` if none of its rows counts in the result.
         """
         self._check("stats")
         left = self._take_part(data, schema, lose, None)
@@ -483,8 +483,13 @@ class Job:
         A repeated call returns the stored model. To train on other rows, create a new job.
         """
         self._check("fit")
-        left = self._take_part(data, schema, lose, None)
-        return Model(left["model"], left["covers"])
+        rows = to_frame(data)
+        left = self._take_part(rows, schema, lose, None)
+        model = Model(left["model"], left["covers"])
+        # The file may be gone when the model is saved.
+        own = schema if isinstance(schema, Schema) else Schema.read(schema) if schema else None
+        model._remember_rows(rows, self._core.name, own)
+        return model
 
     def vertical(
         self, data: Any, *, schema: Any = None, lose: float | None = None, reasons: bool = False

@@ -7,6 +7,7 @@ import math
 import tempfile
 import textwrap
 import warnings
+import weakref
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from os import PathLike
@@ -26,6 +27,9 @@ if TYPE_CHECKING:
 
 #: Maximum number of lines of a list in a summary.
 SHOWN = 8
+
+#: The frame, party and schema behind each `Model`, by its `id`. They are no attribute, so no pickle contains them.
+_training_rows: dict[int, tuple[_core.Frame, str, Schema | None]] = {}
 
 
 def _summary(title: str, lines: Iterable[str]) -> str:
@@ -276,9 +280,15 @@ class Model:
 
         If the file holds a model and this document is another result, such as an evaluation, the method keeps the
         model. It writes to another file in the same folder, and names that file in a warning.
+
+        A model from `Job.fit` remembers its frame. If the model in the file is clearly better on these rows, the method
+        also writes to another file, and raises `WorseModel`. Copies and pickles have no rows, and skip this check.
         """
         path = Path(path).expanduser()
-        place = _core.save(json.dumps(self.document), path, self._dump_covers())
+        rows, party, schema = _training_rows.get(id(self), (None, "", None))
+        with _schema_file(schema) as own:
+            text = json.dumps(self.document)
+            place = _core.save(text, path, self._dump_covers(), rows, party, own)
         if place != path:
             warnings.warn(f"{path} keeps its model; this result is in {place}", stacklevel=2)
 
@@ -288,6 +298,10 @@ class Model:
         path = Path(path).expanduser()
         text = path.read_text(encoding="utf-8")
         return cls(json.loads(text), json.loads(_core.read_covers(text, path) or "null"))
+
+    def _remember_rows(self, rows: _core.Frame, party: str, schema: Schema | None) -> None:
+        _training_rows[id(self)] = (rows, party, schema)
+        weakref.finalize(self, _training_rows.pop, id(self))
 
     def _dump_covers(self) -> str | None:
         return None if self.covers is None else json.dumps(self.covers)

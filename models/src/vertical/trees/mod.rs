@@ -209,9 +209,7 @@ fn measure_range(places: &[usize], count: usize) -> f64 {
 #[must_use]
 pub fn warn_of_revealed((column, share): &(String, f64)) -> String {
     format!(
-        "column {column}: your score explains {:.0} % of this column, so the label holder may infer it for the rows of this \
-         job, whose scores are sent despite this warning; to protect other rows, join no later job with these trees, and \
-         train again without the column",
+        "column {column}: your score explains {:.0} % of this column, so the label holder may infer it",
         100.0 * share
     )
 }

@@ -57,9 +57,9 @@ impl GlobalArgs {
 /// The exit status of the program. The comments on the variants appear in `docs/reference.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExitStatus {
-    /// The command succeeded, or SIGTERM or SIGINT stopped a service or party gracefully.
+    /// The command succeeded. For `party`, `job watch` and `job result`, the job is done, and a party's rows count in it. SIGTERM and SIGINT stop a service, or a party with `--keep-running`, with this status.
     Success = 0,
-    /// The command failed, `quorate doctor` found a problem, or `quorate verify` found a contradiction. The output explains why.
+    /// The command failed, the job failed or was cancelled, the party stopped early or its rows do not count, `quorate doctor` found a problem, or `quorate verify` found a contradiction. The output explains why.
     Failure = 1,
     /// A flag or a settings file is invalid, or `quorate verify` lacks evidence. The systemd units do not restart the program after this status.
     Usage = 2,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
 use quorate_client::api::{
-    Evaluation, FinalModel, JobCompanions, JobStatus, MAX_FINAL_MODEL_BYTES, PartyView,
+    Evaluation, FinalModel, JobCompanions, JobOutcome, JobStatus, MAX_FINAL_MODEL_BYTES, PartyView,
 };
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::{ModelFile, OpenedRound};
@@ -17,6 +17,7 @@ use quorate_protocols::model::{ModelState, model_after};
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::ResultRecord;
+use quorate_protocols::text::listed;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Verified};
 use quorate_runtime::blob::{BlobReader, Transfer, download};
 use quorate_runtime::service::Service;
@@ -244,6 +245,25 @@ async fn are_sums_erased(client: &Service, manifest: &Manifest) -> anyhow::Resul
 /// Asks what a job takes from earlier jobs. An aggregator of an earlier version knows of nothing.
 pub(super) async fn companions(client: &Service, job: &JobStatus) -> JobCompanions {
     client.json(&format!("/v1/jobs/{}/companions", job.job)).await.unwrap_or_default()
+}
+
+/// Returns why a job has no final result of the rows that its parties gave.
+pub(super) async fn find_shortfall(client: &Service, job: &JobStatus) -> Option<String> {
+    match &job.outcome {
+        None if job.opened < job.rounds => return Some("the job is still running".to_owned()),
+        None | Some(JobOutcome::Done) => {}
+        Some(outcome) => return Some(format!("the job {}", super::outcome_text(outcome))),
+    }
+    let JobCompanions { waiting_changes: mut stale, absent_parties, .. } =
+        companions(client, job).await;
+    stale.retain(|party| !absent_parties.contains(party));
+    (!stale.is_empty()).then(|| {
+        format!(
+            "the job is done, but it lacks the new rows of {}, whose older version of Quorate gave an earlier table; upgrade \
+             them and run the job again",
+            listed(&stale)
+        )
+    })
 }
 
 fn uuid() -> anyhow::Result<String> {

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, bail};
 use quorate_client::api::{JobFile, JobStatus};
+use quorate_client::internal::write_beside;
 use quorate_client::learn::row_limit::RowLimit;
 use quorate_client::result_file::{replace_file, write_result};
 use quorate_client::vectors::read_means;
@@ -15,7 +16,7 @@ use quorate_runtime::service::Service;
 use quorate_service::say;
 use serde_json::{Value, json};
 
-use super::opened::OpenedJob;
+use super::opened::{OpenedJob, find_shortfall};
 
 /// Values printed for people; `--json` has all.
 const SHOWN: usize = 16;
@@ -32,6 +33,9 @@ pub(super) async fn result(
     let opened = OpenedJob::ask(client, job).await?;
     let (manifest, last) = (&opened.manifest, opened.last());
     let workload = &manifest.workload;
+    // Each round of a running job of vectors is a whole result.
+    let is_whole = round.is_some() || (workload.vector_len().is_some() && job.outcome.is_none());
+    let shortfall = if is_whole { None } else { find_shortfall(client, job).await };
     let mut lines = Vec::new();
     let mut printed = match workload.vector_len() {
         Some(_) if !workload.has_reals() => {
@@ -81,7 +85,8 @@ pub(super) async fn result(
         fields.insert("sigma_total".to_owned(), sigma.into());
     }
     if let Some(out) = out {
-        let place = write_result(out, job.job, printed.to_string().as_bytes())
+        let write = if shortfall.is_none() { write_result } else { write_beside };
+        let place = write(out, job.job, printed.to_string().as_bytes())
             .with_context(|| format!("cannot write {}", out.display()))?;
         if place != out {
             eprintln!(
@@ -109,6 +114,9 @@ pub(super) async fn result(
         }
         print_short(&printed);
         lines.iter().for_each(|line| say!("{line}"));
+    }
+    if let Some(why) = shortfall {
+        bail!("{why}. To accept the result of round {last} anyway, add --round {last}");
     }
     Ok(())
 }

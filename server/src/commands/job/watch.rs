@@ -3,7 +3,7 @@
 use std::io::IsTerminal as _;
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::anyhow;
 use indicatif::{ProgressBar, ProgressStyle};
 use quorate_client::api::{JobOutcome, JobStatus, WorkloadKind};
 use quorate_client::party::ThrottledMessage;
@@ -12,6 +12,7 @@ use quorate_runtime::pace::Pace;
 use quorate_runtime::service::Service;
 use quorate_service::say;
 
+use super::opened::find_shortfall;
 use super::{calibration_lines, fetch_suspension, opened_text, outcome_text};
 
 /// Time between looks.
@@ -45,7 +46,7 @@ impl WaitReporter {
     }
 }
 
-/// Follows a job; fails if the job fails.
+/// Follows a job, and fails unless it ends with a result of the parties' rows.
 pub(super) async fn watch(client: &Service, mut job: JobStatus, json: bool) -> anyhow::Result<()> {
     let bar = if json { ProgressBar::hidden() } else { ProgressBar::new(u64::from(job.rounds)) };
     // Without a terminal there is no bar: a line per opened round instead.
@@ -122,10 +123,7 @@ pub(super) async fn watch(client: &Service, mut job: JobStatus, json: bool) -> a
             if lines {
                 say!("{}", outcome_text(outcome));
             }
-            return match outcome {
-                JobOutcome::Failed { .. } => bail!("the job {}", outcome_text(outcome)),
-                JobOutcome::Done | JobOutcome::Cancelled => Ok(()),
-            };
+            return find_shortfall(client, &job).await.map_or(Ok(()), |why| Err(anyhow!(why)));
         }
         tokio::time::sleep(EVERY).await;
         match client.json(&path).await {

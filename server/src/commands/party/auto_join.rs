@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::{anyhow, bail};
 use futures_util::future::select_all;
 use quorate_client::api::{Hex32, JobOutcome, JobStatus, MAX_OFFERS};
+use quorate_client::internal::WorseModel;
 use quorate_client::party::{DataSource, Party, PartyData, PartyError, PartyEvent, reads_first};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::Code;
@@ -38,6 +39,7 @@ pub(super) async fn run(party: &Party, args: &Participation) -> anyhow::Result<(
         consent,
         news: &news,
         changed: None,
+        reversed: None,
         fits: BTreeMap::new(),
         suitable: BTreeMap::new(),
     });
@@ -76,6 +78,11 @@ async fn one_after_another(
             Ok(JobOutcome::Done) if !args.keep_running => return Ok(()),
             Ok(outcome) if !args.keep_running => bail!("the job {}", outcome_text(&outcome)),
             Ok(_) => None,
+            // The party goes on as after any other job, because nobody else may learn of the comparison.
+            Err(error) if args.keep_running && error.is::<WorseModel>() => {
+                party.report(&PartyEvent::DataNote { detail: error.to_string() });
+                None
+            }
             // The job goes on when its aggregator is back.
             Err(error) if args.keep_running && is_away(&error) => continue,
             // Others were faster where there is no room for all.
@@ -102,8 +109,10 @@ struct Search<'a> {
     args: &'a Participation,
     consent: OwnerConsent,
     news: &'a News,
-    /// When the party's file was written.
-    changed: Option<SystemTime>,
+    /// When the party's table and its schema file were written, as of the last look.
+    changed: Option<[Option<SystemTime>; 2]>,
+    /// Why the party joins no job until one of them changes.
+    reversed: Option<String>,
     /// Jobs that were looked into, and whether the party can take part.
     fits: BTreeMap<Hex32, bool>,
     /// Jobs that fit the party's file and limits. Only the owner's consent to them can still change.
@@ -166,12 +175,27 @@ impl Search<'_> {
 
     /// Returns the oldest jobs that this party can take part in: enough for an offer, if there are so many.
     async fn open(&mut self) -> anyhow::Result<Vec<JobStatus>> {
-        let changed = std::fs::metadata(&self.args.data).and_then(|file| file.modified()).ok();
+        let files = [Some(&self.args.data), self.args.schema.as_ref()];
+        let changed = Some(files.map(|file| std::fs::metadata(file?).ok()?.modified().ok()));
         if changed != self.changed {
+            // A party that takes one job has checked its labels before it connected.
+            if self.args.keep_running || self.changed.is_some() {
+                let found = self.args.find_reversed_labels().await;
+                // A schema file may be half written.
+                self.reversed = found.unwrap_or_else(|error| Some(format!("{error:#}")));
+            }
+            match self.reversed.clone() {
+                Some(why) if !self.args.keep_running => bail!(why),
+                Some(detail) => self.party.report(&PartyEvent::DataNote { detail }),
+                None => {}
+            }
             // Another file is another chance.
             self.changed = changed;
             self.fits.clear();
             self.suitable.clear();
+        }
+        if self.reversed.is_some() {
+            return Ok(Vec::new());
         }
         let ended = std::mem::take(&mut self.news.lock().1);
         for ended in ended {

@@ -2,6 +2,7 @@
 
 mod agree;
 mod auto_join;
+pub(super) mod budget;
 pub(super) mod consent;
 mod copies;
 mod described;
@@ -13,29 +14,33 @@ mod screen;
 mod throttle;
 mod trees;
 
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use quorate_client::api::{Hex32, JobOutcome};
+use quorate_client::internal::{
+    SavedModel, WorseModel, check_counted, decline_job, describe_lost_rows, find_reversed_labels,
+    save_model, write_beside,
+};
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::data::Dataset;
 use quorate_client::party::{
     DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyEvent,
     PaymentsPart, VerticalFinished,
 };
+use quorate_client::ports::compute;
 use quorate_client::result_file::{replace_file, write_result};
 use quorate_client::schema_file::PartySchema;
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{OwnColumns, Table, TableOrigin, spreadsheet_text, to_numpy};
 use quorate_client::vertical::part;
 use quorate_protocols::job::{AcceptanceMinimums, Outcome};
-use quorate_protocols::policy::Spent;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::VerticalSpec;
-use quorate_runtime::accountant::Accountant;
 use quorate_runtime::store::StoreOptions;
 use quorate_service::commands::operator_args::{AGGREGATOR, Operator};
 use quorate_service::commands::serve::parse_name;
@@ -46,10 +51,13 @@ use quorate_service::say;
 use serde_json::{Value, json};
 
 use self::consent::UnderWay;
+use super::ExitStatus;
 use super::card::describe_trust;
 use super::job::outcome_text;
-use super::key::open;
 use crate::commands::job_ids::{id_in, one_job};
+
+/// The exit status of a party that has kept its model file. Programs match on [`ExitStatus`], so it gains no variant.
+const WORSE_MODEL: i32 = 3;
 
 /// Arguments of `quorate party`.
 #[derive(Debug, Args)]
@@ -75,20 +83,8 @@ pub(super) struct PartyArgs {
 
 #[derive(Debug, Subcommand)]
 enum PartyAction {
-    /// Print how much of this party's privacy budget jobs have spent.
-    Budget {
-        /// Store folder of the party.
-        #[arg(long, value_name = "DIR")]
-        store: PathBuf,
-        /// Delta at which epsilon is stated.
-        #[arg(long, default_value_t = 1e-6)]
-        delta: f64,
-        /// Output as JSON.
-        #[arg(long)]
-        json: bool,
-        #[command(flatten)]
-        store_args: StoreArgs,
-    },
+    /// Print what jobs have spent of this party's privacy budgets, or set a budget's limit.
+    Budget(budget::BudgetArgs),
     /// Show what the jobs that wait for approval would reveal, and approve one.
     ///
     /// A party that runs with --auto-join and limits such as --allow-job joins a job outside those limits only after
@@ -101,12 +97,9 @@ enum PartyAction {
     /// If a party leaves, the others could subtract their next result from the previous one and learn its figures. The
     /// authorities release no such result until the party's owner consents.
     Agree(agree::AgreeArgs),
-    /// List the copies of earlier tables in the store of a stopped party.
+    /// List the table copies that versions before 0.5.0 left in the store of a stopped party.
     ListCopies(copies::ListCopiesArgs),
-    /// Erase copies of earlier tables from the store of a stopped party, and print a receipt.
-    ///
-    /// A party keeps a copy of each table that it supplies, so a deleted customer can remain in the store. Erasure cannot
-    /// be undone. If a data set has no copy left, its next table counts as changed.
+    /// Erase the table copies that versions before 0.5.0 left in the store of a stopped party, and print a receipt.
     EraseCopies(copies::EraseCopiesArgs),
     /// Check a table for rows that may have been poisoned before this party received them, and repair it.
     CheckRows(rows::CheckArgs),
@@ -171,8 +164,8 @@ struct Participation {
     #[arg(long, value_name = "FILE.toml")]
     schema: Option<PathBuf>,
     /// Maximum fraction of a column's values, from 0 to 1, that may be outside the job's range or categories. If a
-    /// column exceeds it, the party warns you and contributes no rows, which the other parties cannot see. The party
-    /// then exits with an error when the job is done. In jobs with noise and in vertical jobs, it only warns you.
+    /// column exceeds it, the party contributes no rows, which the other parties cannot see, and exits with an error when
+    /// the job is done. Without --seen-alone, the first exact sum on a data set decides for all later ones. In jobs with noise and in vertical jobs, it only warns you.
     #[arg(long, alias = "lose", value_name = "SHARE")]
     max_unusable_share: Option<f64>,
     /// Weight of each vector in an averaging job, in rows.
@@ -215,9 +208,9 @@ struct Participation {
     #[arg(long, alias = "allow-repeats")]
     allow_reuse: bool,
     /// Consent that others may learn this party's own figures, even single rows. They can if it is one of two
-    /// contributors to exact counts, the only new party, or the only party whose table changed. Without consent, such
-    /// results are not released. The consent covers this run, and later jobs without this party, until it takes part
-    /// again without the flag.
+    /// contributors to exact counts, the only new party, or the only party whose table changed, or if a job selects other
+    /// rows than earlier jobs. A change that one result has shown counts in all later jobs. The others may also run later
+    /// jobs without this party, until it takes part again without the flag.
     #[arg(long)]
     seen_alone: bool,
     /// Cosignatures on the services' logs. With `required`, the party leaves a job unless a quorum of the parties cosigns the
@@ -227,7 +220,7 @@ struct Participation {
     /// Dry run: the party reads the data as the job would and reports what does not fit, but does not take part.
     #[arg(long, requires = "job")]
     check: bool,
-    /// Rejection of jobs without noise, and of jobs with an epsilon above 10 unless --max-epsilon allows more.
+    /// Rejection of jobs without noise, and of jobs with an epsilon above 10 at delta 1e-6 unless --max-epsilon allows more.
     #[arg(long)]
     require_privacy: bool,
     /// Rejection of every job over the party's table, unless it trains sealed trees that are coarse enough, or adds noise
@@ -235,8 +228,8 @@ struct Participation {
     /// averages also need --allow-job. With --schema, sealed trees must predict the target of that file.
     #[arg(long)]
     require_sealed: bool,
-    /// Maximum total epsilon that jobs may spend on this party's data, at the smaller of the job's delta and 1e-6. With this flag the party
-    /// rejects jobs without noise.
+    /// Maximum total epsilon of the data set. The store remembers it, but the flag cannot raise a limit from `party budget
+    /// --limit`. While the flag is given, the party also rejects jobs without noise.
     #[arg(long, value_name = "EPSILON")]
     max_epsilon: Option<f64>,
     /// Name of the data set that the rows belong to, such as a month. Each data set has its own privacy budget, and the
@@ -262,8 +255,9 @@ struct Participation {
     /// of its own columns.
     #[arg(long, value_name = "FILE.csv")]
     reasons: Option<PathBuf>,
-    /// Output file for the model, written when the job ends, for `quorate predict` and `quorate card`. A newer model
-    /// replaces it. With sealed trees, FILE.covers.json gets the counts of this party's rows, for reasons. Other results, such as evaluations and audits, go to a separate file in the same folder. A vertical
+    /// Output file for the model, written when the job ends, for `quorate predict` and `quorate card`. A new model
+    /// replaces it, unless it is unfinished or clearly worse on your rows. Such models, and other results such as
+    /// evaluations, go to a separate file in the same folder. With sealed trees, FILE.covers.json gets the counts of this party's rows, for reasons. A vertical
     /// job writes only this party's weights or trees, which cannot score rows. An averaging job writes
     /// the last mean, in NumPy format if the name ends with .npy.
     #[arg(long, value_name = "FILE.json")]
@@ -292,6 +286,12 @@ impl Participation {
         source.score = self.score_rows.unwrap_or(source.score);
         Ok(source)
     }
+
+    /// Returns why the party joins no job with its table, if its labels seem reversed.
+    async fn find_reversed_labels(&self) -> anyhow::Result<Option<String>> {
+        let Some(schema) = &self.schema else { return Ok(None) };
+        find_reversed_labels(self.source()?, schema).await
+    }
 }
 
 /// Takes part in one job until it ends, or prints the budget. A party stops cleanly on SIGTERM and
@@ -301,9 +301,7 @@ impl Participation {
 /// What kept the party from finishing.
 pub(super) async fn run(args: PartyArgs) -> anyhow::Result<()> {
     match args.action {
-        Some(PartyAction::Budget { store, delta, json, store_args }) => {
-            return budget(store, delta, json, &store_args).await;
-        }
+        Some(PartyAction::Budget(args)) => return budget::run(args).await,
         Some(PartyAction::Approve(args)) => return consent::approve(&args),
         Some(PartyAction::Leave(args)) => return consent::leave(&args),
         Some(PartyAction::Agree(args)) => return agree::run(&args).await,
@@ -324,42 +322,27 @@ pub(super) async fn run(args: PartyArgs) -> anyhow::Result<()> {
         allowed: args.allowed,
         ..part
     };
-    tokio::select! {
-        done = take_part(part) => done,
+    let is_service = part.keep_running;
+    let (status, error) = tokio::select! {
+        done = take_part(part) => match done {
+            Err(error) if error.is::<WorseModel>() => (WORSE_MODEL, Some(error.to_string())),
+            done => return done,
+        },
         // Training may hold a thread for long; what counts is stored already, or told again by the aggregator.
-        () = signals()? => {
-            end_logs();
-            std::process::exit(0)
-        }
+        () = signals()? => match is_service {
+            true => (ExitStatus::Success as i32, None),
+            false => {
+                let why = "the party was stopped before its job ended; run the same command to continue";
+                (ExitStatus::Failure as i32, Some(why.to_owned()))
+            }
+        },
+    };
+    end_logs();
+    if let Some(error) = error {
+        // Standard error may be closed.
+        let _ = writeln!(std::io::stderr(), "error: {error}");
     }
-}
-
-/// Prints what was spent, one line per data set.
-async fn budget(
-    dir: PathBuf,
-    delta: f64,
-    json: bool,
-    store_args: &StoreArgs,
-) -> anyhow::Result<()> {
-    if !(delta > 0.0 && delta <= 0.5) {
-        bail!("delta is {delta}; it must be positive and at most 0.5");
-    }
-    let (store, name) = open(dir, store_args).await?;
-    let spent = Accountant::spent(&store, delta).await?;
-    if json {
-        say!("{}", serde_json::json!({ "party": name, "spent": spent }));
-        return Ok(());
-    }
-    if spent.is_empty() {
-        say!("{name}: nothing was spent");
-    }
-    for Spent { data_set, rounds, rho, delta, zcdp, exact } in spent {
-        let exact = exact.map_or(String::new(), |exact| format!(", exact {exact:.4}"));
-        say!(
-            "{data_set}: {rounds} rounds, rho {rho:.6}, epsilon {zcdp:.4}{exact} at delta {delta:e}"
-        );
-    }
-    Ok(())
+    std::process::exit(status)
 }
 
 async fn take_part(args: Participation) -> anyhow::Result<()> {
@@ -378,6 +361,11 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
                 file.display()
             );
         }
+    }
+    // Before the first request, so that nobody sees how long the table takes to read.
+    let reversed = if args.keep_running { None } else { args.find_reversed_labels().await? };
+    if let Some(why) = reversed.as_ref().filter(|_| args.auto_join || args.check) {
+        bail!("{why}");
     }
     let how = args.store_args.options()?;
     let place = ServiceFlags {
@@ -421,6 +409,10 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
         return check(&party, job, args.source()?).await;
     }
     consent::takes_one(&args.store, job)?;
+    if let Some(why) = reversed {
+        decline_job(&party, job).await;
+        bail!(why);
+    }
     let data = party.bring(job.into(), args.source()?).await?;
     match work(&party, job, data, &args).await? {
         JobOutcome::Done => Ok(()),
@@ -447,7 +439,7 @@ async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<
         say!("the data fit the job {:?}", manifest.title);
     } else {
         say!(
-            "your columns fit the job {:?}, but the job may still fail or use an earlier table; read the warnings above",
+            "your columns fit the job {:?}, but the job may still fail; read the warnings above",
             manifest.title
         );
     }
@@ -480,16 +472,17 @@ async fn until_end(
 ) -> anyhow::Result<JobOutcome> {
     let outcome = match data {
         PartyData::Rounds(trainer) => {
-            let lost = trainer.lost().map(str::to_owned);
+            let lost = describe_lost_rows(&trainer);
             let rows = trainer.share_sealed_rows();
             let finished = party.run(job.into(), *trainer).await?;
             // A job that ended before its first sum has no model.
             if let Some(file) = args.model.as_ref().filter(|_| finished.rounds > 0) {
-                write_model(party, job, (&finished, rows.as_deref()), file).await?;
+                write_model(party, job, (&finished, rows.as_deref()), (file, args.source()?))
+                    .await?;
             }
             // The others saw a party like all others. Its owner's scripts must not.
-            if let (Some(lost), Outcome::Done) = (lost, &finished.outcome) {
-                bail!("the job is done, but {lost}");
+            if finished.outcome == Outcome::Done {
+                check_counted(party, job.into(), lost).await?;
             }
             finished.outcome
         }
@@ -508,6 +501,7 @@ async fn until_end(
                 if let (Some(file), Some(replay)) = (&args.insecure_replay, &network.replay) {
                     write(file, &serde_json::to_string(replay)?)?;
                 }
+                erase_rows(party, job, &finished.outcome, !network.scores.is_empty(), args).await?;
             }
             finished.outcome
         }
@@ -517,22 +511,39 @@ async fn until_end(
         PartyData::Columns(spec, table) => {
             let kept = table.clone();
             let finished = party.run_vertical(job.into(), table).await?;
-            if let Some(file) = &args.scores {
+            if let Some(file) = args.scores.as_ref().filter(|_| finished.outcome == Outcome::Done) {
                 write(file, &scores(&spec, &finished, &kept)?)?;
             }
             if let Some(file) = &args.model {
                 let manifest = party.manifest(job.into()).await?;
                 let own = (&kept, finished.rows.as_slice());
                 let part = part::document(&manifest, &spec, party.name(), own, &finished.weights)?;
-                keep_result(party, job, file, part.to_string().as_bytes())?;
+                keep_result(party, (job, &finished.outcome), file, part.to_string().as_bytes())?;
             }
             if let (Some(file), Some(replay)) = (&args.insecure_replay, &finished.replay) {
                 write(file, &serde_json::to_string(replay)?)?;
             }
+            erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await?;
             finished.outcome
         }
     };
     Ok((&outcome).into())
+}
+
+/// Erases the rows of a vertical or payments job whose files are written, unless that would lose its scores.
+async fn erase_rows(
+    party: &Party,
+    job: Hex32,
+    outcome: &Outcome,
+    has_scores: bool,
+    args: &Participation,
+) -> anyhow::Result<()> {
+    if has_scores && args.scores.is_none() && *outcome == Outcome::Done {
+        let detail = format!("the store keeps the scores until you run --job {job} with --scores");
+        party.report(&PartyEvent::DataNote { detail });
+        return Ok(());
+    }
+    Ok(party.erase_rows(job.into(), outcome).await?)
 }
 
 /// Where a party's services are, as far as flags say so.
@@ -584,18 +595,30 @@ async fn write_model(
     party: &Party,
     job: Hex32,
     (finished, rows): (&Finished, Option<&Dataset>),
-    file: &Path,
+    (file, source): (&Path, DataSource),
 ) -> anyhow::Result<()> {
+    let ended = (job, &finished.outcome);
     let manifest = party.manifest(job.into()).await?;
     if manifest.workload.has_reals() {
         if let Some((mean, values)) = party.mean(job.into()).await? {
-            keep_result(party, job, file, &mean_file(file, &mean, &values))?;
+            keep_result(party, ended, file, &mean_file(file, &mean, &values))?;
         }
         return Ok(());
     }
     let model = party.model_document(job.into(), finished).await?;
     let content = Value::Object(model.document(None)?).to_string();
-    let place = keep_result(party, job, file, content.as_bytes())?;
+    let (place, worse) = if finished.outcome == Outcome::Done {
+        let (path, new, name) = (file.to_owned(), model.file.clone(), party.name().clone());
+        let save = move || save_model(&path, (&new, content.as_bytes()), (&source, name.as_str()));
+        let SavedModel { place, worse, warning, .. } = compute(save).await??;
+        if let Some(detail) = warning {
+            party.report(&PartyEvent::DataNote { detail });
+        }
+        report_kept(party, file, &place);
+        (place, worse)
+    } else {
+        (keep_result(party, ended, file, content.as_bytes())?, None)
+    };
     if let Some(rows) = rows
         && let Some(covers) = OwnCovers::count(&model, rows)?
         && let Err(error) = covers.write_beside(&place)
@@ -608,7 +631,7 @@ async fn write_model(
         );
         party.report(&PartyEvent::DataNote { detail });
     }
-    Ok(())
+    worse.map_or(Ok(()), |worse| Err(worse.into()))
 }
 
 /// A mean as the file's name asks for it.
@@ -620,15 +643,25 @@ fn mean_file(file: &Path, mean: &Mean, values: &[f64]) -> Vec<u8> {
     json!({ "round": round, "members": members, "rows": rows, "mean": values }).to_string().into()
 }
 
-/// Writes the result of a job, beside the file if that holds a model and the result is none. Returns where it is.
-fn keep_result(party: &Party, job: Hex32, file: &Path, content: &[u8]) -> anyhow::Result<PathBuf> {
-    let place = write_result(file, job, content)
-        .with_context(|| format!("cannot write {}", file.display()))?;
+/// Writes the result of a job, and returns where it is. An unfinished result replaces no file, and only a model replaces a model.
+fn keep_result(
+    party: &Party,
+    (job, outcome): (Hex32, &Outcome),
+    file: &Path,
+    content: &[u8],
+) -> anyhow::Result<PathBuf> {
+    let write = if *outcome == Outcome::Done { write_result } else { write_beside };
+    let place =
+        write(file, job, content).with_context(|| format!("cannot write {}", file.display()))?;
+    report_kept(party, file, &place);
+    Ok(place)
+}
+
+fn report_kept(party: &Party, file: &Path, place: &Path) {
     if place != file {
         let (model, result) = (file.display().to_string(), place.display().to_string());
         party.report(&PartyEvent::ModelKept { model, result });
     }
-    Ok(place)
 }
 
 fn write(file: &Path, text: impl AsRef<[u8]>) -> anyhow::Result<()> {

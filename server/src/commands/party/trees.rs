@@ -1,13 +1,14 @@
 //! Takes part in a vertical job of boosted trees, and writes the files that the party has asked for.
 
 use quorate_client::api::Hex32;
+use quorate_client::internal::check_scored;
 use quorate_client::party::Party;
 use quorate_client::table::Table;
 use quorate_client::vertical::part::outputs;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::workload::VerticalSpec;
 
-use super::{CsvLines, Participation, keep_result, write};
+use super::{CsvLines, Participation, erase_rows, keep_result, write};
 
 pub(super) async fn until_end(
     party: &Party,
@@ -19,6 +20,7 @@ pub(super) async fn until_end(
     if finished.outcome != Outcome::Done {
         return Ok(finished.outcome);
     }
+    check_scored(&finished)?;
     if let Some(file) = &args.scores {
         let values = finished.scores.iter().map(|score| vec![*score]);
         write(file, to_csv((spec, &table), &outputs(spec), finished.scored.iter().zip(values))?)?;
@@ -33,8 +35,9 @@ pub(super) async fn until_end(
     }
     if let Some(file) = &args.model {
         let model = finished.part.document(&finished.manifest)?;
-        keep_result(party, job, file, model.to_string().as_bytes())?;
+        keep_result(party, (job, &finished.outcome), file, model.to_string().as_bytes())?;
     }
+    erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await?;
     Ok(finished.outcome)
 }
 

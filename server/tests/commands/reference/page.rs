@@ -198,7 +198,9 @@ fn describe_exit_statuses() -> String {
         let number = status as u8;
         [number.to_string(), find_comment(&source, &format!("{status:?} = {number},")).join(" ")]
     });
-    format_table("status | meaning", rows)
+    let worse = "The job is done, but the party kept its `--model` file, because the new model is \
+                 [clearly worse](training.md#bad-models).";
+    format_table("status | meaning", rows.into_iter().chain([["3".to_owned(), worse.to_owned()]]))
 }
 
 #[test]

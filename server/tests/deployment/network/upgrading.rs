@@ -19,7 +19,12 @@ fn rounds_go_on(world: &mut HostWorld, job: &str) {
 /// Stops a service or a bank and starts it with another program.
 fn replace(world: &mut HostWorld, program: &Path, name: &str, job: &str) {
     world.signal(name, "-TERM");
-    world.ends(name);
+    if BANKS.contains(&name) {
+        // Only an earlier version exits with 0 before its job ends.
+        world.exits(name);
+    } else {
+        world.ends(name);
+    }
     world.program = program.to_owned();
     match name {
         "agg" => drop(world.serve(name, AGGREGATOR)),

@@ -37,7 +37,7 @@ pub(in crate::party) const TREE_MACHINE: &str = "vertical-trees-party";
 /// Kind of the records of a party's trees, by job and step.
 const TREES: &str = "vertical-trees";
 /// Kind of the records of the others' summed scores, by job and step.
-const OTHERS: &str = "vertical-tree-scores";
+pub(super) const OTHERS: &str = "vertical-tree-scores";
 /// Kind of the records of the passive parties in whose sum this party's score was, by training job.
 const ROSTERS: &str = "vertical-tree-rosters";
 /// Kind of the records of a finished job's [`TreePart`].
@@ -59,6 +59,8 @@ pub struct VerticalTreesFinished {
     pub scores: Vec<f64>,
     /// At the label holder: for each of `scored`, the other parties' summed score.
     pub others: Vec<f64>,
+    /// Whether this party was there when the rows were scored.
+    pub(in crate::party) is_scored: bool,
 }
 
 impl VerticalTreesFinished {
@@ -115,6 +117,24 @@ pub(in crate::party) fn check_lone_scores(
         manifest.title, spec.holder
     );
     Err(Rejection::new(Code::BelowMinima, why).into())
+}
+
+/// Stops a party whose scores give columns away. If its owner has consented, it only warns.
+///
+/// # Security
+/// The others see a party that leaves, without the column. Neutral scores would hide even that, but their sum could then be
+/// another party's own score.
+fn check_revealed(party: &PartyCore, revealed: &[(String, f64)]) -> Result<(), PartyError> {
+    let warnings = revealed.iter().map(warn_of_revealed);
+    if revealed.is_empty() || party.is_seen_alone() {
+        warnings.for_each(|detail| party.report(&PartyEvent::DataNote { detail }));
+        return Ok(());
+    }
+    let why = format!(
+        "{}. No score was sent. Train with other or more columns, or consent with --seen-alone",
+        warnings.collect::<Vec<_>>().join("; ")
+    );
+    Err(Rejection::new(Code::PartyLeft, why).into())
 }
 
 async fn load<T: DeserializeOwned>(
@@ -235,6 +255,7 @@ async fn run(
     table: Arc<Table>,
 ) -> Result<EndedTreeRun<'_>, PartyError> {
     let id = job.to_string();
+    party.check_not_erased(&job).await?;
     let (machine, worker, rows, earlier) =
         match Host::<TreePartyJob>::load(&party.store, TREE_MACHINE, &id).await? {
             Some(machine) => {
@@ -269,9 +290,7 @@ async fn run(
                 can_pay(party, &job, manifest).await?;
                 let earlier = load_earlier(party, manifest).await?;
                 if let Some(part) = &earlier {
-                    part.revealed.iter().for_each(|column| {
-                        party.report(&PartyEvent::DataNote { detail: warn_of_revealed(column) })
-                    });
+                    check_revealed(party, &part.revealed)?;
                 }
                 let AlignedParty { machine, said, rows } =
                     align_rows(party, job, &package, &table).await?;
@@ -314,6 +333,7 @@ async fn finish(
 ) -> Result<VerticalTreesFinished, PartyError> {
     let (party, id) = (run.party, run.job.to_string());
     let job_spec: &VerticalSpec = spec(&run.manifest)?;
+    let is_scored = earlier.is_some() || has_reached_scores(party, job_spec, &run.job).await?;
     let stored = match earlier {
         Some(part) => Some(part),
         None => load::<TreePart>(party, PART, &id).await?,
@@ -341,6 +361,7 @@ async fn finish(
         scored: Vec::new(),
         scores: Vec::new(),
         others: Vec::new(),
+        is_scored,
     };
     let epoch = run.machine.epoch().cloned().filter(|_| finished.outcome == Outcome::Done);
     if let Some(epoch) = epoch {
@@ -351,7 +372,7 @@ async fn finish(
             .map_err(learn)?;
         // Only the aggregator says that the job is done. If the training then continued, a scoring job would use fewer of this
         // party's trees, and the difference of the two sums would be this party's alone.
-        if is_new && has_reached_scores(party, job_spec, &run.job).await? {
+        if is_new && is_scored {
             party.store.commit(Batch::new().put_record(PART, &id, encode(&finished.part))).await?;
         }
     }

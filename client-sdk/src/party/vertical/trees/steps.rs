@@ -22,7 +22,7 @@ use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::{Name, Signed, encode};
 
 use super::super::service::{look, mark, submit, tell};
-use super::{OTHERS, ROSTERS, TREES, load, measure_revealed};
+use super::{OTHERS, ROSTERS, TREES, check_revealed, load, measure_revealed};
 use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::backoff::Backoff;
 use crate::blob::BlobReader;
@@ -32,7 +32,6 @@ use crate::party::{PartyCore, PartyError, PartyEvent, off_thread};
 use crate::store::Batch;
 use crate::transport::{Ask, CallError};
 use crate::vectors::bulk_ref;
-use crate::vertical::trees::warn_of_revealed;
 
 /// A job of trees that this party takes part in.
 pub(super) struct TreeRun<'a> {
@@ -47,7 +46,6 @@ pub(super) struct TreeRun<'a> {
     sum: Option<(Label, Vec<u8>)>,
     /// Other messages that the aggregator has taken.
     sent: HashSet<Hash>,
-    has_warned: bool,
 }
 
 impl<'a> TreeRun<'a> {
@@ -68,7 +66,6 @@ impl<'a> TreeRun<'a> {
             delivered: None,
             sum: None,
             sent: HashSet::new(),
-            has_warned: false,
         }
     }
 
@@ -241,17 +238,17 @@ impl<'a> TreeRun<'a> {
         }
     }
 
-    /// In a training, warns of columns that the scores give away, and records with whom this party's scores are summed.
+    /// In a training, checks for columns that the scores give away, and records with whom this party's scores are summed.
     ///
     /// # Errors
-    /// If a later job sums the scores over other parties than the training did (T8).
-    async fn agree_to_scores(&mut self, at: &TreeStep) -> Result<(), PartyError> {
+    /// As [`check_revealed`], and if a later job sums the scores over other parties than the training did (T8).
+    async fn agree_to_scores(&self, at: &TreeStep) -> Result<(), PartyError> {
         let (party, earlier) = (self.party, tree_spec(&self.manifest)?.trees_of);
-        if earlier.is_none() && !core::mem::replace(&mut self.has_warned, true) {
-            let revealed = measure_revealed(self).await?;
-            revealed.iter().for_each(|column| {
-                party.report(&PartyEvent::DataNote { detail: warn_of_revealed(column) })
-            });
+        // A recorded roster means that scores may have left already.
+        if earlier.is_none()
+            && party.store.get_record(ROSTERS, &self.job.to_string()).await?.is_none()
+        {
+            check_revealed(party, &measure_revealed(self).await?)?;
         }
         let holder = &spec(&self.manifest)?.holder;
         let roster = at.epoch.open.peek()?.roster;

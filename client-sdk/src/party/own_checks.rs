@@ -1,0 +1,118 @@
+//! What a party checks of its own table before and after a job.
+
+use std::path::Path;
+
+use quorate_crypto::merkle::Hash;
+use quorate_models::internal::{LabelCheck, find_scaling_fault};
+use quorate_protocols::job::Manifest;
+use quorate_protocols::rejection::{Code, Rejection};
+
+use super::{DataSource, Party, PartyError, VerticalTreesFinished, off_thread};
+use crate::api::Hex32;
+use crate::learn::LearnError;
+use crate::table::{Reading, Table};
+use crate::trainer::{CsvTrainer, find_names};
+
+/// Reads a party's table with the job's names, texts and units. `columns` locate the header of a table with unreadable rows.
+pub(super) fn read_table<'a>(
+    source: &DataSource,
+    columns: impl IntoIterator<Item = &'a str>,
+) -> Result<Table, LearnError> {
+    let DataSource { origin, own, .. } = source;
+    let mut options = source.options.clone();
+    options.rowless = true;
+    let mut table = origin.read(&options).or_else(|_| {
+        let names = find_names(origin, &options, own, &columns.into_iter().collect::<Vec<_>>());
+        origin.read(&options.clone().expecting(Reading::ByRow, names.iter().map(String::as_str)))
+    })?;
+    table.adapt(&own.for_table(&table))?;
+    Ok(table)
+}
+
+/// Returns why the party must join no job, if nearly all of its labels are positive by its own `schema` file.
+///
+/// # Errors
+/// When the schema file cannot be read. A job reports a table that cannot be read.
+pub async fn find_reversed_labels(
+    source: DataSource,
+    schema: &Path,
+) -> anyhow::Result<Option<String>> {
+    let Some(check) = LabelCheck::read(schema)? else { return Ok(None) };
+    let find = move || check.find_fault(&read_table(&source, [check.target()]).ok()?);
+    Ok(off_thread(find).await?)
+}
+
+/// Tells the other parties not to wait for this one. A job that it has begun waits, because its owner can correct the file.
+pub async fn decline_job(party: &Party, job: Hex32) {
+    if party.joined().await.is_ok_and(|joined| !joined.contains(&job))
+        && let Err(error) = party.leave(job.into(), Code::PartyLeft).await
+    {
+        tracing::debug!(%job, %error, "the aggregator was not told that this party leaves");
+    }
+}
+
+/// Returns why none of the rows that `trainer` has read counts in its job.
+#[must_use]
+pub fn describe_lost_rows(trainer: &CsvTrainer) -> Option<String> {
+    let none = "no row of this party counts in it, because its table has no row with a label of the job; correct the table";
+    trainer.lost().or_else(|| trainer.has_no_rows().then_some(none)).map(str::to_owned)
+}
+
+/// Checks that a job that is done rests on this party's data. `lost` comes from [`describe_lost_rows`].
+///
+/// # Errors
+/// [`PartyError::Refused`] with [`Code::DataUnfit`] if no row counts, or [`Code::PartyLeft`] if no sum includes this party.
+pub async fn check_counted(
+    party: &Party,
+    job: Hash,
+    lost: Option<String>,
+) -> Result<(), PartyError> {
+    if let Some(lost) = lost {
+        return Err(Rejection::new(Code::DataUnfit, format!("the job is done, but {lost}")).into());
+    }
+    for record in party.results(job).await? {
+        if record.peek()?.members.contains(party.name()) {
+            return Ok(());
+        }
+    }
+    let why = "the job is done, but none of its sums includes this party's data. Ask for a new job whose quorum is the \
+               number of parties";
+    Err(Rejection::new(Code::PartyLeft, why).into())
+}
+
+/// Checks that a vertical job of trees that is done has this party's scores.
+///
+/// # Errors
+/// [`PartyError::Refused`] with [`Code::PartyLeft`].
+pub fn check_scored(finished: &VerticalTreesFinished) -> Result<(), PartyError> {
+    let why = "the job is done, but without this party's scores, because it was away; train again";
+    if finished.is_scored { Ok(()) } else { Err(Rejection::new(Code::PartyLeft, why).into()) }
+}
+
+impl Party {
+    /// Rejects a new job whose declared scaling can single out rows of this party, unless its owner has consented.
+    pub(super) async fn check_scaling(
+        &self,
+        manifest: &Manifest,
+        source: &DataSource,
+    ) -> Result<(), PartyError> {
+        if manifest.workload.scaling().is_none()
+            || self.inner.is_seen_alone()
+            || self.inner.store.has_machine(&Hex32::from(manifest.hash()).to_string()).await?
+        {
+            return Ok(());
+        }
+        let (workload, source) = (manifest.workload.clone(), source.clone());
+        let find = move || {
+            let columns = workload.schema()?.column_names().map(String::as_str);
+            find_scaling_fault(&workload, &read_table(&source, columns).ok()?)
+        };
+        let Some(fault) = off_thread(find).await? else { return Ok(()) };
+        let why = format!(
+            "{fault}. Such a scaling can reveal single rows, so nothing was sent. Ask for a job with other values (`quorate \
+             schema scaling`), or consent with --seen-alone"
+        );
+        // The other parties see only the code.
+        Err(Rejection::new(Code::PartyLeft, why).into())
+    }
+}

@@ -1,0 +1,264 @@
+//! Keeps a party's model file if a new model is clearly worse on the party's own rows.
+//!
+//! The test is paired: it sums the difference of two models' losses over the rows. The old model may have memorised some of these
+//! rows, and the party no longer knows which. So the new model must also lose to a *reference* that cannot memorise: small trees
+//! that score each row without having seen it.
+//!
+//! # Security
+//! Nothing is sent, and the work is the same for both verdicts, because others can see when the party asks for its next job.
+
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use quorate_models::internal::{read_all_rows, write_beside};
+use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, ModelSpec, Workload};
+use serde_json::Value;
+
+use super::DataSource;
+use super::own_checks::read_table;
+use crate::learn::LearnError;
+use crate::learn::data::{Dataset, real_value};
+use crate::learn::learner::learner;
+use crate::learn::model_file::{ModelFile, leanings};
+use crate::learn::plaintext_reference::alone;
+use crate::result_file::write_result;
+use crate::table::Table;
+
+/// Factor by which the new model's loss must exceed the old one's.
+const MARGIN: f64 = 1.1;
+/// Standard errors by which a difference must exceed zero.
+const STANDARD_ERRORS: f64 = 3.0;
+/// Loss that is added to these. A standard error knows nothing of the rare cases that a small table happens to lack.
+const UNSEEN_LOSS: f64 = 15.0;
+/// Lower probabilities count as this one, so that no single row decides.
+const LEAST_PROBABILITY: f64 = 1e-6;
+/// Of a larger table, evenly spaced rows are compared.
+const MOST_ROWS: usize = 1 << 16;
+/// Parts of the table, each of which the reference scores after training on the others.
+const FOLDS: usize = 3;
+
+/// The error for a model that did not replace a better one.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the new model is clearly worse on your rows than the one in {file}: {figures}. {file} is unchanged, and the new model \
+     is in {place}. Another party may have reversed its labels or changed a unit, or the job's settings may be unsuitable. \
+     Find the cause and train again, or move {place} to {file} to use it anyway"
+)]
+pub struct WorseModel {
+    file: String,
+    place: String,
+    figures: String,
+}
+
+/// What [`save_model`] did.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct SavedModel {
+    /// The file that holds the new model.
+    pub place: PathBuf,
+    /// The error to end with, if the file was kept because its model is better.
+    pub worse: Option<WorseModel>,
+    /// Why a model was replaced without a comparison.
+    pub warning: Option<String>,
+}
+
+/// Writes `content`, the document of `new`, to `file`. If the model in `file` is clearly better on the table of `party`, the
+/// document goes beside it.
+///
+/// # Errors
+/// When a file cannot be written, or the table can no longer be read.
+pub fn save_model(
+    file: &Path,
+    (new, content): (&ModelFile, &[u8]),
+    (source, party): (&DataSource, &str),
+) -> anyhow::Result<SavedModel> {
+    let shown = file.display();
+    let written =
+        |place: std::io::Result<_>| place.with_context(|| format!("cannot write {shown}"));
+    let is_model = |model: &ModelFile| model.scores(&Dataset::empty()).is_ok();
+    // Reading a device, such as standard output, may never end.
+    let old = file.is_file().then(|| ModelFile::read(file).ok()).flatten();
+    let mut warning = None;
+    if let Some(old) = old.filter(|old| old.job != new.job && is_model(old) && is_model(new)) {
+        let table = match read_table(source, new.schema()?.column_names().map(String::as_str)) {
+            Ok(table) => table,
+            Err(error) => {
+                let place: PathBuf = written(write_beside(file, new.job, content))?;
+                anyhow::bail!(
+                    "the new model is in {}, because it cannot be compared with {shown}: {error}",
+                    place.display()
+                );
+            }
+        };
+        match find_regression(&table, [&old, new], party) {
+            Ok(None) => {}
+            Ok(Some(figures)) => {
+                let place = written(write_beside(file, new.job, content))?;
+                let (file, beside) = (shown.to_string(), place.display().to_string());
+                let worse = Some(WorseModel { file, place: beside, figures });
+                return Ok(SavedModel { place, worse, warning });
+            }
+            Err(why) => warning = Some(format!("{shown} is replaced without a comparison: {why}")),
+        }
+    }
+    Ok(SavedModel { place: written(write_result(file, new.job, content))?, worse: None, warning })
+}
+
+/// How a row's scores are judged.
+enum Loss {
+    Log,
+    /// 1 for a wrong class. A support vector machine has no probabilities.
+    Error,
+    /// The squared distance from these values of the target.
+    Squared(Vec<f64>),
+}
+
+impl Loss {
+    fn choose(models: [(&ModelFile, &Dataset); 2]) -> Self {
+        let ranges =
+            models.iter().filter_map(|(model, rows)| Some((model.workload.real_target()?, rows)));
+        // The wider range clips less.
+        if let Some((range, rows)) = ranges.max_by_key(|(range, _)| range.scale_log2) {
+            let value = |label: &u32| range.offset + range.scale() * real_value(*label);
+            return Self::Squared(rows.labels.iter().map(value).collect());
+        }
+        let mut trainings = models.iter().filter_map(|(model, _)| model.workload.train());
+        let has_svm = trainings.any(|spec| matches!(spec.model, ModelSpec::Svm { .. }));
+        if has_svm { Self::Error } else { Self::Log }
+    }
+
+    const fn name(&self) -> &'static str {
+        match self {
+            Self::Log => "log loss",
+            Self::Error => "error rate",
+            Self::Squared(_) => "mean squared error",
+        }
+    }
+
+    fn measure(&self, scores: &[Vec<f64>], rows: &Dataset) -> Vec<f64> {
+        let of_row = |(row, (scores, label)): (usize, (&Vec<f64>, &u32))| {
+            let own = scores.get(*label as usize).copied().unwrap_or(0.0);
+            match self {
+                Self::Log => -libm::log(own.max(LEAST_PROBABILITY)),
+                Self::Error => f64::from(scores.iter().filter(|score| **score >= own).count() > 1),
+                Self::Squared(values) => (scores[0] - values[row]).powi(2),
+            }
+        };
+        scores.iter().zip(&rows.labels).enumerate().map(of_row).collect()
+    }
+}
+
+/// Returns the losses of both models in words, if `new` is clearly worse than `old`.
+fn find_regression(
+    table: &Table,
+    [old, new]: [&ModelFile; 2],
+    party: &str,
+) -> Result<Option<String>, LearnError> {
+    let [before, now] = [old, new].map(|model| model.workload.real_target().is_some());
+    if old.schema()?.target != new.schema()?.target || before != now {
+        return Err(LearnError::Data("its model predicts another target".to_owned()));
+    }
+    let (old_rows, new_rows) =
+        (read_all_rows(table, &old.workload)?, read_all_rows(table, &new.workload)?);
+    let validation = list_validation_rows([old, new], &new_rows, party)?;
+    let is_common = |row: &usize| old_rows.is_counted(*row) && new_rows.is_counted(*row);
+    let common: Vec<usize> = (0..table.rows()).filter(is_common).collect();
+    if common.len() < FOLDS {
+        return Err(LearnError::Data("too few rows have a label of both models".to_owned()));
+    }
+    let rows: Vec<usize> =
+        common.iter().copied().step_by(common.len().div_ceil(MOST_ROWS)).collect();
+    let (old_rows, new_rows) = (old_rows.select(&rows), new_rows.select(&rows));
+    let loss = Loss::choose([(old, &old_rows), (new, &new_rows)]);
+    let of_old = loss.measure(&old.scores(&old_rows)?, &old_rows);
+    let of_new = loss.measure(&new.scores(&new_rows)?, &new_rows);
+    // A fault in the new job's schema must not weaken the reference.
+    let of_reference = loss.measure(&score_unseen(&old.workload, &old_rows)?, &old_rows);
+    // Fitting a weight lowers the summed loss on the training rows by about 1, which leaves a small model little to memorise.
+    let memory =
+        old.workload.train().map_or(f64::INFINITY, |_| 2.0 * old.state.params.len() as f64);
+    let judge = |(places, name): (Vec<usize>, &str)| {
+        let count = places.len() as f64;
+        let sum = |losses: &[f64]| places.iter().map(|place| losses[*place]).sum::<f64>();
+        let unit = if now { sum(&of_new) / count } else { 1.0 };
+        let exceeds = |other: &[f64], factor: f64| {
+            let gaps = places.iter().map(|place| of_new[*place] - factor * other[*place]);
+            is_significant(&gaps.collect::<Vec<_>>(), UNSEEN_LOSS * unit)
+        };
+        let is_unexplained = sum(&of_new) - sum(&of_old) > memory || exceeds(&of_reference, 1.0);
+        (exceeds(&of_old, MARGIN) && is_unexplained).then(|| {
+            let (new, old) = (sum(&of_new) / count, sum(&of_old) / count);
+            format!("its {} on {count} {name} is {new:.4} instead of {old:.4}", loss.name())
+        })
+    };
+    let all: Vec<usize> = (0..rows.len()).collect();
+    let held_out = all.iter().copied().filter(|place| validation.contains(&rows[*place])).collect();
+    Ok(judge((held_out, "validation rows")).or(judge((all, "rows"))))
+}
+
+/// Returns whether the sum of paired differences is above zero by more than chance and `allowance` explain.
+fn is_significant(gaps: &[f64], allowance: f64) -> bool {
+    let sum: f64 = gaps.iter().sum();
+    let mean = sum / gaps.len() as f64;
+    let squares: f64 = gaps.iter().map(|gap| (gap - mean).powi(2)).sum();
+    sum > STANDARD_ERRORS * squares.sqrt() + allowance
+}
+
+/// Returns the validation rows of `new`, if its settings differ from those of `old`.
+///
+/// Only these rows show that new settings overfit. With equal settings they would favour `old`, which may have seen them.
+fn list_validation_rows(
+    [old, new]: [&ModelFile; 2],
+    rows: &Dataset,
+    party: &str,
+) -> Result<HashSet<usize>, LearnError> {
+    let [before, now] =
+        [old, new].map(|model| serde_json::to_value(&model.workload).map(keep_settings).ok());
+    let Some(learner) = learner(&new.workload).filter(|_| before != now) else {
+        return Ok(HashSet::new());
+    };
+    let Some(parts) = learner.apart(&new.state, &rows.counted(), party)? else {
+        return Ok(HashSet::new());
+    };
+    let (held_out, mut content) = (parts.held_out, Vec::new());
+    let contents: HashSet<Vec<u8>> =
+        (0..held_out.rows).map(|row| held_out.encode_row(row, &mut content).to_vec()).collect();
+    Ok((0..rows.rows)
+        .filter(|row| contents.contains(rows.encode_row(*row, &mut content)))
+        .collect())
+}
+
+/// Removes the keys of a workload that change from one month to the next.
+fn keep_settings(workload: Value) -> Value {
+    const MONTHLY: [&str; 5] = ["schema", "real", "scaling", "seed", "max_rows"];
+    let Value::Object(keys) = workload else { return workload };
+    let settings = keys.into_iter().filter(|(key, _)| !MONTHLY.contains(&key.as_str()));
+    settings.map(|(key, value)| (key, keep_settings(value))).collect()
+}
+
+/// Returns the reference's scores of `rows`, which `workload` has read.
+fn score_unseen(workload: &Workload, rows: &Dataset) -> Result<Vec<Vec<f64>>, LearnError> {
+    let reference = Workload::Boost(BoostSpec {
+        real: workload.real_target().copied(),
+        trees: 25,
+        depth: 3,
+        learning_rate: 0.2,
+        l2: 5.0,
+        ..BoostSpec::default_for(workload.schema().ok_or(LearnError::State)?.clone())
+    });
+    let mut scores = vec![Vec::new(); rows.rows];
+    for fold in 0..FOLDS {
+        let (unseen, seen): (Vec<usize>, Vec<usize>) =
+            (0..rows.rows).partition(|row| choose_fold(*row) == fold);
+        let state = alone(&reference, &DEFAULT_CODE, &rows.select(&seen))?;
+        let found = leanings(&reference, &DEFAULT_CODE, &state, &rows.select(&unseen))?;
+        unseen.into_iter().zip(found).for_each(|(row, found)| scores[row] = found);
+    }
+    Ok(scores)
+}
+
+/// Rotates the folds, because the classes of a table may take turns.
+const fn choose_fold(row: usize) -> usize {
+    (row + row / FOLDS) % FOLDS
+}

@@ -1,0 +1,33 @@
+//! What the party needs of this crate. Only Quorate's own crates may use this module; it can change in any release.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use quorate_protocols::json::Hex32;
+use quorate_protocols::workload::Workload;
+
+use crate::learn::LearnError;
+use crate::learn::data::Dataset;
+pub use crate::learn::scaling_check::find_scaling_fault;
+pub use crate::schema_file::keys::LabelCheck;
+use crate::table::Table;
+pub use crate::table::sketch::{
+    LARGE_CHANGE, RowSelection, TableChange, TableSketch, depends_on_order,
+};
+
+/// Returns every row of `table` as a job of `workload` reads it. Rows without a label do not [count](Dataset::is_counted).
+///
+/// # Errors
+/// [`LearnError::Data`] when a column is absent, [`LearnError::State`] when the job takes no table.
+pub fn read_all_rows(table: &Table, workload: &Workload) -> Result<Dataset, LearnError> {
+    Ok(Dataset::read_all(table, workload)?.rows)
+}
+
+/// Writes the result of a job without replacing `file`, and returns where it is: in `file` if there is no such file yet, and
+/// otherwise beside it, with the beginning of the job's id in its name.
+///
+/// # Errors
+/// When the file cannot be written.
+pub fn write_beside(file: &Path, job: Hex32, content: &[u8]) -> io::Result<PathBuf> {
+    crate::result_file::write_beside(file, job, content)
+}
