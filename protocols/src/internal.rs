@@ -1,7 +1,26 @@
 //! What both the models and the key authority need. Only Quorate's own crates may use this module; it can change in any release.
 
+use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
+
+/// Kind of the records of the results that a party has accepted, by job and round.
+pub const ACCEPTED_RESULT: &str = "result";
+
+/// The header with which a joining party says that it accepts salted model hashes. Earlier aggregators ignore it.
+pub const SALT_HEADER: &str = "quorate-model-salt";
+
+/// The aggregator's notice to an authority that a job has ended, whatever its outcome.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct JobEnded {
+    /// The job.
+    pub manifest: Hash,
+}
+crate::postcard_body!(JobEnded, "quorate/job-ended/1");
+
+/// The [`epsilon`](crate::policy::NoiseSpec::epsilon) of a job that leaves the data set's limit to its owner. Released versions accept
+/// this value, and it tightens no limit there.
+pub const NO_TOTAL_EPSILON: f64 = 999_999.5;
 
 /// Returns the delta of jobs and queries that name none.
 #[must_use]

@@ -100,6 +100,9 @@ pub trait Stored: Serialize + DeserializeOwned {
     const SINCE_3: usize = 0;
     /// The same since format 5: these are among those since format 3.
     const SINCE_5: usize = 0;
+    /// Kind of the job's record, with an empty name, that the driver [recalls](Self::recall) whenever it loads the machine.
+    #[doc(hidden)]
+    const LOADED_RECORD: Option<&'static str> = None;
 
     /// Whether the machine holds submission headers with an extension, which programs before format 5 cannot read.
     fn has_extensions(&self) -> bool {

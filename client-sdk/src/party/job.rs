@@ -8,9 +8,10 @@ use quorate_protocols::machine::Bug;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::round::messages::BlobRef;
 use quorate_protocols::round::party::{PartyJob, RoundPartyEvent};
+use quorate_protocols::stored::Record;
 
 use super::calls::CallReply;
-use super::records::{BULK, GARBAGE, sum_space};
+use super::records::{BULK, GARBAGE, RESULT, sum_space};
 use super::{PartyCore, PartyError};
 use crate::api::{Hex32, key_mark};
 use crate::backoff::Backoff;
@@ -40,9 +41,13 @@ impl<'a> JoinedJob<'a> {
     pub(super) async fn new(
         party: &'a PartyCore,
         hash: Hex32,
-        machine: Host<PartyJob>,
+        mut machine: Host<PartyJob>,
     ) -> Result<Self, PartyError> {
-        let id = hash.to_string();
+        let (id, key) = (hash.to_string(), Record::result_key(0));
+        // The salt of model hashes follows from the first result.
+        if let Some(value) = party.store.job_record(&id, RESULT, &key).await? {
+            machine.recall(&party.store, &id, &[Record { kind: RESULT, key, value }]).await?;
+        }
         Ok(Self {
             party,
             hash,

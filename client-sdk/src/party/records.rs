@@ -1,5 +1,6 @@
 //! What a party stores of a job: the kinds of its records, and its vectors. Changing a kind changes a stored format.
 
+use quorate_protocols::internal::ACCEPTED_RESULT;
 use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::wire::{Signed, decode};
 
@@ -12,7 +13,7 @@ pub(super) const MACHINE: &str = "party";
 /// Leaf lists of stored vectors, by namespace and root.
 pub(super) const BULK: &str = "bulk";
 /// Accepted result records, by job and round.
-pub(super) const RESULT: &str = "result";
+pub(super) const RESULT: &str = ACCEPTED_RESULT;
 /// The jobs that trained sealed models with this party, by the name of the model.
 pub(super) const SEALED_MODEL: &str = "sealed-model";
 /// Namespaces to erase, written in the commit that makes them garbage.

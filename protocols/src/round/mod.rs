@@ -37,6 +37,7 @@ pub mod bound;
 pub mod keying;
 pub mod messages;
 pub mod party;
+mod salt;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::Label;

@@ -302,7 +302,13 @@ impl<M: Stored> Host<M> {
             return Ok(None);
         };
         let writer = StateWriter::new(kind, StoredVersion::loaded(version, &state));
-        Ok(Some(Self { writer, machine: M::from_state(&state)? }))
+        let mut machine = M::from_state(&state)?;
+        if let Some(kind) = M::LOADED_RECORD
+            && let Some(value) = store.job_record(job, kind, "").await?
+        {
+            machine.recall(&Record { kind, key: String::new(), value });
+        }
+        Ok(Some(Self { writer, machine }))
     }
 
     /// Returns whether another process has stored a newer state.

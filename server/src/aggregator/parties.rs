@@ -6,7 +6,9 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use quorate_protocols::aggregator::JobEvent;
-use quorate_protocols::machine::Peer;
+use quorate_protocols::internal::SALT_HEADER;
+use quorate_protocols::machine::{Context, Peer};
+use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::wire::message::Message;
 use quorate_runtime::store::Batch;
 use quorate_service::access::Principal;
@@ -14,6 +16,7 @@ use quorate_service::http::problem::Answer;
 use quorate_service::routes;
 
 use super::SharedAggregator;
+use super::kinds::MachineKind;
 
 pub(crate) async fn join(
     State(aggregator): State<SharedAggregator>,
@@ -36,10 +39,22 @@ pub(crate) async fn join(
         aggregator.authorities.refresh_parties().await?;
         aggregator.guard.who(&headers).await?;
     }
+    let kind = aggregator.of(&job).await?;
+    if let (Message::Join(join), MachineKind::Rounds) = (message.as_ref(), kind)
+        && headers.contains_key(SALT_HEADER)
+    {
+        let join = join.clone();
+        let step = move |machine: AggregatorJob, cx: &mut Context<'_>| {
+            let (next, outputs) = machine.join_with_salt(cx, &join);
+            Ok((next, outputs, Batch::new()))
+        };
+        aggregator.driver.step(job, step).await?;
+        return Ok(StatusCode::NO_CONTENT);
+    }
     let event = JobEvent::Message { from: Peer::Party(party), message };
     // What was said is noted, and its sender cannot take part.
     if let Some(Message::Refused(rejection)) =
-        aggregator.of(&job).await?.handle(&aggregator, job, event, Batch::new()).await?
+        kind.handle(&aggregator, job, event, Batch::new()).await?
     {
         return Err(rejection.into());
     }

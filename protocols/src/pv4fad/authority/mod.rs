@@ -121,7 +121,14 @@ impl PaymentsAuthorityJob {
     /// [`Code::BadSignature`], [`Code::UnknownJob`], [`Code::TooLarge`].
     pub fn end(self, close: &Signed<Close>) -> Result<Self, Rejection> {
         self.job.closed(close)?;
-        Ok(Self { over: true, ..Self::new(self.job) })
+        Ok(Self::ended(self.job))
+    }
+
+    /// A job that is over, whoever ended it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn ended(job: PaymentsJob) -> Self {
+        Self { over: true, ..Self::new(job) }
     }
 
     /// Whether the network ended the job.

@@ -14,6 +14,7 @@ use crate::machine::{AuditEvent, Context, Output, Peer};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::keying::JobKey;
 use crate::round::messages::{AbortCertificate, Freeze, Join, RoundFields, RoundOpen};
+use crate::round::salt::salt_model;
 use crate::round::{check_header, model_field};
 use crate::wire::message::Message;
 use crate::wire::submission::{Receipt, SubmitHeader};
@@ -24,6 +25,7 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         join: &Signed<Join>,
+        accepts_salt: bool,
     ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let claimed = join.peek()?;
         let join = join.verify(&claimed.entry.verify)?;
@@ -34,6 +36,7 @@ impl AggregatorJob {
         join.check(&self.charter.manifest)?;
         self.check_named(&entry.party)?;
         self.check_not_excluded(&entry.party)?;
+        self.salting.note_party(&entry.party, accepts_salt);
         match self.parties.get(&entry.party) {
             Some(known) if known.entry.epoch > entry.epoch => {
                 return Err(Rejection::new(Code::LabelReuse, "these keys were rotated away"));
@@ -195,6 +198,8 @@ impl AggregatorJob {
             outputs.extend(self.finish(cx, Outcome::Done));
             return outputs;
         }
+        // Key holders check the model too, whether or not they are invited.
+        let salt = self.salting.salt_for(self.parties.keys());
         let fields = RoundFields {
             manifest: self.charter.hash,
             round,
@@ -202,7 +207,7 @@ impl AggregatorJob {
             purpose,
             roster_root: roster_root(&roster),
             previous_result: previous,
-            model,
+            model: salt_model(salt, purpose, self.state, previous),
             dim: payload.dim(),
             payload_type: payload.type_id(),
             key: self.key.as_ref().map_or(Hash([0; 32]), JobKey::id),

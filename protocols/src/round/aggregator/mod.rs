@@ -40,9 +40,10 @@ use serde::{Deserialize, Serialize};
 use super::check_rounds;
 use super::keying::{JobKey, Keying};
 use super::messages::{
-    AbortCertificate, AbortRequest, Freeze, FuncKey, Partial, PrepareVote, ResultRecord,
+    AbortCertificate, AbortRequest, Freeze, FuncKey, Join, Partial, PrepareVote, ResultRecord,
     RoundFields, RoundOpen,
 };
+use super::salt::{MODEL_SALT, Salting};
 use crate::aggregator::{ApprovedManifest, Departures};
 use crate::job::{Approval, Manifest, RosterEntry};
 use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
@@ -256,12 +257,15 @@ pub struct AggregatorJob {
     /// How long parties take.
     #[serde(skip)]
     paces: Paces,
+    #[serde(skip)]
+    salting: Salting,
 }
 
 impl Stored for AggregatorJob {
     const SINCE_1: usize = 12;
     const SINCE_3: usize = 7;
     const SINCE_5: usize = 3;
+    const LOADED_RECORD: Option<&'static str> = Some(MODEL_SALT);
 
     fn has_extensions(&self) -> bool {
         let headers = self.attempt().into_iter().flat_map(|attempt| attempt.headers.values());
@@ -272,6 +276,7 @@ impl Stored for AggregatorJob {
         let models = core::mem::take(&mut self.opened_models).into_iter();
         let mut records: Vec<Record> =
             models.map(|(purpose, model)| Record::opened_model(purpose, &model)).collect();
+        records.extend(self.salting.archive());
         // The newest stays: the next label names it.
         let old = self.results.len().saturating_sub(1);
         records.extend(self.results.drain(..old).map(|result| Record::result(&result)));
@@ -282,6 +287,7 @@ impl Stored for AggregatorJob {
 
     fn recall(&mut self, record: &Record) {
         self.opened_models.extend(record.as_opened_model());
+        self.salting.recall(record);
     }
 
     fn describe_step(&self, step: LoggedStep) -> Option<LoggedStep> {
@@ -331,6 +337,7 @@ impl AggregatorJob {
             masking: Masking::default(),
             companionship: Companionship::default(),
             paces: Paces::default(),
+            salting: Salting::default(),
         };
         outputs.extend(job.requests());
         Ok((job, outputs))
@@ -396,13 +403,27 @@ impl AggregatorJob {
         Ok(settled(self, next, outcome))
     }
 
+    /// Handles the [`Message::Join`] of a party that accepts salted model hashes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn join_with_salt(
+        self,
+        cx: &Context<'_>,
+        join: &Signed<Join>,
+    ) -> (Self, Vec<AggregatorOutput>) {
+        let mut next = self.clone();
+        next.renew_waits(cx);
+        let outcome = next.join(cx, join, true);
+        settled(self, next, outcome)
+    }
+
     fn message(
         &mut self,
         cx: &Context<'_>,
         message: Message,
     ) -> Result<Vec<AggregatorOutput>, Rejection> {
         match message {
-            Message::Join(join) => self.join(cx, &join),
+            Message::Join(join) => self.join(cx, &join, false),
             Message::Submit(header) => self.submit(cx, &header),
             Message::Approval(approval) => self.approval(cx, &approval),
             Message::Promise(promise) => self.promise(cx, &promise),

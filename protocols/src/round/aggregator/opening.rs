@@ -14,7 +14,9 @@ use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::messages::{
     FuncKey, PrepareVote, ResultRecord, RoundFields, request_hash, y_hash,
 };
+use crate::round::model_field;
 use crate::wire::{Name, Signed};
+use crate::workload::Purpose;
 
 impl AggregatorJob {
     pub(super) fn promise(
@@ -143,7 +145,7 @@ impl AggregatorJob {
             let bound = bound.clone();
             return Ok(self.bad_share(cx, bound, holder, rejection));
         }
-        self.opened_models.insert((fields.purpose.opens_as(), fields.model));
+        self.opened_models.insert(self.name_opened(&fields));
         let opened = match outcome {
             Ok(opened) => opened,
             Err(rejection) => {
@@ -172,6 +174,11 @@ impl AggregatorJob {
         Ok(self.conclude(cx, &attempt, freeze, members, &opened))
     }
 
+    /// Names a round's model by its plain hash, because a job may stop salting it.
+    fn name_opened(&self, fields: &RoundFields) -> (Purpose, Hash) {
+        (fields.purpose.opens_as(), model_field(fields.purpose, self.state, fields.previous_result))
+    }
+
     /// Signs the result of a round and goes on to the next.
     pub(super) fn conclude(
         &mut self,
@@ -182,7 +189,7 @@ impl AggregatorJob {
         opened: &OpenedSumRef,
     ) -> Vec<AggregatorOutput> {
         let fields = attempt.open.fields;
-        self.opened_models.insert((fields.purpose.opens_as(), fields.model));
+        self.opened_models.insert(self.name_opened(&fields));
         let record = ResultRecord {
             manifest: self.charter.hash,
             label: attempt.label,
@@ -194,7 +201,11 @@ impl AggregatorJob {
             sum: opened.sum,
         };
         let members = record.members.len();
-        self.results.push(Signed::sign(record, cx.identity));
+        let record = Signed::sign(record, cx.identity);
+        if fields.round == 0 {
+            self.salting.note_first_result(record.signed());
+        }
+        self.results.push(record);
         self.state = opened.state;
         // Not the sum's hash: of a few small numbers it tells them.
         let mut outputs = vec![Output::Log(AuditEvent::of(

@@ -15,9 +15,7 @@ use crate::round::keying::{JobKey, Keying, PostWork};
 use crate::round::messages::{
     KeyPosted, KeyTranscript, Partial, ShareAsk, ShareRefused, request_hash, y_hash,
 };
-use crate::round::{
-    STEP_PARTIAL, check_members, check_open, indicator, model_field, promises_agree,
-};
+use crate::round::{STEP_PARTIAL, check_members, check_open, indicator, promises_agree};
 use crate::wire::message::Message;
 use crate::wire::submission::BlobRef;
 use crate::wire::{Signed, Verified};
@@ -252,9 +250,7 @@ impl PartyJob {
         if fields.round != self.next_round {
             return Err(Rejection::new(Code::OutOfOrder, "the round is not the next one here"));
         }
-        let model = model_field(fields.purpose, self.state, self.head);
-        let same = fields.model == model && fields.previous_result == self.head;
-        if !holds(Check::ModelHash, same) {
+        if !holds(Check::ModelHash, self.follows_own_model(&fields)) {
             return Err(blame(
                 Code::ModelMismatch,
                 "the set belongs to a different model than this party's",

@@ -23,9 +23,11 @@ use super::keying::{JobKey, PostWork};
 use super::messages::{
     AlreadySummed, Join, KeyTranscript, ResultRecord, RoundFields, RoundOpen, ShareAsk,
 };
-use super::{check_open, check_rounds, model_field};
+use super::salt::{derive_salt, salt_model};
+use super::{check_open, check_rounds};
 use crate::checks::{Check, holds};
 use crate::enrol::Enrolled;
+use crate::internal::ACCEPTED_RESULT;
 use crate::job::{AcceptanceMinimums, JobPackage, Manifest, RosterEntry};
 use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
 use crate::rejection::{Code, Culprit, Rejection};
@@ -33,7 +35,7 @@ use crate::role::{Durability, Role};
 use crate::stored::{Record, Stored};
 use crate::wire::message::Message;
 use crate::wire::submission::{BlobRef, Receipt, SubmitExtension, SubmitHeader};
-use crate::wire::{Name, Signed, Verified};
+use crate::wire::{Name, Signed, Verified, decode};
 use crate::workload::Purpose;
 
 /// Work outside the machine.
@@ -223,6 +225,9 @@ pub struct PartyJob {
     agreed: Option<masking::PreparedSet>,
     /// The latest key for masks that was used, and its label.
     masked: Option<(Hash, Label)>,
+    /// The salt of model hashes. The driver recalls the first result to restore it.
+    #[serde(skip)]
+    salt: Option<Hash>,
 }
 
 /// The parties behind the exact counts of a job.
@@ -286,6 +291,9 @@ impl Stored for PartyJob {
 
     fn recall(&mut self, record: &Record) {
         self.plaintexts.extend(record.as_submitted());
+        if record.kind == ACCEPTED_RESULT && record.key == Record::result_key(0) {
+            self.salt = decode(&record.value).ok().as_ref().map(derive_salt);
+        }
     }
 }
 
@@ -324,6 +332,7 @@ impl PartyJob {
             opened: false,
             agreed: None,
             masked: None,
+            salt: None,
         })
     }
 
@@ -547,9 +556,7 @@ impl PartyJob {
             ));
         }
         // P5
-        let model = model_field(fields.purpose, self.state, self.head);
-        let same = fields.model == model && fields.previous_result == self.head;
-        if !holds(Check::ModelHash, same) {
+        if !holds(Check::ModelHash, self.follows_own_model(&fields)) {
             return Err(blame(
                 Code::ModelMismatch,
                 "the model is not the one that follows from the last opened sum",
@@ -595,6 +602,12 @@ impl PartyJob {
         ))];
         outputs.extend(self.requests());
         Ok(outputs)
+    }
+
+    /// Returns whether a round starts from this party's model and last result.
+    fn follows_own_model(&self, fields: &RoundFields) -> bool {
+        let hash = |salt| salt_model(salt, fields.purpose, self.state, self.head);
+        fields.previous_result == self.head && [self.salt, None].map(hash).contains(&fields.model)
     }
 
     fn trained(
@@ -804,6 +817,9 @@ impl PartyJob {
         }
         self.opened |= included
             && matches!(&self.phase, PartyPhase::Sent(sent) if sent.task.label == record.label);
+        if record.round == 0 {
+            self.salt = Some(derive_salt(record.signed()));
+        }
         self.head = record.hash();
         self.next_round = record.round.saturating_add(1);
         self.state = state;
