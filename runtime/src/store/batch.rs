@@ -4,9 +4,7 @@ use quorate_protocols::tlog::entry::{EntryBody, LogStart, LoggedStep};
 
 use super::db::Conn;
 use super::script::Script;
-use super::{
-    AuditEntry, AuditRecord, Store, StoreError, StoreKey, machines, records, rollback_guard, seal,
-};
+use super::{AuditEntry, AuditRecord, Store, StoreError, machines, records, rollback_guard};
 
 /// Writes to be committed as one transaction, in the order they were added.
 #[derive(Default)]
@@ -146,7 +144,7 @@ impl Batch {
     }
 
     /// Stores a record in place of the one that was read, or of none: the commit fails with
-    /// [`StoreError::Exists`] when there is another by now. Not for secrets: sealed, none is as it was read.
+    /// [`StoreError::Exists`] when there is another by now. Not for secrets and inputs: sealed, none is as it was read.
     pub fn swap_record(
         self,
         kind: &str,
@@ -203,11 +201,11 @@ impl Batch {
 }
 
 impl Op {
-    fn write(&self, script: &mut Script, with: Option<&StoreKey>) -> Result<(), StoreError> {
-        let sealed = |kind: &str, key: &str, value| seal::closed(with, kind, key, value);
+    fn write(&self, script: &mut Script, store: &Store) -> Result<(), StoreError> {
+        let sealed = |kind: &str, key: &str, value| store.seal_value(kind, key, value);
         match self {
             Self::PutMachine { kind, id, expected, state } => {
-                script.put_machine((kind, id), *expected, state)
+                script.put_machine((kind, id), *expected, &sealed(kind, id, state))
             }
             Self::Fact(audit_event, entry) => script.fact(audit_event, **entry),
             Self::EnterStated(event) => script.enter_stated(event),
@@ -273,12 +271,8 @@ impl RejectedWrite<'_> {
 }
 
 impl Batch {
-    pub(super) fn write(
-        &self,
-        script: &mut Script,
-        with: Option<&StoreKey>,
-    ) -> Result<(), StoreError> {
-        self.ops.iter().try_for_each(|op| op.write(script, with))
+    pub(super) fn write(&self, script: &mut Script, store: &Store) -> Result<(), StoreError> {
+        self.ops.iter().try_for_each(|op| op.write(script, store))
     }
 
     /// Makes each write by itself, which tells which one is refused.
@@ -289,7 +283,7 @@ impl Batch {
     ) -> Result<Result<(), RejectedWrite<'_>>, StoreError> {
         let mut script = Script::of(db).with_log(store.has_log());
         for op in &self.ops {
-            op.write(&mut script, store.key())?;
+            op.write(&mut script, store)?;
             if let Err(error) = script.execute(db).await {
                 return Ok(Err(RejectedWrite { op, error }));
             }

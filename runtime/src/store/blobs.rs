@@ -4,8 +4,8 @@ use std::collections::HashSet;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -17,9 +17,11 @@ use object_store::{ObjectStore, ObjectStoreExt as _};
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash};
 use tokio::sync::Mutex;
 
+use super::inputs::SEALED_CHUNK;
 #[cfg(feature = "shared")]
 use super::pairing::Pairing;
-use super::{StoreError, blocking, make_dir, sync_dir};
+use super::seal::OVERHEAD;
+use super::{StoreError, StoreKey, blocking, make_dir, sync_dir};
 use crate::leaf::leaf_hash;
 
 /// Longest time for a first look at a bucket.
@@ -43,6 +45,8 @@ struct BlobBackend {
     folder: Option<Folder>,
     /// `None` for a folder.
     fallback: Option<DeleteFallback>,
+    /// The key of a party's [inputs](super::inputs).
+    key: OnceLock<StoreKey>,
     #[cfg(feature = "shared")]
     pairing: Pairing,
 }
@@ -53,6 +57,7 @@ impl BlobBackend {
             files,
             folder,
             fallback: None,
+            key: OnceLock::new(),
             #[cfg(feature = "shared")]
             pairing: Pairing::default(),
         }
@@ -107,7 +112,8 @@ impl Blobs {
     pub(super) fn in_bucket(BucketClients { files, one_by_one, url }: BucketClients) -> Self {
         let fallback = Some(DeleteFallback { one_by_one, is_needed: AtomicBool::new(false) });
         let pairing = Pairing::new(url);
-        Self { inner: Arc::new(BlobBackend { files, folder: None, fallback, pairing }) }
+        let key = OnceLock::new();
+        Self { inner: Arc::new(BlobBackend { files, folder: None, fallback, key, pairing }) }
     }
 
     #[cfg(feature = "shared")]
@@ -185,6 +191,38 @@ impl Blobs {
         Ok(())
     }
 
+    pub(super) fn key(&self) -> Option<&StoreKey> {
+        self.inner.key.get()
+    }
+
+    pub(super) fn set_key(&self, key: StoreKey) {
+        let _ = self.inner.key.set(key);
+    }
+
+    /// Returns the length of the file of a chunk of `len` bytes.
+    fn stored_len(&self, len: usize) -> u64 {
+        (len + self.key().map_or(0, |_| OVERHEAD)) as u64
+    }
+
+    /// Returns the last parts of the namespaces directly below `parent`, which is empty for the top. A bucket lists none.
+    #[doc(hidden)]
+    pub async fn list_namespaces(&self, parent: &str) -> Result<Vec<String>, StoreError> {
+        if !parent.is_empty() {
+            check(parent)?;
+        }
+        let Some(dir) = self.root().map(|root| root.join(parent)) else { return Ok(Vec::new()) };
+        blocking(move || match fs::read_dir(&dir) {
+            Ok(entries) => {
+                let names =
+                    entries.flatten().filter_map(|entry| entry.file_name().into_string().ok());
+                Ok(names.filter(|name| check(name).is_ok()).collect())
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+            Err(error) => Err(StoreError::Io { path: dir, error }),
+        })
+        .await
+    }
+
     /// The folder; `None` for a bucket, where every chunk is an object of its own.
     pub(crate) fn root(&self) -> Option<&Path> {
         self.inner.folder.as_ref().map(|folder| folder.root.as_path())
@@ -219,6 +257,10 @@ impl Blobs {
         #[cfg(feature = "shared")]
         self.check_marker().await?;
         self.ensure(namespace).await?;
+        let bytes = match self.key().cloned() {
+            Some(key) => blocking(move || Ok(key.seal(SEALED_CHUNK, "", &bytes).into())).await?,
+            None => bytes,
+        };
         self.inner.files.put(&path, bytes.into()).await?;
         Ok(())
     }
@@ -234,15 +276,17 @@ impl Blobs {
             Err(error) if is_absent(&error) => return Err(StoreError::NoChunk(*hash)),
             other => other?,
         };
-        if found.meta.size > CHUNK_BYTES as u64 {
+        if found.meta.size > self.stored_len(CHUNK_BYTES) {
             return Err(StoreError::Damaged(*hash));
         }
-        let (bytes, hash) = (found.bytes().await?, *hash);
-        blocking(
-            move || {
-                if leaf_hash(&bytes) == hash { Ok(bytes) } else { Err(StoreError::Damaged(hash)) }
-            },
-        )
+        let (bytes, hash, key) = (found.bytes().await?, *hash, self.key().cloned());
+        blocking(move || {
+            let bytes = match key {
+                Some(key) => key.open(SEALED_CHUNK, "", &bytes).map(Bytes::from),
+                None => Some(bytes),
+            };
+            bytes.filter(|bytes| leaf_hash(bytes) == hash).ok_or(StoreError::Damaged(hash))
+        })
         .await
     }
 
@@ -266,7 +310,7 @@ impl Blobs {
             found => found,
         };
         match found {
-            Ok(found) => Ok(found.size == len as u64),
+            Ok(found) => Ok(found.size == self.stored_len(len)),
             Err(error) if is_absent(&error) => Ok(false),
             Err(error) => Err(error.into()),
         }
@@ -472,6 +516,7 @@ impl Blobs {
     fn chunk_path(&self, namespace: &str, hash: &Hash) -> Result<ObjectPath, StoreError> {
         check(namespace)?;
         let name = match self.inner.folder {
+            Some(_) if self.key().is_some() => format!("{hash}.{SEALED_CHUNK}"),
             Some(_) => format!("{hash}.chunk"),
             None => URL_SAFE_NO_PAD.encode(hash.0) + ".chunk",
         };

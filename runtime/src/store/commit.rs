@@ -198,7 +198,7 @@ impl Store {
         let mut script = Script::of(&Conn::Sqlite(db)).with_log(self.has_log());
         let mut write = || {
             script.run("BEGIN IMMEDIATE")?;
-            waiting.iter().try_for_each(|one| one.batch.write(&mut script, self.key()))?;
+            waiting.iter().try_for_each(|one| one.batch.write(&mut script, self))?;
             script.run("COMMIT")
         };
         if write().is_err() {

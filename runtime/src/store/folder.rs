@@ -296,7 +296,7 @@ fn each_into(
     })
 }
 
-fn walk(
+pub(super) fn walk(
     dir: &Path,
     take: &mut impl FnMut(&Path) -> Result<(), StoreError>,
 ) -> Result<(), StoreError> {

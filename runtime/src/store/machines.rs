@@ -19,7 +19,8 @@ impl Store {
         let row: Option<(i64, Vec<u8>)> = on!(self.db().await?.conn(), |db| {
             sqlx::query_as(sql).bind(kind).bind(id).fetch_optional(db).await?
         });
-        row.map(|(version, state)| Ok((from_db(version)?, state))).transpose()
+        row.map(|(version, state)| Ok((from_db(version)?, self.open_value(kind, id, state)?)))
+            .transpose()
     }
 
     /// Whether there is a machine of this name, of whatever kind.

@@ -37,6 +37,7 @@ mod copying;
 mod database_tls;
 mod db;
 pub mod folder;
+mod inputs;
 mod leaves;
 mod location;
 mod long;
@@ -401,6 +402,7 @@ impl Store {
         store.detect_log().await?;
         store.seal_all().await?;
         store.attend(how.witness.as_deref(), how.older).await?;
+        store.open_inputs().await?;
         Ok(store)
     }
 

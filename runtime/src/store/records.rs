@@ -3,7 +3,7 @@
 use sqlx::AssertSqlSafe;
 
 use super::db::{Conn, end_of, on};
-use super::{Batch, Store, StoreError, seal};
+use super::{Batch, Store, StoreError};
 
 impl Store {
     /// The value of a record.
@@ -13,7 +13,7 @@ impl Store {
     /// Failures of the database.
     pub async fn get_record(&self, kind: &str, key: &str) -> Result<Option<Vec<u8>>, StoreError> {
         let value = read(&mut self.db().await?.conn(), kind, key).await?;
-        value.map(|value| seal::opened((self.dir(), self.key()), kind, key, value)).transpose()
+        value.map(|value| self.open_value(kind, key, value)).transpose()
     }
 
     /// Returns the values of a few records, each named by kind and key, in their order. It takes one query, which costs little more
@@ -42,7 +42,7 @@ impl Store {
         let mut values = Vec::with_capacity(names.len());
         for &(kind, key) in names {
             let found = rows.iter().position(|row| row.0 == kind && row.1 == key);
-            let open = |at| seal::opened((self.dir(), self.key()), kind, key, rows.remove(at).2);
+            let open = |at| self.open_value(kind, key, rows.remove(at).2);
             values.push(found.map(open).transpose()?);
         }
         Ok(values)
@@ -90,7 +90,7 @@ impl Store {
             sqlx::query_as(sql).bind(kind).bind(prefix).bind(&end).fetch_all(db).await?
         });
         let opened = |(key, value): (String, _)| {
-            let value = seal::opened((self.dir(), self.key()), kind, &key, value)?;
+            let value = self.open_value(kind, &key, value)?;
             Ok((key, value))
         };
         rows.into_iter().map(opened).collect()

@@ -2,7 +2,6 @@
 //! sealed under a key that does not lie in the store.
 
 use std::borrow::Cow;
-use std::path::Path;
 use std::sync::Arc;
 
 use chacha20poly1305::aead::{Aead as _, KeyInit as _, Payload};
@@ -13,6 +12,7 @@ use rand_core::Rng as _;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
+use super::inputs::INPUTS;
 use super::{AuditRecord, Store, StoreError, records};
 use crate::clock::{now_ms, os_rng};
 
@@ -20,8 +20,10 @@ use crate::clock::{now_ms, os_rng};
 const SECRETS: [&str; 6] =
     ["identity", "key-secret", "key-share", "tls", "invitation", "operator-token"];
 /// How a sealed value begins; no other of these kinds does.
-const MARK: &[u8] = b"qsealed1";
+pub(super) const MARK: &[u8] = b"qsealed1";
 const NONCE: usize = 24;
+/// Bytes by which sealing lengthens a value: mark, nonce and tag.
+pub(super) const OVERHEAD: usize = MARK.len() + NONCE + 16;
 /// Least length of what a key is made from, in bytes.
 const LEAST: usize = 16;
 
@@ -44,6 +46,11 @@ impl StoreKey {
         (bytes.len() >= LEAST).then(|| Self(Arc::new(key)))
     }
 
+    /// Returns the key that consists of these 32 random bytes.
+    pub(super) fn of_random(bytes: &Secret<Vec<u8>>) -> Option<Self> {
+        Some(Self(Arc::new(Secret::new(bytes.expose().as_slice().try_into().ok()?))))
+    }
+
     /// Returns whether both keys open the same secrets.
     fn is_same(&self, other: &Self) -> bool {
         other.open("", "", &self.seal("", "", &[])).is_some()
@@ -53,7 +60,7 @@ impl StoreKey {
         XChaCha20Poly1305::new(self.0.expose().into())
     }
 
-    fn seal(&self, kind: &str, key: &str, plain: &[u8]) -> Vec<u8> {
+    pub(super) fn seal(&self, kind: &str, key: &str, plain: &[u8]) -> Vec<u8> {
         let mut nonce = [0; NONCE];
         os_rng().fill_bytes(&mut nonce);
         let aad = [kind.as_bytes(), &[0], key.as_bytes()].concat();
@@ -63,41 +70,40 @@ impl StoreKey {
         [MARK, &nonce, &sealed].concat()
     }
 
-    fn open(&self, kind: &str, key: &str, sealed: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn open(&self, kind: &str, key: &str, sealed: &[u8]) -> Option<Vec<u8>> {
         let (nonce, sealed) = sealed.strip_prefix(MARK)?.split_first_chunk::<NONCE>()?;
         let aad = [kind.as_bytes(), &[0], key.as_bytes()].concat();
         self.cipher().decrypt(&XNonce::from(*nonce), Payload { msg: sealed, aad: &aad }).ok()
     }
 }
 
-/// The value as it is stored.
-pub(super) fn closed<'a>(
-    with: Option<&StoreKey>,
-    kind: &str,
-    key: &str,
-    value: &'a [u8],
-) -> Cow<'a, [u8]> {
-    match with {
-        Some(with) if SECRETS.contains(&kind) => with.seal(kind, key, value).into(),
-        _ => value.into(),
-    }
-}
-
-/// A stored value as it was given.
-pub(super) fn opened(
-    (dir, with): (&Path, Option<&StoreKey>),
-    kind: &str,
-    key: &str,
-    value: Vec<u8>,
-) -> Result<Vec<u8>, StoreError> {
-    if !SECRETS.contains(&kind) || !value.starts_with(MARK) {
-        return Ok(value);
-    }
-    let plain = with.and_then(|with| with.open(kind, key, &value));
-    plain.ok_or_else(|| StoreError::Sealed(dir.to_owned()))
-}
-
 impl Store {
+    /// Returns the key that seals records and machines of this kind.
+    fn key_of(&self, kind: &str) -> Option<&StoreKey> {
+        let of_secrets = self.key().filter(|_| SECRETS.contains(&kind));
+        of_secrets.or_else(|| self.blobs().key().filter(|_| INPUTS.contains(&kind)))
+    }
+
+    /// Returns a value as it is stored.
+    pub(super) fn seal_value<'a>(&self, kind: &str, key: &str, value: &'a [u8]) -> Cow<'a, [u8]> {
+        self.key_of(kind).map_or(value.into(), |with| with.seal(kind, key, value).into())
+    }
+
+    /// Returns a stored value as it was given.
+    pub(super) fn open_value(
+        &self,
+        kind: &str,
+        key: &str,
+        value: Vec<u8>,
+    ) -> Result<Vec<u8>, StoreError> {
+        let with = self.key_of(kind);
+        if !value.starts_with(MARK) || (with.is_none() && !SECRETS.contains(&kind)) {
+            return Ok(value);
+        }
+        let plain = with.and_then(|with| with.open(kind, key, &value));
+        plain.ok_or_else(|| StoreError::Sealed(self.dir().to_owned()))
+    }
+
     /// Seals the secrets that a store without a key has written, and checks that this key opens the others.
     pub(super) async fn seal_all(&self) -> Result<(), StoreError> {
         let mut sealed_now = false;
@@ -105,7 +111,7 @@ impl Store {
             let stored = records::list_raw(&mut self.db().await?.conn(), kind).await?;
             for (key, value) in stored {
                 let open = !value.starts_with(MARK);
-                let value = opened((self.dir(), self.key()), kind, &key, value)?;
+                let value = self.open_value(kind, &key, value)?;
                 if open && self.key().is_some() {
                     self.commit(super::Batch::new().put_record(kind, &key, value)).await?;
                     sealed_now = true;
@@ -144,7 +150,7 @@ impl Store {
         for kind in SECRETS {
             let stored = records::list_raw(&mut self.db().await?.conn(), kind).await?;
             for (key, value) in stored {
-                let plain = Zeroizing::new(opened((self.dir(), self.key()), kind, &key, value)?);
+                let plain = Zeroizing::new(self.open_value(kind, &key, value)?);
                 batch = batch.put_sealed(kind, &key, new.seal(kind, &key, &plain));
                 count += 1;
             }
@@ -172,6 +178,8 @@ impl Store {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::super::{Batch, StoreOptions};
     use super::*;
     use crate::identity::load_or_create_identity;

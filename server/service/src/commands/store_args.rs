@@ -19,7 +19,7 @@ const MAX_KEY_BYTES: usize = 4096;
 /// The key and the rollback guard of a store.
 #[derive(Clone, Debug, Default, Args)]
 pub struct StoreArgs {
-    /// File with the key that seals the secrets in the store, for example from `openssl rand -hex 32`. A sealed
+    /// File with the key that seals the store's secrets and a party's inputs, for example from `openssl rand -hex 32`. A sealed
     /// store opens only with this key. The default is the systemd credential `quorate-store-key`, if it exists.
     #[arg(long, value_name = "FILE", conflicts_with = "key_command")]
     store_key: Option<PathBuf>,
