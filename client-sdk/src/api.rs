@@ -5,6 +5,7 @@
 //! | authority | `GET /v1/authority` | [`AuthorityInfo`], JSON |
 //! | authority | `POST /v1/enrollments` | postcard `EnrollRequest` -> postcard `Signed<Enrolled>` |
 //! | authority | `POST /v1/jobs`, `/v1/jobs/{job}/promises`, `/keys`, `/key-posts`, `/tombstones` | `Message` -> `Message` |
+//! | authority | `POST /v1/jobs/{job}/end` | the aggregator's signed notice of the job's end -> 204 |
 //! | authority | `GET /v1/jobs/{job}/keys/{label}/leaves`, `/chunks/{i}` | raw |
 //! | authority | `GET /v1/budget` | [`BudgetQuery`] -> list of [`Spent`], JSON |
 //! | aggregator | `GET /v1/aggregator` | [`AggregatorInfo`], JSON |

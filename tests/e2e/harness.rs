@@ -60,6 +60,12 @@ impl TestService {
         self.restart().await
     }
 
+    /// Stops it without a word, until the next restart.
+    pub(crate) async fn stop(&self) -> Result<()> {
+        self.task.abort();
+        unlocked(&self.store).await
+    }
+
     /// Stops it without a word and starts it again on the same store and port.
     pub(crate) async fn restart(&mut self) -> Result<()> {
         self.restart_after(Batch::new()).await

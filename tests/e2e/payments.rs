@@ -22,6 +22,7 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{PaymentsJobSpec, QueryLimits, Workload};
 use tokio::task::JoinHandle;
 
+use crate::at_rest::{cancel, list_remains};
 use crate::harness::{Deployment, HttpAnswer, PATIENCE, name, until};
 use crate::sight::{bytes_under, holds, tapped};
 
@@ -277,7 +278,42 @@ async fn a_strict_job_scores_without_opening_a_leaf() -> Result<()> {
         !bytes.is_empty() && found(&bytes, &kinds).is_empty()
     };
     until(erased).await?;
+    world.party("network").await?.erase_rows(job, &Outcome::Done).await?;
+    check_erased(&world, &data).await
+}
+
+/// Checks that neither the network nor a bank has a row or a key share left.
+async fn check_erased(world: &Deployment, data: &PaymentsData) -> Result<()> {
+    for party in data.accounts.keys().map(Name::as_str).chain(["network"]) {
+        assert_eq!(list_remains(&world.config(party)?.store).await?, [""; 0], "{party}");
+    }
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cancelled_payments_job_leaves_no_row_and_no_key_share() -> Result<()> {
+    let data = PaymentsData::new(3, 200)?;
+    let mut world = Deployment::one(None).await?;
+    let job = world.create(&data.job(data.spec())).await?;
+    let mut banks = Vec::new();
+    for bank in data.accounts.keys() {
+        banks.push(start(&world, None, job, bank, bank_part(&data, bank)).await?);
+    }
+    let running = start(&world, None, job, &name("network"), network_part(&data, 20)).await?;
+    let authority = world.authority_folder(0);
+    let has = async |kinds: &[&str]| list_remains(&authority).await.is_ok_and(|own| own == kinds);
+    until(async || has(&["key-secret", "payments-kept"]).await).await?;
+    running.abort();
+    world.authorities[0].stop().await?;
+    cancel(&world, job).await?;
+    for bank in banks {
+        assert_eq!(ended(bank).await?.outcome, Outcome::Cancelled);
+    }
+    world.authorities[0].restart().await?;
+    until(async || has(&[]).await).await?;
+    let again = start(&world, None, job, &name("network"), network_part(&data, 20)).await?;
+    assert!(matches!(again.await?, Err(PartyError::Ended(_))));
+    check_erased(&world, &data).await
 }
 
 /// A bank that goes away is left out and not accused; what it was to answer is not scored; the rest is as

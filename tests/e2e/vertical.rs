@@ -25,6 +25,7 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 use tokio::task::JoinHandle;
 
+use crate::at_rest::list_remains;
 use crate::harness::{Deployment, PATIENCE, name, unlocked, until};
 
 const PARTIES: [&str; 3] = ["bank", "bureau", "network"];
@@ -198,6 +199,13 @@ async fn three_parties_train_over_their_columns_and_score_rows() -> Result<()> {
     // Nothing of the ciphertexts is left.
     let blobs = world.aggregator_blobs().join(job.to_string());
     until(async || !blobs.join("up").exists()).await?;
+    // A run returns the result again until the caller has saved it. Then no row remains.
+    assert_eq!(start(&world, job, 0).await?.await??.scores, ended[&0].scores);
+    for party in PARTIES {
+        world.party(party).await?.erase_rows(job, &Outcome::Done).await?;
+        assert_eq!(list_remains(&world.config(party)?.store).await?, [""; 0], "{party}");
+    }
+    assert!(matches!(start(&world, job, 0).await?.await?, Err(PartyError::Config(_))));
     Ok(())
 }
 
@@ -303,6 +311,10 @@ async fn raised_minima_bind_a_running_vertical_job() -> Result<()> {
         let ended = tokio::time::timeout(PATIENCE, task).await???;
         assert!(matches!(ended.outcome, Outcome::Failed(_)), "{:?}", ended.outcome);
     }
+    for party in PARTIES {
+        assert_eq!(list_remains(&world.config(party)?.store).await?, [""; 0], "{party}");
+    }
+    assert!(matches!(start(&world, job, 0).await?.await?, Err(PartyError::Ended(_))));
     Ok(())
 }
 

@@ -36,9 +36,9 @@ use crate::vectors::{
 
 /// What the last post to a threshold key left, by job and number of the call; erased once the share
 /// is known.
-const KEY_SECRET: &str = "key-secret";
+pub(super) const KEY_SECRET: &str = "key-secret";
 /// This party's share of a job's key, by job; erased with the end of the job.
-const KEY_SHARE: &str = "key-share";
+pub(super) const KEY_SHARE: &str = "key-share";
 
 /// Replies fetched at a time.
 const FETCHES: usize = 4;

@@ -3,9 +3,8 @@
 //!
 //! # Security
 //! The secret a post leaves is stored in the commit that makes the post known, and erased in the one
-//! that stores the last round's partial decryption. Of a job that ends before, the secret stays in
-//! the store: erase the store's folder once none of its jobs is to go on. What is erased or replaced
-//! leaves the write-ahead log as well.
+//! that stores the last round's partial decryption, or when the job [ends](super::endings) earlier.
+//! What is erased or replaced leaves the write-ahead log as well.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -31,7 +30,7 @@ use quorate_service::http::problem::Answer;
 use quorate_service::routes;
 
 use super::computation_lock::ComputationLock;
-use super::{Authority, SharedAuthority};
+use super::{Authority, SharedAuthority, endings};
 use crate::records::KEY_SECRET;
 
 /// How often a long computation says that it goes on.
@@ -136,6 +135,7 @@ async fn make(authority: &Authority, job: Hash, work: PostWork) -> Result<Messag
     if replaces {
         store.scrub().await?;
     }
+    endings::erase_if_ended(authority, &job).await?;
     match done.answer() {
         Ok(answer) => Ok(answer.clone()),
         Err(_) => Err(Rejection::new(

@@ -18,6 +18,7 @@ pub mod encrypted;
 #[cfg(not(feature = "backup"))]
 #[path = "no_encrypted.rs"]
 pub mod encrypted;
+mod endings;
 mod enrollments;
 pub mod epochs;
 mod health;
@@ -69,6 +70,7 @@ use quorate_runtime::caller::Subject;
 use quorate_runtime::connections::Connections;
 use quorate_runtime::identity::{StoredIdentity, load_or_create_identity};
 use quorate_runtime::internal::joining;
+use quorate_runtime::internal::open_accountant;
 use quorate_runtime::invitations::ServiceKind;
 use quorate_runtime::store::{Batch, Store};
 use quorate_service::access::health::routes as health_routes;
@@ -103,7 +105,7 @@ pub struct AuthorityConfig {
     /// Address of the aggregator whose ciphertexts it decrypts in threshold jobs; without it, it
     /// signs off none.
     pub aggregator: Option<String>,
-    /// The most epsilon that any data set may spend here, whatever its jobs say. Such a limit implies
+    /// The most epsilon that any data set may spend here, whatever its jobs say. The store remembers it. In this run, it implies
     /// [`AcceptanceMinimums::require_noise`]; [`AcceptanceMinimums::data_sets`] says what it is a limit of.
     pub max_epsilon: Option<f64>,
     /// Who may call.
@@ -307,7 +309,9 @@ async fn open_and_serve(
     let is_history_incomplete = review::is_history_incomplete(&store).await?;
     let first_epoch = epochs::first(&store).await?;
     let parties = Arc::new(RwLock::new(Arc::new(Members::load(&store, first_epoch).await?)));
-    let accountant = Arc::new(Accountant::new(config.max_epsilon, None));
+    let requires_noise = config.minima.require_noise;
+    let accountant =
+        Arc::new(open_accountant(&store, config.max_epsilon, None, requires_noise).await?);
     let companions = Arc::new(companions::DifferencingGuard::open(&store).await?);
     let enrolling = Arc::new(tokio::sync::Mutex::default());
     let limits = config.limits.clone();
@@ -418,6 +422,7 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
         // Parties have their identifiers evaluated here.
         .long(M::POST, &job("vertical"), &[Right::Service, Right::Party], vertical::ask)
         .long(M::POST, &job("payments"), service, payments::letter)
+        .long(M::POST, &job("end"), service, endings::end)
         .on(M::POST, &job("tombstones"), service, abort_certificates::bury)
         .on(M::GET, "/v1/budget", budget, budget::budget)
         .on(M::GET, "/v1/accounts", watching, budget::accounts)

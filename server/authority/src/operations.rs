@@ -139,6 +139,12 @@ pub fn list() -> Vec<Operation> {
             octets(),
         ),
         send(
+            "POST /v1/jobs/{job}/end",
+            "Erases the key share of a threshold or payments job that has ended",
+            octets(),
+            nothing(),
+        ),
+        send(
             "POST /v1/jobs/{job}/tombstones",
             "Aborts an attempt or a job, and returns the abort certificate",
             octets(),

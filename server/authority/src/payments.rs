@@ -1,8 +1,8 @@
 //! `POST /v1/jobs/{job}/payments`: a letter of a payment network, and the letters that answer it.
 //!
 //! The machine's new state, what it keeps, and its charges are one commit, before anything is answered.
-//! A letter that comes again is handled again, to the same answers. At the end of the job, as the network
-//! signs it, what is kept of it and the share of its key are erased.
+//! A letter that comes again is handled again, to the same answers. At the end of the job, what is kept
+//! of it and the share of its key are erased.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -238,8 +238,7 @@ fn refusing(
     }
 }
 
-/// The network ended the job: what is kept of it goes, the share of its key too, and its machine says no
-/// more than that it is over.
+/// Ends the job at the network's request.
 async fn ended(
     authority: &Authority,
     id: Hash,
@@ -249,27 +248,36 @@ async fn ended(
     if let Err(rejection) = close.verify(&network.verify) {
         return refused(authority, &id, rejection).await;
     }
+    end(authority, id, Some(&close)).await?;
+    Ok(Vec::new())
+}
+
+/// Erases what is kept of a job and the share of its key; its machine then says only that it is over. Without the network's
+/// `close`, the caller has verified the aggregator's notice.
+pub(super) async fn end(
+    authority: &Authority,
+    id: Hash,
+    close: Option<&Signed<Close>>,
+) -> Result<(), Problem> {
     let turn = ComputationLock::of(authority, id);
     let _only_one = turn.lock.lock().await;
     let prepared = prepared(authority, &id).await?;
     let machine = stored(authority, &id, &prepared.job).await?;
     let known = machine.is_over();
-    let machine = match machine.end(&close) {
-        Ok(machine) => machine,
-        Err(rejection) => return refused(authority, &id, rejection).await,
+    let (machine, why) = match close.map(|close| machine.end(close)) {
+        Some(Ok(machine)) => (machine, "the network ended it"),
+        Some(Err(rejection)) => return refused(authority, &id, rejection).await,
+        None => (PaymentsAuthorityJob::ended(prepared.job.clone()), "the aggregator ended it"),
     };
-    if known {
-        // Said again: there is nothing to write, but what was erased may still lie in the log.
-        authority.payments.store().scrub().await?;
-        return Ok(Vec::new());
+    if !known {
+        let kept = JobBlobs::new(authority.payments.store(), &id.to_string());
+        let batch = kept.erase(key_posts::erase(authority, &id, Batch::new()).await?);
+        let over = vec![Output::Log(AuditEvent::job("job.over", why))];
+        authority.payments.create::<()>(id, move |_, _| Ok((machine, over, batch))).await?;
     }
-    let kept = JobBlobs::new(authority.payments.store(), &id.to_string());
-    let batch = kept.erase(key_posts::erase(authority, &id, Batch::new()).await?);
-    let over = vec![Output::Log(AuditEvent::job("job.over", "the network ended it"))];
-    authority.payments.create::<()>(id, move |_, _| Ok((machine, over, batch))).await?;
-    authority.payments.store().scrub().await?;
     authority.prepared.forget(&id);
-    Ok(Vec::new())
+    // After a crash, what was erased before may still lie in the log.
+    Ok(authority.payments.store().scrub().await?)
 }
 
 /// The message in a letter of the network to this authority.

@@ -17,6 +17,8 @@ pub(crate) const MEMBER: &str = "member";
 pub(crate) const INVITED_AGGREGATOR: &str = "invited-aggregator";
 /// Kind of the records with what posts leave secret, by job and number of the call.
 pub(crate) const KEY_SECRET: &str = "key-secret";
+/// Kind of the empty records of threshold and payments jobs whose end the aggregator has announced, by job.
+pub(crate) const JOB_ENDED: &str = "job-ended";
 /// Kind of the record with the first epoch whose jobs go on.
 pub(crate) const FIRST_EPOCH: &str = "first-epoch";
 /// Kind of the record with the successions of the keys, oldest first.

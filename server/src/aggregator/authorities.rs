@@ -474,6 +474,17 @@ impl AuthorityClients {
             .await
     }
 
+    /// Sends an authority the notice that a job has ended, as [`Self::exchange`] does.
+    pub(super) async fn end(
+        &self,
+        to: &Name,
+        job: &Hash,
+        notice: Vec<u8>,
+    ) -> Result<Result<Vec<u8>, Rejection>, String> {
+        let url = self.url(to).ok_or("its address is not known")?;
+        self.exchange((&url, &format!("{url}/v1/jobs/{job}/end")), notice, MESSAGE_BYTES).await
+    }
+
     /// Posts a request once, and returns an answer of at most `most` bytes or a refusal for good. The outer error may pass.
     async fn exchange(
         &self,

@@ -29,7 +29,7 @@ use serde_json::json;
 
 use super::PageQuery;
 use super::kinds::{MachineKind, Standing};
-use super::{Aggregator, SharedAggregator, accounts, directory, evaluations};
+use super::{Aggregator, SharedAggregator, accounts, directory, endings, evaluations};
 use crate::aggregator::records::EARLIER_MODEL;
 
 pub(crate) async fn create(
@@ -290,8 +290,12 @@ pub(super) async fn erase(aggregator: &Aggregator, job: &Hash, rows: Batch) -> A
         let why = "the job has not ended; cancel it first, or wait until it ends";
         return Err(Rejection::new(Code::WrongState, why).into());
     }
-    if !last.unanswered.is_empty() {
-        let names = listed(&last.unanswered);
+    let mut unanswered = last.unanswered.clone();
+    if unanswered.is_empty() && matches!(aggregator.of(job).await?, MachineKind::Rounds) {
+        unanswered.extend(endings::tell(aggregator, job).await?);
+    }
+    if !unanswered.is_empty() {
+        let names = listed(&unanswered);
         let why = format!(
             "authority {names} has not acknowledged the end of the job yet; try again once it has"
         );

@@ -12,6 +12,7 @@ mod companions;
 mod console;
 pub(crate) mod cosigning;
 mod directory;
+mod endings;
 mod evaluations;
 mod forgotten;
 mod frame;

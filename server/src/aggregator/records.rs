@@ -50,6 +50,8 @@ pub(crate) const TAKEN_LETTERS: &str = "letter-taken";
 pub(crate) const CLOSED_BOX: &str = "letter-over";
 /// Kind of the records with the network's last word on a job, until the authority has it.
 pub(crate) const CLOSE_ACCOUNTS: &str = "payments-close";
+/// Kind of the empty records of ended threshold and payments jobs whose authority has answered the notice of the end, by job.
+pub(crate) const END_TOLD: &str = "end-told";
 /// Kind of the records with the most that an erased job may have cost, under `of/` and the job.
 pub(crate) const ERASED_CHARGES: &str = "erased-charges";
 /// Kind of the records with the time of enrolment of a removed party, by the authority's address and the party.

@@ -20,7 +20,7 @@ use quorate_service::http::Problem;
 use super::bounds::check_upload;
 use super::frame::ServedMachine;
 use super::submissions::{SubmissionPlace, check_reply};
-use super::{Aggregator, key_space, opening, payments, sum_erasure};
+use super::{Aggregator, endings, key_space, opening, payments, sum_erasure};
 use crate::aggregator::records::FUNCTIONAL_KEY;
 
 impl ServedMachine for AggregatorJob {
@@ -114,7 +114,8 @@ impl ServedMachine for AggregatorJob {
     }
 
     async fn beside(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
-        payments::forward(aggregator, job).await
+        payments::forward(aggregator, job).await?;
+        endings::tell_at_end(aggregator, job).await
     }
 }
 

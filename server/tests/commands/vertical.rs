@@ -1,6 +1,7 @@
 //! What a vertical job shows to parties that are none of its own.
 
 use quorate_client::api::VerticalView;
+use quorate_client::store::folder::records;
 use quorate_protocols::wire::decode;
 use tokio::runtime::Runtime;
 
@@ -42,7 +43,7 @@ fn how_many_rows_are_common_is_for_the_parties_of_the_job() {
     assert!(created.status.success(), "{}", text(&created.stderr));
     let job = text(&created.stdout).trim().to_owned();
     let rows = |row: usize| format!("c{row},{},{}\n", row % 40, row % 2);
-    let table = "id,x,late\n".to_owned() + &(0..40).map(rows).collect::<String>();
+    let table = "id,x,late\n".to_owned() + &(0..40).map(rows).collect::<String>() + "c40,1,\n";
     let table = world.write("rows.csv", &table);
     let names = ["bureau", "lender", "shop"];
     let mut parties = names.map(|name| world.spawn(name, &table, &["--job", &job]));
@@ -53,6 +54,18 @@ fn how_many_rows_are_common_is_for_the_parties_of_the_job() {
     });
     let view: VerticalView = decode(&view).unwrap();
     assert!(view.outcome.is_some() && view.view.common.is_none(), "{view:?}");
+
+    // The label holder keeps its rows only until it has written its scores.
+    let has_rows = |name: &str| {
+        let store = world.path(name);
+        !Runtime::new().unwrap().block_on(records(&store, "vertical-rows")).unwrap().is_empty()
+    };
+    assert_eq!(names.map(has_rows), [false, true, false]);
+    let scores = world.path("scores.csv");
+    let flags = ["--job", &job, "--scores", scores.to_str().unwrap()];
+    assert!(world.spawn("lender", &table, &flags).ends(), "{}", world.log("lender"));
+    assert_eq!(std::fs::read_to_string(scores).unwrap().lines().count(), 2);
+    assert!(!has_rows("lender"));
 }
 
 /// The list of tags that a party uploads to a vertical job is as long as its table.

@@ -106,9 +106,7 @@ async fn end(
     role: &StoredRole<'_, BankJob>,
     outcome: &Outcome,
 ) -> Result<(), PartyError> {
-    let batch = role.erase(run.forget_key(Batch::new()).await?);
-    run.party.store.commit(batch).await?;
-    run.party.store.scrub().await?;
+    run.party.erase_job(run.hash, outcome.into(), false).await?;
     run.party.report(&PartyEvent::Finished {
         outcome: outcome.into(),
         rounds: 0,

@@ -19,11 +19,15 @@ use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::Workload;
 
+pub(super) use self::network::NETWORK;
+pub(super) use self::stored_role::PIECE;
 use super::run::JobRun;
 use super::{PartyCore, PartyError, off_thread};
 use crate::payments::bank::AccountBook;
+use crate::payments::kept::JobBlobs;
 use crate::payments::record::Payment;
 use crate::payments::replay::PaymentsReplay;
+use crate::store::{Batch, Store};
 
 /// What a party brings to a payments job.
 pub enum PaymentsPart {
@@ -79,6 +83,12 @@ impl PreparedJobKey {
     }
 }
 
+/// Adds the writes that erase a role's machine, lists and letters.
+pub(super) fn erase(store: &Store, job: &str, batch: Batch) -> Batch {
+    let (batch, prefix) = (JobBlobs::new(store, job).erase(batch), format!("{job}/"));
+    batch.del_records(stored_role::OUT, &prefix).del_records(PIECE, &prefix)
+}
+
 /// Takes part in a payments job until it ends.
 pub(super) async fn run(
     party: &PartyCore,
@@ -93,6 +103,9 @@ pub(super) async fn run(
     if !spec.names(&party.name) {
         let why = format!("the job names no party {}: check --name", party.name);
         return Err(Rejection::new(Code::UnknownParty, why).into());
+    }
+    if is_network {
+        party.check_not_erased(&job.into()).await?;
     }
     let (key, over) = run.until_key().await?;
     let job = PaymentsJob::of(&run.job.manifest, &key)?;

@@ -38,7 +38,7 @@ use crate::payments::reference::replay::PaymentsReplay;
 use crate::store::Batch;
 
 /// Kind of the stored machine, by job.
-const NETWORK: &str = "payments-network";
+pub(in crate::party) const NETWORK: &str = "payments-network";
 /// The model version that a run trains.
 const VERSION: u32 = 0;
 /// Queries under way at a time.

@@ -28,7 +28,7 @@ use crate::store::{Batch, StoreError};
 use crate::transport::{Ask, CallError};
 
 /// Kind of the records with what is still to be sent, by job and number.
-const OUT: &str = "payments-out";
+pub(super) const OUT: &str = "payments-out";
 /// What is not taken now is sent again after so long.
 const AGAIN: Duration = Duration::from_millis(300);
 
@@ -36,7 +36,7 @@ const AGAIN: Duration = Duration::from_millis(300);
 pub(super) type PaymentsOutput = Output<RelayedMessage, Keep>;
 
 /// Kind of the records with the pieces of a role's machine, by job and name.
-const PIECE: &str = "payments-piece";
+pub(in crate::party) const PIECE: &str = "payments-piece";
 /// The piece that every machine has.
 const MACHINE: &str = "machine";
 /// Before the number of a query, in the name of its piece.

@@ -36,14 +36,14 @@ use crate::blob::{Blob, BlobReader, BlobWriter};
 use crate::host::Host;
 use crate::learn::LearnError;
 use crate::learn::data::Table;
-use crate::store::{Batch, StoreError};
+use crate::store::{Batch, Store, StoreError};
 use crate::vertical::block;
 use crate::vertical::replay::VerticalReplay;
 
 /// Kind of the records that hold a vertical machine.
 pub(super) const MACHINE: &str = "vertical-party";
 /// Kind of the records of a party's aligned rows, written once with the first state of its machine.
-const ROWS: &str = "vertical-rows";
+pub(super) const ROWS: &str = "vertical-rows";
 /// Kind of the records with a party's own weights.
 const WEIGHTS: &str = "vertical-weights";
 /// Kind of the records with the leaf list of the ciphertext under way.
@@ -151,6 +151,7 @@ pub(super) async fn run(
 ) -> Result<VerticalFinished, PartyError> {
     let job = Hex32::from(job);
     let id = job.to_string();
+    party.check_not_erased(&job).await?;
     let known = Host::<VerticalPartyJob>::load(&party.store, MACHINE, &id).await?;
     let (machine, rows) = match known {
         Some(machine) => {
@@ -181,6 +182,21 @@ pub(super) async fn run(
     };
     let mut run = VerticalRun::with(party, job, machine, rows, &table).await?;
     run.until_end().await
+}
+
+/// Adds the writes that erase a job's aligned rows, ciphertexts, weights and scores.
+pub(super) async fn erase(store: &Store, job: &str, mut batch: Batch) -> Result<Batch, StoreError> {
+    for kind in [ROWS, WEIGHTS, CIPHERTEXT, STORED, SCORES, ORDERS, trees::OTHERS] {
+        batch = batch.del_records(kind, job);
+    }
+    // A machine holds a bit for each row. Its empty state still shows that the party has joined the job.
+    for kind in [MACHINE, trees::TREE_MACHINE] {
+        let version = store.machine_version(kind, job).await?;
+        if version > 0 {
+            batch = batch.put_machine(kind, job, version, Vec::new());
+        }
+    }
+    Ok(batch)
 }
 
 /// Whether the account of the label holder has room for the job's label noise: asked before rows are
