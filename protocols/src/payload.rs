@@ -94,7 +94,7 @@ pub enum PayloadKind {
     /// What a [`Weights`](Self::Weights) body has, or nothing; then the sum of the losses on held-out
     /// rows, in fixed point, and the held-out rows in each cell of a table.
     ///
-    /// A party holds out at most as many rows as it trains on, so that the row count bounds both.
+    /// The row count is that of the training rows. There can be more held-out rows.
     HeldOut {
         /// Words of weights, the loss before them included.
         weights: u64,
@@ -427,6 +427,23 @@ impl PayloadSpec {
         Ok(())
     }
 
+    /// As [`PayloadSpec::check_body`], but `max_rows` bounds the words of held-out rows, which `rows` may leave out.
+    fn check_with_held_out(
+        &self,
+        code: &FixedPoint,
+        (rows, max_rows): (u64, u64),
+        noise: u64,
+        body: &[i64],
+    ) -> Result<(), PayloadError> {
+        match (self.kind, self.check_body(code, rows, noise, body)) {
+            (
+                PayloadKind::HeldOut { weights: sums, .. } | PayloadKind::Slopes { sums, .. },
+                Err(PayloadError::OutOfBound(index)),
+            ) if index >= sums => self.check_body(code, max_rows, noise, body),
+            (_, checked) => checked,
+        }
+    }
+
     /// Refuses a body of the wrong length or with a value that `rows` rows, and noise up to
     /// `noise`, cannot add up to.
     pub(crate) fn check_body(
@@ -511,7 +528,7 @@ pub fn plaintext_bytes(
         return Err(PayloadError::Rows { rows: signed_rows, max: max_rows });
     }
     let (word, behind) = if spec.noise > 0 { (0, max_rows) } else { (signed_rows, rows) };
-    spec.check_body(code, behind, spec.noise, body)?;
+    spec.check_with_held_out(code, (behind, max_rows), spec.noise, body)?;
     // Sized once: growing would leave copies of the update in freed memory.
     let words = usize::try_from(spec.dim()).unwrap_or(0);
     let mut out = Vec::with_capacity(words.saturating_mul(ring.word_bytes()));
@@ -578,8 +595,9 @@ pub fn check_part(
     (members, rows): (u64, u64),
     part: &[i64],
 ) -> Result<(), PayloadError> {
-    let behind = if spec.noise > 0 { members.saturating_mul(max_rows) } else { rows };
-    spec.check_body(code, behind, spec.noise_of(members), part)
+    let most = members.saturating_mul(max_rows);
+    let behind = if spec.noise > 0 { most } else { rows };
+    spec.check_with_held_out(code, (behind, most), spec.noise_of(members), part)
 }
 
 /// A ring word as the signed integer of least magnitude.
@@ -673,10 +691,13 @@ mod tests {
         };
         assert_eq!(write(2, &[-2 * unit, 2 * unit, 2 * unit, 2, 0]), Ok(()));
         assert_eq!(write(2, &[0, 0, -1, 0, 0]), Err(PayloadError::OutOfBound(2)));
-        assert_eq!(write(2, &[0, 0, 0, 3, 0]), Err(PayloadError::OutOfBound(3)));
+        // The 2 training rows bound the weights, and the job's 10 rows bound the held-out ones.
+        assert_eq!(write(2, &[0, 2 * unit + 1, 0, 3, 0]), Err(PayloadError::OutOfBound(1)));
+        assert_eq!(write(2, &[0, 0, 10 * unit, 10, 0]), Ok(()));
+        assert_eq!(write(2, &[0, 0, 0, 11, 0]), Err(PayloadError::OutOfBound(3)));
         assert_eq!(write(2, &[0, 0, 0, 0, -1]), Err(PayloadError::OutOfBound(4)));
         assert_eq!(write(0, &[2 * unit, 2, 2]), Ok(()));
-        assert_eq!(write(0, &[2 * unit + 1, 0, 0]), Err(PayloadError::OutOfBound(0)));
+        assert_eq!(write(0, &[10 * unit + 1, 0, 0]), Err(PayloadError::OutOfBound(0)));
         assert_eq!(write(0, &[0, 0]), Err(PayloadError::Length { expected: 3, got: 2 }));
     }
 

@@ -122,7 +122,7 @@ pub(crate) fn written_tree_keys(text: &str) -> Option<Vec<&'static str>> {
     job.boost.is_some().then(|| job.list_kept_tree_keys())
 }
 
-/// Chooses between sealed and exact trees. Returns the request without `format` and `sealed`, and a note if the trees are exact.
+/// Applies `format` and `sealed`. Returns the request without them, and a note if the trees are exact.
 ///
 /// `written` lists the keys of `[boost]` that the author chose, if the others are defaults. `can_seal` asks the aggregator.
 #[pyfunction]
@@ -141,13 +141,30 @@ pub(crate) fn settle_sealing(
         job.omit_tree_keys();
         written.iter().for_each(|key| job.keep_tree_key(key));
     }
-    let before = job.spec.clone();
+    let mut before = job.spec.clone();
     let can_seal = job.has_trees() && can_seal.call0()?.is_truthy()?;
     let note = job.settle_sealing(can_seal).map_err(|rejection| of_party(py, &rejection.into()))?;
     // The rest stays as it was written, because earlier aggregators reject keys that this version would add.
     let mut keys: serde_json::Map<String, Value> =
         serde_json::from_str(&request).map_err(|error| misused(py, error))?;
     keys.retain(|key, _| key != "format" && key != "sealed");
+    if let (Some(old), Some(new)) = (&before.train, &job.train)
+        && old.seed != new.seed
+    {
+        set_seed(&mut keys, "train", new.seed);
+    }
+    if let (Some(old), Some(new)) = (&mut before.boost, &job.boost)
+        && core::mem::replace(&mut old.seed, new.seed) != new.seed
+    {
+        set_seed(&mut keys, "boost", new.seed);
+    }
+    if job.privacy != before.privacy {
+        keys.insert("privacy".to_owned(), json!(job.privacy));
+    }
+    if job.next != before.next {
+        keys.remove("audit");
+        keys.insert("next".to_owned(), json!(job.next));
+    }
     if job.boost != before.boost {
         keys.insert("boost".to_owned(), json!(job.boost));
     }
@@ -155,6 +172,12 @@ pub(crate) fn settle_sealing(
         keys.insert("tune".to_owned(), json!(job.tune));
     }
     Ok((Value::Object(keys).to_string(), note))
+}
+
+fn set_seed(keys: &mut serde_json::Map<String, Value>, table: &str, seed: u64) {
+    if let Some(Value::Object(table)) = keys.get_mut(table) {
+        table.insert("seed".to_owned(), seed.into());
+    }
 }
 
 /// Returns the default of `prove_bound`. `robust` is the value of that key as JSON, or `null`.

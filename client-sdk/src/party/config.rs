@@ -33,8 +33,8 @@ pub struct PartyConfig {
     /// # Security
     /// Two such sums, of members that differ in this party, give its plaintext by subtraction.
     pub allow_repeated_plaintexts: bool,
-    /// The most epsilon that all jobs together may spend on this party's data, at the delta of each
-    /// job; a job's own epsilon binds besides. Such a limit implies [`AcceptanceMinimums::require_noise`]. Without it, a party that
+    /// The most epsilon that all jobs together may spend on this party's data set, at a delta of at most 10^-6. The store remembers
+    /// it for later runs. In this run, it implies [`AcceptanceMinimums::require_noise`]. Without it, a party that
     /// requires noise refuses jobs that [hide no records](quorate_protocols::job::Manifest::hides_records).
     pub max_epsilon: Option<f64>,
     /// The account that is charged, when the store serves several data sets; one account for all

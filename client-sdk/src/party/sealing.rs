@@ -1,8 +1,9 @@
 //! Implements a party's requirement of sealed trees, and its warning of exact ones.
 
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 
+use quorate_models::internal::find_aimed_schema;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -10,6 +11,7 @@ use quorate_protocols::sealed::check_sealed_policy;
 
 use super::records::SEALED_MODEL;
 use super::{Party, PartyCore, PartyError, PartyEvent};
+use crate::schema_file::PartySchema;
 use crate::store::Batch;
 use crate::trainer::MOST_LOST;
 
@@ -17,8 +19,8 @@ use crate::trainer::MOST_LOST;
 #[derive(Default)]
 pub(super) struct SealingPolicy {
     is_required: AtomicBool,
-    /// The only column that sealed trees may predict, by the job's name.
-    target: OnceLock<String>,
+    /// The owner's schema file, which limits the target and the columns of sealed trees.
+    schema: Mutex<Option<PartySchema>>,
 }
 
 impl SealingPolicy {
@@ -32,18 +34,15 @@ impl SealingPolicy {
             return Ok(());
         }
         check_sealed_policy(manifest)?;
-        let schema = manifest.workload.schema().filter(|_| manifest.is_sealed());
-        match (schema, self.target.get()) {
-            (Some(schema), Some(own)) if schema.target != *own => Err(Rejection::new(
-                Code::BelowMinima,
-                format!(
-                    "this party requires sealing, but the job predicts {:?}, and the party's schema file names {own:?}; \
-                     ask for a job with that target",
-                    schema.target
-                ),
-            )),
-            _ => Ok(()),
-        }
+        let own = self.schema.lock().unwrap_or_else(PoisonError::into_inner);
+        let own = own.as_ref().filter(|_| manifest.is_sealed());
+        let Some(fault) = own.and_then(|own| find_aimed_schema(own, &manifest.workload)) else {
+            return Ok(());
+        };
+        let why = format!(
+            "this party requires sealing, but {fault}; ask for a job with the agreed schema"
+        );
+        Err(Rejection::new(Code::BelowMinima, why))
     }
 }
 
@@ -55,21 +54,21 @@ impl Party {
         self.inner.sealing.is_required.store(is_required, Ordering::Relaxed);
     }
 
-    /// Names the only target that this party accepts while it requires sealing. Later calls have no effect.
+    /// Sets the schema file to which sealed jobs must keep while this party requires sealing.
     ///
     /// # Security
     /// A creator that chooses the target can choose a class that only one row has.
     #[doc(hidden)]
-    pub fn pin_sealed_target(&self, target: String) {
-        self.inner.sealing.target.get_or_init(|| target);
+    pub fn pin_sealed_schema(&self, schema: PartySchema) {
+        *self.inner.sealing.schema.lock().unwrap_or_else(PoisonError::into_inner) = Some(schema);
     }
 
-    /// Returns the default of [`DataSource::most_lost`](super::DataSource::most_lost). With sealing required, classes or a range
-    /// that fit only a few rows make no row count.
+    /// Returns the default of [`DataSource::most_lost`](super::DataSource::most_lost). With sealing required and no schema file
+    /// to compare a job with, classes that fit only a few rows make no row count.
     #[doc(hidden)]
     #[must_use]
-    pub const fn choose_most_lost(requires_sealing: bool) -> f64 {
-        if requires_sealing { MOST_LOST } else { 1.0 }
+    pub const fn choose_most_lost(requires_sealing: bool, has_schema: bool) -> f64 {
+        if requires_sealing && !has_schema { MOST_LOST } else { 1.0 }
     }
 
     /// Warns the owner with a [`PartyEvent::DataNote`] if a job grows boosted trees from sums that give rows away.
@@ -81,8 +80,7 @@ impl Party {
 
 impl PartyCore {
     pub(super) fn warn_of_exact_trees(&self, manifest: &Manifest) {
-        let has_trees = manifest.workload.has_boosted_trees();
-        if has_trees && !manifest.is_sealed() && !manifest.hides_records() {
+        if quorate_protocols::sealed::has_exact_trees(manifest) {
             let detail = "these trees are not sealed, so the aggregator, the job's creator and every party can rebuild the \
                 rows of a rare class, such as frauds, from the job's sums";
             self.report(&PartyEvent::DataNote { detail: detail.to_owned() });

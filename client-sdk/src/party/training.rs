@@ -4,9 +4,11 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::internal::NO_TOTAL_EPSILON;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::plaintext_bytes;
+use quorate_protocols::policy::Charge;
 use quorate_protocols::policy::noise::{NoiseError, noised};
 use rand_core::CryptoRng;
 use tokio::task::JoinHandle;
@@ -95,7 +97,7 @@ impl TrainerSlot {
         if self.idle.is_none() {
             return Ok(());
         }
-        if let Some(charge) = job.manifest.charge(round)
+        if let Some(charge) = plan_charge(&job.manifest, round)
             && let Err(error) = job.party.ledgers.check(&job.party.store, &charge).await
         {
             return Err(job.party.unpaid((&job.id, Some(round)), error).await?);
@@ -117,14 +119,14 @@ impl TrainerSlot {
         Ok(())
     }
 
-    /// Makes the trainer read its table again, once it is at rest.
-    pub(super) async fn forget(&mut self) -> Result<(), PartyError> {
-        if self.task.is_some() {
-            self.done().await?;
-        }
-        if let Some(trainer) = &mut self.idle {
-            trainer.forget();
-        }
+    /// Checks that the trainer has the rows that the job has counted. Stored plaintexts and results would hide other rows.
+    pub(super) async fn check_rows(&mut self, manifest: &Arc<Manifest>) -> Result<(), PartyError> {
+        let (Some(mut trainer), manifest) = (self.idle.take(), Arc::clone(manifest)) else {
+            return Ok(());
+        };
+        let checked = crate::ports::compute(move || trainer.read_rows(&manifest).map(|()| trainer));
+        let checked = checked.await.map_err(|e| PartyError::Training(e.into()))?;
+        self.idle = Some(checked.map_err(explain)?);
         Ok(())
     }
 
@@ -180,12 +182,17 @@ impl TrainerSlot {
         let (round, start) = (task.round, task.start);
         self.task = None;
         let done = done.map_err(|e| PartyError::Training(e.into()))?;
-        let (trainer, plaintext) = done.map_err(|error| match error.downcast::<ChangedRows>() {
-            Ok(changed) => PartyError::Config(changed.to_string()),
-            Err(error) => PartyError::Training(error),
-        })?;
+        let (trainer, plaintext) = done.map_err(explain)?;
         self.idle = Some(trainer);
         Ok(RoundPlaintext { round, start, plaintext })
+    }
+}
+
+/// Returns the party's error for a trainer's.
+fn explain(error: anyhow::Error) -> PartyError {
+    match error.downcast::<ChangedRows>() {
+        Ok(changed) => PartyError::Config(changed.to_string()),
+        Err(error) => error.downcast().unwrap_or_else(PartyError::Training),
     }
 }
 
@@ -272,6 +279,17 @@ fn numbers(
         return Ok(Plaintext { bytes: bytes.into(), numbers: Some(numbers), void: None });
     }
     Ok(Plaintext { bytes: noised(job, round, given, rng)?, numbers, void: None })
+}
+
+/// Returns the charge that must fit before the party works on `round`. The first charge of a job that sets no total stands for all
+/// remaining rounds, so that no budget goes to a job that cannot finish.
+fn plan_charge(manifest: &Manifest, round: u32) -> Option<Charge> {
+    let mut charge = manifest.charge(round)?;
+    if charge.noise.epsilon == NO_TOTAL_EPSILON {
+        let rounds = manifest.workload.charges().saturating_sub(round).max(1);
+        charge.noise.multiplier /= f64::from(rounds).sqrt();
+    }
+    Some(charge)
 }
 
 #[cfg(test)]

@@ -44,7 +44,8 @@ pub struct JobFile {
 #[non_exhaustive]
 pub struct NewerKeys {
     /// Version of the defaults. With 2, `[boost]` trains sealed trees if it can, and the keys that it leaves out then take the
-    /// defaults of sealed trees. Default: 1. Limits: 1 or 2.
+    /// defaults of sealed trees. Also, `privacy.epsilon` is this job's own, a row's values alone decide whether it is a validation
+    /// row, and `[audit]` reveals no figures of a single party. Default: 1. Limits: 1 or 2.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub format: Option<u32>,
     /// Whether boosted trees are sealed, so that only the trees are opened. With true, a job that cannot be sealed is rejected.

@@ -1,6 +1,7 @@
 //! Jobs as people write them and read about them: job files, and the status of a job.
 
 mod bound;
+mod current_format;
 mod defaults;
 mod file;
 mod keys;

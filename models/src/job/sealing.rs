@@ -4,22 +4,22 @@
 
 use core::fmt;
 
+use quorate_crypto::schemes;
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::workload::{BoostSpec, JobTerms, Splits, Workload};
+use quorate_protocols::sealed::SealingTerms;
+use quorate_protocols::workload::{BoostSpec, JobTerms, Workload};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeSeed, IntoDeserializer as _, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use super::keys::{released_key, standard_key};
 use super::settings::take_workload;
-use super::{JobFile, JobSpec, defaults};
+use super::{JobFile, JobSpec};
 
 /// The `format` with today's defaults.
 const CURRENT_FORMAT: u32 = 2;
 /// The `edition` of a table that has none.
 const NO_EDITION: u8 = 1;
-/// Most rows of all parties in a sealed job.
-const MAX_SEALED_ROWS: u64 = 1 << 32;
 
 /// The keys of `[boost]` that have another default in sealed trees.
 const SEALED_KEYS: [&str; 9] = [
@@ -36,8 +36,6 @@ const SEALED_KEYS: [&str; 9] = [
 
 const EXACT_TREES_REVEAL: &str = "this job trains exact trees, whose sums let the aggregator, the job's creator and every \
     party rebuild the rows of a rare class, such as frauds";
-const SERVICES_REMEDY: &str =
-    "use an aggregator with at least two authorities, and upgrade all these services";
 
 /// The [`SEALED_KEYS`] that a job's author has left out.
 #[derive(Clone, Debug, Default)]
@@ -136,7 +134,7 @@ impl JobFile {
             || self.continued_trees().is_some()
     }
 
-    /// Chooses between sealed and exact trees, and removes `format` and `sealed`, which earlier aggregators reject.
+    /// Chooses between sealed and exact trees, applies the other rules of `format = 2`, and removes `format` and `sealed`, which earlier aggregators reject.
     ///
     /// Returns a sentence for the creator if the job trains exact trees without noise.
     ///
@@ -170,6 +168,9 @@ impl JobFile {
                 None
             }
         };
+        if is_current {
+            self.apply_current_format()?;
+        }
         let remedy = remedy.filter(|_| self.spec.privacy.is_none());
         Ok(remedy.map(|remedy| format!("{EXACT_TREES_REVEAL}; to get sealed trees, {remedy}")))
     }
@@ -274,18 +275,14 @@ impl SealingWish {
 
     /// Returns a remedy for everything that keeps the job from training the `sealed` trees.
     fn list_obstacles(&self, job: &JobSpec, sealed: &BoostSpec) -> Vec<String> {
-        let most_rows = MAX_SEALED_ROWS / u64::from(job.max_parties.max(1));
-        let rows_remedy = format!("lower max_rows to {most_rows}");
-        let obstacles = [
-            (!self.can_services_seal, SERVICES_REMEDY),
-            (job.scheme != defaults::scheme(), "use the scheme pad"),
-            (job.ring != defaults::ring(), "set modulus_bits = 64"),
-            (job.privacy.is_some(), "remove [privacy]"),
-            (sealed.splits != Splits::Best, "set splits = \"best\""),
-            (sealed.max_rows > most_rows, &rows_remedy),
-        ];
-        let found = obstacles.into_iter().filter(|(is_found, _)| *is_found);
-        let mut remedies: Vec<String> = found.map(|(_, remedy)| remedy.to_owned()).collect();
+        let terms = SealingTerms {
+            can_services_seal: self.can_services_seal,
+            scheme: schemes::by_name(&job.scheme).map(|scheme| scheme.info().id),
+            modulus_bits: job.ring,
+            has_noise: job.privacy.is_some(),
+            parties: job.max_parties,
+        };
+        let mut remedies = terms.list_remedies(sealed);
         // The share of validation rows does not matter here.
         let held_out_permille = job.held_out.map(|_| 100);
         let terms = JobTerms { parties: job.max_parties, held_out_permille, ..JobTerms::default() };
@@ -365,6 +362,9 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeyRecorder<'_, K> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const SERVICES_REMEDY: &str =
+        "use an aggregator with at least two authorities, and upgrade all these services";
 
     fn read(general: &str, boost: &str) -> JobFile {
         let text = format!(

@@ -87,7 +87,7 @@ fn without_a_multiplier_the_least_that_fits_all_rounds_is_taken() {
 #[test]
 fn a_job_with_hardly_any_noise_counts_as_one_without() {
     let example = |text: &str| {
-        let spec: JobSpec = toml::from_str(text).unwrap();
+        let spec: JobSpec = toml::from_str(&text.replace("format = 2", "")).unwrap();
         serde_json::to_value(spec).unwrap()
     };
     let manifest = |mut value: serde_json::Value, place: &str, epsilon: f64| {
@@ -99,7 +99,8 @@ fn a_job_with_hardly_any_noise_counts_as_one_without() {
     };
     let mut sums = spec();
     (sums["sum"]["rounds"], sums["privacy"]) = (10.into(), privacy(1.0, 1e-6));
-    let vertical = example(include_str!("../../../docs/examples/vertical.toml"));
+    let mut vertical = example(include_str!("../../../docs/examples/vertical.toml"));
+    vertical["vertical"]["labels"]["noise"]["delta"] = 1e-6.into();
     let payments = example(include_str!("../../../docs/examples/payments.toml"));
     let careful = AcceptanceMinimums { require_noise: true, ..AcceptanceMinimums::default() };
     let limited = AcceptancePolicy::with_limit(AcceptanceMinimums::default(), Some(100.0));
@@ -122,6 +123,12 @@ fn a_job_with_hardly_any_noise_counts_as_one_without() {
         // A job that runs already goes on, and an owner's own limit decides alone.
         assert_eq!(careful.check_running(&shown), Ok(()));
         assert_eq!(limited.check(&shown), Ok(()));
+        // A large delta makes the same noise look like more.
+        let mut loose = value.clone();
+        *loose.pointer_mut(&place.replace("epsilon", "delta")).unwrap() = 1e-3.into();
+        let loose = manifest(loose, place, 9.0);
+        assert!(careful.check(&loose).unwrap_err().detail.contains("at delta 1e-6"), "{place}");
+        assert_eq!(careful.check_running(&loose), Ok(()));
     }
     // A generous budget for all jobs is no generous job.
     sums["privacy"]["noise_multiplier"] = 50.0.into();
@@ -229,8 +236,10 @@ fn every_workload_has_a_table() {
 #[test]
 fn two_parties_grow_trees_with_noise_only() {
     let mut spec: serde_json::Value = serde_json::to_value(
-        toml::from_str::<JobSpec>(include_str!("../../../docs/examples/boost-private.toml"))
-            .unwrap(),
+        toml::from_str::<JobSpec>(
+            &include_str!("../../../docs/examples/boost-private.toml").replace("format = 2", ""),
+        )
+        .unwrap(),
     )
     .unwrap();
     (spec["max_parties"], spec["quorum"], spec["colluders"]) = (2.into(), 2.into(), 0.into());

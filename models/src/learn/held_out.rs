@@ -4,6 +4,7 @@
 use std::fmt;
 
 use quorate_crypto::fixed::FixedPoint;
+use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::payload::{LOSS_BITS, OpenedSum, PayloadKind};
 use quorate_protocols::sealed::{TABLE_CELLS, remove_noise};
 use quorate_protocols::workload::{
@@ -12,7 +13,51 @@ use quorate_protocols::workload::{
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::data::Dataset;
 pub use super::train::held_out::{counts, split};
+
+/// The upper half of the seed of a job that chooses validation rows by their values.
+///
+/// The mark is in the seed because released services and parties reject any new setting. Marked seeds stay below 2^53, for JSON.
+const SEED_MARK: u64 = 0xC_07E7;
+
+/// Returns the seed with which a job chooses validation rows by their values.
+pub(crate) const fn mark_seed(seed: u64) -> u64 {
+    if is_marked_seed(seed) {
+        seed
+    } else {
+        (SEED_MARK << 32) | ((seed ^ (seed >> 32)) & 0xffff_ffff)
+    }
+}
+
+pub(crate) const fn is_marked_seed(seed: u64) -> bool {
+    seed >> 32 == SEED_MARK
+}
+
+/// Returns for each row whether it is a validation row. Rows with equal values are on the same side, whatever their labels.
+///
+/// # Security
+/// The job's creator chooses the seed. If the result depended on a row's party, position or neighbours, a series of seeds would
+/// show who holds the row. The share enters the hash, or two jobs with close shares would differ in a few rows.
+pub(super) fn choose_by_values(data: &Dataset, seed: u64, permille: u16) -> Vec<bool> {
+    let all = data.rows.max(1);
+    let (numbers, levels) = (data.numeric.len() / all, data.levels.len() / all);
+    let mut values = Vec::new();
+    let choose = |row: usize| {
+        values.clear();
+        for number in &data.numeric[row * numbers..][..numbers] {
+            // Zero and NaN have several encodings.
+            let number = if number.is_nan() { f64::INFINITY } else { number + 0.0 };
+            values.extend(number.to_le_bytes());
+        }
+        values
+            .extend(data.levels[row * levels..][..levels].iter().flat_map(|own| own.to_le_bytes()));
+        let parts: [&[u8]; 3] = [&seed.to_le_bytes(), &permille.to_le_bytes(), &values];
+        let [a, b, c, d, ..] = hash_parts("quorate/held-out/3", &parts).0;
+        u32::from_le_bytes([a, b, c, d]) % 1000 < u32::from(permille)
+    };
+    (0..data.rows).map(choose).collect()
+}
 
 /// Fewer rows tell about single ones: no figure rests on them.
 pub(super) const LEAST_ROWS: u64 = 10;
@@ -507,9 +552,12 @@ impl BinGroup {
 mod tests {
     use quorate_crypto::merkle::{Hash, hash_parts};
     use quorate_protocols::model::ModelState;
-    use quorate_protocols::workload::{DEFAULT_CODE as CODE, EvaluatedSpec, ModelSpec, TrainSpec};
+    use quorate_protocols::workload::{
+        BoostSpec, DEFAULT_CODE as CODE, EvaluatedSpec, ModelSpec, TrainSpec,
+    };
 
-    use super::super::data::{Dataset, Hints, infer_schema};
+    use super::super::boost;
+    use super::super::data::{Hints, infer_schema};
     use super::super::metrics::evaluate;
     use super::super::plaintext_reference::{FrozenSet, plain_sum};
     use super::super::tests::toy;
@@ -547,6 +595,35 @@ mod tests {
             let some = data.select(&(0..rows).collect::<Vec<_>>());
             let (training, held_out) = split(&spec, "a", &some);
             assert_eq!((training.rows, held_out.rows), (rows - expected, expected));
+        }
+    }
+
+    type HoldOut<'a> = dyn Fn(&str, &Dataset) -> Dataset + 'a;
+
+    #[test]
+    fn a_row_is_held_out_wherever_it_stands() {
+        let (mut spec, data) = spec(ModelSpec::LOGISTIC, 2, 1000);
+        spec.train.seed = mark_seed(0);
+        let exact = BoostSpec {
+            held_out_permille: 300,
+            ..BoostSpec::default_for(spec.train.schema.clone())
+        };
+        let marked = BoostSpec { seed: mark_seed(0), ..exact.clone() };
+        let sealed = exact.into_sealed();
+        let rules: [&HoldOut<'_>; 3] = [
+            &|party, data| split(&spec, party, data).1,
+            &|_, data| boost::split(&marked, data).unwrap().1,
+            &|_, data| boost::split(&sealed, data).unwrap().1,
+        ];
+        for hold_out in rules {
+            let is_out = |row: &usize| hold_out("alone", &data.select(&[*row])).rows == 1;
+            let out: Vec<usize> = (0..1000).filter(is_out).collect();
+            assert!((250..350).contains(&out.len()), "{}", out.len());
+            assert!(hold_out("a", &data) == data.select(&out));
+            // Another party has some of the rows, in reverse order and twice.
+            let own: Vec<usize> = (0..400).rev().chain(0..400).collect();
+            let expected: Vec<usize> = own.iter().copied().filter(is_out).collect();
+            assert!(hold_out("b", &data.select(&own)) == data.select(&expected));
         }
     }
 

@@ -52,10 +52,10 @@ impl AcceptanceMinimums {
     /// [`Code::BelowMinima`] with the minimum that is missed.
     pub fn check(&self, manifest: &Manifest) -> Result<(), Rejection> {
         self.check_running(manifest)?;
-        if !self.require_noise || manifest.hides_records() {
+        if !self.require_noise || manifest.has_enough_noise() {
             return Ok(());
         }
-        let (epsilon, delta) = manifest.epsilon().unwrap_or((f64::INFINITY, 0.0));
+        let (epsilon, delta) = manifest.epsilon_for_owner().unwrap_or((f64::INFINITY, 0.0));
         refused(format!(
             "the job has epsilon {epsilon:.1} at delta {delta:e}, and at most {MOST_EPSILON} is accepted here: let the job add \
              more noise, or accept more with `--max-epsilon`"

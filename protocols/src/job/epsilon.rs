@@ -1,7 +1,9 @@
 //! What the noise of a job guarantees.
 
+use quorate_crypto::dp::account::{epsilon_zcdp, rho_of_sigma, sigma_for_zcdp};
+
 use super::manifest::Manifest;
-use crate::policy::MOST_EPSILON;
+use crate::policy::{MOST_EPSILON, NoiseSpec, OWNER_DELTA};
 use crate::workload::{LabelPrivacy, Workload};
 
 impl Manifest {
@@ -18,6 +20,25 @@ impl Manifest {
         }
         let noise = self.privacy.noise()?;
         Some((noise.epsilon_of(self.workload.charges()), noise.delta))
+    }
+
+    /// Returns [`Manifest::epsilon`] at a delta of at most [`OWNER_DELTA`], because a larger delta makes any epsilon look small.
+    pub(crate) fn epsilon_for_owner(&self) -> Option<(f64, f64)> {
+        let (epsilon, delta) = self.epsilon()?;
+        if delta <= OWNER_DELTA {
+            return Some((epsilon, delta));
+        }
+        let epsilon = match self.privacy.noise() {
+            Some(noise) => NoiseSpec { delta: OWNER_DELTA, ..noise.clone() }
+                .epsilon_of(self.workload.charges()),
+            None => epsilon_zcdp(rho_of_sigma(sigma_for_zcdp(epsilon, 1, delta)), OWNER_DELTA),
+        };
+        Some((epsilon, OWNER_DELTA))
+    }
+
+    /// Returns whether the noise is enough for an owner who requires noise.
+    pub(crate) fn has_enough_noise(&self) -> bool {
+        self.epsilon_for_owner().is_some_and(|(epsilon, _)| epsilon <= MOST_EPSILON)
     }
 
     /// Returns whether the job adds noise that hides a record: epsilon of the whole job is at most [`MOST_EPSILON`].

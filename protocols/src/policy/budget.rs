@@ -19,6 +19,9 @@ use crate::wire::Name;
 /// The delta at which an owner's own limit is judged, whatever larger one a job names.
 pub const OWNER_DELTA: f64 = 1e-6;
 
+const BY_JOB: &str = "because a job without `format = 2` has set its epsilon as the total";
+const BY_OWNER: &str = "unless the owner raises the limit (`quorate party budget --limit`, or an authority's --max-epsilon)";
+
 /// The cost of one round of one job, as a machine asks for it. The same charge again costs nothing:
 /// a round is opened once.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -213,16 +216,16 @@ impl BudgetAccount {
         let rho = rho_of(next.rho);
         // Who keeps the tightest promise keeps all. Those without room are no tighter than `beyond`.
         let tightest = next.promises.keys().next().copied().or(next.beyond);
-        let promised = tightest.map(PromisedEpsilon::figures);
-        let own = limit.map(|limit| (limit, noise.delta.min(OWNER_DELTA)));
-        for (allowed, delta) in promised.into_iter().chain(own) {
+        let promised = tightest.map(|promise| (promise.figures(), BY_JOB));
+        let own = limit.map(|limit| ((limit, noise.delta.min(OWNER_DELTA)), BY_OWNER));
+        for ((allowed, delta), source) in promised.into_iter().chain(own) {
             let epsilon = epsilon_zcdp(rho, delta);
             if !holds(Check::Budget, epsilon <= allowed) {
                 return Err(Rejection::new(
                     Code::BudgetSpent,
                     format!(
                         "round {} would bring data set {} to epsilon {epsilon:.4} at delta {delta:e}; \
-                         {allowed} is allowed here",
+                         {allowed} is allowed here, {source}",
                         charge.round, noise.data_set
                     ),
                 ));

@@ -52,7 +52,8 @@ pub struct NoiseSpec {
     pub multiplier: f64,
     /// Clipping norm of one unit's contribution; for counts unused.
     pub clip: f64,
-    /// The epsilon that all jobs on this data set may spend together, this one included.
+    /// The epsilon that all jobs on this data set may spend together, this one included. It is 999,999.5 if the job leaves that
+    /// limit to the owners of the data. [`NoiseSpec::epsilon_of`] returns what the job itself spends.
     pub epsilon: f64,
     /// delta of that epsilon.
     pub delta: f64,

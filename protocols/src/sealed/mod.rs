@@ -27,6 +27,8 @@ use crate::checks::{Check, holds};
 use crate::job::{AuthorityKey, Manifest};
 use crate::rejection::{Code, Rejection};
 use crate::security_properties::{Guarantee, SecurityProperties};
+use crate::workload::boost::sealed::MOST_ROWS;
+use crate::workload::{BoostSpec, Splits};
 
 /// Number of this protocol in manifests.
 pub const PROTOCOL_ID: u16 = 7;
@@ -83,20 +85,64 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
             Ok(())
         };
     };
-    let required = if manifest.scheme != Pad.info().id {
-        "scheme = \"pad\""
-    } else if manifest.ring != Ring::Z64 {
-        "modulus_bits = 64"
-    } else if manifest.privacy.noise().is_some() {
-        "a job without [privacy]"
-    } else if manifest.authorities.len() < 2 {
-        "an aggregator with two or more authorities"
-    } else if manifest.protocol != PROTOCOL_ID {
-        "a job without prove_bound"
-    } else {
-        return spec.find_sealed_fault(manifest.max_parties).map_or(Ok(()), bad);
+    let terms = SealingTerms {
+        can_services_seal: manifest.authorities.len() > 1,
+        scheme: Some(manifest.scheme),
+        modulus_bits: manifest.ring.bits(),
+        has_noise: manifest.privacy.noise().is_some(),
+        parties: manifest.max_parties,
     };
-    bad(format!("sealed trees require {required}; change that, or set sealed = false"))
+    let mut remedies = terms.list_remedies(spec);
+    if remedies.is_empty() && manifest.protocol != PROTOCOL_ID {
+        remedies.push("remove prove_bound".to_owned());
+    }
+    if remedies.is_empty() {
+        return spec.find_sealed_fault(manifest.max_parties).map_or(Ok(()), bad);
+    }
+    bad(format!("cannot seal the trees; {}, or set sealed = false", remedies.join(", and ")))
+}
+
+/// The settings outside `[boost]` that decide whether trees can be sealed.
+#[derive(Clone, Copy, Debug)]
+pub struct SealingTerms {
+    /// Whether there are two authorities, and all services support sealed trees.
+    pub can_services_seal: bool,
+    /// Wire id of the scheme, or `None` for an unknown scheme.
+    pub scheme: Option<u16>,
+    /// Size of a word.
+    pub modulus_bits: u32,
+    /// Whether the job has `[privacy]`.
+    pub has_noise: bool,
+    /// Most parties.
+    pub parties: u32,
+}
+
+impl SealingTerms {
+    /// Returns a remedy for everything that keeps these `trees` from being sealed.
+    #[must_use]
+    pub fn list_remedies(&self, trees: &BoostSpec) -> Vec<String> {
+        let most_rows = MOST_ROWS / u64::from(self.parties.max(1));
+        let rows_remedy = format!("lower max_rows to {most_rows}");
+        let obstacles = [
+            (
+                !self.can_services_seal,
+                "use an aggregator with at least two authorities, and upgrade all these services",
+            ),
+            (self.scheme != Some(Pad.info().id), "use the scheme pad"),
+            (self.modulus_bits != Ring::Z64.bits(), "set modulus_bits = 64"),
+            (self.has_noise, "remove [privacy]"),
+            (trees.splits != Splits::Best, "set splits = \"best\""),
+            (trees.max_rows > most_rows, &rows_remedy),
+        ];
+        let found = obstacles.into_iter().filter(|(is_found, _)| *is_found);
+        found.map(|(_, remedy)| remedy.to_owned()).collect()
+    }
+}
+
+/// Returns whether a job grows boosted trees from sums that give rows away.
+#[must_use]
+pub fn has_exact_trees(manifest: &Manifest) -> bool {
+    manifest.workload.has_boosted_trees() && !manifest.is_sealed() && !manifest.has_enough_noise()
 }
 
 /// Rejects a job that could reveal single rows of a party's table.
@@ -110,7 +156,11 @@ pub fn check_sealed_policy(manifest: &Manifest) -> Result<(), Rejection> {
             Some(fault) => fault,
             None => return Ok(()),
         },
-        None if workload.vector_len().is_some() || manifest.hides_records() => return Ok(()),
+        None if matches!(workload, crate::workload::Workload::Vertical(_)) => {
+            "a vertical job has no noise for the columns; take part without that requirement"
+                .to_owned()
+        }
+        None if workload.vector_len().is_some() || manifest.has_enough_noise() => return Ok(()),
         None => {
             "the job opens exact sums over the table; ask for sealed trees or for noise".to_owned()
         }

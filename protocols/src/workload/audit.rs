@@ -21,16 +21,15 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     examples: &[],
     documentation: r"
 Every party attacks the training with rows that were used in it and rows that were not. The attacks use the final model
-alone, together with earlier models, and together with models that the party trains on unused rows. The table holds
+alone, and together with earlier models. The table holds
 packed models, so you do not write it by hand. `[privacy]` is rejected. To create the job, run:
 
 ```text
 quorate job create --audit model.json --parties 3
 ```
 
-This command creates an audit that tries all thresholds, and stores it in the key `next`. That audit trains no models at
-the parties. A job with the table `[audit]` tries nine thresholds on a third of the unused rows. Each party derives these
-thresholds from its own table, so **the result can reveal figures of a single party**. Prefer the command.
+With `format = 2`, the table `[audit]` is the same audit. Without it, each party derives nine thresholds from its own
+table, so **the result can reveal figures of a single party**.
 ",
 };
 

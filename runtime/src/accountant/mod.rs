@@ -5,12 +5,16 @@
 //! of the older form, with all jobs in one, is read as well, and its data set's next charge divides it.
 
 mod books;
+pub(crate) mod limit;
 
 use std::collections::BTreeMap;
 
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::internal::NO_TOTAL_EPSILON;
 use quorate_protocols::machine::Output;
-use quorate_protocols::policy::{BudgetAccount, Charge, JobCharges, PrivacyBudget, Spent};
+use quorate_protocols::policy::{
+    BudgetAccount, Charge, JobCharges, MOST_EPSILON, PrivacyBudget, Spent,
+};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::{Name, decode_own, encode};
 use tokio::sync::{Mutex, MutexGuard};
@@ -37,6 +41,8 @@ pub struct Accountant {
     limit: Option<f64>,
     /// Keeps all accounts under this name, whatever data set a job names.
     data_set: Option<Name>,
+    /// Whether the default limit also binds the labels of vertical jobs.
+    requires_noise: bool,
 }
 
 /// Why a step was not charged.
@@ -58,13 +64,21 @@ impl Accountant {
     /// Ledgers with an owner's own limit, and the owner's own name for its data.
     #[must_use]
     pub fn new(limit: Option<f64>, data_set: Option<Name>) -> Self {
-        Self { turn: Mutex::default(), limit, data_set }
+        Self { turn: Mutex::default(), limit, data_set, requires_noise: false }
     }
 
     /// The owner's own limit.
     #[must_use]
     pub const fn limit(&self) -> Option<f64> {
         self.limit
+    }
+
+    /// Returns the owner's limit, or the default for a job that sets no total itself.
+    fn choose_limit(&self, charge: &Charge) -> Option<f64> {
+        let total = charge.noise.epsilon;
+        // Released vertical jobs had no limit, and cannot be told from new ones.
+        let has_default = total == NO_TOTAL_EPSILON || (total.is_infinite() && self.requires_noise);
+        self.limit.or(has_default.then_some(MOST_EPSILON))
     }
 
     fn key(&self, charge: &Charge) -> Name {
@@ -99,7 +113,7 @@ impl Accountant {
                 None => BudgetEntry::load(store, &name).await?,
             };
             match output {
-                Output::Charge(_) => book.charge(store, charge, self.limit).await?,
+                Output::Charge(_) => book.charge(store, charge, self.choose_limit(charge)).await?,
                 _ => book.refund(store, charge).await?,
             }
             books.insert(name, book);
@@ -115,7 +129,8 @@ impl Accountant {
     /// # Errors
     /// As [`Accountant::settle`].
     pub async fn check(&self, store: &Store, charge: &Charge) -> Result<(), BudgetError> {
-        BudgetEntry::load(store, &self.key(charge)).await?.charge(store, charge, self.limit).await
+        let mut book = BudgetEntry::load(store, &self.key(charge)).await?;
+        book.charge(store, charge, self.choose_limit(charge)).await
     }
 
     /// Returns whether the account of any data set has an entry for `job`, even one without rounds.
@@ -355,6 +370,48 @@ mod tests {
         let open = Accountant::new(None, Some(Name::new("mine").unwrap()));
         assert!(open.check(&store, &charge(2, 0, limit)).await.is_err());
         assert!(open.check(&store, &charge(2, 0, epsilon(3) * 1.001)).await.is_ok());
+    }
+
+    #[tokio::test]
+    async fn jobs_that_set_no_total_stop_at_the_default_or_at_the_owners_limit() {
+        // At delta 1e-6, three such jobs cost epsilon 9.8 and four 11.7. Their own delta would admit five.
+        for (limit, requires_noise, total, expected) in [
+            (None, false, NO_TOTAL_EPSILON, 3),
+            (Some(12.0), false, NO_TOTAL_EPSILON, 4),
+            (None, true, f64::INFINITY, 3),
+            (None, false, f64::INFINITY, 6),
+            (None, true, 1e6, 6),
+        ] {
+            let (_dir, store) = store().await;
+            let accountant =
+                limit::open_accountant(&store, limit, None, requires_noise).await.unwrap();
+            let mut taken = 0;
+            for job in 0..6 {
+                let mut charge = charge(2 * job, 0, total);
+                (charge.noise.multiplier, charge.noise.delta) = (1.0, 1e-3);
+                taken +=
+                    u32::from(settle(&accountant, &store, &[Out::Charge(charge)]).await.is_ok());
+            }
+            assert_eq!(taken, expected, "{limit:?} {requires_noise} {total}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_limit_is_remembered_and_a_flag_cannot_raise_a_fixed_one() {
+        let (_dir, store) = store().await;
+        let [mine, other] = ["mine", "other"].map(|name| Name::new(name).unwrap());
+        let open = async |flag, name: &Name| {
+            limit::open_accountant(&store, flag, Some(name.clone()), false).await.unwrap().limit()
+        };
+        assert_eq!(open(None, &mine).await, None);
+        assert_eq!([open(Some(2.0), &mine).await, open(None, &mine).await], [Some(2.0); 2]);
+        assert_eq!([open(Some(3.0), &mine).await, open(None, &mine).await], [Some(3.0); 2]);
+        assert_eq!(open(None, &other).await, None);
+        limit::fix_limit(&store, &mine, 5.0).await.unwrap();
+        assert_eq!([open(None, &mine).await, open(Some(6.0), &mine).await], [Some(5.0); 2]);
+        assert_eq!([open(Some(4.0), &mine).await, open(Some(5.0), &mine).await], [Some(4.0); 2]);
+        let listed = limit::list_limits(&store).await.unwrap();
+        assert_eq!(listed, BTreeMap::from([("mine".to_owned(), 4.0)]));
     }
 
     #[tokio::test]

@@ -7,6 +7,8 @@ pub mod vectors;
 use chrono::{DateTime, Utc};
 pub use throttle::ThrottledMessage;
 
+pub use crate::accountant::limit::{BUDGET_LIMIT, fix_limit, list_limits, open_accountant};
+
 /// Formats seconds since 1970 as `2026-06-01T09:30:00Z`.
 #[must_use]
 pub fn format_time(seconds: u64) -> String {

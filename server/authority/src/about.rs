@@ -19,6 +19,9 @@ pub(crate) struct AuthorityDescription {
     /// Whether the authority rejects jobs until its operator completes a recovery.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     needs_review: bool,
+    /// The limit of each privacy budget, if the operator has set one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    max_epsilon: Option<f64>,
 }
 
 pub(crate) async fn about(State(authority): State<SharedAuthority>) -> Json<AuthorityDescription> {
@@ -32,7 +35,8 @@ pub(crate) async fn about(State(authority): State<SharedAuthority>) -> Json<Auth
         now_ms: Some(now_ms()),
     });
     let needs_review = authority.accounts_closed || !authority.review_findings().is_empty();
-    Json(AuthorityDescription { answer: WithFeatures::current(answer, true), needs_review })
+    let (answer, max_epsilon) = (WithFeatures::current(answer, true), authority.ledgers.limit());
+    Json(AuthorityDescription { answer, needs_review, max_epsilon })
 }
 
 /// `GET /v1/authority/successions`, oldest first.

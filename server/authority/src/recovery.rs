@@ -17,7 +17,7 @@ use quorate_protocols::wire::{Name, decode_own, encode};
 use quorate_runtime::accountant::Books;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::identity::StoredIdentity;
-use quorate_runtime::internal::joining;
+use quorate_runtime::internal::{BUDGET_LIMIT, joining};
 use quorate_runtime::store::{AuditRecord, Batch, Store};
 use quorate_service::access;
 use quorate_service::http::tls;
@@ -35,8 +35,9 @@ use super::{epochs, members};
 const FORMAT: &[u8] = b"quorate-backup-1\n";
 /// Kinds of the records that outlive jobs and keys. Invitations and tokens do not: one that was used or revoked
 /// since would count again.
-const LASTING: [&str; 10] = [
+const LASTING: [&str; 11] = [
     NAME,
+    BUDGET_LIMIT,
     PARTY,
     COMPANIONS,
     MEMBER,

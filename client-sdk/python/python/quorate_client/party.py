@@ -438,7 +438,7 @@ class Job:
         A repeated call returns the stored result. `schema` is this party's own `Schema` or its file. It maps the
         data to the job's columns. `lose` is the maximum fraction of a column that may be outside the job's range or
         categories. If a column exceeds it, the party contributes no rows, which the others cannot see. In a job with
-        noise, it only warns you. Every method that takes a frame raises `Refused` if none of its rows counts in the result.
+        noise, it only warns you. Every method that takes a frame raises `Refused` if none of its rows counts.
         """
         self._check("stats")
         left = self._take_part(data, schema, lose, None)

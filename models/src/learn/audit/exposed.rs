@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use super::super::LearnError;
 use super::super::data::{Dataset, Table};
+use super::super::held_out::is_marked_seed;
 use super::super::learner::HeldOutParts;
 use super::super::model_file::ModelFile;
 use super::super::train::shuffle;
@@ -17,7 +18,7 @@ use super::{apart, is_marked, plan, train_references};
 /// The settings of [`find_exposed_rows`].
 #[derive(Clone, Copy, Debug)]
 pub struct ExposureRequest<'a> {
-    /// Name of the party in the training, which determines the validation rows of a model with weights.
+    /// Name of the party in the training, which determines the validation rows of weights trained without `format = 2`.
     pub party: Option<&'a str>,
     /// Column and value that mark the training rows, as `COLUMN=VALUE`, if the training had no validation rows.
     pub member: Option<&'a str>,
@@ -134,7 +135,8 @@ fn check_split<'a>(
         )));
     }
     let mut members = model.history.iter().flat_map(|round| &round.members);
-    if model.workload.train().is_some() && !members.any(|member| member.as_str() == party) {
+    let is_by_party = model.workload.train().is_some_and(|train| !is_marked_seed(train.seed));
+    if is_by_party && !members.any(|member| member.as_str() == party) {
         return Err(LearnError::Data(format!(
             "the validation rows depend on the party's name, and no party of this training is named {party:?}; pass \
              your party's name with --name"

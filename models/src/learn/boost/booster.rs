@@ -12,7 +12,7 @@ use quorate_protocols::workload::{BoostSpec, BoostStep, Buckets, HistogramLayout
 
 use super::super::LearnError;
 use super::super::data::{Dataset, real_value};
-use super::super::held_out::Bins;
+use super::super::held_out::{Bins, choose_by_values, is_marked_seed};
 use super::super::model::ROW_LOSS;
 use super::growing::{GrowingTree, SharedSlopes};
 use super::histogram::TrainingRows;
@@ -83,7 +83,7 @@ impl Booster {
 
     fn new(spec: &BoostSpec, data: &Dataset) -> Result<Self, LearnError> {
         let places = places(spec, data)?;
-        Ok(Self { held_out: held_out(spec, &places, &data.labels), places, ..Self::default() })
+        Ok(Self { held_out: held_out(spec, &places, data), places, ..Self::default() })
     }
 
     /// The rows that trees see, each with its label and what it counts.
@@ -341,12 +341,15 @@ fn judge_row(spec: &BoostSpec, scores: &[i64], label: u32) -> (f64, Vec<f64>) {
     (loss.min(ROW_LOSS.clip), odds)
 }
 
-/// Of each row whether no tree sees it; rows are given by their buckets, which are known before the bins. Of equal rows
-/// of a party each is drawn by itself: no kind of row leaves the training as a whole.
-fn held_out(spec: &BoostSpec, places: &[u32], labels: &[u32]) -> Vec<bool> {
+/// Returns for each row whether no tree sees it. Exact trees without `format = 2` draw each of a party's equal rows by itself.
+fn held_out(spec: &BoostSpec, places: &[u32], data: &Dataset) -> Vec<bool> {
     let (share, seed) = (f64::from(spec.held_out_permille) / 1000.0, spec.seed.to_le_bytes());
+    let labels = &data.labels;
     if spec.held_out_permille == 0 {
         return vec![false; labels.len()];
+    }
+    if spec.is_sealed() || is_marked_seed(spec.seed) {
+        return choose_by_values(data, spec.seed, spec.held_out_permille);
     }
     let mut alike: HashMap<(&[u32], u32), u32> = HashMap::new();
     let mut found = Vec::with_capacity(labels.len());
@@ -365,7 +368,7 @@ fn held_out(spec: &BoostSpec, places: &[u32], labels: &[u32]) -> Vec<bool> {
 /// # Errors
 /// [`LearnError::State`] when the rows are of another schema.
 pub fn split(spec: &BoostSpec, data: &Dataset) -> Result<(Dataset, Dataset), LearnError> {
-    let is_out = held_out(spec, &places(spec, data)?, &data.labels);
+    let is_out = held_out(spec, &places(spec, data)?, data);
     let (out, seen): (Vec<usize>, Vec<usize>) = (0..data.rows).partition(|row| is_out[*row]);
     Ok((data.select(&seen), data.select(&out)))
 }

@@ -9,17 +9,28 @@ use rand_core::{Rng as _, SeedableRng as _};
 
 use super::super::LearnError;
 use super::super::data::Dataset;
-use super::super::held_out::Bins;
+use super::super::held_out::{Bins, choose_by_values, is_marked_seed};
 use super::features::Design;
 use super::model::{LossFunction, Net, ROW_LOSS, clipped, decode, probabilities};
 
-/// The rows that a party trains on and those that it holds out.
+/// Returns the rows that a party trains on and those that it holds out.
+#[must_use]
+pub fn split(spec: &EvaluatedSpec, party: &str, data: &Dataset) -> (Dataset, Dataset) {
+    let chosen = match is_marked_seed(spec.train.seed) {
+        true => choose_by_values(data, spec.train.seed, spec.held_out_permille),
+        false => choose_by_party(spec, party, data),
+    };
+    let (held_out, training): (Vec<usize>, Vec<usize>) =
+        (0..data.rows).partition(|row| chosen[*row]);
+    (data.select(&training), data.select(&held_out))
+}
+
+/// Returns for each row whether a job without `format = 2` holds it out.
 ///
 /// Held out are the rows with the lowest draws, one for each row from the job's seed and the party's
 /// name: the declared share, rounded down, but at least one of two rows. So there are never more of them
 /// than rows to train on. Rows that do not count are on both sides, as many as if they did.
-#[must_use]
-pub fn split(spec: &EvaluatedSpec, party: &str, data: &Dataset) -> (Dataset, Dataset) {
+fn choose_by_party(spec: &EvaluatedSpec, party: &str, data: &Dataset) -> Vec<bool> {
     let held_out = |rows: usize| {
         let share = rows.saturating_mul(usize::from(spec.held_out_permille)) / 1000;
         share.max(1).min(rows.saturating_sub(1))
@@ -42,9 +53,7 @@ pub fn split(spec: &EvaluatedSpec, party: &str, data: &Dataset) -> (Dataset, Dat
     let mut chosen = vec![false; data.rows];
     drawn.iter().take(count).for_each(|(_, row)| chosen[*row] = true);
     idle.iter().take(held_out(data.rows) - count).for_each(|row| chosen[*row] = true);
-    let (held_out, training): (Vec<usize>, Vec<usize>) =
-        (0..data.rows).partition(|row| chosen[*row]);
-    (data.select(&training), data.select(&held_out))
+    chosen
 }
 
 /// The held-out counts of one party for the model of `state`, as [`EvaluatedSpec`] lays them out.

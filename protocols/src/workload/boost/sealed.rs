@@ -19,7 +19,7 @@ use crate::workload::ModelState;
 /// The value of [`BoostSpec::edition`] for sealed trees.
 pub(super) const SEALED_EDITION: u8 = 5;
 /// Most rows of all parties together. A sum's unit is then 4, which is still below the effect of `l2`.
-const MOST_ROWS: u64 = 1 << 32;
+pub(crate) const MOST_ROWS: u64 = 1 << 32;
 /// Most words of a round. The servers hold their shares in memory.
 const MOST_WORDS: u64 = 1 << 24;
 /// The most leaves of each output with which trees count as sealed for a party.
@@ -146,12 +146,6 @@ impl BoostSpec {
 
     /// Returns why so many parties cannot train these sealed trees, if they cannot.
     pub(crate) fn find_sealed_fault(&self, parties: u32) -> Option<String> {
-        let most = MOST_ROWS / u64::from(parties.max(1));
-        if self.max_rows > most {
-            return Some(format!(
-                "sealed trees of {parties} parties take at most {most} rows of each; lower max_rows"
-            ));
-        }
         let bits = self.count_dropped_bits(parties);
         (self.pair_bits != bits).then(|| {
             format!("pair_bits is {}, but these sealed trees require {bits}", self.pair_bits)
@@ -166,11 +160,18 @@ impl BoostSpec {
             ("min_rows", f64::from(self.min_rows), 20.0),
             ("gamma", self.gamma, least_gamma),
             ("l2", self.l2, 10.0),
+            ("max_rows", self.max_rows as f64, 1000.0),
+            // A tree's sample is a public hash of each row, so its root would test guessed rows.
+            ("subsample", self.row_share, 1.0),
         ];
         if let Some((key, value, least)) = minimums.iter().find(|(_, value, least)| value < least) {
             return Some(format!(
                 "{key} is {value}, so the trees could show single rows; ask for at least {least}"
             ));
+        }
+        if self.learning_rate > 1.0 || !self.class_weights.is_empty() {
+            let remedy = "ask for a learning_rate of at most 1, and no class_weights";
+            return Some(format!("these settings magnify single rows; {remedy}"));
         }
         let trees = u64::from(self.trees.saturating_sub(self.growing(first).start));
         (trees.saturating_mul(2u64.saturating_pow(self.depth)) > MOST_LEAVES).then(|| {

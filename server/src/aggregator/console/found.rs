@@ -39,9 +39,7 @@ pub(super) async fn lines(aggregator: &Aggregator, job: &Hash) -> Answer<Vec<Str
 pub(super) async fn describe_exact_trees(aggregator: &Aggregator, job: &Hash) -> Option<String> {
     let describe = |machine: &AggregatorJob| {
         let manifest = machine.manifest();
-        let has_trees = manifest.workload.has_boosted_trees();
-        let is_exact = !manifest.is_sealed() && manifest.privacy.noise().is_none();
-        (has_trees && is_exact).then(|| manifest.workload.tells())
+        quorate_protocols::sealed::has_exact_trees(manifest).then(|| manifest.workload.tells())
     };
     aggregator.driver.read(job, describe).await.ok().flatten()
 }

@@ -5,11 +5,14 @@ use quorate_client::api::{AuthorityInfo, JobStatus};
 use quorate_crypto::dp::account::{epsilon_gaussian, epsilon_zcdp};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::fedv::label_charge;
+use quorate_protocols::internal::NO_TOTAL_EPSILON;
 use quorate_protocols::job::{JobPackage, Manifest};
-use quorate_protocols::policy::{Mechanism, NoiseSpec, RHO_BITS, Spent, Unit};
+use quorate_protocols::policy::{
+    MOST_EPSILON, Mechanism, NoiseSpec, OWNER_DELTA, RHO_BITS, Spent, Unit,
+};
 use quorate_runtime::service::Service;
 use quorate_service::say;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The account of one job at one authority; epsilon at the job's delta.
 #[derive(Debug, Serialize)]
@@ -23,7 +26,9 @@ pub(super) struct Budget<'a> {
     h: u32,
     delta: f64,
     /// What all jobs on the data set may spend.
-    epsilon: f64,
+    pub(super) epsilon: f64,
+    /// The delta at which that limit is judged.
+    limit_delta: f64,
     rounds: u32,
     round: ReleaseCost,
     job: ReleaseCost,
@@ -80,9 +85,7 @@ pub(super) async fn budget(
         "{} is not an authority of this job; choose another --authority",
         info.name
     );
-    let all: Vec<Spent> = authority.json(&format!("/v1/budget?delta={:e}", noise.delta)).await?;
-    let spent = all.into_iter().find(|spent| spent.data_set == noise.data_set);
-    let budget = account(&manifest, noise, spent);
+    let budget = read_account(authority, &manifest, noise).await?;
     if json {
         say!("{}", serde_json::to_string(&budget)?);
     } else {
@@ -91,11 +94,26 @@ pub(super) async fn budget(
     Ok(())
 }
 
-pub(super) fn account<'a>(
+/// The part of `GET /v1/authority` with the operator's limit. Older authorities omit it.
+#[derive(Deserialize)]
+struct AuthorityLimit {
+    max_epsilon: Option<f64>,
+}
+
+/// Returns the account of a job's data set at an authority.
+pub(super) async fn read_account<'a>(
+    authority: &Service,
     manifest: &Manifest,
     noise: &'a NoiseSpec,
-    spent: Option<Spent>,
-) -> Budget<'a> {
+) -> anyhow::Result<Budget<'a>> {
+    let all: Vec<Spent> = authority.json(&format!("/v1/budget?delta={:e}", noise.delta)).await?;
+    let spent = all.into_iter().find(|spent| spent.data_set == noise.data_set);
+    let AuthorityLimit { max_epsilon } = authority.json("/v1/authority").await?;
+    // A job that sets the total itself is shown against that total.
+    let (limit, limit_delta) = match noise.epsilon == NO_TOTAL_EPSILON {
+        true => (max_epsilon.unwrap_or(MOST_EPSILON), noise.delta.min(OWNER_DELTA)),
+        false => (noise.epsilon, noise.delta),
+    };
     let rounds = manifest.workload.charges();
     let rho = noise.rho() as f64 / 2f64.powi(RHO_BITS.cast_signed());
     let cost = |rounds: u32| {
@@ -107,9 +125,8 @@ pub(super) fn account<'a>(
     let none = ReleaseCost { rho: 0.0, zcdp: 0.0, exact: Some(0.0) };
     let spent_rounds = spent.as_ref().map_or(0, |spent| spent.rounds);
     let spent = spent.map_or(none, |s| ReleaseCost { rho: s.rho, zcdp: s.zcdp, exact: s.exact });
-    let fits =
-        |more: u64| epsilon_zcdp(spent.rho + rho * more as f64, noise.delta) <= noise.epsilon;
-    Budget {
+    let fits = |more: u64| epsilon_zcdp(spent.rho + rho * more as f64, limit_delta) <= limit;
+    Ok(Budget {
         data_set: noise.data_set.as_str(),
         unit: noise.unit,
         mechanism: noise.mechanism,
@@ -117,15 +134,16 @@ pub(super) fn account<'a>(
         clip: noise.clip,
         h: manifest.noise_divisor(),
         delta: noise.delta,
-        epsilon: noise.epsilon,
+        epsilon: limit,
+        limit_delta,
         rounds,
         round: cost(1),
         job: cost(rounds),
         spent,
         spent_rounds,
-        epsilon_left: (noise.epsilon - spent.zcdp).max(0.0),
+        epsilon_left: (limit - epsilon_zcdp(spent.rho, limit_delta)).max(0.0),
         rounds_left: most(fits),
-    }
+    })
 }
 
 /// The largest number that fits, of those up to 2^40, where all below one that fits do as well.
@@ -157,7 +175,7 @@ fn print(budget: &Budget<'_>) {
     say!("a round    {}", line(&budget.round));
     say!("the job    {}, {} rounds", line(&budget.job), budget.rounds);
     say!("spent      {}, {} rounds", line(&budget.spent), budget.spent_rounds);
-    say!("budget     epsilon {} at delta {:e}", budget.epsilon, budget.delta);
+    say!("budget     epsilon {} at delta {:e}", budget.epsilon, budget.limit_delta);
     say!(
         "left       epsilon {:.4}, {} rounds of this job",
         budget.epsilon_left,

@@ -14,8 +14,8 @@ use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::read_text;
+use quorate_protocols::internal::NO_TOTAL_EPSILON;
 use quorate_protocols::job::{AuthorityKey, Manifest};
-use quorate_protocols::policy::Spent;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::WORKLOAD_TABLES;
 use quorate_runtime::clock::now_ms;
@@ -379,19 +379,21 @@ async fn check_authority(
         ));
     }
     if let Some(noise) = manifest.privacy.noise() {
-        let path = format!("/v1/budget?delta={:e}", noise.delta);
-        let all: Vec<Spent> = client.json(&path).await?;
-        let spent = all.into_iter().find(|spent| spent.data_set == noise.data_set);
-        let rounds = manifest.workload.charges();
-        let left = budget::account(manifest, noise, spent).rounds_left();
+        let budget = budget::read_account(&client, manifest, noise).await?;
+        let (rounds, left) = (manifest.workload.charges(), budget.rounds_left());
         let room = |what: &str| {
             format!(
                 "at authority {name} the budget of data set {} (epsilon {}) has room for {what} of this \
                  job's {rounds} rounds",
-                noise.data_set, noise.epsilon
+                noise.data_set, budget.epsilon
             )
         };
-        if left == 0 {
+        if left < u64::from(rounds) && noise.epsilon == NO_TOTAL_EPSILON {
+            found.hopeless = Some(format!(
+                "{}; nothing was created. Lower the job's epsilon, or ask the authority's operator to raise --max-epsilon",
+                room(&left.to_string())
+            ));
+        } else if left == 0 {
             found.hopeless = Some(format!(
                 "{}; nothing was created. Add more noise to the job, or allow a larger epsilon",
                 room("none")

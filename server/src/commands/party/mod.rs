@@ -225,7 +225,7 @@ struct Participation {
     require_privacy: bool,
     /// Rejection of every job over the party's table, unless it trains sealed trees that are coarse enough, or adds noise
     /// with an epsilon of at most 10. This includes exact statistics, evaluations and audits. With --auto-join, sums and
-    /// averages also need --allow-job. With --schema, sealed trees must predict the target of that file.
+    /// averages also need --allow-job. With --schema, sealed trees must keep to the target, classes and columns of that file.
     #[arg(long)]
     require_sealed: bool,
     /// Maximum total epsilon of the data set. The store remembers it, but the flag cannot raise a limit from `party budget
@@ -281,8 +281,9 @@ impl Participation {
         let mut source = DataSource::from(TableOrigin::File(self.data.clone()));
         (source.options, source.own, source.weight) = (self.table.options(), own, self.weight);
         source.options.vector.clone_from(&self.columns);
-        source.most_lost =
-            self.max_unusable_share.unwrap_or(Party::choose_most_lost(self.require_sealed));
+        source.most_lost = self
+            .max_unusable_share
+            .unwrap_or(Party::choose_most_lost(self.require_sealed, self.schema.is_some()));
         source.score = self.score_rows.unwrap_or(source.score);
         Ok(source)
     }
@@ -392,10 +393,8 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
     let party = Party::connect_with(config, &how).await.context("cannot connect")?;
     party.set_seen_alone(args.seen_alone);
     party.require_sealed(args.require_sealed);
-    if let Some(file) = &args.schema
-        && let Some(target) = PartySchema::read(file)?.adapted().target
-    {
-        party.pin_sealed_target(target);
+    if let Some(file) = &args.schema {
+        party.pin_sealed_schema(PartySchema::read(file)?);
     }
     party.require_cosigned(args.cosigned == "required");
     let Some(text) = &args.job else {
@@ -749,13 +748,17 @@ mod tests {
         let args = parse(&format!("{whole} --require-privacy")).unwrap();
         assert!(args.part.is_some_and(|part| part.require_privacy));
         let args = parse("party budget --store s --delta 1e-5 --json").unwrap();
-        assert!(matches!(args.action, Some(PartyAction::Budget { delta: 1e-5, json: true, .. })));
+        assert!(matches!(
+            args.action,
+            Some(PartyAction::Budget(budget::BudgetArgs { delta: 1e-5, json: true, .. }))
+        ));
         for line in [
             "party",
             "party --name p",
             &whole.replace(" --store s", ""),
             &format!("{whole} budget --store s"),
             "party budget",
+            "party budget --store s --data-set books",
         ] {
             assert!(parse(line).is_err(), "{line}");
         }

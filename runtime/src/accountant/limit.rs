@@ -1,0 +1,78 @@
+//! Implements the limit that an owner sets once for a privacy budget, and that the store remembers.
+
+use std::collections::BTreeMap;
+
+use quorate_protocols::wire::{Name, decode_own, encode};
+use serde::{Deserialize, Serialize};
+
+use super::Accountant;
+use crate::store::{Batch, Store, StoreError};
+
+/// Kind of the records of limits, by data set.
+pub const BUDGET_LIMIT: &str = "budget-limit";
+/// Key of an authority's limit, which binds each data set.
+const EACH_DATA_SET: &str = "each";
+
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+struct BudgetLimit {
+    epsilon: f64,
+    /// Whether [`fix_limit`] set it. A flag that is left in a script must not undo that.
+    is_fixed: bool,
+}
+
+impl BudgetLimit {
+    fn parse(bytes: &[u8]) -> Result<Self, StoreError> {
+        decode_own(bytes).map_err(|_| StoreError::BadNumber)
+    }
+
+    async fn write(self, store: &Store, key: &str) -> Result<(), StoreError> {
+        store.commit(Batch::new().put_record(BUDGET_LIMIT, key, encode(&self))).await?;
+        Ok(())
+    }
+}
+
+/// Returns the accountant of a party's `data_set`, or of an authority, with the remembered limit. `max_epsilon` replaces that limit,
+/// but only lowers a fixed one.
+///
+/// # Errors
+/// Failures of the store.
+pub async fn open_accountant(
+    store: &Store,
+    max_epsilon: Option<f64>,
+    data_set: Option<Name>,
+    requires_noise: bool,
+) -> Result<Accountant, StoreError> {
+    let key = data_set.as_ref().map_or(EACH_DATA_SET, Name::as_str);
+    let record = store.get_record(BUDGET_LIMIT, key).await?;
+    let mut limit = record.as_deref().map(BudgetLimit::parse).transpose()?;
+    match (max_epsilon, limit) {
+        (Some(flag), Some(BudgetLimit { epsilon, is_fixed: true })) if flag > epsilon => {
+            tracing::warn!(
+                "--max-epsilon is {flag}, but the limit of data set {key} stays {epsilon}; raise it with `quorate party budget --limit`"
+            );
+        }
+        (Some(epsilon), known) if known.is_none_or(|known| known.epsilon != epsilon) => {
+            let is_fixed = known.is_some_and(|known| known.is_fixed);
+            limit.insert(BudgetLimit { epsilon, is_fixed }).write(store, key).await?;
+        }
+        _ => {}
+    }
+    Ok(Accountant { requires_noise, ..Accountant::new(limit.map(|own| own.epsilon), data_set) })
+}
+
+/// Sets the limit of a party's data set, so that only this function can raise it.
+///
+/// # Errors
+/// Failures of the store.
+pub async fn fix_limit(store: &Store, data_set: &Name, epsilon: f64) -> Result<(), StoreError> {
+    BudgetLimit { epsilon, is_fixed: true }.write(store, data_set.as_str()).await
+}
+
+/// Returns the limits in a party's store, by data set.
+///
+/// # Errors
+/// Failures of the store.
+pub async fn list_limits(store: &Store) -> Result<BTreeMap<String, f64>, StoreError> {
+    let records = store.list_records(BUDGET_LIMIT, "").await?.into_iter();
+    records.map(|(name, bytes)| Ok((name, BudgetLimit::parse(&bytes)?.epsilon))).collect()
+}
