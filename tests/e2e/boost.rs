@@ -154,21 +154,18 @@ async fn a_party_that_restarts_with_other_rows_sends_nothing() -> Result<()> {
     Ok(())
 }
 
-/// A logistic regression chooses its validation rows by position, so sums over a reordered file would reveal single rows.
+/// Without `format = 2`, a logistic regression chooses its validation rows by position, so sums over a reordered file would reveal
+/// single rows.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reordered_file_gives_the_same_sums() -> Result<()> {
+async fn a_reordered_file_is_a_change_if_its_order_matters() -> Result<()> {
     let world = Deployment::one(None).await?;
     let dir = tempfile::tempdir()?;
     let files = tables(dir.path())?;
-    let mut sums = Vec::new();
-    for _ in 0..2 {
-        let job = world.create(&JobSpec { held_out: Some(0.3), ..training(1, 1.0)? }).await?;
-        ended(train(&world, job, &files).await?).await?;
-        let url = format!("{}/v1/jobs/{job}/results/0/chunks/0", world.aggregator.url());
-        sums.push(reqwest::get(url).await?.error_for_status()?.bytes().await?);
-        reverse_rows(&files[0])?;
-    }
-    ensure!(sums[0] == sums[1], "the order of the rows shows in the sums");
+    let spec = JobSpec { held_out: Some(0.3), ..training(1, 1.0)? };
+    ended(train(&world, world.create(&spec).await?, &files).await?).await?;
+    reverse_rows(&files[0])?;
+    let stopped = ended(train(&world, world.create(&spec).await?, &files).await?).await;
+    ensure!(stopped.is_err_and(|error| error.to_string().contains("table has changed")));
     Ok(())
 }
 

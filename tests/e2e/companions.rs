@@ -4,7 +4,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
 use anyhow::{Context as _, Result, ensure};
-use quorate_client::api::{JobFile, JobSpec};
+use quorate_client::CsvTrainer;
+use quorate_client::api::{JobFile, JobOutcome, JobSpec};
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::stats;
 use quorate_client::party::{DataSource, Finished, PartyData, PartyError, PartyEvent};
@@ -20,6 +21,8 @@ use quorate_protocols::workload::{
 use crate::harness::{Deployment, PATIENCE, name};
 
 const HEADER: &str = "amount,region,fraud";
+const THREE: [usize; 3] = [0, 1, 2];
+const FOUR: [usize; 4] = [0, 1, 2, 3];
 
 type CustomerRow = (u32, &'static str, &'static str);
 
@@ -41,6 +44,9 @@ struct Consortium {
     tables: Vec<Vec<CustomerRow>>,
     header: &'static str,
     spec: StatsSpec,
+    most_lost: f64,
+    /// Makes the banks mutants, which leave a job if they have this amount.
+    refused_amount: Option<u32>,
 }
 
 /// What became of a bank in a job, and what its owner was told.
@@ -68,6 +74,8 @@ impl Consortium {
             tables: (0..banks).map(|bank| customers(bank, 0, 400)).collect(),
             header: HEADER,
             spec: StatsSpec { schema, by: Vec::new(), max_rows: 10_000 },
+            most_lost: 1.0,
+            refused_amount: None,
         })
     }
 
@@ -135,11 +143,19 @@ impl Consortium {
             });
             let party = self.world.connect(config).await?;
             party.set_seen_alone(agreed.contains(bank));
-            let bank = *bank;
+            let (bank, most_lost) = (*bank, self.most_lost);
+            let refuses = self.tables[bank].iter().any(|row| Some(row.0) == self.refused_amount);
             running.push(tokio::spawn(async move {
-                let data = party.bring(job, DataSource::from(TableOrigin::File(file))).await?;
-                let PartyData::Rounds(trainer) = data else { anyhow::bail!("a table is expected") };
-                let finished = party.run(job, *trainer).await;
+                let source = DataSource { most_lost, ..TableOrigin::File(file).into() };
+                let finished = match party.bring(job, source).await {
+                    Ok(_) if refuses => {
+                        party.leave(job, Code::PartyLeft).await?;
+                        Err(PartyError::Config("the mutant refuses".to_owned()))
+                    }
+                    Ok(PartyData::Rounds(trainer)) => party.run(job, *trainer).await,
+                    Ok(_) => anyhow::bail!("a table is expected"),
+                    Err(error) => Err(error.downcast().unwrap_or_else(PartyError::Training)),
+                };
                 party.close().await;
                 let notes = notes.lock().unwrap().clone();
                 Ok(BankOutcome { bank, finished, notes })
@@ -150,6 +166,45 @@ impl Consortium {
             ends.push(tokio::time::timeout(PATIENCE, task).await???);
         }
         Ok(ends)
+    }
+
+    /// Appends a month of `rows` customers to these banks' tables.
+    fn grow(&mut self, banks: &[u32], month: u32, rows: u32) {
+        for bank in banks {
+            self.tables[*bank as usize].extend(customers(*bank, month, rows));
+        }
+    }
+
+    /// Runs a job of statistics, which must count exactly the tables of `banks`.
+    async fn counts(&self, banks: &[usize], agreed: &[usize]) -> Result<()> {
+        let (_, ends) = self.job("counts", banks, u32::try_from(banks.len())?, agreed).await?;
+        let tables: Vec<_> = banks.iter().map(|bank| &self.tables[*bank]).collect();
+        agree(&ends, banks, &self.pooled(&tables)?)
+    }
+
+    /// Runs a job of statistics that must fail without a sum, and returns the banks that stop with an error.
+    async fn stops(&self, banks: &[usize], agreed: &[usize]) -> Result<Vec<usize>> {
+        let (job, ends) = self.job("stops", banks, u32::try_from(banks.len())?, agreed).await?;
+        let outcome = self.world.status(job).await?.outcome;
+        let is_refused =
+            matches!(&outcome, Some(JobOutcome::Failed { code, .. }) if code == "NO_COMPANIONS");
+        ensure!(is_refused, "{outcome:?}");
+        ensure!(ends.iter().all(|end| !end.finished.as_ref().is_ok_and(|done| done.rounds > 0)));
+        Ok(stopped(&ends))
+    }
+
+    /// Runs a histogram of the amounts with three banks. `privacy` are the keys of that table.
+    async fn histogram(&self, edge: u32, privacy: &str) -> Result<(Hash, Vec<BankOutcome>)> {
+        let privacy = if privacy.is_empty() {
+            String::new()
+        } else {
+            format!("[privacy]\ndata_set = 'd'\n{privacy}")
+        };
+        let job = format!(
+            "title = 'h'\nmax_parties = 3\nquorum = 3\n[histogram]\ncolumn = 'amount'\nedges = [{edge}]\n{privacy}"
+        );
+        let job = self.world.create(&JobFile::read(&job)?.into_spec()?).await?;
+        Ok((job, self.take_part(job, &THREE, &[]).await?))
     }
 
     fn file(&self, bank: usize) -> Result<PathBuf> {
@@ -196,56 +251,48 @@ fn agree(ends: &[BankOutcome], banks: &[usize], expected: &[i64]) -> Result<()> 
     Ok(())
 }
 
-fn notes(ends: &[BankOutcome]) -> Vec<usize> {
-    let told = ends.iter().filter(|end| end.notes.iter().any(|note| note.contains("three")));
-    told.map(|end| end.bank).collect()
+/// Returns the banks that have stopped, because the job would show their changes.
+fn stopped(ends: &[BankOutcome]) -> Vec<usize> {
+    let has_stopped = |end: &&BankOutcome| matches!(&end.finished, Err(PartyError::Refused(why)) if why.code == Code::NoCompanions);
+    ends.iter().filter(has_stopped).map(|end| end.bank).collect()
+}
+
+fn is_done(ends: &[BankOutcome]) -> bool {
+    ends.iter().all(|end| matches!(&end.finished, Ok(Finished { outcome: Outcome::Done, .. })))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn three_months_of_a_consortium_run_through() -> Result<()> {
     let mut banks = Consortium::of(7).await?;
-    let (five, all) = ([0, 1, 2, 3, 4], |banks: &Consortium, of: &[usize]| {
-        banks.pooled(&of.iter().map(|bank| &banks.tables[*bank]).collect::<Vec<_>>())
-    });
-    let (_, ends) = banks.job("April", &five, 5, &[]).await?;
-    agree(&ends, &five, &all(&banks, &five)?)?;
+    let five = [0, 1, 2, 3, 4];
+    banks.counts(&five, &[]).await.context("April")?;
 
     // In May everybody has new rows, and bank 3 exports its labels the wrong way round.
-    for bank in five {
-        let new = customers(u32::try_from(bank)?, 1, 350);
-        banks.tables[bank].extend(new);
-    }
+    banks.grow(&[0, 1, 2, 3, 4], 1, 350);
     let right = banks.tables[3].clone();
     banks.tables[3].iter_mut().for_each(|row| row.2 = if row.2 == "yes" { "no" } else { "yes" });
-    let turned = all(&banks, &five)?;
-    let (_, ends) = banks.job("May", &five, 5, &[]).await?;
-    agree(&ends, &five, &turned)?;
-    ensure!(notes(&ends).is_empty());
-    // It corrects the file. Only this bank is asked, and until it agrees nobody can subtract its table.
+    banks.counts(&five, &[]).await.context("May")?;
+    // It corrects the file. Until it agrees, nobody can subtract its table.
     banks.tables[3] = right;
-    let (_, ends) = banks.job("May, corrected", &five, 5, &[]).await?;
-    agree(&ends, &five, &turned)?;
-    assert_eq!(notes(&ends), [3]);
-    let (_, ends) = banks.job("May, corrected and agreed", &five, 5, &[3]).await?;
-    let may = all(&banks, &five)?;
-    agree(&ends, &five, &may)?;
+    assert_eq!(banks.stops(&five, &[]).await?, [3]);
+    banks.counts(&five, &[3]).await.context("May, corrected and agreed")?;
 
-    // In June a customer of bank 0 is erased. The result does not tell whose row it was.
-    let erased = banks.tables[0].remove(17);
-    let (_, ends) = banks.job("June", &five, 5, &[]).await?;
-    agree(&ends, &five, &may)?;
-    assert_eq!(notes(&ends), [0]);
-    banks.tables[0].insert(17, erased);
+    // A customer of bank 0 is erased. That counts once three other banks have new rows.
+    banks.tables[0].remove(17);
+    assert_eq!(banks.stops(&five, &[]).await?, [0]);
+    banks.grow(&[1, 2], 2, 300);
+    assert_eq!(banks.stops(&five, &[]).await?, [0, 1, 2]);
+    banks.grow(&[3], 2, 300);
+    banks.counts(&five, &[]).await.context("June")?;
 
     // Bank 5 joins: the others continue without it until it agrees.
     let six = [0, 1, 2, 3, 4, 5];
     let (job, ends) = banks.job("with bank 5", &six, 5, &[]).await?;
-    agree(&ends, &five, &may)?;
+    agree(&ends, &five, &banks.pooled(&banks.tables.iter().take(5).collect::<Vec<_>>())?)?;
     ensure!(matches!(&ends[5].finished, Err(PartyError::LeftOut { .. })), "{:?}", ends[5].finished);
     let status = banks.world.status(job).await?;
     ensure!(status.left.len() == 1 && status.left[0].party == name("bank-5"), "{status:?}");
-    let (_, ends) = banks.job("with bank 5, which agrees", &six, 6, &[5]).await?;
-    agree(&ends, &six, &all(&banks, &six)?)?;
+    banks.counts(&six, &[5]).await.context("with bank 5, which agrees")?;
 
     // Bank 4 leaves. Without its word no result of the others is opened.
     let left = [0, 1, 2, 3, 5];
@@ -259,54 +306,201 @@ async fn three_months_of_a_consortium_run_through() -> Result<()> {
     let leaver = banks.world.party("bank-4").await?;
     leaver.decide_seen_alone(true).await?;
     leaver.close().await;
-    let (_, ends) = banks.job("without bank 4, which agrees", &left, 5, &[]).await?;
-    agree(&ends, &left, &all(&banks, &left)?).context("after the leaver has agreed")
+    banks.counts(&left, &[]).await.context("after the leaver has agreed")
+}
+
+/// A table that no sum has shown is no earlier version, but every other one is.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_must_be_large_against_every_table_that_a_sum_has_shown() -> Result<()> {
+    let mut banks = Consortium::of(3).await?;
+    let april = banks.tables.clone();
+    banks.counts(&THREE, &[]).await?;
+    banks.grow(&[0, 1, 2], 1, 200);
+    assert_eq!(banks.stops(&THREE, &[]).await?, THREE);
+    banks.grow(&[0, 1, 2], 2, 200);
+    banks.counts(&THREE, &[]).await?;
+    banks.tables = april;
+    banks.tables.iter_mut().for_each(|table| table.truncate(399));
+    assert_eq!(banks.stops(&THREE, &[]).await?, THREE);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rows_without_a_label_change_nothing_and_hide_nothing() -> Result<()> {
+    let mut banks = Consortium::of(3).await?;
+    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
+    banks.counts(&THREE, &[]).await?;
+    banks.grow(&[0, 1, 2], 1, 400);
+    banks.tables.iter_mut().flat_map(|table| &mut table[400..]).for_each(|row| row.2 = "");
+    agree(&banks.job("open labels", &THREE, 3, &[]).await?.1, &THREE, &before)?;
+    banks.tables[0][400].2 = "yes";
+    assert_eq!(banks.stops(&THREE, &[]).await?, [0]);
+    banks.tables.iter_mut().flat_map(|table| &mut table[400..]).for_each(|row| row.2 = "no");
+    banks.counts(&THREE, &[]).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_that_selects_other_rows_is_refused_whatever_the_rows_are() -> Result<()> {
+    let mut banks = Consortium::of(3).await?;
+    banks.counts(&THREE, &[]).await?;
+    banks.spec.max_rows = 9999;
+    assert_eq!(banks.stops(&THREE, &[]).await?, THREE);
+    banks.spec.max_rows = 20_000;
+    banks.spec.schema.classes.reverse();
+    banks.counts(&THREE, &[]).await?;
+    banks.spec.schema.classes.push("open".to_owned());
+    assert_eq!(banks.stops(&THREE, &[]).await?, THREE);
+    banks.counts(&THREE, &THREE).await
+}
+
+/// A job's range decides which table has too many unusable values.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_table_counts_in_all_exact_sums_or_in_none() -> Result<()> {
+    for is_narrow_first in [false, true] {
+        let mut banks = Consortium::of(3).await?;
+        banks.most_lost = 0.1;
+        banks.tables[1..].iter_mut().flatten().for_each(|row| row.0 /= 2);
+        for is_narrow in [is_narrow_first, !is_narrow_first] {
+            let (offset, scale_log2) = if is_narrow { (256.0, 8) } else { (512.0, 9) };
+            banks.spec.schema.columns[0].kind = ColumnKind::Numeric { offset, scale_log2 };
+            let counted: Vec<_> = banks.tables.iter().skip(usize::from(is_narrow_first)).collect();
+            agree(&banks.job("range", &THREE, 3, &[]).await?.1, &THREE, &banks.pooled(&counted)?)?;
+        }
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn noise_hides_a_small_change_within_a_total_epsilon_of_ten_and_never_a_month() -> Result<()>
+{
+    // One such job has an epsilon of 6.3, two have 9.4, and three 12.
+    const NOISE: &str = "epsilon = 100.0\nnoise_multiplier = 0.85";
+    let mut banks = Consortium::of(3).await?;
+    ensure!(is_done(&banks.histogram(500, "").await?.1));
+    let mut month = Consortium::of(3).await?;
+    ensure!(is_done(&month.histogram(500, "").await?.1));
+    month.grow(&[0], 1, 400);
+    assert_eq!(stopped(&month.histogram(500, NOISE).await?.1), [0]);
+
+    banks.tables[0].remove(17);
+    for _ in 0..2 {
+        ensure!(is_done(&banks.histogram(500, NOISE).await?.1));
+    }
+    assert_eq!(stopped(&banks.histogram(500, NOISE).await?.1), [0]);
+    assert_eq!(stopped(&banks.histogram(500, "").await?.1), [0]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_finished_job_rejects_other_rows() -> Result<()> {
+    let mut banks = Consortium::of(3).await?;
+    let (job, _) = banks.job("first", &THREE, 3, &[]).await?;
+    banks.tables[0].reverse();
+    ensure!(is_done(&banks.take_part(job, &[0], &[]).await?));
+    banks.tables[0].pop();
+    let party = banks.world.party("bank-0").await?;
+    let ran = party.run(job, CsvTrainer::new(name("bank-0"), banks.file(0)?)).await;
+    ensure!(matches!(&ran, Err(PartyError::Config(why)) if why.contains("other rows")), "{ran:?}");
+    Ok(())
+}
+
+/// Returns what everybody sees of a series of jobs that ask for one customer, whom `holder` has.
+async fn watch_world(holder: usize, is_mutant: bool) -> Result<Vec<String>> {
+    const WEAK: &str = "epsilon = 1000000.0\nmechanism = 'laplace'\nnoise_multiplier = 0.05";
+    let mut banks = Consortium::of(3).await?;
+    banks.tables[holder].push((1500, "east", "yes"));
+    let mut seen = Vec::new();
+    for step in 0..8 {
+        let (job, ends) = match step {
+            0..3 => banks.histogram(1499 + step % 2 * 2, WEAK).await?,
+            3 => banks.job("all", &THREE, 3, &[]).await?,
+            4 => {
+                banks.tables[2].remove(0);
+                banks.job("one row less", &THREE, 3, &[]).await?
+            }
+            5 => {
+                banks.grow(&[0, 1, 2], 1, 400);
+                banks.histogram(1499, "").await?
+            }
+            6 => {
+                let mut spec = banks.spec.clone();
+                spec.schema.target = "amount".to_owned();
+                spec.schema.classes = vec!["1500".to_owned(), "1501".to_owned()];
+                spec.schema.columns.remove(0);
+                banks.run("one class", Workload::Stats(spec), (&THREE, 3), &[]).await?
+            }
+            _ => {
+                banks.refused_amount = is_mutant.then_some(1500);
+                banks.histogram(1501, "").await?
+            }
+        };
+        for end in &ends {
+            seen.push(match &end.finished {
+                Ok(done) if step < 3 => format!("{:?}", done.outcome),
+                Ok(done) => format!("{:?} {:?}", done.outcome, done.model.params),
+                Err(error) => error.to_string(),
+            });
+        }
+        // If all leave, the first one ends the job.
+        if step != 6 {
+            seen.push(format!("{:?}", banks.world.status(job).await?.left));
+        }
+        for service in banks.world.authorities.iter().filter(|_| is_done(&ends)) {
+            let facts = banks.world.facts(service).await?.into_iter();
+            let facts =
+                facts.filter(|fact| fact["job"] == job.to_string() && fact["body"]["round"] == 0);
+            seen.extend(facts.map(|fact| format!("{} {}", fact["actor"], fact["predicate"])));
+        }
+    }
+    Ok(seen)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_series_of_jobs_shows_which_bank_holds_a_row() -> Result<()> {
+    let (one, other) = tokio::try_join!(watch_world(0, false), watch_world(1, false))?;
+    assert_eq!(one, other);
+    let (one, other) = tokio::try_join!(watch_world(0, true), watch_world(1, true))?;
+    assert_ne!(one, other, "a refusal that depends on a value was not found");
+    Ok(())
 }
 
 /// New laptops, old tables: a party that lost its store finds the version of its table at the authorities.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_party_without_its_copies_cannot_show_a_change() -> Result<()> {
+async fn a_party_without_its_sketches_cannot_show_a_change() -> Result<()> {
     let mut banks = Consortium::of(4).await?;
-    let four = [0, 1, 2, 3];
-    let (_, ends) = banks.job("before", &four, 4, &[]).await?;
-    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
-    agree(&ends, &four, &before)?;
+    banks.counts(&FOUR, &[]).await?;
     let store = quorate_client::store::Store::open(&banks.world.config("bank-2")?.store).await?;
-    let forget = quorate_client::store::Batch::new().del_records("tables", "");
-    store.commit(forget).await?;
+    store.commit(quorate_client::store::Batch::new().del_records("table-memory", "")).await?;
     store.close().await;
     banks.tables[2].truncate(399);
-    // It has no earlier table to give, so it is asked.
-    let (_, ends) = banks.job("after", &four, 3, &[]).await?;
-    agree(&ends, &[], &before)?;
-    ensure!(ends[2].notes.iter().any(|note| note.contains("no copy")), "{:?}", ends[2].notes);
-    let (_, ends) = banks.job("agreed", &four, 4, &[2]).await?;
-    agree(&ends, &four, &banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?)
+    // Three banks would be enough, but their sum would show the fourth.
+    let (_, ends) = banks.job("after", &FOUR, 3, &[]).await?;
+    ensure!(stopped(&ends) == [2] && !is_done(&ends[..1]));
+    ensure!(ends[2].notes.iter().any(|note| note.contains("no sketch")), "{:?}", ends[2].notes);
+    banks.counts(&FOUR, &[2]).await
 }
 
 /// Consent to show one change is no consent to show the next one.
 #[tokio::test(flavor = "multi_thread")]
 async fn consent_in_one_job_does_not_open_a_change_in_the_next() -> Result<()> {
     let mut banks = Consortium::of(4).await?;
-    let four = [0, 1, 2, 3];
-    banks.job("first", &four, 4, &[]).await?;
+    banks.counts(&FOUR, &[]).await?;
     banks.tables[0] = customers(0, 1, 400);
-    let shown = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
-    agree(&banks.job("agreed", &four, 4, &[0]).await?.1, &four, &shown)?;
-    banks.tables[0] = customers(0, 2, 400);
-    let (_, ends) = banks.job("not agreed", &four, 4, &[]).await?;
-    assert_eq!(notes(&ends), [0]);
-    agree(&ends, &four, &shown)
+    banks.counts(&FOUR, &[0]).await?;
+    let shown = std::mem::replace(&mut banks.tables[0], customers(0, 2, 400));
+    assert_eq!(banks.stops(&FOUR, &[]).await?, [0]);
+    banks.tables[0] = shown;
+    banks.counts(&FOUR, &[]).await
 }
 
-/// A bank erases customers from its table of April after all banks gave those of May. It learns beforehand what counts.
+/// A bank erases customers from its table of April after all banks gave those of May. It learns beforehand that it would stop.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_agreed_erasure_from_an_earlier_table_stops_nobody() -> Result<()> {
     let mut banks = Consortium::of(3).await?;
-    let (three, april) = ([0, 1, 2], banks.tables.clone());
-    banks.job("April", &three, 3, &[]).await?;
+    let april = banks.tables.clone();
+    banks.counts(&THREE, &[]).await?;
     banks.tables = (0..3).map(|bank| customers(bank, 1, 400)).collect();
-    banks.job("May", &three, 3, &[]).await?;
+    banks.counts(&THREE, &[]).await?;
     banks.tables = april;
     banks.tables[0].drain(..7);
 
@@ -314,36 +508,17 @@ async fn an_agreed_erasure_from_an_earlier_table_stops_nobody() -> Result<()> {
     let party = banks.world.party("bank-0").await?;
     let manifest = party.manifest(banks.world.create(&spec).await?).await?;
     let told = party.preview(&manifest, TableOrigin::File(banks.file(0)?).into()).await?;
-    ensure!(format!("{told:?}").contains("still counts 7 rows"), "{told:?}");
+    ensure!(format!("{told:?}").contains("changed in few rows"), "{told:?}");
     party.close().await;
 
-    let erased = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
-    let (_, ends) = banks.job("April, erased", &three, 3, &[0]).await?;
-    ensure!(ends[0].notes.iter().any(|note| note.starts_with("7 rows")), "{:?}", ends[0].notes);
-    agree(&ends, &three, &erased)?;
-    agree(&banks.job("April again", &three, 3, &[]).await?.1, &three, &erased)
-}
-
-/// A change that waits can bring the rows of the training back into an evaluation.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_bank_hears_that_its_earlier_table_is_that_of_the_training() -> Result<()> {
-    let mut banks = Consortium::of(3).await?;
-    let training = Workload::Bayes(BayesSpec::default_for(banks.spec.schema.clone()));
-    let all = (&[0, 1, 2][..], 3);
-    let (_, ends) = banks.run("training", training.clone(), all, &[]).await?;
-    let model = &ends[0].finished.as_ref().map_err(|error| anyhow::anyhow!("{error}"))?.model;
-    let evaluation = EvaluateSpec::of_model(ScoredModel::new(&training, DEFAULT_CODE, model))?;
-    banks.tables[0] = customers(0, 1, 400);
-    let (_, ends) = banks.run("one new table", Workload::Evaluate(evaluation), all, &[]).await?;
-    let notes = &ends[0].notes;
-    ensure!(notes.iter().any(|note| note.contains("trained with that earlier table")), "{notes:?}");
-    Ok(())
+    banks.counts(&THREE, &[0]).await?;
+    banks.counts(&THREE, &[]).await
 }
 
 /// Returns the error with which bank 0 rejects this job, while the aggregator claims to be old.
 async fn reject_old_aggregator(banks: &Consortium, spec: &JobSpec) -> Result<String> {
     let claim_old = |bytes: &mut [u8]| {
-        let current = br#""submit_header":2"#;
+        let current = br#""submit_header":3"#;
         if let Some(at) = bytes.windows(current.len()).position(|window| window == current) {
             bytes[at + current.len() - 1] = b'1';
         }
@@ -403,35 +578,20 @@ async fn a_new_party_rejects_an_old_aggregator_in_a_job_with_staggered_trees() -
     Ok(())
 }
 
-/// Consent to show a small change lasts only if a sum has shown the change.
+/// Consent to show a small change lasts only if a sum has shown the change. A job with `prove_bound` never adopts an earlier sum, but
+/// that does not mean that it has opened one.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_that_no_sum_has_shown_waits_again() -> Result<()> {
+async fn a_change_that_no_sum_has_shown_needs_consent_again() -> Result<()> {
     let mut banks = Consortium::of(4).await?;
-    let four = [0, 1, 2, 3];
-    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
-    banks.job("first", &four, 4, &[]).await?;
+    banks.counts(&FOUR, &[]).await?;
     banks.tables[0][5].0 += 1;
-    // This job fails, because it would expose bank 3.
-    agree(&banks.job("agreed", &[0, 1, 2], 3, &[0]).await?.1, &[], &before)?;
-    let (_, ends) = banks.job("not agreed", &four, 4, &[]).await?;
-    assert_eq!(notes(&ends), [0]);
-    agree(&ends, &four, &before)
-}
-
-/// A job with `prove_bound` never adopts an earlier sum, but that does not mean that it has opened one.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_change_that_no_proved_sum_has_shown_waits_again() -> Result<()> {
-    let mut banks = Consortium::of(4).await?;
-    let four = [0, 1, 2, 3];
-    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
-    banks.job("first", &four, 4, &[]).await?;
-    banks.tables[0][5].0 += 1;
-    // This job fails, because it would expose bank 3.
+    // These jobs fail, because they would expose bank 3.
+    ensure!(banks.stops(&THREE, &[0]).await?.is_empty());
+    assert_eq!(banks.stops(&FOUR, &[]).await?, [0]);
     let job = banks.create_proved_job(3, 3).await?;
-    agree(&banks.take_part(job, &[0, 1, 2], &[0]).await?, &[], &before)?;
-    let (_, ends) = banks.job("not agreed", &four, 4, &[]).await?;
-    assert_eq!(notes(&ends), [0]);
-    agree(&ends, &four, &before)
+    ensure!(!is_done(&banks.take_part(job, &THREE, &[0]).await?));
+    assert_eq!(banks.stops(&FOUR, &[]).await?, [0]);
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -446,46 +606,43 @@ async fn a_lone_newcomer_hears_that_a_proved_job_leaves_it_out() -> Result<()> {
     agree(&ends, &three, &before)
 }
 
-/// A column that takes the place of another one must enter the copy, or its changes would never be noticed.
+/// A new column is no change, but the party remembers it, or its changes would never be noticed.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_in_a_swapped_column_waits() -> Result<()> {
+async fn a_change_in_a_swapped_column_stops_its_bank() -> Result<()> {
     let mut banks = Consortium::of(3).await?;
-    let (three, mut narrow) = ([0, 1, 2], banks.spec.clone());
+    let mut narrow = banks.spec.clone();
     narrow.schema.columns.remove(0);
     banks.header = "note,region,fraud";
-    banks.run("narrow", Workload::Stats(narrow), (&three, 3), &[]).await?;
+    banks.run("narrow", Workload::Stats(narrow), (&THREE, 3), &[]).await?;
     banks.header = HEADER;
-    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
-    agree(&banks.job("first", &three, 3, &[]).await?.1, &three, &before)?;
+    banks.counts(&THREE, &[]).await?;
     banks.tables[0][5].0 += 1;
-    agree(&banks.job("second", &three, 3, &[]).await?.1, &three, &before)
+    assert_eq!(banks.stops(&THREE, &[]).await?, [0]);
+    Ok(())
 }
 
 /// Consent to show a change in a file without some column is no consent to show later changes in that column.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_in_a_column_that_an_agreed_table_lacked_waits() -> Result<()> {
+async fn a_change_in_a_column_that_an_agreed_table_lacked_stops_its_bank() -> Result<()> {
     let mut banks = Consortium::of(3).await?;
-    let (three, mut narrow) = ([0, 1, 2], banks.spec.clone());
+    let mut narrow = banks.spec.clone();
     narrow.schema.columns.remove(0);
-    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
-    agree(&banks.job("first", &three, 3, &[]).await?.1, &three, &before)?;
+    banks.counts(&THREE, &[]).await?;
     banks.header = "note,region,fraud";
     let row = &mut banks.tables[0][5];
     row.1 = if row.1 == "north" { "south" } else { "north" };
-    let (_, ends) = banks.run("agreed", Workload::Stats(narrow), (&three, 3), &[0]).await?;
-    ensure!(matches!(&ends[0].finished, Ok(Finished { outcome: Outcome::Done, .. })));
+    ensure!(is_done(&banks.run("agreed", Workload::Stats(narrow), (&THREE, 3), &[0]).await?.1));
     banks.header = HEADER;
     banks.tables[0][99].0 += 1;
-    agree(&banks.job("not agreed", &three, 3, &[]).await?.1, &three, &before)
+    assert_eq!(banks.stops(&THREE, &[]).await?, [0]);
+    Ok(())
 }
 
 /// A bank agrees to show a change, and restarts without agreeing before it has submitted anything.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_that_was_agreed_but_never_submitted_waits() -> Result<()> {
+async fn a_change_that_was_agreed_but_never_submitted_stops_its_bank() -> Result<()> {
     let mut banks = Consortium::of(3).await?;
-    let three = [0, 1, 2];
-    let before = banks.pooled(&banks.tables.iter().collect::<Vec<_>>())?;
-    banks.job("first", &three, 3, &[]).await?;
+    banks.counts(&THREE, &[]).await?;
     banks.tables[0][5].0 += 1;
     let spec = JobSpec::of_workload("second", 3, Workload::Stats(banks.spec.clone()));
     let job = banks.world.create(&spec).await?;
@@ -493,6 +650,6 @@ async fn a_change_that_was_agreed_but_never_submitted_waits() -> Result<()> {
     party.set_seen_alone(true);
     party.bring(job, DataSource::from(TableOrigin::File(banks.file(0)?))).await?;
     party.close().await;
-    agree(&banks.take_part(job, &three, &[]).await?, &three, &before)?;
-    agree(&banks.job("third", &three, 3, &[]).await?.1, &three, &before)
+    assert_eq!(stopped(&banks.take_part(job, &THREE, &[]).await?), [0]);
+    Ok(())
 }

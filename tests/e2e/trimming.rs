@@ -184,7 +184,7 @@ async fn a_party_that_restarts_before_its_upload_sends_only_the_same_values() ->
     Ok(())
 }
 
-/// After a restart, a party reads its stored copy, whose rows can have another order than its file.
+/// An export need not keep the order of its rows.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_further_attempt_gets_the_same_values_after_a_restart_with_reordered_rows() -> Result<()>
 {

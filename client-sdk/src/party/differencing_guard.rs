@@ -200,7 +200,7 @@ impl JoinedJob<'_> {
         let state = self.party.store.load_machine(MACHINE, job).await?;
         let (_, state) = state.ok_or_else(|| StoreError::missing(MACHINE, job))?;
         let machine = PartyJob::from_state(&state)?;
-        Ok(!self.never_opened(machine.manifest(), (note.round, note.attempt)).await?)
+        Ok(!self.party.never_opened(machine.manifest(), (note.round, note.attempt)).await?)
     }
 }
 

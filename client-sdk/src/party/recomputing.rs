@@ -1,6 +1,6 @@
 //! Implements plaintexts that a party computes again instead of storing them: the histograms of exact boosted trees.
 //!
-//! Such a plaintext follows from the model and from the party's stored copy of its table, and writing it to the disk takes longer
+//! Such a plaintext follows from the model and from the party's table, and writing it to the disk takes longer
 //! than counting it. The party keeps it in memory, stores only its hash, and computes it again after a restart.
 //!
 //! # Security
@@ -30,15 +30,12 @@ pub(super) struct HeldVectors {
 
 impl JoinedJob<'_> {
     /// Returns whether this round's plaintext need not be stored.
-    ///
-    /// The job's table must be settled. The first sum can still ask for an earlier table, and an owner who agreed to be seen alone
-    /// withdraws a changed table by restarting without that consent.
     pub(super) fn can_recompute(&self) -> bool {
         self.manifest.trims_vectors()
             && self.has_compared_tables()
             && self.given.is_some_and(GivenTable::is_read)
             && self.machine.has_opened_sum()
-            && !self.party.is_seen_alone()
+            && self.manifest.privacy.noise().is_none()
     }
 }
 

@@ -16,10 +16,10 @@ use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode};
 use quorate_protocols::workload::Purpose;
 
-use super::PartyError;
 use super::calls::AGGREGATOR;
 use super::job::JoinedJob;
 use super::records::{MACHINE, RESULT};
+use super::{PartyCore, PartyError};
 use crate::api::Hex32;
 use crate::machine::log_line;
 use crate::numbers::VectorDigest;
@@ -149,10 +149,12 @@ impl JoinedJob<'_> {
         })
     }
 
-    /// Whether the authorities compare the tables behind exact sums, so that no plaintext need be known again.
+    /// Whether the authorities compare the tables behind the sums, so that no plaintext need be known again.
+    ///
+    /// # Security
+    /// Whether a table yields the same plaintext as before depends on what a job asks, so a refusal would name a row's holder.
     pub(super) fn has_compared_tables(&self) -> bool {
-        let is_exact = self.manifest.privacy.noise().is_none();
-        is_exact && self.given.is_some() && self.manifest.workload.schema().is_some()
+        self.given.is_some() && self.manifest.workload.schema().is_some()
     }
 
     /// The job that has taken over this round's plaintext since it was stored here: that one was not opened by then,
@@ -201,30 +203,11 @@ impl JoinedJob<'_> {
         // The round that has no result is the only one it was given to.
         let unopened = machine.undecided().filter(|(last, _)| given.round.unwrap_or(0) == *last);
         match unopened {
-            Some(attempt) if self.never_opened(manifest, attempt).await? => {
+            Some(attempt) if self.party.never_opened(manifest, attempt).await? => {
                 let claim = Batch::new().put_machine(MACHINE, job, version, state);
                 Ok((EarlierUse::Unopened(claim), same_question))
             }
             _ => Ok((EarlierUse::Unknown, same_question)),
-        }
-    }
-
-    /// Whether every authority of a job that ended says that this attempt was never opened.
-    pub(super) async fn never_opened(
-        &self,
-        manifest: &Manifest,
-        attempt: (u32, u16),
-    ) -> Result<bool, PartyError> {
-        let url = format!("{}/tombstones", self.party.job_url(&Hex32::from(manifest.hash())));
-        match self.party.http.insist(AGGREGATOR, &Ask::get(url), MAX_MESSAGE_BYTES).await {
-            Ok(answer) => {
-                let abort_certificates: Vec<Signed<AbortCertificate>> =
-                    decode(&answer).map_err(|e| CallError::bad_answer(AGGREGATOR, &e))?;
-                Ok(never_opened(manifest, attempt, &abort_certificates))
-            }
-            // The job is not known there any more, or the aggregator is of the first version.
-            Err(CallError::Refused { .. }) => Ok(false),
-            Err(error) => Err(error.into()),
         }
     }
 
@@ -268,5 +251,26 @@ impl JoinedJob<'_> {
         let audit_event = log_line(&self.id, self.party.name.as_str(), &audit_event);
         self.erase_plaintext(round, Batch::new().fact(audit_event)).await?;
         Ok(PartyError::Repeated { round, before })
+    }
+}
+
+impl PartyCore {
+    /// Whether every authority of a job that ended says that this attempt was never opened.
+    pub(super) async fn never_opened(
+        &self,
+        manifest: &Manifest,
+        attempt: (u32, u16),
+    ) -> Result<bool, PartyError> {
+        let url = format!("{}/tombstones", self.job_url(&Hex32::from(manifest.hash())));
+        match self.http.insist(AGGREGATOR, &Ask::get(url), MAX_MESSAGE_BYTES).await {
+            Ok(answer) => {
+                let abort_certificates: Vec<Signed<AbortCertificate>> =
+                    decode(&answer).map_err(|e| CallError::bad_answer(AGGREGATOR, &e))?;
+                Ok(never_opened(manifest, attempt, &abort_certificates))
+            }
+            // The job is not known there any more, or the aggregator is of the first version.
+            Err(CallError::Refused { .. }) => Ok(false),
+            Err(error) => Err(error.into()),
+        }
     }
 }

@@ -106,6 +106,9 @@ impl<'a> JobRun<'a> {
         self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
         let memory = self.job.party.memory(&self.job.manifest).await?;
         let mut training = TrainerSlot::new(trainer, memory.clone());
+        if memory.as_ref().is_some_and(|memory| memory.is_resumed) {
+            training.check_rows(&self.job.manifest).await?;
+        }
         let (mut known, mut busy, mut seen) = (None, true, Instant::now());
         let quick = if self.job.manifest.trims_vectors() { QUICK_TREES } else { QUICK };
         loop {
@@ -148,13 +151,12 @@ impl<'a> JobRun<'a> {
             if let Some(outcome) = view.outcome {
                 // A job can fail because this party's owner has not agreed to be seen alone.
                 if outcome != Outcome::Cancelled {
+                    if let Some(memory) = &memory {
+                        self.job.check_change(memory).await?;
+                    }
                     self.job.check_left_out().await?;
                 }
                 let rounds = self.job.machine.next_round();
-                if let Some(memory) = &memory {
-                    let has_shown = self.job.machine.has_opened_sum();
-                    memory.end_job(has_shown).await.map_err(PartyError::Training)?;
-                }
                 self.sweep().await?;
                 self.results.confirm_results(&mut self.job).await?;
                 if outcome == Outcome::Done {
@@ -191,8 +193,9 @@ impl<'a> JobRun<'a> {
                     None
                 }
             };
-            if let Some(memory) = &memory {
-                self.job.give_earlier_table(memory, &mut training).await?;
+            let is_retry = self.job.machine.undecided().is_some_and(|(_, attempt)| attempt > 0);
+            if let Some(memory) = memory.as_ref().filter(|_| is_retry) {
+                self.job.check_change(memory).await?;
             }
             if let Some(ask) = view.share {
                 self.holder.take_share(&mut self.job, ask).await?;

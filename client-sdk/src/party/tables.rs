@@ -1,25 +1,32 @@
-//! Sums that the authorities compare with earlier ones: what this party says of its tables, and what it does when a job asks
-//! for an earlier table, or continues without it.
+//! Sums that the authorities compare with earlier ones: what this party says of its tables, and what it does when its change
+//! lacks companions, or a job continues without it.
 
 use std::sync::Arc;
 
+use quorate_crypto::dp::account::epsilon_zcdp;
 use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::job::Manifest;
+use quorate_protocols::machine::Output;
+use quorate_protocols::policy::MOST_EPSILON;
 use quorate_protocols::policy::companions::{Consent, DataSet};
-use quorate_protocols::round::party::RoundPartyEvent;
+use quorate_protocols::round::party::{PartyJob, PartyWork, RoundPartyEvent};
+use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::submission::SubmitExtension;
 use quorate_protocols::wire::{Name, Signed, encode};
 
 use super::calls::AGGREGATOR;
 use super::differencing_guard::COUNTED;
 use super::job::JoinedJob;
-use super::records::RESULT;
-use super::training::TrainerSlot;
-use super::{DEFAULT_DATA_SET, PartyCore, PartyError, PartyEvent};
+use super::records::MACHINE;
+use super::{DEFAULT_DATA_SET, PartyCore, PartyError};
+use crate::accountant::Accountant;
 use crate::api::{GivenDataSet, JobCompanions, JobStatus, MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;
 use crate::store::{Batch, Store, StoreError};
-use crate::table_memory::{GIVEN, GivenTable, PINNED, TABLES, TableMemory, TableUse};
+use crate::table_memory::{
+    ABANDONED, CHOICES, DataSetHistory, GIVEN, GivenTable, HISTORY, TABLES, TableMemory,
+    VersionGuard, refuse,
+};
 use crate::transport::{Ask, CallError};
 
 impl TableMemory {
@@ -55,12 +62,17 @@ impl PartyCore {
         if self.store.has_machine(&job).await? {
             return Ok(self.store.get_record(GIVEN, &job).await?.is_some());
         }
-        if !self.takes_extensions()
-            && self.store.get_record(TABLES, self.data_set.as_str()).await?.is_some()
-        {
+        if !self.takes_extensions() && self.has_history().await? {
             self.check_downgrade()?;
         }
         Ok(self.takes_extensions())
+    }
+
+    /// Returns whether the store remembers a table of this data set.
+    async fn has_history(&self) -> Result<bool, PartyError> {
+        let name = self.data_set.as_str();
+        let records = self.store.get_records(&[(HISTORY, name), (TABLES, name)]).await?;
+        Ok(records.iter().any(Option::is_some))
     }
 
     /// Rejects an aggregator that cannot forward table versions, unless the owner agrees that changes may show.
@@ -109,22 +121,25 @@ impl PartyCore {
         Ok(GivenTable::load(&self.store, job).await?)
     }
 
-    /// The memory of this party's tables for a job that has to give each change with others.
+    /// The memory of this party's tables, for a job over tables.
     pub(super) async fn memory(
         &self,
         manifest: &Manifest,
     ) -> Result<Option<TableMemory>, PartyError> {
-        if !manifest.shows_changes() || !self.is_guarded(manifest).await? {
+        if manifest.workload.schema().is_none() {
             return Ok(None);
         }
         let job = manifest.hash().to_string();
+        let is_resumed = TableMemory::has_mark(&self.store, &job).await?;
         let is_read = self.given_table(&job).await?.is_some_and(GivenTable::is_read);
-        if !is_read && !self.store.list_keys(RESULT, &format!("{job}/")).await?.is_empty() {
-            // It began with a trainer that remembers no tables, and goes on like this.
-            return Ok(None);
-        }
-        // This store may be new, or an older copy. Once the table is read, its version is settled.
-        let known = if is_read { None } else { self.latest_known().await? };
+        // A job that has opened a sum without a version continues without one.
+        let is_settled = is_resumed
+            || is_read
+            || self.load_job(&job).await?.is_some_and(|machine| machine.has_opened_sum());
+        let guard = match self.is_guarded(manifest).await? && !is_settled {
+            true => Some(self.prepare_guard(manifest, &job).await?),
+            false => None,
+        };
         Ok(Some(TableMemory {
             store: self.store.clone(),
             turn: Arc::clone(&self.table_turn),
@@ -132,11 +147,69 @@ impl PartyCore {
             data_set: self.data_set.to_string(),
             id: self.data_set_id().await?,
             job,
-            known,
             seen_alone: self.is_seen_alone(),
-            use_of: TableUse::of(manifest),
-            is_preview: false,
+            is_resumed,
+            guard,
         }))
+    }
+
+    async fn load_job(&self, job: &str) -> Result<Option<PartyJob>, PartyError> {
+        let stored = self.store.load_machine(MACHINE, job).await?;
+        Ok(stored.map(|(_, state)| PartyJob::from_state(&state)).transpose()?)
+    }
+
+    /// Collects what decides about the version of a job's table.
+    async fn prepare_guard(
+        &self,
+        manifest: &Manifest,
+        job: &str,
+    ) -> Result<VersionGuard, PartyError> {
+        self.review_earlier_jobs().await?;
+        // This store may be new, or an older copy.
+        let mut next = self.latest_known().await?.map_or(0, |latest| latest.saturating_add(1));
+        let hides_records = self.hides_records_in_total(manifest).await?;
+        // Until 0.4.0, jobs with such noise all had version 0 and left no copy.
+        if hides_records && next == 1 && !self.has_history().await? {
+            let jobs = self.store.list_machines(MACHINE).await?;
+            next = u32::from(jobs.iter().all(|other| other == job));
+        }
+        Ok(VersionGuard { next, hides_records, marks_small_changes: self.marks_small_changes })
+    }
+
+    /// Returns whether the noise of a job hides a record, together with what the data set has spent.
+    async fn hides_records_in_total(&self, manifest: &Manifest) -> Result<bool, PartyError> {
+        let Some(noise) = manifest.privacy.noise().filter(|_| manifest.hides_records()) else {
+            return Ok(false);
+        };
+        let all = Accountant::spent(&self.store, noise.delta).await?;
+        let spent = all.iter().find(|own| own.data_set == self.data_set).map_or(0.0, |own| own.rho);
+        let own = f64::from(manifest.workload.charges()) * 0.5 / noise.multiplier.powi(2);
+        Ok(spent <= 0.0 || epsilon_zcdp(spent + own, noise.delta.min(1e-6)) <= MOST_EPSILON)
+    }
+
+    /// Notes which earlier jobs have shown their tables, and forgets the tables that every authority says were never opened.
+    async fn review_earlier_jobs(&self) -> Result<(), PartyError> {
+        let name = self.data_set.as_str();
+        for job in DataSetHistory::load(&self.store, name).await?.list_unshown() {
+            let Some(machine) = self.load_job(&job).await? else { continue };
+            let is_void = match machine.undecided().filter(|_| !machine.has_opened_sum()) {
+                Some(attempt) => self.never_opened(machine.manifest(), attempt).await?,
+                None => false,
+            };
+            let _turn = self.table_turn.lock().await;
+            let mut history = DataSetHistory::load(&self.store, name).await?;
+            let batch = if is_void {
+                // A lying aggregator could open a further attempt of that job.
+                history.forget(&job).put_record(ABANDONED, &job, Vec::new())
+            } else if machine.has_opened_sum() {
+                history.show(&job);
+                Batch::new()
+            } else {
+                continue;
+            };
+            self.store.commit(batch.and(history.write())).await?;
+        }
+        Ok(())
     }
 
     /// The latest version of this data set that authorities have seen.
@@ -154,7 +227,7 @@ impl PartyCore {
         Ok(latest)
     }
 
-    /// The parties that the aggregator has asked to give the tables of before.
+    /// The parties whose changes lack companions, and those that the latest sum lacks.
     pub(super) async fn companions(&self, job: &str) -> Result<JobCompanions, PartyError> {
         let ask = Ask::get(format!("{}/v1/jobs/{job}/companions", self.aggregator_url));
         let answer = self.http.insist(AGGREGATOR, &ask, MAX_JSON_BYTES).await?;
@@ -183,7 +256,7 @@ impl PartyCore {
 
 /// The write that forgets what an ended job was given.
 pub(super) fn ended(job: &str) -> Batch {
-    Batch::new().del_record(GIVEN, job).del_record(PINNED, job)
+    Batch::new().del_record(GIVEN, job).del_record("table-pinned", job)
 }
 
 impl JoinedJob<'_> {
@@ -192,8 +265,14 @@ impl JoinedJob<'_> {
         self.party.check_version_fits(&self.manifest)?;
         let seen_alone = self.party.is_seen_alone();
         let is_read = self.given.is_none_or(GivenTable::is_read);
-        if !is_read && self.manifest.shows_changes() {
+        if !is_read && self.manifest.workload.schema().is_some() {
             self.given = self.party.given_table(&self.id).await?;
+        }
+        if !self.machine.has_opened_sum()
+            && self.party.store.get_record(ABANDONED, &self.id).await?.is_some()
+        {
+            let why = "this party cannot continue the job, because it has given up the job's table; create a new job";
+            return Err(PartyError::Config(why.to_owned()));
         }
         let extension = self.given.unwrap_or_default().extension(seen_alone);
         if self.party.takes_extensions() {
@@ -206,43 +285,30 @@ impl JoinedJob<'_> {
         Ok(None)
     }
 
-    /// Gives the table of before, if too few others have changed ones for this party's change to count.
-    pub(super) async fn give_earlier_table(
-        &mut self,
-        memory: &TableMemory,
-        training: &mut TrainerSlot,
-    ) -> Result<(), PartyError> {
-        let is_retry = self.machine.undecided().is_some_and(|(_, attempt)| attempt > 0);
-        // Once a sum over the new table is open, only a lying aggregator asks for the earlier one.
-        if !is_retry || self.machine.has_opened_sum() || !self.given.is_some_and(GivenTable::is_new)
-        {
+    /// Ends the run of a party whose table has changed, if too few others have changed theirs.
+    pub(super) async fn check_change(&mut self, memory: &TableMemory) -> Result<(), PartyError> {
+        let is_new = self.given.is_some_and(GivenTable::is_new) && !self.machine.has_opened_sum();
+        if !is_new || self.party.is_seen_alone() {
             return Ok(());
         }
-        let companions = self.party.companions(&self.id).await?;
-        if !companions.waiting_changes.contains(&self.party.name)
-            || !memory.give_earlier().await.map_err(PartyError::Training)?
-        {
+        if !self.party.companions(&self.id).await?.waiting_changes.contains(&self.party.name) {
             return Ok(());
         }
-        training.forget().await?;
-        let round = self.machine.next_round();
-        self.erase_plaintext(round, Batch::new()).await?;
-        if let Some(rejection) =
-            self.apply(RoundPartyEvent::Retrain { round }, Batch::new()).await?
-        {
-            return Err(rejection.into());
+        // Every authority has given up the earlier attempts, and this one has no ciphertext. Noise must not be drawn again.
+        let seals = |output: &_| matches!(output, Output::Work(PartyWork::Seal { .. }));
+        if self.machine.requests().iter().any(seals) && self.manifest.privacy.noise().is_none() {
+            let round = self.machine.next_round();
+            let retrain = RoundPartyEvent::Retrain { round };
+            if let Some(rejection) = self.apply(retrain, Batch::new()).await? {
+                return Err(rejection.into());
+            }
+            self.erase_plaintext(round, Batch::new()).await?;
+            memory.withdraw().await?;
         }
-        self.given = self.party.given_table(&self.id).await?;
-        let detail = "the table has changed, and too few other parties have changed tables. So this job gets the table as it \
-                      was given last. The change counts as soon as three parties have new rows. To show it now, agree with \
-                      --seen-alone";
-        self.party.report(&PartyEvent::DataNote { detail: detail.to_owned() });
-        if memory.judges_by_training().await.map_err(PartyError::Training)? {
-            let detail = "this party has trained with that earlier table. If the evaluated model was trained on it, the figures \
-                          are too good. In that case, evaluate the model again when three parties have new rows";
-            self.party.report(&PartyEvent::DataNote { detail: detail.to_owned() });
-        }
-        Ok(())
+        Err(refuse(format!(
+            "this party has stopped, because its table has changed and too few other parties have large changes: the others \
+             could work out the change from two results. Nothing was opened. {CHOICES}"
+        )))
     }
 
     /// Ends the run of a party that the job continues without, because the results would show its figures.

@@ -1,31 +1,24 @@
-//! Lists and erases the table copies in the store of a stopped party.
+//! Lists and erases the table copies that releases until 0.4.0 have left in the store of a stopped party.
 //!
 //! # Security
-//! Erasure keeps each data set's next version number. If a number served for two tables, the authorities would take a changed
-//! table for an unchanged one. Erasure does not reach backups, or blocks that the file system or the device keeps.
+//! Erasure keeps the sketch of each copy, so the differencing guard still compares new tables with it. Erasure does not reach backups, or blocks that the file system or the device keeps.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::bail;
-use quorate_crypto::merkle::chunk_count;
+use quorate_models::internal::RowSelection;
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::wire::{Name, decode_own, encode};
 use serde::Serialize;
 
-use super::agreed::AGREED;
-use super::trained::forget_trainings;
-use super::{
-    COPY_ROWS, COPY_SPACE, GIVEN, GivenTable, TABLES, TableMemory, TableVersion, Versions,
-    copy_space,
+use super::copies::{
+    AGREED, COPY_ROWS, COPY_SPACE, TableVersion, Versions, copy_space, migrate, read_copy,
 };
-use crate::blob::{Blob, BlobReader};
+use super::{ABANDONED, GIVEN, GivenTable, TABLES, TableMemory};
 use crate::clock::now_ms;
 use crate::machine::log_line;
 use crate::store::{Batch, Store, StoreError};
-use crate::table::{Cell, ReadOptions, TableCopyDecoder};
-
-/// Kind of the records that mark an unfinished job whose table was erased, by the job's id.
-pub(super) const ABANDONED: &str = "table-erased";
+use crate::table::{Cell, ReadOptions};
 
 /// A copy of a table in a party's store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -87,14 +80,7 @@ impl CustomerSelector {
         data_set: &str,
         copy: &TableVersion,
     ) -> anyhow::Result<Option<usize>> {
-        let blob = Blob::from_record(&copy.copy)?;
-        let chunks = chunk_count(blob.info().len);
-        let reader = BlobReader::new(store.blobs(), &copy_space(data_set, copy), blob);
-        let mut decoder = TableCopyDecoder::default();
-        for index in 0..chunks {
-            decoder.push(&reader.chunk(index).await?);
-        }
-        let table = decoder.finish(&ReadOptions::default())?;
+        let table = read_copy(store, (data_set, copy), &ReadOptions::default()).await?;
         let Ok(column) = table.position(&self.column) else { return Ok(None) };
         // A copy stores plain numbers without their spelling.
         let number = self.value.parse::<f64>().ok();
@@ -230,7 +216,7 @@ impl DataSetCopies {
 
     /// Deletes the blobs of the discarded copies, and the records about those copies.
     async fn delete_garbage(&mut self, store: &Store) -> anyhow::Result<()> {
-        let mut batch = forget_trainings(store, &self.name, &self.known).await?;
+        let mut batch = Batch::new().del_records("trained-with", &format!("{}/", self.name));
         for space in std::mem::take(&mut self.known.garbage) {
             match store.blobs().delete_namespace(&space).await {
                 // Some data set names are not valid in a namespace, so no blob was stored under them.
@@ -306,6 +292,10 @@ pub async fn erase_copies(
         if sets.is_empty() {
             bail!("the store has no data set {name}; `quorate party list-copies` lists its copies");
         }
+    }
+    // A damaged copy must not keep its owner from erasing it.
+    if let Err(error) = migrate(store, &RowSelection::default()).await {
+        tracing::warn!(%error, "a copy yields no sketch, so the data set's next table counts as changed");
     }
     let mut spared = BTreeSet::new();
     if let Some(customer) = &selection.containing {

@@ -1,6 +1,4 @@
-//! Encodes the copies of a table that a party keeps, and measures how much a table has changed since.
-//!
-//! A table can fill a third of a party's memory. So a copy is encoded, decoded and compared column by column.
+//! Decodes and compares the table copies that parties kept until 0.4.0. Parties now keep [sketches](super::sketch).
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -53,8 +51,6 @@ pub struct TableCopyDecoder {
     header: Option<(Vec<String>, usize)>,
     /// Cells and unit of each decoded column.
     columns: Vec<(CellStore, f64)>,
-    /// Number of decoded columns, including those that a comparison has taken.
-    decoded: usize,
 }
 
 impl TableCopyDecoder {
@@ -82,11 +78,10 @@ impl TableCopyDecoder {
             (self.header, rest) = (Some(header), after);
         }
         let count = self.header.as_ref().map_or(0, |(_, count)| *count);
-        while self.decoded < count
+        while self.columns.len() < count
             && let Ok((column, after)) = decode_first(rest)
         {
             self.columns.push(column);
-            self.decoded += 1;
             rest = after;
         }
         let decoded = self.pending.len() - rest.len();
@@ -99,7 +94,7 @@ impl TableCopyDecoder {
     /// [`LearnError::Data`] if the bytes are not a complete copy.
     pub fn finish(mut self, options: &ReadOptions) -> Result<Table, LearnError> {
         self.decode_columns();
-        let header = self.header.filter(|(_, count)| *count == self.decoded);
+        let header = self.header.filter(|(_, count)| *count == self.columns.len());
         let (Some((header, _)), Ok((rows, decimal, dates))) = (header, decode_own(&self.pending))
         else {
             let why = "the stored copy of an earlier table is damaged";
@@ -116,26 +111,12 @@ impl TableCopyDecoder {
     }
 }
 
-/// A comparison of a stored copy with a later table that holds only one column of the copy in memory.
+/// A comparison of a stored copy with a later table.
 ///
-/// It has the result of [`Table::difference`]. Push all bytes of the copy and end the pass, until there is a result.
+/// It has the result of [`Table::difference`]. Push all bytes of the copy and end the pass.
 pub struct CopyComparison<'a> {
     later: &'a Table,
     decoder: TableCopyDecoder,
-    pass: ComparisonPass,
-    /// Numbers of rows in the columns of the copy.
-    lengths: Vec<usize>,
-    unmatched: Unmatched,
-}
-
-/// The work of one pass over a copy.
-enum ComparisonPass {
-    /// Hashes the rows of the copy and of the later table.
-    Hash(Vec<u64>, Vec<u64>),
-    /// Finds the pairs of rows in the column that pairs most of them.
-    Pair(Option<(Vec<u32>, Vec<u32>)>),
-    /// Finds the smallest number of changed rows in a column.
-    Count(Option<usize>),
 }
 
 /// The state of a [`CopyComparison`] after a pass.
@@ -152,50 +133,12 @@ pub enum ComparisonStep {
 impl<'a> CopyComparison<'a> {
     /// Starts a comparison with the `later` table.
     pub fn new(later: &'a Table) -> Self {
-        Self {
-            later,
-            decoder: TableCopyDecoder::default(),
-            pass: ComparisonPass::Hash(Vec::new(), Vec::new()),
-            lengths: Vec::new(),
-            unmatched: Unmatched::default(),
-        }
+        Self { later, decoder: TableCopyDecoder::default() }
     }
 
     /// Appends the next bytes of the copy.
     pub fn push(&mut self, bytes: &[u8]) {
         self.decoder.push(bytes);
-        self.compare_columns();
-    }
-
-    /// Takes the decoded columns from the decoder, and applies the current pass to them.
-    fn compare_columns(&mut self) {
-        let (later, columns) = (self.later, std::mem::take(&mut self.decoder.columns));
-        let Some((names, _)) = &self.decoder.header else { return };
-        let names = names.iter().zip(match_columns(names, &later.header));
-        let names = names.skip(self.decoder.decoded - columns.len());
-        for ((name, new), (store, unit)) in names.zip(columns) {
-            let Some(new) = new else { continue };
-            let rows = store.rows();
-            let mut old =
-                Table::new(String::new(), vec![name.clone()], vec![store], later.options.clone());
-            (old.rows, old.columns[0].unit) = (rows, unit);
-            match &mut self.pass {
-                ComparisonPass::Hash(ones, others) => {
-                    self.lengths.push(rows);
-                    old.mix_column(0, ones);
-                    later.mix_column(new, others);
-                }
-                ComparisonPass::Pair(best) => {
-                    let pairs = old.pairs(later, (0, new), &self.unmatched).unzip();
-                    let found = best.take().into_iter().chain([pairs]);
-                    *best = found.max_by_key(|(ones, _)| ones.len());
-                }
-                ComparisonPass::Count(fewest) => {
-                    let changed = old.count_changed(later, (0, new), &self.unmatched);
-                    *fewest = fewest.iter().copied().chain(changed).min();
-                }
-            }
-        }
     }
 
     /// Ends a pass after the last bytes of the copy.
@@ -203,29 +146,11 @@ impl<'a> CopyComparison<'a> {
     /// # Errors
     /// [`LearnError::Data`] if the bytes were not a complete copy.
     pub fn end_pass(&mut self) -> Result<ComparisonStep, LearnError> {
-        self.decoder.decode_columns();
-        self.compare_columns();
-        let has_columns = self.decoder.has_columns_of(self.later);
-        let rows = std::mem::take(&mut self.decoder).finish(&self.later.options)?.rows;
-        if !has_columns || self.lengths.is_empty() || self.lengths.iter().any(|len| *len != rows) {
+        let copy = std::mem::take(&mut self.decoder).finish(&self.later.options)?;
+        if match_columns(&self.later.header, &copy.header).contains(&None) {
             return Ok(ComparisonStep::NeedsWholeCopy);
         }
-        match std::mem::replace(&mut self.pass, ComparisonPass::Count(None)) {
-            ComparisonPass::Hash(ones, others) => {
-                let index = RowHashIndex::of_hashes((0..).zip(others));
-                self.unmatched = Unmatched::find((0..).zip(ones), index);
-                self.pass = ComparisonPass::Pair(None);
-            }
-            ComparisonPass::Pair(best) => {
-                self.unmatched.put_first(best.unwrap_or_default());
-            }
-            ComparisonPass::Count(fewest) => {
-                let difference =
-                    Difference { rows: fewest.unwrap_or(0), removed: self.unmatched.removed.len() };
-                return Ok(ComparisonStep::Done(difference, rows));
-            }
-        }
-        Ok(ComparisonStep::Repeat)
+        Ok(ComparisonStep::Done(copy.difference(self.later), copy.rows))
     }
 }
 
@@ -414,16 +339,6 @@ impl Table {
         match self.cell(row, column) {
             Cell::Number(value) => Cell::Number(value * self.columns[column].unit),
             cell => cell,
-        }
-    }
-
-    /// Adds a column to the hashes of all rows.
-    fn mix_column(&self, column: usize, hashes: &mut Vec<u64>) {
-        hashes.resize(self.rows, 0);
-        for (row, hash) in hashes.iter_mut().enumerate() {
-            // The rotation and the odd factor make the hash depend on the order of the columns.
-            *hash = (hash.rotate_left(23) ^ self.row_hash(row, &[column]))
-                .wrapping_mul(0x9e37_79b9_7f4a_7c15);
         }
     }
 
@@ -617,20 +532,11 @@ mod tests {
         Table::parse(text.as_bytes()).unwrap()
     }
 
-    /// Compares column by column, and returns the last step.
     fn compare_copy(old: &Table, new: &Table) -> ComparisonStep {
         let bytes: Vec<u8> = old.encode_copy().flatten().collect();
         let mut comparison = CopyComparison::new(new);
-        loop {
-            for chunk in bytes.chunks(100) {
-                comparison.push(chunk);
-                assert!(comparison.decoder.columns.is_empty());
-            }
-            match comparison.end_pass().unwrap() {
-                ComparisonStep::Repeat => {}
-                step => return step,
-            }
-        }
+        bytes.chunks(100).for_each(|chunk| comparison.push(chunk));
+        comparison.end_pass().unwrap()
     }
 
     #[test]

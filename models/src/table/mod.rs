@@ -24,6 +24,7 @@ mod own;
 mod percent;
 mod records;
 mod rows;
+pub(crate) mod sketch;
 #[cfg(test)]
 mod tests;
 mod time_parts;

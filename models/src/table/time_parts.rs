@@ -211,7 +211,7 @@ impl Table {
     }
 
     /// Returns a part of all timestamps in a column, or `None` if the order of day and month is unknown.
-    fn derive_column(&self, source: usize, part: TimePart) -> Option<TableColumn> {
+    pub(super) fn derive_column(&self, source: usize, part: TimePart) -> Option<TableColumn> {
         let times = DerivedTimes::new(self, source, part).ok()?;
         let mut store = CellStore::new(false);
         for row in 0..self.rows {

@@ -24,6 +24,22 @@ pub(crate) fn least_companions(manifest: &Manifest) -> u32 {
     manifest.k_min.saturating_add(manifest.colluders).max(LEAST_COMPANIONS)
 }
 
+/// The lowest version number that can mark a small change. Parties before 0.5.0 count up from 0, and never get this far.
+const FIRST_MARKED: u32 = 1 << 16;
+
+/// Returns whether a version of a table differs in few rows from an earlier one. Such a change needs companions, and is none.
+const fn is_small_change(version: u32) -> bool {
+    version >= FIRST_MARKED && version % 2 == 1
+}
+
+/// Returns the lowest version number from `next` on that says whether the change `is_small`.
+#[doc(hidden)]
+#[must_use]
+pub fn number_version(next: u32, is_small: bool) -> u32 {
+    let next = if is_small { next.max(FIRST_MARKED) } else { next };
+    next.saturating_add(u32::from(is_small_change(next) != is_small))
+}
+
 /// A data set of a party, as its submissions name it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct DataSet {
@@ -87,8 +103,8 @@ impl Companions {
         self.split(tables).1.is_empty()
     }
 
-    /// Returns the data sets that a sum over `tables` would leave in groups of fewer than `least` organisations. Changes whose
-    /// owners have agreed to show them hide no other change.
+    /// Returns the data sets that a sum over `tables` would leave in groups of fewer than `least` organisations. Small changes,
+    /// and changes whose owners have agreed to show them, hide no other change.
     #[must_use]
     pub fn alone(
         &self,
@@ -101,9 +117,9 @@ impl Companions {
         let is_change =
             |data: &DataSet, version: u32| first.get(data).is_some_and(|first| version > *first);
         let is_small = |group: &CompanionGroup| {
-            let hides = group
-                .iter()
-                .filter(|(data, version)| !(has_agreed(data) && is_change(data, *version)));
+            let hides = group.iter().filter(|(data, version)| {
+                !(is_change(data, *version) && (is_small_change(*version) || has_agreed(data)))
+            });
             let behind: BTreeSet<Name> = hides.map(|(data, _)| organisation(&data.party)).collect();
             (behind.len() as u64) < u64::from(least)
         };
@@ -326,15 +342,17 @@ impl CompanionHistory {
         for group in after.0.iter().filter(|group| !before.0.contains(group)) {
             // Changes do not hide a whole table, so an honest history never has both in one group.
             for is_change in [false, true] {
-                let members: Vec<&DataSet> = group
+                let members = group
                     .iter()
-                    .filter(|(data, version)| (first.get(data) != Some(version)) == is_change)
-                    .map(|(data, _)| data)
-                    .collect();
-                let hiding = members.iter().filter(|data| !(is_change && self.has_agreed(data)));
-                let behind: BTreeSet<Name> = hiding.map(|data| organisation(&data.party)).collect();
+                    .filter(|(data, version)| (first.get(data) != Some(version)) == is_change);
+                let hiding = members.clone().filter(|(data, version)| {
+                    !(is_change && (is_small_change(*version) || self.has_agreed(data)))
+                });
+                let behind: BTreeSet<Name> =
+                    hiding.map(|(data, _)| organisation(&data.party)).collect();
                 if (behind.len() as u64) < u64::from(LEAST_COMPANIONS) {
-                    let alone = members.into_iter().filter(|data| !merged.has_agreed(data));
+                    let alone =
+                        members.map(|(data, _)| data).filter(|data| !merged.has_agreed(data));
                     exposed.extend(alone.cloned());
                 }
             }

@@ -84,14 +84,14 @@ pub struct AggregatorInfo {
 /// [`AggregatorInfo`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AcceptedSubmissions {
-    /// Newest supported version of the submission header: 1, or 2 with an extension.
+    /// Newest supported version of the submission header: 1, 2 with an extension, or 3 whose table version marks a small change.
     #[serde(default = "first_form")]
     pub submit_header: u16,
 }
 
 impl AcceptedSubmissions {
     /// What this version accepts.
-    pub const CURRENT: Self = Self { submit_header: 2 };
+    pub const CURRENT: Self = Self { submit_header: 3 };
 
     /// Whether a header may have an extension.
     #[must_use]

@@ -8,7 +8,9 @@ use clap::Args;
 use quorate_client::api::{Checkup, Finding, Weight};
 use quorate_client::joining;
 use quorate_client::party::{Party, PartyConfig};
+use quorate_client::table_memory::list_copies;
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
+use quorate_protocols::wire::Name;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind};
 use quorate_runtime::service::Service;
@@ -138,6 +140,8 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
     };
     let (services, sealed) = (joining::services(&store).await?, store.is_sealed());
     let probed = store.probe().await;
+    // The party's name only decides which unfinished jobs are listed.
+    let copies = list_copies(&store, &Name::new("party")?).await?.len();
     store.close().await;
     let mut findings = Vec::new();
     if let Err(error) = probed {
@@ -145,6 +149,13 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
             "STORE_UNAVAILABLE",
             &format!("the store does not accept writes: {error}"),
             "check the free space, the quotas and the permissions of the store and of its rollback guard",
+        ));
+    }
+    if copies > 0 {
+        findings.push(Finding::advice(
+            "TABLE_COPIES",
+            &format!("the store holds {copies} unencrypted table copies of an earlier version, which new jobs do not need"),
+            "run `quorate party erase-copies --store DIR --all` once the jobs of that version have ended",
         ));
     }
     if services.is_empty() {

@@ -1,8 +1,9 @@
-//! Three banks that supply new rows each month: their table copies, evaluations and reports.
+//! Three banks that supply new rows each month: their stores, evaluations and reports.
 
 use std::path::Path;
 
-use serde_json::{Value, json};
+use quorate_client::store::{Batch, Store};
+use serde_json::Value;
 
 use super::{ChildProcess, ProcessDeployment, text};
 
@@ -74,63 +75,110 @@ fn contains_text(path: &Path, wanted: &str) -> bool {
     text(&std::fs::read(path).unwrap()).contains(wanted)
 }
 
-fn list_copies(world: &ProcessDeployment) -> Value {
-    let listed = world.run("party list-copies --store bank-0 --json");
-    let listed: Value = serde_json::from_str(&listed).unwrap();
-    let copies = listed["copies"].as_array().unwrap().iter();
-    copies.map(|copy| json!([copy["data_set"], copy["version"]])).collect()
-}
-
-#[test]
-fn erased_copies_leave_no_row_in_the_store_and_no_version_is_reused() {
-    // Small copies are in the database, and large copies are blobs.
-    for rows in [400, 60_000] {
-        let world = deployment(rows);
-        let has = |id: &str| contains_text(&world.path("bank-0"), id);
-        run_job(&world, STATS, "m1", "m");
-        run_job(&world, STATS, "m2", "m-0");
-        assert!(has("CUST10000007"));
-        let said = world.fail("party erase-copies --store bank-0 --data-set typo");
-        assert!(said.contains("no data set typo"), "{said}");
-        world.fail("party erase-copies --store bank-0");
-
-        let receipt = world.run("party erase-copies --store bank-0 --data-set m");
-        assert!(receipt.contains(&format!("erased: data set m, version 0: {rows} rows")));
-        assert!(receipt.contains("counts as changed"), "{receipt}");
-        assert!(!has("CUST10000007") && has("CUST20000007") && has("copies.erased"));
-        assert_eq!(list_copies(&world), json!([["m-0", 0]]));
-
-        // The same table now counts as changed, so it needs two other changed tables.
-        for bank in [1, 2] {
-            world.run(&format!("party erase-copies --store bank-{bank} --data-set m"));
-        }
-        run_job(&world, STATS, "m1", "m");
-        run_job(&world, STATS, "m2", "m");
-        assert_eq!(list_copies(&world), json!([["m", 1], ["m", 2], ["m-0", 0]]));
-        world.run("party erase-copies --store bank-0 --all --keep-latest");
-        assert_eq!(list_copies(&world), json!([["m", 2], ["m-0", 0]]));
-        assert!(!has("CUST10000007"));
-        let receipt = world.run("party erase-copies --store bank-0 --all --json");
-        let receipt: Value = serde_json::from_str(&receipt).unwrap();
-        assert!(receipt["erased"][1]["data_set"] == "m-0" && receipt["remaining"] == json!([]));
-        assert!(!has("CUST"));
+fn count_bytes(path: &Path) -> u64 {
+    match path.read_dir() {
+        Ok(entries) => entries.map(|entry| count_bytes(&entry.unwrap().path())).sum(),
+        Err(_) => path.metadata().unwrap().len(),
     }
 }
 
 #[test]
-fn a_copy_that_an_unfinished_job_uses_is_erased_only_on_request() {
+fn a_store_keeps_no_row_and_does_not_grow_with_the_table() {
+    let [small, large] = [400, 60_000].map(|rows| {
+        let world = deployment(rows);
+        run_job(&world, STATS, "m1", "m");
+        assert!(!contains_text(&world.path("bank-0"), "CUST"));
+        assert!(world.run("party list-copies --store bank-0").contains("no table copies"));
+        count_bytes(&world.path("bank-0"))
+    });
+    assert!(large <= small + 16_384, "{small} bytes, and then {large}");
+}
+
+#[test]
+fn a_restart_counts_the_new_file_until_a_round_has_counted_another() {
     let world = deployment(400);
     let job = world.run(STATS).trim().to_owned();
-    let waiting = spawn(&world, 0, &job, "m1", "m1");
+    let waiting = spawn(&world, 0, &job, "m1", "m");
     world.until(|| world.said("bank-0", "parties are here"));
-    assert!(world.fail("party erase-copies --store bank-0 --all").contains("stop the party"));
     drop(waiting);
-    let said = world.fail("party erase-copies --store bank-0 --all");
-    assert!(said.contains(&job) && list_copies(&world) == json!([["m1", 0]]), "{said}");
-    world.run("party erase-copies --store bank-0 --all --abandon-jobs");
-    assert!(!spawn(&world, 0, &job, "m2", "m1").ends());
-    assert!(world.said("bank-0", "cannot continue the job"));
-    assert!(!contains_text(&world.path("bank-0"), "CUST"));
+    world.write("0-m2.csv", &table(0, 2, 500));
+    let mut parties = [0, 1, 2].map(|bank| spawn(&world, bank, &job, "m2", "m"));
+    assert!(parties.iter_mut().all(ChildProcess::ends), "{}", world.log("bank-0"));
+    assert!(world.run(&format!("job result {job}")).contains("rows: 1300"));
+    assert!(!spawn(&world, 0, &job, "m1", "m").ends() && world.said("bank-0", "other rows"));
+}
+
+/// Banks 0 to 2 append each month, and the others keep three months. A month's last 50 labels arrive with the next month.
+fn export(bank: u64, month: u64) -> String {
+    let first = if bank < 3 { 1 } else { month.saturating_sub(2).max(1) };
+    let mut lines = vec!["customer_id,amount,channel,sex,outcome".to_owned()];
+    for own in first..=month {
+        lines.extend(table(bank, own + 2, 400).lines().skip(1).map(str::to_owned));
+    }
+    for line in lines.iter_mut().rev().take(50) {
+        line.truncate(line.rfind(',').unwrap() + 1);
+    }
+    if bank == 0 && month >= 3 {
+        lines.remove(7);
+    }
+    if bank == 1 && month >= 4 {
+        lines[9] = lines[9].replace(",M,", ",X,").replace(",F,", ",M,").replace(",X,", ",F,");
+    }
+    let text = lines.join("\n") + "\n";
+    match (bank, month) {
+        (2, 10) => text.replace("fraud", "x").replace("genuine", "fraud").replace(",x", ",genuine"),
+        _ => text,
+    }
+}
+
+/// Bank 0 erases a customer in month 3, bank 1 corrects a row in month 4, bank 5 joins in month 5, bank 3 loses its sketches in
+/// month 7, bank 4 leaves in month 8, and bank 2 reverses its labels in month 10.
+#[test]
+fn twelve_months_run_from_a_script() {
+    let world = deployment(400);
+    let (schema, model) = (world.path("s.toml"), world.path("model.json"));
+    for month in 1..=12 {
+        let takes_part = |bank: &u64| (*bank != 5 || month >= 5) && (*bank != 4 || month < 8);
+        let banks: Vec<u64> = (0..6).filter(takes_part).collect();
+        if month == 7 {
+            let forget = async {
+                let store = Store::open(&world.path("bank-3")).await.unwrap();
+                store.commit(Batch::new().del_records("table-memory", "")).await.unwrap();
+                store.close().await;
+            };
+            tokio::runtime::Runtime::new().unwrap().block_on(forget);
+        } else if month == 8 {
+            let party = format!("--name bank-4 --store bank-4 --authority {}", world.authority);
+            world.run(&format!("party agree {party}"));
+        }
+        let create = format!(
+            "job create --train s.toml --model logistic --rounds 2 --parties {}",
+            banks.len()
+        );
+        let (job, before) = (world.run(&create), std::fs::read(&model).ok());
+        let start = |bank: &u64| {
+            let data = world.write(&format!("{bank}.csv"), &export(*bank, month));
+            let mut flags = vec!["--job", job.trim(), "--schema", schema.to_str().unwrap()];
+            flags.extend(["--model", model.to_str().unwrap()].into_iter().filter(|_| *bank == 0));
+            flags.extend(((*bank, month) == (5, 5)).then_some("--seen-alone"));
+            world.spawn(&format!("bank-{bank}"), &data, &flags)
+        };
+        let mut parties: Vec<ChildProcess> = banks.iter().map(start).collect();
+        let ended: Vec<bool> = parties.iter_mut().map(ChildProcess::ends).collect();
+        assert_eq!(
+            ended,
+            vec![month != 10; banks.len()],
+            "month {month}: {}",
+            world.status(job.trim())
+        );
+        assert_eq!(std::fs::read(&model).ok() == before, month == 10, "month {month}");
+        if month == 10 {
+            assert!(world.said("bank-2", "label") && world.said("bank-0", "bank-2"));
+            continue;
+        }
+        let rows: usize = banks.iter().map(|bank| export(*bank, month).lines().count() - 51).sum();
+        assert!(world.said("bank-0", &format!("{rows} rows")), "{rows}: {}", world.log("bank-0"));
+    }
 }
 
 #[test]
@@ -318,31 +366,4 @@ fn alerts_suggest_an_id_column_and_their_reasons_have_values() {
     assert!(text(&done.stdout).contains("(value M)"), "{}", text(&done.stdout));
     let done = world.attempt("predict model.json 0-m2.csv --alerts 3 --id customer_id");
     assert!(text(&done.stdout).contains("CUST20") && !text(&done.stderr).contains("--id"));
-}
-
-#[test]
-fn the_owner_finds_and_erases_the_copies_that_contain_a_customer() {
-    const CUSTOMER: &str = "--store bank-0 --containing customer_id=CUST10000007";
-    let world = deployment(400);
-    for (files, set) in [("m1", "m"), ("m2", "m"), ("m1", "other")] {
-        run_job(&world, STATS, files, set);
-    }
-    let job = world.run(STATS);
-    world.write("shorter.csv", &table(0, 2, 399));
-    let said = check(&world, &job, "--data shorter.csv --data-set m");
-    let command = format!("quorate party --job {} --data-set m --seen-alone", job.trim());
-    for words in [command.as_str(), "stop using deleted or replaced rows at 2", "can then learn"] {
-        assert!(said.contains(words), "{said}");
-    }
-
-    let listed = world.run(&format!("party list-copies {CUSTOMER}"));
-    assert!(listed.contains("matching rows are in 2 of 3 copies"), "{listed}");
-    let said = world.fail("party erase-copies --store bank-0 --containing typo=CUST10000007");
-    assert!(said.contains("no stored copy has a column"), "{said}");
-    let receipt = world.run(&format!("party erase-copies {CUSTOMER} --data-set other"));
-    assert!(receipt.contains("not erased: data set m, version 0"), "{receipt}");
-    let receipt = world.run(&format!("party erase-copies {CUSTOMER}"));
-    assert!(!receipt.contains("not erased") && !receipt.contains("counts as changed"), "{receipt}");
-    assert_eq!(list_copies(&world), json!([["m", 1]]));
-    assert!(!contains_text(&world.path("bank-0"), "CUST10000007"));
 }

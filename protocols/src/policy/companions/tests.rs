@@ -297,3 +297,18 @@ fn a_dishonest_history_cannot_use_promises_or_versions_to_split_groups() {
     let own = open_all(&[("ABC", "ABC")]);
     assert_eq!(exposed_by(&own, &open_all(&[("ABC", ""), ("ABC", "ABC")])), "ABC");
 }
+
+#[test]
+fn a_small_change_needs_companions_and_is_none() {
+    let small = number_version(1, true);
+    assert_eq!([number_version(1, false), small], [1, 65_537]);
+    assert_eq!([true, false].map(|is_small| number_version(small + 1, is_small)), [65_539, 65_538]);
+    let mut groups = Companions::default();
+    groups.open(&tables("ABCDE", ""));
+    let count_alone = |large: &str| {
+        let mut tables = tables("ABCDE", large);
+        tables.values_mut().rev().take(2).for_each(|version| *version = small);
+        groups.alone(&tables, 3, |_| false, Name::clone).len()
+    };
+    assert_eq!([count_alone("ABC"), count_alone("AB"), count_alone("")], [0, 4, 2]);
+}

@@ -1,7 +1,7 @@
 //! Sums that the authorities reject because they would single out parties, and how the job continues.
 //!
-//! A party whose table has changed gives the table of before in the next attempt. A party that takes part for the first time
-//! is left out until its owner agrees. If a party is away that earlier sums include, a training continues without its
+//! A party whose table has changed is told so, and leaves; one of 0.4.0 gives its earlier table instead. A party that takes part
+//! for the first time is left out until its owner agrees. If a party is away that earlier sums include, a training continues without its
 //! companions, and any other job waits for that party.
 
 use std::collections::BTreeSet;
@@ -21,8 +21,15 @@ pub(super) struct Companionship {
     needed: Option<Rejection>,
     /// The parties of a training, sorted by name. Consecutive parties form groups that rest and return together.
     grouped: Vec<Name>,
-    /// Parties whose tables have changed while too few others have. They give the tables of before.
+    /// Parties whose tables have changed while too few others have. Those that stay give their earlier tables.
     changed: Vec<Name>,
+}
+
+impl Companionship {
+    /// Notes that a party has left, and so gives no earlier table.
+    pub(super) fn forget_change(&mut self, party: &Name) {
+        self.changed.retain(|name| name != party);
+    }
 }
 
 impl AggregatorJob {
@@ -81,6 +88,8 @@ impl AggregatorJob {
             joining.retain(|name| remaining.contains(name));
         } else if !missing.is_empty() {
             self.companionship.needed = Some(rejection.clone());
+            // A missing party may bring the change that these lack.
+            changed.clear();
         }
         let mut outputs = Vec::new();
         for name in &changed {
@@ -94,6 +103,7 @@ impl AggregatorJob {
             if let Some(joined) = self.parties.get_mut(name) {
                 (joined.active, joined.barred) = (false, !is_extended);
             }
+            self.companionship.forget_change(name);
             self.departures.leave(name, Code::NoCompanions, 0);
             outputs.push(Output::Log(AuditEvent::left(name, Code::NoCompanions)));
         }

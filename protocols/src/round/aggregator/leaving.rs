@@ -47,6 +47,7 @@ impl AggregatorJob {
     ) -> Vec<AggregatorOutput> {
         let mut outputs = Vec::new();
         for name in names {
+            self.companionship.forget_change(name);
             self.departures.leave(name, code, at_ms);
             if let Some(joined) = self.parties.get_mut(name) {
                 joined.active = false;

@@ -1,6 +1,5 @@
 //! `quorate party list-copies | erase-copies`: the copies of earlier tables in a party's store.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -150,29 +149,10 @@ fn describe(copy: &StoredTableCopy) -> String {
 
 /// Returns what the owner must know after an erasure, as sentences.
 fn list_consequences(receipt: &CopyErasureReceipt) -> Vec<String> {
-    let CopyErasureReceipt { erased, remaining, .. } = receipt;
+    let (erased, mut notes) = (&receipt.erased, Vec::new());
     if erased.is_empty() {
-        return Vec::new();
+        return notes;
     }
-    let was_latest = |copy: &&StoredTableCopy| {
-        remaining
-            .iter()
-            .all(|other| other.data_set != copy.data_set || other.version < copy.version)
-    };
-    let changed: BTreeSet<&str> =
-        erased.iter().filter(was_latest).map(|copy| copy.data_set.as_str()).collect();
-    let mut notes = Vec::new();
-    for name in changed {
-        notes.push(format!(
-            "the next table of data set {name} counts as changed, and gets a new version number. A job uses it only if two \
-             other parties also supply changed tables, or if you agree with --seen-alone"
-        ));
-    }
-    notes.push(
-        "the party can no longer compare tables with the erased copies. If you supply nearly the same rows again, subtracting \
-         two results can reveal the rows that differ"
-            .to_owned(),
-    );
     if erased.iter().any(|copy| !copy.unfinished_jobs.is_empty()) {
         notes.push(
             "the party cannot continue the unfinished jobs that used these copies".to_owned(),

@@ -168,7 +168,7 @@ fn print_repair(file: &Path, repair: &RowRepair, (path, model): (&Path, &ModelFi
         );
     }
     say!(
-        "Take part with --data {file}. Your party keeps supplying its earlier table until enough parties have changed \
-         theirs, unless you start it with --seen-alone. With that flag, the others may learn what the repair changed."
+        "Take part with --data {file}. The repaired table counts once three other parties have large changes, or with \
+         --seen-alone, which lets the others learn what the repair changed."
     );
 }

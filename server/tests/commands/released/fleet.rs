@@ -46,7 +46,7 @@ impl ReleasedFleet {
         wait_until("the services", || get(&format!("http://{AGGREGATOR}/readyz")).is_ok());
     }
 
-    fn command(&self, arguments: &[&str]) -> String {
+    pub(super) fn command(&self, arguments: &[&str]) -> String {
         self.0.run(&arguments.join(" ")).trim().to_owned()
     }
 
@@ -247,7 +247,7 @@ rounds = 40
 max_abs = 1000
 "#;
 
-const TRAINING: &str = r#"
+pub(super) const TRAINING: &str = r#"
 title = "training"
 max_parties = 3
 quorum = 3

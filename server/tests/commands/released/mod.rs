@@ -18,6 +18,7 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result, ensure};
 use fleet::{FleetJob, ReleasedFleet};
+use quorate_tests::testbed::{wait_for_unlock, wait_until};
 
 /// The fleets listen on the same ports.
 static PORTS: Mutex<()> = Mutex::new(());
@@ -56,6 +57,46 @@ fn jobs_of_format_5_go_on() -> Result<()> {
 #[test]
 fn jobs_of_format_6_go_on() -> Result<()> {
     go_on(6, |_| true)
+}
+
+/// The parties of this format have stored copies of their tables.
+#[test]
+fn old_copies_finish_their_jobs_yield_sketches_and_can_be_erased() -> Result<()> {
+    let _alone = PORTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut fleet = ReleasedFleet::new(env!("CARGO_BIN_EXE_quorate"));
+    tar(&["-xzf", &fixture(6)], fleet.0.folder())?;
+    let jobs: Vec<FleetJob> = serde_json::from_slice(&std::fs::read(fleet.0.path("jobs.json"))?)?;
+    let mut job = jobs.into_iter().find(|job| job.kind == "training").context("a training")?;
+    let whole = std::fs::read_to_string(fleet.0.path("training-0.csv"))?;
+    let (shorter, last) = whole.trim_end().rsplit_once('\n').context("rows")?;
+    let customer =
+        format!("--store party-training-0 --containing a={}", last.split(',').next().context("a")?);
+    ensure!(fleet.0.run(&format!("party list-copies {customer}")).contains("in 1 of 1 copies"));
+    ensure!(fleet.0.fail(&format!("party erase-copies {customer}")).contains("--abandon-jobs"));
+    let doctor = fleet.0.attempt("doctor --store party-training-0 --json");
+    ensure!(String::from_utf8(doctor.stdout)?.contains("TABLE_COPIES"));
+
+    fleet.0.write("training-0.csv", shorter);
+    fleet.services();
+    fleet.parties(&job);
+    ensure!(fleet.ended(&job)?["status"] == "done");
+    ensure!(fleet.0.log("training-0").contains("ends with the stored copy"));
+    ensure!(fleet.0.run(&format!("party erase-copies {customer}")).contains("copies erased: 1"));
+    ensure!(fleet.0.run("party list-copies --store party-training-0").contains("no table copies"));
+
+    // The sketches tell the same table from a changed one.
+    fleet.0.write("job.toml", &fleet::TRAINING.replace("rounds = ", "rounds = 1 # "));
+    job.id = fleet.command(&["job", "create", "job.toml"]);
+    fleet.parties(&job);
+    for party in ["training-0", "training-1", "training-2"] {
+        wait_until("the party's error", || fleet.0.log(party).contains("NO_COMPANIONS"));
+        wait_for_unlock(&fleet.0.path(&format!("party-{party}")));
+    }
+    fleet.0.write("training-0.csv", &whole);
+    job.id = fleet.command(&["job", "create", "job.toml"]);
+    fleet.parties(&job);
+    ensure!(fleet.ended(&job)?["status"] == "done");
+    Ok(())
 }
 
 fn go_on(format: u32, chosen: impl Fn(&FleetJob) -> bool) -> Result<()> {

@@ -1,0 +1,101 @@
+//! Tells a party's owner what the sketches show about a table.
+//!
+//! # Security
+//! Only the owner sees these warnings. The party takes part whatever they say.
+
+use quorate_protocols::job::Manifest;
+
+use super::history::{DataSetHistory, HISTORY, Sketches, TableUse, Verdict};
+use super::{CHOICES, TableMemory};
+use crate::payments::civil::format_time;
+
+impl TableMemory {
+    pub(super) async fn warn(
+        &self,
+        job: &Manifest,
+        (history, earlier): (&DataSetHistory, &[Sketches]),
+        (now, used): (&Sketches, &TableUse),
+        verdict: Verdict,
+    ) -> anyhow::Result<Vec<String>> {
+        let is_lost = history.tables.is_empty() && self.guard.is_some_and(|guard| guard.next > 0);
+        let change = match verdict {
+            Verdict::Small => Some(format!(
+                "the table has changed in few rows. It counts only if three other parties have large changes; otherwise this \
+                 party stops. {CHOICES}"
+            )),
+            Verdict::Variant { needs_consent: true, .. } => Some(
+                "the table has changed in few rows, which the others may learn from this and later results, as you agreed"
+                    .to_owned(),
+            ),
+            Verdict::Large if is_lost && !self.seen_alone => Some(
+                "this store has no sketch of the party's earlier tables, so this table counts as changed, and needs two other \
+                 parties with large changes. If it is the same table as before, --seen-alone shows no change"
+                    .to_owned(),
+            ),
+            _ => None,
+        };
+        let mut notes = Vec::from_iter(change);
+        // The name under which the rows came first is the right one.
+        if verdict == Verdict::Large {
+            notes.extend(self.warn_of_overlap(now, used).await?);
+        }
+        if job.workload.judges_model() {
+            notes.extend(warn_of_training((history, earlier), now, used));
+        }
+        Ok(notes)
+    }
+
+    /// Returns a warning if many rows are in a table of another data set. A new or mistyped name turns the guard off for them.
+    async fn warn_of_overlap(
+        &self,
+        now: &Sketches,
+        used: &TableUse,
+    ) -> anyhow::Result<Option<String>> {
+        let mut found = Vec::new();
+        for name in self.store.list_keys(HISTORY, "").await? {
+            if name.is_empty() || name == self.data_set {
+                continue;
+            }
+            let other = DataSetHistory::load(&self.store, &name).await?;
+            for old in other.load_sketches(&self.store).await? {
+                found.extend(count_shared(&old, now, used).map(|rows| (rows, name.clone())));
+            }
+        }
+        Ok(found.into_iter().max().map(|((shared, rows), other)| {
+            format!(
+                "about {shared} of the {rows} rows were already supplied as data set {other:?}, but this job uses data set \
+                 {:?}. The differencing guard does not compare data sets, so subtracting two results can reveal your rows. If \
+                 the name is a mistake, use --data-set {other}",
+                self.data_set
+            )
+        }))
+    }
+}
+
+/// Returns how many rows of `now` are in `old`, and how many rows it has, if many are.
+fn count_shared(old: &Sketches, now: &Sketches, used: &TableUse) -> Option<(u64, u64)> {
+    let (old, now) = old.pair(now, &used.selection())?;
+    Some((old.count_shared(now), now.rows())).filter(|(shared, _)| *shared > 0)
+}
+
+/// Returns a warning if an evaluation gets many rows that this party has trained with: they are no test of the model.
+fn warn_of_training(
+    (history, earlier): (&DataSetHistory, &[Sketches]),
+    now: &Sketches,
+    used: &TableUse,
+) -> Option<String> {
+    let trains = |other: &&TableUse| {
+        other.training.is_some() && other.selection().has_target_of(&used.selection())
+    };
+    let found = history.tables.iter().zip(earlier).filter_map(|(table, old)| {
+        Some((table.uses.iter().rfind(trains)?, count_shared(old, now, used)?))
+    });
+    let (training, (shared, rows)) = found.max_by_key(|(_, rows)| *rows)?;
+    Some(format!(
+        "about {shared} of the {rows} rows are rows that this party has trained with, in job {} ({:?}) at {}. If that job \
+         trained the evaluated model (see its card), the figures are too good. In that case, evaluate the model on new rows",
+        training.job.get(..12)?,
+        training.training.as_deref()?,
+        format_time(training.at_ms / 1000)
+    ))
+}
