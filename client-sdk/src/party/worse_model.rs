@@ -41,14 +41,13 @@ const FOLDS: usize = 3;
 /// The error for a model that did not replace a better one.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "the new model is clearly worse on your rows than the one in {file}: {figures}. {file} is unchanged, and the new model \
-     is in {place}. Another party may have reversed its labels or changed a unit, or the job's settings may be unsuitable. \
-     Find the cause and train again, or move {place} to {file} to use it anyway"
+    "{cause}. {file} is unchanged, and the new model is in {place}. Correct the fault and train again, or move {place} to \
+     {file} to use it anyway"
 )]
 pub struct WorseModel {
     file: String,
     place: String,
-    figures: String,
+    cause: String,
 }
 
 /// What [`save_model`] did.
@@ -93,10 +92,10 @@ pub fn save_model(
         };
         match find_regression(&table, [&old, new], party) {
             Ok(None) => {}
-            Ok(Some(figures)) => {
+            Ok(Some(cause)) => {
                 let place = written(write_beside(file, new.job, content))?;
                 let (file, beside) = (shown.to_string(), place.display().to_string());
-                let worse = Some(WorseModel { file, place: beside, figures });
+                let worse = Some(WorseModel { file, place: beside, cause });
                 return Ok(SavedModel { place, worse, warning });
             }
             Err(why) => warning = Some(format!("{shown} is replaced without a comparison: {why}")),
@@ -149,7 +148,7 @@ impl Loss {
     }
 }
 
-/// Returns the losses of both models in words, if `new` is clearly worse than `old`.
+/// Returns why `new` must not replace `old`, if it is clearly worse.
 fn find_regression(
     table: &Table,
     [old, new]: [&ModelFile; 2],
@@ -171,7 +170,8 @@ fn find_regression(
         common.iter().copied().step_by(common.len().div_ceil(MOST_ROWS)).collect();
     let (old_rows, new_rows) = (old_rows.select(&rows), new_rows.select(&rows));
     let loss = Loss::choose([(old, &old_rows), (new, &new_rows)]);
-    let of_old = loss.measure(&old.scores(&old_rows)?, &old_rows);
+    let old_scores = old.scores(&old_rows)?;
+    let of_old = loss.measure(&old_scores, &old_rows);
     let of_new = loss.measure(&new.scores(&new_rows)?, &new_rows);
     // A fault in the new job's schema must not weaken the reference.
     let of_reference = loss.measure(&score_unseen(&old.workload, &old_rows)?, &old_rows);
@@ -189,12 +189,38 @@ fn find_regression(
         let is_unexplained = sum(&of_new) - sum(&of_old) > memory || exceeds(&of_reference, 1.0);
         (exceeds(&of_old, MARGIN) && is_unexplained).then(|| {
             let (new, old) = (sum(&of_new) / count, sum(&of_old) / count);
-            format!("its {} on {count} {name} is {new:.4} instead of {old:.4}", loss.name())
+            format!(
+                "the new model is clearly worse than the old one: its {} on {count} of your {name} is {new:.4} instead of \
+                 {old:.4}. Another party may have reversed its labels or changed a unit, or the job's settings may be unsuitable",
+                loss.name()
+            )
         })
     };
     let all: Vec<usize> = (0..rows.len()).collect();
     let held_out = all.iter().copied().filter(|place| validation.contains(&rows[*place])).collect();
-    Ok(judge((held_out, "validation rows")).or(judge((all, "rows"))))
+    let is_reversed = old.schema()?.classes.len() == 2
+        && has_reversed_labels(&loss, (&old_scores, old_rows.clone()), [&of_old, &of_new]);
+    let reversed = "your own labels seem reversed: most are positive, and the old model predicts their opposite";
+    let worse = judge((held_out, "validation rows")).or(judge((all, "rows")));
+    Ok(worse.or(is_reversed.then(|| reversed.to_owned())))
+}
+
+/// Returns whether this party is the one that has reversed its two classes. On its rows, the ruined model is the better one.
+fn has_reversed_labels(
+    loss: &Loss,
+    (old_scores, mut rows): (&[Vec<f64>], Dataset),
+    [of_old, of_new]: [&[f64]; 2],
+) -> bool {
+    let positives = rows.labels.iter().filter(|label| **label == 1).count();
+    rows.labels.iter_mut().for_each(|label| *label ^= 1);
+    let exceeds = |other: &[f64], factor: f64| {
+        let gaps = of_old.iter().zip(other).map(|(old, other)| old - factor * other);
+        is_significant(&gaps.collect::<Vec<_>>(), UNSEEN_LOSS)
+    };
+    // If this party's rows have always been mostly positive, both models fit them alike.
+    let (fits_opposite, has_changed) =
+        (exceeds(&loss.measure(old_scores, &rows), 2.0), exceeds(of_new, MARGIN));
+    2 * positives > rows.rows && fits_opposite && has_changed
 }
 
 /// Returns whether the sum of paired differences is above zero by more than chance and `allowance` explain.

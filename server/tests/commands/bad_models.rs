@@ -166,7 +166,8 @@ fn a_month_with_reversed_labels_is_no_success() {
 
     world.write("confirmed.toml", &format!("{schema}mostly_positive = true\n"));
     let (statuses, ruined) = run(3, ["s.toml", "s.toml", "confirmed.toml"]);
-    assert_eq!(statuses, [3, 3, 0], "{}", world.log("a"));
+    assert_eq!(statuses, [3; 3], "{}", world.log("a"));
+    assert!(world.said("c", "your own labels seem reversed") && read("c.json") == good);
     let beside = format!("a-{}.json", &ruined[..8]);
     assert_eq!([read("a.json"), read(&beside)], [good, ruined]);
     assert!(world.said("a", &format!("a.json is unchanged, and the new model is in {beside}")));
