@@ -2,6 +2,7 @@
 
 mod final_model;
 mod log_vectors;
+mod sealed_records;
 
 use proptest::prelude::*;
 use quorate_crypto::keys::{ExchangeKey, VerifyKey};

@@ -3,10 +3,14 @@
 
 mod world;
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobSpec, SumTable, TrainTable};
+use quorate_client::learn::data::Dataset;
+use quorate_client::learn::plaintext_reference::replay_sealed;
+use quorate_client::table::Table;
 use quorate_protocols::workload::{ModelSpec, TrainSpec};
 use quorate_server::demo::data::{LearningSource, PreparedData};
 use quorate_server::demo::job::WatchedRound;
@@ -53,6 +57,50 @@ async fn three_aggregators_make_the_model_of_one() -> Result<()> {
     let one = trained(ReplicaWorld::embedded(PROGRAM), &prepared).await?;
     let three = trained(ReplicaWorld::start(PROGRAM, 3, ""), &prepared).await?;
     assert_eq!(one, three);
+    Ok(())
+}
+
+/// Each aggregator dies once, so one of the deaths hits the process that runs the searches.
+#[tokio::test(flavor = "multi_thread")]
+async fn sealed_trees_are_those_in_the_clear_although_aggregators_die() -> Result<()> {
+    let mut world = ReplicaWorld::start_with(PROGRAM, &["auth-1", "auth-2"], 2, "");
+    let text = include_str!("../../../../data/ionosphere.csv");
+    let (header, rows) = text.split_once('\n').context("a header")?;
+    world.testbed.write("all.csv", text);
+    let schema = world.command("schema infer all.csv --target good --ignore id --ignore fold")?;
+    world.testbed.write("schema.toml", &schema);
+    let job = world.command("job create --train schema.toml --parties 3 --rounds 8")?;
+    let job = job.parse().map_err(anyhow::Error::msg)?;
+    let mut files = BTreeMap::new();
+    for (place, bank) in ["north", "south", "west"].into_iter().enumerate() {
+        let own: Vec<&str> = rows.lines().skip(place).step_by(3).collect();
+        let file =
+            world.testbed.write(&format!("{bank}.csv"), &[header, &own.join("\n")].join("\n"));
+        files.insert(world.bank(bank, &file, job), file);
+    }
+    // The first rounds only count, and the later ones search.
+    let (mut killed, mut killed_at) = (0, 3);
+    let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
+        if killed < 2 && opened.len() > killed_at {
+            if killed == 1 {
+                world.start_aggregator(0);
+            }
+            world.kill_aggregator(killed);
+            (killed, killed_at) = (killed + 1, opened.len());
+        }
+        Ok(())
+    };
+    let (followed, _) = world.follow(job, meanwhile).await?;
+    world.end(&files.keys().cloned().collect::<Vec<_>>());
+    let (manifest, mut tables) = (followed.manifest(), BTreeMap::new());
+    for (bank, file) in files {
+        let table = Table::read(&file)?;
+        let rows = Vec::from_iter(0..table.rows());
+        tables.insert(bank, Dataset::of_job(&table, &manifest.workload, &rows)?.0);
+    }
+    let expected = replay_sealed(&manifest.workload, &manifest.code, followed.state(), &tables)?;
+    assert_eq!((killed, expected.sealed_trees().len()), (2, 8));
+    assert_eq!(followed.state().hash(), expected.hash());
     Ok(())
 }
 

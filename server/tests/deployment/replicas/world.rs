@@ -1,4 +1,4 @@
-//! One authority, several aggregators on one store, and banks, all processes of their own.
+//! Authorities, several aggregators on one store, and banks, all processes of their own.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -17,7 +17,7 @@ pub(crate) struct ReplicaWorld {
     pub(crate) testbed: Testbed,
     pub(crate) postgres: Postgres,
     pub(crate) bucket: Bucket,
-    authority: String,
+    authorities: Vec<String>,
     /// The URL of each aggregator.
     pub(crate) aggregators: Vec<String>,
     /// The one address of all aggregators.
@@ -29,17 +29,27 @@ pub(crate) struct ReplicaWorld {
 }
 
 impl ReplicaWorld {
-    fn without_aggregators(program: &str, more: &'static str) -> Self {
+    fn without_aggregators(program: &str, more: &'static str, names: &[&str]) -> Self {
         let mut testbed = Testbed::new(program);
-        let authority = testbed.authority("authority").serve();
+        let authorities = names.iter().map(|name| testbed.authority(name).serve()).collect();
         let (postgres, bucket) = (Postgres::start(), Bucket::start());
         let (aggregators, url, place) = Default::default();
-        Self { testbed, postgres, bucket, authority, aggregators, url, more, place }
+        Self { testbed, postgres, bucket, authorities, aggregators, url, more, place }
     }
 
     /// Starts one authority and so many equal aggregators behind one address, with further arguments.
     pub(crate) fn start(program: &str, aggregators: usize, more: &'static str) -> Self {
-        let mut world = Self::without_aggregators(program, more);
+        Self::start_with(program, &["authority"], aggregators, more)
+    }
+
+    /// As [`ReplicaWorld::start`], with authorities of these names.
+    pub(crate) fn start_with(
+        program: &str,
+        authorities: &[&str],
+        aggregators: usize,
+        more: &'static str,
+    ) -> Self {
+        let mut world = Self::without_aggregators(program, more, authorities);
         world.choose_shared_store();
         (0..aggregators).for_each(|at| world.start_aggregator(at));
         let address = |url: &String| url.trim_start_matches("http://").parse().unwrap();
@@ -49,7 +59,7 @@ impl ReplicaWorld {
 
     /// Starts one authority and one aggregator with a store of its own.
     pub(crate) fn embedded(program: &str) -> Self {
-        let mut world = Self::without_aggregators(program, "");
+        let mut world = Self::without_aggregators(program, "", &["authority"]);
         world.start_aggregator(0);
         world.reach(world.aggregators[0].clone());
         world
@@ -68,7 +78,8 @@ impl ReplicaWorld {
 
     /// Starts the next aggregator, or a killed one at its address.
     pub(crate) fn start_aggregator(&mut self, at: usize) {
-        let service = self.testbed.aggregator(&format!("aggregator-{at}"), &[&self.authority]);
+        let authorities: Vec<&str> = self.authorities.iter().map(String::as_str).collect();
+        let service = self.testbed.aggregator(&format!("aggregator-{at}"), &authorities);
         let service = service.with(self.more).envs(self.place.clone());
         match self.aggregators.get(at) {
             Some(url) => drop(service.at(url).serve()),
@@ -97,7 +108,7 @@ impl ReplicaWorld {
         // The folder itself opens no more.
         let alone = format!(
             "aggregator --store aggregator-0 --listen 127.0.0.1:0 --authority {}",
-            self.authority
+            self.authorities[0]
         );
         ensure!(self.testbed.fail(&alone).contains("have moved to a shared store"));
         self.aggregators.push(self.url.clone());
@@ -134,7 +145,7 @@ impl ReplicaWorld {
 
     /// Starts a bank that takes part in a job with the rows of a file, and returns its name.
     pub(crate) fn bank(&mut self, name: &str, data: &Path, job: Hex32) -> String {
-        let authority = &self.authority;
+        let authority = self.authorities.join(" --authority ");
         let party = format!(
             "party --json --name {name} --store {name} --job {job} --authority {authority}"
         );
