@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::internal::NO_TOTAL_EPSILON;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
@@ -15,6 +16,7 @@ use super::training::plaintext;
 use super::{
     Party, PartyCore, PartyError, PartyEvent, calls, check_package, load_package, records, vertical,
 };
+use crate::accountant::BudgetError;
 use crate::api::{
     Hex32, JobStatus, MAX_JSON_BYTES, MAX_OFFERS, Offer, Offered, PackagesRequest, from_json,
 };
@@ -34,7 +36,21 @@ impl PartyCore {
         refuse_identifiers(&manifest.workload)?;
         self.check_starting_model(manifest).await?;
         vertical::trees::check_lone_scores(self, manifest)?;
+        self.check_budget(manifest).await?;
         self.check_seen_alone(manifest)
+    }
+
+    /// Rejects a job with `format = 2` unless all its rounds fit the budget, so that none is spent on a job that cannot finish.
+    async fn check_budget(&self, manifest: &Manifest) -> Result<(), PartyError> {
+        let rounds = manifest.workload.rounds();
+        let charge = manifest.charge(0).filter(|own| own.noise.epsilon == NO_TOTAL_EPSILON);
+        let Some(mut charge) = charge.filter(|_| rounds > 0) else { return Ok(()) };
+        // One round with this noise costs as much as all rounds.
+        charge.noise.multiplier /= f64::from(rounds).sqrt();
+        self.ledgers.check(&self.store, &charge).await.map_err(|error| match error {
+            BudgetError::Refused(rejection) => rejection.into(),
+            BudgetError::Store(error) => error.into(),
+        })
     }
 }
 

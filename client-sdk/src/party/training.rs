@@ -4,11 +4,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::internal::NO_TOTAL_EPSILON;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::plaintext_bytes;
-use quorate_protocols::policy::Charge;
 use quorate_protocols::policy::noise::{NoiseError, noised};
 use rand_core::CryptoRng;
 use tokio::task::JoinHandle;
@@ -97,7 +95,7 @@ impl TrainerSlot {
         if self.idle.is_none() {
             return Ok(());
         }
-        if let Some(charge) = plan_charge(&job.manifest, round)
+        if let Some(charge) = job.manifest.charge(round)
             && let Err(error) = job.party.ledgers.check(&job.party.store, &charge).await
         {
             return Err(job.party.unpaid((&job.id, Some(round)), error).await?);
@@ -279,17 +277,6 @@ fn numbers(
         return Ok(Plaintext { bytes: bytes.into(), numbers: Some(numbers), void: None });
     }
     Ok(Plaintext { bytes: noised(job, round, given, rng)?, numbers, void: None })
-}
-
-/// Returns the charge that must fit before the party works on `round`. The first charge of a job that sets no total stands for all
-/// remaining rounds, so that no budget goes to a job that cannot finish.
-fn plan_charge(manifest: &Manifest, round: u32) -> Option<Charge> {
-    let mut charge = manifest.charge(round)?;
-    if charge.noise.epsilon == NO_TOTAL_EPSILON {
-        let rounds = manifest.workload.charges().saturating_sub(round).max(1);
-        charge.noise.multiplier /= f64::from(rounds).sqrt();
-    }
-    Some(charge)
 }
 
 #[cfg(test)]

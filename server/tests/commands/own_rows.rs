@@ -47,17 +47,21 @@ fn a_bank_audits_a_model_and_repairs_its_table() {
 
     let job = run_job(&world, "--audit model.json");
     let audit = &json(&format!("job result {job} --json"))["audit"];
-    // Each bank attacks its 200 validation rows and its 800 training rows.
-    assert_eq!(audit["rows"], 600);
-    assert_eq!(audit["rates"][0]["training_rows"], 2400);
-    assert!(world.run(&format!("job result {job}")).contains("of 600 other rows"));
+    // The banks attack all their validation rows and training rows.
+    assert_eq!(audit["rows"], 575);
+    assert_eq!(audit["rates"][0]["training_rows"], 2425);
+    assert!(world.run(&format!("job result {job}")).contains("of 575 other rows"));
 
-    assert!(world.fail("party exposed-rows model.json 1.csv").contains("--name"));
-    let found =
-        json("party exposed-rows model.json 1.csv --name bank-1 --false-positive-rate 0.5 --json");
+    // Without the mark in its seed, the validation rows of a model depend on the party's name.
+    let mut old: Value =
+        serde_json::from_slice(&std::fs::read(world.path("model.json")).unwrap()).unwrap();
+    old["workload"]["evaluated"]["train"]["seed"] = 1.into();
+    world.write("old.json", &old.to_string());
+    assert!(world.fail("party exposed-rows old.json 1.csv").contains("--name"));
+    let found = json("party exposed-rows model.json 1.csv --false-positive-rate 0.5 --json");
     assert_eq!(
         (found["training_rows"].as_u64(), found["other_rows"].as_u64()),
-        (Some(800), Some(134))
+        (Some(806), Some(130))
     );
     // This model is too small to learn rows by heart, so the attack flags about the chosen share.
     assert!((250..550).contains(&found["exposed"].as_array().unwrap().len()), "{found}");
