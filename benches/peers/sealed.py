@@ -1,21 +1,25 @@
-"""Measures the default sealed trees through real services: their cost or their quality.
+"""Measures the default sealed trees through real services: their cost, quality or leakage.
 
     sealed.py target/release/quorate cost [--rows 100000] [--delay-ms 5] [--json]
     sealed.py target/release/quorate quality [--seed 11] [--only TEXT] [--json]
+    sealed.py target/release/quorate difference [--seed 11] [--json]
 
 `cost` trains exact trees, sealed trees, and sealed trees over delayed lines, each with its defaults
 and two authorities. `quality` divides the average precision by that of XGBoost on the pooled rows.
+`difference` adds one fraud to a table, and ranks all possible rows by one model and by two.
 """
 
 from __future__ import annotations
 
 import argparse
+import itertools
 import json
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 from boost import table
 from delays import Relay
 from models import Trained, judged, together
@@ -68,11 +72,34 @@ def measure_quality(binary: Path, seed: int, only: str) -> Figures:
             yield name, precision / measure_xgboost(task, 256)
 
 
+def measure_difference(binary: Path, seed: int) -> Figures:
+    """Yields the median rank of an added fraud among the 1,296 rows that four categories allow."""
+    rng = np.random.default_rng(seed)
+    possible = pd.DataFrame(itertools.product("uvwxyz", repeat=4), columns=list("abcd")).assign(y=1)
+    rows = possible.sample(BANKS * 1000, replace=True, random_state=rng)
+    risk = 0.01 + 0.15 * ((rows.a == "u") & (rows.b < "w"))
+    rows = rows.assign(y=(rng.random(len(rows)) < risk).astype(int))
+
+    def score(whole: pd.DataFrame) -> np.ndarray:
+        task = Task([whole.iloc[bank::BANKS] for bank in range(BANKS)], possible, "y")
+        scores = together(binary, task, "boost", serve=partial(Services, authority_count=2)).scores
+        positive = np.asarray(scores).reshape(len(possible), -1)[:, -1]
+        return np.asarray(np.log(positive / (1 - positive)))
+
+    before, ranks = score(rows), []
+    for row in rng.choice(len(possible), 9, replace=False):
+        after = score(pd.concat([rows, possible.iloc[[row]]]))
+        ranks.append([1 + (own > own[row]).sum() for own in (after, after - before)])
+    one, two = np.median(ranks, axis=0)
+    yield "rank by one model", float(one)
+    yield "rank by the difference of two models", float(two)
+
+
 def main() -> None:
     """Prints one line for each figure."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path)
-    parser.add_argument("measure", choices=["cost", "quality"])
+    parser.add_argument("measure", choices=["cost", "quality", "difference"])
     parser.add_argument("--rows", type=int, default=100_000, help="rows of each bank")
     parser.add_argument("--delay-ms", type=float, default=5, help="delay in each direction")
     parser.add_argument("--seed", type=int, default=11)
@@ -81,6 +108,8 @@ def main() -> None:
     args = parser.parse_args()
     if args.measure == "cost":
         figures = measure_cost(args.binary.resolve(), args.rows, args.delay_ms)
+    elif args.measure == "difference":
+        figures = measure_difference(args.binary.resolve(), args.seed)
     else:
         figures = measure_quality(args.binary.resolve(), args.seed, args.only)
     for name, value in figures:

@@ -5,8 +5,8 @@
 //! stops: the store keeps sketches, and no rows.
 //!
 //! # Security
-//! Others see a party's version numbers, and whether it stops. Both depend on the file, the owner's settings and the data set's
-//! first target, but not on what a job asks about the values.
+//! Others see a party's version numbers, and whether it stops. Both depend on the file and the owner's schema file, or else the data
+//! set's first exact job, but not on what a job asks about the values.
 
 mod copies;
 mod erasure;
@@ -15,6 +15,7 @@ mod warnings;
 
 use std::sync::Arc;
 
+use anyhow::Context as _;
 use quorate_models::internal::{RowSelection, TableSketch, depends_on_order};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -61,6 +62,10 @@ pub(crate) enum ChangedRows {
         "this job has a changed table that needs your consent; start the party with --seen-alone as before, or create a new job"
     )]
     Consent,
+    #[error(
+        "another job has decided meanwhile whether this table counts (--max-unusable-share); start the party again"
+    )]
+    Overtaken,
 }
 
 /// What the headers of a job say of a party's table.
@@ -97,6 +102,8 @@ pub struct TableMemory {
     pub(crate) job: String,
     /// Whether the owner agrees that a change may show.
     pub(crate) seen_alone: bool,
+    /// The rows that have a label by the owner's schema file.
+    pub(crate) own_selection: Option<RowSelection>,
     /// Whether the job has counted rows before.
     pub(crate) is_resumed: bool,
     /// Absent if the authorities compare no versions in this job, or the job has its version.
@@ -169,29 +176,55 @@ impl TableMemory {
         Ok(store.get_record(MARK, job).await?.is_some())
     }
 
-    /// Compares `table` with the job's earlier rounds and with the data set's earlier tables. It `is_lost` if more of its values are
+    /// Checks that a vertical job, which stores the positions of its rows, gets the same table in every run.
+    ///
+    /// # Errors
+    /// [`PartyError::Config`] for another table; failures of the store.
+    pub(crate) async fn pin_columns(
+        store: &Store,
+        job: &str,
+        table: &Table,
+    ) -> Result<(), PartyError> {
+        let key = history::load_key(store).await.map_err(PartyError::Training)?;
+        let sketches = TableSketch::of_table(table, &key, &[RowSelection::default()]);
+        let now = encode(&sketches.first().map(|(_, sketch)| sketch.order()));
+        match store.get_record(MARK, job).await? {
+            None => Ok(store.commit(Batch::new().put_record(MARK, job, now)).await?),
+            Some(before) if before == now => Ok(()),
+            Some(_) => Err(PartyError::Config(ChangedRows::Counted.to_string())),
+        }
+    }
+
+    /// Compares `table` with the job's earlier rounds, and with the data set's earlier tables as an exact job reads it, which is
+    /// `whole` if that differs. It `is_lost` if more of its values are
     /// unusable than its owner wants. Stores nothing of it. Blocks, so it belongs on a thread that may.
     ///
     /// # Errors
     /// [`ChangedRows`], a [`PartyError`] if the party must leave the job, failures of the store.
     pub(crate) fn examine(
         &self,
-        table: &Table,
+        (table, whole): (&Table, Option<&Table>),
         job: &Manifest,
         is_lost: bool,
     ) -> anyhow::Result<ExaminedTable> {
         self.runtime.block_on(async {
             let _turn = self.turn.lock().await;
             let (workload, key) = (&job.workload, history::load_key(&self.store).await?);
-            let selection = RowSelection::of(workload);
-            copies::migrate(&self.store, &selection).await?;
+            let is_exact = self.guard.is_some_and(|guard| !guard.hides_records);
+            let (asked, own) = (RowSelection::of(workload), self.own_selection.as_ref());
+            copies::migrate(&self.store, own.unwrap_or(&asked)).await?;
             let history = DataSetHistory::load(&self.store, &self.data_set).await?;
-            let selections = match self.guard {
-                Some(_) => history.list_selections(&selection),
-                None => vec![selection.clone()],
+            let selection = history.choose_selection(&asked, own, is_exact);
+            let sketch =
+                |table, selections: &[_]| Sketches(TableSketch::of_table(table, &key, selections));
+            let sketches = match self.guard {
+                Some(_) => sketch(whole.unwrap_or(table), &history.list_selections(&selection)),
+                None => Sketches::default(),
             };
-            let sketches = Sketches(TableSketch::of_table(table, &key, &selections));
-            let own = sketches.require(&selection)?;
+            let counted = (whole.is_some() || sketches.find(&asked).is_none())
+                .then(|| sketch(table, std::slice::from_ref(&asked)));
+            let own = counted.as_ref().unwrap_or(&sketches).find(&asked);
+            let own = own.context("the table lacks the job's target")?;
             let order = depends_on_order(workload).then(|| own.order());
             let mut mark = JobMark {
                 data_set: self.data_set.clone(),
@@ -200,7 +233,6 @@ impl TableMemory {
                 is_empty: is_lost,
                 needs_consent: false,
             };
-            let is_exact = self.guard.is_some_and(|guard| !guard.hides_records);
             let mut used = TableUse::new(job, selection, order, is_exact);
             let mut notes = Vec::new();
             if let Some(before) = self.check_mark(&mark).await? {
@@ -245,12 +277,12 @@ impl TableMemory {
         used: &TableUse,
     ) -> anyhow::Result<(Verdict, Vec<Sketches>)> {
         if !self.seen_alone {
-            history.check_selection(sketches, used).map_err(refuse)?;
+            history.check_selection(sketches, used, self.own_selection.as_ref()).map_err(refuse)?;
         }
         let earlier = history.load_sketches(&self.store).await?;
         let verdict = history.judge(&earlier, sketches, used, self.seen_alone);
         if verdict == Verdict::Small && self.guard.is_some_and(|guard| !guard.marks_small_changes) {
-            let why = "the table has changed in few rows, which the others could work out from two results, and an authority is \
+            let why = "the table has a small change, which the others could work out from two results, and an authority is \
                        too old to hide this among the changes of others. Give the earlier file, wait until 300 rows with a \
                        label differ, ask for a job with noise, or consent with --seen-alone";
             return Err(refuse(why.to_owned()).into());
@@ -273,6 +305,11 @@ impl TableMemory {
             if let Some(guard) = self.guard {
                 // Another job may have added a version since the table was examined.
                 let mut history = DataSetHistory::load(&self.store, &self.data_set).await?;
+                let was_empty =
+                    history.was_empty().filter(|_| used.lacks_noise && !self.seen_alone);
+                if was_empty.is_some_and(|was_empty| was_empty != used.is_empty) {
+                    return Err(ChangedRows::Overtaken.into());
+                }
                 let (verdict, earlier) = self.judge(&history, &sketches, &used).await?;
                 let (known, writes) = history.add(verdict, guard.next, (earlier, sketches), used);
                 let is_new = known.version > 0 && !known.is_shown();

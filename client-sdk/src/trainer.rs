@@ -421,7 +421,7 @@ impl CsvTrainer {
             let why = self.judge_losses(unknown_classes(&table, workload));
             // One row more could tip the balance, and noise would not hide that all others count for it.
             let is_lost = why.is_some() && !has_noise;
-            let mut examined = self.examine(table, job, is_lost)?;
+            let mut examined = self.examine(&table, job, is_lost)?;
             self.notes.extend(examined.iter_mut().flat_map(|own| std::mem::take(&mut own.notes)));
             let is_empty = examined.as_ref().map_or(is_lost, ExaminedTable::is_empty);
             let lost = match why {
@@ -442,19 +442,18 @@ impl CsvTrainer {
     /// Compares the table with those that the party gave before.
     fn examine(
         &self,
-        mut table: Table,
+        table: &Table,
         job: &Manifest,
         is_lost: bool,
     ) -> anyhow::Result<Option<ExaminedTable>> {
         let Some(memory) = &self.memory else { return Ok(None) };
         // A job with noise reads each cell on its own, but one file must be one table for all jobs.
-        if let Some(schema) = job.workload.schema().filter(|_| job.privacy.noise().is_some())
-            && let Ok(mut whole) = self.read(schema, false)
-            && whole.adapt(&self.own.for_table(&whole)).is_ok()
-        {
-            table = whole;
-        }
-        memory.examine(&table, job, is_lost).map(Some)
+        let differs = job.privacy.noise().is_some() && memory.guard.is_some();
+        let whole = job.workload.schema().filter(|_| differs).and_then(|schema| {
+            let mut whole = self.read(schema, false).ok()?;
+            whole.adapt(&self.own.for_table(&whole)).ok().map(|()| whole)
+        });
+        memory.examine((table, whole.as_ref()), job, is_lost).map(Some)
     }
 
     /// Returns why the rows should not count, if a column loses more than the owner wants. `classes` are the share of the rows
@@ -564,7 +563,7 @@ pub fn refuse_lost(losses: &[UnusableValues], most: f64) -> anyhow::Result<()> {
 
 impl LocalTraining for CsvTrainer {
     fn remember(&mut self, memory: TableMemory) {
-        if self.memory.is_none() {
+        if self.memory.as_ref().is_none_or(|known| known.job != memory.job) {
             self.memory = Some(memory);
             self.forget();
         }

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use quorate_protocols::json::Hex32;
-use quorate_protocols::workload::Workload;
+use quorate_protocols::workload::{Column, Workload};
 
 use crate::learn::LearnError;
 use crate::learn::data::Dataset;
@@ -14,7 +14,7 @@ pub use crate::schema_file::keys::LabelCheck;
 pub use crate::table::sketch::{
     LARGE_CHANGE, RowSelection, TableChange, TableSketch, depends_on_order,
 };
-use crate::table::{Table, meaning, name_key};
+use crate::table::{Table, name_key};
 
 /// Returns every row of `table` as a job of `workload` reads it. Rows without a label do not [count](Dataset::is_counted).
 ///
@@ -36,21 +36,24 @@ pub fn write_beside(file: &Path, job: Hex32, content: &[u8]) -> io::Result<PathB
 /// Returns how a job's schema goes beyond a party's own schema file, in a way that could aim a training at one row.
 #[must_use]
 pub fn find_aimed_schema(own: &PartySchema, workload: &Workload) -> Option<String> {
-    let (job, own) = (workload.schema()?, own.adapted());
-    let target = own.target.filter(|target| name_key(target) == name_key(&job.target));
-    let has_class =
-        |class: &String| job.classes.iter().any(|other| meaning(other) == meaning(class));
-    if target.is_none()
-        || own.classes.is_empty() != workload.real_target().is_some()
-        || !own.classes.iter().all(has_class)
-    {
+    let job = workload.schema()?;
+    if !RowSelection::of_own(own).is_some_and(|own| RowSelection::of(workload).covers(&own)) {
         return Some(format!(
             "the job predicts {:?} with the classes {:?}, which are not the target and classes of the party's schema file",
             job.target, job.classes
         ));
     }
-    let is_own =
-        |name: &str| own.columns.iter().any(|column| name_key(&column.name) == name_key(name));
-    let other = job.columns.iter().find(|column| !is_own(&column.name))?;
-    Some(format!("the job reads the column {:?}, which the party's schema file lacks", other.name))
+    // Levels such as `10..20` would cut a numeric column wherever the creator wants, and each further spelling would cut it again.
+    let has_levels = |column: &Column| !column.kind.levels().is_empty();
+    let mut unused = own.adapted().columns;
+    let is_other = |column: &&Column| {
+        let at = unused.iter().position(|own| name_key(&own.name) == name_key(&column.name));
+        at.map(|at| unused.swap_remove(at))
+            .is_none_or(|own| has_levels(column) && !has_levels(&own))
+    };
+    let other = job.columns.iter().find(is_other)?;
+    Some(format!(
+        "the job reads the column {:?} twice, or not as the party's schema file does",
+        other.name
+    ))
 }

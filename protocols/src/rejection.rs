@@ -245,8 +245,8 @@ impl Code {
                 "it gave the same values to another job, and two sums would reveal them; --allow-reuse accepts that risk"
             }
             Self::NoCompanions => {
-                "it is new or its table has changed, so the others could subtract an earlier result and learn its figures; its owner \
-                 has been asked"
+                "it is new or its table has changed, but too few other parties are new or have new rows, so two results would show its \
+                 figures"
             }
             Self::StateUnreadable => "it cannot read what it stored about the job",
             Self::OutOfBound => "it sent a vector beyond the job's bound",

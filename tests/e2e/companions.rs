@@ -391,6 +391,33 @@ async fn noise_hides_a_small_change_within_a_total_epsilon_of_ten_and_never_a_mo
     Ok(())
 }
 
+/// The creator chooses classes that fit one customer, whom a bank gains with a month of others.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_classes_of_a_job_with_noise_do_not_decide_whose_table_has_changed() -> Result<()> {
+    let mut banks = Consortium::of(3).await?;
+    let job = "title = 'n'\nmax_parties = 3\nquorum = 3\n[privacy]\ndata_set = 'd'\nepsilon = 9.0\nnoise_multiplier = 5.0\n\
+        [bayes.schema]\ntarget = 'amount'\nclasses = ['1500', '1501']\ncolumns = [{ name = 'region', kind.category.levels = ['east'] }]";
+    for month in 1..3 {
+        let job = banks.world.create(&JobFile::read(job)?.into_spec()?).await?;
+        ensure!(is_done(&banks.take_part(job, &THREE, &[]).await?));
+        banks.grow(&[0, 1, 2], month, 400);
+        banks.tables[0].push((1500, "east", "yes"));
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_tables_that_are_near_a_noised_one_are_two_versions() -> Result<()> {
+    let mut banks = Consortium::of(3).await?;
+    banks.histogram(500, "epsilon = 1.0").await?;
+    let whole = std::mem::replace(&mut banks.tables[0], customers(0, 0, 200));
+    ensure!(is_done(&banks.histogram(500, "").await?.1));
+    banks.tables[0] = whole;
+    banks.grow(&[0], 1, 200);
+    assert_eq!(stopped(&banks.histogram(500, "").await?.1), [0]);
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_finished_job_rejects_other_rows() -> Result<()> {
     let mut banks = Consortium::of(3).await?;
@@ -410,7 +437,8 @@ async fn watch_world(holder: usize, is_mutant: bool) -> Result<Vec<String>> {
     let mut banks = Consortium::of(3).await?;
     banks.tables[holder].push((1500, "east", "yes"));
     let mut seen = Vec::new();
-    for step in 0..8 {
+    banks.refused_amount = is_mutant.then_some(1500);
+    for step in 0..if is_mutant { 1 } else { 7 } {
         let (job, ends) = match step {
             0..3 => banks.histogram(1499 + step % 2 * 2, WEAK).await?,
             3 => banks.job("all", &THREE, 3, &[]).await?,
@@ -422,16 +450,12 @@ async fn watch_world(holder: usize, is_mutant: bool) -> Result<Vec<String>> {
                 banks.grow(&[0, 1, 2], 1, 400);
                 banks.histogram(1499, "").await?
             }
-            6 => {
+            _ => {
                 let mut spec = banks.spec.clone();
                 spec.schema.target = "amount".to_owned();
                 spec.schema.classes = vec!["1500".to_owned(), "1501".to_owned()];
                 spec.schema.columns.remove(0);
                 banks.run("one class", Workload::Stats(spec), (&THREE, 3), &[]).await?
-            }
-            _ => {
-                banks.refused_amount = is_mutant.then_some(1500);
-                banks.histogram(1501, "").await?
             }
         };
         for end in &ends {
@@ -508,7 +532,7 @@ async fn an_agreed_erasure_from_an_earlier_table_stops_nobody() -> Result<()> {
     let party = banks.world.party("bank-0").await?;
     let manifest = party.manifest(banks.world.create(&spec).await?).await?;
     let told = party.preview(&manifest, TableOrigin::File(banks.file(0)?).into()).await?;
-    ensure!(format!("{told:?}").contains("changed in few rows"), "{told:?}");
+    ensure!(format!("{told:?}").contains("has a small change"), "{told:?}");
     party.close().await;
 
     banks.counts(&THREE, &[0]).await?;

@@ -63,10 +63,16 @@ async fn tree(
     let job = JobSpec { quorum: 3, grace_seconds: 0.3, collect_seconds, ..job };
     let job = world.create(&job).await?;
     let (gate, mut running) = (TrainingGate::default(), Vec::new());
-    for (number, (party, file)) in PARTIES.iter().zip(files).enumerate() {
+    // The round would open without a party that connects after the grace.
+    let mut parties = Vec::new();
+    for party in PARTIES {
+        parties.push(world.party(party).await?);
+    }
+    parties[3].enter(job).await?;
+    for (number, (party, file)) in parties.into_iter().zip(files).enumerate() {
         let round = if number == 3 { held } else { u32::MAX };
-        let trainer = GatedTrainer(CsvTrainer::new(name(party), file), round, gate.clone());
-        let party = world.party(party).await?;
+        let trainer =
+            GatedTrainer(CsvTrainer::new(party.name().clone(), file), round, gate.clone());
         running.push(tokio::spawn(async move {
             let finished = party.run(job, trainer).await?;
             Ok((party, finished))

@@ -123,12 +123,13 @@ async fn a_training_ends_when_the_model_is_done_and_may_be_repeated() -> Result<
     assert_eq!((&other.0, other.1), (&Outcome::Done, 4));
     assert_ne!(other.2, model);
 
-    // One party has some rows less. Their part in the model does not show: the party gives its table of before.
+    // One party has some rows less. Their part in the model must not show, so the party stops.
     let text = fs::read_to_string(&tables[0])?;
     let shorter: Vec<&str> = text.lines().take(90).collect();
     fs::write(&tables[0], shorter.join("\n") + "\n")?;
     let fourth = world.create(&training(3, 0.5)?).await?;
-    assert_eq!(ended(train(&world, fourth, &tables).await?).await?, other);
+    ensure!(ended(train(&world, fourth, &tables).await?).await.is_err());
+    assert_eq!(failure(&over(&world, fourth).await?)?.0, "NO_COMPANIONS");
     Ok(())
 }
 

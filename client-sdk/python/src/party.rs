@@ -78,8 +78,6 @@ impl ConnectionSettings {
 pub(crate) struct PyParty {
     party: quorate_client::Party,
     waits: WaitCanceller,
-    /// The share of a column that may be lost, unless the caller says.
-    most_lost: f64,
 }
 
 impl PyParty {
@@ -121,11 +119,7 @@ impl PyParty {
             Ok(party)
         })?;
         let party = connected.map_err(|error| of_party(py, &error))?;
-        Ok(Self {
-            party,
-            waits,
-            most_lost: quorate_client::Party::choose_most_lost(require_sealed),
-        })
+        Ok(Self { party, waits })
     }
 
     /// Its name.
@@ -191,11 +185,13 @@ impl PyParty {
     ) -> PyResult<String> {
         let job = Self::job(py, job)?;
         let mut source = DataSource::from(TableOrigin::from(frame));
-        source.most_lost = lose.unwrap_or(self.most_lost);
+        source.most_lost = lose.unwrap_or(source.most_lost);
         source.score = score.unwrap_or(source.score);
         let done = self.waits.wait(py, async {
             if let Some(file) = schema {
-                source.own = PartySchema::read(&file)?.own();
+                let own = PartySchema::read(&file)?;
+                source.own = own.own();
+                self.party.pin_own_schema(own);
                 if let Some(why) = find_reversed_labels(source.clone(), &file).await? {
                     decline_job(&self.party, job).await;
                     return Err(PartyError::from(Rejection::new(Code::DataUnfit, why)).into());

@@ -61,3 +61,15 @@ def test_a_bank_can_require_sealing(tmp_path):
         with bank, pytest.raises(quorate.Refused) as refused:
             bank.open(job).fit(rows)
     assert refused.value.code == "MANIFEST_BELOW_MINIMA"
+
+
+def test_a_bank_that_requires_sealing_keeps_to_its_schema_file(tmp_path):
+    rows = make_rows()
+    own = tmp_path / "own.toml"
+    own.write_text('target = "other"\nclasses = ["0", "1"]\ncolumns = []\n')
+    with quorate.local(parties=3) as q:
+        job = q.create(quorate.Boost(quorate.Schema.infer(rows, "fraud"), parties=3, trees=2))
+        services = {"aggregator": q.aggregator_url, "authorities": q.authority_urls}
+        bank = quorate.Party(tmp_path / "bank", name="bank", require_sealed=True, **services)
+        with bank, pytest.raises(quorate.Refused, match="not the target and classes"):
+            bank.open(job).fit(rows, schema=own)

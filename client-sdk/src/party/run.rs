@@ -157,6 +157,7 @@ impl<'a> JobRun<'a> {
                     self.job.check_left_out().await?;
                 }
                 let rounds = self.job.machine.next_round();
+                self.job.warn_of_same_table(&outcome);
                 self.sweep().await?;
                 self.results.confirm_results(&mut self.job).await?;
                 if outcome == Outcome::Done {

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use quorate_models::internal::find_aimed_schema;
+use quorate_models::internal::{RowSelection, find_aimed_schema};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -13,19 +13,23 @@ use super::records::SEALED_MODEL;
 use super::{Party, PartyCore, PartyError, PartyEvent};
 use crate::schema_file::PartySchema;
 use crate::store::Batch;
-use crate::trainer::MOST_LOST;
 
 /// What the owner requires of jobs over this party's table.
 #[derive(Default)]
 pub(super) struct SealingPolicy {
     is_required: AtomicBool,
-    /// The owner's schema file, which limits the target and the columns of sealed trees.
+    /// The owner's schema file.
     schema: Mutex<Option<PartySchema>>,
 }
 
 impl SealingPolicy {
     fn is_required(&self) -> bool {
         self.is_required.load(Ordering::Relaxed)
+    }
+
+    /// Returns the rows that have a label by the owner's schema file.
+    pub(super) fn own_selection(&self) -> Option<RowSelection> {
+        RowSelection::of_own(self.schema.lock().unwrap_or_else(PoisonError::into_inner).as_ref()?)
     }
 
     /// Rejects a new or resumed job that could reveal single rows, if the owner requires sealing.
@@ -54,21 +58,14 @@ impl Party {
         self.inner.sealing.is_required.store(is_required, Ordering::Relaxed);
     }
 
-    /// Sets the schema file to which sealed jobs must keep while this party requires sealing.
+    /// Sets the owner's schema file. The differencing guard judges the rows that have a label by it, and sealed jobs must keep to it
+    /// while this party requires sealing.
     ///
     /// # Security
     /// A creator that chooses the target can choose a class that only one row has.
     #[doc(hidden)]
-    pub fn pin_sealed_schema(&self, schema: PartySchema) {
+    pub fn pin_own_schema(&self, schema: PartySchema) {
         *self.inner.sealing.schema.lock().unwrap_or_else(PoisonError::into_inner) = Some(schema);
-    }
-
-    /// Returns the default of [`DataSource::most_lost`](super::DataSource::most_lost). With sealing required and no schema file
-    /// to compare a job with, classes that fit only a few rows make no row count.
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn choose_most_lost(requires_sealing: bool, has_schema: bool) -> f64 {
-        if requires_sealing && !has_schema { MOST_LOST } else { 1.0 }
     }
 
     /// Warns the owner with a [`PartyEvent::DataNote`] if a job grows boosted trees from sums that give rows away.

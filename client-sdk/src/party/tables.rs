@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use quorate_crypto::dp::account::epsilon_zcdp;
 use quorate_crypto::merkle::hash_parts;
-use quorate_protocols::job::Manifest;
+use quorate_protocols::job::{Manifest, Outcome};
 use quorate_protocols::machine::Output;
 use quorate_protocols::policy::MOST_EPSILON;
 use quorate_protocols::policy::companions::{Consent, DataSet};
+use quorate_protocols::rejection::Code;
 use quorate_protocols::round::party::{PartyJob, PartyWork, RoundPartyEvent};
 use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::submission::SubmitExtension;
@@ -18,7 +19,7 @@ use super::calls::AGGREGATOR;
 use super::differencing_guard::COUNTED;
 use super::job::JoinedJob;
 use super::records::MACHINE;
-use super::{DEFAULT_DATA_SET, PartyCore, PartyError};
+use super::{DEFAULT_DATA_SET, PartyCore, PartyError, PartyEvent};
 use crate::accountant::Accountant;
 use crate::api::{GivenDataSet, JobCompanions, JobStatus, MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;
@@ -148,6 +149,7 @@ impl PartyCore {
             id: self.data_set_id().await?,
             job,
             seen_alone: self.is_seen_alone(),
+            own_selection: self.sealing.own_selection(),
             is_resumed,
             guard,
         }))
@@ -236,7 +238,7 @@ impl PartyCore {
 
     /// Whether a job goes on without this party, because its figures would show.
     pub(super) fn is_left_out(&self, status: &JobStatus) -> bool {
-        let code = quorate_protocols::rejection::Code::NoCompanions.as_str();
+        let code = Code::NoCompanions.as_str();
         status.left.iter().any(|left| left.party == self.name && left.code == code)
     }
 
@@ -309,6 +311,15 @@ impl JoinedJob<'_> {
             "this party has stopped, because its table has changed and too few other parties have large changes: the others \
              could work out the change from two results. Nothing was opened. {CHOICES}"
         )))
+    }
+
+    /// Tells the owner if the job has failed for want of changes, and this party has brought none. Its export may be stale.
+    pub(super) fn warn_of_same_table(&self, outcome: &Outcome) {
+        let is_same = self.given.is_some_and(|given| given.is_read() && !given.is_new());
+        if is_same && matches!(outcome, Outcome::Failed(why) if why.code == Code::NoCompanions) {
+            let detail = "this party's table counts as unchanged; if it should have new rows, check its export";
+            self.party.report(&PartyEvent::DataNote { detail: detail.to_owned() });
+        }
     }
 
     /// Ends the run of a party that the job continues without, because the results would show its figures.

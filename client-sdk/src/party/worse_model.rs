@@ -41,8 +41,8 @@ const FOLDS: usize = 3;
 /// The error for a model that did not replace a better one.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{cause}. {file} is unchanged, and the new model is in {place}. Correct the fault and train again, or move {place} to \
-     {file} to use it anyway"
+    "{cause}. {file} is unchanged, and the new model is in {place}. Correct the fault, and train again with new rows or \
+     with the consent of the party that corrects its table (--seen-alone). To use the model anyway, move {place} to {file}"
 )]
 pub struct WorseModel {
     file: String,
@@ -158,8 +158,15 @@ fn find_regression(
     if old.schema()?.target != new.schema()?.target || before != now {
         return Err(LearnError::Data("its model predicts another target".to_owned()));
     }
-    let (old_rows, new_rows) =
-        (read_all_rows(table, &old.workload)?, read_all_rows(table, &new.workload)?);
+    let new_rows = read_all_rows(table, &new.workload)?;
+    if new_rows.count() < FOLDS {
+        return Ok(Some(
+            "your table has too few rows with a label to compare the models".to_owned(),
+        ));
+    }
+    let Ok(old_rows) = read_all_rows(table, &old.workload) else {
+        return compare_with_reference(new, &new_rows.counted());
+    };
     let validation = list_validation_rows([old, new], &new_rows, party)?;
     let is_common = |row: &usize| old_rows.is_counted(*row) && new_rows.is_counted(*row);
     let common: Vec<usize> = (0..table.rows()).filter(is_common).collect();
@@ -200,12 +207,35 @@ fn find_regression(
     let held_out = all.iter().copied().filter(|place| validation.contains(&rows[*place])).collect();
     let is_reversed = old.schema()?.classes.len() == 2
         && has_reversed_labels(&loss, (&old_scores, old_rows.clone()), [&of_old, &of_new]);
-    let reversed = "your own labels seem reversed: most are positive, and the old model predicts their opposite";
+    let reversed =
+        "your own labels seem reversed: far more are positive than the old model predicts";
     let worse = judge((held_out, "validation rows")).or(judge((all, "rows")));
     Ok(worse.or(is_reversed.then(|| reversed.to_owned())))
 }
 
-/// Returns whether this party is the one that has reversed its two classes. On its rows, the ruined model is the better one.
+/// Returns why `new` must not replace a model that cannot read the table any more, if it is clearly worse than the reference.
+fn compare_with_reference(new: &ModelFile, rows: &Dataset) -> Result<Option<String>, LearnError> {
+    let places: Vec<usize> = (0..rows.rows).step_by(rows.rows.div_ceil(MOST_ROWS)).collect();
+    let rows = rows.select(&places);
+    let loss = Loss::choose([(new, &rows); 2]);
+    let of_new = loss.measure(&new.scores(&rows)?, &rows);
+    let of_reference = loss.measure(&score_unseen(&new.workload, &rows)?, &rows);
+    let gaps: Vec<f64> =
+        of_new.iter().zip(&of_reference).map(|(new, own)| new - MARGIN * own).collect();
+    let mean = |losses: &[f64]| losses.iter().sum::<f64>() / rows.rows as f64;
+    let unit = if matches!(loss, Loss::Squared(_)) { mean(&of_new) } else { 1.0 };
+    Ok(is_significant(&gaps, UNSEEN_LOSS * unit).then(|| {
+        format!(
+            "the old model needs a column that your table lacks, and the new one is clearly worse than small trees of your own \
+             rows: its {} is {:.4} instead of {:.4}",
+            loss.name(),
+            mean(&of_new),
+            mean(&of_reference)
+        )
+    }))
+}
+
+/// Returns whether this party is the one that has reversed its two classes, in all rows or in the newest. On its rows, the ruined model is the better one.
 fn has_reversed_labels(
     loss: &Loss,
     (old_scores, mut rows): (&[Vec<f64>], Dataset),
@@ -220,7 +250,10 @@ fn has_reversed_labels(
     // If this party's rows have always been mostly positive, both models fit them alike.
     let (fits_opposite, has_changed) =
         (exceeds(&loss.measure(old_scores, &rows), 2.0), exceeds(of_new, MARGIN));
-    2 * positives > rows.rows && fits_opposite && has_changed
+    let expected: f64 = old_scores.iter().filter_map(|scores| scores.get(1)).sum();
+    let has_jumped =
+        matches!(loss, Loss::Log) && positives as f64 > 3.0 * expected + 0.1 * rows.rows as f64;
+    has_changed && (has_jumped || (2 * positives > rows.rows && fits_opposite))
 }
 
 /// Returns whether the sum of paired differences is above zero by more than chance and `allowance` explain.

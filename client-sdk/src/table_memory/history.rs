@@ -40,12 +40,8 @@ pub(super) async fn load_key(store: &Store) -> anyhow::Result<Zeroizing<[u8; 16]
 pub(super) struct Sketches(pub(super) Vec<(RowSelection, TableSketch)>);
 
 impl Sketches {
-    fn find(&self, selection: &RowSelection) -> Option<&TableSketch> {
+    pub(super) fn find(&self, selection: &RowSelection) -> Option<&TableSketch> {
         Some(&self.0.iter().find(|(own, _)| own == selection)?.1)
-    }
-
-    pub(super) fn require(&self, selection: &RowSelection) -> anyhow::Result<&TableSketch> {
-        self.find(selection).context("the table lacks the job's target")
     }
 
     /// Returns both tables' sketches of a selection, or else of all rows.
@@ -67,6 +63,8 @@ pub(super) struct TableUse {
     pub(super) at_ms: u64,
     /// The job's title, if it trains.
     pub(super) training: Option<String>,
+    /// The rows that the job counts, and those by which its table is compared.
+    pub(super) asked: RowSelection,
     pub(super) selection: Option<RowSelection>,
     row_limit: u64,
     /// Hash of the rows in their order, if the sums depend on it.
@@ -93,6 +91,7 @@ impl TableUse {
             job: job.hash().to_string(),
             at_ms: now_ms(),
             training: job.workload.trains_on_tables().then(|| job.title.clone()),
+            asked: RowSelection::of(&job.workload),
             selection: Some(selection),
             row_limit: job.workload.max_table_rows(),
             order,
@@ -193,6 +192,27 @@ impl DataSetHistory {
         self.tables.iter().flat_map(|table| &table.uses)
     }
 
+    /// Returns the rows by which a job's table is compared: those of the owner's schema file, or else of the first exact job.
+    ///
+    /// # Security
+    /// If each job could choose them, a class that fits one row would show who has gained or lost that row.
+    pub(super) fn choose_selection(
+        &self,
+        asked: &RowSelection,
+        own: Option<&RowSelection>,
+        is_exact: bool,
+    ) -> RowSelection {
+        if !asked.has_target() {
+            return RowSelection::default();
+        }
+        // An exact job with another selection is refused, unless the owner consents.
+        if is_exact {
+            return own.filter(|own| asked.covers(own)).unwrap_or(asked).clone();
+        }
+        let mut earlier = self.uses().filter(|used| used.is_exact).map(TableUse::selection);
+        own.cloned().or_else(|| earlier.find(RowSelection::has_target)).unwrap_or_default()
+    }
+
     /// Returns the selections that a table needs sketches of: this job's, all rows, and those of earlier exact jobs.
     pub(super) fn list_selections(&self, own: &RowSelection) -> Vec<RowSelection> {
         let earlier = self.uses().filter(|used| used.is_exact).map(TableUse::selection);
@@ -216,19 +236,28 @@ impl DataSetHistory {
     /// # Security
     /// The answer does not depend on which rows the selections differ in. A refusal of a limit shows the first digit of the table's
     /// size, from [`USUAL_LIMIT`] rows on: the workloads have different default limits, which must work in any order.
-    pub(super) fn check_selection(&self, now: &Sketches, job: &TableUse) -> Result<(), String> {
-        let (own, exact) = (job.selection(), self.uses().filter(|used| used.is_exact));
-        let earlier = exact.clone().map(TableUse::selection);
-        let mut earlier = earlier.filter(|other| other.has_target() && now.find(other).is_some());
-        if job.is_exact
-            && own.has_target()
-            && earlier.clone().all(|other| other != own)
-            && let Some(other) = earlier.next()
-        {
+    pub(super) fn check_selection(
+        &self,
+        now: &Sketches,
+        job: &TableUse,
+        own: Option<&RowSelection>,
+    ) -> Result<(), String> {
+        let (asked, exact) = (&job.asked, self.uses().filter(|used| used.is_exact));
+        let is_comparable =
+            |used: &&TableUse| used.asked.has_target() && now.find(&used.selection()).is_some();
+        let earlier = || exact.clone().filter(is_comparable).map(|used| &used.asked);
+        let is_known = earlier().any(|other| other.covers(asked) && asked.covers(other));
+        let expected = match (earlier().next(), own.filter(|own| !asked.covers(own))) {
+            _ if is_known || !job.is_exact || !asked.has_target() => None,
+            (Some(other), _) => {
+                Some(format!("earlier jobs on data set {} counted {other}", self.name))
+            }
+            (None, own) => own.map(|own| format!("the party's schema file names {own}")),
+        };
+        if let Some(expected) = expected {
             return Err(format!(
-                "the job counts {own}, but earlier jobs on data set {} counted {other}, so the difference of the results could \
-                 show single rows. Ask for a job with the earlier target and classes or with noise, or consent with --seen-alone",
-                self.name
+                "the job counts {asked}, but {expected}, so the difference of two results could show single rows. Ask for a \
+                 job with that target and those classes or with noise, or consent with --seen-alone"
             ));
         }
         let highest = exact.filter(|used| used.opens_sums).map(|used| used.row_limit).max();
@@ -283,7 +312,11 @@ impl DataSetHistory {
         if let Some(of) = equal.find(|at| changes[*at] == TableChange::Columns && is_covered(*at)) {
             return Verdict::Variant { of, needs_consent: self.tables[of].lacks_consent() };
         }
-        let needs_consent = near().any(|at| self.tables[at].is_exact());
+        // Two tables that are each near a third one can be far apart.
+        let has_exact_version = |at: usize| {
+            self.tables.iter().any(|own| own.version == self.tables[at].version && own.is_exact())
+        };
+        let needs_consent = near().any(has_exact_version);
         match near().filter(is_in_order).max_by_key(|at| self.tables[*at].is_shown()) {
             Some(at) if !job.is_exact => Verdict::Hidden(at),
             Some(of) if has_consent || !needs_consent => Verdict::Variant { of, needs_consent },

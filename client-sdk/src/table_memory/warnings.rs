@@ -20,11 +20,11 @@ impl TableMemory {
         let is_lost = history.tables.is_empty() && self.guard.is_some_and(|guard| guard.next > 0);
         let change = match verdict {
             Verdict::Small => Some(format!(
-                "the table has changed in few rows. It counts only if three other parties have large changes; otherwise this \
-                 party stops. {CHOICES}"
+                "the table has a small change: edits, or fewer than 300 added or removed rows. This party stops unless three parties \
+                 have large changes. {CHOICES}"
             )),
             Verdict::Variant { needs_consent: true, .. } => Some(
-                "the table has changed in few rows, which the others may learn from this and later results, as you agreed"
+                "the table has a small change, which the others may learn from this and later results, as you agreed"
                     .to_owned(),
             ),
             Verdict::Large if is_lost && !self.seen_alone => Some(
@@ -84,9 +84,8 @@ fn warn_of_training(
     now: &Sketches,
     used: &TableUse,
 ) -> Option<String> {
-    let trains = |other: &&TableUse| {
-        other.training.is_some() && other.selection().has_target_of(&used.selection())
-    };
+    let trains =
+        |other: &&TableUse| other.training.is_some() && other.asked.has_target_of(&used.asked);
     let found = history.tables.iter().zip(earlier).filter_map(|(table, old)| {
         Some((table.uses.iter().rfind(trains)?, count_shared(old, now, used)?))
     });

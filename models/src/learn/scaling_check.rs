@@ -62,10 +62,12 @@ fn round_middle(mut values: Vec<f64>) -> Option<(f64, f64)> {
     values.sort_unstable_by(f64::total_cmp);
     let tenth = values.len() / 10;
     let (low, high) = (values[tenth], values[values.len() - 1 - tenth]);
-    if low == high {
-        return Some((low, high));
+    // A column that mostly has one value must not give that value away.
+    let width = if low == high { low.abs() / 2.0 } else { high - low };
+    if width == 0.0 {
+        return Some((0.0, 0.0));
     }
-    let step = libm::exp2(libm::log2(high - low).ceil());
+    let step = libm::exp2(libm::log2(width).ceil());
     Some(((low / step).floor() * step, (high / step).ceil() * step))
 }
 
@@ -84,6 +86,9 @@ mod tests {
             }
         }
         assert_eq!(round_middle([vec![0.0; 95], vec![7.0; 5]].concat()), Some((0.0, 0.0)));
+        for usual in [2500.0, 2501.0] {
+            assert_eq!(round_middle(vec![usual; 100]), Some((2048.0, 4096.0)));
+        }
         assert_eq!(round_middle(values[..19].to_vec()), None);
     }
 }

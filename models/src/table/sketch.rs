@@ -16,8 +16,9 @@ use quorate_protocols::workload::Workload;
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
-use super::{Cell, CellValue, LevelIndex, Table, TimePart, name_key};
+use super::{Cell, CellValue, LevelIndex, Table, TimePart, meaning, name_key};
 use crate::learn::held_out::is_marked_seed;
+use crate::schema_file::PartySchema;
 
 /// Rows that a large change adds or removes.
 pub const LARGE_CHANGE: u32 = 300;
@@ -48,6 +49,23 @@ impl RowSelection {
         };
         classes.sort_unstable();
         Self { target: schema.target.clone(), classes }
+    }
+
+    /// Returns the selection of a party's own schema file, if that names a target.
+    #[must_use]
+    pub fn of_own(schema: &PartySchema) -> Option<Self> {
+        let PartySchema { target, mut classes, .. } = schema.adapted();
+        classes.sort_unstable();
+        Some(Self { target: target?, classes })
+    }
+
+    /// Returns whether this selection has the target of the `other` one, and all its classes.
+    #[must_use]
+    pub fn covers(&self, other: &Self) -> bool {
+        let has = |class: &String| self.classes.iter().any(|own| meaning(own) == meaning(class));
+        self.has_target_of(other)
+            && self.classes.is_empty() == other.classes.is_empty()
+            && other.classes.iter().all(has)
     }
 
     /// Returns whether rows need a label.
@@ -95,17 +113,33 @@ pub enum TableChange {
 /// The sketch of the rows that a [`RowSelection`] selects.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct TableSketch {
-    /// Rows that count.
+    /// Rows that count, and all rows of the table.
     rows: u64,
+    table_rows: u64,
     /// Hashes of the rows with any label, without and with their order. They ignore the classes, because a job's creator could
     /// choose classes that fit one row, and then watch whose table changes.
     mark: u64,
     order: u64,
     columns: BTreeMap<String, ColumnSketch>,
     /// Whole rows, without the columns that have one value.
-    whole: Cells,
-    /// Hash of the names of the columns in `whole`.
-    varying: u64,
+    whole: JointSketch,
+    /// The same without the columns that have many values.
+    coarse: JointSketch,
+}
+
+/// The sketch of several columns together.
+#[derive(Clone, Serialize, Deserialize)]
+struct JointSketch {
+    /// Hash of the columns' names.
+    names: u64,
+    cells: Cells,
+}
+
+impl JointSketch {
+    /// Returns the cells of both, if they have the same columns.
+    fn pair<'a>(&'a self, other: &'a Self) -> Option<(&'a Cells, &'a Cells)> {
+        (self.names == other.names).then_some((&self.cells, &other.cells))
+    }
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -180,10 +214,13 @@ impl Draft {
             false => classes.find(table.cell(row, target)).is_some(),
         };
         let labels = hash_values(table, target, hasher).into_iter().enumerate();
-        let rows = labels.map(|(row, label)| (row, label | 1, counts(row)));
-        let rows =
-            rows.filter(|(row, _, counts)| *counts || !table.cell(*row, target).is_missing());
-        Some(Self { rows: rows.collect(), columns })
+        let mut rows: Vec<_> = labels.map(|(row, label)| (row, label | 1, counts(row))).collect();
+        let has_label = |row: &(usize, u64, bool)| row.2 || !table.cell(row.0, target).is_missing();
+        // A creator that chose a sparse target could watch the few rows that have it.
+        if 4 * rows.iter().filter(|row| has_label(row)).count() >= table.rows {
+            rows.retain(has_label);
+        }
+        Some(Self { rows, columns })
     }
 
     fn count(&self, hashes: &[u64]) -> Cells {
@@ -264,7 +301,8 @@ impl TableSketch {
         let add = |sums: &mut [u64], hashes: &[u64]| {
             sums.iter_mut().zip(hashes).for_each(|(sum, hash)| *sum = sum.wrapping_add(*hash));
         };
-        let (mut all, mut whole, mut varying) = (vec![0; table.rows], vec![0; table.rows], 0u64);
+        let [mut all, mut whole, mut coarse] = [(); 3].map(|()| vec![0; table.rows]);
+        let (mut varying, mut few) = (0u64, 0u64);
         for (name, columns) in group_columns(table) {
             let named = SipHasher13::new_with_keys(keyed.hash(name.as_bytes()), keyed.hash(&[]));
             let mut hashes = vec![0; table.rows];
@@ -274,10 +312,15 @@ impl TableSketch {
             if hashes.iter().any(|hash| *hash != hashes[0]) {
                 add(&mut whole, &hashes);
                 varying ^= named.finish();
+                if Cells::of(hashes.iter().copied()).visibility() < MANY_VALUES {
+                    add(&mut coarse, &hashes);
+                    few ^= named.finish();
+                }
             }
         }
         // A sum of sums would not show which values stand in one row.
-        all.iter_mut().chain(&mut whole).for_each(|sum| *sum = keyed.hash(&sum.to_le_bytes()));
+        let sums = all.iter_mut().chain(&mut whole).chain(&mut coarse);
+        sums.for_each(|sum| *sum = keyed.hash(&sum.to_le_bytes()));
         let finish = |(selection, draft): (RowSelection, Draft)| {
             let (mut mark, mut order) = (0u64, keyed);
             for (row, ..) in &draft.rows {
@@ -285,8 +328,10 @@ impl TableSketch {
                 order.write(&all[*row].to_le_bytes());
             }
             let rows = draft.rows.iter().filter(|row| row.2).count() as u64;
-            let (whole, order, columns) = (draft.count(&whole), order.finish(), draft.columns);
-            (selection, Self { rows, mark, order, columns, whole, varying })
+            let whole = JointSketch { names: varying, cells: draft.count(&whole) };
+            let coarse = JointSketch { names: few, cells: draft.count(&coarse) };
+            let (table_rows, order, columns) = (table.rows as u64, order.finish(), draft.columns);
+            (selection, Self { rows, table_rows, mark, order, columns, whole, coarse })
         };
         drafts.into_iter().map(finish).collect()
     }
@@ -347,17 +392,27 @@ impl TableSketch {
             grown + replaced / other.visibility().max(f64::MIN_POSITIVE)
         };
         let mut rows: Vec<f64> = self.pair_cells(later).map(estimate).collect();
-        if self.varying == later.varying {
-            rows.push(match later.whole.visibility() >= MANY_VALUES {
-                true => self.whole.count_differences(&later.whole),
-                false => estimate((&self.whole, &later.whole)),
+        if let Some((one, other)) = self.whole.pair(&later.whole) {
+            rows.push(match other.visibility() >= MANY_VALUES {
+                true => one.count_differences(other),
+                false => estimate((one, other)),
             });
+        }
+        // Without an id, one recomputed column may be the only one with many values. The others must then not differ in a few rows.
+        if let Some((one, other)) = self.coarse.pair(&later.coarse) {
+            let (shown, visibility) = (one.count_differences(other), other.visibility());
+            // New rows cancel out by chance, so few combinations need a wide margin.
+            let least = f64::from(LARGE_CHANGE) * visibility * visibility.min(0.5);
+            rows.extend(
+                (shown > 0.0 && shown < least.min(self.rows as f64 / 4.0)).then_some(shown),
+            );
         }
         let is_other_table = 2 * common <= self.columns.len().min(later.columns.len());
         let rows = rows.into_iter().reduce(f64::min);
         let rows = rows.unwrap_or(if is_other_table { f64::INFINITY } else { grown });
         // The difference of two small tables that share no row shows no more than each of them.
-        let least = (0.9 * (self.rows + later.rows) as f64).clamp(1.0, f64::from(LARGE_CHANGE));
+        let least =
+            (0.9 * (self.table_rows + later.table_rows) as f64).clamp(1.0, f64::from(LARGE_CHANGE));
         if rows >= least { TableChange::Large } else { TableChange::Small }
     }
 
@@ -367,15 +422,14 @@ impl TableSketch {
         if self.compare(later) <= TableChange::Columns {
             return later.rows;
         }
-        if self.varying != later.varying || later.whole.visibility() < MANY_VALUES {
-            return 0;
-        }
+        let pair = self.whole.pair(&later.whole).filter(|(_, own)| own.visibility() >= MANY_VALUES);
+        let Some((one, other)) = pair else { return 0 };
         let (grown, all) = (later.rows as f64 - self.rows as f64, (self.rows + later.rows) as f64);
         // The variance of the cells' differences counts the rows that only one table has (Alon, Matias and Szegedy, 1996).
-        let pairs = self.whole.sums.iter().zip(&later.whole.sums);
+        let pairs = one.sums.iter().zip(&other.sums);
         let differences = pairs.map(|(one, other)| f64::from(other.0) - f64::from(one.0));
         let variance: f64 = differences.map(|own| (own - grown / CELLS as f64).powi(2)).sum();
-        let apart = match self.whole.count_differences(&later.whole) {
+        let apart = match one.count_differences(other) {
             bound if bound < (CELLS / 4) as f64 || bound <= grown.abs() => bound,
             _ => variance.max(grown.abs()),
         };

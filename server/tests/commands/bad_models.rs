@@ -104,6 +104,20 @@ fn every_kind_of_model_is_replaced_by_the_next_one_but_not_by_a_ruined_one() {
 }
 
 #[test]
+fn a_faulty_export_replaces_no_model() {
+    let workload = Workload::Boost(make_trees(infer("fraud")));
+    let [may, own] = [1, 2].map(|seed| make_rows(seed, 600, false));
+    let half_reversed = own.clone() + &make_rows(3, 500, true);
+    let (mut old, next) = (train(1, &workload, &may), train(2, &workload, &own));
+    let ruined = train(3, &workload, &half_reversed);
+    assert!(!replaces(&old, &ruined, &half_reversed) && !replaces(&old, &next, ""));
+    // The old model's first column has another name now.
+    let Workload::Boost(spec) = &mut old.workload else { unreachable!() };
+    spec.schema.columns[0].name = "sum".to_owned();
+    assert!(replaces(&old, &next, &own) && !replaces(&old, &ruined, &own));
+}
+
+#[test]
 fn memorised_rows_count_neither_for_the_old_model_nor_for_the_new_one() {
     let usual = BoostSpec { held_out_permille: 300, ..make_trees(infer("fraud")) };
     let deep = BoostSpec {

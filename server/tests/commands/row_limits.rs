@@ -115,15 +115,28 @@ fn a_limit_beyond_the_sums_is_rejected_with_the_largest_one() {
 #[test]
 fn a_grown_table_counts_from_300_new_rows_on() {
     let world = deployment([1000; 3]);
-    let rows_after = |added: usize| {
+    let append = |added: usize| {
         for bank in 0..3 {
             let name = format!("{bank}.csv");
             let table = std::fs::read_to_string(world.folder().join(&name)).unwrap();
             world.write(&name, &(table + &"17,no\n".repeat(added)));
         }
-        result(&world, "--stats s.toml").1["statistics"]["rows"].as_u64().unwrap()
     };
-    assert_eq!([0, 0, 299, 1].map(rows_after), [3000, 3000, 3000, 3900]);
+    let rows = || result(&world, "--stats s.toml").1["statistics"]["rows"].as_u64().unwrap();
+    assert_eq!([rows(), rows()], [3000, 3000]);
+    append(299);
+    let job = world.run("job create --stats s.toml --parties 3");
+    let start = |bank| {
+        world.spawn(
+            &format!("bank-{bank}"),
+            &world.path(&format!("{bank}.csv")),
+            &["--job", job.trim()],
+        )
+    };
+    assert_eq!([0, 1, 2].map(start).map(|mut party| party.ends()), [false; 3]);
+    assert_eq!(world.status(job.trim())["outcome"]["code"], "NO_COMPANIONS");
+    append(1);
+    assert_eq!(rows(), 3900);
 }
 
 #[test]

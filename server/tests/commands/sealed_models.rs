@@ -190,7 +190,36 @@ fn a_bank_that_requires_sealing_lets_no_creator_aim_at_one_row() {
     world.write("aimed.toml", aimed);
     let check =
         format!("party --config bank-0.toml --job {} --check", create(&world, "aimed.toml"));
-    assert_says(&world.fail(&format!("{check} --schema s.toml")), &[REJECTION, "names \"fraud\""]);
-    let done = world.attempt(&check);
-    assert_says(&(text(&done.stdout) + &text(&done.stderr)), &["no row of this party counts"]);
+    let pinned = |check: &str| world.fail(&format!("{check} --schema s.toml"));
+    assert_says(&pinned(&check), &[REJECTION, "not the target and classes"]);
+    assert_says(&world.fail(&check), &["earlier jobs on data set default counted"]);
+
+    let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
+    let yes_no = "target = 'fraud'\nclasses = ['no', 'yes']\ncolumns";
+    let numeric = "kind = { numeric = { offset = 0.0, scale_log2 = 10 } }";
+    for (settings, schema, reason) in [
+        ("subsample = 0.5", schema.clone(), "subsample is 0.5"),
+        ("colsample = 0.01", schema.clone(), "colsample is 0.01"),
+        (
+            "",
+            format!(
+                "{yes_no} = [{{ name = 'amount', {numeric} }}, {{ name = 'aMount', {numeric} }}]"
+            ),
+            "\"aMount\" twice",
+        ),
+        (
+            "",
+            format!("{yes_no} = [{{ name = 'amount', kind.category.levels = ['0..37'] }}]"),
+            "\"amount\" twice, or not as",
+        ),
+        ("class_weights = [0.001, 1.0]", schema.clone(), "magnify single rows"),
+        ("", schema.replace("\"no\"", "\"never\""), "not the target and classes"),
+        ("", format!("{yes_no} = [{{ name = 'Fraud', {numeric} }}]"), "the column \"Fraud\""),
+    ] {
+        let head = "format = 2\ntitle = 'aimed'\nmax_parties = 3\nquorum = 3\n[boost]";
+        world.write("aimed.toml", &format!("{head}\n{settings}\n[boost.schema]\n{schema}"));
+        let check =
+            format!("party --config bank-0.toml --job {} --check", create(&world, "aimed.toml"));
+        assert_says(&pinned(&check), &[REJECTION, reason]);
+    }
 }

@@ -118,7 +118,9 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
         assert!(created.status.success(), "{}", text(&created.stderr));
         let job = text(&created.stdout).trim().to_owned();
         let parties = (1..4).zip(files).zip(&models).map(|((bank, file), model)| {
-            let more = ["--job", &job, "--model", model.to_str().unwrap()];
+            let mut more = vec!["--job", &job, "--model", model.to_str().unwrap()];
+            // Only the first bank's table changes.
+            more.extend((bank == 1).then_some("--seen-alone"));
             world.spawn(&format!("bank-{bank}"), file, &more)
         });
         let mut parties: Vec<ChildProcess> = parties.collect();

@@ -37,6 +37,7 @@ use crate::host::Host;
 use crate::learn::LearnError;
 use crate::learn::data::Table;
 use crate::store::{Batch, Store, StoreError};
+use crate::table_memory::TableMemory;
 use crate::vertical::block;
 use crate::vertical::replay::VerticalReplay;
 
@@ -180,6 +181,7 @@ pub(super) async fn run(
             (Host::create(recorder, MACHINE, machine, &said, stored).await?, rows)
         }
     };
+    TableMemory::pin_columns(&party.store, &id, &table).await?;
     let mut run = VerticalRun::with(party, job, machine, rows, &table).await?;
     run.until_end().await
 }

@@ -71,6 +71,13 @@ fn columns_that_change_in_all_rows_hide_no_small_change() {
         assert_eq!(sketch(HEADER, &old).compare(&sketch(HEADER, &rows)), Small);
     }
     assert_eq!(sketch(HEADER, &old).compare(&read(HEADER, &old, DateOrder::MonthFirst)), Small);
+    let recomputed = |rows: &[String], digit: &str| {
+        let rows =
+            edit(rows, |_, cells| *cells = [&[cells[2].clone() + digit], &cells[3..]].concat());
+        sketch("balance,age,channel,fraud", &rows)
+    };
+    assert_eq!(recomputed(&old, "1").compare(&recomputed(&new, "2")), Small);
+    assert_eq!(recomputed(&old, "1").compare(&recomputed(&payments(300..2300), "2")), Large);
     // No column has many values.
     let export = |rows: &[String], day: &str| {
         let rows = edit(rows, |_, cells| *cells = [&cells[4..], &[day.to_owned()]].concat());
@@ -94,6 +101,16 @@ fn only_rows_with_a_label_count() {
     };
     assert_eq!([with("", 1000), with("", 1001), with("", 1300)], [TableChange::None, Small, Large]);
     assert_eq!(with("pending", 1001), Small);
+    // Classes that fit few rows make no small table.
+    let [none, one] = [0, 1].map(|labelled| {
+        sketch(
+            HEADER,
+            &edit(&payments(0..1000), |at, cells| {
+                cells[5] = ["x", "1"][usize::from(at < labelled)].into()
+            }),
+        )
+    });
+    assert_eq!(none.compare(&one), Small);
 }
 
 #[test]

@@ -160,7 +160,9 @@ impl BoostSpec {
             ("min_rows", f64::from(self.min_rows), 20.0),
             ("gamma", self.gamma, least_gamma),
             ("l2", self.l2, 10.0),
-            ("max_rows", self.max_rows as f64, 1000.0),
+            // Trees that hardly change the gradients, on columns that the creator has chosen, can be subtracted.
+            ("learning_rate", self.learning_rate, 0.02),
+            ("colsample", self.column_share, 0.5),
             // A tree's sample is a public hash of each row, so its root would test guessed rows.
             ("subsample", self.row_share, 1.0),
         ];

@@ -358,7 +358,7 @@ fn print(
         say!("calibrated {line}");
     }
     if let Some(outcome) = &job.outcome {
-        let changes = if waiting.is_empty() {
+        let changes = if waiting.is_empty() || *outcome != JobOutcome::Done {
             String::new()
         } else {
             format!(

@@ -15,7 +15,6 @@ use quorate_protocols::workload::Purpose;
 
 use super::consent::{OwnerConsent, OwnerDecision};
 use super::{Participation, lines, work};
-use crate::commands::job::outcome_text;
 use crate::commands::job_ids::short;
 
 /// Time between looks at the jobs while there is none to take part in.
@@ -76,7 +75,7 @@ async fn one_after_another(
         news.lock().0.remove(&status.job);
         let ended = match done {
             Ok(JobOutcome::Done) if !args.keep_running => return Ok(()),
-            Ok(outcome) if !args.keep_running => bail!("the job {}", outcome_text(&outcome)),
+            Ok(outcome) if !args.keep_running => return Err(PartyError::Ended(outcome).into()),
             Ok(_) => None,
             // The party goes on as after any other job, because nobody else may learn of the comparison.
             Err(error) if args.keep_running && error.is::<WorseModel>() => {

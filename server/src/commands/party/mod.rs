@@ -53,7 +53,6 @@ use serde_json::{Value, json};
 use self::consent::UnderWay;
 use super::ExitStatus;
 use super::card::describe_trust;
-use super::job::outcome_text;
 use crate::commands::job_ids::{id_in, one_job};
 
 /// The exit status of a party that has kept its model file. Programs match on [`ExitStatus`], so it gains no variant.
@@ -281,9 +280,7 @@ impl Participation {
         let mut source = DataSource::from(TableOrigin::File(self.data.clone()));
         (source.options, source.own, source.weight) = (self.table.options(), own, self.weight);
         source.options.vector.clone_from(&self.columns);
-        source.most_lost = self
-            .max_unusable_share
-            .unwrap_or(Party::choose_most_lost(self.require_sealed, self.schema.is_some()));
+        source.most_lost = self.max_unusable_share.unwrap_or(source.most_lost);
         source.score = self.score_rows.unwrap_or(source.score);
         Ok(source)
     }
@@ -394,7 +391,7 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
     party.set_seen_alone(args.seen_alone);
     party.require_sealed(args.require_sealed);
     if let Some(file) = &args.schema {
-        party.pin_sealed_schema(PartySchema::read(file)?);
+        party.pin_own_schema(PartySchema::read(file)?);
     }
     party.require_cosigned(args.cosigned == "required");
     let Some(text) = &args.job else {
@@ -415,7 +412,7 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
     let data = party.bring(job.into(), args.source()?).await?;
     match work(&party, job, data, &args).await? {
         JobOutcome::Done => Ok(()),
-        outcome => bail!("the job {}", outcome_text(&outcome)),
+        outcome => Err(quorate_client::PartyError::Ended(outcome).into()),
     }
 }
 
