@@ -21,7 +21,7 @@ def send(monkeypatch):
     return lambda spec: json.loads(quorate.Aggregator("http://127.0.0.1:9").create(spec))
 
 
-def test_epsilon_is_the_jobs_own_unless_it_was_meant_as_a_total(send):
+def test_epsilon_is_the_jobs_own_only_with_format_2(send):
     def privacy(settings=(), **keys):
         table = {"data_set": "d", "epsilon": 2.0, "clip": 1.0} | keys
         spec = quorate.Sum(
@@ -29,11 +29,9 @@ def test_epsilon_is_the_jobs_own_unless_it_was_meant_as_a_total(send):
         )
         return send(spec)["privacy"]
 
-    own = privacy()
+    own = privacy({"format": 2})
     assert (own["epsilon"], round(own["noise_multiplier"], 3)) == (NO_TOTAL, 13.045)
-    assert privacy(noise_multiplier=50.0)["epsilon"] == 2.0
-    assert privacy(epsilon=11.0)["epsilon"] == 11.0
-    assert privacy({"format": 2}, epsilon=11.0)["epsilon"] == NO_TOTAL
+    assert privacy()["epsilon"] == 2.0
 
 
 @pytest.mark.filterwarnings("ignore")

@@ -22,8 +22,6 @@ Table = Mapping[str, Any]
 NARROW_CLIP, WIDE_CLIP = 64.0, 4096.0
 #: Bits of a sum for whole numbers: 64, without 24 for the fraction, the sign, and one to spare.
 WHOLE_BITS = 38
-#: The total epsilon of a data set whose owner has set no limit.
-DEFAULT_BUDGET = 10
 #: General keys of a job that change how many bits there are.
 CODING_KEYS = frozenset(("scheme", "ring", "frac_bits", "max_parties"))
 #: The old name of each renamed job key, by its standard name.
@@ -82,8 +80,8 @@ class JobSpec:
         parties: Maximum number of parties in a round.
         title: Title that people see.
         quorum: Number of parties that must submit. The default is all parties.
-        privacy: Differential privacy, as in the table `[privacy]` of a job file. `epsilon` is this job's own. With a
-            `noise_multiplier` or above 10, it is the total of the data set, unless `settings` has `"format": 2`.
+        privacy: Differential privacy, as in the table `[privacy]` of a job file. `epsilon` is the total of the data
+            set, or this job's own if `settings` has `"format": 2`.
         settings: Other general keys of a job file, such as `colluders`. They override the arguments.
         round_timeout_seconds: Time that parties have to compute and submit in a round.
         straggler_grace_seconds: Time to wait for more parties after enough have submitted.
@@ -120,11 +118,8 @@ class JobSpec:
         return spec | self._general_keys()
 
     def _format(self) -> dict[str, int]:
-        """Returns the key `format`, unless `privacy` relies on the meaning of `epsilon` in format 1."""
-        privacy = self.privacy or {}
-        epsilon = privacy.get("epsilon")
-        is_large = isinstance(epsilon, int | float) and epsilon > DEFAULT_BUDGET
-        return {} if is_large or privacy.get("noise_multiplier") is not None else {"format": 2}
+        """Returns the key `format`, unless released programs rely on `epsilon` as the data set's total."""
+        return {} if self.privacy else {"format": 2}
 
     def _written_tree_keys(self) -> list[str] | None:
         """Returns the keys of `[boost]` that the caller chose, or `None` if the job has no default trees."""
