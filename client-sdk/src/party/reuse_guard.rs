@@ -88,11 +88,15 @@ impl JoinedJob<'_> {
         (root, numbers): (&str, Option<VectorDigest>),
         empty: bool,
     ) -> Result<Use, PartyError> {
-        if self.has_compared_tables() {
-            return Ok(Use::Submit(Batch::new()));
-        }
         let store = &self.party.store;
         let this = FirstUse { job: self.id.clone(), round: Some(round) };
+        if self.has_compared_tables() {
+            // One record for each draw of noise shows an auditor that no round had two.
+            return Ok(Use::Submit(match self.manifest.privacy.noise() {
+                Some(_) => Batch::new().put_record(PLAINTEXT, root, this.to_record()),
+                None => Batch::new(),
+            }));
+        }
         // The same numbers under another encoding are the same.
         let name = numbers.map_or_else(|| root.to_owned(), |numbers| numbers.to_string());
         let mut batch = Batch::new();

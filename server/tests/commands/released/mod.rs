@@ -18,7 +18,7 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result, ensure};
 use fleet::{FleetJob, ReleasedFleet};
-use quorate_tests::testbed::{wait_for_unlock, wait_until};
+use quorate_tests::testbed::wait_until;
 
 /// The fleets listen on the same ports.
 static PORTS: Mutex<()> = Mutex::new(());
@@ -90,7 +90,7 @@ fn old_copies_finish_their_jobs_yield_sketches_and_can_be_erased() -> Result<()>
     fleet.parties(&job);
     for party in ["training-0", "training-1", "training-2"] {
         wait_until("the party's error", || fleet.0.log(party).contains("NO_COMPANIONS"));
-        wait_for_unlock(&fleet.0.path(&format!("party-{party}")));
+        fleet.0.kill(party);
     }
     fleet.0.write("training-0.csv", &whole);
     job.id = fleet.command(&["job", "create", "job.toml"]);
