@@ -7,6 +7,7 @@ use quorate_protocols::json::Hex32;
 use quorate_protocols::workload::{Column, Workload};
 
 use crate::learn::LearnError;
+pub use crate::learn::compare::make_small_trees;
 use crate::learn::data::Dataset;
 pub use crate::learn::scaling_check::find_scaling_fault;
 use crate::schema_file::PartySchema;

@@ -11,8 +11,8 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use quorate_models::internal::{read_all_rows, write_beside};
-use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, ModelSpec, Workload};
+use quorate_models::internal::{make_small_trees, read_all_rows, write_beside};
+use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, Workload};
 use serde_json::Value;
 
 use super::DataSource;
@@ -298,14 +298,7 @@ fn keep_settings(workload: Value) -> Value {
 
 /// Returns the reference's scores of `rows`, which `workload` has read.
 fn score_unseen(workload: &Workload, rows: &Dataset) -> Result<Vec<Vec<f64>>, LearnError> {
-    let reference = Workload::Boost(BoostSpec {
-        real: workload.real_target().copied(),
-        trees: 25,
-        depth: 3,
-        learning_rate: 0.2,
-        l2: 5.0,
-        ..BoostSpec::default_for(workload.schema().ok_or(LearnError::State)?.clone())
-    });
+    let reference = make_small_trees(workload)?;
     let mut scores = vec![Vec::new(); rows.rows];
     for fold in 0..FOLDS {
         let (unseen, seen): (Vec<usize>, Vec<usize>) =

@@ -3,7 +3,7 @@
 
 use quorate_crypto::fixed::FixedPoint;
 use quorate_protocols::model::ModelState;
-use quorate_protocols::workload::{Workload, WorkloadKind};
+use quorate_protocols::workload::{BoostSpec, Workload, WorkloadKind};
 use serde::{Deserialize, Serialize};
 
 use super::LearnError;
@@ -157,6 +157,22 @@ impl ModelQuality {
             log_loss,
         }
     }
+}
+
+/// Returns a training of small trees on the rows that `workload` reads, which a party can run alone.
+///
+/// # Errors
+/// [`LearnError::State`] when the job takes no table.
+#[doc(hidden)]
+pub fn make_small_trees(workload: &Workload) -> Result<Workload, LearnError> {
+    Ok(Workload::Boost(BoostSpec {
+        real: workload.real_target().copied(),
+        trees: 25,
+        depth: 3,
+        learning_rate: 0.2,
+        l2: 5.0,
+        ..BoostSpec::default_for(workload.schema().ok_or(LearnError::State)?.clone())
+    }))
 }
 
 // The names in released versions.

@@ -18,17 +18,12 @@ pub use round::{SealedRound, read_result};
 
 pub use crate::workload::boost::candidates::{Candidate, draw_candidates};
 pub use crate::workload::boost::noisy_bins::{SKETCH_CELLS, remove_noise};
-pub use crate::workload::boost::sealed::TABLE_CELLS;
-
-use quorate_crypto::fe::pad::Pad;
-use quorate_crypto::sum::{Ring, SumScheme as _};
+pub use crate::workload::boost::sealed::{SealingTerms, TABLE_CELLS};
 
 use crate::checks::{Check, holds};
 use crate::job::{AuthorityKey, Manifest};
 use crate::rejection::{Code, Rejection};
 use crate::security_properties::{Guarantee, SecurityProperties};
-use crate::workload::boost::sealed::MOST_ROWS;
-use crate::workload::{BoostSpec, Splits};
 
 /// Number of this protocol in manifests.
 pub const PROTOCOL_ID: u16 = 7;
@@ -100,43 +95,6 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
         return spec.find_sealed_fault(manifest.max_parties).map_or(Ok(()), bad);
     }
     bad(format!("cannot seal the trees; {}, or set sealed = false", remedies.join(", and ")))
-}
-
-/// The settings outside `[boost]` that decide whether trees can be sealed.
-#[derive(Clone, Copy, Debug)]
-pub struct SealingTerms {
-    /// Whether there are two authorities, and all services support sealed trees.
-    pub can_services_seal: bool,
-    /// Wire id of the scheme, or `None` for an unknown scheme.
-    pub scheme: Option<u16>,
-    /// Size of a word.
-    pub modulus_bits: u32,
-    /// Whether the job has `[privacy]`.
-    pub has_noise: bool,
-    /// Most parties.
-    pub parties: u32,
-}
-
-impl SealingTerms {
-    /// Returns a remedy for everything that keeps these `trees` from being sealed.
-    #[must_use]
-    pub fn list_remedies(&self, trees: &BoostSpec) -> Vec<String> {
-        let most_rows = MOST_ROWS / u64::from(self.parties.max(1));
-        let rows_remedy = format!("lower max_rows to {most_rows}");
-        let obstacles = [
-            (
-                !self.can_services_seal,
-                "use an aggregator with at least two authorities, and upgrade all these services",
-            ),
-            (self.scheme != Some(Pad.info().id), "use the scheme pad"),
-            (self.modulus_bits != Ring::Z64.bits(), "set modulus_bits = 64"),
-            (self.has_noise, "remove [privacy]"),
-            (trees.splits != Splits::Best, "set splits = \"best\""),
-            (trees.max_rows > most_rows, &rows_remedy),
-        ];
-        let found = obstacles.into_iter().filter(|(is_found, _)| *is_found);
-        found.map(|(_, remedy)| remedy.to_owned()).collect()
-    }
 }
 
 /// Returns whether a job grows boosted trees from sums that give rows away.

@@ -3,8 +3,10 @@
 //! A party uploads the sums of every node that is searched, and then the *open words*. A result has one word for each of these
 //! nodes, and the open words with the authorities' noise. [`crate::sealed`] gets from the one to the other.
 
+use quorate_crypto::fe::pad::Pad;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::search::{NodeHints, SplitRule, count_node_words, log_steps};
+use quorate_crypto::sum::{Ring, SumScheme as _};
 
 use super::bundles::GainDiscounts;
 use super::candidates::{Candidate, draw_candidates};
@@ -19,13 +21,50 @@ use crate::workload::ModelState;
 /// The value of [`BoostSpec::edition`] for sealed trees.
 pub(super) const SEALED_EDITION: u8 = 5;
 /// Most rows of all parties together. A sum's unit is then 4, which is still below the effect of `l2`.
-pub(crate) const MOST_ROWS: u64 = 1 << 32;
+const MOST_ROWS: u64 = 1 << 32;
 /// Most words of a round. The servers hold their shares in memory.
 const MOST_WORDS: u64 = 1 << 24;
 /// The most leaves of each output with which trees count as sealed for a party.
 const MOST_LEAVES: u64 = 1 << 14;
 /// Bits of the largest sum. The product of two sums then fits a word.
 const SUM_BITS: u32 = 30;
+
+/// The settings outside `[boost]` that decide whether trees can be sealed.
+#[derive(Clone, Copy, Debug)]
+pub struct SealingTerms {
+    /// Whether there are two authorities, and all services support sealed trees.
+    pub can_services_seal: bool,
+    /// Wire id of the scheme, or `None` for an unknown scheme.
+    pub scheme: Option<u16>,
+    /// Size of a word.
+    pub modulus_bits: u32,
+    /// Whether the job has `[privacy]`.
+    pub has_noise: bool,
+    /// Most parties.
+    pub parties: u32,
+}
+
+impl SealingTerms {
+    /// Returns a remedy for everything that keeps these `trees` from being sealed.
+    #[must_use]
+    pub fn list_remedies(&self, trees: &BoostSpec) -> Vec<String> {
+        let most_rows = MOST_ROWS / u64::from(self.parties.max(1));
+        let rows_remedy = format!("lower max_rows to {most_rows}");
+        let obstacles = [
+            (
+                !self.can_services_seal,
+                "use an aggregator with at least two authorities, and upgrade all these services",
+            ),
+            (self.scheme != Some(Pad.info().id), "use the scheme pad"),
+            (self.modulus_bits != Ring::Z64.bits(), "set modulus_bits = 64"),
+            (self.has_noise, "remove [privacy]"),
+            (trees.splits != Splits::Best, "set splits = \"best\""),
+            (trees.max_rows > most_rows, &rows_remedy),
+        ];
+        let found = obstacles.into_iter().filter(|(is_found, _)| *is_found);
+        found.map(|(_, remedy)| remedy.to_owned()).collect()
+    }
+}
 
 /// Cells of the validation table for each output: the other classes by score, then its own class. For a number, the rows by error.
 pub const TABLE_CELLS: usize = 64;
