@@ -241,6 +241,11 @@ fn reference(
     }
 }
 
+/// Returns the colluders that a job of trees tolerates. It needs three banks besides them.
+fn count_tree_colluders(parties: u32) -> u32 {
+    COLLUDERS.min(parties.saturating_sub(3))
+}
+
 fn job_spec(
     options: &RoundsOptions,
     source: &LearningSource,
@@ -255,11 +260,12 @@ fn job_spec(
     let parties = u32::try_from(prepared.banks.len()).unwrap_or(u32::MAX);
     let title: String = format!("demo on {}", source.input.name).chars().take(60).collect();
     let of_all = matches!(workload, Workload::Boost(_));
+    let colluders = if of_all { count_tree_colluders(parties) } else { COLLUDERS };
     JobSpec {
         scheme: options.scheme.clone(),
         quorum: if of_all { parties } else { K_MIN + COLLUDERS },
-        k_min: K_MIN,
-        colluders: COLLUDERS,
+        k_min: K_MIN + COLLUDERS - colluders,
+        colluders,
         grace_seconds,
         collect_seconds: 60.0 + 2.0 * grace_seconds,
         key_seconds: 120.0,

@@ -9,7 +9,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Splits, Workload};
 
-use crate::fleet::COLLUDERS;
+use super::count_tree_colluders;
 use crate::report::{Curve, MeanAndDeviation};
 
 /// What all rounds together may spend.
@@ -34,7 +34,7 @@ pub(super) fn curves(
     let drawn =
         BoostSpec { splits: Splits::Random, trees: 100, depth: 5, l2: 50.0, ..noisy.clone() };
     let best = BoostSpec { trees: 15, depth: 3, l2: 100.0, min_rows: 500, ..noisy };
-    let mut all = Vec::new();
+    let (mut all, quorum) = (Vec::new(), u32::try_from(banks.len()).unwrap_or(u32::MAX));
     for (name, spec) in [("drawn splits", drawn), ("best splits", best)] {
         let workload = Workload::Boost(spec);
         let points = EPSILONS.iter().map(|epsilon| {
@@ -46,8 +46,8 @@ pub(super) fn curves(
                 test,
                 epsilon: *epsilon,
                 delta: DELTA,
-                colluders: COLLUDERS,
-                quorum: u32::try_from(banks.len()).unwrap_or(u32::MAX),
+                colluders: count_tree_colluders(quorum),
+                quorum,
             };
             let auc = |seed| {
                 let state =

@@ -56,7 +56,7 @@ fn a_demo_on_awkward_data_survives_its_faults_and_equals_training_in_the_clear()
 fn the_demos_sealed_trees_survive_its_faults_and_equal_training_in_the_clear() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("out");
-    let flags = "demo --check --model boost --data credit_default --parties 4 --rounds 4 --out";
+    let flags = "demo --check --model boost --data credit_default --parties 3 --rounds 4 --out";
     let done = quorate(&flags.split(' ').chain(out.to_str()).collect::<Vec<_>>());
     let printed = text(&done.stdout);
     assert!(done.status.success(), "{printed}\n{}", text(&done.stderr));
