@@ -26,6 +26,7 @@ use crate::learn::LearnError;
 use crate::learn::data::Table;
 use crate::party::{Compiled, Party, PartyCore, PartyError, PartyEvent, fetch_package, off_thread};
 use crate::store::Batch;
+use crate::table_memory::TableMemory;
 use crate::vertical::block;
 use crate::vertical::trees::{
     LastModel, TreePart, TreeReasons, find_revealed, hash_rows, read_columns, warn_of_rare_class,
@@ -119,14 +120,19 @@ pub(in crate::party) fn check_lone_scores(
     Err(Rejection::new(Code::BelowMinima, why).into())
 }
 
-/// Stops a party whose scores give columns away. If its owner has consented, it only warns.
+/// Stops a party whose scores give columns away. It only warns if its owner has consented, or if the job `is_older` than
+/// this rule.
 ///
 /// # Security
 /// The others see a party that leaves, without the column. Neutral scores would hide even that, but their sum could then be
 /// another party's own score.
-fn check_revealed(party: &PartyCore, revealed: &[(String, f64)]) -> Result<(), PartyError> {
+fn check_revealed(
+    party: &PartyCore,
+    revealed: &[(String, f64)],
+    is_older: bool,
+) -> Result<(), PartyError> {
     let warnings = revealed.iter().map(warn_of_revealed);
-    if revealed.is_empty() || party.is_seen_alone() {
+    if revealed.is_empty() || party.is_seen_alone() || is_older {
         warnings.for_each(|detail| party.report(&PartyEvent::DataNote { detail }));
         return Ok(());
     }
@@ -290,7 +296,7 @@ async fn run(
                 can_pay(party, &job, manifest).await?;
                 let earlier = load_earlier(party, manifest).await?;
                 if let Some(part) = &earlier {
-                    check_revealed(party, &part.revealed)?;
+                    check_revealed(party, &part.revealed, false)?;
                 }
                 let AlignedParty { machine, said, rows } =
                     align_rows(party, job, &package, &table).await?;
@@ -298,6 +304,8 @@ async fn run(
                 let (worker, hash) =
                     prepare(party, (manifest, machine.trained()), (&table, &rows), trees).await?;
                 let (machine, said) = TreePartyJob::new((machine, said), hash);
+                // The mark also tells this job from those that an earlier version has joined.
+                TableMemory::pin_columns(&party.store, &id, &table).await?;
                 let stored = Batch::new().put_record(ROWS, &id, encode(&rows));
                 (
                     Host::create(party.recorder(&id), TREE_MACHINE, machine, &said, stored).await?,

@@ -30,6 +30,7 @@ use crate::host::Host;
 use crate::party::calls::AGGREGATOR;
 use crate::party::{PartyCore, PartyError, PartyEvent, off_thread};
 use crate::store::Batch;
+use crate::table_memory::TableMemory;
 use crate::transport::{Ask, CallError};
 use crate::vectors::bulk_ref;
 
@@ -248,7 +249,8 @@ impl<'a> TreeRun<'a> {
         if earlier.is_none()
             && party.store.get_record(ROSTERS, &self.job.to_string()).await?.is_none()
         {
-            check_revealed(party, &measure_revealed(self).await?)?;
+            let is_older = !TableMemory::has_mark(&self.party.store, &self.job.to_string()).await?;
+            check_revealed(party, &measure_revealed(self).await?, is_older)?;
         }
         let holder = &spec(&self.manifest)?.holder;
         let roster = at.epoch.open.peek()?.roster;
