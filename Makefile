@@ -32,7 +32,7 @@ CORES := $(shell getconf _NPROCESSORS_ONLN)
 export RUST_TEST_THREADS ?= $(shell echo $$((2 * $(CORES))))
 
 .PHONY: help demo python test test-all test-rest test-python test-wheel checks tfhe lint bench bench-peers text-models soak drills upgrade mutant \
-	fuzz docs programs deb image times clean setup setup-lint setup-dev
+	fuzz docs programs deb image release times clean setup setup-lint setup-dev
 
 help:
 	@echo "make demo    five banks train boosted trees through key authorities and an aggregator"
@@ -53,6 +53,7 @@ help:
 	@echo "make docs    the manual as a site with search; prints its first page"
 	@echo "make deb     a Debian package with units for systemd; prints its path"
 	@echo "make image   a container image, by buildah, podman or docker"
+	@echo "make release programs, wheel, package, image and bill of materials, reproducibly, with checksums"
 	@echo "make times   how long a newcomer and CI wait, from a fresh clone"
 	@echo "make clean   remove build outputs and the demo's folder"
 
@@ -199,7 +200,7 @@ programs: setup
 deb: programs
 	@rm -rf $(RELEASE)/help && $(RELEASE)/quorate man $(RELEASE)/help
 	@for shell in bash fish zsh; do $(RELEASE)/quorate completions $$shell >$(RELEASE)/help/quorate.$$shell; done
-	@test -x $(TOOLS)/bin/cargo-deb || $(CARGO) install cargo-deb --version '^3.8' --locked --root $(TOOLS)
+	@test -x $(TOOLS)/bin/cargo-deb || $(CARGO) install cargo-deb --version 3.8.0 --locked --root $(TOOLS)
 	@$(TOOLS)/bin/cargo-deb -p quorate-server --no-build
 
 image: BUILDER ?= $(firstword $(shell command -v buildah podman docker))
@@ -208,6 +209,9 @@ image:
 	$(MAKE) programs
 	@server/container/root.sh $(RELEASE)/{quorate,notices.txt.gz,image}
 	$(BUILDER) build --tag "$$($(RELEASE)/quorate --version | cut -d ' ' -f 1,2 | tr ' ' :)" --file server/container/Containerfile $(RELEASE)/image
+
+release:
+	scripts/release.sh
 
 times:
 	scripts/times.sh

@@ -21,11 +21,11 @@ def output(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def linked():
-    """Name and version of each crate in the binary: no build tools, no macros, no other platforms."""
+def linked(*build):
+    """Name and version of each crate that these arguments of cargo link: no build tools, macros or other platforms."""
     edges = ["-e", "normal,no-proc-macro", "--prefix", "none"]
-    tree = output(CARGO, "tree", "--locked", "-p", "quorate-server", *edges)
-    return {tuple(line.split()[:2]) for line in tree.splitlines()}
+    tree = output(CARGO, "tree", "--locked", *build, *edges)
+    return {(name, version[1:]) for name, version, *_ in map(str.split, tree.splitlines())}
 
 
 def crates():
@@ -35,10 +35,10 @@ def crates():
 
 
 def main():
-    wanted = linked()
+    wanted = linked("-p", "quorate-server")
     named = {}
     for crate in crates():
-        if (crate["name"], "v" + crate["version"]) not in wanted or crate["source"] is None:
+        if (crate["name"], crate["version"]) not in wanted or crate["source"] is None:
             continue
         folder = pathlib.Path(crate["manifest_path"]).parent
         texts = {

@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""Prints the bill of materials of a release, in CycloneDX 1.6. It has no time, so that it is reproducible.
+
+Usage: sbom.py >quorate.cdx.json
+"""
+
+import json
+import re
+import tomllib
+import uuid
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+from notices import crates, linked, output
+
+Component = dict[str, Any]
+
+#: What a release contains, and the arguments with which cargo builds each part.
+PARTS = {
+    "quorate": ["-p quorate-server"],
+    "quorate-authority": ["-p quorate-authority"],
+    "quorate-client": ["-p quorate-python", "-p quorate-server --no-default-features -F full"],
+}
+#: The C libraries inside crates: name, licence, and the file and pattern that give the version.
+BUNDLED = {
+    "aws-lc-sys": (
+        "aws-lc",
+        None,
+        "aws-lc/include/openssl/base.h",
+        r'AWSLC_VERSION_NUMBER_STRING "(.+)"',
+    ),
+    "gmp-mpfr-sys": ("gmp", "LGPL-3.0-or-later", "build.rs", r'"gmp-([\d.]+)-c"'),
+    "libsqlite3-sys": ("sqlite", "blessing", "sqlite3/sqlite3.h", r'define SQLITE_VERSION +"(.+)"'),
+    "zstd-sys": ("zstd", "BSD-3-Clause", "Cargo.toml", r"\+zstd\.([\d.]+)"),
+}
+#: The packages that container/root.sh copies from.
+IMAGE = ["ca-certificates", "libc6", "libgcc-s1"]
+
+
+def describe(kind: str, name: str, version: str, licence: str | None = None) -> Component:
+    purl = f"pkg:{kind}/{name}@{quote(version, safe=':')}"
+    component: Component = {"type": "library", "bom-ref": purl, "name": name, "version": version}
+    if licence:
+        component["licenses"] = [{"expression": licence.replace("/", " OR ")}]
+    return component | {"purl": purl}
+
+
+def describe_crate(crate: dict[str, Any], checksum: str | None) -> list[Component]:
+    """Returns a crate, and the C library inside it."""
+    component = describe("cargo", crate["name"], crate["version"], crate["license"])
+    if checksum:
+        component["hashes"] = [{"alg": "SHA-256", "content": checksum}]
+    else:
+        # Our own crates are not those of the same name in a registry.
+        del component["purl"]
+    if crate["name"] not in BUNDLED:
+        return [component]
+    name, licence, file, pattern = BUNDLED[crate["name"]]
+    found = re.search(pattern, (Path(crate["manifest_path"]).parent / file).read_text())
+    if found is None:
+        raise SystemExit(f"{file} of {crate['name']} states no version; correct BUNDLED in sbom.py")
+    return [component, describe("generic", name, found[1], licence)]
+
+
+def describe_tool(name: str) -> Component:
+    version = output(name, "--version").splitlines()[0]
+    return {"type": "application", "name": name, "version": version}
+
+
+def main() -> None:
+    locked = tomllib.loads(Path("Cargo.lock").read_text())["package"]
+    checksums = {(crate["name"], crate["version"]): crate.get("checksum") for crate in locked}
+    known = {(crate["name"], crate["version"]): crate for crate in crates()}
+    version = next(version for name, version in known if name == "quorate-server")
+    parts: dict[str, list[Component]] = {}
+    for part, builds in PARTS.items():
+        names = {key for build in builds for key in linked(*build.split())}
+        parts[part] = [one for key in names for one in describe_crate(known[key], checksums[key])]
+    installed = {name: output("dpkg-query", "-Wf", "${Version}", name) for name in IMAGE}
+    system = [describe("deb/debian", name, version) for name, version in installed.items()]
+    parts["quorate-image"] = parts["quorate"] + parts["quorate-authority"] + system
+
+    libraries = {one["bom-ref"]: one for part in parts.values() for one in part}
+    programs = [
+        {"type": "application", "bom-ref": part, "name": part, "version": version} for part in parts
+    ]
+    needs = {part: sorted({one["bom-ref"] for one in used}) for part, used in parts.items()}
+    needs["release"] = list(parts)
+    release = {"type": "application", "bom-ref": "release", "name": "Quorate", "version": version}
+    tools = [describe_tool(name) for name in ("rustc", "cc", "ld", "buildah")]
+    bill = {
+        "bomFormat": "CycloneDX",
+        "specVersion": "1.6",
+        "metadata": {"component": release, "tools": {"components": tools}},
+        "components": programs + [libraries[ref] for ref in sorted(libraries)],
+        "dependencies": [{"ref": ref, "dependsOn": used} for ref, used in needs.items()],
+    }
+    bill["serialNumber"] = uuid.uuid5(uuid.NAMESPACE_URL, json.dumps(bill)).urn
+    print(json.dumps(bill, indent=1))
+
+
+if __name__ == "__main__":
+    main()
