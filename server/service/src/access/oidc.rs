@@ -4,6 +4,8 @@
 //! PKCE (RFC 7636), and get a session of an hour. The service caches the provider's keys for their
 //! `max-age` (RFC 9111), and for at most six hours if the provider is unreachable.
 
+mod signatures;
+
 use std::fmt;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant};
@@ -13,10 +15,7 @@ use axum::http::header::{AGE, CACHE_CONTROL};
 use axum::http::{HeaderMap, StatusCode};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use jsonwebtoken::jwk::{Jwk, JwkSet, KeyOperations, PublicKeyUse};
-use jsonwebtoken::{
-    Algorithm, DecodingKey, EncodingKey, Header, Validation, decode, decode_header, encode,
-};
+use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, decode, encode};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_runtime::api::Finding;
 use quorate_runtime::clock::{now_ms, os_rng};
@@ -26,28 +25,17 @@ use rand_core::Rng as _;
 use reqwest::Url;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use zeroize::Zeroizing;
 
+use self::signatures::UncheckedToken;
 use super::Principal;
 use super::tokens::CallerRole;
 use crate::http::Problem;
 use crate::http::limits::bounded;
 
-/// Algorithms of tokens: none with a shared secret, which would be public here.
-const ALGORITHMS: [Algorithm; 9] = [
-    Algorithm::RS256,
-    Algorithm::RS384,
-    Algorithm::RS512,
-    Algorithm::PS256,
-    Algorithm::PS384,
-    Algorithm::PS512,
-    Algorithm::ES256,
-    Algorithm::ES384,
-    Algorithm::EdDSA,
-];
 /// How far clocks may differ, in seconds.
 const LEEWAY_S: u64 = 60;
 /// How often an unknown key is looked for at most.
@@ -154,10 +142,16 @@ impl IssuerMismatch {
     const REMEDY: &str = "restart the service with the provider's exact issuer in --oidc-issuer";
 }
 
+/// The provider's keys (RFC 7517, section 5). One that cannot be read must not hide the others.
+#[derive(Deserialize)]
+struct KeySet {
+    keys: Vec<Value>,
+}
+
 /// The last answers of the provider, and when they came.
 struct ProviderCache {
     discovery: Discovery,
-    keys: JwkSet,
+    keys: KeySet,
     at: Instant,
     /// Time after which the keys must be fetched again.
     lifetime: Duration,
@@ -342,25 +336,6 @@ fn check_issue_time(claims: &Map<String, Value>) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Returns the algorithm that a token's header names, even an unknown one.
-fn name_algorithm(token: &str) -> Option<String> {
-    let header = URL_SAFE_NO_PAD.decode(token.split('.').next()?).ok()?;
-    let header: Value = serde_json::from_slice(&header).ok()?;
-    Some(header["alg"].as_str()?.chars().take(REASON_CHARS).collect())
-}
-
-/// Returns the key of `jwk` if the provider allows it for signatures with this algorithm (RFC 7517, section 4).
-fn read_signing_key(jwk: &Jwk, algorithm: Algorithm) -> Option<DecodingKey> {
-    let common = &jwk.common;
-    let is_allowed = common
-        .public_key_use
-        .as_ref()
-        .is_none_or(|own| *own == PublicKeyUse::Signature)
-        && common.key_operations.as_ref().is_none_or(|all| all.contains(&KeyOperations::Verify))
-        && common.key_algorithm.as_ref().is_none_or(|own| json!(own) == json!(algorithm));
-    DecodingKey::from_jwk(jwk).ok().filter(|key| is_allowed && key.family() == algorithm.family())
-}
-
 /// Fetches the provider's metadata, and checks that it names `issuer`.
 async fn discover(http: &reqwest::Client, issuer: &str) -> anyhow::Result<Discovery> {
     let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
@@ -519,27 +494,18 @@ impl LoginProvider {
 
     /// What a valid token says.
     async fn claims(&self, token: &str) -> Result<Map<String, Value>, Problem> {
-        let header = decode_header(token).map_err(|_| match name_algorithm(token) {
-            Some(name) => refuse(format!(
-                "cannot read this token, whose algorithm is {name:?}; let the login provider use one of {ALGORITHMS:?}"
-            )),
-            None => refuse("this is not a token from the login provider"),
-        })?;
-        if !ALGORITHMS.contains(&header.alg) {
-            return Err(refuse(format!("tokens signed with {:?} are not accepted", header.alg)));
-        }
-        let key = self.key(header.kid.as_deref(), header.alg).await?;
-        let mut validation = Validation::new(header.alg);
+        let token = UncheckedToken::parse(token)?;
+        let key = self.key(&token).await?;
+        let mut validation = Validation::new(token.header.alg);
         validation.leeway = LEEWAY_S;
         validation.set_audience(&[&self.settings.client]);
         validation.set_issuer(&[&self.settings.issuer]);
         validation.set_required_spec_claims(&["exp", "aud", "iss", "sub"]);
         validation.validate_nbf = true;
-        let checked = decode::<Map<String, Value>>(token, &key, &validation);
+        let checked = token.verify(&key, validation);
         // `azp` names the program that asked for a token, and `aud` those whom it is for.
-        let claims =
-            checked.map_err(|error| refuse(format!("the provider's token: {error}")))?.claims;
-        check_purpose(&header, &claims)?;
+        let claims = checked.map_err(|error| refuse(format!("the provider's token: {error}")))?;
+        check_purpose(&token.header, &claims)?;
         check_issue_time(&claims)?;
         Ok(claims)
     }
@@ -549,17 +515,15 @@ impl LoginProvider {
         self.known.read().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(look)
     }
 
-    /// Returns the provider's signing key of this name, and fetches the keys again if it is unknown or has expired.
-    async fn key(&self, id: Option<&str>, algorithm: Algorithm) -> Result<DecodingKey, Problem> {
+    /// Returns the provider's key for a token, and fetches the keys again if it is unknown or has expired.
+    async fn key(&self, token: &UncheckedToken<'_>) -> Result<DecodingKey, Problem> {
         let find = |known: &ProviderCache| {
             if !known.is_usable(Instant::now()) {
                 return None;
             }
-            let is_named = |jwk: &&Jwk| id.is_none() || jwk.common.key_id.as_deref() == id;
-            let named = known.keys.keys.iter().filter(is_named);
-            let mut keys = named.filter_map(|jwk| read_signing_key(jwk, algorithm));
+            let mut keys = known.keys.keys.iter().filter_map(|jwk| token.read_key(jwk));
             let first = keys.next()?;
-            (id.is_some() || keys.next().is_none()).then_some(first)
+            (token.header.kid.is_some() || keys.next().is_none()).then_some(first)
         };
         // A key that the provider has withdrawn is not for ever.
         if self.known(|known| Some(known.at.elapsed() > known.lifetime)) == Some(true)
@@ -830,6 +794,8 @@ async fn read<T: DeserializeOwned>(ask: reqwest::RequestBuilder) -> anyhow::Resu
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -921,12 +887,6 @@ mod tests {
         assert!(provider.asked.try_lock().is_err(), "the request must outlive its caller");
         drop((connection, listener));
         assert!(provider.asked.lock().await.is_some(), "the attempt must count for the limit");
-    }
-
-    #[test]
-    fn an_unknown_algorithm_is_named() {
-        let token = format!("{}.e30.", URL_SAFE_NO_PAD.encode(r#"{"alg":"ES512"}"#));
-        assert_eq!([&token, "e30.e30."].map(name_algorithm), [Some("ES512".to_owned()), None]);
     }
 
     #[test]
