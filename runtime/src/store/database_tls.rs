@@ -92,6 +92,12 @@ pub(super) fn apply_tls_settings(
     if has_root && matches!(mode, PgSslMode::Require) {
         mode = PgSslMode::VerifyCa;
     }
+    if matches!(mode, PgSslMode::VerifyCa) {
+        tracing::warn!(
+            "the database's host name is not checked, and the system's certificate authorities count besides sslrootcert, so \
+             any public certificate passes; use sslmode=verify-full"
+        );
+    }
     Ok(options.ssl_mode(mode))
 }
 

@@ -68,7 +68,7 @@ async fn enrolled(
             }
         }
         None if authority.parties().is_removed(&entry.party) => {
-            return Err(not_invited(&entry, "was removed"));
+            return Err(not_invited(&entry, &format!("was removed by {}", authority.config.name)));
         }
         None if authority.parties().keys_of(&entry.party) == Some(&entry) => {}
         // A thief could otherwise replace the keys that the operator is about to review.

@@ -5,7 +5,7 @@
 //! ciphertext.
 
 use anyhow::{Context as _, bail};
-use quorate_crypto::keys::Identity;
+use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::continuity::{SignedSuccession, Succession};
 use quorate_protocols::fedv;
@@ -102,6 +102,12 @@ async fn manifests<M: Stored>(
 }
 
 impl Lasting {
+    fn signer(&self) -> Identity {
+        let mut secret = Zeroizing::new([0; 64]);
+        secret.split_at_mut(32).0.copy_from_slice(&self.signing);
+        Identity::from_bytes(&secret)
+    }
+
     async fn of(store: &Store) -> anyhow::Result<Self> {
         let name = name_of(store).await?.context("this is not an authority's store")?;
         let keys = StoredIdentity::load(store, IDENTITY).await?.context("it has no keys")?;
@@ -155,6 +161,20 @@ pub(super) async fn backup(store: &Store) -> anyhow::Result<Zeroizing<Vec<u8>>> 
     bytes.extend_from_slice(FORMAT);
     bytes.extend_from_slice(&lasting);
     Ok(bytes)
+}
+
+fn decode_backup(bytes: &[u8]) -> anyhow::Result<Lasting> {
+    let lasting = bytes.strip_prefix(FORMAT).map(decode_own::<Lasting>);
+    Ok(lasting.context("this is not an authority's backup")??)
+}
+
+/// Returns the public key of whoever made a backup.
+///
+/// # Security
+/// Anybody can encrypt a file to the backup key. But a backup holds the secret half of the returned key, and `age` detects
+/// changes, so it proves its origin as a signature would.
+pub(crate) fn identify_backup(bytes: &[u8]) -> anyhow::Result<VerifyKey> {
+    Ok(decode_backup(bytes)?.signer().verify_key())
 }
 
 /// An authority's name and the epoch of its new keys.
@@ -236,8 +256,7 @@ pub async fn recover(
                     "this store belongs to a party or an aggregator; restore the backup into a fresh --store"
                 );
             }
-            let lasting = bytes.strip_prefix(FORMAT).map(decode_own::<Lasting>);
-            let lasting = lasting.context("this is not an authority's backup")??;
+            let lasting = decode_backup(bytes)?;
             if let Some((kind, ..)) =
                 lasting.records.iter().find(|(kind, ..)| !LASTING.contains(&kind.as_str()))
             {
@@ -261,9 +280,7 @@ pub async fn recover(
     let tenant = tenant_of(record(NAME, TENANT), tenant)?;
     let chain = record(SUCCESSIONS, "").map(decode_own).transpose()?;
     let mut chain: Vec<SignedSuccession> = chain.unwrap_or_default();
-    let mut secret = Zeroizing::new([0; 64]);
-    secret.split_at_mut(32).0.copy_from_slice(&lasting.signing);
-    let old = Identity::from_bytes(&secret);
+    let old = lasting.signer();
     let new = StoredIdentity::generate(next_epoch(lasting.key.epoch));
     let name = lasting.key.name.clone();
     chain.push(succession(tenant, (lasting.key.clone(), &old), &new));

@@ -12,7 +12,7 @@ use quorate_protocols::wire::Name;
 use quorate_runtime::caller::Subject;
 use quorate_runtime::invitations::InvitationLine;
 use quorate_runtime::store::Batch;
-use quorate_service::access::{Principal, PrincipalDirectory};
+use quorate_service::access::{Principal, PrincipalDirectory, reject_removed};
 use quorate_service::driver::{Failure, parse_hash};
 use quorate_service::http::Problem;
 use quorate_service::http::problem::Answer;
@@ -39,7 +39,15 @@ impl PrincipalDirectory for Aggregator {
     ) -> BoxFuture<'a, Result<Option<VerifyKey>, Problem>> {
         Box::pin(async move {
             Ok(match subject {
-                Subject::Party(party) => self.authorities.party(party, again).await?,
+                Subject::Party(party) => {
+                    let key = self.authorities.party(party, again).await?;
+                    if key.is_none()
+                        && let Some(authority) = self.authorities.find_remover(party)
+                    {
+                        return Err(reject_removed(party, &authority));
+                    }
+                    key
+                }
                 Subject::Authority(name) => self.authorities.key(name),
                 Subject::Aggregator => None,
             })

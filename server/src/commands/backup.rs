@@ -51,6 +51,7 @@ pub(super) async fn run(args: BackupArgs) -> anyhow::Result<()> {
     // Recipients in the authority's settings need no approval, so a read-only folder is not an error.
     let folder = args.operator.folder().filter(|_| !args.recipients.is_empty());
     let _approval = folder.map(|folder| BackupApproval::create(folder, &args.recipients));
+    let about: serde_json::Value = service.json("/v1/authority").await?;
     let asked = serde_json::to_vec(&NewBackup { recipients: args.recipients })?;
     // A temporary name protects an older backup from a broken connection. It must not be the name of another file.
     let new = out.with_extension(format!("{:016x}.part", os_rng().next_u64()));
@@ -66,6 +67,11 @@ pub(super) async fn run(args: BackupArgs) -> anyhow::Result<()> {
         folder.sync_all().with_context(|| format!("cannot write {}", out.display()))?;
     }
     say!("{}: {} bytes", out.display(), backup.len());
+    if let Some(key) = about["verify"].as_str() {
+        eprintln!(
+            "note: `quorate authority recover --signer {key}` rejects a forged backup; keep this key elsewhere"
+        );
+    }
     Ok(())
 }
 

@@ -15,7 +15,7 @@ use quorate_runtime::clock::now_ms;
 use quorate_runtime::invitations::{InvitationLine, ServiceKind, lines_in};
 use quorate_runtime::transport::CallError;
 use quorate_service::access::trail::PersonTrail;
-use quorate_service::access::{is_person, role_name};
+use quorate_service::access::{is_person, pem, role_name};
 use quorate_service::commands::operator_args::{Operator, SecretArgument, token_in};
 use quorate_service::commands::serve::parse_name;
 use quorate_service::say;
@@ -95,6 +95,14 @@ enum TokenAction {
         #[arg(long)]
         json: bool,
     },
+    /// Print the root certificate of a token's service in PEM, for programs such as Prometheus. It calls no service.
+    Root {
+        #[command(flatten)]
+        operator: Operator,
+        /// Output in JSON.
+        #[arg(long)]
+        json: bool,
+    },
     /// Revoke a token, or all tokens of a person who leaves.
     Revoke {
         /// Name of the token.
@@ -159,6 +167,16 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             match json {
                 true => say!("{}", serde_json::json!({ "line": text.as_str() })),
                 false => say!("{}", text.as_str()),
+            }
+        }
+        TokenAction::Root { operator, json } => {
+            let root = operator.service()?.1.root.context(
+                "the token names no root, because its service has no TLS or a certificate that the system trusts",
+            )?;
+            let root = pem("CERTIFICATE", &root);
+            match json {
+                true => say!("{}", serde_json::json!({ "root": root })),
+                false => say!("{root}"),
             }
         }
         TokenAction::Keep { names, all, operator } => keep(&operator, &names, all).await?,

@@ -1,6 +1,6 @@
 //! Tests what operators see when a setting, a file or a store is wrong.
 
-use quorate_tests::testbed::{Testbed, isolated_command, text, wait_until};
+use quorate_tests::testbed::{Testbed, find_free_port, isolated_command, text, wait_until};
 
 use super::{PROGRAM, ProcessDeployment, fetch};
 
@@ -9,6 +9,35 @@ fn a_service_warns_about_an_ambiguous_retention_period() {
     let world = ProcessDeployment::start_with(&["--retain", "3m"]);
     let log = world.log("agg");
     assert!(log.contains("is ambiguous") && log.contains("`3min` or `3months`"), "{log}");
+}
+
+#[test]
+fn a_party_answers_health_checks() {
+    let world = ProcessDeployment::start();
+    let (job, port) = (world.create("totals", 3, 1), find_free_port().to_string());
+    let data = world.write("data.csv", "1,2,3\n");
+    let _party = world.spawn("bank-1", &data, &["--job", &job, "--health-port", &port]);
+    let get =
+        |path| fetch(&format!("http://127.0.0.1:{port}"), "GET", path, "").unwrap_or_default();
+    world.until(|| get("/metrics").contains("quorate_party_events_total{event=\"joined\"} 1"));
+    assert!(get("/healthz").ends_with("ok\n") && get("/readyz").ends_with("ready\n"));
+}
+
+#[test]
+fn a_backup_of_another_key_is_rejected() {
+    let world = ProcessDeployment::start();
+    let reader = world.run("backup --make-key reader.key");
+    let made = world.attempt(&format!("backup --store auth-1 --out b.age --to {}", reader.trim()));
+    let note = text(&made.stderr);
+    let key = &note.split_once("--signer ").unwrap().1[..64];
+    let recover = "authority recover --backup b.age --identity reader.key";
+    let said = world.fail(&format!("{recover} --store a --signer agg/operator.token"));
+    assert!(
+        said.contains(&format!("made with the key {key}")) && !world.path("a").exists(),
+        "{said}"
+    );
+    world.run(&format!("{recover} --store a --signer {key}"));
+    world.run(&format!("{recover} --store b --signer auth-1/operator.token"));
 }
 
 #[test]

@@ -11,7 +11,7 @@ use quorate_runtime::accountant::Books;
 use quorate_runtime::service::Service;
 use quorate_runtime::store::{DATABASE, Store, StoreError, StoreOptions};
 use quorate_runtime::transport::CallError;
-use quorate_service::commands::operator_args::at;
+use quorate_service::commands::operator_args::{at, token_in};
 use quorate_service::commands::serve::parse_name;
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
@@ -19,8 +19,8 @@ use serde::Deserialize;
 
 use crate::encrypted;
 use crate::recovery::{
-    AggregatorCharges, Renewed, find_uncharged, most_charged, open_accounts, recover,
-    replace_tls_root, rotate,
+    AggregatorCharges, Renewed, find_uncharged, identify_backup, most_charged, open_accounts,
+    recover, replace_tls_root, rotate,
 };
 use crate::review::{ReviewDecisions, ReviewOutcome, review};
 
@@ -50,6 +50,9 @@ pub(super) enum Recovery {
         /// File with the secret key of `age` that decrypts the backup.
         #[arg(long, value_name = "FILE", requires = "backup")]
         identity: Option<PathBuf>,
+        /// Key that must have made the backup: as `quorate backup` printed it, or a file with a token of the authority.
+        #[arg(long, value_name = "KEY|FILE", requires = "backup")]
+        signer: Option<String>,
         /// Tenant, for a store of an early version that did not record it.
         #[arg(long, value_parser = parse_name)]
         tenant: Option<Name>,
@@ -138,11 +141,14 @@ impl Stopped {
 
 pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
     match action {
-        Recovery::Recover { of, backup, identity, tenant } => {
+        Recovery::Recover { of, backup, identity, signer, tenant } => {
             let backup = match backup.zip(identity) {
                 Some((backup, identity)) => Some(encrypted::open(&backup, &identity)?),
                 None => None,
             };
+            if let Some(backup) = &backup {
+                check_signer(backup, signer.as_deref())?;
+            }
             let store = match backup {
                 Some(_) => of.open(false).await?,
                 None => of.known(true).await?,
@@ -241,6 +247,28 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
             );
         }
     }
+    Ok(())
+}
+
+/// Fails unless the `expected` key made a backup. Without one it only warns.
+fn check_signer(backup: &[u8], expected: Option<&str>) -> anyhow::Result<()> {
+    let actual = Hex32::from(identify_backup(backup)?);
+    let Some(expected) = expected else {
+        eprintln!(
+            "warning: the backup was made with the key {actual}, which nothing confirms; compare it with the key that `quorate \
+             backup` printed (--signer)"
+        );
+        return Ok(());
+    };
+    let expected = match expected.parse::<Hex32>() {
+        Ok(key) => key,
+        Err(_) => token_in(expected)?.service().verify.into(),
+    };
+    ensure!(
+        actual == expected,
+        "the backup was made with the key {actual}, but --signer is {expected}; it is forged, or the keys were rotated in \
+         between; use another backup, or the key that `quorate backup` printed for this one"
+    );
     Ok(())
 }
 

@@ -207,6 +207,15 @@ fn reject_unknown(subject: &Subject) -> Problem {
     Problem::new(StatusCode::UNAUTHORIZED, "CALLER_UNKNOWN", why)
 }
 
+/// Returns the rejection of a party that an authority has removed.
+pub fn reject_removed(party: &Name, authority: &Name) -> Problem {
+    let why = format!(
+        "authority {authority} has removed {party}; ask its operator for a new invitation (`quorate invite {party}`), and pass \
+         it to `quorate join`"
+    );
+    Problem::new(StatusCode::UNAUTHORIZED, "CALLER_UNKNOWN", why)
+}
+
 /// A caller, and the key that signed its token if it is a party or a service.
 type AuthenticatedCaller = (Principal, Option<VerifyKey>);
 
@@ -408,7 +417,7 @@ fn private(path: &Path, text: &str) -> anyhow::Result<()> {
 }
 
 /// Bytes in PEM.
-pub(crate) fn pem(label: &str, der: &[u8]) -> String {
+pub fn pem(label: &str, der: &[u8]) -> String {
     use base64::Engine as _;
     let text = base64::engine::general_purpose::STANDARD.encode(der);
     let mut out = format!("-----BEGIN {label}-----\n");

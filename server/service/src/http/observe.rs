@@ -205,6 +205,12 @@ pub const METRICS: &[MetricDefinition] = &[
         help: "Audit events stored, by action.",
     },
     MetricDefinition {
+        name: "quorate_party_events_total",
+        kind: MetricKind::Counter,
+        labels: &["event"],
+        help: "Events of a party with --health-port, by their names in its --json output.",
+    },
+    MetricDefinition {
         name: "quorate_refusals_total",
         kind: MetricKind::Counter,
         labels: &["code"],
@@ -355,7 +361,7 @@ fn recorder() -> Option<&'static PrometheusHandle> {
 }
 
 /// Sums up what was measured since the last time: until then each request takes memory.
-pub(super) fn upkeep() {
+pub fn upkeep() {
     if let Some(handle) = recorder() {
         handle.run_upkeep();
     }

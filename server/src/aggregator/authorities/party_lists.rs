@@ -4,7 +4,7 @@
 //! from every authority. A changed value marks the list as outdated before the response is handled. No party is admitted on an
 //! outdated list, so a revoked key gets no sum for which its authority released a key after the revocation.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -36,6 +36,7 @@ pub(super) struct PartyLists {
 struct CachedPartyList {
     /// The keys of the parties that are not removed.
     keys: HashMap<Name, VerifyKey>,
+    removed: HashSet<Name>,
     /// The start of the latest reading, of the latest successful one, and of the latest failed one.
     tried: Option<Instant>,
     read: Option<Instant>,
@@ -145,6 +146,13 @@ impl AuthorityClients {
         self.find_key(party)
     }
 
+    /// Returns an authority whose cached list says that it has removed a party.
+    pub(crate) fn find_remover(&self, party: &Name) -> Option<Name> {
+        let mut all = self.all().ok()?.into_iter();
+        let found = all.find(|own| self.lists.with(&own.url, |list| list.removed.contains(party)));
+        found.map(|authority| authority.info.name)
+    }
+
     fn find_key(&self, party: &Name) -> Result<Option<VerifyKey>, Rejection> {
         let mut key = None;
         for url in &self.urls {
@@ -188,9 +196,16 @@ impl AuthorityClients {
         self.lists.with(url, |list| list.tried = begun);
         match self.fetch_parties(url).await {
             Ok(listed) => {
-                let current = listed.into_iter().filter(|one| !one.removed);
-                let keys = current.map(|one| (one.party, VerifyKey::from(one.verify))).collect();
-                self.lists.with(url, |list| (list.keys, list.read) = (keys, begun));
+                let (removed, current): (Vec<_>, Vec<_>) =
+                    listed.into_iter().partition(|one| one.removed);
+                let removed = removed.into_iter().map(|one| one.party).collect();
+                let keys = current
+                    .into_iter()
+                    .map(|one| (one.party, VerifyKey::from(one.verify)))
+                    .collect();
+                self.lists.with(url, |list| {
+                    (list.keys, list.removed, list.read) = (keys, removed, begun)
+                });
             }
             Err(error) => {
                 tracing::warn!(url, "the parties of an authority cannot be read: {error:#}");

@@ -7,6 +7,7 @@ pub(super) mod consent;
 mod copies;
 mod described;
 mod exposed;
+mod health;
 mod lines;
 mod members;
 mod rows;
@@ -21,12 +22,12 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use quorate_client::api::{Hex32, JobOutcome};
+use quorate_client::internal::RowBlocks;
 use quorate_client::internal::{
     SavedModel, WorseModel, blame_unread_column, check_answered, check_counted, check_trained,
     decline_job, describe_lost_rows, find_reversed_labels, save_model, write_beside,
 };
 use quorate_client::learn::boost::OwnCovers;
-use quorate_client::learn::data::Dataset;
 use quorate_client::party::{
     DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyEvent,
     PaymentsPart, VerticalFinished,
@@ -43,6 +44,7 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::VerticalSpec;
 use quorate_runtime::store::StoreOptions;
 use quorate_service::commands::operator_args::{AGGREGATOR, Operator};
+use quorate_service::commands::process::NeedsReview;
 use quorate_service::commands::serve::parse_name;
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::http::observe::end_logs;
@@ -54,9 +56,6 @@ use self::consent::UnderWay;
 use super::ExitStatus;
 use super::card::describe_trust;
 use crate::commands::job_ids::{id_in, one_job};
-
-/// The exit status of a party that has kept its model file. Programs match on [`ExitStatus`], so it gains no variant.
-const WORSE_MODEL: i32 = 3;
 
 /// Arguments of `quorate party`.
 #[derive(Debug, Args)]
@@ -247,6 +246,9 @@ struct Participation {
     /// Maximum time to retry an unreachable service, in seconds.
     #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 600)]
     retry_timeout: u64,
+    /// Port on 127.0.0.1 for /healthz, /readyz and /metrics.
+    #[arg(long, value_name = "PORT")]
+    health_port: Option<u16>,
     /// Output file for scores. The label holder of a vertical job writes the scores of its unlabelled rows. The network
     /// of a payments job writes the scores of the payments that it queried.
     #[arg(long, value_name = "FILE.csv")]
@@ -322,7 +324,7 @@ pub(super) async fn run(args: PartyArgs) -> anyhow::Result<()> {
     let is_service = part.keep_running;
     let (status, error) = tokio::select! {
         done = take_part(part) => match done {
-            Err(error) if error.is::<WorseModel>() => (WORSE_MODEL, Some(error.to_string())),
+            Err(error) if error.is::<WorseModel>() => (NeedsReview::STATUS.into(), Some(error.to_string())),
             done => return done,
         },
         // Training may hold a thread for long; what counts is stored already, or told again by the aggregator.
@@ -372,7 +374,14 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
         store: &args.store,
     };
     let config = services(place, &how).await?;
-    let mut config = config.on_event(if args.json { lines::print_json } else { lines::print_line });
+    if let Some(port) = args.health_port {
+        health::serve(port).await?;
+    }
+    let print = if args.json { lines::print_json } else { lines::print_line };
+    let mut config = config.on_event(move |event| {
+        health::record(event);
+        print(event);
+    });
     config.tenant = args.tenant.as_deref().map(Name::new).transpose()?;
     config.allow_repeated_plaintexts = args.allow_reuse;
     config.max_epsilon = args.max_epsilon;
@@ -596,7 +605,7 @@ fn beginning_of_id(text: &str) -> Result<String, String> {
 async fn write_model(
     party: &Party,
     job: Hex32,
-    (finished, rows): (&Finished, Option<&Dataset>),
+    (finished, rows): (&Finished, Option<&RowBlocks>),
     (file, source): (&Path, DataSource),
 ) -> anyhow::Result<()> {
     let ended = (job, &finished.outcome);
@@ -622,7 +631,7 @@ async fn write_model(
         (keep_result(party, ended, file, content.as_bytes())?, None)
     };
     if let Some(rows) = rows
-        && let Some(covers) = OwnCovers::count(&model, rows)?
+        && let Some(covers) = OwnCovers::count_blocks(&model, rows)?
         && let Err(error) = covers.write_beside(&place)
     {
         // The model scores without them, and its folder may accept no second file.

@@ -42,6 +42,9 @@ fn revoked_keys_get_no_sum_and_join_no_job() {
         check_sum(&world, &job, 1);
         let said = world.fail(&format!("party --store bank-4 --data bank-4.csv --job {job}"));
         assert!(!said.contains("sum of 3"), "{said}");
+        assert!(said.contains("authority auth-1 has removed bank-4"), "{said}");
+        let root = std::fs::read_to_string(world.path("agg/root.pem")).unwrap();
+        assert_eq!(world.run("token root --store agg").trim(), root.trim());
 
         // The job is approved before the rotation, so only the check at joining can notice the new keys.
         let job = world.create(&sum("rotation", 3, 3, 1));
