@@ -4,6 +4,10 @@ use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+pub use crate::tlog::internal::{
+    LogAudit, LogEvidence, PlacedExport, cosign_for_job, find_cosigned_job, format_confirmation,
+    format_during, format_reused, select_log_keys,
+};
 pub use crate::workload::written_column::{
     Clock, ColumnTraits, DescribedColumn, are_ends, centre_range, find_ends, power_above,
     round_range,
@@ -26,6 +30,12 @@ crate::postcard_body!(JobEnded, "quorate/job-ended/1");
 /// The [`epsilon`](crate::policy::NoiseSpec::epsilon) of a job that leaves the data set's limit to its owner. Released versions accept
 /// this value, and it tightens no limit there.
 pub const NO_TOTAL_EPSILON: f64 = 999_999.5;
+
+/// Returns the low bits that a party drops from its sums of products, in a job with this `max_rows`.
+#[must_use]
+pub const fn count_dropped_product_bits(max_rows: u64) -> u32 {
+    if max_rows >= crate::payload::MANY_ROWS { crate::payload::DROPPED_PRODUCT_BITS } else { 0 }
+}
 
 /// Returns the delta of jobs and queries that name none.
 #[must_use]

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::internal::cosign_for_job;
 use quorate_protocols::job::{MAX_AUTHORITIES, RosterEntry};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::ResultRecord;
@@ -21,12 +22,12 @@ use quorate_protocols::tlog::cosigner::{CosignError, KnownLog, cosign};
 use quorate_protocols::tlog::exchange::{
     AGGREGATOR_LOG, CheckpointQuery, LogUpdate, PartyCosignatures, ReleaseCheck,
 };
-use quorate_protocols::tlog::note::{CheckpointNote, NoteKey, parse_origin};
+use quorate_protocols::tlog::note::{CheckpointNote, NoteKey, has_gap, parse_origin};
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 use tokio::time::{sleep, timeout};
 
 use super::calls::AGGREGATOR;
-use super::log_records::{CHECKPOINT, CosignerRoster, LOG_KEY, ROSTER};
+use super::log_records::{CHECKPOINT, CosignerRoster, DURING, LOG_KEY, ROSTER, UNLOGGED};
 use super::records::{MACHINE, RESULT};
 use super::{PartyCore, PartyError, PartyEvent};
 use crate::api::{MAX_JSON_BYTES, from_json};
@@ -37,10 +38,8 @@ use crate::transport::{Ask, CallError};
 
 /// The shortest time between two exchanges during a job.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// The longest time for one exchange.
+/// The longest time for one exchange. The last one may take longer by the party's time for retries.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// The same for the last exchange, which waits for an aggregator that restarts.
-const LAST_PATIENCE: Duration = Duration::from_secs(30);
 /// The time after which the party reports that it waits for the last exchange.
 const SILENCE: Duration = Duration::from_secs(2);
 /// The time between two exchanges at the end of a job.
@@ -69,19 +68,36 @@ struct JobCosigner<'a> {
     roster: Option<Vec<RosterEntry>>,
     /// The size of each log that a quorum still has to cosign, by origin.
     awaited: BTreeMap<String, u64>,
+    /// The checkpoints that the party had cosigned when it began, by origin.
+    before: BTreeMap<String, String>,
+    /// Whether an authority showed no log in the previous exchange.
+    lacks_authority: bool,
     misses: u32,
 }
 
 impl PartyCore {
+    /// Returns the last cosigned checkpoint of each log, by origin.
+    async fn read_cosigned(&self) -> Result<BTreeMap<String, String>, StoreError> {
+        let records = self.store.list_newest_records(CHECKPOINT).await?.into_iter();
+        Ok(records.map(|(origin, note)| (origin, String::from_utf8_lossy(&note).into())).collect())
+    }
+
     /// Runs `work` on a job as [`PartyCore::telling`] does, and cosigns the logs meanwhile.
     pub(super) async fn cosigning<T>(
         &self,
         job: Hash,
         work: impl Future<Output = Result<T, PartyError>>,
     ) -> Result<T, PartyError> {
-        let awaited = BTreeMap::new();
-        let mut cosigner =
-            JobCosigner { party: self, job, next_round: 0, roster: None, awaited, misses: 0 };
+        let mut cosigner = JobCosigner {
+            party: self,
+            job,
+            next_round: 0,
+            roster: None,
+            awaited: BTreeMap::new(),
+            before: self.read_cosigned().await?,
+            lacks_authority: false,
+            misses: 0,
+        };
         let done = tokio::select! {
             biased;
             done = self.telling(job, work) => done,
@@ -137,9 +153,16 @@ impl JobCosigner<'_> {
 
     /// Cosigns the end of the job. If the owner requires proofs, it retries, because a short job has no other exchange.
     async fn finish(&mut self) -> Result<(), PartyError> {
+        // The first exchange cosigns the services that answer, and only a second one waits for the others.
+        self.lacks_authority = false;
+        let mut has_waited = false;
         loop {
             let before = self.misses;
             self.exchange(true).await?;
+            if self.lacks_authority && !has_waited {
+                has_waited = true;
+                continue;
+            }
             let is_required = self.party.cosigner.is_required.load(Ordering::Relaxed);
             if !is_required || self.misses <= before || self.next_round == 0 {
                 return Ok(());
@@ -153,7 +176,8 @@ impl JobCosigner<'_> {
         let is_required = self.party.cosigner.is_required.load(Ordering::Relaxed);
         // The other parties may not have cosigned the end of the job yet.
         let wants_quorum = is_required && !is_last;
-        let patience = if is_last { LAST_PATIENCE } else { PATIENCE };
+        let patience =
+            if is_last { PATIENCE.saturating_add(self.party.http.patience()) } else { PATIENCE };
         let why = match timeout(patience, self.try_exchange(wants_quorum, is_last)).await {
             Ok(Ok(None)) => {
                 self.misses = 0;
@@ -162,7 +186,7 @@ impl JobCosigner<'_> {
             Ok(Err(PartyError::Refused(fork))) if fork.code == Code::LogForked => {
                 return Err(fork.into());
             }
-            // Earlier versions and shared stores have no log, and a job that ended early may not know this party.
+            // Earlier versions have no log, and a job that ended early may not know this party.
             Ok(Err(PartyError::Call(CallError::Refused { status: 403 | 404, .. })))
                 if !is_required =>
             {
@@ -251,10 +275,7 @@ impl JobCosigner<'_> {
         let authorities = services.len() - 1;
 
         let _turn = party.cosigner.turn.lock().await;
-        let mut known = BTreeMap::new();
-        for (origin, note) in party.store.list_newest_records(CHECKPOINT).await? {
-            known.insert(origin, String::from_utf8_lossy(&note).into_owned());
-        }
+        let mut known = party.read_cosigned().await?;
         let notes: Vec<CheckpointNote> =
             known.values().filter_map(|note| note.parse().ok()).collect();
         let query = CheckpointQuery {
@@ -262,9 +283,10 @@ impl JobCosigner<'_> {
             round: result.as_ref().map(|result| result.round),
             wants_cosignatures: wants_quorum,
         };
-        let answer = self
-            .post("checkpoints", serde_json::to_vec(&query).unwrap_or_default(), is_last)
-            .await?;
+        let waits = is_last && std::mem::take(&mut self.lacks_authority);
+        let route = if waits { "checkpoints?complete=true" } else { "checkpoints" };
+        let answer =
+            self.post(route, serde_json::to_vec(&query).unwrap_or_default(), is_last).await?;
         let updates: Vec<LogUpdate> = from_json(&answer)?;
 
         let RosterEntry { epoch, verify, .. } = party.entry;
@@ -333,6 +355,11 @@ impl JobCosigner<'_> {
             );
             cosigned.push((note, update));
         }
+        // Aggregators that share a store keep no log. The job then rests on the authorities' logs alone.
+        if services.remove(&Name::new(AGGREGATOR_LOG)?).is_some() {
+            batch = batch.put_record(UNLOGGED, &id, Vec::new());
+        }
+        self.lacks_authority = !services.is_empty();
         if let Some(service) = services.keys().next() {
             missing =
                 Some(format!("{service} showed no log; it is down, or runs an earlier version"));
@@ -361,6 +388,28 @@ impl JobCosigner<'_> {
             return Ok(missing);
         }
 
+        // What other jobs cosigned meanwhile may cover this job's steps too.
+        known.retain(|origin, note| self.before.get(origin) != Some(note));
+        known.extend(
+            cosigned.iter().map(|(note, _)| (note.checkpoint().origin.clone(), note.to_string())),
+        );
+        let prefix = format!("{id}/");
+        let earlier = party.store.list_keys(DURING, &prefix).await?;
+        let mut origins: Vec<&str> =
+            earlier.iter().filter_map(|key| key.strip_prefix(&prefix)).collect();
+        for (origin, note) in &known {
+            batch =
+                batch.put_record(DURING, &format!("{prefix}{origin}"), note.clone().into_bytes());
+            origins.push(origin);
+        }
+        let for_job = cosigned.iter().map(|(note, _)| note.checkpoint());
+        let for_job: Vec<String> = for_job
+            .filter(|checkpoint| needs_job_cosignature(&checkpoint.origin, &origins))
+            .map(|own| {
+                cosign_for_job(own, &self.job, (&key, &party.keys.identity), now_ms() / 1000)
+                    .to_string()
+            })
+            .collect();
         if self.roster.is_some() || party.store.get_record(ROSTER, &id).await?.is_none() {
             let roster = CosignerRoster {
                 at_ms: now_ms(),
@@ -378,9 +427,47 @@ impl JobCosigner<'_> {
             party.store.commit_soon(batch).await.map_err(|_| StoreError::Interrupted)??;
         }
         let notes = cosigned.iter().map(|(note, _)| note.to_string()).collect();
-        let reply =
-            PartyCosignatures { party: party.name.clone(), epoch, verify: verify.into(), notes };
-        self.post("cosignatures", serde_json::to_vec(&reply).unwrap_or_default(), is_last).await?;
+        // An aggregator of an earlier version keeps only the later notes.
+        for notes in [for_job, notes].into_iter().filter(|notes| !notes.is_empty()) {
+            let reply = PartyCosignatures {
+                party: party.name.clone(),
+                epoch,
+                verify: verify.into(),
+                notes,
+            };
+            self.post("cosignatures", serde_json::to_vec(&reply).unwrap_or_default(), is_last)
+                .await?;
+        }
         Ok(missing)
+    }
+}
+
+/// Returns whether `origin` is an authority's log with a gap, and its only log among those that were `seen` during a job.
+fn needs_job_cosignature(origin: &str, seen: &[&str]) -> bool {
+    let service = parse_origin(origin);
+    has_gap(origin)
+        && service.as_ref().is_some_and(|(_, name)| name.as_str() != AGGREGATOR_LOG)
+        && seen.iter().all(|other| *other == origin || parse_origin(other) != service)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::needs_job_cosignature;
+
+    #[test]
+    fn a_party_vouches_for_only_one_history_of_a_job() {
+        let [whole, gap, fork, other, aggregator] = [
+            ("a", 0, ""),
+            ("a", 1, "-gap"),
+            ("a", 2, "-gap"),
+            ("b", 3, ""),
+            ("aggregator", 4, "-gap"),
+        ]
+        .map(|(service, id, suffix)| format!("quorate/t/{service}/{id:016x}{suffix}"));
+        assert!(needs_job_cosignature(&gap, &[&gap, &other, &aggregator]));
+        assert!(!needs_job_cosignature(&gap, &[&gap, &fork]));
+        assert!(!needs_job_cosignature(&gap, &[&whole, &gap]));
+        assert!(!needs_job_cosignature(&whole, &[&whole]));
+        assert!(!needs_job_cosignature(&aggregator, &[&aggregator]));
     }
 }

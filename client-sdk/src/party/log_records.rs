@@ -4,13 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::internal::{
+    format_confirmation, format_during, format_reused, select_log_keys,
+};
 use quorate_protocols::job::RosterEntry;
+use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::round::party::PartyJob;
 use quorate_protocols::stored::Stored as _;
-use quorate_protocols::tlog::note::{LogCheckpoint, NoteKey};
+use quorate_protocols::tlog::note::{CheckpointNote, LogCheckpoint, NoteKey};
 use quorate_protocols::tlog::policy::{ConfirmedJob, format_policy};
 use quorate_protocols::tlog::verify::BankRecords;
-use quorate_protocols::wire::{Name, decode, decode_own};
+use quorate_protocols::wire::{Name, Signed, decode, decode_own};
 use serde::{Deserialize, Serialize};
 
 use super::PartyError;
@@ -26,6 +30,10 @@ pub(super) const CHECKPOINT: &str = "log-checkpoint";
 pub(super) const LOG_KEY: &str = "log-key";
 /// Kind of the records with a [`CosignerRoster`], by job.
 pub(super) const ROSTER: &str = "log-roster";
+/// Kind of the records with the last checkpoint of each log that was cosigned during a job, by job and origin.
+pub(super) const DURING: &str = "log-during";
+/// Kind of the empty records of the jobs whose aggregator showed no log, by job.
+pub(super) const UNLOGGED: &str = "log-unlogged";
 /// The number of audit events that are read at once.
 const PAGE: u32 = 10_000;
 
@@ -61,37 +69,45 @@ async fn read_roster(dir: &Path, job: &str) -> Result<CosignerRoster, PartyError
     })
 }
 
-/// Returns the results that the party accepted in each job whose id begins with `job`.
-async fn read_confirmed(
-    dir: &Path,
-    job: &str,
-    wants_models: bool,
-) -> Result<Vec<ConfirmedJob>, PartyError> {
+/// Returns the lines that confirm the results which the party accepted in each job whose id begins with `job`.
+async fn read_confirmed(dir: &Path, job: &str, wants_models: bool) -> Result<String, PartyError> {
     // The party may be running. The records are read after the machines, so that they cover the machines' results.
     let states = folder::machine_states(dir, MACHINE).await?;
     let results: BTreeMap<String, Vec<u8>> =
         folder::records(dir, RESULT).await?.into_iter().collect();
     let taken: BTreeSet<String> =
         folder::records(dir, SIGNED_MODEL).await?.into_iter().map(|(id, _)| id).collect();
-    let mut jobs = Vec::new();
+    let unlogged: BTreeSet<String> =
+        folder::records(dir, UNLOGGED).await?.into_iter().map(|(id, _)| id).collect();
+    // A set with several results was reused.
+    let mut uses = BTreeMap::<Hash, u32>::new();
+    for record in results.values().filter(|_| !unlogged.is_empty()) {
+        *uses.entry(decode::<Signed<ResultRecord>>(record)?.peek()?.freeze).or_default() += 1;
+    }
+    let mut lines = String::new();
     for machine in states.iter().filter_map(|state| PartyJob::from_state(state).ok()) {
         let mut confirmed = ConfirmedJob::new(machine.manifest().hash(), machine.name().clone());
         let id = confirmed.job.to_string();
         if !id.starts_with(job) {
             continue;
         }
-        for round in 0..machine.next_round() {
-            let Some(record) = results.get(&format!("{id}/{round:010}")) else { break };
-            confirmed.push(&decode(record)?)?;
-        }
+        let records =
+            (0..machine.next_round()).map_while(|round| results.get(&format!("{id}/{round:010}")));
+        let accepted = records
+            .map(|record| decode(record))
+            .collect::<Result<Vec<Signed<ResultRecord>>, _>>()?;
         // The party cannot vouch for a model that it took from the aggregator.
-        let has_computed = confirmed.rounds == machine.next_round() && !taken.contains(&id);
+        let has_computed = accepted.len() == machine.next_round() as usize && !taken.contains(&id);
         confirmed.model = (wants_models && has_computed).then_some(machine.state());
-        if confirmed.rounds > 0 {
-            jobs.push(confirmed);
+        if !accepted.is_empty() {
+            lines += &format_confirmation(confirmed, &accepted, !unlogged.contains(&id))?;
+        }
+        for result in accepted.iter().filter(|_| unlogged.contains(&id)) {
+            let result = result.peek()?;
+            lines.extend((uses.get(&result.freeze) > Some(&1)).then(|| format_reused(&result)));
         }
     }
-    Ok(jobs)
+    Ok(lines)
 }
 
 /// Returns the policy file of the party whose store is in `dir`.
@@ -107,15 +123,22 @@ pub async fn read_log_policy(
     wants_models: bool,
 ) -> Result<String, PartyError> {
     let CosignerRoster { tenant, colluders, roster, .. } = read_roster(dir, job).await?;
-    let (mut keys, mut seen) = (Vec::<NoteKey>::new(), Vec::new());
+    let (mut keys, mut seen) = (Vec::<NoteKey>::new(), Vec::<CheckpointNote>::new());
     for (key, _) in folder::records(dir, LOG_KEY).await? {
         keys.push(key.parse()?);
     }
     for (_, note) in folder::records(dir, CHECKPOINT).await? {
-        seen.push(LogCheckpoint::parse(&String::from_utf8_lossy(&note))?);
+        seen.push(String::from_utf8_lossy(&note).parse()?);
     }
+    let keys = select_log_keys(keys, &seen);
+    let seen: Vec<LogCheckpoint> = seen.iter().map(|note| note.checkpoint().clone()).collect();
     let mut policy = format_policy((&keys, &seen), &tenant, (&roster, colluders));
-    policy.extend(read_confirmed(dir, job, wants_models).await?.iter().map(ToString::to_string));
+    policy += &read_confirmed(dir, job, wants_models).await?;
+    for (key, note) in folder::records(dir, DURING).await? {
+        if let Some((id, _)) = key.split_once('/').filter(|(id, _)| id.starts_with(job)) {
+            policy += &format_during(id, &LogCheckpoint::parse(&String::from_utf8_lossy(&note))?);
+        }
+    }
     Ok(policy)
 }
 

@@ -27,7 +27,7 @@ pub enum LogCheck {
     E10,
     /// The audit events match their entries.
     E11,
-    /// No log is missing, and no log has a gap.
+    /// No log is missing, and no gap overlaps the job.
     E14,
 }
 

@@ -8,6 +8,7 @@ pub mod checks;
 pub mod cosigner;
 pub mod entry;
 pub mod exchange;
+pub(crate) mod internal;
 pub mod note;
 pub mod policy;
 pub mod receipt;

@@ -11,6 +11,7 @@ use quorate_crypto::merkle::Hash;
 use sha2::{Digest as _, Sha256};
 
 use super::tree::MAX_PROOF_HASHES;
+use crate::json::Hex32;
 use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
 
@@ -19,7 +20,7 @@ pub const MAX_NOTE_BYTES: usize = 512 << 10;
 /// The maximum number of signatures on a note.
 pub const MAX_SIGNATURES: usize = 100;
 
-/// The end of the origin of a log that admits that it has lost entries. Such a log never verifies as complete.
+/// The end of the origin of a log that admits that it has lost entries. Parties cosign it whatever they saw before.
 pub const GAP_SUFFIX: &str = "-gap";
 
 /// The signature type of a log's Ed25519 key.
@@ -243,6 +244,18 @@ impl CheckpointNote {
         self.signatures.push(NoteSignature { name: key.name.clone(), id: key.id(), bytes });
     }
 
+    /// Returns the job in the extension line of a note from `cosign_for_job`.
+    pub(crate) fn job(&self) -> Option<Hash> {
+        let id = self.text.lines().nth(3)?.strip_prefix("job ")?;
+        id.parse::<Hex32>().ok().map(Hash::from)
+    }
+
+    /// Returns the time of the last signature in seconds, if that is a cosignature.
+    pub(super) fn cosigned_at(&self) -> Option<u64> {
+        let bytes = &self.signatures.last().filter(|last| last.bytes.len() == 72)?.bytes;
+        bytes.first_chunk().copied().map(u64::from_be_bytes)
+    }
+
     /// Returns whether the first signature under this key is valid, or `None` if the note has no such signature.
     #[must_use]
     pub fn check(&self, key: &NoteKey) -> Option<bool> {
@@ -277,6 +290,24 @@ impl CheckpointNote {
         };
         self.signatures = keys.iter().filter_map(find).collect();
     }
+}
+
+/// Returns a note in which a party states that `checkpoint` belongs to the only log of its service that it saw during `job`.
+///
+/// # Security
+/// A party cosigns any number of logs that admit a gap, so a quorum of ordinary cosignatures no longer excludes a second
+/// history. A quorum of these notes does, for one job. A party must never cosign an extension line that a service wrote.
+#[must_use]
+pub(crate) fn cosign_for_job(
+    checkpoint: &LogCheckpoint,
+    job: &Hash,
+    cosigner: (&NoteKey, &Identity),
+    time_s: u64,
+) -> CheckpointNote {
+    let mut note = CheckpointNote::sign(checkpoint.clone(), []);
+    note.text.push_str(&format!("job {job}\n"));
+    note.cosign(cosigner, time_s);
+    note
 }
 
 impl fmt::Display for CheckpointNote {

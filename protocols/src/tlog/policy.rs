@@ -1,10 +1,14 @@
 //! Implements C2SP's [`tlog-policy`](https://c2sp.org/tlog-policy): the keys of the logs, and the cosigners that a log needs.
 //!
-//! Two kinds of lines are ours, and other programs read them as comments:
+//! Five kinds of lines are ours, and other programs read them as comments:
 //!
 //! - `#seen ORIGIN SIZE ROOT` holds a checkpoint that the policy's author cosigned.
 //! - `#job ID PARTY ROUNDS DIGEST`, optionally followed by the hash of a model, holds a [`ConfirmedJob`].
+//! - `#sets …` replaces `#job` if the aggregator kept no log. Its digest covers only what the authorities log.
+//! - `#reused ID ROUND ATTEMPT LABEL SET` adds to `#sets` a result whose set may belong to another job.
+//! - `#during ID ORIGIN SIZE ROOT` holds the last checkpoint of a log that the author cosigned while it took part in a job.
 
+use core::cmp::Reverse;
 use core::fmt::{self, Write as _};
 use core::str::FromStr;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,10 +16,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_crypto::sum::Label;
 
 use super::cosigner::count_needed;
 use super::entry::{LoggedStep, StepKind};
-use super::note::{LogCheckpoint, NoteKey, malformed, parse_hash, parse_number};
+use super::note::{
+    CheckpointNote, LogCheckpoint, NoteKey, has_gap, malformed, parse_hash, parse_number,
+};
 use crate::job::RosterEntry;
 use crate::json::Hex32;
 use crate::rejection::Rejection;
@@ -60,10 +67,18 @@ impl ConfirmedJob {
     /// # Errors
     /// A rejection if the record cannot be decoded.
     pub fn push(&mut self, signed: &Signed<ResultRecord>) -> Result<(), Rejection> {
+        self.push_step(signed, |step| step.with_result(&signed.hash()))
+    }
+
+    pub(crate) fn push_step(
+        &mut self,
+        signed: &Signed<ResultRecord>,
+        complete: impl FnOnce(LoggedStep) -> LoggedStep,
+    ) -> Result<(), Rejection> {
         let ResultRecord { round, attempt, label, freeze, members, .. } = signed.peek()?;
         let step =
             LoggedStep { label, freeze, ..LoggedStep::new(StepKind::Result, round, attempt) };
-        self.digest = link_result(&self.digest, &step.with_result(&signed.hash()), &members);
+        self.digest = link_result(&self.digest, &complete(step), &members);
         self.rounds = self.rounds.saturating_add(1);
         Ok(())
     }
@@ -79,6 +94,30 @@ impl fmt::Display for ConfirmedJob {
 
 fn parse_hex(text: &str) -> Result<Hash, Rejection> {
     text.parse::<Hex32>().map(Hash::from).map_err(|_| malformed("expected 64 hexadecimal digits"))
+}
+
+fn parse_checkpoint([origin, size, root]: [&str; 3]) -> Result<LogCheckpoint, Rejection> {
+    Ok(LogCheckpoint {
+        origin: origin.to_owned(),
+        size: parse_number(size)?,
+        root: parse_hash(root)?,
+    })
+}
+
+pub(crate) fn format_checkpoint(LogCheckpoint { origin, size, root }: &LogCheckpoint) -> String {
+    format!("{origin} {size} {}", STANDARD.encode(root.0))
+}
+
+/// Keeps each public key once, as `tlog-policy` demands, under the origin that was cosigned last.
+pub(crate) fn select_log_keys(mut keys: Vec<NoteKey>, cosigned: &[CheckpointNote]) -> Vec<NoteKey> {
+    keys.sort_by_cached_key(|key| {
+        let note = cosigned.iter().find(|note| note.checkpoint().origin == key.name());
+        Reverse(note.map(|note| (note.cosigned_at(), has_gap(key.name()), note.checkpoint().size)))
+    });
+    let mut listed = BTreeSet::new();
+    keys.retain(|key| listed.insert(key.verify_key().map(|key| key.0)));
+    keys.sort_by(|a, b| a.name().cmp(b.name()));
+    keys
 }
 
 #[derive(Clone, Debug)]
@@ -97,6 +136,14 @@ pub struct LogPolicy {
     /// The checkpoints that the policy's author cosigned last.
     pub seen: Vec<LogCheckpoint>,
     pub jobs: Vec<ConfirmedJob>,
+    /// The confirmations of jobs whose aggregator kept no log.
+    pub(super) sets: Vec<ConfirmedJob>,
+    /// The results in those jobs whose sets may belong to other jobs, by job.
+    pub(super) reused: Vec<(Hash, LoggedStep)>,
+    /// The checkpoints that the authors cosigned during each job.
+    pub(super) during: BTreeMap<Hash, Vec<LogCheckpoint>>,
+    /// The jobs that an author confirms without such checkpoints, as earlier versions do.
+    pub(super) unplaced: BTreeSet<Hash>,
     /// The cosigners of the policies that were [added](Self::add_evidence). They never count towards the quorum.
     other_parties: Vec<NoteKey>,
     /// Each group names only cosigners and earlier groups.
@@ -109,6 +156,12 @@ impl LogPolicy {
     pub fn add_evidence(&mut self, other: Self) {
         self.seen.extend(other.seen);
         self.jobs.extend(other.jobs);
+        self.sets.extend(other.sets);
+        self.reused.extend(other.reused);
+        self.unplaced.extend(other.unplaced);
+        for (job, checkpoints) in other.during {
+            self.during.entry(job).or_default().extend(checkpoints);
+        }
         self.other_parties.extend(other.cosigners.into_values());
     }
 
@@ -138,13 +191,32 @@ impl LogPolicy {
         let words: Vec<&str> = line.split([' ', '\t']).filter(|word| !word.is_empty()).collect();
         match *words.as_slice() {
             [] => {}
-            ["#seen", origin, size, root] => self.seen.push(LogCheckpoint {
-                origin: origin.to_owned(),
-                size: parse_number(size)?,
-                root: parse_hash(root)?,
-            }),
-            ["#job", job, party, rounds, digest, ref model @ ..] if model.len() <= 1 => {
-                self.jobs.push(ConfirmedJob {
+            ["#seen", origin, size, root] => {
+                self.seen.push(parse_checkpoint([origin, size, root])?)
+            }
+            ["#during", job, origin, size, root] => {
+                let checkpoint = parse_checkpoint([origin, size, root])?;
+                self.during.entry(parse_hex(job)?).or_default().push(checkpoint);
+            }
+            ["#reused", job, round, attempt, label, set] => {
+                let (round, attempt) = round
+                    .parse()
+                    .ok()
+                    .zip(attempt.parse().ok())
+                    .ok_or_else(|| malformed("expected a round and an attempt"))?;
+                let (label, freeze) = (Label(parse_hex(label)?.0), parse_hex(set)?);
+                let step = LoggedStep {
+                    label,
+                    freeze,
+                    ..LoggedStep::new(StepKind::Result, round, attempt)
+                };
+                self.reused.push((parse_hex(job)?, step));
+            }
+            [kind @ ("#job" | "#sets"), job, party, rounds, digest, ref model @ ..]
+                if model.len() <= 1 =>
+            {
+                let list = if kind == "#job" { &mut self.jobs } else { &mut self.sets };
+                list.push(ConfirmedJob {
                     job: parse_hex(job)?,
                     party: Name::new(party)?,
                     rounds: rounds.parse().map_err(|_| malformed("expected a number of rounds"))?,
@@ -152,7 +224,9 @@ impl LogPolicy {
                     model: model.first().copied().map(parse_hex).transpose()?,
                 });
             }
-            [first, ..] if first.starts_with('#') && !matches!(first, "#seen" | "#job") => {}
+            [first, ..]
+                if first.starts_with('#')
+                    && !matches!(first, "#seen" | "#job" | "#sets" | "#reused" | "#during") => {}
             ["witness" | "group", name, ..] if name == NONE || self.is_defined(name) => {
                 return Err(malformed(format!("the name {name:?} is already in use")));
             }
@@ -215,6 +289,8 @@ impl FromStr for LogPolicy {
         if policy.quorum.is_none() || policy.logs.is_empty() {
             return Err(malformed("a policy needs at least one `log` line and one `quorum` line"));
         }
+        let confirmed = policy.jobs.iter().chain(&policy.sets).map(|own| own.job);
+        policy.unplaced = confirmed.filter(|job| !policy.during.contains_key(job)).collect();
         Ok(policy)
     }
 }
@@ -230,8 +306,8 @@ pub fn format_policy(
     for key in logs {
         let _ = writeln!(text, "log {key}");
     }
-    for LogCheckpoint { origin, size, root } in seen {
-        let _ = writeln!(text, "#seen {origin} {size} {}", STANDARD.encode(root.0));
+    for checkpoint in seen {
+        let _ = writeln!(text, "#seen {}", format_checkpoint(checkpoint));
     }
     for RosterEntry { party, epoch, verify, .. } in roster {
         let key = NoteKey::of_party(tenant, party, *epoch, verify);

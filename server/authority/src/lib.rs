@@ -26,7 +26,7 @@ mod invitations;
 mod jobs;
 mod key_posts;
 mod keys;
-pub mod log_evidence;
+mod log_evidence;
 mod members;
 pub mod operations;
 mod partial;
@@ -74,6 +74,7 @@ use quorate_runtime::internal::open_accountant;
 use quorate_runtime::invitations::ServiceKind;
 use quorate_runtime::store::{Batch, Store};
 use quorate_service::access::health::routes as health_routes;
+use quorate_service::access::reject_removed;
 use quorate_service::access::rights::{Right, Routes};
 use quorate_service::access::{
     AccessGuard, AccessSetup, PrincipalDirectory, ServiceAccess, superseded, token_routes,
@@ -197,6 +198,11 @@ impl PrincipalDirectory for Authority {
         _: bool,
     ) -> BoxFuture<'a, Result<Option<VerifyKey>, Problem>> {
         let members = self.parties();
+        if let Subject::Party(party) = subject
+            && members.is_removed(party)
+        {
+            return Box::pin(std::future::ready(Err(reject_removed(party, &self.config.name))));
+        }
         Box::pin(std::future::ready(Ok(match subject {
             Subject::Party(party) => members.enrolled(party).map(|entry| entry.verify),
             Subject::Aggregator => members.aggregator,
@@ -428,6 +434,9 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
         .on(M::GET, "/v1/accounts", watching, budget::accounts)
         .on(M::GET, "/v1/history", watching, review::history)
         .long(M::POST, "/v1/log/updates", service, log_evidence::update)
+        .on(M::POST, "/v1/log/cosignatures", service, log_evidence::keep_cosignatures)
+        .on(M::GET, "/v1/log/jobs/{job}", watching, log_evidence::package)
+        .on(M::GET, "/v1/log/sets/{set}", operator, log_evidence::set)
         .on(M::POST, "/v1/backup", operator, backup::backup)
         .done()
         .with_state(Arc::clone(authority))

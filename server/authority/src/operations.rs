@@ -2,7 +2,7 @@
 
 use quorate_protocols::internal::{BudgetQuery, GivenDataSet};
 use quorate_protocols::policy::Spent;
-use quorate_protocols::tlog::exchange::{LogUpdate, RelayedQuery};
+use quorate_protocols::tlog::exchange::{LogUpdate, PartyCosignatures, RelayedQuery};
 use quorate_runtime::api::{AuthorityInfo, ListedParty, NewBackup, NewInvitation, NewLine};
 use quorate_runtime::blob::WithChunks;
 use quorate_service::openapi::{
@@ -17,6 +17,23 @@ pub fn list() -> Vec<Operation> {
             "Returns the newest checkpoint and a release, which the aggregator relays to a party",
             one::<RelayedQuery>(),
             one::<LogUpdate>(),
+        ),
+        send(
+            "POST /v1/log/cosignatures",
+            "Keeps a party's cosignatures of this log, which the aggregator forwards",
+            one::<PartyCosignatures>(),
+            nothing(),
+        )
+        .with(204),
+        get(
+            "GET /v1/log/jobs/{job}",
+            "Returns a job's manifest with this authority's approval",
+            octets(),
+        ),
+        get(
+            "GET /v1/log/sets/{set}",
+            "Returns the signed set of contributors with this hash",
+            octets(),
         ),
         get(
             "GET /v1/authority",

@@ -3,24 +3,25 @@
 use std::time::Duration;
 
 use axum::body::Bytes;
-use axum::extract::{Path, State};
+use axum::extract::{Path, RawQuery, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use futures_util::future::join_all;
 use quorate_client::api::from_json;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::job::MAX_AUTHORITIES;
+use quorate_protocols::internal::find_cosigned_job;
+use quorate_protocols::job::{MAX_AUTHORITIES, Outcome};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::tlog::entry::StepKind;
 use quorate_protocols::tlog::exchange::{
     AGGREGATOR_LOG, CheckpointQuery, LogUpdate, PartyCosignatures, RelayedQuery,
 };
 use quorate_protocols::tlog::note::{CheckpointNote, NoteKey, origin_prefix, parse_origin};
-use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_protocols::wire::{Name, decode_own};
 use quorate_runtime::connections::Requests as _;
-use quorate_runtime::store::Batch;
+use quorate_runtime::store::{Batch, StoreError};
 use quorate_service::access::Principal;
-use quorate_service::audit_log::log_routes::{COSIGNATURE, StoredCosignature};
+use quorate_service::audit_log::log_routes::{COSIGNATURE, StoredCosignature, put_cosignature};
 use quorate_service::http::limits::bounded;
 use quorate_service::http::problem::Answer;
 use quorate_service::routes::{self, MESSAGE_BYTES};
@@ -55,56 +56,92 @@ async fn list_cosigned(
     Ok(notes)
 }
 
-/// Fetches an authority's update. An authority of an earlier version has none.
+/// Posts to an authority's route under `/v1/log`. Returns `None` if the authority rejects that, as an earlier version does.
+async fn post(
+    aggregator: &Aggregator,
+    (authority, route): (&PinnedEndpoint, &str),
+    body: Vec<u8>,
+) -> Result<Option<Vec<u8>>, Rejection> {
+    let away = || {
+        let why = format!(
+            "authority {} does not answer, so its log cannot be cosigned",
+            authority.info.name
+        );
+        Rejection::new(Code::Unavailable, why)
+    };
+    let (http, url) = (aggregator.authorities.http(), format!("{}/v1/log/{route}", authority.url));
+    let request = http.request(Method::POST, &url).timeout(TIMEOUT).body(body);
+    let answer = quorate_runtime::ports::send(request).await.map_err(|_| away())?;
+    http.heard(&url, answer.headers());
+    match answer.status() {
+        status if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS => {
+            Err(away())
+        }
+        status if status.is_success() => {
+            bounded(answer, MESSAGE_BYTES).await.map(Some).map_err(|_| away())
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Fetches an authority's update.
 async fn relay(
     aggregator: &Aggregator,
     (job, query): (&Hash, &CheckpointQuery),
     authority: &PinnedEndpoint,
-) -> Option<LogUpdate> {
+) -> Answer<Option<LogUpdate>> {
     let name = &authority.info.name;
     let prefix = origin_prefix(&aggregator.tenant, name);
     let relayed = RelayedQuery {
         job: (*job).into(),
         known: query.known.iter().filter(|note| note.starts_with(&prefix)).cloned().collect(),
         round: query.round,
-        cosigned: list_cosigned(aggregator, (job, query), name.as_str()).await.ok()?,
+        cosigned: list_cosigned(aggregator, (job, query), name.as_str()).await?,
     };
-    let (http, url) = (aggregator.authorities.http(), format!("{}/v1/log/updates", authority.url));
-    let request = http.request(Method::POST, &url).timeout(TIMEOUT);
-    let answer = quorate_runtime::ports::send(request.body(serde_json::to_vec(&relayed).ok()?))
-        .await
-        .ok()?;
-    http.heard(&url, answer.headers());
-    let body = bounded(answer.error_for_status().ok()?, MESSAGE_BYTES).await.ok()?;
-    from_json(&body).ok()
+    let body = serde_json::to_vec(&relayed).unwrap_or_default();
+    let answer = post(aggregator, (authority, "updates"), body).await?;
+    Ok(answer.and_then(|body| from_json(&body).ok()))
 }
 
-/// Returns the newest checkpoint of the aggregator, and of each authority that answers.
+/// Returns the newest checkpoint of the aggregator if it keeps a log, and of each authority that answers.
+///
+/// With `?complete=true`, the request about a job that is done fails while an authority is away, so that the party retries.
 pub(super) async fn checkpoints(
     State(aggregator): State<SharedAggregator>,
     Path(job): Path<String>,
+    RawQuery(options): RawQuery,
     body: Bytes,
 ) -> Answer<Json<Vec<LogUpdate>>> {
-    aggregator.log.require()?;
     let (job, query): (Hash, CheckpointQuery) = (routes::job_id(&job)?, from_json(&body)?);
-    let cosigned = list_cosigned(&aggregator, (&job, &query), AGGREGATOR_LOG).await?;
-    let approval = aggregator.log.find_approval(&job.to_string(), query.round).await?;
-    let (own, _) = aggregator.log.update((&query.known, &cosigned), approval, None).await?;
+    let mut updates = Vec::new();
+    if aggregator.store().has_log() {
+        let cosigned = list_cosigned(&aggregator, (&job, &query), AGGREGATOR_LOG).await?;
+        let approval = aggregator.log.find_approval(&job.to_string(), query.round).await?;
+        updates.push(aggregator.log.update((&query.known, &cosigned), approval, None).await?.0);
+    }
+    let mut needs_all = options.as_deref() == Some("complete=true");
+    if needs_all {
+        let (_, outcome) = aggregator.of(&job).await?.package(&aggregator, &job).await?;
+        needs_all = outcome == Some(Outcome::Done);
+    }
     let (authorities, mut relays) = (aggregator.authorities.all()?, Vec::new());
     for authority in &authorities {
         relays.push(relay(&aggregator, (&job, &query), authority));
     }
-    let relayed = join_all(relays).await;
-    Ok(Json(std::iter::once(own).chain(relayed.into_iter().flatten()).collect()))
+    for relayed in join_all(relays).await {
+        updates.extend(if needs_all { relayed? } else { relayed.ok().flatten() });
+    }
+    Ok(Json(updates))
 }
 
-/// Stores a party's cosignatures with the next write. If a crash loses them, the party's next ones cover the same entries.
+/// Stores a party's cosignatures, and gives each authority those of its log, for its receipts and exports.
 pub(super) async fn cosignatures(
     State(aggregator): State<SharedAggregator>,
     Extension(principal): Extension<Principal>,
+    Path(job): Path<String>,
     body: Bytes,
 ) -> Answer<StatusCode> {
-    aggregator.log.require()?;
+    let job = routes::job_id(&job)?;
     let PartyCosignatures { party, epoch, verify, notes } = from_json(&body)?;
     principal.speaks_for(&party)?;
     if notes.len() > MAX_AUTHORITIES + 1 || notes.iter().any(|note| note.len() > MAX_COSIGNED_BYTES)
@@ -117,12 +154,13 @@ pub(super) async fn cosignatures(
     let key = NoteKey::of_party(&aggregator.tenant, &party, epoch, &verify.into());
     let is_service =
         |name: &Name| name.as_str() == AGGREGATOR_LOG || aggregator.authorities.key(name).is_some();
-    let mut batch = Batch::new();
+    let (mut batch, mut forwarded) = (Batch::new(), Vec::new());
     for text in notes {
         let note: CheckpointNote = text.parse()?;
         let service = parse_origin(&note.checkpoint().origin).map(|(_, service)| service);
-        let Some(service) = service.filter(is_service).filter(|_| note.check(&key) == Some(true))
-        else {
+        let is_valid =
+            note.check(&key) == Some(true) && find_cosigned_job(&note).is_none_or(|own| own == job);
+        let Some(service) = service.filter(is_service).filter(|_| is_valid) else {
             let why =
                 "the note is not a checkpoint of this deployment with the party's cosignature";
             return Err(Rejection::new(Code::BadSignature, why).into());
@@ -133,10 +171,22 @@ pub(super) async fn cosignatures(
             let why = "the aggregator's current key did not sign the checkpoint";
             return Err(Rejection::new(Code::BadSignature, why).into());
         }
-        let record: StoredCosignature = (key.to_string(), text);
-        batch = batch.put_record(COSIGNATURE, &format!("{service}/{party}"), encode(&record));
+        batch = put_cosignature(batch, (&service, &party), &key, &note);
+        let copy = PartyCosignatures { party: party.clone(), epoch, verify, notes: vec![text] };
+        forwarded.push((service, serde_json::to_vec(&copy).unwrap_or_default()));
     }
-    drop(aggregator.store().commit_soon(batch));
+    let stored = aggregator.store().commit_soon(batch);
+    let (authorities, mut posts) = (aggregator.authorities.all()?, Vec::new());
+    for (service, body) in forwarded {
+        let authority = authorities.iter().find(|known| known.info.name == service);
+        posts.extend(
+            authority.map(|authority| post(&aggregator, (authority, "cosignatures"), body)),
+        );
+    }
+    // The aggregator's export makes up for a copy that does not arrive.
+    join_all(posts).await;
+    // No later cosignature may follow the last one of a job.
+    stored.await.map_err(|_| StoreError::Interrupted)??;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -8,14 +8,14 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
-use quorate_authority::log_evidence::{read_packages, read_sets};
+use quorate_client::api::JobStatus;
 use quorate_client::party::read_log_policy;
 use quorate_protocols::tlog::entry::{LogEntry, SaltedEvent, StepKind};
 use quorate_protocols::tlog::exchange::AGGREGATOR_LOG;
 use quorate_protocols::tlog::note::{CheckpointNote, LogCheckpoint, MAX_NOTE_BYTES, parse_origin};
 use quorate_protocols::tlog::tiles::{TilePath, decode_bundle};
 use quorate_protocols::tlog::verify::ExportedFiles;
-use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, encode};
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name};
 use quorate_runtime::service::Service;
 use quorate_runtime::transport::CallError;
 use quorate_service::audit_log::log_routes::{EVENTS_PAGE, EventReceipt};
@@ -24,11 +24,15 @@ use quorate_service::commands::operator_args::{Operator, SecretArgument, either_
 use quorate_service::say;
 use serde_json::json;
 
+use super::export_files::{pack, write_file, write_folder};
 use super::log::parse_job;
+
+/// The maximum size of a service's list of cosignatures, in bytes.
+const MAX_COSIGNED_BYTES: usize = 256 << 20;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum LogCommand {
-    /// Write a service's verifiable log into a folder, for `quorate verify`.
+    /// Write a service's verifiable log into a folder or one file, for `quorate verify`.
     Export(LogExportArgs),
     /// Print the proof that an audit event is in a service's log, or write it as a COSE receipt (RFC 9942).
     Receipt(LogReceiptArgs),
@@ -69,15 +73,16 @@ pub(super) struct LogExportArgs {
     #[command(flatten)]
     service: LogServiceArgs,
     /// Folder for the export. The command creates a subfolder with the service's name, so all services can share the folder.
-    #[arg(long, value_name = "DIR")]
+    /// With FILE.json, or - for standard output, the export is one file.
+    #[arg(long, value_name = "DIR|FILE.json")]
     out: PathBuf,
     /// Only the manifest, sets and audit events of this job, by its id or the beginning of its id. The export still has
     /// every entry, and the audit events that belong to no job.
     #[arg(long, value_parser = parse_job)]
     job: Option<String>,
     /// The signed sets of an authority, which prove who contributed. A very small model can be guessed from a set, so give
-    /// them only to readers who may know the results.
-    #[arg(long, requires = "store")]
+    /// them only to readers who may know the results. It needs --store or an operator's token.
+    #[arg(long)]
     with_sets: bool,
     /// No audit events, so that the export names no person.
     #[arg(long)]
@@ -124,7 +129,8 @@ pub(super) struct LogPolicyArgs {
 pub(super) struct DownloadedLog {
     pub(super) files: ExportedFiles,
     service: Name,
-    checkpoint: LogCheckpoint,
+    /// `None` for aggregators that share a store. Their export has only manifests and the cosignatures of the authorities' logs.
+    checkpoint: Option<LogCheckpoint>,
     /// The hashes of the sets that the selected jobs released.
     released: BTreeSet<String>,
 }
@@ -137,6 +143,17 @@ fn allow_rejection<T>(answer: Result<T, CallError>) -> Result<Option<T>, CallErr
     }
 }
 
+async fn add_file(
+    files: &mut ExportedFiles,
+    client: &Service,
+    name: String,
+    route: &str,
+) -> Result<(), CallError> {
+    let bytes = allow_rejection(client.bytes(route, MAX_MESSAGE_BYTES).await)?;
+    files.extend(bytes.map(|bytes| (name, bytes.to_vec())));
+    Ok(())
+}
+
 impl DownloadedLog {
     /// Downloads all that the caller may read. `job` is the beginning of the selected jobs' ids.
     pub(super) async fn fetch(
@@ -145,17 +162,36 @@ impl DownloadedLog {
         wants_events: bool,
     ) -> anyhow::Result<Self> {
         // The checkpoint is read after the cosigned ones, so that it extends them.
-        let cosigned = allow_rejection(client.json::<Vec<String>>("/v1/log/cosignatures").await)?;
+        let cosigned =
+            allow_rejection(client.bytes("/v1/log/cosignatures", MAX_COSIGNED_BYTES).await)?;
+        let cosigned: Vec<String> =
+            cosigned.map_or(Ok(Vec::new()), |list| serde_json::from_slice(&list))?;
+        let mut files: ExportedFiles = (0..)
+            .map(|number| format!("cosigned/{number}"))
+            .zip(cosigned.into_iter().map(Vec::from))
+            .collect();
         let note = client.bytes("/log/checkpoint", MAX_NOTE_BYTES).await;
+        if matches!(&note, Err(CallError::Refused { problem, .. }) if problem.code == "NO_LOG") {
+            let listed: Vec<JobStatus> = client.json("/v1/jobs").await?;
+            for id in listed.iter().map(|own| own.job.to_string()).filter(|id| id.starts_with(job))
+            {
+                add_file(
+                    &mut files,
+                    client,
+                    format!("jobs/{id}"),
+                    &format!("/v1/jobs/{id}/package"),
+                )
+                .await?;
+            }
+            let service = Name::new(AGGREGATOR_LOG)?;
+            return Ok(Self { files, service, checkpoint: None, released: BTreeSet::new() });
+        }
         let note = note.context("cannot read the log; a service of an earlier version has none")?;
         let checkpoint =
             std::str::from_utf8(&note)?.parse::<CheckpointNote>()?.checkpoint().clone();
         let (_, service) =
             parse_origin(&checkpoint.origin).context("this is not the log of a service")?;
-        let mut files = ExportedFiles::from([("checkpoint".to_owned(), note.to_vec())]);
-        for (number, note) in cosigned.into_iter().flatten().enumerate() {
-            files.insert(format!("cosigned/{number}"), note.into_bytes());
-        }
+        files.insert("checkpoint".to_owned(), note.to_vec());
         let (size, progress) =
             (checkpoint.size, ProgressBar::new(checkpoint.size.saturating_mul(2)));
         let (mut jobs, mut released) = (BTreeSet::new(), BTreeSet::new());
@@ -201,82 +237,82 @@ impl DownloadedLog {
         if wants_events {
             files.insert("events".to_owned(), lines);
         }
-        let mut wanted = vec![("accounts".to_owned(), "/v1/accounts".to_owned())];
-        if service.as_str() == AGGREGATOR_LOG {
-            // The ids become file names, and the service wrote them.
-            let ids = jobs
-                .iter()
-                .filter(|id| id.len() == 64 && id.bytes().all(|byte| byte.is_ascii_hexdigit()));
-            wanted =
-                ids.map(|id| (format!("jobs/{id}"), format!("/v1/jobs/{id}/package"))).collect();
-        }
+        let is_aggregator = service.as_str() == AGGREGATOR_LOG;
+        // The ids become file names, and the service wrote them.
+        jobs.retain(|id| id.len() == 64 && id.bytes().all(|byte| byte.is_ascii_hexdigit()));
+        let locate = |id: String| match is_aggregator {
+            true => (format!("jobs/{id}"), format!("/v1/jobs/{id}/package")),
+            false => (format!("jobs/{id}"), format!("/v1/log/jobs/{id}")),
+        };
+        let accounts = (!is_aggregator).then(|| ("accounts".to_owned(), "/v1/accounts".to_owned()));
+        let wanted: Vec<_> = accounts.into_iter().chain(jobs.into_iter().map(locate)).collect();
         for (name, path) in wanted {
-            let bytes = allow_rejection(client.bytes(&path, MAX_MESSAGE_BYTES).await)?;
-            files.extend(bytes.map(|bytes| (name, bytes.to_vec())));
+            add_file(&mut files, client, name, &path).await?;
         }
-        Ok(Self { files, service, checkpoint, released })
+        Ok(Self { files, service, checkpoint: Some(checkpoint), released })
     }
 
-    /// Adds the manifests from an authority's store, and its signed sets if the operator asks for them.
-    async fn add_evidence(
-        &mut self,
-        dir: &Path,
-        job: &str,
-        wants_sets: bool,
-    ) -> anyhow::Result<()> {
-        for package in read_packages(dir).await? {
-            let id = package.manifest.hash().to_string();
-            if id.starts_with(job) {
-                self.files.insert(format!("jobs/{id}"), encode(&package));
+    /// Adds an authority's signed sets.
+    async fn add_sets(&mut self, client: &Service) -> anyhow::Result<()> {
+        ensure!(
+            self.service.as_str() != AGGREGATOR_LOG,
+            "the aggregator keeps no sets; pass --with-sets when you export an authority"
+        );
+        let mut missing = 0;
+        for hash in &self.released {
+            match client.bytes(&format!("/v1/log/sets/{hash}"), MAX_MESSAGE_BYTES).await {
+                Err(CallError::Refused { status: 404, .. }) => missing += 1,
+                set => {
+                    let set = set.context("cannot read the sets, which only an operator may do")?;
+                    self.files.insert(format!("sets/{hash}"), set.to_vec());
+                }
             }
         }
-        if wants_sets {
-            let sets =
-                read_sets(dir).await?.into_iter().filter(|(hash, _)| self.released.contains(hash));
-            self.files.extend(sets.map(|(hash, set)| (format!("sets/{hash}"), set)));
+        if missing > 0 {
+            let service = &self.service;
+            eprintln!(
+                "warning: {service} lacks {missing} sets, because it was recovered or runs an earlier version; use an earlier \
+                 export, or restart the upgraded service"
+            );
         }
         Ok(())
     }
 }
 
-fn write_file(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
-    let parent = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-    parent
-        .and_then(|()| std::fs::write(path, bytes))
-        .with_context(|| format!("cannot write {}", path.display()))
-}
-
 async fn export(args: LogExportArgs) -> anyhow::Result<()> {
-    let job = args.job.as_deref().unwrap_or_default();
-    let mut log = DownloadedLog::fetch(&args.service.connect()?, job, !args.without_events).await?;
-    let is_authority = log.service.as_str() != AGGREGATOR_LOG;
-    ensure!(
-        is_authority || !args.with_sets,
-        "the aggregator keeps no sets; pass --with-sets when you export an authority"
-    );
-    if let Some(dir) = args.service.store.as_deref().filter(|_| is_authority) {
-        log.add_evidence(dir, job, args.with_sets).await?;
+    let (client, job) = (args.service.connect()?, args.job.as_deref().unwrap_or_default());
+    let mut log = DownloadedLog::fetch(&client, job, !args.without_events).await?;
+    if args.with_sets {
+        log.add_sets(&client).await?;
     }
-    let folder = args.out.join(log.service.as_str());
+    if args.out == Path::new("-") {
+        say!("{}", pack(&log.files)?);
+        return Ok(());
+    }
+    let is_file = args.out.extension().is_some_and(|own| own == "json") && !args.out.is_dir();
+    let place = if is_file { args.out } else { args.out.join(log.service.as_str()) };
     ensure!(
-        !folder.exists(),
+        !place.exists(),
         "{} already exists; remove it, or choose another --out",
-        folder.display()
+        place.display()
     );
-    // A folder without a checkpoint is not an export, so an interrupted export cannot pass for a complete one.
-    let note = log.files.remove("checkpoint").unwrap_or_default();
-    for (path, bytes) in &log.files {
-        write_file(&folder.join(path), bytes)?;
+    let what = match &log.checkpoint {
+        Some(LogCheckpoint { origin, size, .. }) => format!("{size} entries of {origin}"),
+        None => "manifests and cosignatures, because replicas keep no log,".to_owned(),
+    };
+    match is_file {
+        true => write_file(&place, pack(&log.files)?.as_bytes())?,
+        false => write_folder(&place, log.files)?,
     }
-    write_file(&folder.join("checkpoint"), &note)?;
-    let LogCheckpoint { origin, size, .. } = log.checkpoint;
     if args.json {
+        let (origin, size) = log.checkpoint.map(|own| (own.origin, own.size)).unzip();
+        let (entries, key) = (size.unwrap_or(0), if is_file { "file" } else { "folder" });
         say!(
             "{}",
-            json!({ "service": log.service, "origin": origin, "entries": size, "folder": folder })
+            json!({ "service": log.service, "origin": origin, "entries": entries, key: place })
         );
     } else {
-        eprintln!("wrote {size} entries of {origin} to {}", folder.display());
+        eprintln!("wrote {what} to {}", place.display());
     }
     Ok(())
 }

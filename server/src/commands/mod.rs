@@ -11,6 +11,7 @@ mod doctor;
 mod dossier;
 mod dp;
 mod drift;
+mod export_files;
 mod invite;
 mod job;
 mod job_ids;
@@ -31,6 +32,7 @@ mod store;
 mod switched;
 mod token;
 mod train;
+mod unusable;
 mod verify;
 
 use clap::{Parser, Subcommand};
@@ -118,7 +120,7 @@ enum Command {
     Job(job::JobArgs),
     /// Score rows with a trained model.
     Predict(predict::PredictArgs),
-    /// Export a model to ONNX, PMML, SQL or XGBoost, or compare two models.
+    /// Evaluate a model, compare two models, or export one to ONNX, PMML, SQL or XGBoost.
     Model {
         #[command(subcommand)]
         what: model::ModelCommand,

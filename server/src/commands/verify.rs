@@ -1,6 +1,5 @@
 //! Implements `quorate verify`, which checks exported logs against a bank's policy.
 
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
@@ -10,26 +9,23 @@ use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::row_limit::{RowCut, RowLimit};
 use quorate_client::party::{read_bank_records, read_log_policy};
+use quorate_protocols::internal::{LogAudit, LogEvidence, PlacedExport};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::tlog::policy::LogPolicy;
-use quorate_protocols::tlog::verify::{
-    ClaimedModel, ExportedFiles, LogVerdict, verify_logs, verify_model,
-};
+use quorate_protocols::tlog::verify::{ClaimedModel, LogVerdict};
 use quorate_service::commands::operator_args::at;
 use quorate_service::say;
 use serde_json::{Value, json};
 
 use super::dossier::{format_log_page, format_log_text};
+use super::export_files::{DamagedFile, is_packed, read_exports};
 use super::job::result::sigma_total;
 use super::log::parse_job;
 use super::log_export::DownloadedLog;
 
-/// The maximum size of one service's export, in bytes. The command holds all exports in memory.
-const MAX_EXPORT_BYTES: u64 = 4 << 30;
-/// The maximum depth of folders in an export. The path of a tile has at most ten parts.
-const MAX_DEPTH: usize = 10;
-/// The exit status if the evidence is incomplete.
+/// The exit statuses if evidence is missing, and if it is damaged.
 const INCOMPLETE: i32 = 2;
+const DAMAGED: i32 = 3;
 /// The keys of a model file that only the opened sum can confirm.
 const SUM_KEYS: [&str; 2] = ["rows", "loss_before_round"];
 /// The keys that `quorate job result` adds to a model file.
@@ -38,8 +34,8 @@ const RESULT_KEYS: [&str; 2] = ["row_limit", "sigma_total"];
 /// Arguments of `quorate verify`.
 #[derive(Debug, Args)]
 pub(super) struct VerifyArgs {
-    /// Folders from `quorate log export`. For a running service, give its address or a file with an observer's token.
-    #[arg(required = true, value_name = "DIR|URL")]
+    /// Folders or files from `quorate log export`. For a running service, give its address or a file with an observer's token.
+    #[arg(required = true, value_name = "DIR|FILE|URL")]
     logs: Vec<String>,
     /// Policy file from `quorate log policy`. Take it from a bank, never from the operator of a service.
     #[arg(long, value_name = "FILE")]
@@ -65,8 +61,9 @@ pub(super) struct VerifyArgs {
 }
 
 fn read_policy(path: &Path) -> anyhow::Result<LogPolicy> {
-    let read = || anyhow::Ok(std::fs::read_to_string(path)?.parse::<LogPolicy>()?);
-    read().with_context(|| format!("cannot read the policy {}", path.display()))
+    let name = format!("the policy {}", path.display());
+    let bytes = std::fs::read(path).with_context(|| format!("cannot read {name}"))?;
+    String::from_utf8_lossy(&bytes).parse::<LogPolicy>().context(DamagedFile(name))
 }
 
 /// Returns the keys of a model file that do not follow from its parameters. `stored` is the file as it was read.
@@ -140,62 +137,40 @@ fn read_claims(
     })
 }
 
-/// Reads the files of one export. Links are not followed, because a stranger made the folder.
-fn read_export(dir: &Path) -> anyhow::Result<ExportedFiles> {
-    let (mut files, mut room) = (ExportedFiles::new(), MAX_EXPORT_BYTES);
-    let mut folders = vec![String::new()];
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(dir.join(&folder))? {
-            let entry = entry?;
-            let path = format!("{folder}{}", entry.file_name().to_string_lossy());
-            if entry.file_type()?.is_dir() && path.matches('/').count() < MAX_DEPTH {
-                folders.push(path + "/");
-            } else if entry.file_type()?.is_file() {
-                let mut bytes = Vec::new();
-                room -=
-                    std::fs::File::open(entry.path())?.take(room).read_to_end(&mut bytes)? as u64;
-                ensure!(
-                    room > 0,
-                    "the export has more than {MAX_EXPORT_BYTES} bytes; export one job with --job"
-                );
-                files.insert(path, bytes);
-            }
-        }
-    }
-    Ok(files)
-}
-
-/// Reads the export in `dir`, or else the exports in its subfolders.
-fn read_exports(dir: &Path) -> anyhow::Result<Vec<ExportedFiles>> {
-    let mut folders = vec![dir.to_owned()];
-    if !dir.join("checkpoint").is_file() {
-        folders = std::fs::read_dir(dir)?
-            .map(|entry| entry.map(|own| own.path()))
-            .collect::<Result<_, _>>()?;
-        folders.retain(|folder| folder.join("checkpoint").is_file());
-        folders.sort();
-    }
-    ensure!(!folders.is_empty(), "it contains no log; create one with `quorate log export --out`");
-    folders.iter().map(|folder| read_export(folder)).collect()
-}
-
 pub(super) async fn run(args: VerifyArgs) -> anyhow::Result<()> {
-    match check(args).await {
-        Ok(LogVerdict::Proved) => return Ok(()),
-        Ok(LogVerdict::Contradiction) => {
+    let is_damaged = match check(args).await {
+        Ok(audit) if audit.report.verdict == LogVerdict::Proved => return Ok(()),
+        Ok(audit) if audit.report.verdict == LogVerdict::Contradiction => {
             bail!("the evidence contains a contradiction; keep all files that you have checked")
         }
-        Ok(LogVerdict::Incomplete) => {}
+        Ok(audit) => audit.is_damaged(),
         // A late copy or a service that is down must not look like a forged log.
-        Err(error) => eprintln!("error: {error:#}"),
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            error.is::<DamagedFile>()
+        }
+    };
+    std::process::exit(if is_damaged { DAMAGED } else { INCOMPLETE })
+}
+
+/// Returns the report as JSON, in which a verdict may also be `damaged`.
+fn format_json(audit: &LogAudit) -> Value {
+    let mut report = json!(audit.report);
+    report["verdict"] = audit.name_verdict(None).into();
+    for (index, finding) in audit.report.findings.iter().enumerate() {
+        report["findings"][index]["verdict"] = audit.name_verdict(Some(finding)).into();
     }
-    std::process::exit(INCOMPLETE)
+    report
 }
 
 /// Reads the evidence and prints the report.
-async fn check(args: VerifyArgs) -> anyhow::Result<LogVerdict> {
+async fn check(args: VerifyArgs) -> anyhow::Result<LogAudit> {
     let mut policy = read_policy(&args.policy)?;
-    let model = args.model.as_deref().map(ModelDocument::read).transpose()?;
+    let read_model = |path: &Path| match ModelDocument::read(path) {
+        Err(error) if path.is_file() => Err(error).context(DamagedFile(path.display().to_string())),
+        read => Ok(read?),
+    };
+    let model = args.model.as_deref().map(read_model).transpose()?;
     let job = model.as_ref().map(|model| model.job.to_string()).or(args.job).unwrap_or_default();
     for other in &args.seen {
         policy.add_evidence(read_policy(other)?);
@@ -209,30 +184,34 @@ async fn check(args: VerifyArgs) -> anyhow::Result<LogVerdict> {
     for place in &args.logs {
         eprintln!("reading {place} …");
         let path = Path::new(place);
-        if path.is_dir() {
+        let is_json = path.extension().is_some_and(|own| own == "json");
+        if path.is_dir() || is_json || is_packed(path) {
             exports.extend(read_exports(path).with_context(|| format!("cannot read {place}"))?);
         } else {
             ensure!(path.is_file() || place.contains("://"), "there is no folder {place}");
-            exports.push(DownloadedLog::fetch(&at(place)?, &job, true).await?.files);
+            exports
+                .push((place.clone(), DownloadedLog::fetch(&at(place)?, &job, true).await?.files));
         }
     }
-    let report = match args.model.as_deref().zip(model.as_ref()) {
-        Some((path, model)) => verify_model(
-            &exports,
-            &policy,
-            model.job.into(),
-            read_claims(path, model)?,
-            bank.as_ref(),
-        ),
-        None => verify_logs(&exports, &policy, &job, bank.as_ref()),
+    let exports: Vec<PlacedExport<'_>> =
+        exports.iter().map(|(place, files)| (place.as_str(), files)).collect();
+    let claims = match args.model.as_deref().zip(model.as_ref()) {
+        Some((path, model)) => Some((path.display().to_string(), read_claims(path, model)?)),
+        None => None,
     };
+    let mut evidence = LogEvidence::new(&exports, &policy, &job);
+    evidence.bank = bank.as_ref();
+    if let Some((file, read)) = &claims {
+        evidence.model = Some((file, read));
+    }
+    let report = evidence.verify();
     if let Some(page) = &args.page {
         let written = std::fs::write(page, format_log_page(&report));
         written.with_context(|| format!("cannot write {}", page.display()))?;
     }
     match args.json {
-        true => say!("{}", serde_json::to_string(&report)?),
+        true => say!("{}", format_json(&report)),
         false => say!("{}", format_log_text(&report).trim_end()),
     }
-    Ok(report.verdict)
+    Ok(report)
 }

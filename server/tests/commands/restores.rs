@@ -114,6 +114,7 @@ mod external {
     use quorate_tests::{Bucket, Postgres};
 
     use super::*;
+    use crate::verify::run_job;
 
     /// Starts a command on a shared store, and waits for its first line of output.
     fn start_shared(
@@ -133,6 +134,28 @@ mod external {
     }
 
     #[test]
+    fn jobs_are_proved_before_and_after_a_move_to_a_shared_store() {
+        let (mut world, bucket, server) =
+            (ProcessDeployment::start(), Bucket::start(), Postgres::start());
+        let (database, before) = (server.database(), run_job(&world, "before"));
+        world.run("log export --store agg --out earlier.json");
+        world.kill("agg");
+        assert!(start_shared(&world, "store copy", (&database, &bucket)).ends());
+        let address = world.aggregator.trim_start_matches("http://");
+        let serve = format!("aggregator --listen {address} --authority {}", world.authority);
+        let _running = start_shared(&world, &serve, (&database, &bucket));
+        let after = run_job(&world, "after");
+        assert!(world.fail("log receipt 1 --store agg").contains("NO_LOG"));
+        world.run("log export --store agg --out logs");
+        world.run("log export --store auth-1 --out logs --with-sets");
+        world.write("policy.txt", &world.run("log policy --store bank-1"));
+        let report = world.run(&format!("verify logs --policy policy.txt --job {after}"));
+        assert!(report.contains("bank-3 (2 of 2 sums)"), "{report}");
+        world.fail(&format!("verify logs --policy policy.txt --job {before}"));
+        world.run("verify logs earlier.json --policy policy.txt");
+    }
+
+    #[test]
     fn a_database_from_a_dump_loses_its_credentials_but_a_moved_store_does_not() {
         let (mut world, bucket, server) =
             (ProcessDeployment::start(), Bucket::start(), Postgres::start());
@@ -144,8 +167,6 @@ mod external {
         let serve = format!("aggregator --listen {address} --authority {}", world.authority);
         let running = start_shared(&world, &serve, (&first, &bucket));
         assert!(!is_suspended(&world, "anna"));
-        let said = world.fail("log export --token anna --out logs");
-        assert!(said.contains("NO_LOG") && !world.path("logs").exists(), "{said}");
         run_shell(&world, &format!("cp agg/operator.token old; pg_dump -d '{first}' >dump"));
 
         // An open transaction hides later audit events, but must not hide who created a token.

@@ -87,7 +87,7 @@ fn only_the_model_that_a_bank_computed_is_proved() {
         changed
     };
     let other = json!(weights["state"]["params"][0].as_i64().unwrap() + 1);
-    check(&change(&weights, "/state/params/0", other), "--policy 3.txt", 1, "other parameters");
+    check(&change(&weights, "/state/params/0", other), "--policy 3.txt", 3, "other parameters");
     check(&change(&weights, "/params/0", json!(99.0)), "--policy 3.txt", 2, "[\"params\"]");
     for key in ["title", "authorities/0", "row_limit/max_rows", "row_limit/sampled_rows"] {
         let changed = change(&trees, &format!("/{key}"), json!("other"));
@@ -112,9 +112,9 @@ fn only_the_model_that_a_bank_computed_is_proved() {
         check(&added, "--policy 0.txt", 2, key);
     }
     check(&change(&weights, "/hidden", json!([1.0])), "--policy 3.txt", 2, "[\"hidden\"]");
-    check(&change(&weights, "/history/0/attempt", json!(99)), "--policy 3.txt", 1, "other rounds");
+    check(&change(&weights, "/history/0/attempt", json!(99)), "--policy 3.txt", 3, "other rounds");
     let renamed = change(&weights, "/job", trees["job"].clone());
-    check(&renamed, "--policy 0.txt", 1, "other settings");
+    check(&renamed, "--policy 0.txt", 3, "other settings");
 
     // Earlier versions do not write the origin of a continued model.
     world.write("trees.json", &trees.to_string());

@@ -35,7 +35,7 @@ fn run_shell(world: &ProcessDeployment, script: &str) -> String {
     text(&done.stdout)
 }
 
-fn run_job(world: &ProcessDeployment, title: &str) -> String {
+pub(super) fn run_job(world: &ProcessDeployment, title: &str) -> String {
     let (job, data) =
         (world.create_sum(title, 3, NOISE), world.write("data.csv", "1,2,3\n4,5,6\n"));
     let banks = ["bank-1", "bank-2", "bank-3"]
@@ -79,8 +79,19 @@ fn the_manual_answers_an_auditors_four_questions() {
     );
     assert_eq!(std::fs::read(world.path("event-1.cose")).unwrap()[..2], [0xd2, 0x84]);
 
+    world.run("log export --token anna --out auth-1.json --with-sets");
+    world.write("eve", &world.run("token create eve --role observer --store auth-1"));
+    assert!(world.fail("log export --token eve --out - --with-sets").contains("only an operator"));
+    for store in ["agg", "auth-1"] {
+        let receipt = world.run(&format!("log receipt 2 --store {store}"));
+        assert_eq!(receipt.lines().filter(|line| line.contains("/bank-")).count(), 3, "{receipt}");
+    }
+
     world.kill_all();
     assert_eq!(verify(&world).0, 0);
+    world.run("verify logs/aggregator auth-1.json --policy policy.txt");
+    run_shell(&world, "head -c 100 auth-1.json >cut.json");
+    assert_eq!(world.attempt("verify cut.json --policy policy.txt").status.code(), Some(3));
     for missing in ["logs --policy late.txt", "late --policy policy.txt"] {
         assert_eq!(world.attempt(&format!("verify {missing}")).status.code(), Some(2));
     }
@@ -88,8 +99,12 @@ fn the_manual_answers_an_auditors_four_questions() {
     let (status, checks, _) = verify(&world);
     assert_eq!((status, checks), (2, vec!["E7".to_owned()]));
     run_shell(&world, "mv sets logs/auth-1/sets; sed -i s/anna/bert/ logs/auth-1/events");
-    let (status, checks, _) = verify(&world);
-    assert_eq!((status, checks), (1, vec!["E11".to_owned()]));
+    let (status, checks, report) = verify(&world);
+    assert_eq!((status, checks), (3, vec!["E11".to_owned()]));
+    assert_eq!(report["verdict"], "damaged");
+    assert!(report["findings"][0]["detail"].as_str().unwrap().contains("logs/auth-1/events"));
+    run_shell(&world, "truncate -s 100 policy.txt");
+    assert_eq!(world.attempt("verify logs --policy policy.txt").status.code(), Some(3));
 }
 
 #[test]
@@ -116,14 +131,15 @@ fn banks_that_leave_a_job_cosign_its_results() {
 #[test]
 fn banks_continue_after_a_restore_and_the_auditor_sees_the_gap() {
     let mut world = ProcessDeployment::start();
+    let first = run_job(&world, "first");
     world.kill("agg");
     run_shell(&world, "cp -a agg copy");
     world.resume("agg", "--store agg");
-    run_job(&world, "lost");
+    let lost = run_job(&world, "lost");
     world.kill("agg");
-    run_shell(&world, "rm -r agg; cp -a copy agg");
+    run_shell(&world, "rm -r agg; cp -a copy agg; quorate store restored --store agg");
     world.resume("agg", "--store agg");
-    run_job(&world, "later");
+    let later = run_job(&world, "later");
     for block in &list_blocks("sh")[..2] {
         run_shell(&world, block);
     }
@@ -132,6 +148,35 @@ fn banks_continue_after_a_restore_and_the_auditor_sees_the_gap() {
     for log in report["logs"].as_array().unwrap() {
         assert_eq!(log["cosigners"].as_object().unwrap().len(), 3, "{log}");
     }
+    let judge = |world: &ProcessDeployment, job: &String| {
+        world
+            .attempt(&format!("verify logs --policy policy.txt --job {job}"))
+            .status
+            .code()
+            .unwrap()
+    };
+    assert_eq!([&first, &lost, &later].map(|job| judge(&world, job)), [0, 2, 0]);
+}
+
+#[test]
+fn the_last_cosignature_waits_for_an_authority() {
+    let mut world = ProcessDeployment::start();
+    let (job, data) =
+        (world.create_sum("totals", 3, NOISE), world.write("data.csv", "1,2,3\n4,5,6\n"));
+    let gate = Arc::new(AtomicBool::new(true));
+    world.aggregator = start_proxy(&world.aggregator, &gate, Fault::DropsCheckpoints);
+    let names = ["bank-1", "bank-2", "bank-3"];
+    let banks = names.map(|name| world.spawn(name, &data, &["--job", &job]));
+    world.until(|| names.iter().all(|name| world.said(name, "cosigning the services' logs")));
+    world.kill("auth-1");
+    gate.store(false, Ordering::Relaxed);
+    world.until(|| names.iter().all(|name| world.said(name, "its log cannot be cosigned")));
+    world.resume("auth-1", "--store auth-1");
+    assert!(banks.into_iter().all(|mut bank| bank.ends()));
+    for block in &list_blocks("sh")[..2] {
+        run_shell(&world, block);
+    }
+    assert_eq!(verify(&world).0, 0);
 }
 
 /// Replaces every occurrence of `old` by `new`, which has the same length.
@@ -141,8 +186,16 @@ fn replace_bytes(bytes: &mut [u8], old: &[u8], new: &[u8]) {
     }
 }
 
-/// Starts a proxy, and returns its URL. While `hides` is set, the services do not recognise the checkpoints in a party's query.
-fn start_proxy(upstream: &str, hides: &Arc<AtomicBool>) -> String {
+#[derive(Clone, Copy, PartialEq)]
+enum Fault {
+    /// The services do not recognise the checkpoints in a party's query.
+    HidesOrigins,
+    /// A request for checkpoints breaks its connection.
+    DropsCheckpoints,
+}
+
+/// Starts a proxy that has a fault while `hides` is set, and returns its URL.
+fn start_proxy(upstream: &str, hides: &Arc<AtomicBool>, fault: Fault) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let (upstream, hides) = (upstream.trim_start_matches("http://").to_owned(), Arc::clone(hides));
@@ -157,7 +210,11 @@ fn start_proxy(upstream: &str, hides: &Arc<AtomicBool>) -> String {
                     while let Ok(count @ 1..) = from.read(&mut buffer) {
                         let bytes = &mut buffer[..count];
                         if hides.load(Ordering::Relaxed) {
-                            replace_bytes(bytes, b"\"quorate/", b"\"unknown/");
+                            if fault == Fault::HidesOrigins {
+                                replace_bytes(bytes, b"\"quorate/", b"\"unknown/");
+                            } else if bytes.windows(12).any(|own| own == b"/checkpoints") {
+                                break;
+                            }
                         }
                         if to.write_all(bytes).is_err() {
                             break;
@@ -174,7 +231,7 @@ fn start_proxy(upstream: &str, hides: &Arc<AtomicBool>) -> String {
 #[test]
 fn missing_proofs_do_not_replace_the_error_of_a_bank_that_leaves() {
     let (mut world, hides) = (ProcessDeployment::start(), Arc::new(AtomicBool::new(false)));
-    world.aggregator = start_proxy(&world.aggregator, &hides);
+    world.aggregator = start_proxy(&world.aggregator, &hides, Fault::HidesOrigins);
     run_job(&world, "totals");
     // After the first job, this budget has room for only one of the two rounds.
     let job = world.create_sum("fails", 3, &NOISE.replace("epsilon = 3.0", "epsilon = 1.05"));
@@ -211,7 +268,7 @@ fn edit_history(world: &mut ProcessDeployment, name: &str) {
 #[test]
 fn an_edited_history_makes_a_party_leave_or_its_service_stop() {
     let (mut world, hides) = (ProcessDeployment::start(), Arc::new(AtomicBool::new(false)));
-    let proxy = start_proxy(&world.aggregator, &hides);
+    let proxy = start_proxy(&world.aggregator, &hides, Fault::HidesOrigins);
     let direct = std::mem::replace(&mut world.aggregator, proxy.clone());
     let job = run_job(&world, "totals");
     world.aggregator = direct;

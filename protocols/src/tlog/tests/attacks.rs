@@ -6,7 +6,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 
 use super::world::{
-    AGGREGATOR, FIRST, LoggedWorld, MODEL, SECOND, TestLog, bank, cosigner_key, keys,
+    AGGREGATOR, FIRST, LoggedWorld, MODEL, SECOND, TestLog, audit, bank, cosigner_key, keys,
 };
 use crate::job::{JobPackage, Manifest, RosterEntry};
 use crate::policy::{JobCharges, Mechanism, NoiseSpec};
@@ -14,9 +14,10 @@ use crate::round::messages::ResultRecord;
 use crate::tlog::checks::LogCheck::{E1, E2, E3, E4, E5, E6, E7, E8, E9, E10, E11, E14};
 use crate::tlog::checks::{DISABLED, LogCheck};
 use crate::tlog::cosigner::{AddCheckpoint, CosignError, KnownLog, cosign};
-use crate::tlog::entry::{EntryBody, LogStart, LoggedStep, StepKind};
+use crate::tlog::entry::{EntryBody, LoggedStep, StepKind};
 use crate::tlog::exchange::{LogUpdate, ProvedCosignature, ProvedRelease, ReleaseCheck};
-use crate::tlog::note::{CheckpointNote, GAP_SUFFIX};
+use crate::tlog::internal::{LogAudit, LogEvidence};
+use crate::tlog::note::CheckpointNote;
 use crate::tlog::policy::{LogPolicy, format_policy};
 use crate::tlog::tree::TreeNodes as _;
 use crate::tlog::verify::LogVerdict::{Contradiction, Incomplete, Proved};
@@ -47,6 +48,16 @@ fn assert_found(check: LogCheck, verdict: LogVerdict, verify: impl Fn() -> LogRe
     );
     let mutant = without(check, verify);
     assert!(mutant.verdict < verdict, "the attack does not need {check:?}: {:#?}", mutant.findings);
+}
+
+/// Asserts that `check` reports `file` as damaged, that nothing is a contradiction, and that no other check finds damage.
+#[track_caller]
+fn assert_damaged(check: LogCheck, file: &str, verify: impl Fn() -> LogAudit) {
+    let audit = verify();
+    let first = &audit.report.findings[0];
+    assert_eq!((audit.name_verdict(None), first.check), ("damaged", check), "{audit:#?}");
+    assert!(first.detail.contains(file), "{first:?}");
+    assert!(!without(check, verify).is_damaged());
 }
 
 /// Returns a world with one honest round, which three of four banks cosigned.
@@ -114,7 +125,7 @@ fn every_changed_byte_of_an_entry_is_found() {
         files.extend(changed.list_files());
         files.remove("events");
         let alone = [files];
-        assert_found(E2, Contradiction, || verify_logs(&alone, &policy, "no job", None));
+        assert_damaged(E2, "0/tile/entries", || audit(&alone, &policy, "no job"));
     }
 }
 
@@ -148,7 +159,7 @@ fn an_edited_export_does_not_produce_the_signed_root() {
         exports[AGGREGATOR].retain(|path, _| !path.starts_with("cosigned/"));
         let mut policy = world.policy();
         policy.seen.clear();
-        assert_found(E2, Contradiction, || verify_logs(&exports, &policy, "", None));
+        assert_damaged(E2, "1/tile/entries", || audit(&exports, &policy, ""));
     }
 }
 
@@ -277,14 +288,20 @@ fn a_second_set_is_found_in_every_form() {
 
 #[test]
 fn false_manifests_sets_results_and_events_are_found() {
-    assert_lie(E4, Contradiction, |world| {
+    let assert_damage = |check, file: &str, change: &dyn Fn(&mut LoggedWorld)| {
+        let mut world = honest();
+        change(&mut world);
+        world.cosign(3);
+        assert_damaged(check, file, || world.audit(&world.export()));
+    };
+    assert_damage(E4, "0/jobs/", &|world| {
         let other = LoggedWorld::new(20).evidence.into_values().next().unwrap();
         world.evidence.insert(format!("jobs/{}", world.manifest.hash()), other);
         // With the sets, E7 would find the other manifest too.
         world.evidence.retain(|path, _| !path.starts_with("sets/"));
     });
     assert_lie(E7, Contradiction, |world| drop(world.run(1, &ALL[..2])));
-    assert_lie(E7, Contradiction, |world| {
+    assert_damage(E7, "0/sets/", &|world| {
         let (set, other) = (world.run(1, &ALL[..3]), world.freeze(1, &ALL));
         let bytes = world.evidence[&format!("sets/{}", other.freeze)].clone();
         world.evidence.insert(format!("sets/{}", set.freeze), bytes);
@@ -310,7 +327,7 @@ fn false_manifests_sets_results_and_events_are_found() {
         world.booked += 1;
         world.records.party = bank(99).party;
     });
-    assert_lie(E11, Contradiction, |world| {
+    assert_damage(E11, "line 2 of 1/events", &|world| {
         let event = &mut world.logs[FIRST].events[1];
         event.body = event.body.replace("anna", "bert");
     });
@@ -399,23 +416,31 @@ fn a_model_file_must_hold_the_model_that_a_bank_computed() {
     let workload = Workload::Sum { dim: 2, rounds: 3, max_abs: 9 };
     let mut code = model.code;
     code.frac_bits ^= 1;
-    for (verdict, changed) in [
-        (Contradiction, ClaimedModel { state: Hash([6; 32]), ..model.clone() }),
-        (Contradiction, ClaimedModel { workload, ..model.clone() }),
-        (Contradiction, ClaimedModel { code, ..model.clone() }),
-        (Contradiction, ClaimedModel { noise: None, ..model.clone() }),
-        (
-            Contradiction,
-            ClaimedModel { history: vec![(0, 0, vec![bank(10).party])], ..model.clone() },
-        ),
-        (Contradiction, ClaimedModel { history: vec![(7, 0, members.clone())], ..model.clone() }),
-        (Contradiction, ClaimedModel { history: vec![(0, 1, members.clone())], ..model.clone() }),
-        (Incomplete, ClaimedModel { history: Vec::new(), ..model.clone() }),
-        (Incomplete, ClaimedModel { changed_keys: vec!["params".to_owned()], ..model.clone() }),
+    for (is_damaged, changed) in [
+        (true, ClaimedModel { state: Hash([6; 32]), ..model.clone() }),
+        (true, ClaimedModel { workload, ..model.clone() }),
+        (true, ClaimedModel { code, ..model.clone() }),
+        (true, ClaimedModel { noise: None, ..model.clone() }),
+        (true, ClaimedModel { history: vec![(0, 0, vec![bank(10).party])], ..model.clone() }),
+        (true, ClaimedModel { history: vec![(7, 0, members.clone())], ..model.clone() }),
+        (true, ClaimedModel { history: vec![(0, 1, members.clone())], ..model.clone() }),
+        (false, ClaimedModel { history: Vec::new(), ..model.clone() }),
+        (false, ClaimedModel { changed_keys: vec!["params".to_owned()], ..model.clone() }),
     ] {
         let verify = || verify_model(&exports, &policy, job, |_| changed.clone(), None);
         assert_eq!(verify().jobs[0].has_model, Some(false));
-        assert_found(E9, verdict, verify);
+        if !is_damaged {
+            assert_found(E9, Incomplete, verify);
+            continue;
+        }
+        let (placed, id): (Vec<_>, _) =
+            (exports.iter().map(|own| ("", own)).collect(), job.to_string());
+        let read = |_: Option<&Manifest>| changed.clone();
+        let evidence = LogEvidence {
+            model: Some(("m.json", &read)),
+            ..LogEvidence::new(&placed, &policy, &id)
+        };
+        assert_damaged(E9, "m.json", || evidence.verify());
     }
     policy.jobs[0].model = None;
     assert_found(E9, Incomplete, || verify_model(&exports, &policy, job, |_| model.clone(), None));
@@ -423,7 +448,8 @@ fn a_model_file_must_hold_the_model_that_a_bank_computed() {
 
 #[test]
 fn a_miscounted_budget_is_found() {
-    assert_lie(E10, Contradiction, |world| world.booked = 0);
+    let world = LoggedWorld { booked: 0, ..honest() };
+    assert_damaged(E10, "1/accounts", || world.audit(&world.export()));
     assert_lie(E10, Contradiction, |world| world.records.charges.clear());
     assert_lie(E10, Contradiction, |world| {
         let set = world.freeze(1, &ALL);
@@ -451,7 +477,7 @@ fn accounts_must_have_the_terms_of_the_manifest_and_the_rounds_of_the_log() {
         let accounts = BTreeMap::from([(noise.data_set.clone(), charges.clone())]);
         let mut exports = world.export();
         exports[FIRST].insert("accounts".to_owned(), encode(&accounts));
-        assert_found(E10, Contradiction, || world.verify_exports(&exports));
+        assert_damaged(E10, "1/accounts", || world.audit(&exports));
 
         let mut at_bank = world.clone();
         at_bank.records.charges = charges;
@@ -540,13 +566,6 @@ fn a_party_finds_a_release_for_another_set_and_a_missing_quorum() {
     assert!(has_quorum(&update));
 }
 
-/// Continues `log` under an origin that admits a gap.
-fn admit_gap(log: &mut TestLog) {
-    let origin = format!("{}{GAP_SUFFIX}", log.origin);
-    log.add(None, "log.begun", EntryBody::Begun(LogStart::new(&origin, Some(&log.origin), 0)));
-    log.origin = origin;
-}
-
 #[test]
 fn a_new_origin_must_extend_the_old_one_or_admit_a_gap() {
     let ask = |known: &[CheckpointNote], log: &TestLog, old: u64| {
@@ -572,7 +591,7 @@ fn a_new_origin_must_extend_the_old_one_or_admit_a_gap() {
     assert_eq!(ask(&known, &rekey(&seen), 0), Err(CosignError::OtherSize(5)));
     assert_eq!([ask(&known, &rekey(&whole), 5), ask(&known, &rekey(&cut), 0)], [Ok(()), Ok(())]);
 
-    admit_gap(&mut cut);
+    cut.admit_gap();
     assert_eq!(ask(&known, &cut, 0), Ok(()));
     let known = [seen.sign(), cut.sign()];
     cut.origin = whole.origin;
@@ -580,10 +599,16 @@ fn a_new_origin_must_extend_the_old_one_or_admit_a_gap() {
 }
 
 #[test]
-fn a_log_that_admits_a_gap_is_never_proved() {
+fn a_log_that_admits_a_gap_is_never_proved_as_a_whole() {
     // The bank of the policy saw nothing of what was lost.
     let mut world = honest();
-    admit_gap(&mut world.logs[FIRST]);
+    world.logs[FIRST].admit_gap();
+    // Without E1, the missing cosignatures for the job do not matter.
+    let checks = without(E1, || world.verify()).findings.into_iter().map(|own| own.check);
+    assert_eq!(Vec::from_iter(checks), [E14]);
+
+    world = honest();
+    world.logs[AGGREGATOR].admit_gap();
     assert_found(E14, Incomplete, || world.verify());
 }
 

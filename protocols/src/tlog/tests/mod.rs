@@ -1,3 +1,4 @@
 mod attacks;
 mod formats;
+mod gaps;
 mod world;

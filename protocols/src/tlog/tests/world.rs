@@ -12,7 +12,8 @@ use crate::round::messages::{BlobRef, Freeze, ResultRecord, RoundFields, RoundOp
 use crate::tlog::entry::{
     EntryBody, EventText, LogEntry, LogStart, LoggedStep, SaltedEvent, StepKind,
 };
-use crate::tlog::note::{CheckpointNote, LogCheckpoint, NoteKey};
+use crate::tlog::internal::{LogAudit, LogEvidence};
+use crate::tlog::note::{CheckpointNote, GAP_SUFFIX, LogCheckpoint, NoteKey};
 use crate::tlog::policy::{ConfirmedJob, LogPolicy, format_policy};
 use crate::tlog::receipt::EntryProof;
 use crate::tlog::tiles::{TilePath, encode_bundle};
@@ -45,6 +46,12 @@ pub(super) fn cosigner_key(number: u8) -> NoteKey {
     NoteKey::of_party(&name("t"), &party, epoch, &verify)
 }
 
+/// Verifies exports that lie in the folders `0`, `1` and `2`.
+pub(super) fn audit(exports: &[ExportedFiles], policy: &LogPolicy, job: &str) -> LogAudit {
+    let exports: Vec<_> = ["0", "1", "2"].into_iter().zip(exports).collect();
+    LogEvidence::new(&exports, policy, job).verify()
+}
+
 #[derive(Clone)]
 pub(super) struct TestLog {
     pub(super) origin: String,
@@ -65,7 +72,17 @@ impl TestLog {
     pub(super) fn restore(&mut self, kept: usize) {
         self.entries.truncate(kept);
         self.events.truncate(kept);
-        let origin = self.origin.replace("/0000", "/1111");
+        let id = self.origin.rfind('/').unwrap();
+        let suffix = if self.origin.ends_with(GAP_SUFFIX) { GAP_SUFFIX } else { "" };
+        self.restart(format!("{}/{:016x}{suffix}", &self.origin[..id], kept + 1));
+    }
+
+    /// Continues under an origin that admits a gap.
+    pub(super) fn admit_gap(&mut self) {
+        self.restart(format!("{}{GAP_SUFFIX}", self.origin));
+    }
+
+    fn restart(&mut self, origin: String) {
         self.add(
             None,
             "log.begun",
@@ -324,20 +341,29 @@ impl LoggedWorld {
         exports
     }
 
-    pub(super) fn policy(&self) -> LogPolicy {
+    /// Returns the lines of a policy that confirms no job.
+    pub(super) fn format_keys(&self) -> String {
         let logs = self
             .seen
             .iter()
             .zip(1..)
             .map(|(seen, seed)| NoteKey::of_log(&seen.origin, &keys(seed).verify_key()));
         let logs: Vec<NoteKey> = logs.collect();
-        let text = format_policy((&logs, &self.seen), &name("t"), (&self.roster(), 0));
+        format_policy((&logs, &self.seen), &name("t"), (&self.roster(), 0))
+    }
+
+    pub(super) fn policy(&self) -> LogPolicy {
+        let text = self.format_keys();
         let mut confirmed = ConfirmedJob::new(self.manifest.hash(), bank(self.banks[0]).party);
         for result in &self.results {
             confirmed.push(Signed::sign(result.clone(), &keys(1)).signed()).unwrap();
         }
         confirmed.model = Some(MODEL);
         format!("{text}{confirmed}").parse().unwrap()
+    }
+
+    pub(super) fn audit(&self, exports: &[ExportedFiles]) -> LogAudit {
+        audit(exports, &self.policy(), "")
     }
 
     pub(super) fn verify_exports(&self, exports: &[ExportedFiles]) -> LogReport {

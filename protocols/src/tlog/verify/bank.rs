@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_crypto::merkle::Hash;
 
 use super::jobs::{JobAudit, list_charged};
-use super::report::{JobSummary, LogReport};
+use super::report::{JobSummary, LogAudit};
 use crate::policy::JobCharges;
 use crate::tlog::checks::LogCheck::{E9, E10};
 use crate::tlog::entry::StepKind;
@@ -22,7 +22,7 @@ pub struct BankRecords {
 }
 
 impl BankRecords {
-    pub(super) fn check(&self, audit: &JobAudit<'_>, job: &mut JobSummary, report: &mut LogReport) {
+    pub(super) fn check(&self, audit: &JobAudit<'_>, job: &mut JobSummary, report: &mut LogAudit) {
         let (name, party) = (&audit.name, &self.party);
         let receipts = self.receipts.get(&audit.job).cloned().unwrap_or_default();
         let (mut unused, mut rounds) = (receipts.clone(), BTreeSet::new());

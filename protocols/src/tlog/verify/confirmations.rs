@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::Hash;
 
-use super::jobs::JobAudit;
-use super::report::LogReport;
+use super::jobs::{JobAudit, ReleasedSets};
+use super::report::LogAudit;
 use crate::policy::NoiseSpec;
 use crate::tlog::checks::LogCheck::E9;
 use crate::tlog::entry::{LoggedStep, StepKind};
@@ -34,24 +34,87 @@ pub struct ClaimedModel {
     pub changed_keys: Vec<String>,
 }
 
+const UNCONFIRMED: &str = "no policy confirms all results; add the policy of a bank that finished this job with --seen, or \
+    select another job with --job";
+
+/// Returns the digests of a job's results by their number, up to the first round that `find` lacks.
+fn link_rounds<'a>(
+    find: impl Fn(u32) -> Option<(&'a LoggedStep, &'a Vec<Name>)>,
+) -> BTreeMap<u32, Hash> {
+    let link = |digest: &mut Hash, round| {
+        let (step, members) = find(round)?;
+        *digest = link_result(digest, step, members);
+        Some((round + 1, *digest))
+    };
+    (0..u32::MAX).scan(NO_RESULTS, link).collect()
+}
+
 impl<'a> JobAudit<'a> {
+    /// Returns the confirmations that match all released sets of a job whose aggregator kept no log, marks those sets,
+    /// and adds the rounds that reuse a set.
+    pub(super) fn check_confirmed_sets(
+        &self,
+        (sets, reused): (&mut ReleasedSets, &mut Vec<(u32, Hash)>),
+        report: &mut LogAudit,
+    ) -> Vec<&'a ConfirmedJob> {
+        if !self.is_unlogged {
+            return Vec::new();
+        }
+        let name = &self.name;
+        let released: BTreeMap<u32, LoggedStep> = self
+            .list_steps(StepKind::Release)
+            .map(|(.., step)| (step.round, LoggedStep { value: NO_RESULTS, ..*step }))
+            .collect();
+        let earlier: BTreeMap<u32, (&LoggedStep, Vec<Name>)> = (self.policy.reused.iter())
+            .filter(|(job, step)| *job == self.job && self.is_reused(step.freeze))
+            .filter(|(_, step)| !released.contains_key(&step.round))
+            .filter_map(|(_, step)| Some((step.round, (step, self.read_reused(step.freeze)?))))
+            .collect();
+        let digests = link_rounds(|round| {
+            let Some(step) = released.get(&round) else {
+                return earlier.get(&round).map(|(step, members)| (*step, members));
+            };
+            Some((step, sets.get(&(round, step.freeze))?.members.as_ref()?))
+        });
+        let (mut confirmed, mut matched) = (Vec::new(), 0);
+        for own in self.policy.sets.iter().filter(|own| own.job == self.job) {
+            let (party, digest) = (&own.party, digests.get(&own.rounds));
+            report.want(E9, digest.is_some(), || {
+                format!(
+                    "{name}: {party} accepted results for which the exports have no released set"
+                )
+            });
+            report.require(E9, digest.is_none_or(|digest| *digest == own.digest), || {
+                format!("{name}: {party} accepted other results than the logs contain")
+            });
+            if digest == Some(&own.digest) {
+                matched = own.rounds.max(matched);
+                confirmed.extend(released.range(own.rounds..).next().is_none().then_some(own));
+            }
+        }
+        for set in sets.values_mut().filter(|set| set.round < matched) {
+            set.has_result |=
+                released.get(&set.round).is_some_and(|own| own.freeze == set.set.into());
+            self.want_all_releases(set, report);
+        }
+        reused.retain(|(round, _)| !earlier.contains_key(round));
+        reused.extend(earlier.iter().map(|(round, (step, _))| (*round, step.freeze)));
+        report.want(E9, !confirmed.is_empty(), || format!("{name}: {UNCONFIRMED}"));
+        confirmed
+    }
+
     /// Returns the confirmations that match all logged results of the job.
     pub(super) fn check_confirmations(
         &self,
         members: &ResultMembers,
-        report: &mut LogReport,
+        report: &mut LogAudit,
     ) -> Vec<&'a ConfirmedJob> {
         let name = &self.name;
         let logged: BTreeMap<u32, &LoggedStep> =
             self.list_steps(StepKind::Result).map(|(.., step)| (step.round, step)).collect();
-        // The digests by their number of results. A result without members already has a finding.
-        let (mut digests, mut digest) = (BTreeMap::new(), NO_RESULTS);
-        for round in 0..u32::MAX {
-            let Some((step, parties)) = logged.get(&round).zip(members.get(&round)) else { break };
-            digest = link_result(&digest, step, parties);
-            digests.insert(round + 1, digest);
-        }
-        let (mut confirmed, mut is_covered) = (Vec::new(), logged.is_empty());
+        // A result without members already has a finding.
+        let digests = link_rounds(|round| logged.get(&round).copied().zip(members.get(&round)));
+        let (mut confirmed, mut is_covered) = (Vec::new(), self.is_unlogged || logged.is_empty());
         for own in self.policy.jobs.iter().filter(|own| own.job == self.job) {
             let (party, digest) = (&own.party, digests.get(&own.rounds));
             report.want(E9, (0..own.rounds).all(|round| logged.contains_key(&round)), || {
@@ -62,22 +125,20 @@ impl<'a> JobAudit<'a> {
             });
             let has_all = logged.keys().next_back().is_some_and(|last| *last < own.rounds);
             is_covered |= has_all;
-            if has_all && digest == Some(&own.digest) {
+            if has_all && !self.is_unlogged && digest == Some(&own.digest) {
                 confirmed.push(own);
             }
         }
-        report.want(E9, is_covered, || {
-            format!("{name}: no policy confirms all results; add the policy of a bank that finished this job with --seen, or select another job with --job")
-        });
+        report.want(E9, is_covered, || format!("{name}: {UNCONFIRMED}"));
         confirmed
     }
 
     /// Returns whether a model file holds the model that a bank computed from the job's last result.
     pub(super) fn check_model(
         &self,
-        model: &ClaimedModel,
+        (file, model): &(&str, ClaimedModel),
         (confirmed, members): (&[&ConfirmedJob], &ResultMembers),
-        report: &mut LogReport,
+        report: &mut LogAudit,
     ) -> bool {
         let (name, rounds) = (&self.name, model.history.len());
         let computed: Vec<Hash> = confirmed
@@ -91,7 +152,7 @@ impl<'a> JobAudit<'a> {
                 && manifest.privacy.noise() == model.noise.as_ref()
         });
         let attempts: BTreeMap<u32, u16> = self
-            .list_steps(StepKind::Result)
+            .list_steps(if self.is_unlogged { StepKind::Release } else { StepKind::Result })
             .map(|(.., step)| (step.round, step.attempt))
             .collect();
         let has_history = (0u32..).zip(&model.history).all(|(index, (round, attempt, claimed))| {
@@ -103,19 +164,19 @@ impl<'a> JobAudit<'a> {
             report.want(E9, !computed.is_empty(), || {
                 format!("{name}: no policy confirms a model after {rounds} rounds; pass the job's last model, and a policy from `quorate log policy --with-models`")
             }),
-            report.require(E9, computed.iter().all(|hash| *hash == model.state), || {
-                format!("{name}: the model file has other parameters than a bank computed")
+            report.inspect(E9, computed.iter().all(|hash| *hash == model.state), || {
+                format!("{name}: {file} has other parameters than a bank computed")
             }),
-            report.require(E9, has_settings, || {
-                format!("{name}: the model file has other settings than the manifest")
+            report.inspect(E9, has_settings, || {
+                format!("{name}: {file} has other settings than the manifest")
             }),
-            report.require(E9, has_history, || {
-                format!("{name}: the model file names other rounds or contributors than the logs")
+            report.inspect(E9, has_history, || {
+                format!("{name}: {file} names other rounds or contributors than the logs")
             }),
             // Another version of the program may describe the same parameters differently.
             report.want(E9, model.changed_keys.is_empty(), || {
                 let keys = &model.changed_keys;
-                format!("{name}: the keys {keys:?} of the model file do not follow from its parameters; the file was edited, or another version wrote it")
+                format!("{name}: the keys {keys:?} of {file} do not follow from its parameters; the file was edited, or another version wrote it")
             }),
         ];
         !passed.contains(&false)

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 
-use super::ExportedFiles;
 use super::confirmations::{ClaimedModel, ResultMembers};
+use super::evidence::{LogEvidence, want_export};
 use super::history::{CheckedLog, JobEntries, list_pinned};
-use super::report::{JobSummary, LogReport, LogVerdict, ReleasedSetSummary, SpentNoise};
+use super::report::{JobSummary, LogAudit, LogVerdict, ReleasedSetSummary, SpentNoise};
 use crate::job::{JobPackage, Manifest, RosterEntry};
 use crate::policy::{JobCharges, NoiseSpec};
 use crate::rejection::{Code, Rejection};
@@ -17,6 +17,7 @@ use crate::round::{check_members, check_open};
 use crate::tlog::checks::LogCheck::{E1, E4, E5, E6, E7, E8, E10, E11, E14};
 use crate::tlog::entry::{LoggedStep, StepKind};
 use crate::tlog::exchange::AGGREGATOR_LOG;
+use crate::tlog::note::parse_origin;
 use crate::tlog::policy::LogPolicy;
 use crate::wire::{Name, Signed, decode, decode_own};
 
@@ -36,13 +37,14 @@ pub(super) struct JobAudit<'a> {
     /// The beginning of the job's id, for findings.
     pub(super) name: String,
     pub(super) policy: &'a LogPolicy,
-    exports: &'a [ExportedFiles],
+    /// Whether a bank says that the aggregator kept no log of the job.
+    pub(super) is_unlogged: bool,
+    evidence: LogEvidence<'a>,
     logs: &'a [CheckedLog<'a>],
 }
 
-fn is_aggregator(log: &CheckedLog<'_>) -> bool {
-    log.service.as_str() == AGGREGATOR_LOG
-}
+/// The released sets of a job, by round and hash.
+pub(super) type ReleasedSets = BTreeMap<(u32, Hash), ReleasedSetSummary>;
 
 /// Returns the steps that the report relies on: all except aborts that follow no vote and come after `cosigned` entries.
 ///
@@ -94,33 +96,45 @@ impl<'a> JobAudit<'a> {
     /// Finds the job's manifest, and checks its approvals.
     pub(super) fn new(
         job: Hash,
-        (exports, logs): (&'a [ExportedFiles], &'a [CheckedLog<'a>]),
-        policy: &'a LogPolicy,
-        report: &mut LogReport,
+        (evidence, logs): (LogEvidence<'a>, &'a [CheckedLog<'a>]),
+        report: &mut LogAudit,
     ) -> Self {
         let name = format!("job {:.12}", job.to_string());
         let (mut manifest, mut approvals) = (None, Vec::new());
-        for bytes in exports.iter().filter_map(|files| files.get(&format!("jobs/{job}"))) {
+        let policy = evidence.policy;
+        for (place, bytes) in evidence.list_copies(&format!("jobs/{job}")) {
             let package = decode::<JobPackage>(bytes).ok();
             let has_hash = package.as_ref().is_some_and(|package| package.manifest.hash() == job);
-            let has_hash = report.require(E4, has_hash, || {
-                format!("{name}: an exported manifest does not have the job's hash")
+            let has_hash = report.inspect(E4, has_hash, || {
+                format!("{place}/jobs/{job} is not the manifest of this job")
             });
             if let Some(package) = package.filter(|_| has_hash) {
+                let keys = &package.manifest.authorities;
+                let mut all = package.approvals.iter();
+                let is_signed =
+                    all.all(|own| keys.iter().any(|key| own.verify(&key.verify).is_ok()));
+                report.inspect(E4, is_signed, || {
+                    format!("{place}/jobs/{job} has an invalid approval")
+                });
                 manifest = Some(package.manifest);
                 approvals.extend(package.approvals);
             }
         }
         report.want(E4, manifest.is_some(), || {
-            format!("{name}: no export contains the manifest; export each authority with --store")
+            format!("{name}: no export contains the manifest, jobs/{job}; export each authority as its operator")
         });
-        let audit = Self { job, manifest, name, policy, exports, logs };
+        let is_unlogged = policy.sets.iter().any(|own| own.job == job);
+        let audit = Self { job, manifest, name, policy, is_unlogged, evidence, logs };
         let (Some(manifest), name) = (&audit.manifest, &audit.name) else { return audit };
         let pinned =
             Name::new(AGGREGATOR_LOG).map(|own| list_pinned(policy, &manifest.tenant, &own));
-        report.want(E4, pinned.is_ok_and(|keys| keys.contains(&manifest.aggregator)), || {
-            format!("{name}: the policy does not pin the aggregator's key in the manifest")
-        });
+        // A bank that took part has accepted the key in the manifest.
+        let has_joined = is_unlogged || policy.during.contains_key(&job);
+        report.want(
+            E4,
+            has_joined || pinned.is_ok_and(|keys| keys.contains(&manifest.aggregator)),
+            || format!("{name}: the policy does not pin the aggregator's key in the manifest"),
+        );
         for authority in &manifest.authorities {
             let mut valid = approvals.iter().filter_map(|own| own.verify(&authority.verify).ok());
             let has_approved =
@@ -157,14 +171,61 @@ impl<'a> JobAudit<'a> {
     ) -> impl Iterator<Item = (&'a CheckedLog<'a>, u64, &'a LoggedStep)> {
         // Only the aggregator can speak for its steps, and only authorities for theirs.
         let is_of_aggregator = matches!(kind, StepKind::Frozen | StepKind::Result);
-        let logs = self.list_logs().filter(move |(log, _)| is_aggregator(log) == is_of_aggregator);
+        let logs = self.list_logs().filter(move |(log, _)| log.is_aggregator() == is_of_aggregator);
         let steps =
             logs.flat_map(|(log, own)| own.steps.iter().map(move |(seq, step)| (log, *seq, step)));
         steps.filter(move |(.., step)| step.kind == kind)
     }
 
-    pub(super) fn check(&self, model: Option<&ClaimedModel>, report: &mut LogReport) -> JobSummary {
-        let name = &self.name;
+    /// Checks that the logs on which the job rests are exported, and that none of their gaps overlaps the job.
+    ///
+    /// # Security
+    /// A service that admits a gap can write any history, and put an old job after the gap. So only the checkpoints that
+    /// banks cosigned during the job show where the job lies.
+    fn check_gaps(&self, report: &mut LogAudit) {
+        let (name, policy) = (&self.name, self.policy);
+        let during = policy.during.get(&self.job).map_or(&[][..], Vec::as_slice);
+        let is_placed = !during.is_empty() && !policy.unplaced.contains(&self.job);
+        if !is_placed {
+            self.evidence.want_all_exports(self.logs, report);
+        }
+        for seen in during {
+            let owner = parse_origin(&seen.origin);
+            if self.is_unlogged && owner.is_some_and(|(_, own)| own.as_str() == AGGREGATOR_LOG) {
+                continue;
+            }
+            let Some(log) = want_export(&seen.origin, self.logs, report) else { continue };
+            report.want(E14, log.contains(seen), || {
+                let (origin, size, place) = (&seen.origin, seen.size, log.place);
+                format!("{name}: a bank saw {size} entries of {origin} during the job, which {place} does not continue; use an export from before the loss")
+            });
+        }
+        for log in self.logs {
+            let first = log.jobs.get(&self.job).map(|entries| entries.first);
+            let is_seen = during.iter().any(|seen| log.is_own(&seen.origin));
+            // An authority may have released more keys after the banks left. The aggregator can add nothing without them.
+            let overlaps = |after: u64| match first {
+                _ if !is_placed => true,
+                Some(_) if log.is_aggregator() => !is_seen && !self.is_unlogged,
+                Some(first) => !is_seen || first <= after,
+                None => false,
+            };
+            for gap in log.gaps.iter().filter(|gap| overlaps(gap.after)) {
+                report.want(E14, false, || format!("{name}: {}", gap.detail));
+            }
+        }
+    }
+
+    pub(super) fn check(
+        &self,
+        model: Option<&(&str, ClaimedModel)>,
+        report: &mut LogAudit,
+    ) -> JobSummary {
+        let (name, is_selected) = (&self.name, !self.evidence.job.is_empty());
+        // Among all jobs, every gap already has a finding.
+        if is_selected {
+            self.check_gaps(report);
+        }
         let noise = self.manifest.as_ref().and_then(|manifest| manifest.privacy.noise());
         let (mut charged, mut aborted) = (None, BTreeSet::new());
         for (log, entries) in self.list_logs() {
@@ -172,14 +233,17 @@ impl<'a> JobAudit<'a> {
             report.want(E14, !entries.has_stated, || {
                 format!("{name}: {service} stored some events of this job without a log, so they are only stated")
             });
-            let steps = list_relevant(entries, log.cosigned);
+            let cosigned = log.count_cosigned_for(&self.job, self.policy);
+            let steps = list_relevant(entries, cosigned);
             let last = steps.last().map(|(seq, _)| *seq).max(entries.approval);
-            // A log without any quorum already has a finding.
-            report.want(E1, log.cosigned == 0 || last.is_none_or(|last| last <= log.cosigned), || {
-                let cosigned = log.cosigned;
-                format!("{name}: a quorum cosigned only the first {cosigned} entries of {service}, but the job has later steps")
+            let is_covered = cosigned > 0 && last.is_none_or(|last| last <= cosigned);
+            // Among all jobs, a log without any quorum already has a finding.
+            let is_exempt =
+                (!is_selected && log.cosigned == 0) || (self.is_unlogged && log.is_aggregator());
+            report.want(E1, is_covered || is_exempt, || {
+                format!("{name}: a quorum of the policy cosigned only the first {cosigned} entries of {service}, but the job has later steps; run the job's parties again, and export again")
             });
-            if is_aggregator(log) || entries.steps.is_empty() {
+            if log.is_aggregator() || entries.steps.is_empty() {
                 continue;
             }
             if let Some(seq) = entries.bare_release {
@@ -197,7 +261,8 @@ impl<'a> JobAudit<'a> {
             }
         }
         let mut sets = self.check_sets(report);
-        let reused = self.check_results(&mut sets, report);
+        let mut reused = self.check_results(&mut sets, report);
+        let mut confirmed = self.check_confirmed_sets((&mut sets, &mut reused), report);
         let mut members: ResultMembers = sets
             .values()
             .filter(|set| set.has_result)
@@ -216,7 +281,7 @@ impl<'a> JobAudit<'a> {
             reused_parties.extend(earlier.iter().flatten().cloned());
             members.extend(earlier.map(|earlier| (*round, earlier)));
         }
-        let confirmed = self.check_confirmations(&members, report);
+        confirmed.extend(self.check_confirmations(&members, report));
         let has_model =
             model.map(|model| self.check_model(model, (confirmed.as_slice(), &members), report));
         let spent = noise.zip(charged).map(|(noise, rounds)| {
@@ -259,7 +324,7 @@ impl<'a> JobAudit<'a> {
         &self,
         log: &CheckedLog<'_>,
         entries: &JobEntries,
-        report: &mut LogReport,
+        report: &mut LogAudit,
     ) -> BTreeMap<u32, RoundDecisions> {
         let rho = self.manifest.as_ref().map(|own| own.privacy.noise().map_or(0, NoiseSpec::rho));
         // The earlier steps of such a job can be among the stated events.
@@ -327,42 +392,48 @@ impl<'a> JobAudit<'a> {
         log: &CheckedLog<'_>,
         noise: &NoiseSpec,
         rounds: &BTreeMap<u32, RoundDecisions>,
-        report: &mut LogReport,
+        report: &mut LogAudit,
     ) {
         let (name, service) = (&self.name, &log.service);
+        let (place, bytes) = (log.place, log.files.get("accounts"));
         let accounts: Option<BTreeMap<Name, BTreeMap<Hash, JobCharges>>> =
-            log.files.get("accounts").and_then(|bytes| decode_own(bytes).ok());
-        report.want(E10, accounts.is_some(), || {
-            format!("{name}: the export of {service} contains no privacy accounts")
+            bytes.and_then(|bytes| decode_own(bytes).ok());
+        report.want(E10, bytes.is_some(), || format!("{place}/accounts is missing"));
+        // Nobody signs the accounts.
+        report.inspect(E10, bytes.is_none() || accounts.is_some(), || {
+            format!("{place}/accounts is unreadable")
         });
         let Some(accounts) = accounts else { return };
         let charges = accounts.get(&noise.data_set).and_then(|jobs| jobs.get(&self.job));
         let booked = list_charged(charges, noise);
-        report.require(E10, booked.is_some(), || {
-            format!("{name}: the accounts of {service} have another cost, epsilon or delta than the manifest")
+        report.inspect(E10, booked.is_some(), || {
+            format!("{name}: {place}/accounts has another cost, epsilon or delta than the manifest")
         });
         let Some(booked) = booked else { return };
         let has_releases =
             rounds.iter().all(|(round, own)| !own.is_released || booked.contains(round));
         let charged = rounds.iter().filter(|(_, own)| own.vote.is_some()).map(|(round, _)| round);
         // The accounts are read after the checkpoint, so a running job can differ. A release is never refunded.
-        if report.require(E10, has_releases, || {
-            format!("{name}: {service} released a round that its accounts do not charge")
+        if report.inspect(E10, has_releases, || {
+            format!("{name}: {service} released a round that {place}/accounts does not charge")
         }) {
             report.want(E10, charged.eq(&booked), || {
-                format!("{name}: the accounts of {service} charge other rounds than its log")
+                format!("{name}: {place}/accounts charges other rounds than the log")
             });
         }
     }
 
     /// Compares the sets that the services name, and reads the members of each released set.
-    fn check_sets(&self, report: &mut LogReport) -> BTreeMap<(u32, Hash), ReleasedSetSummary> {
+    fn check_sets(&self, report: &mut LogAudit) -> ReleasedSets {
         let name = &self.name;
+        let was_restarted = |log: &CheckedLog<'_>| {
+            log.jobs.get(&self.job).is_some_and(|own| log.was_restarted(own.first))
+        };
         let frozen: BTreeMap<(u32, u16), (bool, Hash)> = self
             .list_steps(StepKind::Frozen)
-            .map(|(log, _, step)| ((step.round, step.attempt), (log.was_restarted(), step.freeze)))
+            .map(|(log, _, step)| ((step.round, step.attempt), (was_restarted(log), step.freeze)))
             .collect();
-        let (mut sets, mut first, mut unknown) = (BTreeMap::new(), BTreeMap::new(), 0);
+        let (mut sets, mut first, mut unknown) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
         for (log, seq, step) in self.list_steps(StepKind::Release) {
             let (service, round) = (&log.service, step.round);
             let named = (step.attempt, step.label, step.freeze);
@@ -382,9 +453,9 @@ impl<'a> JobAudit<'a> {
             }
             let summary = sets.entry((round, step.freeze)).or_insert_with(|| {
                 let path = format!("sets/{}", step.freeze);
-                let bytes = self.exports.iter().find_map(|files| files.get(&path));
-                unknown += u32::from(bytes.is_none());
-                let members = bytes.and_then(|bytes| self.read_members(bytes, step, report));
+                let copy = self.evidence.list_copies(&path).into_iter().next();
+                let members = copy.and_then(|copy| self.read_members(copy, step, report));
+                unknown.extend(copy.is_none().then_some(path));
                 let is_unlisted = |entry: &&RosterEntry| {
                     let tenant = self.manifest.as_ref().map(|manifest| &manifest.tenant);
                     tenant.is_none_or(|tenant| !self.policy.lists_party(tenant, entry))
@@ -403,22 +474,26 @@ impl<'a> JobAudit<'a> {
             });
             summary.events.insert(service.clone(), seq);
         }
-        report.want(E7, unknown == 0, || {
-            format!("{name}: the exports lack {unknown} signed sets; export an authority with --with-sets")
+        report.want(E7, unknown.is_empty(), || {
+            let (count, first) = (unknown.len(), unknown.first().map_or("", String::as_str));
+            format!("{name}: the exports lack {count} signed sets, among them {first}; export an authority with --with-sets")
         });
         sets
     }
 
     fn read_members(
         &self,
-        bytes: &[u8],
+        (place, bytes): (&str, &[u8]),
         step: &LoggedStep,
-        report: &mut LogReport,
+        report: &mut LogAudit,
     ) -> Option<Vec<RosterEntry>> {
         let (name, round) = (&self.name, step.round);
         let set = decode::<Signed<Freeze>>(bytes).ok().filter(|set| set.hash() == step.freeze);
-        report.require(E7, set.is_some(), || {
-            format!("{name}, round {round}: the exported set does not have the logged hash")
+        report.inspect(E7, set.is_some(), || {
+            format!(
+                "{name}, round {round}: {place}/sets/{} does not have the logged hash",
+                step.freeze
+            )
         });
         match check_set(self.manifest.as_ref()?, &set?, step) {
             Ok(members) => Some(members),
@@ -432,26 +507,22 @@ impl<'a> JobAudit<'a> {
     }
 
     /// Returns whether another job released a key for this set. A round can reuse the sum of such a set.
-    fn is_reused(&self, set: Hash) -> bool {
-        let jobs = self.logs.iter().filter(|log| !is_aggregator(log)).flat_map(|log| &log.jobs);
+    pub(super) fn is_reused(&self, set: Hash) -> bool {
+        let jobs = self.logs.iter().filter(|log| !log.is_aggregator()).flat_map(|log| &log.jobs);
         let mut steps = jobs.filter(|(job, _)| **job != self.job).flat_map(|(_, own)| &own.steps);
         steps.any(|(_, step)| step.kind == StepKind::Release && step.freeze == set)
     }
 
     /// Returns the members of a set that another job released.
-    fn read_reused(&self, hash: Hash) -> Option<Vec<Name>> {
-        let files = self.exports.iter().filter_map(|files| files.get(&format!("sets/{hash}")));
-        let mut sets = files.filter_map(|bytes| decode::<Signed<Freeze>>(bytes).ok());
+    pub(super) fn read_reused(&self, hash: Hash) -> Option<Vec<Name>> {
+        let files = self.evidence.list_copies(&format!("sets/{hash}")).into_iter();
+        let mut sets = files.filter_map(|(_, bytes)| decode::<Signed<Freeze>>(bytes).ok());
         let set = sets.find(|set| set.hash() == hash)?.peek().ok()?;
         set.members.iter().map(|header| header.peek().ok().map(|header| header.party)).collect()
     }
 
     /// Matches the aggregator's results with the released sets. Returns the rounds that reuse a sum, each with its set.
-    fn check_results(
-        &self,
-        sets: &mut BTreeMap<(u32, Hash), ReleasedSetSummary>,
-        report: &mut LogReport,
-    ) -> Vec<(u32, Hash)> {
+    fn check_results(&self, sets: &mut ReleasedSets, report: &mut LogAudit) -> Vec<(u32, Hash)> {
         let name = &self.name;
         let (mut rounds, mut reused) = (BTreeSet::new(), Vec::new());
         let released: BTreeSet<u32> = sets.keys().map(|(round, _)| *round).collect();
@@ -459,7 +530,6 @@ impl<'a> JobAudit<'a> {
             .list_steps(StepKind::Release)
             .map(|(.., step)| (step.freeze, step.label))
             .collect();
-        let authorities = || self.manifest.iter().flat_map(|manifest| &manifest.authorities);
         for (log, seq, step) in self.list_steps(StepKind::Result) {
             let round = step.round;
             report.require(E8, rounds.insert(round), || {
@@ -487,19 +557,28 @@ impl<'a> JobAudit<'a> {
             });
             set.has_result = true;
             set.events.insert(log.service.clone(), seq);
-            for authority in authorities().map(|authority| &authority.name) {
-                // A missing log already has a finding.
-                let is_logged =
-                    set.events.contains_key(authority) || self.find_entries(authority).is_none();
-                report.want(E8, is_logged, || {
-                    format!("{name}, round {round}: the log of {authority} lacks the release for the result")
-                });
-            }
+            self.want_all_releases(set, report);
         }
-        let has_aggregator = self.logs.iter().any(is_aggregator);
-        report.want(E8, has_aggregator || sets.is_empty(), || {
-            format!("{name}: there is no log of the aggregator, so the results cannot be checked")
+        let has_aggregator = self.list_logs().any(|(log, _)| log.is_aggregator());
+        report.want(E8, has_aggregator || self.is_unlogged || sets.is_empty(), || {
+            format!("{name}: neither a log of the aggregator nor a policy has the results; add the policy of a bank that finished this job with --seen")
         });
         reused
+    }
+
+    /// Checks that every authority logged the release of a set that has a result.
+    pub(super) fn want_all_releases(&self, set: &ReleasedSetSummary, report: &mut LogAudit) {
+        let (name, round) = (&self.name, set.round);
+        let authorities = self.manifest.iter().flat_map(|manifest| &manifest.authorities);
+        for authority in authorities.map(|authority| &authority.name) {
+            // A missing log already has a finding.
+            let is_logged =
+                set.events.contains_key(authority) || self.find_entries(authority).is_none();
+            report.want(E8, is_logged, || {
+                format!(
+                    "{name}, round {round}: the log of {authority} lacks the release for the result"
+                )
+            });
+        }
     }
 }

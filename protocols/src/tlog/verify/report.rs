@@ -1,5 +1,6 @@
 //! Defines what the verification of exported logs found.
 
+use core::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
@@ -14,9 +15,9 @@ use crate::wire::Name;
 pub enum LogVerdict {
     #[default]
     Proved,
-    /// The evidence does not suffice for a check.
+    /// The evidence is missing or damaged.
     Incomplete,
-    /// The evidence contradicts itself or the policy.
+    /// Signed statements contradict each other or the policy.
     Contradiction,
 }
 
@@ -130,12 +131,48 @@ pub struct LogReport {
     pub acts: Vec<LoggedAct>,
 }
 
-impl LogReport {
+/// A report, and which of its findings are about damaged files. Programs match on [`LogVerdict`], so it gains no variant.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct LogAudit {
+    pub report: LogReport,
+    /// The details of those findings.
+    damaged: BTreeSet<String>,
+}
+
+impl From<LogReport> for LogAudit {
+    fn from(report: LogReport) -> Self {
+        Self { report, damaged: BTreeSet::new() }
+    }
+}
+
+impl LogAudit {
+    /// Returns whether a file is damaged, and nothing proves a contradiction.
+    #[must_use]
+    pub fn is_damaged(&self) -> bool {
+        self.report.verdict == LogVerdict::Incomplete && !self.damaged.is_empty()
+    }
+
+    /// Returns the word for the verdict of a finding, or else of the whole report.
+    #[must_use]
+    pub fn name_verdict(&self, finding: Option<&LogFinding>) -> &'static str {
+        let is_damaged =
+            finding.map_or(self.is_damaged(), |own| self.damaged.contains(&own.detail));
+        match finding.map_or(self.report.verdict, |own| own.verdict) {
+            LogVerdict::Proved => "proved",
+            LogVerdict::Incomplete if is_damaged => "damaged",
+            LogVerdict::Incomplete => "incomplete",
+            LogVerdict::Contradiction => "contradiction",
+        }
+    }
+
     /// Drops repeated findings, and puts the gravest first.
     pub(super) fn order_findings(&mut self) {
         let mut seen = BTreeSet::new();
-        self.findings.retain(|own| seen.insert((own.check, own.verdict, own.detail.clone())));
-        self.findings.sort_by_key(|own| (core::cmp::Reverse(own.verdict), own.check));
+        let (findings, damaged) = (&mut self.report.findings, &self.damaged);
+        findings.retain(|own| seen.insert((own.check, own.verdict, own.detail.clone())));
+        findings
+            .sort_by_key(|own| (Reverse((own.verdict, damaged.contains(&own.detail))), own.check));
     }
 
     /// Records a finding unless `condition` holds. Returns whether the check passed.
@@ -147,13 +184,26 @@ impl LogReport {
     ) -> bool {
         let has_passed = check.holds(condition);
         if !has_passed {
-            self.verdict = self.verdict.max(verdict);
-            self.findings.push(LogFinding { check, verdict, detail: describe() });
+            self.report.verdict = self.report.verdict.max(verdict);
+            self.report.findings.push(LogFinding { check, verdict, detail: describe() });
         }
         has_passed
     }
 
-    /// Records a contradiction unless `condition` holds.
+    /// Records a damaged file unless `condition` holds. Anybody could have changed the file, so it proves no contradiction.
+    pub(super) fn inspect(
+        &mut self,
+        check: LogCheck,
+        condition: bool,
+        describe: impl FnOnce() -> String,
+    ) -> bool {
+        let is_intact = self.want(check, condition, describe);
+        let finding = self.report.findings.last().filter(|_| !is_intact);
+        self.damaged.extend(finding.map(|own| own.detail.clone()));
+        is_intact
+    }
+
+    /// Records a contradiction unless `condition` holds. Only signed statements and the policy may decide `condition`.
     pub(super) fn require(
         &mut self,
         check: LogCheck,
@@ -180,13 +230,15 @@ mod tests {
 
     #[test]
     fn a_repeated_finding_is_reported_once() {
-        let mut report = LogReport::default();
+        let mut report = LogAudit::default();
         for detail in ["a", "b", "a"] {
             report.want(LogCheck::E3, false, || detail.to_owned());
         }
         report.require(LogCheck::E14, false, || "c".to_owned());
+        report.inspect(LogCheck::E11, false, || "d".to_owned());
         report.order_findings();
-        let details: Vec<&str> = report.findings.iter().map(|own| own.detail.as_str()).collect();
-        assert_eq!(details, ["c", "a", "b"]);
+        let details: Vec<&str> =
+            report.report.findings.iter().map(|own| own.detail.as_str()).collect();
+        assert_eq!(details, ["c", "d", "a", "b"]);
     }
 }

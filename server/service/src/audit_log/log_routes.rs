@@ -4,6 +4,8 @@
 //! An entry shows the time and the job of its audit event. So only callers who may read the audit log may read entries, unless
 //! the operator publishes them. Parties receive checkpoints instead.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::{Path, Query, State};
@@ -13,10 +15,11 @@ use axum::routing::MethodFilter as M;
 use axum::{Json, Router};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use quorate_protocols::internal::find_cosigned_job;
 use quorate_protocols::tlog::entry::{LogEntry, SaltedEvent};
 use quorate_protocols::tlog::note::{CheckpointNote, NoteKey};
-use quorate_protocols::wire::decode_own;
-use quorate_runtime::store::{AuditEntry, AuditRecord, EnteredEvent};
+use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_runtime::store::{AuditEntry, AuditRecord, Batch, EnteredEvent};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -27,7 +30,7 @@ use crate::access::rights::{Right, Routes};
 use crate::http::problem::Answer;
 use crate::routes::octets;
 
-/// Kind of the aggregator's records with each party's last [`StoredCosignature`], by service and party.
+/// Kind of the records with each party's last [`StoredCosignature`], by service and party, and by job if it names one.
 pub const COSIGNATURE: &str = "cosignature";
 /// The number of audit events that one answer covers.
 pub const EVENTS_PAGE: u32 = 1000;
@@ -74,24 +77,43 @@ pub fn routes(guard: &Arc<AccessGuard>, log: &Arc<ServiceLog>, is_public: bool) 
         .with_state(Arc::clone(log))
 }
 
+/// Adds the write that keeps a party's cosignature of a service's log, in place of its previous one.
+pub fn put_cosignature(
+    batch: Batch,
+    (service, party): (&Name, &Name),
+    key: &NoteKey,
+    note: &CheckpointNote,
+) -> Batch {
+    let job = find_cosigned_job(note).map(|job| format!("job:{job}/")).unwrap_or_default();
+    let record: StoredCosignature = (key.to_string(), note.to_string());
+    batch.put_record(COSIGNATURE, &format!("{job}{service}/{party}"), encode(&record))
+}
+
 async fn list_cosignatures(log: &ServiceLog) -> Answer<Vec<StoredCosignature>> {
-    log.require()?;
     let records = log.store().list_newest_records(COSIGNATURE).await?;
     Ok(records.iter().filter_map(|(_, record)| decode_own(record).ok()).collect())
 }
 
-/// Adds the cosignatures that parties gave to exactly this checkpoint.
-async fn add_cosignatures(log: &ServiceLog, note: &mut CheckpointNote) -> Answer<()> {
+/// Returns the cosigned checkpoints that this service's current key signed. The one with most cosigners comes first.
+async fn list_cosigned(log: &ServiceLog) -> Answer<Vec<CheckpointNote>> {
+    let own = [log.keys().verify_key()];
+    let mut merged = BTreeMap::new();
     for (key, text) in list_cosignatures(log).await? {
-        if let (Ok(key), Ok(mut cosigned)) =
-            (key.parse::<NoteKey>(), text.parse::<CheckpointNote>())
-        {
-            // A party must not add lines in the name of the log or of another party.
-            cosigned.keep_signatures(&[&key]);
-            note.merge(&cosigned);
-        }
+        let (Ok(key), Ok(mut note)) = (key.parse::<NoteKey>(), text.parse::<CheckpointNote>())
+        else {
+            continue;
+        };
+        let Some(signer) = note.find_signer(&own) else { continue };
+        // A party must not add lines in the name of another party.
+        note.keep_signatures(&[&signer, &key]);
+        let checkpoint = (note.checkpoint().size, note.checkpoint().origin.clone());
+        let (count, known) = merged.entry(checkpoint).or_insert_with(|| (0, note.clone()));
+        known.merge(&note);
+        *count += 1;
     }
-    Ok(())
+    let mut notes: Vec<(usize, CheckpointNote)> = merged.into_values().rev().collect();
+    notes.sort_by_key(|(count, _)| Reverse(*count));
+    Ok(notes.into_iter().map(|(_, note)| note).collect())
 }
 
 async fn checkpoint(State(log): State<Arc<ServiceLog>>) -> Answer {
@@ -129,10 +151,9 @@ async fn events(
     Ok(Json(events.into_iter().filter_map(disclose).collect()))
 }
 
-/// Proves an audit event under the newest checkpoint.
+/// Proves an audit event under the checkpoint that most parties cosigned.
 pub async fn make_receipt(log: &ServiceLog, event: u64) -> Answer<EventReceipt> {
-    let mut proof = log.prove(event).await?;
-    add_cosignatures(log, &mut proof.note).await?;
+    let proof = log.prove(event, list_cosigned(log).await?).await?;
     let verify = log.keys().verify_key();
     Ok(EventReceipt {
         event,
@@ -154,8 +175,7 @@ async fn receipt(
 #[cfg(test)]
 mod tests {
     use quorate_crypto::keys::Identity;
-    use quorate_protocols::wire::Name;
-    use quorate_runtime::store::{Batch, Store};
+    use quorate_runtime::store::Store;
     use serde_json::json;
 
     use super::*;

@@ -46,8 +46,8 @@ const PAGE: u32 = 1024;
 const CACHED_TILES: usize = 64;
 
 /// Why a shared store has no log.
-pub const NO_LOG: &str = "aggregators that share a PostgreSQL store keep no verifiable log; export the logs of the \
-    authorities instead";
+pub const NO_LOG: &str = "aggregators that share a PostgreSQL store keep no verifiable log; jobs are proved by the \
+    logs of the authorities";
 
 /// The log of one service.
 pub struct ServiceLog {
@@ -353,10 +353,22 @@ impl ServiceLog {
         Ok(EntryProof { entry, index, proof, note })
     }
 
-    /// Proves that the entry of an audit event is in the log.
-    pub(crate) async fn prove(&self, event: u64) -> Result<EntryProof, Problem> {
-        let (mut tree, note) = self.lock().await?;
-        self.prove_under(&mut tree, note, event).await
+    /// Proves that the entry of an audit event is in the log: under the first of `notes` that covers it, or else under the
+    /// newest checkpoint.
+    pub(crate) async fn prove(
+        &self,
+        event: u64,
+        notes: Vec<CheckpointNote>,
+    ) -> Result<EntryProof, Problem> {
+        let (mut tree, newest) = self.lock().await?;
+        for note in notes {
+            let LogCheckpoint { size, root, .. } = *note.checkpoint();
+            tree.load(&self.store, [size; 2]).await?;
+            if (event..=tree.size).contains(&size) && tree.root(size) == Some(root) {
+                return self.prove_under(&mut tree, note, event).await;
+            }
+        }
+        self.prove_under(&mut tree, newest, event).await
     }
 
     /// Compares a party's checkpoints with the log `origin`. Returns the largest size from which the party needs a proof, and

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
-use quorate_protocols::tlog::verify::LogReport;
+use quorate_protocols::internal::LogAudit;
 use quorate_runtime::service::Service;
 use quorate_service::commands::client::address;
 use quorate_service::commands::operator_args::{AGGREGATOR, SecretArgument, asked};
@@ -76,11 +76,11 @@ impl Dossier {
 }
 
 /// Returns the report of `quorate verify` as an HTML page.
-pub(super) fn format_log_page(report: &LogReport) -> String {
+pub(super) fn format_log_page(report: &LogAudit) -> String {
     page::html(&Dossier::of_logs(report))
 }
 
 /// Returns the report of `quorate verify` for a terminal.
-pub(super) fn format_log_text(report: &LogReport) -> String {
+pub(super) fn format_log_text(report: &LogAudit) -> String {
     page::text(&Dossier::of_logs(report))
 }

@@ -199,7 +199,8 @@ fn describe_exit_statuses() -> String {
         [number.to_string(), find_comment(&source, &format!("{status:?} = {number},")).join(" ")]
     });
     let worse = "The job is done, but the party kept its `--model` file, because the new model is \
-                 [clearly worse](training.md#bad-models).";
+                 [clearly worse](training.md#bad-models). With `--check`, `drift` found a change, or a compared model is \
+                 not better. `quorate verify` found a damaged file.";
     format_table("status | meaning", rows.into_iter().chain([["3".to_owned(), worse.to_owned()]]))
 }
 

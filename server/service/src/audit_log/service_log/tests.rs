@@ -63,7 +63,7 @@ async fn proofs_and_tiles_equal_those_of_the_whole_tree() {
     let whole: LogTree = entries.iter().map(|entry| leaf_hash(entry)).collect();
     assert_eq!(Some(log.checkpoint().await.unwrap().checkpoint().root), whole.root(1212));
     for event in [1, 256, 257, 1024, 1212] {
-        assert!(log.prove(event).await.unwrap().is_valid(), "{event}");
+        assert!(log.prove(event, Vec::new()).await.unwrap().is_valid(), "{event}");
     }
     for tile in TilePath::list_hashes(1212).chain(TilePath::list_hashes(300)) {
         assert_eq!(log.read_tile(&tile.to_string()).await.ok(), tile.read_hashes(&whole), "{tile}");
@@ -71,7 +71,7 @@ async fn proofs_and_tiles_equal_those_of_the_whole_tree() {
     for path in ["tile/0/004", "tile/entries/004.p/189", "tile/1/000.p/5", "tile/7/x999/999"] {
         assert_eq!(log.read_tile(path).await.unwrap_err().code(), "NOT_FOUND", "{path}");
     }
-    assert!(log.prove(0).await.is_err() && log.prove(1213).await.is_err());
+    assert!(log.prove(0, Vec::new()).await.is_err() && log.prove(1213, Vec::new()).await.is_err());
 }
 
 #[tokio::test]

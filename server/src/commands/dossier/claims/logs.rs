@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use quorate_client::payments::civil::format_time;
+use quorate_protocols::internal::LogAudit;
 use quorate_protocols::text::listed;
-use quorate_protocols::tlog::verify::{JobSummary, LogReport, LogVerdict, LoggedAct};
+use quorate_protocols::tlog::verify::{JobSummary, LogVerdict, LoggedAct};
 use quorate_protocols::wire::Name;
 use quorate_runtime::service::Service;
 
@@ -14,25 +15,18 @@ use crate::aggregator::ResultEntry;
 const LOGS: &str = "the cosigned logs of the services";
 const NO_SET: &str = "the logs contain no released set of this job";
 
-const fn name_verdict(verdict: LogVerdict) -> &'static str {
-    match verdict {
-        LogVerdict::Proved => "proved",
-        LogVerdict::Incomplete => "incomplete",
-        LogVerdict::Contradiction => "contradiction",
-    }
-}
-
 /// Joins the items, or returns `empty` if there are none.
 fn join(items: impl Iterator<Item = String>, empty: &str) -> String {
     let items: Vec<String> = items.collect();
     if items.is_empty() { empty.to_owned() } else { items.join(", ") }
 }
 
-fn describe_checks(report: &LogReport) -> ClaimSection {
+fn describe_checks(audit: &LogAudit) -> ClaimSection {
+    let report = &audit.report;
     let mut part = ClaimSection::new("Result");
-    part.proved("Verdict", name_verdict(report.verdict), "this program");
+    part.proved("Verdict", audit.name_verdict(None), "this program");
     let rows = report.findings.iter().map(|finding| {
-        let verdict = name_verdict(finding.verdict).to_owned();
+        let verdict = audit.name_verdict(Some(finding)).to_owned();
         vec![format!("{:?}", finding.check), verdict, finding.detail.clone()]
     });
     if !report.findings.is_empty() {
@@ -221,12 +215,13 @@ fn describe_acts(acts: &[LoggedAct]) -> ClaimSection {
 
 impl Dossier {
     /// Returns the report of `quorate verify`.
-    pub(in crate::commands::dossier) fn of_logs(report: &LogReport) -> Self {
+    pub(in crate::commands::dossier) fn of_logs(audit: &LogAudit) -> Self {
+        let report = &audit.report;
         let standing = match report.verdict {
             LogVerdict::Proved => ClaimSupport::Proved,
             LogVerdict::Incomplete | LogVerdict::Contradiction => ClaimSupport::Stated,
         };
-        let mut parts = vec![describe_checks(report)];
+        let mut parts = vec![describe_checks(audit)];
         parts.extend(report.jobs.iter().map(|job| describe_job(job, standing)));
         let mut limits = ClaimSection::new("What no log can show");
         for name in [
@@ -276,7 +271,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use quorate_protocols::json::Hex32;
-    use quorate_protocols::tlog::verify::{LogSummary, ReleasedSetSummary};
+    use quorate_protocols::tlog::verify::{LogReport, LogSummary, ReleasedSetSummary};
 
     use super::*;
 
@@ -296,7 +291,7 @@ mod tests {
             stated: vec![[1, 22], [30, 31]],
             unopened: 0,
         };
-        let part = describe_checks(&LogReport { logs: vec![log], ..LogReport::default() });
+        let part = describe_checks(&LogReport { logs: vec![log], ..LogReport::default() }.into());
         let table = &part.tables[0];
         assert_eq!(table.header.last().unwrap(), "events that are only stated");
         assert_eq!(table.rows[0].last().unwrap(), "1 to 22, 30 to 31");
