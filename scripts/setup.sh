@@ -29,6 +29,9 @@ case " $* " in
         [ -x /usr/sbin/pgbouncer ] || missing+=(pgbouncer)
         [ -x /usr/sbin/nginx ] || missing+=(nginx-light)
         [ -x /usr/sbin/haproxy ] || missing+=(haproxy)
+        # A key service, and its client.
+        command -v softhsm2-util >/dev/null || missing+=(softhsm2)
+        command -v pkcs11-tool >/dev/null || missing+=(opensc)
         # For JPMML, which reads PMML.
         command -v java >/dev/null || missing+=(default-jre-headless)
         # For promtool, which reads the rules for alerts.

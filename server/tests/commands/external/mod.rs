@@ -1,4 +1,4 @@
-//! Tests Quorate with the programs around it: Prometheus, balancers, databases, buckets, poolers and OpenSSL.
+//! Tests Quorate with the programs around it: Prometheus, balancers, databases, buckets, poolers, an HSM and OpenSSL.
 
 use std::fs;
 use std::net::TcpStream;
@@ -13,6 +13,7 @@ mod alerts;
 mod balancers;
 mod certificates;
 mod databases;
+mod key_service;
 mod sql;
 mod storage;
 
