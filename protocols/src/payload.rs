@@ -40,6 +40,12 @@ pub const TRIM_WORDS: u64 = 64;
 /// a standard deviation of 1/1000 of the range is still resolved to one part in 500.
 pub const MOMENT_BITS: u32 = 19;
 
+/// The `max_rows` from which a job sends [short products](PayloadKind::ShortProducts). The whole products of two such parties
+/// would overflow, so no earlier job has changed its meaning.
+pub(crate) const MANY_ROWS: u64 = 1 << (62 - 2 * MOMENT_BITS);
+/// Low bits that short products lack. A 64-bit ring then holds 2^37 rows.
+pub(crate) const DROPPED_PRODUCT_BITS: u32 = 12;
+
 /// Fractional bits of gradients and second derivatives: a 64-bit ring has room for those of 2^43 rows.
 pub const SLOPE_BITS: u32 = 20;
 
@@ -138,6 +144,14 @@ pub enum PayloadKind {
         sums: u64,
         /// Counts that are opened with noise.
         open: u64,
+    },
+    /// As [`Statistics`](Self::Statistics) or [`Moments`](Self::Moments), for very many rows: a party drops the lowest 12 bits of
+    /// each sum of products. It rounds down, so that a constant column gets no variance.
+    ShortProducts {
+        /// Sums.
+        sums: u64,
+        /// Cells.
+        cells: u64,
     },
 }
 
@@ -246,9 +260,9 @@ impl PayloadSpec {
             PayloadKind::HeldOut { weights, cells } => {
                 weights.saturating_add(1).saturating_add(cells)
             }
-            PayloadKind::Statistics { sums, cells } | PayloadKind::Sealed { sums, open: cells } => {
-                sums.saturating_add(cells)
-            }
+            PayloadKind::Statistics { sums, cells }
+            | PayloadKind::ShortProducts { sums, cells }
+            | PayloadKind::Sealed { sums, open: cells } => sums.saturating_add(cells),
             PayloadKind::Slopes { sums, held_out: 0 }
             | PayloadKind::Pairs { sums, held_out: 0, .. } => sums,
             PayloadKind::Slopes { sums, held_out } | PayloadKind::Pairs { sums, held_out, .. } => {
@@ -311,6 +325,7 @@ impl PayloadSpec {
             PayloadKind::Slopes { .. } => 10,
             PayloadKind::Pairs { .. } => 11,
             PayloadKind::Sealed { .. } => 12,
+            PayloadKind::ShortProducts { .. } => 13,
         }
     }
 
@@ -333,7 +348,11 @@ impl PayloadSpec {
             {
                 (0, 1)
             }
-            PayloadKind::Statistics { sums, .. } if index >= sums => (0, 1),
+            PayloadKind::Statistics { sums, .. } | PayloadKind::ShortProducts { sums, .. }
+                if index >= sums =>
+            {
+                (0, 1)
+            }
             _ => (-unit, unit),
         }
     }
@@ -351,6 +370,7 @@ impl PayloadSpec {
             PayloadKind::Moments { .. } | PayloadKind::Statistics { .. } => {
                 Ok(1 << (2 * MOMENT_BITS))
             }
+            PayloadKind::ShortProducts { .. } => Ok(1 << (2 * MOMENT_BITS - DROPPED_PRODUCT_BITS)),
             PayloadKind::Counts { .. } => Ok(1),
             PayloadKind::Slopes { .. } | PayloadKind::Sealed { .. } => Ok(1 << SLOPE_BITS),
             PayloadKind::Pairs { bits, .. } => Ok((1 << (32 + u32::from(bits))) + (1 << bits)),

@@ -121,9 +121,11 @@ impl Manifest {
         let sums = |words, bits: u32| {
             BoundSegment::cover(self.ring, words, rows.saturating_mul(1 << bits))
         };
+        let product_bits = 2 * MOMENT_BITS - crate::internal::count_dropped_product_bits(rows);
         if let Some(change) = self.workload.clipped_change() {
-            if let PayloadKind::Moments { columns } = payload.kind {
-                let squares = sums(columns, 2 * MOMENT_BITS);
+            if let PayloadKind::Moments { .. } | PayloadKind::ShortProducts { .. } = payload.kind {
+                let columns = words / 2;
+                let squares = sums(columns, product_bits);
                 return Ok([head.to_vec(), sums(columns, MOMENT_BITS), squares].concat());
             }
             let one = 2f64.powi(self.code.frac_bits.into());
@@ -138,13 +140,14 @@ impl Manifest {
             segments.extend((change.norms > 0).then(|| real(change.norms, 2f64.sqrt())));
             return Ok(segments);
         }
-        if let PayloadKind::Statistics { sums: all, cells } = payload.kind
+        if let PayloadKind::Statistics { sums: all, cells }
+        | PayloadKind::ShortProducts { sums: all, cells } = payload.kind
             && let Some(of_row) = self.workload.count_statistics_of_row()
         {
             let counts = norm(cells, rows as f64 * (of_row as f64).sqrt());
             // The sums of the numbers come first. Their unit is much smaller than the unit of their products.
             let numbers = self.workload.schema().map_or(0, Schema::numeric_columns);
-            let products = sums(all.saturating_sub(numbers), 2 * MOMENT_BITS);
+            let products = sums(all.saturating_sub(numbers), product_bits);
             return Ok([head.to_vec(), sums(numbers, MOMENT_BITS), products, vec![counts]].concat());
         }
         match self.privacy.noise() {

@@ -65,6 +65,7 @@ impl Buckets {
 
     /// Where u in [-1, 1] lies on the scale of all numbers: the higher u, the higher its place. A bucket has 2^16 places of
     /// equal width, its number stands above them.
+    #[inline]
     #[must_use]
     pub fn place(u: f64) -> u32 {
         let (edges, side) = (EDGES.as_slice(), SIDE_BUCKETS as usize);

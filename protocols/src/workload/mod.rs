@@ -13,7 +13,7 @@ use quorate_crypto::sum::Ring;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::payload::PayloadSpec;
+use crate::payload::{MANY_ROWS, PayloadKind, PayloadSpec};
 use crate::policy::NoiseSpec;
 
 #[macro_use]
@@ -592,13 +592,26 @@ impl Workload {
     }
 
     /// Returns the workload with the settings that follow from the rest of the job file. A `max_rows` below
-    /// [`MIN_TABLE_ROWS`] counts as that.
+    /// [`MIN_TABLE_ROWS`] counts as that. If sums of products could overflow, it rises until they are sent in their short form.
     #[must_use]
     pub fn settled(mut self, terms: &JobTerms) -> Self {
         if let Some(rows) = self.table_rows_mut() {
             *rows = (*rows).max(MIN_TABLE_ROWS);
         }
-        each!(&self, spec => spec.settled(terms), alone _ => None).unwrap_or(self)
+        let settled = each!(&self, spec => spec.settled(terms), alone _ => None).unwrap_or(self);
+        settled.shorten_products(terms.parties).unwrap_or(settled)
+    }
+
+    /// Returns the workload with short products, if it has such a form and the whole products of so many parties could overflow.
+    fn shorten_products(&self, parties: u32) -> Option<Self> {
+        let rows = self.max_table_rows();
+        if rows >= MANY_ROWS || rows * u64::from(parties) < 2 * MANY_ROWS {
+            return None;
+        }
+        let mut raised = self.clone();
+        *raised.table_rows_mut()? = MANY_ROWS;
+        let is_short = matches!(raised.payload(0)?.kind, PayloadKind::ShortProducts { .. });
+        is_short.then_some(raised)
     }
 
     /// The bound on the rows of a party's table, where more rows are drawn from.

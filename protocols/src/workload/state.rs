@@ -76,6 +76,12 @@ impl MomentTable {
     /// # Errors
     /// [`ModelError::NotASum`] when no rows have such sums.
     pub fn from_sum(sum: &OpenedSum) -> Result<Self, ModelError> {
+        Self::from_job_sum(sum, 0)
+    }
+
+    /// As [`MomentTable::from_sum`], for a job with this `max_rows`, whose squares may lack their low bits.
+    pub(super) fn from_job_sum(sum: &OpenedSum, max_rows: u64) -> Result<Self, ModelError> {
+        let dropped = crate::internal::count_dropped_product_bits(max_rows);
         if is_empty(sum) {
             let columns = vec![Moment { mean: 0, std: 0 }; sum.body.len() / 2];
             return Ok(Self { rows: 0, columns });
@@ -89,20 +95,20 @@ impl MomentTable {
             .iter()
             .zip(seconds)
             .map(|(first, second)| {
-                let (first, second) = (i128::from(*first), i128::from(*second));
+                let (first, second) = (i128::from(*first), i128::from(*second) << dropped);
                 let mean = divide(first << (TABLE_BITS - MOMENT_BITS), rows)?;
                 // rows^2 times the variance of q, exact; its scale is 2^(2 MOMENT_BITS).
                 let spread = rows
                     .checked_mul(second)
                     .zip(first.checked_mul(first))
                     .and_then(|(a, b)| a.checked_sub(b))
+                    .map(|spread| if dropped > 0 { spread.max(0) } else { spread })
                     .filter(|spread| *spread >= 0)
                     .ok_or(ModelError::NotASum)?;
                 const { assert!(2 * MOMENT_BITS == TABLE_BITS) };
-                let variance = spread
-                    .checked_mul(1 << TABLE_BITS)
-                    .ok_or(ModelError::NotASum)
-                    .and_then(|scaled| divide(scaled, rows * rows))?;
+                // In two steps, because the scaled spread of many rows has more than 128 bits.
+                let (whole, rest) = (spread / (rows * rows), spread % (rows * rows));
+                let variance = (whole << TABLE_BITS) + divide(rest << TABLE_BITS, rows * rows)?;
                 Ok(Moment { mean: narrow(mean)?, std: narrow(nearest_sqrt(variance))? })
             })
             .collect::<Result<_, ModelError>>()?;

@@ -7,7 +7,7 @@ use super::{
     Buckets, ColumnPart, Facts, MAX_DIM, MAX_ROWS, Schema, Summed, Workload, WorkloadDefinition,
     WorkloadError, default_rows, within,
 };
-use crate::payload::PayloadKind;
+use crate::payload::{MANY_ROWS, PayloadKind};
 use crate::policy::NoiseSpec;
 
 pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
@@ -46,7 +46,7 @@ pub struct StatsSpec {
     /// `[]`. Limits: at most 64 groups of 1 to 8 categories.
     #[serde(default)]
     pub by: Vec<Vec<String>>,
-    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40; at most 2^25 for all parties
+    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40; less than 2^37 for all parties
     /// together.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
@@ -137,7 +137,11 @@ impl Workload {
 
 impl Summed for StatsSpec {
     fn payload(&self, _: u32) -> PayloadKind {
-        PayloadKind::Statistics { sums: self.sums(), cells: self.cells() }
+        let (sums, cells) = (self.sums(), self.cells());
+        match self.max_rows {
+            MANY_ROWS.. => PayloadKind::ShortProducts { sums, cells },
+            _ => PayloadKind::Statistics { sums, cells },
+        }
     }
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {

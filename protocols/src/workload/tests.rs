@@ -90,6 +90,17 @@ fn bad_settings_are_refused_by_name() {
 }
 
 #[test]
+fn moments_of_a_billion_rows_come_from_short_squares() {
+    // Half of the rows are at each end of the first column's range. The second column is constant.
+    let (rows, q) = (1i64 << 30, 12_345);
+    let sum =
+        OpenedSum { rows: 1 << 30, body: vec![0, rows * q, rows << 26, (rows >> 12) * q * q - 3] };
+    let found = MomentTable::from_job_sum(&sum, 1 << 29).unwrap().columns;
+    assert_eq!((found[0].mean, found[0].std), (0, 1 << TABLE_BITS));
+    assert_eq!((found[1].mean, found[1].std), (q << 19, 0));
+}
+
+#[test]
 fn moments_are_the_nearest_fixed_point_numbers() {
     let table = MomentTable::from_sum(&moments()).unwrap();
     // Mean 1, variance 36 / 4 - 1 = 8.

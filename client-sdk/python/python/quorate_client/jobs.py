@@ -206,7 +206,7 @@ class Stats(JobSpec):
     Args:
         schema: Columns that every party must have.
         by: Groups of categories. The job counts the rows of each combination of values in a group.
-        max_rows: Maximum number of rows of one party, at least 1,000. All parties together can have 2^25.
+        max_rows: Maximum number of rows of one party, at least 1,000.
     """
 
     schema: Schema

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use quorate_protocols::internal::count_dropped_product_bits;
 use quorate_protocols::model::{ModelState, Moment, MomentTable, TABLE_BITS};
 use quorate_protocols::payload::{MOMENT_BITS, OpenedSum};
 use quorate_protocols::workload::{Column, ColumnPart, ColumnScaling, Schema, TrainSpec};
@@ -201,6 +202,11 @@ impl DesignRow<'_> {
 /// each the sum of q^2. A missing number counts as the mean of the party's others.
 #[must_use]
 pub fn local_moments(schema: &Schema, data: &Dataset) -> Vec<i64> {
+    sum_moments(schema, data, 0)
+}
+
+/// As [`local_moments`], with the precision of a job that has this `max_rows`.
+pub(super) fn sum_moments(schema: &Schema, data: &Dataset, max_rows: u64) -> Vec<i64> {
     let columns = usize::try_from(schema.numeric_columns()).unwrap_or(0);
     let mut present = vec![(0.0, 0.0); columns];
     for (row, (_, weight)) in data.numeric.chunks_exact(columns.max(1)).zip(data.weighted_labels())
@@ -211,7 +217,7 @@ pub fn local_moments(schema: &Schema, data: &Dataset) -> Vec<i64> {
         }
     }
     let means: Vec<f64> = present.iter().map(|(sum, rows)| sum / f64::max(*rows, 1.0)).collect();
-    let mut body = vec![0i64; 2 * columns];
+    let mut body = vec![0i128; 2 * columns];
     let (firsts, seconds) = body.split_at_mut(columns);
     let rows = data.numeric.chunks_exact(columns.max(1)).zip(data.weighted_labels());
     for (row, (_, weight)) in rows {
@@ -219,11 +225,12 @@ pub fn local_moments(schema: &Schema, data: &Dataset) -> Vec<i64> {
         for ((u, first), second) in values.zip(firsts.iter_mut()).zip(seconds.iter_mut()) {
             #[expect(clippy::cast_possible_truncation, reason = "at most 2^19 in magnitude")]
             let q = weight * (u * MOMENT_UNIT).round_ties_even() as i64;
-            *first += q;
-            *second += q * q;
+            *first += i128::from(q);
+            *second += i128::from(q * q);
         }
     }
-    body
+    seconds.iter_mut().for_each(|second| *second >>= count_dropped_product_bits(max_rows));
+    body.into_iter().map(|sum| i64::try_from(sum).unwrap_or(i64::MAX)).collect()
 }
 
 /// The names of the features, in order: `column`, or `column=level` with `column=(other)` last.

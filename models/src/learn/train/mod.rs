@@ -35,7 +35,7 @@ use super::learner::{
 use super::metrics::Metrics;
 use super::model_file::ModelFile;
 use super::reasons::Reasons;
-use features::{Design, feature_names, local_moments};
+use features::{Design, feature_names, sum_moments};
 use model::{Net, decode};
 use steps::step_of;
 
@@ -102,7 +102,7 @@ impl TrainLearner {
         let (spec, Model { code, state }) = (&self.spec.train, turn.model);
         let rows = turn.data.count() as u64;
         if turn.round == 0 {
-            let mut body = local_moments(&spec.schema, turn.data);
+            let mut body = sum_moments(&spec.schema, turn.data, spec.max_rows);
             if let Some(fair) = self.fair.as_ref().filter(|own| own.fair.by == FairBy::Weights) {
                 body.extend(fair::counts(fair, turn.data)?);
             }

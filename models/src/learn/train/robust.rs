@@ -6,7 +6,7 @@ use quorate_protocols::workload::RobustSpec;
 
 use super::super::LearnError;
 use super::super::learner::{Model, RoundInput};
-use super::features::{Design, local_moments};
+use super::features::{Design, sum_moments};
 use super::local::{mean_loss, trained};
 use super::model::{Net, clipped, decode};
 
@@ -24,7 +24,10 @@ pub(super) fn contribution(
 ) -> Result<(u64, Vec<i64>), LearnError> {
     let RoundInput { model: Model { code, state }, data, party, round } = *turn;
     if round < spec.robust.groups {
-        return Ok((data.count() as u64, local_moments(&spec.train.schema, data)));
+        return Ok((
+            data.count() as u64,
+            sum_moments(&spec.train.schema, data, spec.train.max_rows),
+        ));
     }
     let net = Net::new(&spec.train);
     let shared = decode(&net, code, state)?;

@@ -113,6 +113,9 @@ impl Summed for FairSpec {
             (PayloadKind::Moments { columns }, cells @ 1..) => {
                 PayloadKind::Statistics { sums: columns.saturating_mul(2), cells }
             }
+            (PayloadKind::ShortProducts { sums, .. }, cells) => {
+                PayloadKind::ShortProducts { sums, cells }
+            }
             (other, _) => other,
         }
     }

@@ -385,6 +385,9 @@ impl TrainSpec {
 impl Summed for TrainSpec {
     fn payload(&self, round: u32) -> PayloadKind {
         match &self.steps {
+            None if round == 0 && self.max_rows >= crate::payload::MANY_ROWS => {
+                PayloadKind::ShortProducts { sums: 2 * self.schema.numeric_columns(), cells: 0 }
+            }
             None if round == 0 => PayloadKind::Moments { columns: self.schema.numeric_columns() },
             _ => self.opened(),
         }
@@ -411,7 +414,7 @@ impl Summed for TrainSpec {
             if round > 0 {
                 return self.averaged(state, round, sum);
             }
-            let moments = Some(MomentTable::from_sum(sum)?);
+            let moments = Some(MomentTable::from_job_sum(sum, self.max_rows)?);
             return Ok(ModelState { moments, ..state.clone() });
         };
         let (Progress::Steps(before), Some(seed)) = (&state.progress, state.rotation_seed(round))

@@ -249,7 +249,7 @@ impl Summed for RobustSpec {
             return Err(ModelError::NotASum);
         }
         known.groups.push(match self.step(round) {
-            0 => flat(&MomentTable::from_sum(sum)?),
+            0 => flat(&MomentTable::from_job_sum(sum, self.train.max_rows)?),
             _ => self.change(&state.params, sum)?,
         });
         let is_last = known.groups.len() == self.robust.groups as usize;
