@@ -1,5 +1,6 @@
 //! What the program and the Python package share. Only Quorate's own crates may use this module; it can change in any release.
 
+pub use quorate_models::internal::RowBlocks;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::write_beside;
 

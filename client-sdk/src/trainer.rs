@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use quorate_models::internal::find_role_fault;
+use quorate_models::internal::{FittedBlocks, RowBlocks, contribute_blocks};
 use quorate_protocols::job::{Manifest, Privacy};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::Name;
@@ -19,7 +19,6 @@ use crate::learn::compare::{
     JointAndOwn, JointAndOwnErrors, compare, compare_errors, doubt_joint_labels,
 };
 use crate::learn::data::{Dataset, UnusableValues};
-use crate::learn::fit::Fitted;
 use crate::learn::learner::{Learner, Model, RoundInput, contribute};
 use crate::numbers::VectorDigest;
 pub use crate::scoring::{MOST_LOST, OTHERWISE};
@@ -144,7 +143,7 @@ impl<F: FnMut(u32) -> anyhow::Result<Vec<i64>> + Send> LocalTraining for VectorT
 struct JobRows {
     workload: Workload,
     has_noise: bool,
-    data: Arc<Dataset>,
+    data: Arc<RowBlocks>,
     /// Why the result does not rest on these rows as their owner wants.
     lost: Option<String>,
     /// Whether none of them counts.
@@ -272,7 +271,7 @@ impl CsvTrainer {
     /// Returns the rows that [`CsvTrainer::check`] has read for a sealed job, to count covers on them once it is done.
     #[doc(hidden)]
     #[must_use]
-    pub fn share_sealed_rows(&self) -> Option<Arc<Dataset>> {
+    pub fn share_sealed_rows(&self) -> Option<Arc<RowBlocks>> {
         let rows = self.rows.as_ref().filter(|rows| rows.workload.is_sealed())?;
         Some(Arc::clone(&rows.data))
     }
@@ -427,7 +426,7 @@ impl CsvTrainer {
             }
             let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
             let zones = table.warn_of_local_times(&schema.columns);
-            let fitted = Fitted::of_job(&table, job, self.party.as_str())?;
+            let fitted = FittedBlocks::of_job(&table, job, self.party.as_str())?;
             self.notes = [table.notes(), &units, &doubts, &fitted.notes, &zones].concat();
             self.notes.extend(copied);
             self.losses = fitted.losses;
@@ -444,7 +443,7 @@ impl CsvTrainer {
                 None => is_empty.then(|| EMPTY_AS_BEFORE.to_owned()),
             };
             // The party takes part all the same, or a creator could probe any column by naming it the weight.
-            let lost = lost.or_else(|| find_role_fault(&table, workload));
+            let lost = lost.or(fitted.role_fault);
             let weight =
                 schema.find_weight().filter(|(name, _)| table.source_position(name).is_err());
             self.notes.extend(weight.map(|(name, _)| {
@@ -473,7 +472,10 @@ impl CsvTrainer {
             let mut whole = self.read(schema, false).ok()?;
             whole.adapt(&self.own.for_table(&whole)).ok().map(|()| whole)
         });
-        memory.examine((table, whole.as_ref()), job, is_lost).map(Some)
+        let examined = memory.examine((table, whole.as_ref()), job, is_lost);
+        // A column that could not be decoded would look like a change.
+        whole.iter().chain([table]).try_for_each(Table::check_decoding)?;
+        examined.map(Some)
     }
 
     /// Returns why the rows should not count, if a column loses more than the owner wants. `classes` are the share of the rows
@@ -494,6 +496,7 @@ impl CsvTrainer {
         let names = find_names(&self.origin, &self.options, &self.own, &names);
         let mut options = self.options.clone().using(names.iter().map(String::as_str), &self.own);
         options.rowless = true;
+        let options = options.deferring();
         let by_row = |reading| options.clone().expecting(reading, names.iter().map(String::as_str));
         if has_noise {
             return self.origin.read(&by_row(Reading::ByCell));
@@ -625,7 +628,7 @@ impl LocalTraining for CsvTrainer {
     ) -> anyhow::Result<Option<JointAndOwn>> {
         let party = self.party.clone();
         let rows = self.rows(job)?;
-        Ok(compare(&job.workload, &job.code, state, &rows.data, party.as_str())?)
+        Ok(compare(&job.workload, &job.code, state, rows.data.sample()?, party.as_str())?)
     }
 
     fn compare_errors(
@@ -635,17 +638,29 @@ impl LocalTraining for CsvTrainer {
     ) -> anyhow::Result<Option<JointAndOwnErrors>> {
         let party = self.party.clone();
         let rows = self.rows(job)?;
-        Ok(compare_errors((&job.workload, &job.code), state, &rows.data, party.as_str())?)
+        Ok(compare_errors((&job.workload, &job.code), state, rows.data.sample()?, party.as_str())?)
     }
 
     fn doubts(&mut self, job: &Manifest, state: &ModelState) -> anyhow::Result<Vec<String>> {
-        // Noise alone can make a model expect too many cases.
-        if job.workload.schema().is_none() || job.privacy.noise().is_some() {
+        if job.workload.schema().is_none() {
             return Ok(Vec::new());
         }
-        let data = &self.rows(job)?.data;
-        let found = doubt_joint_labels(&job.workload, &job.code, state, data)?;
-        Ok(found.into_iter().collect())
+        // The job is done, and the comparisons need the memory.
+        self.learner = None;
+        let rows = &self.rows(job)?.data;
+        let (sample, mut found) = (rows.sample()?, Vec::new());
+        if job.workload.holds_out() && sample.rows < rows.rows() {
+            found.push(format!(
+                "the comparison with a model of our own uses {} of our {} rows, so it favours the joint model",
+                sample.rows,
+                rows.rows()
+            ));
+        }
+        // Noise alone can make a model expect too many cases.
+        if job.privacy.noise().is_none() {
+            found.extend(doubt_joint_labels(&job.workload, &job.code, state, sample)?);
+        }
+        Ok(found)
     }
 
     fn contribution(
@@ -668,12 +683,11 @@ impl LocalTraining for CsvTrainer {
         let mut learner = self.learner.take();
         let JobRows { data, is_empty, .. } = self.rows(job)?;
         let model = Model { code: &job.code, state };
-        let turn = RoundInput { model, data, party: party.as_str(), round };
-        let own = contribute(&mut learner, &job.workload, &turn);
+        let turn = RoundInput { model, data: &Dataset::empty(), party: party.as_str(), round };
+        let own = contribute_blocks(&mut learner, &job.workload, &turn, data);
         let (rows, body) = if *is_empty {
             // The own contribution is dropped. It was computed because a quick answer would show that there are no rows.
-            let data = &Dataset::empty();
-            contribute(&mut None, &job.workload, &RoundInput { data, ..turn })?
+            contribute(&mut None, &job.workload, &turn)?
         } else {
             own?
         };

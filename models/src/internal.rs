@@ -4,16 +4,20 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use quorate_protocols::json::Hex32;
-use quorate_protocols::workload::Workload;
+use quorate_protocols::workload::{Schema, Workload};
 
 use crate::learn::LearnError;
+pub use crate::learn::blocks::RowBlocks;
 pub use crate::learn::compare::make_small_trees;
-use crate::learn::data::Dataset;
-pub use crate::learn::roles::find_role_fault;
+use crate::learn::data::{Dataset, UnusableValues};
+pub use crate::learn::fit::FittedBlocks;
+pub use crate::learn::learner::contribute_blocks;
 pub use crate::learn::scaling_check::find_scaling_fault;
+use crate::learn::table_read::TableRead;
 pub use crate::payments::reader::{read_fit_accounts, read_fit_payments};
 use crate::schema_file::SchemaDocument;
 pub use crate::schema_file::keys::LabelCheck;
+use crate::scoring::MOST_LOST;
 use crate::table::Table;
 #[cfg(feature = "arrow")]
 pub use crate::table::batches::wrap_batches;
@@ -31,7 +35,7 @@ pub const UNREAD_COLUMN: &str =
 /// # Errors
 /// [`LearnError::Data`] when a column is absent, [`LearnError::State`] when the job takes no table.
 pub fn read_all_rows(table: &Table, workload: &Workload) -> Result<Dataset, LearnError> {
-    Ok(Dataset::read_all(table, workload)?.rows)
+    TableRead::new(table, workload)?.rows.gather(1)
 }
 
 /// Writes the result of a job without replacing `file`, and returns where it is: in `file` if there is no such file yet, and
@@ -47,4 +51,14 @@ pub fn write_beside(file: &Path, job: Hex32, content: &[u8]) -> io::Result<PathB
 #[must_use]
 pub fn find_aimed_schema(own: &SchemaDocument, workload: &Workload) -> Option<String> {
     own.find_aim(workload)
+}
+
+/// Returns whether a column has lost so many values that its units or spellings are probably wrong.
+#[must_use]
+pub fn is_mostly_lost(schema: Option<&Schema>, loss: &UnusableValues) -> bool {
+    /// A category with more levels, such as merchants, may have most of its rows in rare ones.
+    const FEW_LEVELS: usize = 24;
+    let levels = schema.and_then(|schema| schema.category(&loss.column));
+    let has_long_tail = levels.is_some_and(|(_, levels)| levels.len() > FEW_LEVELS);
+    loss.share() > if has_long_tail { 0.95 } else { MOST_LOST }
 }

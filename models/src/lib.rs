@@ -2,6 +2,7 @@
 //!
 //! This crate reads and writes files. It has no network, store or executor.
 
+mod cores;
 mod draw;
 #[doc(hidden)]
 pub mod internal;
@@ -15,6 +16,7 @@ pub mod result_file;
 pub mod sample_jobs;
 pub mod schema_file;
 pub mod scoring;
+mod scratch;
 pub mod table;
 pub mod values;
 pub mod vertical;

@@ -250,7 +250,8 @@ async fn take_part(
             is_done(&finished.outcome)?;
             check_counted(party, job.into(), lost).await?;
             let model = party.model_document(job.into(), &finished).await?;
-            let covers = rows.map(|rows| OwnCovers::count(&model, &rows)).transpose()?.flatten();
+            let covers =
+                rows.map(|rows| OwnCovers::count_blocks(&model, &rows)).transpose()?.flatten();
             json!({ "model": model.document(None)?, "covers": covers })
         }
         PartyData::Columns(spec, table) if spec.trees().is_some() => {

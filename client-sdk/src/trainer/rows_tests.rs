@@ -44,6 +44,7 @@ fn of_all_kinds() -> Workload {
 fn counted(origin: TableOrigin, job: &Manifest) -> HashMap<(Vec<u64>, Vec<u32>, u32), i32> {
     let mut trainer = CsvTrainer::of(Name::new("p").unwrap(), origin);
     let data = &trainer.rows(job).unwrap_or_else(|error| panic!("{error:#}")).data;
+    let data = data.sample().unwrap();
     let mut counts = HashMap::new();
     for row in 0..data.rows {
         let row = data.select(&[row]);

@@ -49,24 +49,6 @@ pub struct Dataset {
     pub labels: Vec<u32>,
 }
 
-/// All rows of a table, as a job reads them.
-///
-/// # Security
-/// Which rows count depends on what is judged or learnt, the class or score, and on no other column. Otherwise two jobs over the
-/// same tables, with and without a column, would show by subtraction the rows of the one party that does not fill it in.
-pub(crate) struct TableRead {
-    /// The rows. One that has no class does not count.
-    pub(crate) rows: Dataset,
-    /// What the job has no place for in the rows that count, column by column.
-    pub(super) losses: Vec<UnusableValues>,
-    /// Why the first row does not count, if any does not.
-    pub(super) first_fault: Option<LearnError>,
-    /// Columns of which nothing tells how they are written: all their values count as missing.
-    pub(super) unread: Vec<LearnError>,
-    /// The first weight that is not within its bounds. Such rows do not count.
-    pub(super) bad_weight: Option<LearnError>,
-}
-
 /// What of a column's values a schema has no place for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UnusableValues {
@@ -276,7 +258,7 @@ impl<'a> ColumnReader<'a> {
     }
 
     /// As [`ColumnReader::new`], but reads a role only if it `is_wanted` and the table has its column.
-    fn with_optional_role(
+    pub(super) fn with_optional_role(
         table: &'a Table,
         column: &Column,
         is_wanted: bool,
@@ -304,7 +286,7 @@ impl<'a> ColumnReader<'a> {
     }
 
     /// One that reads every cell.
-    fn reading_all(self) -> Self {
+    pub(super) fn reading_all(self) -> Self {
         Self { fills: Fills::Unreadable, ..self }
     }
 
@@ -314,7 +296,7 @@ impl<'a> ColumnReader<'a> {
     }
 
     /// As [`ColumnReader::read`], without the time that it takes to say why a cell cannot be read.
-    fn value(&mut self, row: usize) -> Option<CellReading> {
+    pub(super) fn value(&mut self, row: usize) -> Option<CellReading> {
         let read = self.readable(row);
         if read.is_none() && self.fills == Fills::Unreadable {
             return Some(self.unreadable(row));
@@ -427,7 +409,7 @@ impl<'a> ColumnReader<'a> {
     }
 
     /// Why the cell of a row cannot be read.
-    fn fault(&self, row: usize) -> LearnError {
+    pub(super) fn fault(&self, row: usize) -> LearnError {
         let found = match &self.kind {
             ColumnReading::Number { numbers, .. } => numbers.must(row).err(),
             ColumnReading::Days { dates, .. }
@@ -461,7 +443,7 @@ impl<'a> ColumnReader<'a> {
     }
 
     /// Takes back what the last row has added to the loss, since the row does not count.
-    fn forget(&mut self, row: usize) {
+    pub(super) fn forget(&mut self, row: usize) {
         self.loss.rows -= 1;
         if self.last != Lost::Nothing {
             *self.count_of(self.last) -= 1;
@@ -543,86 +525,6 @@ impl Dataset {
         losses.extend(reader.loss());
         let bad_weight = data.reject_bad_weights((table, rows.iter().copied()), schema);
         bad_weight.map_or(Ok((data, losses)), Err)
-    }
-
-    /// Reads all rows of a table for a job. It takes the same time whether they count or not.
-    ///
-    /// # Errors
-    /// [`LearnError::Data`] when a column is absent, [`LearnError::State`] when the job takes no table.
-    pub(crate) fn read_all(table: &Table, workload: &Workload) -> Result<TableRead, LearnError> {
-        let schema = workload.schema().ok_or(LearnError::State)?;
-        let target = schema.has_target().then(|| table.position(&schema.target)).transpose()?;
-        for column in schema.columns.iter().filter(|column| workload.requires(column)) {
-            table.source_position(&column.name)?;
-        }
-        let real = workload.real_target().map(|real| Column {
-            name: schema.target.clone(),
-            kind: ColumnKind::Numeric { offset: real.offset, scale_log2: real.scale_log2 },
-        });
-        // What is judged or learnt must be there.
-        let must_be_there = |column: &Column| {
-            real.as_ref() == Some(column) || workload.judged_column() == Some(&column.name)
-        };
-        let (mut unread, mut first_fault) = (Vec::new(), None);
-        let mut readers: Vec<(&Column, Option<ColumnReader<'_>>)> = Vec::new();
-        for column in schema.columns.iter().chain(&real) {
-            let reader = match ColumnReader::with_optional_role(table, column, true) {
-                Ok(reader) if must_be_there(column) => Some(reader),
-                Ok(reader) => Some(reader.reading_all()),
-                Err(fault) if must_be_there(column) => {
-                    first_fault.get_or_insert(fault);
-                    None
-                }
-                Err(fault) if matches!(column.role(), Some(ColumnRole::Weight(_))) => {
-                    let nothing = ColumnReading::Role(vec![f64::NAN; table.rows()]);
-                    unread.push(fault);
-                    Some(ColumnReader::with_reading(table, 0, column, nothing))
-                }
-                Err(fault) => {
-                    unread.push(fault);
-                    None
-                }
-            };
-            readers.push((column, reader));
-        }
-        let mut data = Self::with_room(schema, table.rows());
-        let (classes, mut unnamed) = (LevelIndex::new(&schema.classes), None);
-        for row in 0..table.rows() {
-            let (mut is_counted, mut of_target) = (true, 0.0);
-            for (place, (column, reader)) in readers.iter_mut().enumerate() {
-                let read = reader.as_mut().and_then(|reader| reader.value(row));
-                if let (None, None, Some(reader)) = (read, &first_fault, reader) {
-                    first_fault = Some(reader.fault(row));
-                }
-                is_counted &= read.is_some() || !must_be_there(column);
-                let (number, level) = read.unwrap_or_else(|| nothing(&column.kind));
-                if place == schema.columns.len() {
-                    of_target = number.unwrap_or(0.0);
-                    continue;
-                }
-                data.numeric.extend(number);
-                data.levels.extend(level);
-            }
-            let label = match (&real, target) {
-                (Some(_), _) => Some(real_label(of_target)),
-                (None, Some(target)) => classes.find(table.cell(row, target)),
-                (None, None) => Some(0),
-            };
-            if label.is_none() {
-                unnamed.get_or_insert(row);
-            }
-            let label = label.filter(|_| is_counted);
-            if label.is_none() {
-                let readers = readers.iter_mut().filter_map(|(_, reader)| reader.as_mut());
-                readers.for_each(|reader| reader.forget(row));
-            }
-            data.labels.push(label.unwrap_or(NOT_COUNTED));
-        }
-        let losses = readers.into_iter().filter_map(|(_, reader)| reader?.loss()).collect();
-        let first_fault = first_fault.or_else(|| Some(no_class(table, target?, schema, unnamed?)));
-        let bad_weight = data.reject_bad_weights((table, 0..), schema);
-        data.skip_weightless_rows(schema);
-        Ok(TableRead { rows: data, losses, first_fault, unread, bad_weight })
     }
 
     /// No rows, with room for so many.
@@ -777,26 +679,23 @@ impl Dataset {
     pub fn select(&self, rows: &[usize]) -> Self {
         let all = self.rows.max(1);
         let (numbers, levels) = (self.numeric.len() / all, self.levels.len() / all);
-        let numeric = rows.iter().flat_map(|row| &self.numeric[row * numbers..(row + 1) * numbers]);
-        let level = rows.iter().flat_map(|row| &self.levels[row * levels..(row + 1) * levels]);
-        Self {
-            rows: rows.len(),
-            numeric: numeric.copied().collect(),
-            levels: level.copied().collect(),
-            labels: rows.iter().map(|row| self.labels[*row]).collect(),
-        }
+        let numeric: Vec<_> =
+            rows.iter().map(|row| &self.numeric[row * numbers..][..numbers]).collect();
+        let level: Vec<_> = rows.iter().map(|row| &self.levels[row * levels..][..levels]).collect();
+        let labels = rows.iter().map(|row| self.labels[*row]).collect();
+        Self { rows: rows.len(), numeric: numeric.concat(), levels: level.concat(), labels }
     }
 }
 
 /// The label of a target that is u.
-fn real_label(u: f64) -> u32 {
+pub(super) fn real_label(u: f64) -> u32 {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "from 0 to 2^21")]
     let step = ((u + 1.0) * REAL_STEPS).round_ties_even() as u32;
     step
 }
 
 /// What stands for a cell of a column that cannot be read.
-fn nothing(kind: &ColumnKind) -> CellReading {
+pub(super) fn nothing(kind: &ColumnKind) -> CellReading {
     match kind {
         ColumnKind::Numeric { .. } => gap(Missing::Refused),
         ColumnKind::Measure { missing, .. } => gap(*missing),
@@ -809,7 +708,7 @@ fn nothing(kind: &ColumnKind) -> CellReading {
     }
 }
 
-fn no_class(table: &Table, target: usize, schema: &Schema, row: usize) -> LearnError {
+pub(super) fn no_class(table: &Table, target: usize, schema: &Schema, row: usize) -> LearnError {
     let what =
         format!("is not a class of the target; the classes are {}", schema.classes.join(", "));
     table.at(row, target, &what)

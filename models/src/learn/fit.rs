@@ -21,9 +21,11 @@ use quorate_protocols::wire::encode;
 use quorate_protocols::workload::{Column, Workload, WorkloadKind};
 
 use super::LearnError;
-use super::data::{ColumnReader, Dataset, TableRead, UnusableValues};
+use super::blocks::{BlockSource, RowBlocks};
+use super::data::{ColumnReader, Dataset, UnusableValues};
 use super::positive::doubt_labels;
-use super::units::doubt_units;
+use super::table_read::TableRead;
+use super::units::doubt_reaches;
 use crate::internal::UNREAD_COLUMN;
 use crate::table::Table;
 
@@ -43,13 +45,35 @@ impl Fitted {
     /// # Errors
     /// [`LearnError::Data`] when a column is absent, [`LearnError::State`] when the job takes no table.
     pub fn new(table: &Table, workload: &Workload, party: &str) -> Result<Self, LearnError> {
-        Self::drawn(table, workload, (party, clips_records(workload)))
+        FittedBlocks::drawn(table, workload, (party, clips_records(workload)))?.join()
     }
 
     /// As [`Fitted::new`], for a job that may add noise.
     ///
     /// # Errors
     /// As [`Fitted::new`].
+    pub fn of_job(table: &Table, job: &Manifest, party: &str) -> Result<Self, LearnError> {
+        FittedBlocks::of_job(table, job, party)?.join()
+    }
+}
+
+/// A [`Fitted`] whose rows are in blocks.
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct FittedBlocks {
+    pub rows: RowBlocks,
+    pub losses: Vec<UnusableValues>,
+    pub notes: Vec<String>,
+    /// Why the weights or the dates do not fit the job, with the remedy.
+    pub role_fault: Option<String>,
+}
+
+impl FittedBlocks {
+    fn join(self) -> Result<Fitted, LearnError> {
+        Ok(Fitted { rows: self.rows.gather(1)?, losses: self.losses, notes: self.notes })
+    }
+
+    /// As [`Fitted::of_job`].
     pub fn of_job(table: &Table, job: &Manifest, party: &str) -> Result<Self, LearnError> {
         let workload = &job.workload;
         let has_noise = job.privacy.noise().is_some_and(|noise| noise.unit == Unit::Record);
@@ -61,9 +85,10 @@ impl Fitted {
         workload: &Workload,
         (party, takes_all): (&str, bool),
     ) -> Result<Self, LearnError> {
-        let TableRead { mut rows, losses, first_fault, unread, .. } =
-            Dataset::read_all(table, workload)?;
-        let (all, counted, most) = (rows.rows, rows.count(), workload.max_table_rows());
+        let read = TableRead::new(table, workload)?;
+        let role_fault = read.find_role_fault(workload);
+        let TableRead { mut rows, roles, reaches, losses, first_fault, unread, .. } = read;
+        let (all, counted, most) = (rows.rows(), rows.count(), workload.max_table_rows());
         let mut notes = Vec::new();
         if all == 0 {
             notes.push("the table has no rows, so it contributes nothing to this job".to_owned());
@@ -74,10 +99,12 @@ impl Fitted {
         if let Some(first) = first_fault {
             notes.push(left_out(all - counted, all, &first));
         }
-        notes.extend(workload.schema().into_iter().flat_map(|schema| doubt_units(schema, &rows)));
+        notes.extend(
+            workload.schema().map(|own| doubt_reaches(own, reaches, counted)).unwrap_or_default(),
+        );
         let judged =
             workload.schema().filter(|_| WorkloadKind::from(workload) != WorkloadKind::Stats);
-        notes.extend(judged.and_then(|schema| doubt_labels(schema, &rows.labels)));
+        notes.extend(judged.and_then(|schema| doubt_labels(schema, &roles.labels)));
         let is_beyond = counted as u64 > most;
         if takes_all {
             notes.extend(is_beyond.then(|| {
@@ -86,16 +113,17 @@ impl Fitted {
                      at the maximum for {most} rows. Ask for a job with a larger max_rows"
                 )
             }));
-            return Ok(Self { rows, losses, notes });
+            return Ok(Self { rows, losses, notes, role_fault });
         }
         // The same work whether rows count or not.
         if all as u64 > most {
-            let keys = keys(&rows, &[&encode(workload), party.as_bytes()]);
-            rows = rows.select(&lowest(&keys, drawn_rows(most)));
-            let taken = rows.count();
+            let keys = keys((&rows, &roles), &[&encode(workload), party.as_bytes()])?;
+            let chosen = lowest(&keys, drawn_rows(most));
+            let taken = chosen.iter().filter(|row| roles.is_counted(**row)).count();
+            rows.retain(&chosen, taken);
             notes.extend((taken < counted).then(|| too_many(taken, counted)));
         }
-        Ok(Self { rows, losses, notes })
+        Ok(Self { rows, losses, notes, role_fault })
     }
 }
 
@@ -148,12 +176,15 @@ pub(crate) fn key(parts: &[&[u8]]) -> u64 {
 }
 
 /// By what rows are drawn: the hash of a row's content, of equal rows each another one. Those that do not count come last.
-fn keys(rows: &Dataset, seed: &[&[u8]]) -> Vec<u64> {
+fn keys((blocks, rows): (&RowBlocks, &Dataset), seed: &[&[u8]]) -> Result<Vec<u64>, LearnError> {
     // The settings can be long, and are hashed once.
     let seed = hash_parts("quorate/chosen-rows/seed/1", seed).0;
-    let mut content = Vec::new();
-    let mut keys: Vec<u64> =
-        (0..rows.rows).map(|row| key(&[&seed, rows.encode_row(row, &mut content)])).collect();
+    let hash = |_, data: &Dataset| {
+        let mut content = Vec::new();
+        let keys = (0..data.rows).map(|row| key(&[&seed, data.encode_row(row, &mut content)]));
+        Ok(keys.collect::<Vec<u64>>())
+    };
+    let mut keys = BlockSource::Stored(blocks).map(hash)?.concat();
     let mut order: Vec<usize> = (0..rows.rows).collect();
     order.sort_unstable_by_key(|row| (keys[*row], *row));
     let (mut before, mut alike) = (None, 0u64);
@@ -170,7 +201,7 @@ fn keys(rows: &Dataset, seed: &[&[u8]]) -> Vec<u64> {
             *key = u64::MAX;
         }
     }
-    keys
+    Ok(keys)
 }
 
 /// The rows in which all of these columns can be read.

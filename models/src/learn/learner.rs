@@ -7,6 +7,7 @@ use quorate_protocols::workload::{Schema, Workload};
 use serde_json::Value;
 
 use super::LearnError;
+use super::blocks::RowBlocks;
 use super::counts::strongest;
 use super::data::Dataset;
 use super::export::{ExportFormat, ExportedModel, PortableModel};
@@ -70,6 +71,17 @@ pub trait Learner: Send {
     /// computed of them has a neutral value, such as the shared weights. And rows that [do not count](super::data::NOT_COUNTED)
     /// take as much time as others.
     fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError>;
+
+    /// As [`Learner::contribution`], for `rows` in place of those of `turn`. A learner whose sums add up over blocks need not load
+    /// them together.
+    #[doc(hidden)]
+    fn add_blocks(
+        &mut self,
+        turn: &RoundInput<'_>,
+        rows: &RowBlocks,
+    ) -> Result<(u64, Vec<i64>), LearnError> {
+        self.contribution(&RoundInput { data: rows.join()?, ..*turn })
+    }
 
     /// Returns whether the last contribution has a neutral value, since the training on these rows failed.
     ///
@@ -248,13 +260,33 @@ pub fn contribute(
     workload: &Workload,
     turn: &RoundInput<'_>,
 ) -> Result<(u64, Vec<i64>), LearnError> {
-    let none = || LearnError::Round(turn.round);
-    workload.purpose(turn.round).ok_or_else(none)?;
-    let learner = match kept {
+    let learner = resume_learner(kept, workload, turn.round)?;
+    learner.contribution(&RoundInput { round: workload.whole_round(turn.round), ..*turn })
+}
+
+/// As [`contribute`], for `rows` in place of those of `turn`.
+#[doc(hidden)]
+pub fn contribute_blocks(
+    kept: &mut Option<Box<dyn Learner>>,
+    workload: &Workload,
+    turn: &RoundInput<'_>,
+    rows: &RowBlocks,
+) -> Result<(u64, Vec<i64>), LearnError> {
+    let learner = resume_learner(kept, workload, turn.round)?;
+    learner.add_blocks(&RoundInput { round: workload.whole_round(turn.round), ..*turn }, rows)
+}
+
+fn resume_learner<'a>(
+    kept: &'a mut Option<Box<dyn Learner>>,
+    workload: &Workload,
+    round: u32,
+) -> Result<&'a mut Box<dyn Learner>, LearnError> {
+    let none = || LearnError::Round(round);
+    workload.purpose(round).ok_or_else(none)?;
+    Ok(match kept {
         Some(known) => known,
         None => kept.insert(learner(workload).ok_or_else(none)?),
-    };
-    learner.contribution(&RoundInput { round: workload.whole_round(turn.round), ..*turn })
+    })
 }
 
 /// What a job is to be like that is made from a schema.

@@ -8,6 +8,7 @@
 
 pub mod absence;
 pub mod audit;
+pub(crate) mod blocks;
 pub mod boost;
 pub mod compare;
 pub mod continued;
@@ -35,6 +36,7 @@ pub(crate) mod scaling_check;
 pub mod split;
 pub mod stats;
 pub mod sweep;
+pub(crate) mod table_read;
 pub mod threshold;
 pub mod train;
 pub mod tune;

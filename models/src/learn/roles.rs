@@ -4,9 +4,7 @@
 
 use std::borrow::Cow;
 
-use quorate_protocols::workload::{
-    Column, ColumnKind, ColumnPart, ColumnRole, Quantity, Schema, Workload,
-};
+use quorate_protocols::workload::{Column, ColumnKind, ColumnPart, ColumnRole, Quantity, Schema};
 
 use super::LearnError;
 use super::data::{Dataset, NOT_COUNTED};
@@ -111,6 +109,13 @@ impl Dataset {
         Cow::Owned(self.with_columns(&numbers, &levels))
     }
 
+    /// Returns the rows as [`keep_role_columns`] describes them.
+    pub(super) fn keep_roles(&self, schema: &Schema) -> Self {
+        let roles = list_roles(schema);
+        let numbers: Vec<usize> = (0..roles.len()).filter(|at| roles[*at].is_some()).collect();
+        self.with_columns(&numbers, &[])
+    }
+
     /// Returns for each row whether it is among the newest `permille`, or `None` if the schema has no date column.
     ///
     /// Rows with the same date are on the same side. Rows without a date are used for training.
@@ -169,24 +174,10 @@ impl Dataset {
     }
 }
 
-/// Returns why the weights or the dates of `table` do not fit a job, with the remedy.
-#[must_use]
-pub fn find_role_fault(table: &Table, workload: &Workload) -> Option<String> {
-    let schema = workload.schema()?;
-    schema.roles().find(|(_, role)| role.has_values())?;
-    let read = Dataset::read_all(table, workload).ok()?;
-    if let Some(fault) = read.bad_weight {
-        return Some(format!("rows with a bad weight do not count. The first: {fault}"));
-    }
-    let Workload::Boost(spec) = workload.whole() else { return None };
-    let (date, _) = schema.roles().find(|(_, role)| **role == ColumnRole::ValidationDate)?;
-    let newest = read.rows.choose_newest(schema, spec.held_out_permille)?;
-    (!newest.contains(&true)).then(|| {
-        format!(
-            "this party has no validation rows, because column {date} has too few different dates; correct the column, or ask for \
-             a job without validation_date"
-        )
-    })
+/// Returns the schema with only the columns that have a role.
+pub(super) fn keep_role_columns(schema: &Schema) -> Schema {
+    let columns = schema.columns.iter().filter(|column| column.role().is_some());
+    Schema { columns: columns.cloned().collect(), ..schema.clone() }
 }
 
 /// Returns whether a `job` has the weight column of a party's `own` schema file, and bounds that leave out none of its rows.

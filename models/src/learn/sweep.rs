@@ -5,9 +5,6 @@
 //! draws its own share from its own seed, as in a real run that is given these seeds, and the sums
 //! of the two are equal.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
-
 use quorate_crypto::dp::account::sigma_for_zcdp;
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::{Hash, hash_parts};
@@ -27,6 +24,7 @@ use super::learner::{Model, RoundInput, contribute};
 use super::metrics::{Fit, fit, predict};
 use super::plaintext_reference::Learners;
 use super::split::{PartySplit, share_out};
+use crate::cores::on_all_cores;
 
 /// Who adds how much noise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -274,33 +272,6 @@ pub fn by_epsilon(
         cells.push(cell);
     }
     Ok(cells)
-}
-
-/// The results of `work` on each of `items`, in their order, computed on all cores.
-pub(crate) fn on_all_cores<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
-    let next = AtomicUsize::new(0);
-    let run = || {
-        let mut own = Vec::new();
-        loop {
-            let index = next.fetch_add(1, Ordering::Relaxed);
-            let Some(item) = items.get(index) else { return own };
-            own.push((index, work(item)));
-        }
-    };
-    let threads = thread::available_parallelism().map_or(1, usize::from).min(items.len());
-    let mut done = thread::scope(|scope| {
-        let others: Vec<_> = (1..threads).map(|_| scope.spawn(run)).collect();
-        let mut done = run();
-        for other in others {
-            match other.join() {
-                Ok(own) => done.extend(own),
-                Err(panic) => std::panic::resume_unwind(panic),
-            }
-        }
-        done
-    });
-    done.sort_unstable_by_key(|(index, _)| *index);
-    done.into_iter().map(|(_, result)| result).collect()
 }
 
 /// Every regime with every seed, with `rows` of `table` shared out evenly among each number of

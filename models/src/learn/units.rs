@@ -13,6 +13,16 @@ const LEAST_REACH: f64 = 0.01;
 
 /// Returns a sentence for each such column.
 pub(crate) fn doubt_units(schema: &Schema, data: &Dataset) -> Vec<String> {
+    let mut reaches = vec![0f64; data.numeric.len() / data.rows.max(1)];
+    for row in data.numeric.chunks_exact(reaches.len().max(1)) {
+        // A missing number is none.
+        reaches.iter_mut().zip(row).for_each(|(most, u)| *most = most.max(u.abs()));
+    }
+    doubt_reaches(schema, reaches, data.count())
+}
+
+/// The same for `rows` rows, given the largest magnitude in each numeric column.
+pub(super) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> Vec<String> {
     let parts = schema.columns.iter().flat_map(|column| {
         column.kind.parts().map(move |part| (&column.name, part)).collect::<Vec<_>>()
     });
@@ -21,15 +31,10 @@ pub(crate) fn doubt_units(schema: &Schema, data: &Dataset) -> Vec<String> {
         ColumnPart::Levels(_) => None,
     });
     let numbers: Vec<(&String, f64)> = numbers.collect();
-    let mut reach = vec![0f64; numbers.len()];
-    for row in data.numeric.chunks_exact(numbers.len().max(1)) {
-        // A missing number is none.
-        reach.iter_mut().zip(row).for_each(|(most, u)| *most = most.max(u.abs()));
-    }
-    if data.count() < LEAST_ROWS {
+    if rows < LEAST_ROWS {
         return Vec::new();
     }
-    let small = numbers.iter().zip(reach).filter(|((_, offset), most)| {
+    let small = numbers.iter().zip(reaches).filter(|((_, offset), most)| {
         // Around another middle, small numbers are beyond the range.
         *offset == 0.0 && *most > 0.0 && *most < LEAST_REACH
     });

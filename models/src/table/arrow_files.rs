@@ -93,6 +93,11 @@ impl BatchSource for TypedFile {
         })
     }
 
+    fn count_columnar_rows(&self) -> Option<usize> {
+        let Format::Parquet(footer) = &self.format else { return None };
+        usize::try_from(footer.metadata().file_metadata().num_rows()).ok()
+    }
+
     fn read(&self, columns: &[usize], visit: &mut BatchVisitor<'_>) -> Result<(), FileFault> {
         guard(|| self.open(Some(columns))?.try_for_each(|batch| visit(&batch.map_err(damaged)?)))
     }

@@ -1,6 +1,6 @@
 //! Reads a table from Arrow record batches, whether they come from files or from another program.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use arrow_array::RecordBatch;
 use arrow_schema::{DataType, Field, Fields};
@@ -9,7 +9,7 @@ use super::arrow_cells::{is_supported, visit_cells};
 use super::builder::check_names;
 use super::column::{CellStore, MAX_CELL};
 use super::folder::{PartLabel, match_names};
-use super::lazy::LazyStore;
+use super::lazy::{LARGE_TABLE_CELLS, LazyStore};
 use super::packed::Allowance;
 use super::{
     Cell, FileFault, ReadOptions, Reading, RowLines, Table, TableOrigin, name_key, one_line,
@@ -28,6 +28,9 @@ pub(super) trait BatchSource: Send + Sync {
     /// Returns the size of the file, if there is one.
     fn size(&self) -> Option<u64>;
 
+    /// Returns the rows that the source claims to have, if reading one column does not read the others.
+    fn count_columnar_rows(&self) -> Option<usize>;
+
     /// Visits all rows of some columns, whose positions ascend.
     fn read(&self, columns: &[usize], visit: &mut BatchVisitor<'_>) -> Result<(), FileFault>;
 }
@@ -41,6 +44,10 @@ impl BatchSource for Frame {
 
     fn size(&self) -> Option<u64> {
         None
+    }
+
+    fn count_columnar_rows(&self) -> Option<usize> {
+        Some(self.1.iter().map(RecordBatch::num_rows).sum())
     }
 
     fn read(&self, columns: &[usize], visit: &mut BatchVisitor<'_>) -> Result<(), FileFault> {
@@ -103,7 +110,8 @@ pub(super) fn read(
         return Ok(Table::new(name.to_owned(), all.clone(), stores, options.clone()));
     }
     let is_named = |at: usize| options.used.as_ref().map(|used| used.contains(&name_key(&all[at])));
-    let (mut kept, mut used, mut notes) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut kept, mut used, mut numeric, mut notes) =
+        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for (at, fields) in parts.list_fields().into_iter().enumerate() {
         let column = &all[at];
         if let Some(field) = fields.iter().find(|field| !is_supported(field)) {
@@ -118,9 +126,20 @@ pub(super) fn read(
         kept.push(at);
         if is_named(at) != Some(false) {
             used.push(at);
+            if !fields.is_empty() && fields.iter().all(|field| field.data_type().is_numeric()) {
+                numeric.push(at);
+            }
             notes.extend(fields.first().and_then(|field| note_duration(column, field)));
         }
     }
+    let mut counts = parts.parts.iter().map(|(source, ..)| source.count_columnar_rows());
+    let claimed = counts.try_fold(0usize, |all, own| all.checked_add(own?)).unwrap_or(0);
+    if options.defers && claimed.saturating_mul(used.len()) > LARGE_TABLE_CELLS {
+        // One column, mostly the target, gives the true number of rows.
+        let last = used.last().copied();
+        used.retain(|at| Some(*at) == last || numeric.binary_search(at).is_err());
+    }
+    let decoding_fault = Arc::new(OnceLock::new());
     let Decoded { stores, rows, lines, overlong } = parts.decode(&used)?;
     match overlong {
         Some(fault) if options.reading == Reading::Whole => return Err(fault),
@@ -130,19 +149,32 @@ pub(super) fn read(
     let mut stores = stores.into_iter();
     let store = |at: &usize| match used.binary_search(at).ok().and_then(|_| stores.next()) {
         Some(store) => store.into(),
-        None => defer(Arc::clone(&parts), *at, rows),
+        None => {
+            let fault = numeric.binary_search(at).ok().map(|_| Arc::clone(&decoding_fault));
+            defer(Arc::clone(&parts), (*at, rows), fault)
+        }
     };
     let stores: Vec<LazyStore> = kept.iter().map(store).collect();
     let header = kept.iter().map(|at| all[*at].clone()).collect();
     let table = Table::with_rows(name.to_owned(), header, stores, rows, options.clone());
-    Table { lines, notes, ..table }.finish()
+    Table { lines, notes, decoding_fault, ..table }.finish()
 }
 
-/// Returns a column that is decoded on demand. It is empty if that fails, because no job could read it either.
-fn defer(parts: Arc<Parts>, position: usize, rows: usize) -> LazyStore {
+/// Returns a column that is decoded on demand. It is empty if that fails, and a column in use then sets its `fault`.
+fn defer(
+    parts: Arc<Parts>,
+    (position, rows): (usize, usize),
+    fault: Option<Arc<OnceLock<String>>>,
+) -> LazyStore {
     LazyStore::new(move || {
-        let decoded = parts.decode(&[position]).ok().filter(|decoded| decoded.rows == rows);
-        decoded.and_then(|mut decoded| decoded.stores.pop()).unwrap_or_else(|| {
+        let decoded = parts.decode(&[position]).and_then(|mut decoded| {
+            let store = decoded.stores.pop().filter(|_| decoded.rows == rows);
+            store.ok_or_else(|| FileFault::new("its columns differ in length; write it again"))
+        });
+        decoded.unwrap_or_else(|why| {
+            if let Some(fault) = &fault {
+                fault.get_or_init(|| why.describe());
+            }
             let mut empty = CellStore::new(false);
             (0..rows).for_each(|_| empty.push(""));
             empty

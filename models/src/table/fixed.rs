@@ -125,6 +125,9 @@ impl Table {
     /// a sentence with a line and a remedy.
     pub fn doubt(&self, column: &Column) -> Option<String> {
         let (position, part) = self.locate(&column.name).ok()?;
+        if let Some(apart) = self.decode_apart(position) {
+            return apart.doubt(column);
+        }
         if part.is_some() {
             return self.doubt_of_dates(position).or_else(|| self.doubt_of_zones(position));
         }

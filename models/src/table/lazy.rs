@@ -7,6 +7,10 @@ use std::sync::{Arc, OnceLock};
 
 use super::column::CellStore;
 use super::{OwnColumns, ReadOptions, Table, TableColumn, TimePart, name_key};
+use crate::learn::LearnError;
+
+/// Cells beyond which a party does not keep a table in memory: 32 MiB of numbers.
+pub(crate) const LARGE_TABLE_CELLS: usize = 1 << 22;
 
 /// The cells of a column, or the way to decode them.
 #[derive(Clone)]
@@ -65,12 +69,28 @@ impl ReadOptions {
         }
         self
     }
+
+    /// Decodes the numeric columns of a large Parquet table or frame on demand, even if they are in use. After reading them, the
+    /// caller must [check](Table::check_decoding) that this succeeded.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn deferring(mut self) -> Self {
+        self.defers = true;
+        self
+    }
 }
 
 impl Table {
+    /// Fails if a [deferred](ReadOptions::deferring) column could not be decoded.
+    #[doc(hidden)]
+    pub fn check_decoding(&self) -> Result<(), LearnError> {
+        let describe = |fault| Err(LearnError::Data(format!("{}: {fault}", self.name)));
+        self.decoding_fault.get().map_or(Ok(()), describe)
+    }
+
     /// Returns a table of just one column that is not decoded yet, so that its cells are freed after use. Returns `None` if the
     /// column is in memory, or needs the others to show its decimal mark.
-    pub(super) fn decode_apart(&self, position: usize) -> Option<Self> {
+    pub(crate) fn decode_apart(&self, position: usize) -> Option<Self> {
         let column: &TableColumn = self.columns.get(position)?;
         let column = (!column.store.is_decoded()).then(|| column.clone())?;
         if !column.store.is_plain() && column.evidence().needs_others() {
@@ -79,6 +99,6 @@ impl Table {
         let header = vec![self.header[position].clone()];
         let empty =
             Self::new(self.name.clone(), header, Vec::<CellStore>::new(), self.options.clone());
-        Some(Self { columns: vec![column], rows: self.rows, ..empty })
+        Some(Self { columns: vec![column], rows: self.rows, lines: self.lines.clone(), ..empty })
     }
 }

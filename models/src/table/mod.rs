@@ -50,7 +50,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::io;
 use std::path::Path;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 pub use arrays::to_numpy;
 pub(crate) use cell_type::{
@@ -78,6 +78,7 @@ use dates::DateEvidence;
 use file_kind::FileKind;
 use folder::{PartLabel, TablePart, list_parts};
 use input::TableSource;
+pub(crate) use lazy::LARGE_TABLE_CELLS;
 use lazy::LazyStore;
 use numbers::{AmbiguousNumbers, Style};
 
@@ -114,6 +115,8 @@ pub struct ReadOptions {
     pub(crate) isolated: Vec<String>,
     /// Keys of the names of the columns [in use](Self::using), unless all are.
     pub(crate) used: Option<BTreeSet<String>>,
+    /// Whether the numbers of a large table are [decoded on demand](Self::deferring).
+    pub(crate) defers: bool,
     /// Whether no row is needed.
     pub(crate) is_names_only: bool,
     /// The declared zones of local times, by the key of the job's column name.
@@ -259,6 +262,8 @@ pub struct Table {
     rows: usize,
     notes: Vec<String>,
     options: ReadOptions,
+    /// Why a column in use could not be decoded on demand.
+    decoding_fault: Arc<OnceLock<String>>,
 }
 
 #[derive(Clone)]
@@ -459,7 +464,8 @@ impl Table {
             ..TableColumn::new(store)
         };
         let columns = stores.into_iter().zip(&header).map(column).collect();
-        Self { name, header, columns, lines: RowLines::default(), rows, notes: Vec::new(), options }
+        let (lines, notes, decoding_fault) = Default::default();
+        Self { name, header, columns, lines, rows, notes, options, decoding_fault }
     }
 
     /// Refuses a table without rows, and leaves out a row of totals.

@@ -19,6 +19,7 @@ use siphasher::sip::SipHasher13;
 use super::cell_type::{is_missing, parse_truth};
 use super::words::find_truth;
 use super::{Cell, CellValue, LevelIndex, Table, TimePart, meaning, name_key};
+use crate::cores::on_all_cores;
 use crate::learn::held_out::is_marked_seed;
 use crate::schema_file::PartySchema;
 
@@ -30,6 +31,8 @@ const CELLS: usize = 2048;
 const MANY_VALUES: f64 = 0.5;
 /// The same for about 20 values. With fewer, the rows of a large change can cancel out by chance.
 const SOME_VALUES: f64 = 0.2;
+/// Rows of a column that one core hashes at a time.
+const HASHED_ROWS: usize = 1 << 15;
 /// The bits of a hash that [`Cells`] read.
 const CELL_BITS: u64 = 0xff_ffff;
 
@@ -234,8 +237,9 @@ impl Cells {
 
 /// A sketch while the columns are added to it.
 struct Draft {
-    /// For each row with any label: its number, the hash of its label, and whether it counts.
-    rows: Vec<(usize, u64, bool)>,
+    /// For each row an odd hash of its label, or 0 if the row is left out. Empty if rows need no label.
+    labels: Vec<u64>,
+    is_counted: Vec<bool>,
     columns: BTreeMap<String, ColumnSketch>,
 }
 
@@ -243,10 +247,7 @@ impl Draft {
     fn new(table: &Table, hasher: SipHasher13, selection: &RowSelection) -> Option<Self> {
         let columns = BTreeMap::new();
         if !selection.has_target() {
-            return Some(Self {
-                rows: (0..table.rows).map(|row| (row, 1, true)).collect(),
-                columns,
-            });
+            return Some(Self { labels: Vec::new(), is_counted: vec![true; table.rows], columns });
         }
         let target = table.position(&selection.target).ok()?;
         let (classes, numbers) = (LevelIndex::new(&selection.classes), table.numbers(target).ok());
@@ -264,35 +265,43 @@ impl Draft {
             weights
                 .is_none_or(|own| matches!(own.get(row), CellValue::Number(weight) if weight > 0.0))
         };
-        let labels = hash_values(table, target, hasher).into_iter().enumerate();
-        let mut rows: Vec<_> =
-            labels.map(|(row, label)| (row, label | 1, counts(row) && has_weight(row))).collect();
-        let has_label = |row: &(usize, u64, bool)| row.2 || !table.cell(row.0, target).is_missing();
+        let is_counted: Vec<bool> =
+            (0..table.rows).map(|row| counts(row) && has_weight(row)).collect();
+        let has_label = |row: usize| is_counted[row] || !table.cell(row, target).is_missing();
         // A creator that chose a sparse target could watch the few rows that have it.
-        if 4 * rows.iter().filter(|row| has_label(row)).count() >= table.rows {
-            rows.retain(has_label);
+        let is_sparse = 4 * (0..table.rows).filter(|row| has_label(*row)).count() < table.rows;
+        let mut labels = vec![0; table.rows];
+        add_hashes(table, target, hasher, &mut labels);
+        for (row, label) in labels.iter_mut().enumerate() {
+            *label = if is_sparse || has_label(row) { *label | 1 } else { 0 };
         }
-        Some(Self { rows, columns })
+        Some(Self { labels, is_counted, columns })
+    }
+
+    /// Returns the hash of each row's label, or 0 for a row that is left out.
+    fn list_labels(&self) -> impl Iterator<Item = u64> {
+        self.labels.iter().copied().chain(core::iter::repeat(1))
     }
 
     fn count(&self, hashes: &[u64]) -> Cells {
-        Cells::of(self.rows.iter().filter(|row| row.2).map(|row| hashes[row.0]))
+        Cells::of(hashes.iter().zip(&self.is_counted).filter(|row| *row.1).map(|row| *row.0))
     }
 
     fn add_column(&mut self, name: &str, hashes: &[u64]) {
-        let pairs = self.rows.iter().map(|(row, label, _)| hashes[*row].wrapping_mul(*label));
+        let pairs =
+            hashes.iter().zip(self.list_labels()).map(|(hash, label)| hash.wrapping_mul(label));
         let mark = pairs.fold(0, u64::wrapping_add);
         self.columns.insert(name.to_owned(), ColumnSketch { mark, cells: self.count(hashes) });
     }
 }
 
-/// Returns the hash of each value of a column as jobs parse it, so that the file's format does not matter and reading flags do.
+/// Adds to `sums` the hash of each value of a column as jobs parse it, so that the file's format does not matter and reading flags do.
 ///
 /// Spellings of a missing value or a boolean agree in the [`CELL_BITS`]. Another spelling is thus a change, because a job's levels may
 /// tell it apart, but never a large one.
-fn hash_values(table: &Table, column: usize, hasher: SipHasher13) -> Vec<u64> {
+fn add_hashes(table: &Table, column: usize, hasher: SipHasher13, sums: &mut [u64]) {
     if let Some(apart) = table.decode_apart(column) {
-        return hash_values(&apart, 0, hasher);
+        return add_hashes(&apart, 0, hasher, sums);
     }
     let numbers = table.numbers(column).ok();
     let dates = table.has_dates(column).then(|| table.dates(column).ok()).flatten();
@@ -317,7 +326,9 @@ fn hash_values(table: &Table, column: usize, hasher: SipHasher13) -> Vec<u64> {
                 }
             }
             (_, Some(CellValue::Number(value)), _) | (.., Cell::Number(value)) => {
-                write(3, &(value + 0.0).to_le_bytes());
+                let mut bytes = [3; 9];
+                bytes[1..].copy_from_slice(&(value + 0.0).to_le_bytes());
+                return hasher.hash(&bytes);
             }
             (.., Cell::Text(text)) if !text.trim().is_empty() => {
                 write(4, text.trim().as_bytes());
@@ -329,7 +340,10 @@ fn hash_values(table: &Table, column: usize, hasher: SipHasher13) -> Vec<u64> {
         }
         hasher.finish()
     };
-    (0..table.rows).map(hash).collect()
+    on_all_cores(sums.chunks_mut(HASHED_ROWS).enumerate(), |(part, sums)| {
+        let rows = (part * HASHED_ROWS..).zip(sums);
+        rows.for_each(|(row, sum)| *sum = sum.wrapping_add(hash(row)));
+    });
 }
 
 /// Returns the positions of the columns that a job can read under each name: all its spellings, and the hours and weekdays that
@@ -374,7 +388,7 @@ impl TableSketch {
         for (name, columns) in group_columns(table) {
             let named = SipHasher13::new_with_keys(keyed.hash(name.as_bytes()), keyed.hash(&[]));
             let mut hashes = vec![0; table.rows];
-            columns.iter().for_each(|column| add(&mut hashes, &hash_values(table, *column, named)));
+            columns.iter().for_each(|column| add_hashes(table, *column, named, &mut hashes));
             drafts.iter_mut().for_each(|(_, draft)| draft.add_column(&name, &hashes));
             add(&mut all, &hashes);
             if hashes.iter().any(|hash| *hash != hashes[0]) {
@@ -391,11 +405,11 @@ impl TableSketch {
         sums.for_each(|sum| *sum = keyed.hash(&sum.to_le_bytes()));
         let finish = |(selection, draft): (RowSelection, Draft)| {
             let (mut mark, mut order) = (0u64, keyed);
-            for (row, ..) in &draft.rows {
-                mark = mark.wrapping_add(all[*row]);
-                order.write(&all[*row].to_le_bytes());
+            for (hash, _) in all.iter().zip(draft.list_labels()).filter(|(_, label)| *label != 0) {
+                mark = mark.wrapping_add(*hash);
+                order.write(&hash.to_le_bytes());
             }
-            let rows = draft.rows.iter().filter(|row| row.2).count() as u64;
+            let rows = draft.is_counted.iter().filter(|is_counted| **is_counted).count() as u64;
             let whole = JointSketch { names: varying, cells: draft.count(&whole) };
             let coarse = JointSketch { names: few, cells: draft.count(&coarse) };
             let (table_rows, order, columns) = (table.rows as u64, order.finish(), draft.columns);

@@ -45,6 +45,34 @@ fn statistics_count_more_than_a_million_rows_of_a_bank_by_default() {
 }
 
 #[test]
+fn statistics_and_regressions_accept_200_million_rows() {
+    let world = deployment([900, 800, 700]);
+    for (job, key) in [
+        ("--stats s.toml --prove-bound", "statistics"),
+        ("--train s.toml --model logistic", "params"),
+    ] {
+        let [few, many] = [1_000_000, 200_000_000]
+            .map(|rows| result(&world, &format!("{job} --max-rows {rows}")).1);
+        assert!(!few[key].is_null(), "{few}");
+        assert_alike(&few[key], &many[key]);
+    }
+}
+
+/// Asserts that two values differ at most in the last digits of their numbers.
+fn assert_alike(one: &Value, other: &Value) {
+    match (one, other) {
+        (Value::Number(a), Value::Number(b)) => {
+            assert!((a.as_f64().unwrap() - b.as_f64().unwrap()).abs() < 1e-5, "{a} {b}");
+        }
+        (Value::Array(a), Value::Array(b)) if a.len() == b.len() => {
+            a.iter().zip(b).for_each(|(a, b)| assert_alike(a, b));
+        }
+        (Value::Object(a), _) => a.iter().for_each(|(key, a)| assert_alike(a, &other[key])),
+        _ => assert_eq!(one, other),
+    }
+}
+
+#[test]
 fn a_result_reports_that_every_table_was_sampled() {
     let world = deployment([3000, 2500, 1500]);
     let (shown, json) = result(&world, "--stats s.toml --max-rows 1000");
@@ -105,9 +133,11 @@ fn the_limit_applies_to_trainings_and_to_jobs_about_their_models() {
 fn a_limit_beyond_the_sums_is_rejected_with_the_largest_one() {
     let world = deployment([100; 3]);
     let create = "job create --stats s.toml --parties 11";
-    let said = world.fail(&format!("{create} --max-rows 5000000"));
-    assert!(said.contains("at most 3050402"), "{said}");
-    world.run(&format!("{create} --max-rows 3050402"));
+    let said = world.fail(&format!("{create} --max-rows 20000000000"));
+    assert!(said.contains("at most 12494450315"), "{said}");
+    for rows in [3_050_402, 5_000_000, 12_494_450_315u64] {
+        world.run(&format!("{create} --max-rows {rows}"));
+    }
     assert!(text(&world.attempt(create).stderr).contains("up to 3050402 rows"));
 }
 

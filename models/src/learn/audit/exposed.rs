@@ -11,6 +11,7 @@ use super::super::data::{Dataset, Table};
 use super::super::held_out::is_marked_seed;
 use super::super::learner::HeldOutParts;
 use super::super::model_file::ModelFile;
+use super::super::table_read::TableRead;
 use super::super::train::shuffle;
 use super::full::{compare_fits, score_fits};
 use super::{apart, is_marked, plan, train_references};
@@ -70,7 +71,7 @@ pub fn find_exposed_rows(
     }
     let spec = plan(std::slice::from_ref(model), request.member)?;
     let party = check_split(model, table, request)?;
-    let all = Dataset::read_all(table, &Workload::Audit(spec.clone()))?.rows;
+    let all = TableRead::new(table, &Workload::Audit(spec.clone()))?.rows.gather(1)?;
     let counted: Vec<usize> = (0..all.rows).filter(|row| all.is_counted(*row)).collect();
     let data = all.select(&counted);
     let HeldOutParts { seen, held_out, own } = apart(&spec, &data, party)?;

@@ -15,10 +15,13 @@ use quorate_protocols::workload::{BoostSpec, Workload};
 use serde::{Deserialize, Serialize};
 
 use super::super::LearnError;
+use super::super::blocks::{BlockSource, RowBlocks};
 use super::super::data::Dataset;
 use super::super::export::{ExportFormat, ExportedModel};
 use super::super::model_file::ModelFile;
 use super::super::reasons::Reasons;
+use super::block::{BinnedBlock, list_all_cells};
+use super::descent::Descent;
 use super::learner::explain;
 use super::xgboost::write_xgboost;
 use super::{BinnedRows, trees};
@@ -51,9 +54,35 @@ impl OwnCovers {
     /// # Errors
     /// [`LearnError::State`] when the rows are of another schema.
     pub fn count(model: &ModelFile, data: &Dataset) -> Result<Option<Self>, LearnError> {
+        Self::count_source(model, BlockSource::Whole(data))
+    }
+
+    /// As [`OwnCovers::count`], for rows in blocks.
+    #[doc(hidden)]
+    pub fn count_blocks(model: &ModelFile, rows: &RowBlocks) -> Result<Option<Self>, LearnError> {
+        Self::count_source(model, BlockSource::Stored(rows))
+    }
+
+    fn count_source(model: &ModelFile, rows: BlockSource<'_>) -> Result<Option<Self>, LearnError> {
         let Some((spec, boost)) = find_sealed(model) else { return Ok(None) };
-        let rows = BinnedRows::new(spec, boost, &data.counted())?;
-        let leaf_rows = super::scoring::count_leaves(&rows, boost.chosen(spec));
+        let trees = boost.chosen(spec);
+        let sizes = || trees.iter().map(|tree| tree.nodes.len());
+        let columns = &list_all_cells(spec, boost).columns;
+        let counts = rows.sum(sizes().sum(), |_, data, mut counts| {
+            let data = data.counted();
+            let (binned, all) =
+                (BinnedRows::new(spec, boost, &data)?, (0..data.rows).collect::<Vec<_>>());
+            let block = BinnedBlock::new((spec, columns, 0), (&data, &binned, &[]), &all);
+            for tree in trees {
+                let own = counts.split_off_mut(..tree.nodes.len()).ok_or(LearnError::State)?;
+                for leaf in block.find_leaves(&Descent::new(tree, columns)) {
+                    *own.get_mut(usize::from(leaf)).ok_or(LearnError::State)? += 1;
+                }
+            }
+            Ok(())
+        })?;
+        let mut counts = counts.into_iter().map(|rows| u32::try_from(rows).unwrap_or(u32::MAX));
+        let leaf_rows = sizes().map(|nodes| counts.by_ref().take(nodes).collect()).collect();
         Ok(Some(Self { model_hash: model.hash().into(), leaf_rows }))
     }
 

@@ -6,6 +6,7 @@ use quorate_protocols::workload::{BoostSpec, ColumnPart, RealTarget, Schema, Spl
 use serde_json::{Value, json};
 
 use super::super::LearnError;
+use super::super::blocks::{BlockSource, RowBlocks};
 use super::super::data::Dataset;
 use super::super::export::{ExpectedInput, ExportFormat, ExportedModel, PortableModel};
 use super::super::learner::{
@@ -68,6 +69,18 @@ impl BoostLearner {
     pub(in super::super) const fn new(spec: BoostSpec) -> Self {
         Self { spec, kept: None }
     }
+
+    fn contribute(
+        &mut self,
+        turn: &RoundInput<'_>,
+        rows: BlockSource<'_>,
+    ) -> Result<(u64, Vec<i64>), LearnError> {
+        // The state stays after the validation table. Another round on it would open that table with fresh noise.
+        if self.spec.is_sealed() && turn.round > trees(turn.model.state)?.round {
+            return Err(LearnError::Round(turn.round));
+        }
+        Booster::contribute(&mut self.kept, &self.spec, turn.model.state, rows)
+    }
 }
 
 impl NewLearner for BoostSpec {
@@ -78,15 +91,15 @@ impl NewLearner for BoostSpec {
 
 impl Learner for BoostLearner {
     fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
-        // The state stays after the validation table. Another round on it would open that table with fresh noise.
-        if self.spec.is_sealed() && turn.round > trees(turn.model.state)?.round {
-            return Err(LearnError::Round(turn.round));
-        }
-        let body = Booster::contribution(&mut self.kept, &self.spec, turn.model.state, turn.data)?;
-        // Beside the plain count, the weighted one would reveal the exact size of a class.
-        let is_plain = self.spec.is_sealed();
-        let weighted = || turn.data.count_weighted(&self.spec.schema);
-        Ok((if is_plain { turn.data.count() as u64 } else { weighted() }, body))
+        self.contribute(turn, BlockSource::Whole(turn.data))
+    }
+
+    fn add_blocks(
+        &mut self,
+        turn: &RoundInput<'_>,
+        rows: &RowBlocks,
+    ) -> Result<(u64, Vec<i64>), LearnError> {
+        self.contribute(turn, BlockSource::Stored(rows))
     }
 
     fn scores(&self, model: Model<'_>, data: &Dataset) -> Result<Vec<Vec<f64>>, LearnError> {

@@ -1,11 +1,14 @@
 //! Boosted trees: what they say of rows, and in [`Booster`] what a party's rows add to the sums.
 
+mod block;
 mod booster;
 mod covers;
+mod descent;
 mod foreign;
-mod growing;
 mod histogram;
 mod learner;
+mod placed;
+mod plan;
 mod portable;
 mod scoring;
 mod shapley;
@@ -15,13 +18,14 @@ mod xgboost;
 use quorate_protocols::model::{Boost, BoostNode, BoostSplit, BoostTree, ModelState, SCORE_BITS};
 use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, ColumnPart, Missing, Workload};
 
-pub use booster::{Booster, split};
+pub use booster::Booster;
 #[doc(hidden)]
 pub use covers::OwnCovers;
 pub use foreign::XgboostFile;
 pub(super) use learner::USUAL;
 #[doc(hidden)]
 pub use learner::with_real_target;
+pub use placed::split;
 pub use shapley::contributions;
 pub use xgboost::{feature_names, features, to_xgboost, xgboost_names};
 
@@ -63,40 +67,51 @@ fn rows_of<'a>(spec: &BoostSpec, places: &'a [u32]) -> core::slice::ChunksExact<
 fn places(spec: &BoostSpec, data: &Dataset) -> Result<Vec<u32>, LearnError> {
     let missing = missing_place(spec);
     let place = |u: f64| if u.is_nan() { missing } else { place(spec, u) };
-    let kinds: Vec<_> =
-        spec.schema.columns.iter().map(|column| column.kind.parts().collect::<Vec<_>>()).collect();
-    let numbers =
-        kinds.iter().flatten().filter(|part| matches!(part, ColumnPart::Number { .. })).count();
-    let levels = kinds.iter().flatten().count() - numbers;
+    let (sources, numbers, levels) = list_sources(spec, data)?;
+    let mut found = Vec::with_capacity(sources.len() * data.rows);
+    for row in 0..data.rows {
+        let (numeric, level) = (&data.numeric[row * numbers..], &data.levels[row * levels..]);
+        found.extend(sources.iter().map(|source| match *source {
+            ValueSource::Marked(_, mark) if level[mark] == 0 => missing,
+            ValueSource::Number(at) | ValueSource::Marked(at, _) => place(numeric[at]),
+            ValueSource::Level(at) => level[at],
+        }));
+    }
+    Ok(found)
+}
+
+/// Where a row of a [`Dataset`] has the value of a column that trees split.
+enum ValueSource {
+    Number(usize),
+    /// A number, and the level that is 0 if it is missing.
+    Marked(usize, usize),
+    Level(usize),
+}
+
+/// Returns the source of each column, and the numbers and levels of a row. Fails if `data` has others.
+fn list_sources(
+    spec: &BoostSpec,
+    data: &Dataset,
+) -> Result<(Vec<ValueSource>, usize, usize), LearnError> {
+    let (mut sources, mut numbers, mut levels) = (Vec::new(), 0, 0);
+    for column in &spec.schema.columns {
+        sources.extend(column.kind.parts().next().and_then(|part| match (&column.kind, part) {
+            (ColumnKind::Role(_), _) => None,
+            (ColumnKind::Measure { missing: Missing::Marked, .. }, _) => {
+                Some(ValueSource::Marked(numbers, levels))
+            }
+            (_, ColumnPart::Number { .. }) => Some(ValueSource::Number(numbers)),
+            (_, ColumnPart::Levels(_)) => Some(ValueSource::Level(levels)),
+        }));
+        column.kind.parts().for_each(|part| match part {
+            ColumnPart::Number { .. } => numbers += 1,
+            ColumnPart::Levels(_) => levels += 1,
+        });
+    }
     if data.numeric.len() != numbers * data.rows || data.levels.len() != levels * data.rows {
         return Err(LearnError::State);
     }
-    let (mut numeric, mut level) = (data.numeric.iter(), data.levels.iter());
-    let mut found = Vec::with_capacity(kinds.len() * data.rows);
-    for _ in 0..data.rows {
-        for (column, parts) in spec.schema.columns.iter().zip(&kinds) {
-            let marked =
-                matches!(column.kind, ColumnKind::Measure { missing: Missing::Marked, .. });
-            for part in parts {
-                match part {
-                    _ if column.role().is_some() => _ = numeric.next(),
-                    ColumnPart::Number { .. } => {
-                        found.push(place(*numeric.next().unwrap_or(&0.0)));
-                    }
-                    ColumnPart::Levels(_) => {
-                        let level = *level.next().unwrap_or(&0);
-                        match found.last_mut().filter(|_| marked) {
-                            // Its only level says that the number before is missing.
-                            Some(last) if level == 0 => *last = missing,
-                            Some(_) => {}
-                            None => found.push(level),
-                        }
-                    }
-                }
-            }
-        }
-    }
-    Ok(found)
+    Ok((sources, numbers, levels))
 }
 
 /// Rows as the trees see them.
@@ -144,11 +159,6 @@ impl BinnedRows {
         Ok(Self { columns: bins.len(), values, bins })
     }
 
-    #[inline]
-    fn row(&self, row: u32) -> &[u16] {
-        &self.values[row as usize * self.columns..][..self.columns]
-    }
-
     fn rows(&self) -> impl ExactSizeIterator<Item = &[u16]> {
         self.values.chunks_exact(self.columns.max(1))
     }
@@ -168,16 +178,6 @@ impl BinnedRows {
             None => 1,
         };
         (split.value, count)
-    }
-
-    /// Adds what trees say of a row to its scores. The trees of all outputs follow one another.
-    fn add(&self, trees: &[BoostTree], row: &[u16], scores: &mut [i64]) {
-        for trees in trees.chunks_exact(scores.len()) {
-            for (score, tree) in scores.iter_mut().zip(trees) {
-                let leaf = tree.nodes.get(tree.leaf(row, &self.bins) as usize);
-                *score += leaf.map_or(0, |leaf| leaf.leaf);
-            }
-        }
     }
 }
 

@@ -51,23 +51,6 @@ pub(super) fn add_trees(
     }
 }
 
-/// Returns the number of rows that end in each node of each tree.
-pub(super) fn count_leaves(rows: &BinnedRows, trees: &[BoostTree]) -> Vec<Vec<u32>> {
-    let columns = rows.columns.max(1);
-    let count = |tree: &BoostTree| {
-        let (steps, mut counts) = (list_steps(rows, tree), vec![0u32; tree.nodes.len()]);
-        for block in rows.values.chunks(BLOCK_ROWS * columns) {
-            for leaf in find_leaves(&steps, block, columns).iter().take(block.len() / columns) {
-                if let Some(count) = counts.get_mut(*leaf as usize) {
-                    *count = count.saturating_add(1);
-                }
-            }
-        }
-        counts
-    };
-    trees.iter().map(count).collect()
-}
-
 /// Returns the leaf of each row of a block.
 fn find_leaves(steps: &[ScoringStep], block: &[u16], columns: usize) -> [u32; BLOCK_ROWS] {
     let (mut nodes, mut has_moved) = ([0; BLOCK_ROWS], true);

@@ -1,3 +1,4 @@
+mod blocks;
 mod monotone;
 mod roles;
 mod sealed;
@@ -19,6 +20,17 @@ use crate::learn::held_out::Evaluation;
 use crate::learn::model_document::{ModelDocument, ModelOrigin};
 use crate::learn::model_file::ModelFile;
 use crate::table::Table;
+
+impl BinnedRows {
+    /// Adds what trees say of a row to its scores. The trees of all outputs follow one another.
+    fn add(&self, trees: &[BoostTree], row: &[u16], scores: &mut [i64]) {
+        for trees in trees.chunks_exact(scores.len()) {
+            for (score, tree) in scores.iter_mut().zip(trees) {
+                *score += tree.nodes[tree.leaf(row, &self.bins) as usize].leaf;
+            }
+        }
+    }
+}
 
 /// Trains over the rows of several parties, each with what it keeps between rounds. `away` is missing in one round.
 fn course(

@@ -2,12 +2,14 @@
 
 mod text;
 
+use quorate_protocols::internal::count_dropped_product_bits;
 use quorate_protocols::payload::{MOMENT_BITS, OpenedSum};
 use quorate_protocols::workload::{ColumnPart, MISSING_LEVEL, SIDE_BUCKETS, StatsSpec, Workload};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::LearnError;
+use super::blocks::{BlockSource, RowBlocks};
 use super::data::Dataset;
 use super::learner::{JobPreset, Learner, NewLearner, RoundInput};
 use super::model_file::ModelFile;
@@ -39,6 +41,14 @@ impl NewLearner for StatsSpec {
 impl Learner for StatsLearner {
     fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         Ok((turn.data.count() as u64, sums(&self.0, turn.data)?))
+    }
+
+    fn add_blocks(
+        &mut self,
+        _: &RoundInput<'_>,
+        rows: &RowBlocks,
+    ) -> Result<(u64, Vec<i64>), LearnError> {
+        Ok((rows.count() as u64, sum_blocks(&self.0, BlockSource::Stored(rows))?))
     }
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
@@ -129,6 +139,31 @@ fn group(spec: &StatsSpec, names: &[String]) -> Vec<Option<usize>> {
 /// # Errors
 /// [`LearnError::State`] when `data` is of another schema.
 pub fn sums(spec: &StatsSpec, data: &Dataset) -> Result<Vec<i64>, LearnError> {
+    sum_blocks(spec, BlockSource::Whole(data))
+}
+
+fn sum_blocks(spec: &StatsSpec, rows: BlockSource<'_>) -> Result<Vec<i64>, LearnError> {
+    let size = |words: u64| usize::try_from(words).map_err(|_| LearnError::State);
+    let products = size(spec.schema.numeric_columns())?..size(spec.sums())?;
+    let (len, dropped) =
+        (products.end + size(spec.cells())?, count_dropped_product_bits(spec.max_rows));
+    // The low bits of the products are added up behind the body, so that the result does not depend on the blocks.
+    let mut body = rows.sum(len + products.len(), |_, data, words| {
+        let (body, low) = words.split_at_mut(len);
+        let mut own = sum_block(spec, data)?;
+        for (product, low) in own[products.clone()].iter_mut().zip(low) {
+            *low += *product & ((1 << dropped) - 1);
+            *product >>= dropped;
+        }
+        body.iter_mut().zip(own).for_each(|(sum, own)| *sum += own);
+        Ok(())
+    })?;
+    let low = body.split_off(len);
+    body[products].iter_mut().zip(low).for_each(|(product, low)| *product += low >> dropped);
+    Ok(body)
+}
+
+fn sum_block(spec: &StatsSpec, data: &Dataset) -> Result<Vec<i64>, LearnError> {
     let size = |words: u64| usize::try_from(words).map_err(|_| LearnError::State);
     let schema = &spec.schema;
     let numbers = size(schema.numeric_columns())?;
@@ -154,12 +189,12 @@ pub fn sums(spec: &StatsSpec, data: &Dataset) -> Result<Vec<i64>, LearnError> {
             let rounded = (u * UNIT).round_ties_even() as i64;
             *q = weight * rounded;
         }
-        let products = (0..numbers).flat_map(|i| {
-            let (q, first) = (&q, q.get(i).copied().unwrap_or(0));
-            q.iter().skip(i).map(move |second| first * second)
-        });
-        let of_row = q.iter().copied().chain(products);
-        sums.iter_mut().zip(of_row).for_each(|(sum, value)| *sum += value);
+        let (firsts, mut products) = sums.split_at_mut(numbers);
+        for (i, (first, sum)) in q.iter().zip(firsts).enumerate() {
+            *sum += first;
+            let own = products.split_off_mut(..numbers - i).ok_or(LearnError::State)?;
+            own.iter_mut().zip(&q[i..]).for_each(|(sum, second)| *sum += first * second);
+        }
 
         let mut start = 0;
         let mut count = |value: Option<usize>, width: u64| {
@@ -280,7 +315,8 @@ impl Statistics {
 
         // Sums of u and of products, and who has them.
         let (first, products) = sums.split_at(ranges.len());
-        let mut products = products.iter().map(|sum| *sum as f64 / (UNIT * UNIT));
+        let unit = UNIT * UNIT / f64::from(1u32 << count_dropped_product_bits(spec.max_rows));
+        let mut products = products.iter().map(|sum| *sum as f64 / unit);
         let mut spreads = vec![vec![0.0; ranges.len()]; ranges.len()];
         let means: Vec<f64> = first
             .iter()
@@ -374,6 +410,26 @@ mod tests {
     use super::super::words::OTHER;
     use super::*;
     use crate::table::Table;
+
+    #[test]
+    fn a_job_for_very_many_rows_drops_low_bits_once() {
+        let rows = (0..40_000).map(|row| format!("{},{},no\n", row % 977, 7.3)).collect::<String>();
+        let table = Table::parse(format!("a,b,t\n{rows}").as_bytes()).unwrap();
+        let kind = ColumnKind::Numeric { offset: 300.0, scale_log2: 10 };
+        let job = crate::sample_jobs::counts([("a", kind.clone()), ("b", kind)], "t", 1 << 20);
+        let whole =
+            StatsSpec { schema: job.schema().unwrap().clone(), by: Vec::new(), max_rows: 1 << 20 };
+        let short = StatsSpec { max_rows: 200_000_000, ..whole.clone() };
+        let data = Fitted::new(&table, &job, "p").unwrap().rows;
+        let mut expected = sum_block(&whole, &data).unwrap();
+        assert!(sums(&whole, &data).unwrap() == expected);
+        let exact = Statistics::new(&whole, &expected).unwrap().numbers;
+        expected[2..5].iter_mut().for_each(|product| *product >>= 12);
+        assert!(sums(&short, &data).unwrap() == expected);
+        let found = Statistics::new(&short, &expected).unwrap();
+        assert!((found.numbers[0].std - exact[0].std).abs() < 1e-8);
+        assert_eq!((found.numbers[1].std, found.correlations[0][1]), (0.0, None));
+    }
 
     fn spec() -> StatsSpec {
         let column = |name: &str, kind| Column { name: name.into(), kind };

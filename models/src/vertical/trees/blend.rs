@@ -7,10 +7,10 @@ use quorate_protocols::workload::{RealTarget, Schema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::cores::on_all_cores;
 use crate::learn::LearnError;
 use crate::learn::data::{Dataset, real_value};
 use crate::learn::local_trees::{LocalTrees, TreeShape};
-use crate::learn::sweep::on_all_cores;
 
 const THOROUGH: TreeShape = TreeShape { trees: 200, column_share: 0.6, ..TreeShape::CAUTIOUS };
 /// Candidates for a small table. Each ends early when more trees no longer help.

@@ -1,6 +1,6 @@
 //! Implements a party's upload in a round of sealed trees.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use quorate_crypto::search::{SplitRule, count_node_words};
 use quorate_protocols::model::{Boost, BoostTree};
@@ -9,14 +9,17 @@ use quorate_protocols::sealed::{Candidate, SKETCH_CELLS, draw_candidates};
 use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout};
 
 use super::super::super::LearnError;
-use super::super::super::data::{Dataset, real_value};
+use super::super::super::blocks::BlockSource;
+use super::super::super::data::real_value;
 use super::super::super::held_out::{Bins, find_error_cell};
 use super::super::super::roles::{round_to_rows, weigh};
+use super::super::block::{BinnedBlock, ROW_BITS};
+use super::super::descent::Descent;
 use super::super::missing_place;
-use super::{Booster, judge_row};
+use super::super::plan::NodeRequest;
+use super::{Booster, judge_row, to_len};
+use crate::cores::sum_on_cores;
 
-/// Bits below a second derivative that count rows, so that a cell has two words while it is counted.
-const ROW_BITS: u32 = 21;
 /// The factor on the change of a squared error, which is far smaller than that of a log loss.
 const ERROR_WEIGHT: f64 = 16.0;
 
@@ -28,8 +31,8 @@ type Histogram = Vec<[i64; 3]>;
 pub(super) struct SealedMemory {
     /// The histograms of the last round, by the round of their slopes, their tree and their node.
     histograms: HashMap<(u32, usize, u32), Histogram>,
-    /// The number of the best trees, and the scores that they give the validation rows.
-    best: (usize, Vec<i64>),
+    /// The number of the best trees, once the validation rows have their scores.
+    best: Option<usize>,
 }
 
 fn combine(a: [i64; 3], b: [i64; 3], sign: i64) -> [i64; 3] {
@@ -80,185 +83,215 @@ fn find_family(tree: &BoostTree, node: u32) -> Option<(u32, u32)> {
     Some((u32::try_from(parent).ok()?, 2 * left + 1 - node))
 }
 
+/// Returns a function that turns the weight of a row into a share of the largest weight of its class.
+///
+/// # Security
+/// The noise of open words hides a row that adds at most 1.
+#[expect(clippy::cast_possible_truncation, reason = "a share of a weight")]
+fn to_share(spec: &BoostSpec) -> impl Fn((u32, i64)) -> (u32, i64) {
+    let bounds = [0, 1].map(|label| spec.schema.most_weight_of(label));
+    move |(label, weight)| (label, (weight as f64 / bounds[usize::from(label == 1)]) as i64)
+}
+
 impl Booster {
     /// Returns the body of a round of sealed trees.
     pub(super) fn sealed(
         &mut self,
         spec: &BoostSpec,
         boost: &Boost,
-        data: &Dataset,
+        rows: BlockSource<'_>,
     ) -> Result<Vec<i64>, LearnError> {
-        let size = |words: u64| usize::try_from(words).map_err(|_| LearnError::State);
-        let sums = size(spec.count_histogram_words(boost.round))?;
-        let mut body = vec![0; sums + size(spec.count_open(boost.round))?];
+        let sums = to_len(spec.count_histogram_words(boost.round))?;
+        let mut body = vec![0; sums + to_len(spec.count_open(boost.round))?];
         let (mut nodes, open) = body.split_at_mut(sums);
         if let BoostStep::Sketch | BoostStep::Cells = spec.step(boost.round).0 {
-            self.count_cells(spec, boost, data, open);
+            open.copy_from_slice(&self.count_cells((spec, rows), boost, open.len())?);
             return Ok(body);
         }
-        let exact = &*spec.with_precision_for(&boost.cuts);
-        self.bin_rows(exact, boost, data)?;
+        let layout = self.bin_rows(&spec.with_precision_for(&boost.cuts), boost, rows)?;
         if spec.compares_loss_in(boost.round) {
             let comparison = nodes.split_off_mut(..count_node_words(spec.count_candidates()));
             comparison.ok_or(LearnError::State)?[0] =
-                shorten(self.compare_losses(spec, boost, data)?, spec.pair_bits.into());
+                shorten(self.compare_losses(spec, boost)?, spec.pair_bits.into());
         }
-        if boost.open_nodes(spec).next().is_some() {
-            self.catch_up(exact, boost, data)?;
-            self.write_nodes(spec, boost, nodes)?;
-        }
+        self.write_nodes((spec, boost), &layout, nodes)?;
         if boost.counts_table(spec) {
             self.score_best(spec, boost.chosen(spec))?;
-            for (row, (label, weight)) in self.list_shares(spec, data, true) {
-                let scores = &self.sealed.best.1[row * spec.outputs()..][..spec.outputs()];
-                match judge_row(spec, scores, label) {
-                    (loss, _) if spec.real.is_some() => open[find_error_cell(loss)] += weight,
-                    (_, odds) => Bins::SEALED.tally(open, &odds, (label as usize, weight)),
+            let table = sum_on_cores(self.validation.iter(), open.len(), |open, block| {
+                let rows = block.weigh_labels().map(to_share(spec));
+                for (scores, (label, weight)) in
+                    block.best_scores.chunks_exact(spec.outputs()).zip(rows)
+                {
+                    match judge_row(spec, scores, label) {
+                        (loss, _) if spec.real.is_some() => open[find_error_cell(loss)] += weight,
+                        (_, odds) => Bins::SEALED.tally(open, &odds, (label as usize, weight)),
+                    }
                 }
-            }
+            });
+            open.copy_from_slice(&table);
             round_to_rows(open);
         }
         Ok(body)
     }
 
-    /// Counts the rows in the cells of each numeric column, whatever their class, and then the totals if `words` has room for them.
-    fn count_cells(&self, spec: &BoostSpec, boost: &Boost, data: &Dataset, words: &mut [i64]) {
-        let numbers: Vec<bool> = spec.features().map(|levels| levels.is_none()).collect();
-        let (cells, totals) = words.split_at_mut(boost.cuts.len() * (SKETCH_CELLS + 1));
-        let (cells, missing, mut sum) =
-            (cells.as_chunks_mut::<{ SKETCH_CELLS + 1 }>().0, missing_place(spec), 0);
-        for (row, (_, weight)) in self.seen(spec, data) {
-            let places = row.iter().zip(&numbers).filter(|(_, is_number)| **is_number);
-            for (((place, _), cuts), cells) in places.zip(&boost.cuts).zip(&mut *cells) {
-                let cell = cuts.partition_point(|cut| cut <= place);
-                cells[if *place == missing { SKETCH_CELLS } else { cell }] += weight;
+    /// Counts the rows in the cells of each numeric column, whatever their class, and then the totals if `len` words have room for them.
+    fn count_cells(
+        &mut self,
+        (spec, rows): (&BoostSpec, BlockSource<'_>),
+        boost: &Boost,
+        len: usize,
+    ) -> Result<Vec<i64>, LearnError> {
+        let (of_cells, missing) = (boost.cuts.len() * (SKETCH_CELLS + 1), missing_place(spec));
+        // The last word is the sum of the targets.
+        let mut words = self.sum_placed((spec, rows), len + 1, |block, words| {
+            block.visit_numbers(|number, place, (_, weight)| {
+                let Some(cuts) = boost.cuts.get(number) else { return };
+                let cell = cuts.partition_point(|cut| *cut <= place);
+                let cell = if place == missing { SKETCH_CELLS } else { cell };
+                words[number * (SKETCH_CELLS + 1) + cell] += weight;
+            });
+            for (label, weight) in block.weigh_labels().map(to_share(spec)) {
+                let class = if spec.real.is_some() { 0 } else { label as usize };
+                words[of_cells..len].get_mut(class).into_iter().for_each(|rows| *rows += weight);
+                words[len] += weigh(to_fixed(real_value(label)), weight);
             }
-        }
-        for (_, (label, weight)) in self.list_shares(spec, data, false) {
-            let class = if spec.real.is_some() { 0 } else { label as usize };
-            totals.get_mut(class).into_iter().for_each(|rows| *rows += weight);
-            sum += weigh(to_fixed(real_value(label)), weight);
-        }
-        round_to_rows(totals);
-        if let (Some(_), [_, total]) = (spec.real, totals) {
+        })?;
+        let sum = words.pop().unwrap_or(0);
+        round_to_rows(&mut words[of_cells..]);
+        if let (Some(_), [_, total]) = (spec.real, &mut words[of_cells..]) {
             *total = shorten(sum, SLOPE_BITS);
         }
-    }
-
-    /// As [`Booster::list_weighted`], with each weight as a share of the largest weight of its class.
-    ///
-    /// # Security
-    /// The noise of open words hides a row that adds at most 1.
-    #[expect(clippy::cast_possible_truncation, reason = "a share of a weight")]
-    fn list_shares<'a>(
-        &'a self,
-        spec: &BoostSpec,
-        data: &'a Dataset,
-        is_held_out: bool,
-    ) -> impl Iterator<Item = (usize, (u32, i64))> + use<'a> {
-        let bounds = [0, 1].map(|label| spec.schema.most_weight_of(label));
-        self.list_weighted(spec, data, is_held_out).map(move |(row, (label, weight))| {
-            (row, (label, (weight as f64 / bounds[usize::from(label == 1)]) as i64))
-        })
+        Ok(words)
     }
 
     /// Remembers the scores that the best trees give the validation rows.
     fn score_best(&mut self, spec: &BoostSpec, best: &[BoostTree]) -> Result<(), LearnError> {
-        if self.sealed.best.0 != best.len() || self.sealed.best.1.is_empty() {
+        if self.sealed.best != Some(best.len()) {
             self.validate(spec, best)?;
-            self.sealed.best = (best.len(), self.scores.clone());
+            self.validation
+                .iter_mut()
+                .for_each(|block| block.best_scores.clone_from(&block.scores));
+            self.sealed.best = Some(best.len());
         }
         Ok(())
     }
 
     /// Returns by how much the complete trees raise the validation loss of the best trees. One row's change counts as 1 at most.
-    fn compare_losses(
-        &mut self,
-        spec: &BoostSpec,
-        boost: &Boost,
-        data: &Dataset,
-    ) -> Result<i64, LearnError> {
+    fn compare_losses(&mut self, spec: &BoostSpec, boost: &Boost) -> Result<i64, LearnError> {
         self.score_best(spec, boost.chosen(spec))?;
         self.validate(spec, boost.grown(spec).0)?;
         let factor = if spec.real.is_some() { ERROR_WEIGHT } else { 1.0 };
-        let change = |(row, (label, weight)): (usize, (u32, i64))| {
-            let loss = |scores: &[i64]| {
-                judge_row(spec, &scores[row * spec.outputs()..][..spec.outputs()], label).0
-            };
-            weigh(to_fixed(factor * (loss(&self.scores) - loss(&self.sealed.best.1))), weight)
-        };
-        Ok(self.list_weighted(spec, data, true).map(change).sum())
+        let change = sum_on_cores(self.validation.iter(), 1, |change, block| {
+            for (row, (label, weight)) in block.weigh_labels().enumerate() {
+                let loss = |scores: &[i64]| {
+                    judge_row(spec, &scores[row * spec.outputs()..][..spec.outputs()], label).0
+                };
+                change[0] += weigh(
+                    to_fixed(factor * (loss(&block.scores) - loss(&block.best_scores))),
+                    weight,
+                );
+            }
+        });
+        Ok(change[0])
+    }
+
+    /// Returns G, H and the rows of each cell of each request.
+    fn count_with_rows(
+        &mut self,
+        (spec, boost): (&BoostSpec, &Boost),
+        layout: &HistogramLayout,
+        requests: &[NodeRequest],
+    ) -> Result<Vec<Histogram>, LearnError> {
+        let exact = &*spec.with_precision_for(&boost.cuts);
+        let rows: usize = self.training.iter().map(BinnedBlock::rows).sum();
+        // Two words are faster, but the second derivatives of more rows would not fit above the count.
+        if spec.schema.weigh_rows(rows as u64) >= 1 << ROW_BITS {
+            return self.count::<3>((exact, boost), layout, requests);
+        }
+        let unpack = |[g, both]: [i64; 2]| [g, both >> ROW_BITS, both & ((1 << ROW_BITS) - 1)];
+        let sums = self.count::<2>((exact, boost), layout, requests)?;
+        Ok(sums.into_iter().map(|cells| cells.into_iter().map(unpack).collect()).collect())
     }
 
     /// Writes the words of the open nodes.
     ///
-    /// Of two siblings with their parent's slopes, only the smaller one is counted. The roots of a bundle share their histogram.
+    /// Of two siblings with their parent's slopes, only the one with fewer rows in the first block is counted. The roots of a bundle
+    /// share their histogram.
     fn write_nodes(
         &mut self,
-        spec: &BoostSpec,
-        boost: &Boost,
+        (spec, boost): (&BoostSpec, &Boost),
+        layout: &HistogramLayout,
         mut body: &mut [i64],
     ) -> Result<(), LearnError> {
-        let layout =
-            HistogramLayout::new(&BoostSpec { column_share: 1.0, ..spec.clone() }, &boost.cuts, 0);
-        let (rule, width) = (spec.split_rule(), count_node_words(spec.count_candidates()));
-        // The second derivatives of so many rows fit above the count.
-        let most_rows = ((1 << ROW_BITS) - 1) / spec.schema.weigh_rows(1).max(1);
-        let most_rows = usize::try_from(most_rows).map_err(|_| LearnError::State)?;
+        let key = |tree: usize, node: u32| {
+            let iteration = u32::try_from(tree / spec.outputs()).unwrap_or(u32::MAX);
+            (spec.slopes_round(iteration, boost.round), tree, node)
+        };
+        let open: Vec<(usize, u32)> = boost.open_nodes(spec).collect();
         let mut parents = core::mem::take(&mut self.sealed.histograms);
-        let (open, known) =
-            (boost.open_nodes(spec).collect::<Vec<_>>(), &mut self.sealed.histograms);
-        for nodes in open.chunk_by(|a, b| a.0 == b.0) {
-            let (number, tree) = (nodes[0].0, &boost.trees[nodes[0].0]);
-            let own = number
-                .checked_sub(self.trained)
-                .and_then(|place| self.growing.get(place))
-                .ok_or(LearnError::State)?;
-            let iteration =
-                u32::try_from(number / spec.outputs()).map_err(|_| LearnError::State)?;
-            let key = |node| (spec.slopes_round(iteration, boost.round), number, node);
-            let (rows, candidates) = (own.rows_by_node(tree), draw_candidates(spec, boost, number));
-            let mut count = |node: u32| {
-                let (mut histogram, mut cells) =
-                    (vec![[0; 3]; layout.cells], vec![[0; 2]; layout.cells]);
-                for rows in rows[node as usize].chunks(most_rows) {
-                    let words = |row| own.words_with_rows(row, ROW_BITS);
-                    self.table.count((words, &layout), rows, &mut self.spare_cells, &mut cells);
-                    for (sums, [g, both]) in histogram.iter_mut().zip(&cells) {
-                        *sums =
-                            combine(*sums, [*g, both >> ROW_BITS, both & ((1 << ROW_BITS) - 1)], 1);
-                    }
+        // Each derived node has the histogram of another node, or the rest of their parent's.
+        let (mut requests, mut planned, mut derived) = (Vec::new(), HashSet::new(), Vec::new());
+        for own in open.chunk_by(|a, b| a.0 == b.0) {
+            let (number, mut nodes, mut sizes) = (own[0].0, Vec::new(), None);
+            let tree = boost.trees.get(number).ok_or(LearnError::State)?;
+            for &(_, node) in own {
+                if !planned.insert(key(number, node)) {
+                    continue;
                 }
-                histogram
-            };
-            for &(_, node) in nodes {
                 let neighbour = number
                     .checked_sub(spec.outputs())
                     .filter(|_| node == 0 && spec.row_share >= 1.0);
-                if let Some(root) = neighbour.and_then(|tree| known.get(&(key(0).0, tree, 0))) {
-                    known.insert(key(0), root.clone());
+                let neighbour = neighbour.map(|tree| (key(number, 0).0, tree, 0));
+                if let Some(root) = neighbour.filter(|root| planned.contains(root)) {
+                    derived.push((key(number, 0), root, None));
                 } else if let Some((parent, sibling)) = find_family(tree, node)
-                    && let Some(mut rest) = parents.remove(&key(parent))
+                    && let Some(all) = parents.remove(&key(number, parent))
                 {
+                    let sizes = sizes.get_or_insert_with(|| self.estimate_sizes(tree, layout));
                     let mut both = [node, sibling];
-                    both.sort_by_key(|node| rows[*node as usize].len());
-                    let smaller = count(both[0]);
-                    rest.iter_mut()
-                        .zip(&smaller)
-                        .for_each(|(all, own)| *all = combine(*all, *own, -1));
-                    known.extend([(key(both[0]), smaller), (key(both[1]), rest)]);
+                    both.sort_by_key(|node| sizes.get(*node as usize).copied());
+                    planned.insert(key(number, sibling));
+                    nodes.push(both[0]);
+                    derived.push((key(number, both[1]), key(number, both[0]), Some(all)));
+                } else {
+                    nodes.push(node);
                 }
-                let histogram = known.entry(key(node)).or_insert_with(|| count(node));
+            }
+            if !nodes.is_empty() {
+                requests.push(NodeRequest { tree: number, nodes, layout: Some(layout.clone()) });
+            }
+        }
+        let counted = self.count_with_rows((spec, boost), layout, &requests)?;
+        let known = &mut self.sealed.histograms;
+        for (request, cells) in requests.iter().zip(counted) {
+            let keys = request.nodes.iter().map(|node| key(request.tree, *node));
+            known.extend(keys.zip(cells.chunks(layout.cells).map(<[_]>::to_vec)));
+        }
+        for (node, other, parent) in derived {
+            let mut cells = known.get(&other).ok_or(LearnError::State)?.clone();
+            for (own, all) in cells.iter_mut().zip(parent.iter().flatten()) {
+                *own = combine(*all, *own, -1);
+            }
+            known.insert(node, cells);
+        }
+        let (rule, width) = (spec.split_rule(), count_node_words(spec.count_candidates()));
+        for own in open.chunk_by(|a, b| a.0 == b.0) {
+            let candidates = draw_candidates(spec, boost, own[0].0);
+            for &(tree, node) in own {
+                let histogram = known.get(&key(tree, node)).ok_or(LearnError::State)?;
                 let words = body.split_off_mut(..width).ok_or(LearnError::State)?;
-                write_node(
-                    (&rule, spec.pair_bits.into()),
-                    (&layout, &candidates),
-                    histogram,
-                    words,
-                );
+                write_node((&rule, spec.pair_bits.into()), (layout, &candidates), histogram, words);
             }
         }
         Ok(())
+    }
+
+    /// Returns the rows of the first block in each leaf.
+    fn estimate_sizes(&self, tree: &BoostTree, layout: &HistogramLayout) -> Vec<usize> {
+        let (mut sizes, descent) = (vec![0; tree.nodes.len()], Descent::new(tree, &layout.columns));
+        let leaves = self.training.first().map(|block| block.find_leaves(&descent));
+        leaves.into_iter().flatten().for_each(|leaf| sizes[usize::from(leaf)] += 1);
+        sizes
     }
 }
 

@@ -11,7 +11,8 @@ use super::sealed::seal;
 use super::*;
 use crate::learn::evaluate::counts;
 use crate::learn::held_out::mark_seed;
-use crate::learn::roles::{find_aimed_role, find_role_fault};
+use crate::learn::roles::find_aimed_role;
+use crate::learn::table_read::TableRead;
 use crate::learn::threshold::AlertChoice;
 
 /// Returns small trees on the column `x`, with the weight column `w` if it has a bound.
@@ -32,7 +33,11 @@ fn parse(rows: &str) -> Table {
 }
 
 fn read(spec: &BoostSpec, rows: &str) -> Dataset {
-    Dataset::read_all(&parse(rows), &Workload::Boost(spec.clone())).unwrap().rows
+    crate::internal::read_all_rows(&parse(rows), &Workload::Boost(spec.clone())).unwrap()
+}
+
+fn find_role_fault(table: &Table, workload: &Workload) -> Option<String> {
+    TableRead::new(table, workload).unwrap().find_role_fault(workload)
 }
 
 fn score(spec: &BoostSpec, state: &ModelState, values: impl Iterator<Item = f64>) -> Vec<f64> {

@@ -1,0 +1,128 @@
+"""Boosted trees on large Parquet tables through real services, beside XGBoost and LightGBM on the pooled rows.
+
+All times include reading. The libraries run on one thread, and LightGBM only if it is installed. `speedup` compares the time that
+one party spends on its rounds with one thread and with two, while the other parties have only 1,000 rows.
+
+    large.py target/release/quorate [--rows 1000000] [--only exact,sealed,peers,cores] [--json]
+"""
+
+from __future__ import annotations
+
+import argparse
+import importlib.util
+import json
+import os
+import tempfile
+import time
+from pathlib import Path
+from unittest import mock
+
+import pandas as pd
+import xgboost
+from boost import COLUMNS, table
+from services import Run, Services
+
+BANKS = 3
+TREES = 100
+
+
+def write_schema(folder: Path) -> Path:
+    """Writes the schema of the generated tables."""
+    kind = "{ numeric = { offset = 0.0, scale_log2 = 8 } }"
+    columns = "".join(
+        f'{{ name = "x{column}", kind = {kind} }},\n' for column in range(COLUMNS)
+    )
+    path = folder / "schema.toml"
+    path.write_text(f'target = "y"\nclasses = ["0", "1"]\ncolumns = [\n{columns}]\n')
+    return path
+
+
+def train(binary: Path, files: list[Path], *, sealed: bool, trees: int = TREES) -> Run:
+    """Trains sealed trees with their defaults, or exact trees of depth 6."""
+    with tempfile.TemporaryDirectory() as name:
+        flags = ["--train", str(write_schema(Path(name))), "--model", "boost"]
+        flags += ["--parties", str(len(files))]
+        flags += [] if sealed else ["--exact", "--rounds", str(trees), "--depth", "6"]
+        with Services(
+            binary, Path(name), authority_count=2 if sealed else 1
+        ) as services:
+            return services.run_created(flags, files)
+
+
+def time_library(library: str, files: list[Path]) -> float:
+    """Returns the CPU seconds in which a library reads the files and trains trees of depth 6."""
+    begun = time.process_time()
+    rows = pd.concat(pd.read_parquet(file) for file in files)
+    labels = rows.pop("y")
+    settings = {"max_depth": 6, "eta": 0.1, "max_bin": 64, "nthread": 1}
+    if library == "xgboost":
+        matrix = xgboost.QuantileDMatrix(rows, label=labels, max_bin=64, nthread=1)
+        xgboost.train(settings | {"objective": "binary:logistic"}, matrix, TREES)
+    else:
+        lightgbm = importlib.import_module(library)
+        own = {"objective": "binary", "num_leaves": 64, "verbosity": -1}
+        lightgbm.train(settings | own, lightgbm.Dataset(rows, label=labels), TREES)
+    return time.process_time() - begun
+
+
+def time_rounds(binary: Path, files: list[Path], threads: int) -> float:
+    """Returns the seconds that further trees take: a long training less a short one, so that reading drops out."""
+    with mock.patch.dict(os.environ, RAYON_NUM_THREADS=str(threads)):
+        long, short = (
+            train(binary, files, sealed=False, trees=trees) for trees in (TREES, 1)
+        )
+    return long.wall - short.wall
+
+
+def measure(
+    binary: Path, folder: Path, rows: int, parts: list[str]
+) -> dict[str, float]:
+    """Returns the figures of the chosen parts."""
+    frame = table(BANKS * rows)
+    files = [folder / f"bank-{bank}.parquet" for bank in range(BANKS)]
+    small = [folder / f"small-{bank}.parquet" for bank in range(BANKS)]
+    for bank in range(BANKS):
+        frame.iloc[bank::BANKS].to_parquet(files[bank], index=False)
+        frame.iloc[bank::BANKS].head(1000).to_parquet(small[bank], index=False)
+    del frame
+    libraries = [
+        name for name in ("xgboost", "lightgbm") if importlib.util.find_spec(name)
+    ]
+    peers = {name: time_library(name, files) for name in libraries if "peers" in parts}
+    found = {f"{name}_cpu_seconds": seconds for name, seconds in peers.items()}
+    for kind in (kind for kind in ("exact", "sealed") if kind in parts):
+        run = train(binary, files, sealed=kind == "sealed")
+        found[f"{kind}_cpu_seconds"] = run.cpu
+        found[f"{kind}_party_bytes_per_row"] = run.roles["party"].peak / rows
+        found |= {
+            f"{kind}_to_{name}": run.cpu / seconds for name, seconds in peers.items()
+        }
+    if "cores" in parts:
+        one, two = (
+            time_rounds(binary, [files[0], *small[1:]], threads) for threads in (1, 2)
+        )
+        found["speedup"] = one / two
+    return {name: round(value, 2) for name, value in found.items()}
+
+
+def main() -> None:
+    """Measures and prints."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binary", type=Path)
+    parser.add_argument("--rows", type=int, default=1_000_000, help="rows of each bank")
+    parser.add_argument("--only", default="exact,sealed,peers,cores")
+    parser.add_argument("--json", action="store_true")
+    args = parser.parse_args()
+    with tempfile.TemporaryDirectory() as folder:
+        found = measure(
+            args.binary.resolve(), Path(folder), args.rows, args.only.split(",")
+        )
+    if args.json:
+        print(json.dumps(found))
+        return
+    for name, value in found.items():
+        print(f"{name:28} {value:8}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,224 @@
+//! Implements a block of a party's rows in their bins, and what it adds to the histograms of a round.
+
+use std::collections::BTreeMap;
+
+use quorate_protocols::model::Boost;
+use quorate_protocols::payload::pair;
+use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout};
+
+use super::super::data::Dataset;
+use super::super::roles::{ONE_ROW, weigh};
+use super::BinnedRows;
+use super::descent::{BinnedColumn, Descent};
+use super::histogram::{NOT_OPEN, count_rows};
+use super::plan::{PlanStep, RoundPlan};
+use super::slopes::{RowSlopes, compute_slopes, is_seen};
+
+/// Bits below a second derivative that count rows, if a cell of sealed trees has two words.
+pub(super) const ROW_BITS: u32 = 21;
+
+/// Training rows or validation rows, with what they need not compute again in every round.
+pub(super) struct BinnedBlock {
+    columns: Vec<BinnedColumn>,
+    /// The rows without their values.
+    labels: Dataset,
+    /// The weight of each row, or nothing if the schema has no weights.
+    weights: Vec<i64>,
+    /// Of each row a number by which its slopes are rounded; empty where each is rounded to the nearest one.
+    keys: Vec<u64>,
+    /// Of each row and output.
+    pub(super) scores: Vec<i64>,
+    /// The scores that the best sealed trees give validation rows.
+    pub(super) best_scores: Vec<i64>,
+    /// The slopes of growing bundles, for each output.
+    slopes: BTreeMap<u32, Vec<Vec<RowSlopes>>>,
+    /// For growing iterations that use a sample, whether each row is in it.
+    samples: BTreeMap<u32, Vec<bool>>,
+}
+
+/// Returns the cells of all columns.
+pub(super) fn list_all_cells(spec: &BoostSpec, boost: &Boost) -> HistogramLayout {
+    HistogramLayout::new(&BoostSpec { column_share: 1.0, ..spec.clone() }, &boost.cuts, 0)
+}
+
+/// The words of each row for one output of a bundle, and whether the row enters the histograms.
+type RowWords<const W: usize> = (Vec<[i64; W]>, Vec<bool>);
+
+impl BinnedBlock {
+    /// Returns some `rows` of `data`, whose bins are `binned`, with the scores `base`. `columns` are the cells of all columns.
+    #[expect(clippy::cast_possible_truncation, reason = "a cell is below the width of its column")]
+    pub(super) fn new(
+        (spec, columns, base): (&BoostSpec, &[ColumnCells], i64),
+        (data, binned, keys): (&Dataset, &BinnedRows, &[u64]),
+        rows: &[usize],
+    ) -> Self {
+        fn select<T: Copy>(all: &[T], rows: &[usize]) -> Vec<T> {
+            if all.is_empty() { Vec::new() } else { rows.iter().map(|row| all[*row]).collect() }
+        }
+        let gather = |own: &ColumnCells| {
+            let values = rows.iter().map(|row| binned.values[row * binned.columns + own.column]);
+            // The last cell holds the missing values.
+            let cells = values.map(|value| usize::from(value).min(own.width - 1));
+            match own.width {
+                ..256 => BinnedColumn::Narrow(cells.map(|cell| cell as u8).collect()),
+                _ => BinnedColumn::Wide(cells.map(|cell| cell as u16).collect()),
+            }
+        };
+        let weights: Vec<i64> = match spec.schema.find_weight() {
+            Some(_) => data.weigh_labels(&spec.schema).map(|(_, weight)| weight).collect(),
+            None => Vec::new(),
+        };
+        Self {
+            columns: columns.iter().map(gather).collect(),
+            labels: Dataset {
+                rows: rows.len(),
+                labels: select(&data.labels, rows),
+                ..Dataset::empty()
+            },
+            weights: select(&weights, rows),
+            keys: select(keys, rows),
+            scores: vec![base; rows.len() * spec.outputs()],
+            best_scores: Vec::new(),
+            slopes: BTreeMap::new(),
+            samples: BTreeMap::new(),
+        }
+    }
+
+    pub(super) const fn rows(&self) -> usize {
+        self.labels.rows
+    }
+
+    /// Returns the label of each row, and its weight in units of [`ONE_ROW`].
+    pub(super) fn weigh_labels(&self) -> impl Iterator<Item = (u32, i64)> {
+        let rows = self.labels.weighted_labels().enumerate();
+        rows.map(|(row, (label, once))| {
+            (label, self.weights.get(row).map_or(once * ONE_ROW, |own| *own))
+        })
+    }
+
+    pub(super) fn find_leaves(&self, descent: &Descent) -> Vec<u16> {
+        descent.find_leaves(&self.columns, self.rows())
+    }
+
+    /// Adds tree number `tree` among those of all outputs to the scores, given the value of each node.
+    pub(super) fn add_tree(
+        &mut self,
+        (tree, outputs): (usize, usize),
+        descent: &Descent,
+        values: &[i64],
+    ) {
+        let leaves = self.find_leaves(descent);
+        add_values(&mut self.scores, (tree, outputs), &leaves, values);
+    }
+
+    /// Takes the steps of a round, and adds the rows to `sums`, which has the histograms of each request.
+    pub(super) fn add_round<const W: usize>(
+        &mut self,
+        plan: &RoundPlan<'_>,
+        sums: &mut [Vec<[i64; W]>],
+    ) {
+        let (spec, outputs) = (plan.spec, plan.spec.outputs());
+        let (mut reached, mut leaves) = (Vec::new(), BTreeMap::<usize, Vec<u16>>::new());
+        let (mut words, mut chosen) =
+            (BTreeMap::<(u32, usize), RowWords<W>>::new(), vec![(0, 0); self.rows()]);
+        for step in &plan.steps {
+            match step {
+                PlanStep::Reset(base) => self.scores.fill(*base),
+                PlanStep::Complete(tree, values) => {
+                    self.add_tree((*tree, outputs), &plan.descents[tree], values);
+                }
+                PlanStep::Begin => reached.clone_from(&self.scores),
+                PlanStep::Reach(tree, values) => {
+                    let leaves = leaves
+                        .entry(*tree)
+                        .or_insert_with(|| self.find_leaves(&plan.descents[tree]));
+                    add_values(&mut reached, (*tree, outputs), leaves, values);
+                }
+                PlanStep::Renew { bundle, level } => {
+                    let own = compute_slopes(
+                        spec,
+                        (*bundle, *level),
+                        &self.labels,
+                        (&reached, &self.keys),
+                    );
+                    self.slopes.insert(*bundle, own);
+                }
+                PlanStep::Count { number, request, iteration, starts } => {
+                    self.draw_sample(plan, *iteration);
+                    let (bundle, output) = (spec.bundle_start(*iteration), request.tree % outputs);
+                    words.retain(|(own, _), _| *own == bundle);
+                    let (words, is_entered) = words
+                        .entry((bundle, output))
+                        .or_insert_with(|| self.list_words(spec, &self.slopes[&bundle][output]));
+                    let leaves = leaves
+                        .remove(&request.tree)
+                        .unwrap_or_else(|| self.find_leaves(&plan.descents[&request.tree]));
+                    let sample = self.samples.get(iteration).unwrap_or(is_entered);
+                    let mut len = 0;
+                    for (row, ((leaf, is_entered), is_sampled)) in
+                        (0..).zip(leaves.iter().zip(&*is_entered).zip(sample))
+                    {
+                        // Every row is written and some are kept, because a processor cannot predict which.
+                        let start = starts[usize::from(*leaf)];
+                        chosen[len] = (row, start);
+                        len += usize::from((start != NOT_OPEN) & is_entered & is_sampled);
+                    }
+                    let wanted = request.layout.as_ref().map_or(&[][..], |layout| &layout.columns);
+                    count_rows((&self.columns, wanted), &chosen[..len], words, &mut sums[*number]);
+                }
+            }
+        }
+        self.slopes.retain(|bundle, _| plan.after.slopes.contains_key(bundle));
+    }
+
+    /// Returns the words of the rows: both slopes in one word or in two, and for sealed trees also the count.
+    ///
+    /// Most rows of a common class do not enter exact trees, because their slopes are 0 after rounding. A row of weight 0 takes the
+    /// same way as the others, so that time does not show it.
+    fn list_words<const W: usize>(&self, spec: &BoostSpec, slopes: &[RowSlopes]) -> RowWords<W> {
+        let is_sealed = spec.is_sealed();
+        let rows = slopes.iter().zip(self.weigh_labels()).zip(self.labels.weighted_labels());
+        let words = rows.map(|(([g, h], (_, weight)), (_, once))| {
+            let (g, h) = (weigh((*g).into(), weight), weigh((*h).into(), weight));
+            let all = match W {
+                1 => [pair([g, h]), 0, 0],
+                2 if is_sealed => [g, h << ROW_BITS | once, 0],
+                _ => [g, h, once],
+            };
+            core::array::from_fn(|word| all[word])
+        });
+        (words.collect(), slopes.iter().map(|own| is_sealed | (*own != [0, 0])).collect())
+    }
+
+    /// Draws the rows that the trees of an iteration use, unless they use all.
+    fn draw_sample(&mut self, plan: &RoundPlan<'_>, iteration: u32) {
+        let spec = plan.spec;
+        if spec.row_share >= 1.0 || self.samples.contains_key(&iteration) {
+            return;
+        }
+        let (missing, mut values) = (u16::try_from(spec.bins).unwrap_or(u16::MAX), Vec::new());
+        let is_sampled = |(row, (label, _))| {
+            values.clear();
+            values.extend(self.columns.iter().zip(plan.columns).map(|(column, own)| {
+                let cell = column.get(row);
+                if own.bins.is_some() && usize::from(cell) == own.width - 1 {
+                    missing
+                } else {
+                    cell
+                }
+            }));
+            is_seen(spec, iteration, &values, label)
+        };
+        let sample = self.labels.weighted_labels().enumerate().map(is_sampled).collect();
+        self.samples.retain(|own, _| own + spec.trees_at_a_time() > iteration);
+        self.samples.insert(iteration, sample);
+    }
+}
+
+fn add_values(scores: &mut [i64], (tree, outputs): (usize, usize), leaves: &[u16], values: &[i64]) {
+    let add = |(score, leaf): (&mut i64, &u16)| *score += values[usize::from(*leaf)];
+    match outputs {
+        1 => scores.iter_mut().zip(leaves).for_each(add),
+        _ => scores.iter_mut().skip(tree % outputs).step_by(outputs).zip(leaves).for_each(add),
+    }
+}

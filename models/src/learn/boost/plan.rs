@@ -1,0 +1,157 @@
+//! Implements the plan of a round: the steps that every block of training rows takes. It depends on no row.
+
+use std::collections::BTreeMap;
+
+use quorate_protocols::model::{Boost, BoostTree};
+use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout, Splits};
+
+use super::super::LearnError;
+use super::descent::{Descent, cut_at};
+use super::histogram::NOT_OPEN;
+
+/// A request for the histograms of some nodes of one tree.
+pub(super) struct NodeRequest {
+    /// The tree, among those of all outputs.
+    pub(super) tree: usize,
+    pub(super) nodes: Vec<u32>,
+    /// `None` asks for one sum of each node.
+    pub(super) layout: Option<HistogramLayout>,
+}
+
+impl NodeRequest {
+    /// Returns the cells of one node.
+    pub(super) fn count_cells(&self) -> usize {
+        self.layout.as_ref().map_or(1, |layout| layout.cells)
+    }
+}
+
+/// One step of a [`RoundPlan`]. Trees have their numbers among those of all outputs, and bundles that of their first iteration.
+pub(super) enum PlanStep<'a> {
+    /// Sets all scores to this value.
+    Reset(i64),
+    /// Adds a complete tree to the scores, given the value of each node.
+    Complete(usize, Vec<i64>),
+    /// Copies the scores to the provisional ones.
+    Begin,
+    /// Adds a growing tree to the provisional scores.
+    Reach(usize, Vec<i64>),
+    /// Gives a bundle the slopes at the provisional scores, which it uses from `level` on.
+    Renew { bundle: u32, level: u32 },
+    /// Counts the request with this number, given the start of each node's histogram.
+    Count { number: usize, request: &'a NodeRequest, iteration: u32, starts: Vec<u32> },
+}
+
+/// What all blocks of training rows have computed in earlier rounds.
+#[derive(Default)]
+pub(super) struct BlockProgress {
+    /// Number of trees in the scores.
+    trained: usize,
+    /// The bundles whose slopes the blocks keep, each with the round whose scores gave them.
+    pub(super) slopes: BTreeMap<u32, u32>,
+}
+
+/// The steps of a round.
+pub(super) struct RoundPlan<'a> {
+    pub(super) spec: &'a BoostSpec,
+    /// The cells of all columns.
+    pub(super) columns: &'a [ColumnCells],
+    pub(super) descents: BTreeMap<usize, Descent>,
+    pub(super) steps: Vec<PlanStep<'a>>,
+    /// The progress after this round.
+    pub(super) after: BlockProgress,
+}
+
+impl<'a> RoundPlan<'a> {
+    /// Plans the `requests` for the round of `boost`.
+    ///
+    /// The slopes of a tree depend only on its own and earlier bundles, each cut at the level that it had reached by the
+    /// schedule. So a party that restarts, or a training that continues from a model, computes the same slopes.
+    pub(super) fn new(
+        (spec, boost): (&'a BoostSpec, &Boost),
+        columns: &'a [ColumnCells],
+        before: &BlockProgress,
+        requests: &'a [NodeRequest],
+    ) -> Result<Self, LearnError> {
+        let (outputs, growing) = (spec.outputs(), spec.growing(boost.round));
+        let trees = boost.trees.get(..growing.end as usize * outputs).ok_or(LearnError::State)?;
+        let iteration_of = |tree: usize| u32::try_from(tree / outputs).unwrap_or(u32::MAX);
+        let cut = |tree: usize, round: u32| match spec.splits {
+            Splits::Best => {
+                cut_at(&trees[tree], round.saturating_sub(spec.first_round(iteration_of(tree))))
+            }
+            Splits::Random => cut_at(&trees[tree], spec.depth),
+        };
+        let (mut outdated, mut slopes) = (Vec::new(), BTreeMap::new());
+        for request in requests {
+            let iteration = Some(iteration_of(request.tree)).filter(|own| growing.contains(own));
+            let bundle = spec.bundle_start(iteration.ok_or(LearnError::State)?);
+            let round = spec.slopes_round(bundle, boost.round);
+            if slopes.insert(bundle, round).is_none() && before.slopes.get(&bundle) != Some(&round)
+            {
+                outdated.push((round, bundle));
+            }
+        }
+        outdated.sort_unstable();
+        let (mut steps, mut trained) = (Vec::new(), before.trained);
+        for bundles in outdated.chunk_by(|a, b| a.0 == b.0) {
+            let round = bundles[0].0;
+            let complete = spec.growing(round).start as usize * outputs;
+            if complete < trained {
+                steps.push(PlanStep::Reset(boost.base));
+                trained = 0;
+            }
+            steps.extend(
+                (trained..complete).map(|tree| PlanStep::Complete(tree, list_values(&trees[tree]))),
+            );
+            steps.push(PlanStep::Begin);
+            let mut reached = complete;
+            for &(_, bundle) in bundles {
+                let level = round - spec.first_round(bundle);
+                // The roots of a bundle have no values before its first round.
+                let end =
+                    if level == 0 { bundle } else { growing.end.min(bundle + spec.bundle_size()) };
+                let end = end as usize * outputs;
+                for (tree, own) in trees.iter().enumerate().take(end).skip(reached) {
+                    let values = cut(tree, round).into_iter().map(|node| own.nodes[node].leaf);
+                    steps.push(PlanStep::Reach(tree, values.collect()));
+                }
+                reached = end;
+                steps.push(PlanStep::Renew { bundle, level });
+            }
+            trained = complete;
+        }
+        for (number, request) in requests.iter().enumerate() {
+            let mut starts = vec![NOT_OPEN; trees[request.tree].nodes.len()];
+            for (place, node) in request.nodes.iter().enumerate() {
+                let start = u32::try_from(place * request.count_cells());
+                *starts.get_mut(*node as usize).ok_or(LearnError::State)? =
+                    start.map_err(|_| LearnError::State)?;
+            }
+            let starts =
+                cut(request.tree, boost.round).into_iter().map(|node| starts[node]).collect();
+            steps.push(PlanStep::Count {
+                number,
+                request,
+                iteration: iteration_of(request.tree),
+                starts,
+            });
+        }
+        let first = steps.iter().filter_map(|step| match step {
+            PlanStep::Complete(tree, _) | PlanStep::Reach(tree, _) => Some(*tree),
+            PlanStep::Count { request, .. } => Some(request.tree),
+            _ => None,
+        });
+        let used = first.min().unwrap_or(trees.len())..trees.len();
+        let descents = used.map(|tree| (tree, Descent::new(&trees[tree], columns))).collect();
+        let next = boost.round + 1;
+        slopes.retain(|bundle, round| {
+            *bundle >= spec.growing(next).start && spec.slopes_round(*bundle, next) == *round
+        });
+        Ok(Self { spec, columns, descents, steps, after: BlockProgress { trained, slopes } })
+    }
+}
+
+/// Returns the value of each node.
+pub(super) fn list_values(tree: &BoostTree) -> Vec<i64> {
+    tree.nodes.iter().map(|node| node.leaf).collect()
+}
