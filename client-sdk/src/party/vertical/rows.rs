@@ -3,6 +3,8 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use futures_util::future::try_join_all;
+use futures_util::{StreamExt as _, stream};
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::oprf::{Blinder, Evaluated, OprfPublicKey};
 use quorate_crypto::psi::{PartyRows, PartyTags, RowCounts};
@@ -34,6 +36,9 @@ use crate::transport::{Ask, CallError};
 use crate::vectors::{bulk_info, bulk_ref};
 use crate::vertical::block;
 use crate::vertical::rows::OwnRows;
+
+/// Batches of identifiers that are blinded, evaluated or checked at the same time.
+const BATCHES_IN_FLIGHT: usize = 16;
 
 /// Finds the rows that all parties have, and makes the party's machine.
 pub(super) async fn align_rows(
@@ -125,7 +130,7 @@ pub(super) async fn align_rows(
     }
 }
 
-/// The tags of all identifiers, evaluated at every authority batch by batch.
+/// The tags of all identifiers, evaluated at all authorities.
 pub(super) async fn evaluate(
     party: &PartyCore,
     job: &Hex32,
@@ -143,50 +148,66 @@ pub(super) async fn evaluate(
         .ok_or_else(|| Rejection::new(Code::BadManifest, "an authority names no evaluation key"))?;
     let count = u32::try_from(identifiers.len()).unwrap_or(u32::MAX);
     let mut rng = ChaCha20Rng::from_seed(*own.blinds_seed(&tags.epoch).expose());
-    let bad = |e: &dyn std::fmt::Display| Rejection::new(Code::Malformed, e.to_string());
     let rows = PartyRows::new(identifiers, count, &mut rng).map_err(|e| bad(&e))?;
     let blinder = Arc::new(Blinder::new(own.blinds_seed(&tags.epoch)));
-    let trusted = party.trusted();
-    let mut all = Vec::with_capacity(identifiers.len());
+    let (blinder, keys) = (&blinder, &keys);
+    let mut batches = Vec::new();
     for (index, inputs) in (0u32..).zip(rows.batches()) {
-        let inputs = Arc::new(Zeroizing::new(inputs.to_vec()));
-        let (b, i) = (Arc::clone(&blinder), Arc::clone(&inputs));
-        let blinded = off_thread(move || b.blind(&i)).await?.map_err(|e| bad(&e))?;
-        let mut answers = Vec::with_capacity(keys.len());
-        for (authority, key) in manifest.authorities.iter().zip(&keys) {
-            let ask = Evaluate {
-                authority: authority.name.clone(),
-                manifest: manifest.hash(),
-                party: party.name.clone(),
-                batch: (u32::from(mix) << BATCH_BITS) | index,
-                blinded: blinded.clone(),
-            };
-            let ask = Signed::sign(ask, &party.keys.identity).signed().clone();
-            let message = Message::Vertical(VerticalMessage::Evaluate(ask));
-            let known = trusted.authorities.iter().find(|known| known.key.name == authority.name);
-            let url = known.map(|known| known.url.clone()).ok_or_else(|| {
-                PartyError::Config(format!("not enrolled at authority {}", authority.name))
-            })?;
-            let peer = format!("authority {}", authority.name);
-            let ask = Ask::post(format!("{url}/v1/jobs/{job}/vertical"), message.to_wire());
-            let answer = party.http.insist(&peer, &ask, MAX_MESSAGE_BYTES).await?;
-            let Message::Vertical(VerticalMessage::Evaluated { answer, .. }) =
-                Message::from_wire(&answer)?
-            else {
-                let why = "no evaluation".to_owned();
-                return Err(CallError::BadAnswer { peer, why }.into());
-            };
-            let (key, sent) = (*key, blinded.clone());
-            let checked = off_thread(move || Evaluated::check(&key, &sent, &answer)).await?;
-            answers.push(
-                checked.map_err(|e| bad(&e).blaming(Culprit::Authority(authority.name.clone())))?,
-            );
-        }
-        let (b, keys) = (Arc::clone(&blinder), keys.clone());
-        let values = off_thread(move || b.finalise(&inputs, &blinded, &keys, &answers)).await?;
-        all.extend(tags.group.tags(values.map_err(|e| bad(&e))?.expose()));
+        let batch = (u32::from(mix) << BATCH_BITS) | index;
+        batches.push(async move {
+            let inputs = Arc::new(Zeroizing::new(inputs.to_vec()));
+            let (b, i) = (Arc::clone(blinder), Arc::clone(&inputs));
+            let blinded = off_thread(move || b.blind(&i)).await?.map_err(|e| bad(&e))?;
+            let mut asked = Vec::with_capacity(keys.len());
+            for (authority, key) in manifest.authorities.iter().zip(keys) {
+                let ask = Evaluate {
+                    authority: authority.name.clone(),
+                    manifest: manifest.hash(),
+                    party: party.name.clone(),
+                    batch,
+                    blinded: blinded.clone(),
+                };
+                asked.push(evaluate_at(party, job, *key, ask));
+            }
+            let answers = try_join_all(asked).await?;
+            let (b, keys) = (Arc::clone(blinder), keys.clone());
+            let values = off_thread(move || b.finalise(&inputs, &blinded, &keys, &answers)).await?;
+            Ok::<_, PartyError>(values.map_err(|e| bad(&e))?)
+        });
+    }
+    let mut batches = stream::iter(batches).buffered(BATCHES_IN_FLIGHT);
+    let mut all = Vec::with_capacity(identifiers.len());
+    while let Some(values) = batches.next().await {
+        all.extend(tags.group.tags(values?.expose()));
     }
     Ok((PartyTags::new(&rows, &all).map_err(|e| bad(&e))?, rows.counts()))
+}
+
+/// Has one authority evaluate a batch, and checks its proof against its `key`.
+async fn evaluate_at(
+    party: &PartyCore,
+    job: &Hex32,
+    key: OprfPublicKey,
+    ask: Evaluate,
+) -> Result<Evaluated, PartyError> {
+    let (name, blinded, trusted) = (ask.authority.clone(), ask.blinded.clone(), party.trusted());
+    let known = trusted.authorities.iter().find(|known| known.key.name == name);
+    let url = known.map(|known| format!("{}/v1/jobs/{job}/vertical", known.url));
+    let url = url.ok_or_else(|| PartyError::Config(format!("not enrolled at authority {name}")))?;
+    let ask = Signed::sign(ask, &party.keys.identity).signed().clone();
+    let ask = Ask::post(url, Message::Vertical(VerticalMessage::Evaluate(ask)).to_wire());
+    let peer = format!("authority {name}");
+    let answer = party.http.insist(&peer, &ask, MAX_MESSAGE_BYTES).await?;
+    let Message::Vertical(VerticalMessage::Evaluated { answer, .. }) = Message::from_wire(&answer)?
+    else {
+        return Err(CallError::BadAnswer { peer, why: "no evaluation".to_owned() }.into());
+    };
+    let checked = off_thread(move || Evaluated::check(&key, &blinded, &answer)).await?;
+    Ok(checked.map_err(|e| bad(&e).blaming(Culprit::Authority(name)))?)
+}
+
+fn bad(error: &dyn std::fmt::Display) -> Rejection {
+    Rejection::new(Code::Malformed, error.to_string())
 }
 
 /// The party's rows by the common tags, and its machine.
