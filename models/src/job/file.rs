@@ -317,8 +317,9 @@ impl Serialize for JobFile {
             && !newer.omitted.is_empty()
             && let Some(trees) = spec.to_mut().boost.take()
         {
+            let omitted = newer.omitted.within(&trees);
             let mut table = toml::Table::try_from(trees).map_err(serde::ser::Error::custom)?;
-            table.retain(|key, _| !newer.omitted.contains(key));
+            table.retain(|key, _| !omitted.contains(key));
             boost = Some(table);
         }
         FlatJobFile { newer, spec: &spec, workload: &newer.workload, boost }.serialize(serializer)

@@ -14,15 +14,20 @@ use serde::{Deserialize, Deserializer};
 
 use super::keys::{released_key, standard_key};
 use super::settings::take_workload;
-use super::{JobFile, JobSpec};
+use super::{JobFile, JobSpec, defaults};
 
 /// The `format` with today's defaults.
 const CURRENT_FORMAT: u32 = 2;
 /// The `edition` of a table that has none.
 const NO_EDITION: u8 = 1;
+/// The ratio of weights beyond which `l2` and `gamma` grow no further, because small tables would get no splits.
+const MOST_SAMPLING: f64 = 20.0;
+
+/// The rows of all parties that exact trees count by default, times their weights.
+const ALL_ROWS: u64 = 1 << 32;
 
 /// The keys of `[boost]` whose default depends on the format and the kind of trees.
-const SEALED_KEYS: [&str; 9] = [
+const SEALED_KEYS: [&str; 10] = [
     "trees",
     "depth",
     "learning_rate",
@@ -32,6 +37,7 @@ const SEALED_KEYS: [&str; 9] = [
     "column_share",
     "bins",
     "edition",
+    "max_rows",
 ];
 
 const EXACT_TREES_REVEAL: &str = "this job trains exact trees, whose sums let the aggregator, the job's creator and every \
@@ -65,6 +71,15 @@ impl OmittedKeys {
         self.0.retain(|omitted| *omitted != released_key(key));
     }
 
+    /// Returns the keys, without `max_rows` if a program has changed it in these `trees`.
+    pub(super) fn within(&self, trees: &BoostSpec) -> Self {
+        let mut keys = self.clone();
+        if trees.max_rows != BoostSpec::default_for(trees.schema.clone()).max_rows {
+            keys.remove("max_rows");
+        }
+        keys
+    }
+
     /// Returns sealed trees with the written settings, and the sealed defaults for the others.
     fn seal(&self, written: &BoostSpec) -> BoostSpec {
         self.fill(written, written.clone().with_sealed_defaults())
@@ -79,6 +94,11 @@ impl OmittedKeys {
                 }
             )*};
         }
+        // A kept row that stands for many makes chance look like a gain, and scores too high. `benches/peers/weights.py` measures this.
+        let [other, positive] = [0, 1].map(|label| written.schema.most_weight_of(label));
+        let sampling = (other / positive).clamp(1.0, MOST_SAMPLING);
+        defaults.l2 += sampling - 1.0;
+        defaults.gamma *= sampling;
         keep!(trees, depth, learning_rate, l2, gamma, min_rows, column_share, bins);
         defaults
     }
@@ -244,6 +264,9 @@ impl SealingWish {
             trees.edition =
                 JobFile::choose_edition(Some(&job.scheme), &trees).unwrap_or(NO_EDITION);
         }
+        if self.is_current && self.omitted.within(&trees).contains("max_rows") {
+            trees = count_all_rows(job, &trees).unwrap_or(trees);
+        }
         job.boost = Some(trees);
         Ok(Some(steps.join(", and ")))
     }
@@ -301,6 +324,19 @@ impl SealingWish {
         }
         remedies
     }
+}
+
+/// Returns exact trees with a `max_rows` that no real table reaches, unless the job has no room for their sums of two words.
+///
+/// Sealed trees keep their default, because the precision of their sums falls as `max_rows` rises.
+fn count_all_rows(job: &JobSpec, trees: &BoostSpec) -> Option<BoostSpec> {
+    let most = ALL_ROWS / trees.schema.weigh_rows(job.max_parties.into()).max(1);
+    let raised = BoostSpec { max_rows: most.max(trees.max_rows), ..trees.clone() };
+    let terms = JobTerms { parties: job.max_parties, ..JobTerms::default() };
+    let [before, after] = [trees, &raised].map(|own| Workload::Boost(own.clone()).settled(&terms));
+    let is_usual =
+        job.privacy.is_none() && job.scheme == defaults::scheme() && job.ring == defaults::ring();
+    (is_usual && after.check().is_ok() && after.rounds() == before.rounds()).then_some(raised)
 }
 
 fn require_none(remedies: &[String], alternative: &str) -> Result<(), Rejection> {
@@ -405,16 +441,17 @@ mod tests {
 
     #[test]
     fn trees_that_cannot_be_sealed_get_the_exact_defaults_unless_sealing_is_demanded() {
-        for (general, boost, can_seal, remedy) in [
-            ("", "", false, SERVICES_REMEDY),
-            ("scheme = \"rlwe\"", "", true, "use the scheme pad"),
-            ("modulus_bits = 32", "", true, "set modulus_bits = 64"),
-            ("", "splits = \"random\"", true, "set splits = \"best\""),
-            ("", "max_rows = 1431655766", true, "lower max_rows to 1431655765"),
+        for (general, boost, can_seal, max_rows, remedy) in [
+            ("", "", false, ALL_ROWS / 3, SERVICES_REMEDY),
+            ("", "max_rows = 1048576", false, 1 << 20, SERVICES_REMEDY),
+            ("scheme = \"rlwe\"", "", true, 1 << 20, "use the scheme pad"),
+            ("modulus_bits = 32", "", true, 1 << 20, "set modulus_bits = 64"),
+            ("", "splits = \"random\"", true, ALL_ROWS / 3, "set splits = \"best\""),
+            ("", "max_rows = 1431655766", true, 1_431_655_766, "lower max_rows to 1431655765"),
         ] {
             let note = format!("{EXACT_TREES_REVEAL}; to get sealed trees, {remedy}");
             let old = read(general, boost).spec.boost.unwrap();
-            let old = BoostSpec { l2: 10.0, gamma: 1.0, ..old };
+            let old = BoostSpec { l2: 10.0, gamma: 1.0, max_rows, ..old };
             let current = read(&format!("format = 2\n{general}"), boost);
             assert_eq!(settle(current, can_seal), (old, Some(note)));
             for mut job in [
@@ -445,7 +482,9 @@ mod tests {
             ("format = 2", "edition = 3\nl2 = 5.0\ngamma = 0.0", "remove edition"),
         ] {
             let note = format!("{EXACT_TREES_REVEAL}; to get sealed trees, {remedy}");
-            assert_eq!(settle(read(general, boost), true), (exact(), Some(note)));
+            let max_rows = if general.contains("format = 2") { ALL_ROWS / 3 } else { 1 << 20 };
+            let expected = BoostSpec { max_rows, ..exact() };
+            assert_eq!(settle(read(general, boost), true), (expected, Some(note)));
         }
     }
 

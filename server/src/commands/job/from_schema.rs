@@ -121,8 +121,10 @@ impl JobFlags {
     fn limit_rows(&self, workload: Workload, parties: u32) -> anyhow::Result<Workload> {
         let Some(rows) = self.training.max_rows else {
             let rows = workload.max_table_rows();
+            let is_new = workload.has_boosted_trees() && workload.continued().is_none();
+            let case = if is_new && !self.tune { "if the trees are sealed, " } else { "" };
             eprintln!(
-                "note: tables of up to {rows} rows count in full, and larger ones only in part (--max-rows)"
+                "note: {case}tables of up to {rows} rows count in full, and larger ones only in part (--max-rows)"
             );
             return Ok(workload);
         };
@@ -169,6 +171,9 @@ pub(super) fn training(file: &Path, settings: &JobFlags) -> anyhow::Result<JobFi
     job.omit_tree_keys();
     if settings.training.rounds.is_some() {
         job.keep_tree_key("trees");
+    }
+    if settings.training.max_rows.is_some() {
+        job.keep_tree_key("max_rows");
     }
     settings.training.set_tree_keys(&mut job)?;
     Ok(job)
