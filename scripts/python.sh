@@ -53,6 +53,7 @@ cd "$SOURCE"
 "$TOOLS/bin/ruff" format --check --config pyproject.toml . "$HERE"/docs/examples/*.py
 "$TOOLS/bin/ruff" check --config pyproject.toml . "$HERE"/docs/examples/*.py
 "$TOOLS/bin/mypy" python/quorate_client build_backend.py "$HERE"/docs/examples/*.py
+"$TOOLS/bin/python" "$HERE/docs/examples/pad_round.py"
 cd "$FRESH"
 "$TOOLS/bin/python" -m mypy.stubtest quorate_client._core
 run_tests() {

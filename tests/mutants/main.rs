@@ -1,15 +1,76 @@
 //! Every named check is switched off in turn, and the attack that it stops must then be noticed: a
-//! check whose loss no suite sees is not tested. One test only, because the switch is the
+//! check whose loss no suite sees is not tested. The tests take turns, because the switch is the
 //! process's.
 
+mod model;
+
 use std::panic::catch_unwind;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use quorate_protocols::checks::{Check, disable};
 use quorate_tests::sim::{bound, masked, scenario, sealed, sweep};
 
+use model::{Bound, Invariant, search};
+
+const INVARIANTS: [Invariant; 3] =
+    [Invariant::OpeningPerRound, Invariant::PlaintextPerPad, Invariant::LiveLabelPerParty];
+const TWO_ROSTERS: Bound = Bound { rosters: &[&[0, 1, 2], &[0, 1]], defers_every_write: false };
+
+/// Waits for the switch, and turns all checks on.
+fn take_switch() -> MutexGuard<'static, ()> {
+    static SWITCH: Mutex<()> = Mutex::new(());
+    let guard = SWITCH.lock().unwrap_or_else(PoisonError::into_inner);
+    disable(None);
+    guard
+}
+
+/// Checks that the real machines break no invariant, and that the specification has the number of states.
+fn search_real_machines(bound: Bound, opened_sets: usize) {
+    let _switch = take_switch();
+    let visited = search(bound, &INVARIANTS).unwrap();
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/spec/pad.md"));
+    let is_stated = page.unwrap().replace(',', "").contains(&format!("| {} |", visited.states));
+    assert_eq!((is_stated, visited.opened_sets), (true, opened_sets), "{visited:?}");
+}
+
+#[test]
+fn the_model_finds_nothing_with_two_rosters() {
+    search_real_machines(TWO_ROSTERS, 18);
+}
+
+#[test]
+#[ignore = "takes a minute; `make soak` runs it"]
+fn the_model_finds_nothing_with_all_rosters() {
+    let bound = Bound { rosters: &[&[0, 1, 2], &[0, 1], &[0, 2], &[1, 2]], ..TWO_ROSTERS };
+    search_real_machines(bound, 24);
+}
+
+#[test]
+fn the_model_finds_the_mutants() {
+    let _switch = take_switch();
+    let one_roster = Bound { rosters: &[&[0, 1, 2]], ..TWO_ROSTERS };
+    for (check, bound, invariant, messages) in [
+        (Check::OneOpening, one_roster, Invariant::OpeningPerRound, 9),
+        (Check::Tombstones, one_roster, Invariant::LiveLabelPerParty, 2),
+        (Check::LabelOnce, TWO_ROSTERS, Invariant::LiveLabelPerParty, 2),
+    ] {
+        disable(Some(check));
+        let (broken, trace) = search(bound, &INVARIANTS).unwrap_err();
+        assert_eq!((broken, trace.len()), (invariant, messages), "{check:?}: {trace:#?}");
+    }
+}
+
+#[test]
+fn the_model_finds_a_host_that_sends_before_it_writes() {
+    let _switch = take_switch();
+    let bound = Bound { defers_every_write: true, ..TWO_ROSTERS };
+    let (_, trace) = search(bound, &[Invariant::PlaintextPerPad]).unwrap_err();
+    assert_eq!(trace.len(), 2, "{trace:#?}");
+}
+
 #[test]
 fn no_check_can_be_removed_unnoticed() {
-    disable(None);
+    let _switch = take_switch();
     assert_eq!(sweep(0..20, 2).failures.len(), 0, "the simulation fails with all checks on");
     let mut survivors = Vec::new();
     let attacks = || scenario::SCENARIOS.iter().chain(&bound::CHECKS).chain(&sealed::CHECKS);

@@ -3,6 +3,7 @@
 mod final_model;
 mod log_vectors;
 mod sealed_records;
+mod transcript;
 
 use proptest::prelude::*;
 use quorate_crypto::keys::{ExchangeKey, VerifyKey};

@@ -1,0 +1,199 @@
+//! Runs the round of docs/spec/pad.md on the real machines. docs/examples/pad_round.py recomputes the same transcript.
+
+use quorate_crypto::sum::{PadSuite, Ring};
+use quorate_protocols::machine::{Output, Peer};
+use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, OpenedSumRef};
+use quorate_protocols::round::authority::{AuthorityEvent, AuthorityWork};
+use quorate_protocols::round::messages::{BlobRef, Message, RoundOpen};
+use quorate_protocols::round::party::{PartyWork, RoundPartyEvent};
+use quorate_protocols::wire::submission::SubmitExtension;
+use quorate_protocols::wire::{Body, Signed, encode};
+use quorate_protocols::workload::Workload;
+use quorate_tests::sim::lab::{Lab, LabSize, SumKind, bulk, context, stream};
+use quorate_tests::sim::scenario::size;
+use quorate_tests::sim::stage::HonestSide;
+
+use super::hex;
+
+const TRANSCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/examples/pad_round.txt");
+
+struct RecordedRound {
+    stage: HonestSide,
+    aggregator: AggregatorJob,
+    lines: String,
+    blobs: Vec<Vec<u8>>,
+}
+
+impl RecordedRound {
+    fn note(&mut self, name: &str, bytes: &[u8]) {
+        self.lines += &format!("{name} {}\n", hex(bytes));
+    }
+
+    fn note_signed<T: Body>(&mut self, name: &str, signed: &Signed<T>) {
+        self.note(name, &encode(signed));
+    }
+
+    fn store(&mut self, name: &str, bytes: Vec<u8>) -> BlobRef {
+        self.note(name, &bytes);
+        let blob = bulk(&bytes);
+        self.blobs.push(bytes);
+        blob
+    }
+
+    fn handle(&mut self, event: AggregatorEvent) -> Vec<Message> {
+        let mut rng = stream(0, "aggregator", &[]);
+        let mut cx = context(self.stage.now_ms, &self.stage.lab.aggregator, &mut rng);
+        let (job, outputs) = self.aggregator.clone().handle(&mut cx, event).unwrap();
+        self.aggregator = job;
+        list_messages(outputs)
+    }
+
+    fn deliver(&mut self, from: Peer, message: Message) -> Vec<Message> {
+        self.handle(AggregatorEvent::Message { from, message: Box::new(message) })
+    }
+
+    fn submit(&mut self, party: usize, open: &Signed<RoundOpen>) {
+        let name = self.stage.parties[party].name().clone();
+        let plain = self.stage.lab.plaintext(party, 0, self.stage.model.hash());
+        let plaintext = self.store(&format!("{name}/plaintext"), plain.clone());
+        self.tell(party, RoundPartyEvent::Open(open.clone()));
+        self.tell(party, RoundPartyEvent::Trained { round: 0, plaintext });
+        let Some(Output::Work(PartyWork::Seal { label, nonce, .. })) =
+            self.stage.parties[party].requests().pop()
+        else {
+            panic!("{name} does not encrypt");
+        };
+        let keys = &self.stage.lab.parties[party];
+        let mut upload = self.stage.lab.seal(keys, 0, label, nonce, &plain);
+        let blind =
+            keys.identity.derive_seed("quorate/blind/1", &[&label.0[..], &nonce.0].concat());
+        upload.extend(blind.expose());
+        self.note(&format!("{name}/nonce"), &nonce.0);
+        let ciphertext = self.store(&format!("{name}/upload"), upload);
+        let extension = SubmitExtension::default();
+        let sent = self.tell(party, RoundPartyEvent::SealedWith { label, ciphertext, extension });
+        let [Message::Submit(header)] = &sent[..] else { panic!("{name} sends {sent:?}") };
+        self.note_signed(&format!("{name}/header"), header);
+        let answer = self.deliver(Peer::Party(name.clone()), sent[0].clone());
+        let [Message::Receipt(receipt)] = &answer[..] else { panic!("{name} gets {answer:?}") };
+        self.note_signed(&format!("{name}/receipt"), receipt);
+        self.tell(party, RoundPartyEvent::Receipt(receipt.clone()));
+    }
+
+    fn tell(&mut self, party: usize, event: RoundPartyEvent) -> Vec<Message> {
+        let mut rng = stream(party as u64, "nonce", &[]);
+        let mut cx = context(self.stage.now_ms, &self.stage.lab.parties[party].identity, &mut rng);
+        let (job, outputs) = self.stage.parties[party].clone().handle(&mut cx, event).unwrap();
+        self.stage.parties[party] = job;
+        list_messages(outputs)
+    }
+
+    /// Hands the aggregator's pending requests to the authorities, and their answers back.
+    fn ask_authorities(&mut self) {
+        for (authority, request) in
+            list_messages(self.aggregator.requests()).into_iter().enumerate()
+        {
+            if let (0, Message::PromiseRequest(request)) = (authority, &request) {
+                self.note_signed("freeze", &request.freeze);
+                self.note("y", &request.y);
+            }
+            self.ask(authority, AuthorityEvent::Message(Box::new(request)));
+        }
+    }
+
+    fn ask(&mut self, authority: usize, event: AuthorityEvent) {
+        let (keys, mut rng) = (&self.stage.lab.authorities[authority], stream(0, "unused", &[]));
+        let mut cx = context(self.stage.now_ms, &keys.identity, &mut rng);
+        let job = self.stage.authorities[authority].clone();
+        let (job, outputs) = job.handle(&mut cx, keys, event).unwrap();
+        let name = keys.name.clone();
+        self.stage.authorities[authority] = job;
+        if let Some(Output::Work(AuthorityWork::Key(work))) = outputs.last() {
+            let key = self.stage.lab.functional_key(authority, work);
+            let key = self.store(&format!("{name}/key"), key);
+            return self.ask(authority, AuthorityEvent::KeyReady { label: work.label, key });
+        }
+        for answer in list_messages(outputs) {
+            match &answer {
+                Message::Approval(signed) => self.note_signed(&format!("{name}/approval"), signed),
+                Message::Promise(signed) => self.note_signed(&format!("{name}/vote"), signed),
+                Message::FuncKey(signed) => self.note_signed(&format!("{name}/release"), signed),
+                other => panic!("{name} answers {other:?}"),
+            }
+            self.deliver(Peer::Authority(name.clone()), answer);
+        }
+    }
+
+    fn open_sum(&mut self) {
+        let Some(Output::Work(work)) = self.aggregator.requests().pop() else {
+            panic!("the aggregator is {}", self.aggregator.state_name());
+        };
+        let load = |blob| self.blobs.iter().find(|bytes| bulk(bytes) == blob).unwrap().clone();
+        let keys: Vec<_> = work.keys.iter().map(|(_, blob)| load(*blob)).collect();
+        let unblinded =
+            work.ciphertexts.iter().map(|(_, blob)| load(*blob)[..keys[0].len()].to_vec());
+        let sum = self.stage.lab.open(0, work.label, unblinded.collect(), keys).unwrap();
+        let opened = OpenedSumRef { sum: self.store("sum", sum), state: self.stage.model.hash() };
+        self.handle(AggregatorEvent::Opened { label: work.label, outcome: Ok(opened) });
+        let record = self.aggregator.results()[0].signed().clone();
+        self.note_signed("result", &record);
+        self.stage.advance(&record, self.stage.model.clone()).unwrap();
+    }
+}
+
+fn list_messages<W>(outputs: Vec<Output<Message, W>>) -> Vec<Message> {
+    let sent = outputs.into_iter().filter_map(|output| match output {
+        Output::Send { message, .. } => Some(message),
+        Output::Reject(rejection) => panic!("{rejection}"),
+        _ => None,
+    });
+    sent.collect()
+}
+
+/// Three parties are invited, and `bank-1` misses the deadline.
+fn record_round() -> String {
+    let mut lab = Lab::new(1, &LabSize { parties: 3, quorum: 2, ..size(SumKind::Sum, 1) });
+    lab.manifest.workload = Workload::Sum { dim: 3, rounds: 1, max_abs: 1000 };
+    (lab.manifest.ring, lab.manifest.suite) = (Ring::Z32, PadSuite::Aes256Ctr);
+    let (stage, mut rng) = (HonestSide::of(lab, 1), stream(0, "unused", &[]));
+    let manifest = stage.lab.manifest.clone();
+    let cx = context(stage.now_ms, &stage.lab.aggregator, &mut rng);
+    let aggregator = AggregatorJob::create(&cx, manifest.clone(), stage.model.hash()).unwrap().0;
+    let authorities = stage.lab.authorities.iter().map(|keys| (keys.name.as_str(), &keys.identity));
+    let parties = stage.lab.parties.iter().map(|keys| (keys.entry.party.as_str(), &keys.identity));
+    let roles =
+        [("aggregator", &stage.lab.aggregator)].into_iter().chain(authorities).chain(parties);
+    let lines =
+        roles.map(|(name, keys)| format!("{name}/secret {}\n", hex(keys.to_bytes().expose())));
+    let mut round = RecordedRound { lines: lines.collect(), stage, aggregator, blobs: Vec::new() };
+
+    round.note("salt", &manifest.salt);
+    round.note("manifest", &encode(&manifest));
+    round.ask_authorities();
+    for party in 0..3 {
+        let keys = &round.stage.lab.parties[party];
+        let cx = context(round.stage.now_ms, &keys.identity, &mut rng);
+        let join = round.stage.parties[party].join_message(&cx, keys.certificates.clone());
+        round.deliver(Peer::Party(keys.entry.party.clone()), join);
+    }
+    let open = round.aggregator.open_round().unwrap().signed().clone();
+    round.note_signed("open", &open);
+    round.note("label", &open.peek().unwrap().fields.label(&manifest).0);
+    round.submit(0, &open);
+    round.submit(2, &open);
+    round.stage.now_ms += manifest.deadlines.collect_ms;
+    round.handle(AggregatorEvent::Wake);
+    round.ask_authorities();
+    round.ask_authorities();
+    round.open_sum();
+    round.lines
+}
+
+/// `QUORATE_BLESS=1` rewrites the file.
+#[test]
+fn the_machines_produce_the_transcript_of_the_specification() {
+    if std::env::var_os("QUORATE_BLESS").is_some() {
+        std::fs::write(TRANSCRIPT, record_round()).unwrap();
+    }
+    assert_eq!(record_round(), std::fs::read_to_string(TRANSCRIPT).unwrap());
+}
