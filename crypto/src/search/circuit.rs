@@ -123,19 +123,27 @@ impl Circuit {
         (log, is_below[0])
     }
 
-    /// Returns the code of a value, or zeros unless `is_shown`. `gradient` is a sign and the result of [`Self::lg`].
+    /// Returns the sign of a number, whether its magnitude is 0, and then the logarithm of that.
+    fn signed_lg(&mut self, signed: &[Wire]) -> Bits {
+        let size = self.magnitude(signed);
+        let (log, is_zero) = self.lg(&size, 0);
+        [&[signed[signed.len() - 1], is_zero], &*log].concat()
+    }
+
+    /// Returns the code of a value, or zeros unless `is_shown`. `gradient` is a [`Self::signed_lg`], whose sign `flip` inverts.
     fn value(
         &mut self,
         rule: &SplitRule,
-        (sign, (log, is_zero)): (Wire, &(Bits, Wire)),
+        (gradient, flip): (&[Wire], Wire),
         complement: &[Wire],
         is_shown: Wire,
     ) -> Bits {
+        let (sign, is_zero, log) = (self.xor(gradient[0], flip), gradient[1], &gradient[2..]);
         // Bit 12 is set from the least value on.
         let offset = constant((1 << 12) - COMPLEMENT + OCTAVE * rule.value_octaves, 13);
         let steps = self.add_three([log, complement, &offset], 13);
         let (size, above) = steps[DROPPED_BITS as usize..12].split_at(rule.value_bits as usize);
-        let (zeros, has_gradient) = (self.not(above), self.xor(*is_zero, ONE));
+        let (zeros, has_gradient) = (self.not(above), self.xor(is_zero, ONE));
         let (fits, counts) = (self.all(&zeros), self.all(&[steps[12], has_gradient, is_shown]));
         let overflows = self.xor(fits, ONE);
         let code: Bits = size.iter().map(|bit| self.or(*bit, overflows)).chain([sign]).collect();
@@ -186,11 +194,10 @@ pub(super) fn build(rule: &SplitRule, nodes: usize, candidates: usize) -> Circui
 
     // Step 3 of the rule: the two bars of each node, with the offset of the scores.
     let gradient = c.shared(Number::Gradient, GRADIENT_BITS, nodes);
-    let size = c.magnitude(&gradient);
-    let log_gradient = c.lg(&size, 0);
+    let log_gradient = c.signed_lg(&gradient);
     let curvature = complement_of(&mut c, Number::Curvature, nodes);
     let offset = constant(lg(rule.l2) + COMPLEMENT, KEY_BITS);
-    let penalty = c.add_three([&doubled(&log_gradient.0), &curvature, &offset], KEY_BITS);
+    let penalty = c.add_three([&doubled(&log_gradient[2..]), &curvature, &offset], KEY_BITS);
     let total = complement_of(&mut c, Number::Total, nodes);
     let (total, offset) = (c.not(&total), constant(rule.log_gamma + 2 * COMPLEMENT, KEY_BITS));
     let gamma = c.add_three([&total, &offset, &[]], KEY_BITS);
@@ -224,33 +231,37 @@ pub(super) fn build(rule: &SplitRule, nodes: usize, candidates: usize) -> Circui
         is_allowed = c.and(is_allowed, has_direction);
     }
 
-    // Step 4: the tournament. The left gradient stays in shares, so that only the winner's needs an adder.
+    // Step 4: the tournament. The gradients are added during its last stage but one, and get their logarithms during the last.
+    // Earlier, that would take gates for more candidates; later, it would take more layers.
     let mut key = c.add_three([&score[0], &score[1], bonus], KEY_BITS);
     key.push(c.and(is_allowed, gains));
     let [first, second] = c.shares(Number::LeftGradient, GRADIENT_BITS, lanes);
-    let entry = vec![key, first, second, left, right];
-    let winner = stages(candidates).fold(entry, |entry, stage| c.compete(&entry, stage, nodes));
+    let mut stages: Vec<Stage> = stages(candidates).collect();
+    let (last, last_but_one) = (stages.pop(), stages.pop());
+    let play = |c: &mut Circuit, entry: Entry, stages: &[Stage]| {
+        stages.iter().fold(entry, |entry, stage| c.compete(&entry, *stage, nodes))
+    };
+    let mut entry = play(&mut c, vec![key, first, second, left, right], &stages);
+    let negated = c.not(&gradient);
+    let negated = c.repeat(&negated, c.lanes[entry[1][0]]);
+    // The complement of G - GL, which has the same magnitude and the other sign.
+    let right = c.compress([&negated, &entry[1], &entry[2]], GRADIENT_BITS);
+    entry[1] = c.add(&entry[1], &entry[2], SPARSITY);
+    entry[2] = c.add(&right[0], &right[1], SPARSITY);
+    let mut entry = play(&mut c, entry, last_but_one.as_slice());
+    for side in &mut entry[1..3] {
+        *side = c.signed_lg(side);
+    }
+    let winner = play(&mut c, entry, last.as_slice());
     let splits = winner[0][KEY_BITS];
 
     // Step 5: the values.
     let is_root = c.input((Aggregator, Number::IsRoot as usize), 1, nodes)[0];
     let is_shown = c.or(splits, is_root);
     let mut outputs = vec![splits];
-    outputs.extend(c.value(
-        rule,
-        (gradient[GRADIENT_BITS - 1], &log_gradient),
-        &curvature,
-        is_shown,
-    ));
-    let left = c.add(&winner[1], &winner[2], 0);
-    let negated = c.not(&gradient);
-    // The complement of G - GL, which has the same magnitude and the other sign.
-    let right = c.add_three([&negated, &winner[1], &winner[2]], GRADIENT_BITS);
-    for (side, flip, curvature) in [(left, ZERO, &winner[3]), (right, ONE, &winner[4])] {
-        let (size, sign) = (c.magnitude(&side), c.xor(side[GRADIENT_BITS - 1], flip));
-        let log = c.lg(&size, 0);
-        outputs.extend(c.value(rule, (sign, &log), curvature, splits));
-    }
+    outputs.extend(c.value(rule, (&log_gradient, ZERO), &curvature, is_shown));
+    outputs.extend(c.value(rule, (&winner[1], ZERO), &winner[3], splits));
+    outputs.extend(c.value(rule, (&winner[2], ONE), &winner[4], splits));
     outputs.extend(winner[5..].concat().into_iter().map(|bit| c.and(bit, splits)));
     c.finish(outputs)
 }

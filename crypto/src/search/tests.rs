@@ -128,7 +128,7 @@ fn a_usual_round_has_the_stated_cost() {
     for has_directions in [false, true] {
         let rule = SplitRule { has_directions, ..RULE };
         let (_, requests, bytes) = compare(&SearchShape { rule, nodes: 60, candidates: 240 }, 6);
-        assert_eq!((requests, bytes.map(|bytes| bytes / (60 * 240))), (40, [188, 187, 157]));
+        assert_eq!((requests, bytes.map(|bytes| bytes / (60 * 240))), (33, [197, 195, 165]));
     }
 }
 
