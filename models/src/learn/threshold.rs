@@ -194,7 +194,8 @@ fn find_by_precision(curve: &[AlertBin], wanted: f64) -> Result<AlertThreshold, 
     };
     let (bin, next) = (&curve[at], curve.get(at + 1));
     Ok(match next {
-        Some(next) if bin.precision > wanted + NEAR => {
+        // Many rows tell a smaller difference from chance.
+        Some(next) if bin.precision > wanted + NEAR.min((bin.rows as f64).sqrt().recip()) => {
             // Where the rows between the two are right as often everywhere.
             let right = |bin: &AlertBin| bin.precision * bin.rows as f64;
             let more = (next.rows - bin.rows) as f64;
