@@ -2,6 +2,7 @@
 
 use quorate_protocols::workload::Schema;
 
+use crate::internal::is_mostly_lost;
 use crate::learn::LearnError;
 use crate::learn::data::{Dataset, UnusableValues};
 use crate::learn::units::doubt_units;
@@ -40,7 +41,7 @@ impl RowsToScore {
         let (data, losses) = Dataset::to_score(table, schema, &rows)?;
         let mut warnings = [table.notes(), &units, &absent].concat();
         warnings.extend(losses.iter().map(ToString::to_string));
-        let lost = losses.iter().filter(|loss| loss.share() > MOST_LOST && loss.rows > 1);
+        let lost = losses.iter().filter(|loss| is_mostly_lost(Some(schema), loss) && loss.rows > 1);
         warnings.extend(lost.map(|loss| format!("column {}: {OTHERWISE}", loss.column)));
         warnings.extend(doubt_units(schema, &data));
         warnings.extend(table.warn_of_local_times(&schema.columns));

@@ -9,20 +9,18 @@ use crate::learn::data::UnusableValues;
 use crate::payments::bank::AccountBook;
 use crate::table::{OwnColumns, ReadOptions, Reading, TableOrigin, VectorFile};
 use crate::table_memory::{ChangedRows, TableMemory};
-use crate::trainer::{
-    CsvTrainer, LocalTraining as _, MOST_LOST, OTHERWISE, find_names, refuse_lost,
-};
+use crate::trainer::{CsvTrainer, LocalTraining as _, OTHERWISE, find_names, refuse_lost};
 use crate::vertical::block::losses;
 use crate::vertical::identify::lost_zeros;
 use crate::vertical::rows::OwnRows;
 use anyhow::Context as _;
 use quorate_crypto::merkle::Hash;
-use quorate_models::internal::{read_fit_accounts, read_fit_payments};
+use quorate_models::internal::{is_mostly_lost, read_fit_accounts, read_fit_payments};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
-    Column, ColumnKind, LabelPrivacy, TargetKind, VerticalSpec, Workload,
+    Column, ColumnKind, LabelPrivacy, Schema, TargetKind, VerticalSpec, Workload,
 };
 
 use super::{NetworkTask, Party, PartyError, PartyEvent, PaymentsPart};
@@ -245,7 +243,8 @@ impl DataSource {
                 let mut trainer = trainer.weighing(self.weight);
                 memory.into_iter().for_each(|memory| trainer.remember(memory));
                 trainer.check(manifest)?;
-                let notes = notes_of(trainer.notes()).chain(notes_of_losses(trainer.losses()));
+                let losses = notes_of_losses(manifest.workload.schema(), trainer.losses());
+                let notes = notes_of(trainer.notes()).chain(losses);
                 let notes = notes.collect();
                 Ok((PartyData::Rounds(Box::new(trainer)), notes))
             }
@@ -300,7 +299,7 @@ impl DataSource {
         let zeros = spec.identifiers.iter().filter_map(|column| lost_zeros(table, column));
         let notes = table.notes().iter().cloned().chain(own.notes).chain(zeros);
         let notes: Vec<String> = notes.chain(doubt_labels(table, spec, name)).collect();
-        Ok(notes_of(&notes).chain(notes_of_losses(&losses)).collect())
+        Ok(notes_of(&notes).chain(notes_of_losses(None, &losses)).collect())
     }
 }
 
@@ -334,8 +333,11 @@ fn notes_of(notes: &[String]) -> impl Iterator<Item = PartyEvent> {
 }
 
 /// What is lost, column by column, and of much what may be the reason.
-fn notes_of_losses(losses: &[UnusableValues]) -> impl Iterator<Item = PartyEvent> {
-    let much = losses.iter().filter(|loss| loss.share() > MOST_LOST);
+fn notes_of_losses(
+    schema: Option<&Schema>,
+    losses: &[UnusableValues],
+) -> impl Iterator<Item = PartyEvent> {
+    let much = losses.iter().filter(move |loss| is_mostly_lost(schema, loss));
     let much = much.map(|loss| PartyEvent::DataNote {
         detail: format!(
             "column {}: more than half of the values are lost. {OTHERWISE}",

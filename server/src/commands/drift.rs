@@ -6,6 +6,7 @@ use clap::Args;
 use quorate_client::learn::evaluate::drift::{Drift, compare, describe_unlisted};
 use quorate_client::learn::evaluate::versus::better_evaluated;
 use quorate_client::learn::model_document::ModelDocument;
+use quorate_service::commands::process::NeedsReview;
 use quorate_service::say;
 use serde_json::json;
 
@@ -21,7 +22,7 @@ pub(super) struct DriftArgs {
     before: PathBuf,
     /// Result of a later evaluation.
     after: PathBuf,
-    /// Exit with status 1 if a change is significant.
+    /// Exit with status 3 if a change is significant.
     #[arg(long)]
     check: bool,
     /// Output as JSON.
@@ -43,7 +44,8 @@ pub(super) fn run(args: &DriftArgs) -> anyhow::Result<()> {
     let possible_drift = describe_unlisted(&after).filter(|_| is_new);
     let status = match args.check && !changes.is_empty() {
         true => {
-            Err(anyhow::anyhow!("the rows have changed significantly; train or update the model"))
+            Err(NeedsReview("the rows have changed significantly; train or update the model")
+                .into())
         }
         false => Ok(()),
     };

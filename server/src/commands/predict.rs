@@ -15,12 +15,12 @@ use quorate_client::schema_file::SchemaDocument;
 use quorate_client::scoring::{RowsToScore, read_amounts};
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{OwnColumns, spreadsheet_text};
-use quorate_client::trainer::refuse_lost;
 use quorate_protocols::workload::Schema;
 use quorate_service::commands::StandardOutput;
 
 use super::card::NOISY_FIGURES;
 use super::rows::{number, texts, write};
+use super::unusable::UnusableLimits;
 
 /// Arguments of `quorate predict`.
 #[derive(Debug, Args)]
@@ -40,10 +40,8 @@ pub(super) struct PredictArgs {
     /// Schema file whose keys `rename`, `values` and `units` map the table to the model's columns.
     #[arg(long, value_name = "FILE.toml")]
     schema: Option<PathBuf>,
-    /// Maximum fraction of a column's values that may be outside the model's range or categories. If a column exceeds
-    /// it, the command scores nothing.
-    #[arg(long, alias = "lose", value_name = "SHARE")]
-    max_unusable_share: Option<f64>,
+    #[command(flatten)]
+    limits: UnusableLimits,
     /// Number of alerts to write, or a percentage of the rows such as `1%`. Alerts are the rows with the highest
     /// scores, in descending order, each with its reasons.
     #[arg(long, value_name = "N|SHARE%", value_parser = most)]
@@ -136,7 +134,7 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
         "the rows do not fit the model; use --schema to map their column names, values and units",
     )?;
     warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-    args.max_unusable_share.map_or(Ok(()), |most| refuse_lost(&losses, most))?;
+    args.limits.check(schema, &losses)?;
     let are_alerts = args.alerts.is_some() || args.precision.is_some();
     if let Some(class) = schema.positive().filter(|_| are_alerts) {
         match &args.amount {
@@ -278,7 +276,7 @@ fn add(args: &PredictArgs, column: &str) -> anyhow::Result<()> {
                 eprintln!("note: column {column:?} holds the probability of {class:?}");
             }
             warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-            args.max_unusable_share.map_or(Ok(()), |most| refuse_lost(&losses, most))?;
+            args.limits.check(model.schema()?, &losses)?;
             model.scores(&data)?
         }
     };

@@ -287,7 +287,7 @@ fn a_column_of_by_keeps_its_note_and_drift_ends_with_a_verdict() {
     let json = world.run("drift model.json m2.json --json");
     assert!(json.contains(r#""possible_drift":"drift is possible"#), "{json}");
     assert!(!world.run("drift m2.json m2.json --check").contains("drift is possible"));
-    assert!(world.fail("drift m1.json m2.json --check").contains("changed significantly"));
+    assert_eq!(world.attempt("drift m1.json m2.json --check").status.code(), Some(3));
     assert!(!world.run("drift m1.json m2.json --json").contains("possible_drift"));
 }
 

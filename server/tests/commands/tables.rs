@@ -162,3 +162,50 @@ fn an_inferred_schema_in_json_quotes_no_single_cell() {
     assert!(!sent.contains(":47") && !sent.contains("rare-class"), "{sent}");
     assert!(warnings.contains("rare-class"), "{warnings}");
 }
+
+#[test]
+fn the_monthly_script_promotes_a_better_model_and_stops_at_a_faulty_export() {
+    let world = sealed_models::start();
+    for (bank, name) in sealed_models::BANKS.into_iter().enumerate() {
+        std::fs::create_dir(world.path(name)).unwrap();
+        std::fs::copy(world.path(&format!("{name}.toml")), world.path(name).join("party.toml"))
+            .unwrap();
+        // From the second month on, the frauds are others. In the fourth, the export lacks the fees.
+        for month in 1..=4 {
+            let row = |row: usize| {
+                let [amount, fee] = [37, 101].map(|step| (row * step + 7 * bank + month) % 997);
+                let is_fraud = [amount, fee][usize::from(month > 1)] > 800;
+                let fee = if month == 4 { String::new() } else { fee.to_string() };
+                format!("{amount},{fee},{}\n", u8::from(is_fraud))
+            };
+            let rows: String = (0..600).map(row).collect();
+            world.write(&format!("{name}/{month}.csv"), &format!("amount,fee,fraud\n{rows}"));
+        }
+    }
+    world.write("s.toml", &world.run("schema infer bank-0/1.csv --target fraud"));
+    let (folder, aggregator) = (world.path(""), world.aggregator_url.as_ref().unwrap());
+    let run = |script: &str| {
+        let start = format!(
+            "export QUORATE_AGGREGATOR={aggregator}
+            month() (cd bank-$1; cp ../s.toml schema.toml; '{}/../docs/examples/monthly.sh' $2 $(($2 - 1)) >log 2>&1 || echo $?)",
+            env!("CARGO_MANIFEST_DIR")
+        );
+        run_script(&format!("{start}\n{script}"), &folder).0
+    };
+    let read = |name: &str| std::fs::read_to_string(folder.join("bank-0").join(name)).unwrap();
+    // The first month has no evaluation to compare with, so the third is the first that can drift.
+    for (month, live) in [(1, 1), (2, 1), (3, 2)] {
+        sealed_models::create(&world, "--train s.toml --parties 3 --rounds 4");
+        let failures = run(&format!("for bank in 0 1 2; do month $bank {month} & done; wait"));
+        assert_eq!(failures, "", "{}", read("log"));
+        assert!(read("live.json") == read(&format!("{live}.json")), "{}", read("log"));
+    }
+    assert_eq!(run("month 0 3; month 0 4"), "1\n");
+    assert!(read("log").contains("600 of 600 values are missing. Correct the export"));
+    let predict = "predict bank-0/live.json bank-0/4.csv --max-unusable-share 0.1";
+    assert!(world.fail(predict).contains(r#"(--max-unusable-share "fee=1.00")"#));
+    assert_eq!(world.run(&format!("{predict} --max-unusable-share Fee=1")).lines().count(), 601);
+    let drift = "quorate model evaluate bank-0/live.json bank-0/4.csv --out 4.json >log
+        quorate drift bank-0/3.quality.json 4.json --check >log || echo $?";
+    assert_eq!(run(drift), "3\n");
+}

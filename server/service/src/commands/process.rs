@@ -46,6 +46,16 @@ fn silence_closed_pipes() {
     }));
 }
 
+/// A command has done its work, but its `--check` did not hold. The program exits with [`NeedsReview::STATUS`].
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct NeedsReview(pub &'static str);
+
+impl NeedsReview {
+    /// Programs match on [`ExitStatus`], so it gains no variant.
+    pub const STATUS: u8 = 3;
+}
+
 /// What a command needs of its process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProcessKind {
@@ -99,7 +109,10 @@ pub fn run(kind: ProcessKind, command: BoxFuture<'static, anyhow::Result<()>>) -
         Ok(()) => ExitStatus::Success.into(),
         Err(error) => {
             say(format_args!("{error:#}"));
-            ExitStatus::Failure.into()
+            match error.is::<NeedsReview>() {
+                true => NeedsReview::STATUS.into(),
+                false => ExitStatus::Failure.into(),
+            }
         }
     }
 }

@@ -29,6 +29,7 @@ use quorate_service::say;
 use serde_json::Value;
 
 use crate::commands::job_ids::{id_in, one_job, short};
+use crate::commands::model::compare::check_new_is_better;
 
 /// Arguments of `quorate job`.
 #[derive(Debug, Args)]
@@ -90,6 +91,9 @@ enum JobAction {
         /// Output file for the job with the best settings, after a tuning job.
         #[arg(long, value_name = "FILE.toml")]
         next: Option<PathBuf>,
+        /// Exit with status 3 unless the new model has won the comparison.
+        #[arg(long)]
+        check: bool,
     },
     /// Show the privacy cost of a job, and the budget that its data set has spent at an authority.
     Budget {
@@ -144,10 +148,11 @@ pub(super) async fn run(args: JobArgs) -> anyhow::Result<()> {
             let found = find(&client, &job).await?;
             watch::watch(&client, found, args.json).await
         }
-        JobAction::Result { job, round, out, next } => {
+        JobAction::Result { job, round, out, next, check } => {
             let found = find(&client, &job).await?;
-            result::result(&client, &found, round, (out.as_deref(), next.as_deref()), args.json)
-                .await
+            let files = (out.as_deref(), next.as_deref());
+            let result = result::result(&client, &found, round, files, args.json).await?;
+            if check { check_new_is_better(&result) } else { Ok(()) }
         }
         JobAction::Budget { job, authority, authority_token } => {
             let found = find(&client, &job).await?;

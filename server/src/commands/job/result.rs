@@ -23,13 +23,14 @@ const SHOWN: usize = 16;
 const SIGNED_MODEL_NOTE: &str = "note: this model is signed by the aggregator and was not recomputed from the sums; to check it, \
                                  compare its hash with the one that `quorate card` prints for a party's model file";
 
+/// Prints and writes a result, and returns it.
 pub(super) async fn result(
     client: &Service,
     job: &JobStatus,
     round: Option<u32>,
     (out, next): (Option<&Path>, Option<&Path>),
     json: bool,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Value> {
     let opened = OpenedJob::ask(client, job).await?;
     let (manifest, last) = (&opened.manifest, opened.last());
     let workload = &manifest.workload;
@@ -118,7 +119,7 @@ pub(super) async fn result(
     if let Some(why) = shortfall {
         bail!("{why}. To accept the result of round {last} anyway, add --round {last}");
     }
-    Ok(())
+    Ok(printed)
 }
 
 /// Standard deviation of the noise in each value of a sum of `members` parties, in units of the

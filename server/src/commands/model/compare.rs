@@ -2,9 +2,12 @@
 
 use std::path::PathBuf;
 
+use anyhow::bail;
 use clap::Args;
 use quorate_service::commands::client::address;
 use quorate_service::commands::operator_args::{AGGREGATOR, SecretArgument, asked};
+use quorate_service::commands::process::NeedsReview;
+use serde_json::Value;
 
 use crate::commands::job::create::submit;
 use crate::commands::job::from_schema::{JobFlags, comparison};
@@ -45,4 +48,17 @@ pub(super) async fn run(args: &CompareArgs) -> anyhow::Result<()> {
         short(&job)
     );
     Ok(())
+}
+
+/// Fails with [`NeedsReview`] unless the new model has won the comparison whose `result` this is.
+pub(in crate::commands) fn check_new_is_better(result: &Value) -> anyhow::Result<()> {
+    let Some(comparison) = result.get("comparison") else {
+        bail!(
+            "--check requires a comparison of two models; create one with `quorate model compare`"
+        )
+    };
+    match comparison["better"] == "new" {
+        true => Ok(()),
+        false => bail!(NeedsReview("the new model is not clearly better; keep the old one")),
+    }
 }

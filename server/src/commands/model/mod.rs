@@ -1,6 +1,7 @@
 //! `quorate model`: what becomes of a model once it is trained.
 
-mod compare;
+pub(super) mod compare;
+mod evaluate;
 mod export;
 
 use clap::Subcommand;
@@ -8,6 +9,7 @@ use clap::Subcommand;
 #[derive(Debug, Subcommand)]
 pub(super) enum ModelCommand {
     Export(export::ExportArgs),
+    Evaluate(Box<evaluate::EvaluateArgs>),
     Compare(Box<compare::CompareArgs>),
 }
 
@@ -18,6 +20,7 @@ pub(super) enum ModelCommand {
 pub(super) async fn run(command: &ModelCommand) -> anyhow::Result<()> {
     match command {
         ModelCommand::Export(args) => export::run(args),
+        ModelCommand::Evaluate(args) => evaluate::run(args),
         ModelCommand::Compare(args) => compare::run(args).await,
     }
 }

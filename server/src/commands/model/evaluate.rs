@@ -1,0 +1,120 @@
+//! `quorate model evaluate`: an evaluation or a comparison on one's own rows, without a job.
+
+use std::path::PathBuf;
+
+use anyhow::{Context as _, ensure};
+use clap::Args;
+use quorate_client::api::Hex32;
+use quorate_client::learn::data::Table;
+use quorate_client::learn::evaluate::versus::compared;
+use quorate_client::learn::evaluate::wanted::GroupingRule;
+use quorate_client::learn::fit::Fitted;
+use quorate_client::learn::model_document::ModelDocument;
+use quorate_client::learn::model_file::{FORMAT, ModelFile};
+use quorate_client::learn::plaintext_reference::alone;
+use quorate_client::learn::row_limit::with_max_rows;
+use quorate_client::result_file::write_result;
+use quorate_client::schema_file::SchemaDocument;
+use quorate_client::table::args::TableArgs;
+use quorate_protocols::workload::DEFAULT_CODE;
+use quorate_service::say;
+use serde_json::Value;
+
+use super::compare::check_new_is_better;
+use crate::commands::unusable::UnusableLimits;
+
+/// Measure a model on your own labelled rows, or compare it with another. The command sends nothing.
+#[derive(Debug, Args)]
+pub(in crate::commands) struct EvaluateArgs {
+    /// File of the model.
+    model: PathBuf,
+    /// Table with labelled rows that no model was trained on: a file, a folder of parts, or - for standard input.
+    rows: PathBuf,
+    /// Model to compare with, such as the one in use.
+    #[arg(long, value_name = "OLD.json", conflicts_with_all = ["by", "group"])]
+    against: Option<PathBuf>,
+    /// Exit with status 3 unless the model is better than the old one, beyond chance.
+    #[arg(long, requires = "against")]
+    check: bool,
+    /// Column to break the result down by, as in `quorate job create`. Can be repeated.
+    #[arg(long, value_name = "COLUMN")]
+    by: Vec<String>,
+    /// Category of people for whom the model's decisions are compared. Can be repeated.
+    #[arg(long, value_name = "COLUMN")]
+    group: Vec<String>,
+    /// Schema file whose keys `rename`, `values` and `units` map the table to the model's columns.
+    #[arg(long, value_name = "FILE.toml")]
+    schema: Option<PathBuf>,
+    #[command(flatten)]
+    limits: UnusableLimits,
+    /// Output file for the result, which `quorate drift` reads. It holds exact counts of your rows.
+    #[arg(long, value_name = "FILE.json")]
+    out: Option<PathBuf>,
+    /// Output as JSON.
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    table: TableArgs,
+}
+
+pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
+    let model = ModelDocument::read(&args.model)?;
+    let workload = match &args.against {
+        Some(old) => compared(&ModelFile::read(old)?, &model),
+        None => {
+            GroupingRule { by: args.by.clone(), groups: args.group.clone() }.of_document(&model)
+        }
+    };
+    let workload = workload.with_context(|| format!("cannot evaluate {}", args.model.display()))?;
+    let schema = workload.schema().context("the model scores no tables")?;
+
+    let own = args.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
+    let (options, own) = (own.declare_zones(args.table.options()), own.file.own());
+    let options = options.using(schema.column_names().map(String::as_str), &own);
+    let mut table = Table::read_with(&args.rows, &options)?;
+    let units = own.warn_of_units(&table);
+    table.adapt(&own.for_table(&table))?;
+    let most = workload.max_table_rows().max(table.rows() as u64);
+    // Past the limit of the counts, a sample is measured, and a note says so.
+    let workload = with_max_rows(&workload, 1, most).unwrap_or_else(|_| workload.clone());
+    let Fitted { rows, losses, notes } = Fitted::new(&table, &workload, "").context(
+        "the rows do not fit the model; use --schema to map their column names, values and units",
+    )?;
+    let lost: Vec<String> = losses.iter().map(ToString::to_string).collect();
+    [table.notes(), &units, &notes, &lost].concat().iter().for_each(|n| eprintln!("warning: {n}"));
+    args.limits.check(schema, &losses)?;
+    ensure!(
+        rows.count() > 0,
+        "{} has no row with a label of the model; use --schema to map its labels",
+        args.rows.display()
+    );
+
+    let result = ModelFile {
+        format: FORMAT,
+        job: Hex32([0; 32]),
+        title: format!("evaluate {} on own rows", model.title),
+        state: alone(&workload, &DEFAULT_CODE, &rows)?.unnamed(),
+        workload,
+        code: DEFAULT_CODE,
+        history: Vec::new(),
+        authorities: Vec::new(),
+        held_out: Vec::new(),
+        noise: None,
+    };
+    let document = Value::Object(result.document(None)?);
+    if let Some(out) = &args.out {
+        let place = write_result(out, result.job, document.to_string().as_bytes())
+            .with_context(|| format!("cannot write {}", out.display()))?;
+        let (out, beside) = (out.display(), place.display());
+        ensure!(
+            Some(&place) == args.out.as_ref(),
+            "{out} holds a model, so the result is in {beside}"
+        );
+    }
+    if args.json {
+        say!("{document}");
+    } else {
+        result.lines()?.iter().for_each(|line| say!("{line}"));
+    }
+    if args.check { check_new_is_better(&document) } else { Ok(()) }
+}

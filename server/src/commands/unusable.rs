@@ -1,0 +1,49 @@
+//! `--max-unusable-share` of the commands that apply a model to a table on this machine.
+
+use anyhow::{bail, ensure};
+use clap::Args;
+use quorate_client::learn::data::UnusableValues;
+use quorate_client::scoring::OTHERWISE;
+use quorate_protocols::workload::Schema;
+
+/// Rows from which an empty column is no accident.
+const LEAST_ROWS: usize = 100;
+
+#[derive(Debug, Args)]
+pub(super) struct UnusableLimits {
+    /// Maximum fraction of a column's values that may be outside the model's range or categories. An empty column counts as 1. If
+    /// a column exceeds it, the command fails. Repeat the flag to give a column its own limit, such as `merchant=0.9`.
+    #[arg(long, alias = "lose", value_name = "[COLUMN=]SHARE", value_parser = parse_limit)]
+    max_unusable_share: Vec<(Option<String>, f64)>,
+}
+
+fn parse_limit(text: &str) -> Result<(Option<String>, f64), String> {
+    let (column, share) = text.rsplit_once('=').map_or((None, text), |(a, b)| (Some(a), b));
+    let share = share.parse().map_err(|_| "expected a fraction such as 0.1, or merchant=0.9")?;
+    Ok((column.map(str::to_lowercase), share))
+}
+
+impl UnusableLimits {
+    /// Fails if a column has more unusable values than its limit allows.
+    pub(super) fn check(&self, schema: &Schema, losses: &[UnusableValues]) -> anyhow::Result<()> {
+        let limits = &self.max_unusable_share;
+        for column in limits.iter().filter_map(|(column, _)| column.as_deref()) {
+            ensure!(
+                schema.column_names().any(|name| name.to_lowercase() == column),
+                "--max-unusable-share names {column:?}, but the model has no such column; `quorate card` lists its columns"
+            );
+        }
+        let find = |key: Option<String>| limits.iter().rfind(|(column, _)| *column == key);
+        for loss in losses {
+            let is_empty = loss.missing == loss.rows && loss.rows >= LEAST_ROWS;
+            let (share, remedy) =
+                if is_empty { (1.0, "Correct the export") } else { (loss.share(), OTHERWISE) };
+            let limit = find(Some(loss.column.to_lowercase())).or_else(|| find(None));
+            if limit.is_some_and(|(_, most)| share > *most) {
+                let allowed = format!("{}={:.2}", loss.column, (share * 100.0).ceil() / 100.0);
+                bail!("{loss}. {remedy}, or continue anyway (--max-unusable-share {allowed:?})");
+            }
+        }
+        Ok(())
+    }
+}
