@@ -278,6 +278,7 @@ fn a_database_gets_no_login_without_the_requested_protection() {
     for (query, variable, expected) in [
         ("sslmode=require", "", "login attempted"),
         ("sslmode=require&sslrootcert=own&channel_binding=prefer", "", "login attempted"),
+        ("sslmode=verify-ca&sslrootcert=own", "", "any public certificate passes"),
         ("sslmode=require", "PGSSLMODE=verify_full", "login attempted"),
         ("sslmode=require&sslrootcert=other", "", "invalid peer certificate"),
         ("sslrootcert=other", "PGSSLMODE=require", "invalid peer certificate"),
