@@ -132,6 +132,25 @@ fn a_bad_weight_is_named_with_its_line_and_its_row_does_not_count() {
     }
 }
 
+/// With the larger bound, the count of a cell needs a word of its own.
+#[test]
+fn sealed_sums_do_not_depend_on_how_a_party_packs_them() {
+    let write = |row: u32| match row % 20 > 9 + row % 7 {
+        true => format!("{},1,1\n", row % 20),
+        false => format!("{},2.5,0\n", row % 20),
+    };
+    let rows: String = (0..1200).map(write).collect();
+    let [light, heavy] = [(4.0, 1 << 20), (2048.0, 1 << 11)].map(|(most, max_rows)| {
+        seal(BoostSpec { max_rows, trees: 2, sketch: false, ..make_spec(Some(most)) }, 1)
+    });
+    let data = read(&light, &rows);
+    for state in all_states(&light, &data).iter().take(3) {
+        let [one, other] = [&light, &heavy]
+            .map(|spec| Booster::contribution(&mut None, spec, state, &data).unwrap());
+        assert!(one == other && one.iter().any(|word| *word != 0));
+    }
+}
+
 #[test]
 fn sums_and_noise_are_sized_by_the_largest_weight() {
     let (plain, weighted) = (make_spec(None), make_spec(Some(15.5)));
