@@ -148,7 +148,8 @@ pub struct BoostSpec {
     /// The best trees are kept. With 0, there is no early stopping. Default: `0`. Limits: requires `validation_fraction`.
     #[serde(default)]
     pub patience: u32,
-    /// Maximum number of rows of one party. Default: `1048576`. Limits: 1,000 to 2^40.
+    /// Maximum number of rows of one party. Default: `1048576`; for exact trees with `format = 2` and no noise, 2^32 for all
+    /// parties together. Limits: 1,000 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
     /// Seed of all random choices. Default: `0`.
