@@ -24,11 +24,15 @@ postcard_body!(Begin, "quorate/search-begin/1");
 
 impl Begin {
     /// Returns the name of the run, given the searcher's nonce (R4).
+    ///
+    /// # Security
+    /// The domain's number must change with the circuit. Otherwise servers of two versions would use the same masks for different
+    /// wires.
     #[must_use]
     pub fn run(&self, nonce: &Hash) -> Hash {
         let terms =
             if holds(Check::RunBinding, false) { self.label.0.to_vec() } else { encode(self) };
-        hash_parts("quorate/search-run/1", &[&terms, &nonce.0])
+        hash_parts("quorate/search-run/2", &[&terms, &nonce.0])
     }
 }
 

@@ -46,7 +46,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
         Guarantee { role: "party", learns: "what the aggregator learns." },
     ],
     utility: "Each tree chooses among about eight thresholds of a column, and its values are rounded. The servers \
-              exchange about 40 requests per round.",
+              exchange about 33 requests per round.",
     leakage: "one winner and three rounded values per node, and the counts with noise. Like every model, the trees can \
               reveal that a known row was used.",
     assumptions: &[

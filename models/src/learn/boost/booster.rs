@@ -42,7 +42,8 @@ pub struct Booster {
     progress: BlockProgress,
     /// Number of trees that are in the scores of the validation rows.
     validated: usize,
-    sealed: sealed::SealedMemory,
+    /// Number of the best sealed trees, once the validation rows have their scores.
+    best: Option<usize>,
 }
 
 impl Booster {
@@ -200,7 +201,8 @@ impl Booster {
             return Ok(Vec::new());
         }
         let plan = RoundPlan::new((spec, boost), &all.columns, &self.progress, requests)?;
-        let cells = || requests.iter().map(|own| own.nodes.len() * own.count_cells());
+        let spare = usize::from(spec.is_sealed());
+        let cells = || requests.iter().map(|own| (own.nodes.len() + spare) * own.count_cells());
         let parts = fold_on_cores(
             self.training.iter_mut(),
             count_workers(W * cells().sum::<usize>()),

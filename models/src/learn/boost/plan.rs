@@ -121,11 +121,14 @@ impl<'a> RoundPlan<'a> {
             trained = complete;
         }
         for (number, request) in requests.iter().enumerate() {
-            let mut starts = vec![NOT_OPEN; trees[request.tree].nodes.len()];
+            let start = |place: usize| {
+                u32::try_from(place * request.count_cells()).map_err(|_| LearnError::State)
+            };
+            // Sealed trees count the other rows in a spare histogram, so that the work does not depend on their number.
+            let other = if spec.is_sealed() { start(request.nodes.len())? } else { NOT_OPEN };
+            let mut starts = vec![other; trees[request.tree].nodes.len()];
             for (place, node) in request.nodes.iter().enumerate() {
-                let start = u32::try_from(place * request.count_cells());
-                *starts.get_mut(*node as usize).ok_or(LearnError::State)? =
-                    start.map_err(|_| LearnError::State)?;
+                *starts.get_mut(*node as usize).ok_or(LearnError::State)? = start(place)?;
             }
             let starts =
                 cut(request.tree, boost.round).into_iter().map(|node| starts[node]).collect();

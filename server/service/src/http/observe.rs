@@ -436,7 +436,7 @@ pub(super) async fn observe(mut request: Request, next: Next) -> Response {
     response
 }
 
-/// The route of sealed trees, which gets about 40 requests in every round.
+/// The route of sealed trees, which gets about 33 requests in every round.
 const SEARCH: &str = "/v1/jobs/{job}/search";
 /// Routes that are asked again and again while nothing happens.
 const POLLED: [&str; 12] = [

@@ -1,6 +1,6 @@
 //! Implements a party's upload in a round of sealed trees.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use quorate_crypto::search::{SplitRule, count_node_words};
 use quorate_protocols::model::{Boost, BoostTree};
@@ -14,7 +14,6 @@ use super::super::super::data::real_value;
 use super::super::super::held_out::{Bins, find_error_cell};
 use super::super::super::roles::{round_to_rows, weigh};
 use super::super::block::{BinnedBlock, ROW_BITS};
-use super::super::descent::Descent;
 use super::super::missing_place;
 use super::super::plan::NodeRequest;
 use super::{Booster, judge_row, to_len};
@@ -25,15 +24,6 @@ const ERROR_WEIGHT: f64 = 16.0;
 
 /// G, H and the rows of each cell of all columns.
 type Histogram = Vec<[i64; 3]>;
-
-/// What a party keeps from one round of sealed trees to the next.
-#[derive(Default)]
-pub(super) struct SealedMemory {
-    /// The histograms of the last round, by the round of their slopes, their tree and their node.
-    histograms: HashMap<(u32, usize, u32), Histogram>,
-    /// The number of the best trees, once the validation rows have their scores.
-    best: Option<usize>,
-}
 
 fn combine(a: [i64; 3], b: [i64; 3], sign: i64) -> [i64; 3] {
     [0, 1, 2].map(|word| a[word] + sign * b[word])
@@ -73,14 +63,6 @@ fn write_node(
                 [shorten(g, dropped), shorten(h, dropped), rule.pack_rows(rows, all[2] - rows)];
         }
     }
-}
-
-/// Returns the parent of a node and its sibling.
-fn find_family(tree: &BoostTree, node: u32) -> Option<(u32, u32)> {
-    let left = node.checked_sub(1)? | 1;
-    let parent =
-        tree.nodes.iter().position(|own| own.split.is_some_and(|split| split.first == left))?;
-    Some((u32::try_from(parent).ok()?, 2 * left + 1 - node))
 }
 
 /// Returns a function that turns the weight of a row into a share of the largest weight of its class.
@@ -166,12 +148,12 @@ impl Booster {
 
     /// Remembers the scores that the best trees give the validation rows.
     fn score_best(&mut self, spec: &BoostSpec, best: &[BoostTree]) -> Result<(), LearnError> {
-        if self.sealed.best != Some(best.len()) {
+        if self.best != Some(best.len()) {
             self.validate(spec, best)?;
             self.validation
                 .iter_mut()
                 .for_each(|block| block.best_scores.clone_from(&block.scores));
-            self.sealed.best = Some(best.len());
+            self.best = Some(best.len());
         }
         Ok(())
     }
@@ -213,85 +195,40 @@ impl Booster {
         Ok(sums.into_iter().map(|cells| cells.into_iter().map(unpack).collect()).collect())
     }
 
-    /// Writes the words of the open nodes.
+    /// Writes the words of the open nodes. The roots of a bundle share their histogram.
     ///
-    /// Of two siblings with their parent's slopes, only the one with fewer rows in the first block is counted. The roots of a bundle
-    /// share their histogram.
+    /// # Security
+    /// Each tree counts every row. Counting only the smaller of two siblings would be faster, but the time of the upload would then
+    /// show the sizes of this party's nodes.
     fn write_nodes(
         &mut self,
         (spec, boost): (&BoostSpec, &Boost),
         layout: &HistogramLayout,
         mut body: &mut [i64],
     ) -> Result<(), LearnError> {
-        let key = |tree: usize, node: u32| {
-            let iteration = u32::try_from(tree / spec.outputs()).unwrap_or(u32::MAX);
-            (spec.slopes_round(iteration, boost.round), tree, node)
-        };
         let open: Vec<(usize, u32)> = boost.open_nodes(spec).collect();
-        let mut parents = core::mem::take(&mut self.sealed.histograms);
-        // Each derived node has the histogram of another node, or the rest of their parent's.
-        let (mut requests, mut planned, mut derived) = (Vec::new(), HashSet::new(), Vec::new());
+        let (mut requests, mut roots, mut sources) = (Vec::new(), HashMap::new(), Vec::new());
         for own in open.chunk_by(|a, b| a.0 == b.0) {
-            let (number, mut nodes, mut sizes) = (own[0].0, Vec::new(), None);
-            let tree = boost.trees.get(number).ok_or(LearnError::State)?;
-            for &(_, node) in own {
-                if !planned.insert(key(number, node)) {
-                    continue;
-                }
-                let neighbour = number
-                    .checked_sub(spec.outputs())
-                    .filter(|_| node == 0 && spec.row_share >= 1.0);
-                let neighbour = neighbour.map(|tree| (key(number, 0).0, tree, 0));
-                if let Some(root) = neighbour.filter(|root| planned.contains(root)) {
-                    derived.push((key(number, 0), root, None));
-                } else if let Some((parent, sibling)) = find_family(tree, node)
-                    && let Some(all) = parents.remove(&key(number, parent))
-                {
-                    let sizes = sizes.get_or_insert_with(|| self.estimate_sizes(tree, layout));
-                    let mut both = [node, sibling];
-                    both.sort_by_key(|node| sizes.get(*node as usize).copied());
-                    planned.insert(key(number, sibling));
-                    nodes.push(both[0]);
-                    derived.push((key(number, both[1]), key(number, both[0]), Some(all)));
-                } else {
-                    nodes.push(node);
-                }
+            let (tree, nodes) = (own[0].0, own.iter().map(|(_, node)| *node).collect::<Vec<_>>());
+            let mut request = requests.len();
+            if nodes == [0] && spec.row_share >= 1.0 {
+                request = *roots.entry(tree % spec.outputs()).or_insert(request);
             }
-            if !nodes.is_empty() {
-                requests.push(NodeRequest { tree: number, nodes, layout: Some(layout.clone()) });
+            if request == requests.len() {
+                requests.push(NodeRequest { tree, nodes, layout: Some(layout.clone()) });
             }
+            sources.push((tree, request, own.len()));
         }
         let counted = self.count_with_rows((spec, boost), layout, &requests)?;
-        let known = &mut self.sealed.histograms;
-        for (request, cells) in requests.iter().zip(counted) {
-            let keys = request.nodes.iter().map(|node| key(request.tree, *node));
-            known.extend(keys.zip(cells.chunks(layout.cells).map(<[_]>::to_vec)));
-        }
-        for (node, other, parent) in derived {
-            let mut cells = known.get(&other).ok_or(LearnError::State)?.clone();
-            for (own, all) in cells.iter_mut().zip(parent.iter().flatten()) {
-                *own = combine(*all, *own, -1);
-            }
-            known.insert(node, cells);
-        }
         let (rule, width) = (spec.split_rule(), count_node_words(spec.count_candidates()));
-        for own in open.chunk_by(|a, b| a.0 == b.0) {
-            let candidates = draw_candidates(spec, boost, own[0].0);
-            for &(tree, node) in own {
-                let histogram = known.get(&key(tree, node)).ok_or(LearnError::State)?;
+        for (tree, request, nodes) in sources {
+            let candidates = draw_candidates(spec, boost, tree);
+            for histogram in counted[request].chunks(layout.cells).take(nodes) {
                 let words = body.split_off_mut(..width).ok_or(LearnError::State)?;
                 write_node((&rule, spec.pair_bits.into()), (layout, &candidates), histogram, words);
             }
         }
         Ok(())
-    }
-
-    /// Returns the rows of the first block in each leaf.
-    fn estimate_sizes(&self, tree: &BoostTree, layout: &HistogramLayout) -> Vec<usize> {
-        let (mut sizes, descent) = (vec![0; tree.nodes.len()], Descent::new(tree, &layout.columns));
-        let leaves = self.training.first().map(|block| block.find_leaves(&descent));
-        leaves.into_iter().flatten().for_each(|leaf| sizes[usize::from(leaf)] += 1);
-        sizes
     }
 }
 
