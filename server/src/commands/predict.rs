@@ -134,7 +134,7 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
         "the rows do not fit the model; use --schema to map their column names, values and units",
     )?;
     warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-    args.limits.check(schema, &losses)?;
+    args.limits.check((schema, &[]), &losses)?;
     let are_alerts = args.alerts.is_some() || args.precision.is_some();
     if let Some(class) = schema.positive().filter(|_| are_alerts) {
         match &args.amount {
@@ -276,7 +276,7 @@ fn add(args: &PredictArgs, column: &str) -> anyhow::Result<()> {
                 eprintln!("note: column {column:?} holds the probability of {class:?}");
             }
             warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-            args.limits.check(model.schema()?, &losses)?;
+            args.limits.check((model.schema()?, &[]), &losses)?;
             model.scores(&data)?
         }
     };

@@ -11,8 +11,9 @@ const LEAST_ROWS: usize = 100;
 
 #[derive(Debug, Args)]
 pub(super) struct UnusableLimits {
-    /// Maximum fraction of a column's values that may be outside the model's range or categories. An empty column counts as 1. If
-    /// a column exceeds it, the command fails. Repeat the flag to give a column its own limit, such as `merchant=0.9`.
+    /// Maximum fraction of a column's values that may be outside the model's range or categories. An empty column counts as 1, and
+    /// `model evaluate` also counts missing labels, and gaps in numbers that had none. If a column exceeds it, the command fails.
+    /// Repeat the flag to give a column its own limit, such as `merchant=0.9`.
     #[arg(long, alias = "lose", value_name = "[COLUMN=]SHARE", value_parser = parse_limit)]
     max_unusable_share: Vec<(Option<String>, f64)>,
 }
@@ -24,8 +25,12 @@ fn parse_limit(text: &str) -> Result<(Option<String>, f64), String> {
 }
 
 impl UnusableLimits {
-    /// Fails if a column has more unusable values than its limit allows.
-    pub(super) fn check(&self, schema: &Schema, losses: &[UnusableValues]) -> anyhow::Result<()> {
+    /// Fails if a column has more unusable values than its limit allows. Missing values count in the `complete` columns.
+    pub(super) fn check(
+        &self,
+        (schema, complete): (&Schema, &[&str]),
+        losses: &[UnusableValues],
+    ) -> anyhow::Result<()> {
         let limits = &self.max_unusable_share;
         for column in limits.iter().filter_map(|(column, _)| column.as_deref()) {
             ensure!(
@@ -36,8 +41,10 @@ impl UnusableLimits {
         let find = |key: Option<String>| limits.iter().rfind(|(column, _)| *column == key);
         for loss in losses {
             let is_empty = loss.missing == loss.rows && loss.rows >= LEAST_ROWS;
-            let (share, remedy) =
-                if is_empty { (1.0, "Correct the export") } else { (loss.share(), OTHERWISE) };
+            let counts_gaps = is_empty || complete.contains(&loss.column.as_str());
+            let gaps = if counts_gaps { loss.missing as f64 / loss.rows as f64 } else { 0.0 };
+            let share = loss.share() + gaps;
+            let remedy = if gaps > loss.share() { "Correct the export" } else { OTHERWISE };
             let limit = find(Some(loss.column.to_lowercase())).or_else(|| find(None));
             if limit.is_some_and(|(_, most)| share > *most) {
                 let allowed = format!("{}={:.2}", loss.column, (share * 100.0).ceil() / 100.0);

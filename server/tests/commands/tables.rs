@@ -164,48 +164,75 @@ fn an_inferred_schema_in_json_quotes_no_single_cell() {
 }
 
 #[test]
-fn the_monthly_script_promotes_a_better_model_and_stops_at_a_faulty_export() {
+fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_export() {
     let world = sealed_models::start();
+    let write = |bank: usize, month: usize, rows: usize, edit: fn(usize, &mut [String; 3])| {
+        let row = |row: usize| {
+            let [amount, fee] = [37, 101].map(|step| (row * step + 7 * bank + month) % 997);
+            let mut cells = [amount, fee, usize::from(amount > 800)].map(|cell| cell.to_string());
+            edit(row, &mut cells);
+            cells.join(",") + "\n"
+        };
+        let rows: String = (0..rows).map(row).collect();
+        world.write(&format!("bank-{bank}/{month}.csv"), &format!("amount,fee,fraud\n{rows}"));
+    };
     for (bank, name) in sealed_models::BANKS.into_iter().enumerate() {
         std::fs::create_dir(world.path(name)).unwrap();
         std::fs::copy(world.path(&format!("{name}.toml")), world.path(name).join("party.toml"))
             .unwrap();
-        // From the second month on, the frauds are others. In the fourth, the export lacks the fees.
-        for month in 1..=4 {
-            let row = |row: usize| {
-                let [amount, fee] = [37, 101].map(|step| (row * step + 7 * bank + month) % 997);
-                let is_fraud = [amount, fee][usize::from(month > 1)] > 800;
-                let fee = if month == 4 { String::new() } else { fee.to_string() };
-                format!("{amount},{fee},{}\n", u8::from(is_fraud))
-            };
-            let rows: String = (0..600).map(row).collect();
-            world.write(&format!("{name}/{month}.csv"), &format!("amount,fee,fraud\n{rows}"));
-        }
+        (1..=2).for_each(|month| write(bank, month, 600, |_, _| ()));
     }
     world.write("s.toml", &world.run("schema infer bank-0/1.csv --target fraud"));
     let (folder, aggregator) = (world.path(""), world.aggregator_url.as_ref().unwrap());
     let run = |script: &str| {
         let start = format!(
             "export QUORATE_AGGREGATOR={aggregator}
-            month() (cd bank-$1; cp ../s.toml schema.toml; '{}/../docs/examples/monthly.sh' $2 $(($2 - 1)) >log 2>&1 || echo $?)",
+            month() (cd bank-$1; cp ../s.toml schema.toml; '{}/../docs/examples/monthly.sh' $2 >log 2>&1; echo $?)
+            set +e",
             env!("CARGO_MANIFEST_DIR")
         );
-        run_script(&format!("{start}\n{script}"), &folder).0
+        run_script(&format!("{start}\n{script}"), &folder).0.replace('\n', "")
     };
     let read = |name: &str| std::fs::read_to_string(folder.join("bank-0").join(name)).unwrap();
-    // The first month has no evaluation to compare with, so the third is the first that can drift.
-    for (month, live) in [(1, 1), (2, 1), (3, 2)] {
-        sealed_models::create(&world, "--train s.toml --parties 3 --rounds 4");
-        let failures = run(&format!("for bank in 0 1 2; do month $bank {month} & done; wait"));
-        assert_eq!(failures, "", "{}", read("log"));
-        assert!(read("live.json") == read(&format!("{live}.json")), "{}", read("log"));
+    // The older job is the later month's. The first month's job lacks a fourth bank, and is replaced.
+    let flags = "--train s.toml --rounds 4 --title";
+    sealed_models::create(&world, &format!("{flags} 2 --parties 3"));
+    let job = sealed_models::create(&world, &format!("{flags} 1 --parties 4"));
+    let replace = format!(
+        "until grep -qs '3 of 4 parties' bank-0/log; do sleep 0.2; done
+        quorate job cancel {job} >log; quorate job create {flags} 1 --parties 3 >log"
+    );
+    for (month, analyst) in [(1, replace.as_str()), (2, "")] {
+        let all = format!("for bank in 0 1 2; do month $bank {month} & done\n{analyst}\nwait");
+        assert_eq!(run(&all), "000", "{}", read("log"));
+        let title = ModelFile::read(&folder.join("bank-0/live.json")).unwrap().title;
+        assert_eq!(title, month.to_string());
     }
-    assert_eq!(run("month 0 3; month 0 4"), "1\n");
-    assert!(read("log").contains("600 of 600 values are missing. Correct the export"));
-    let predict = "predict bank-0/live.json bank-0/4.csv --max-unusable-share 0.1";
+    let live = read("live.json");
+    let ends = |month: usize, status: &str, said: &str| {
+        assert_eq!(run(&format!("month 0 {month}")), status, "{}", read("log"));
+        assert!(read("log").contains(said), "{}", read("log"));
+    };
+    ends(2, "0", "");
+    ends(1, "1", "later than 1");
+    world.write("bank-0/3.csv", &read("2.csv"));
+    ends(3, "1", "the table of 2 again");
+    write(0, 3, 600, |_, cells| cells[2] = "0".into());
+    ends(3, "1", "no row of the class \"1\"");
+    write(0, 3, 600, |row, cells| cells[2].truncate(row % 2));
+    ends(3, "1", "column fraud: 300 of 600 values are missing");
+    write(0, 3, 600, |row, cells| cells[1].truncate(3 * (row % 2)));
+    ends(3, "1", "column fee: 300 of 600 values are missing");
+    write(0, 3, 300, |_, _| ());
+    ends(3, "3", "bytes, but the table of 2 had");
+    write(0, 3, 600, |_, cells| cells[1].truncate(2));
+    ends(3, "3", "the rows differ from those of 2");
+    assert!(read("live.json") == live);
+
+    write(0, 3, 600, |_, cells| cells[1].clear());
+    let predict = "predict bank-0/live.json bank-0/3.csv --max-unusable-share 0.1";
     assert!(world.fail(predict).contains(r#"(--max-unusable-share "fee=1.00")"#));
     assert_eq!(world.run(&format!("{predict} --max-unusable-share Fee=1")).lines().count(), 601);
-    let drift = "quorate model evaluate bank-0/live.json bank-0/4.csv --out 4.json >log
-        quorate drift bank-0/3.quality.json 4.json --check >log || echo $?";
-    assert_eq!(run(drift), "3\n");
+    let same = "model evaluate bank-0/live.json bank-0/1.csv --against bank-0/live.json --check";
+    assert_eq!(world.attempt(same).status.code(), Some(3));
 }

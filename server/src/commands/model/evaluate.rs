@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::api::Hex32;
-use quorate_client::learn::data::Table;
+use quorate_client::learn::data::{Table, UnusableValues};
 use quorate_client::learn::evaluate::versus::compared;
 use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::fit::Fitted;
@@ -16,7 +16,7 @@ use quorate_client::learn::row_limit::with_max_rows;
 use quorate_client::result_file::write_result;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
-use quorate_protocols::workload::DEFAULT_CODE;
+use quorate_protocols::workload::{ColumnKind, DEFAULT_CODE};
 use quorate_service::say;
 use serde_json::Value;
 
@@ -77,17 +77,26 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     let most = workload.max_table_rows().max(table.rows() as u64);
     // Past the limit of the counts, a sample is measured, and a note says so.
     let workload = with_max_rows(&workload, 1, most).unwrap_or_else(|_| workload.clone());
-    let Fitted { rows, losses, notes } = Fitted::new(&table, &workload, "").context(
+    let Fitted { rows, mut losses, notes } = Fitted::new(&table, &workload, "").context(
         "the rows do not fit the model; use --schema to map their column names, values and units",
     )?;
     let lost: Vec<String> = losses.iter().map(ToString::to_string).collect();
     [table.notes(), &units, &notes, &lost].concat().iter().for_each(|n| eprintln!("warning: {n}"));
-    args.limits.check(schema, &losses)?;
-    ensure!(
-        rows.count() > 0,
-        "{} has no row with a label of the model; use --schema to map its labels",
-        args.rows.display()
-    );
+    let (column, missing) = (schema.target.clone(), rows.rows - rows.count());
+    losses.push(UnusableValues { column, rows: rows.rows, missing, ..UnusableValues::default() });
+    let complete =
+        schema.columns.iter().filter(|own| matches!(own.kind, ColumnKind::Numeric { .. }));
+    let complete: Vec<&str> = complete.map(|own| &*own.name).chain([&*schema.target]).collect();
+    let file = args.rows.display();
+    let remedy = "correct the export, or map its labels with --schema";
+    ensure!(rows.count() > 0, "{file} has no row with a label of the model; {remedy}");
+    if let [_, _] = schema.classes[..]
+        && let Some((_, class)) =
+            (0..).zip(&schema.classes).find(|(at, _)| !rows.labels.contains(at))
+    {
+        bail!("{file} has no row of the class {class:?}, so it cannot measure a model; {remedy}");
+    }
+    args.limits.check((schema, &complete), &losses)?;
 
     let result = ModelFile {
         format: FORMAT,

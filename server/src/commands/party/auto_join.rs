@@ -1,4 +1,4 @@
-//! `quorate party --auto-join`: which job a party takes part in.
+//! `quorate party --auto-join` and `--job-title`: which job a party takes part in.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -45,6 +45,23 @@ pub(super) async fn run(party: &Party, args: &Participation) -> anyhow::Result<(
     });
     let work = || Box::pin(one_after_another((party, args), &search, &news));
     select_all((0..args.jobs).map(|_| work())).await.0
+}
+
+/// Waits for a job with this title that has not failed or been cancelled, and returns the newest.
+pub(super) async fn wait_for_title(party: &Party, title: &str) -> anyhow::Result<Hex32> {
+    let fits = |job: &JobStatus| {
+        job.title == title && matches!(job.outcome, None | Some(JobOutcome::Done))
+    };
+    let mut jobs = party.jobs().await?;
+    loop {
+        if let Some(job) = jobs.into_iter().rfind(fits).filter(|job| !job.registers()) {
+            return Ok(job.job);
+        }
+        let why = format!("there is no job with the title {title:?} yet");
+        party.report(&PartyEvent::Waiting { why });
+        tokio::time::sleep(LOOK_EVERY).await;
+        jobs = party.running_jobs().await?;
+    }
 }
 
 /// What became of jobs while somebody else searched.

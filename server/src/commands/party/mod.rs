@@ -173,11 +173,15 @@ struct Participation {
     /// Id of the job to take part in, or the prefix that `quorate job list` shows.
     #[arg(
         long,
-        required_unless_present = "auto_join",
+        required_unless_present_any = ["auto_join", "job_title"],
         conflicts_with = "auto_join",
         value_parser = beginning_of_id
     )]
     job: Option<String>,
+    /// Title of the job to take part in, such as a month. The party takes the newest such job that has not failed or been
+    /// cancelled, and waits until there is one.
+    #[arg(long, value_name = "TITLE", conflicts_with_all = ["job", "auto_join"])]
+    job_title: Option<String>,
     /// Automatic choice of the job: the oldest one that fits the data and can start or continue with this party. The
     /// party waits until such a job exists.
     #[arg(long, alias = "any")]
@@ -402,12 +406,13 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
         party.pin_own_schema(SchemaDocument::read(file)?);
     }
     party.require_cosigned(args.cosigned == "required");
-    let Some(text) = &args.job else {
-        return auto_join::run(&party, &args).await;
-    };
-    let job = match text.parse() {
-        Ok(job) => job,
-        Err(_) => one_job(party.jobs().await?, text)?.job,
+    let job = match (&args.job, &args.job_title) {
+        (Some(text), _) => match text.parse() {
+            Ok(job) => job,
+            Err(_) => one_job(party.jobs().await?, text)?.job,
+        },
+        (None, Some(title)) => auto_join::wait_for_title(&party, title).await?,
+        (None, None) => return auto_join::run(&party, &args).await,
     };
     if args.check {
         return check(&party, job, args.source()?).await;

@@ -86,8 +86,8 @@ pub(crate) fn find_codes() -> BTreeSet<String> {
         "server/src",
         "server/src/commands/doctor.rs",
     ];
-    // The upper-case literals in these folders are SQL, and placeholders in help texts.
-    find_literals(&paths, &["src/store", "src/commands"], |text| {
+    // The upper-case literals in these folders are SQL, placeholders in help texts, and names of algorithms.
+    find_literals(&paths, &["src/store", "src/commands", "src/access/oidc/"], |text| {
         text.len() > 3
             && text.starts_with(|c: char| c.is_ascii_uppercase())
             && text.bytes().all(|b| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_')
