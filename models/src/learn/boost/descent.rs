@@ -70,13 +70,33 @@ impl Descent {
         move_rows(&self.0, columns, &mut upper);
         let mut leaves: Vec<u16> = upper.into_iter().map(u16::from).collect();
         if self.0.len() > usize::from(u8::MAX) {
-            for (row, node) in leaves.iter_mut().enumerate() {
-                while let Some(Some(split)) = self.0.get(usize::from(*node)) {
-                    *node = split.find_child(columns[split.column].get(row));
-                }
-            }
+            self.move_below(columns, &mut leaves);
         }
         leaves
+    }
+
+    /// Moves the rows through the splits that [`move_rows`] leaves out.
+    ///
+    /// # Security
+    /// Every row takes as many steps as the deepest leaf needs, or the time would show how many rows lie in deep nodes.
+    fn move_below(&self, columns: &[BinnedColumn], nodes: &mut [u16]) {
+        let mut heights = vec![0; self.0.len()];
+        for (node, split) in self.0.iter().enumerate().rev() {
+            if let Some(split) = split.filter(|split| split.left >= u16::from(u8::MAX)) {
+                let children = heights.iter().skip(split.left.into()).take(2);
+                heights[node] = 1 + children.max().unwrap_or(&0);
+            }
+        }
+        // A leaf is its own child.
+        let stay = |left| CellSplit { column: 0, first: 0, count: 0, left };
+        let splits: Vec<_> =
+            (0..=u16::MAX).zip(&self.0).map(|(node, split)| split.unwrap_or(stay(node))).collect();
+        for _ in 0..heights.into_iter().max().unwrap_or(0) {
+            for (row, node) in nodes.iter_mut().enumerate() {
+                let split = splits[usize::from(*node)];
+                *node = split.find_child(columns[split.column].get(row));
+            }
+        }
     }
 }
 
