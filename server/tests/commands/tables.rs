@@ -202,8 +202,11 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
         "until grep -qs '3 of 4 parties' bank-0/log; do sleep 0.2; done
         quorate job cancel {job} >log; quorate job create {flags} 1 --parties 3 >log"
     );
+    assert_eq!(run("month 0 1"), "3");
     for (month, analyst) in [(1, replace.as_str()), (2, "")] {
-        let all = format!("for bank in 0 1 2; do month $bank {month} & done\n{analyst}\nwait");
+        let all = format!(
+            "export ON_CHANGE=train; for bank in 0 1 2; do month $bank {month} & done\n{analyst}\nwait"
+        );
         assert_eq!(run(&all), "000", "{}", read("log"));
         let title = ModelFile::read(&folder.join("bank-0/live.json")).unwrap().title;
         assert_eq!(title, month.to_string());
@@ -215,10 +218,18 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     };
     ends(2, "0", "");
     ends(1, "1", "later than 1");
+    // A repetition that has no result must not pass for the job before it.
+    let repeated = sealed_models::create(&world, &format!("{flags} 2 --parties 3"));
+    world.run(&format!("job cancel {repeated}"));
+    let waits = "cd bank-0; rm log; quorate party --config party.toml --data 2.csv --job-title 2 >log 2>&1 &
+        until grep -qs 'needs a new job' log; do kill -0 $! || exit 1; sleep 0.2; done; kill $!; wait";
+    run(waits);
     world.write("bank-0/3.csv", &read("2.csv"));
     ends(3, "1", "the table of 2 again");
     write(0, 3, 600, |_, cells| cells[2] = "0".into());
     ends(3, "1", "no row of the class \"1\"");
+    write(0, 3, 600, |row, cells| cells[2] += ["x", ""][(row % 20).min(1)]);
+    ends(3, "1", "has 30 unknown labels such as \"0x\" in line 2");
     write(0, 3, 600, |row, cells| cells[2].truncate(row % 2));
     ends(3, "1", "column fraud: 300 of 600 values are missing");
     write(0, 3, 600, |row, cells| cells[1].truncate(3 * (row % 2)));

@@ -15,8 +15,9 @@ use quorate_client::learn::plaintext_reference::alone;
 use quorate_client::learn::row_limit::with_max_rows;
 use quorate_client::result_file::write_result;
 use quorate_client::schema_file::SchemaDocument;
+use quorate_client::table::LevelIndex;
 use quorate_client::table::args::TableArgs;
-use quorate_protocols::workload::{ColumnKind, DEFAULT_CODE};
+use quorate_protocols::workload::{ColumnKind, DEFAULT_CODE, Schema};
 use quorate_service::say;
 use serde_json::Value;
 
@@ -90,11 +91,8 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     let file = args.rows.display();
     let remedy = "correct the export, or map its labels with --schema";
     ensure!(rows.count() > 0, "{file} has no row with a label of the model; {remedy}");
-    if let [_, _] = schema.classes[..]
-        && let Some((_, class)) =
-            (0..).zip(&schema.classes).find(|(at, _)| !rows.labels.contains(at))
-    {
-        bail!("{file} has no row of the class {class:?}, so it cannot measure a model; {remedy}");
+    if let Some(fault) = find_label_fault(&table, schema) {
+        bail!("{file} {fault}; {remedy}");
     }
     args.limits.check((schema, &complete), &losses)?;
 
@@ -126,4 +124,24 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
         result.lines()?.iter().for_each(|line| say!("{line}"));
     }
     if args.check { check_new_is_better(&document) } else { Ok(()) }
+}
+
+/// Returns why the labels of two classes cannot measure a model: a class is absent, or unknown labels may hide much of one.
+fn find_label_fault(table: &Table, schema: &Schema) -> Option<String> {
+    let target = table.position(&schema.target).ok().filter(|_| schema.classes.len() == 2)?;
+    let (classes, mut counts, mut unknown) = (LevelIndex::new(&schema.classes), [0; 2], Vec::new());
+    for row in (0..table.rows()).filter(|row| !table.cell(*row, target).is_missing()) {
+        match classes.find(table.cell(row, target)) {
+            Some(class) => counts[class as usize] += 1,
+            None => unknown.push(row),
+        }
+    }
+    let (fewest, class) = counts.into_iter().zip(&schema.classes).min()?;
+    if let Some(&first) = unknown.first().filter(|_| 10 * unknown.len() > fewest) {
+        let (count, text, line) = (unknown.len(), table.text(first, target), table.line(first));
+        return Some(format!(
+            "has {count} unknown labels such as {text:?} in line {line}, and only {fewest} rows of the class {class:?}"
+        ));
+    }
+    (fewest == 0).then(|| format!("has no row of the class {class:?}"))
 }

@@ -47,18 +47,21 @@ pub(super) async fn run(party: &Party, args: &Participation) -> anyhow::Result<(
     select_all((0..args.jobs).map(|_| work())).await.0
 }
 
-/// Waits for a job with this title that has not failed or been cancelled, and returns the newest.
+/// Returns the newest job with this title. If that has failed or been cancelled, waits for another, because an older one has the
+/// result that it was to replace.
 pub(super) async fn wait_for_title(party: &Party, title: &str) -> anyhow::Result<Hex32> {
-    let fits = |job: &JobStatus| {
-        job.title == title && matches!(job.outcome, None | Some(JobOutcome::Done))
-    };
     let mut jobs = party.jobs().await?;
+    let mut why = format!("there is no job with the title {title:?} yet");
     loop {
-        if let Some(job) = jobs.into_iter().rfind(fits).filter(|job| !job.registers()) {
-            return Ok(job.job);
+        match jobs.iter().rfind(|job| job.title == title) {
+            Some(job) if job.outcome.as_ref().is_some_and(|end| *end != JobOutcome::Done) => {
+                why =
+                    format!("job {} has no result, so {title:?} needs a new job", short(&job.job));
+            }
+            Some(job) if !job.registers() => return Ok(job.job),
+            _ => {}
         }
-        let why = format!("there is no job with the title {title:?} yet");
-        party.report(&PartyEvent::Waiting { why });
+        party.report(&PartyEvent::Waiting { why: why.clone() });
         tokio::time::sleep(LOOK_EVERY).await;
         jobs = party.running_jobs().await?;
     }

@@ -178,8 +178,8 @@ struct Participation {
         value_parser = beginning_of_id
     )]
     job: Option<String>,
-    /// Title of the job to take part in, such as a month. The party takes the newest such job that has not failed or been
-    /// cancelled, and waits until there is one.
+    /// Title of the job to take part in, such as a month. The party takes the newest such job. If there is none, or that
+    /// has failed or been cancelled, it waits for a new one.
     #[arg(long, value_name = "TITLE", conflicts_with_all = ["job", "auto_join"])]
     job_title: Option<String>,
     /// Automatic choice of the job: the oldest one that fits the data and can start or continue with this party. The
