@@ -28,6 +28,9 @@ if [ "$rows" = "$(cat "$month.done" 2>/dev/null)" ]; then
 elif [ ! -f live.json ]; then
 	hold "there is no model yet to check $export with"
 else
+	# DATES is a pattern for this month's dates, such as '06\.2026', or empty for a table without dates.
+	[ $((2 * $(grep -c -e "${DATES-$month}" "$export"))) -gt "$(wc -l <"$export")" ] ||
+		fail "most rows of $export have no date like ${DATES-$month}; correct the export, or set DATES"
 	keep_live
 	evaluate "$month.before.json" "$month.quality.json"
 	if [ -n "$last" ]; then
@@ -42,17 +45,24 @@ else
 	fi
 fi
 
+party() {
+	timeout "${DEADLINE:-3h}" quorate party --config party.toml --data "$export" --schema schema.toml --data-set "$month" \
+		--job-title "${TITLE:-$month}" --require-sealed --model live.json "$@"
+}
 # If a bank is missing, the analyst replaces the job with a smaller one, so a failure is worth another attempt.
 for _ in 1 2 3; do
 	status=0
-	timeout "${DEADLINE:-3h}" quorate party --config party.toml --data "$export" --schema schema.toml --data-set "$month" \
-		--job-title "$month" --require-sealed --model live.json "$@" || status=$?
+	# The dry run waits for the job, and compares the rows with those of earlier months.
+	party --check "$@" >check.log 2>&1 || status=$?
+	cat check.log
+	! grep -q 'were already supplied' check.log || fail "$export repeats rows of an earlier month; export it anew"
+	[ $status != 0 ] || party "$@" || status=$?
 	[ $status = 1 ] || break
 done
 case $status in
 0) ;;
 3) exit 3 ;; # The new model is clearly worse on this table, and live.json stays.
-124) fail "no job for $month ended in time; ask the analyst, and run again" ;;
+124) fail "no job for $month ended in time, and the lines above say why; ask the analyst, and run again" ;;
 *) exit 1 ;;
 esac
 keep_live

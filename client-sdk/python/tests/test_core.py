@@ -308,6 +308,8 @@ def test_a_program_exits_cleanly_while_a_party_still_works():
         q = quorate.local(parties=3, on_event=listen)
         job = q.parties[0].open(q.create(quorate.Sum(dim=1, max_abs=9, parties=3)))
         assert job.next_round == 0
+        # The sum fails if its thread still runs when the party is closed.
+        threading.excepthook = lambda _: None
         threading.Thread(target=job.sum, args=([1],), daemon=True).start()
         is_gone = True
         for process in q._running:

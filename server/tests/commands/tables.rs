@@ -186,7 +186,7 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     let (folder, aggregator) = (world.path(""), world.aggregator_url.as_ref().unwrap());
     let run = |script: &str| {
         let start = format!(
-            "export QUORATE_AGGREGATOR={aggregator}
+            "export DATES= QUORATE_AGGREGATOR={aggregator}
             month() (cd bank-$1; cp ../s.toml schema.toml; '{}/../docs/examples/monthly.sh' $2 >log 2>&1; echo $?)
             set +e",
             env!("CARGO_MANIFEST_DIR")
@@ -226,6 +226,12 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     run(waits);
     world.write("bank-0/3.csv", &read("2.csv"));
     ends(3, "1", "the table of 2 again");
+    write(0, 2, 599, |_, _| ());
+    world.write("bank-0/3.csv", &read("2.csv"));
+    assert_eq!(run("DATES=2026; month 0 3"), "1");
+    assert!(read("log").contains("no date like 2026"));
+    sealed_models::create(&world, &format!("{flags} 3 --parties 3"));
+    ends(3, "1", "repeats rows of an earlier month");
     write(0, 3, 600, |_, cells| cells[2] = "0".into());
     ends(3, "1", "no row of the class \"1\"");
     write(0, 3, 600, |row, cells| cells[2] += ["x", ""][(row % 20).min(1)]);
