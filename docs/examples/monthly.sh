@@ -37,7 +37,8 @@ for file in *.done; do
 done
 
 if [ "$rows" = "$(cat "$month.done" 2>/dev/null)" ]; then
-	: # This table has passed the checks.
+	# This table has passed the checks. Fetching its job again could bring back a model that a repetition has replaced.
+	if [ -z "${TITLE:-}" ] || grep -qsxF -e "$TITLE" "$month.titles"; then exit 0; fi
 elif [ ! -f live.json ]; then
 	hold "there is no model yet to check $export with"
 else
@@ -79,4 +80,5 @@ esac
 [ -f "$month.before.json" ] || copy new "$month.before"
 [ -f "$month.quality.json" ] || evaluate "$month.before.json" --out "$month.quality.json"
 copy new live
+echo "${TITLE:-$month}" >>"$month.titles"
 echo "$rows" >"$month.done"

@@ -216,7 +216,6 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
         assert_eq!(run(&format!("month 0 {month}")), status, "{}", read("log"));
         assert!(read("log").contains(said), "{}", read("log"));
     };
-    ends(2, "0", "");
     ends(1, "1", "later than 1");
     // A repetition that has no result must not pass for the job before it.
     let repeated = sealed_models::create(&world, &format!("{flags} 2 --parties 3"));
@@ -224,6 +223,7 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     let waits = "cd bank-0; rm log; quorate party --config party.toml --data 2.csv --job-title 2 >log 2>&1 &
         until grep -qs 'needs a new job' log; do kill -0 $! || exit 1; sleep 0.2; done; kill $!; wait";
     run(waits);
+    ends(2, "0", "");
     world.write("bank-0/3.csv", &read("2.csv"));
     ends(3, "1", "the table of 2 again");
     write(0, 2, 599, |_, _| ());
