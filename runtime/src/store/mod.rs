@@ -117,7 +117,7 @@ fn migrations() -> Migrator {
 #[non_exhaustive]
 pub enum StoreError {
     /// Another process, or another handle of this one, has the folder open.
-    #[error("{} is in use by another process; stop that process, or give another role its own --store. One party takes part in several jobs with --any --jobs N", .0.display())]
+    #[error("{} is in use by another process; stop that process, or give another role its own --store. One party takes part in several jobs with --auto-join --jobs N", .0.display())]
     Locked(PathBuf),
     /// Other users can read the store, and its modes cannot be changed.
     #[error(
