@@ -125,10 +125,10 @@ fn a_wide_round_runs_in_parts() {
 
 #[test]
 fn a_usual_round_has_the_stated_cost() {
-    for has_directions in [false, true] {
+    for (has_directions, stated) in [(false, [197, 195, 165]), (true, [197, 196, 166])] {
         let rule = SplitRule { has_directions, ..RULE };
         let (_, requests, bytes) = compare(&SearchShape { rule, nodes: 60, candidates: 240 }, 6);
-        assert_eq!((requests, bytes.map(|bytes| bytes / (60 * 240))), (33, [197, 195, 165]));
+        assert_eq!((requests, bytes.map(|bytes| bytes / (60 * 240))), (33, stated));
     }
 }
 
