@@ -1,25 +1,28 @@
 //! Implements a block of a party's rows in their bins, and what it adds to the histograms of a round.
 
+use core::hint::select_unpredictable;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use quorate_protocols::model::Boost;
 use quorate_protocols::payload::pair;
 use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout};
 
-use super::super::data::Dataset;
+use super::super::data::{Dataset, NOT_COUNTED};
 use super::super::roles::{ONE_ROW, weigh};
 use super::BinnedRows;
 use super::descent::{BinnedColumn, Descent};
-use super::histogram::{NOT_OPEN, count_rows};
-use super::plan::{PlanStep, RoundPlan};
+use super::histogram::SortedRows;
+use super::plan::{NodeRequest, PlanStep, RoundPlan};
 use super::slopes::{RowSlopes, compute_slopes, is_seen};
 
 /// Bits below a second derivative that count rows, if a cell of sealed trees has two words.
 pub(super) const ROW_BITS: u32 = 21;
 
 /// Training rows or validation rows, with what they need not compute again in every round.
+#[derive(Clone)]
 pub(super) struct BinnedBlock {
-    columns: Vec<BinnedColumn>,
+    columns: Arc<[BinnedColumn]>,
     /// The rows without their values.
     labels: Dataset,
     /// The weight of each row, or nothing if the schema has no weights.
@@ -59,9 +62,10 @@ impl BinnedBlock {
             let values = rows.iter().map(|row| binned.values[row * binned.columns + own.column]);
             // The last cell holds the missing values.
             let cells = values.map(|value| usize::from(value).min(own.width - 1));
-            match own.width {
-                ..256 => BinnedColumn::Narrow(cells.map(|cell| cell as u8).collect()),
-                _ => BinnedColumn::Wide(cells.map(|cell| cell as u16).collect()),
+            if BinnedColumn::is_narrow(own.width) {
+                BinnedColumn::Narrow(cells.map(|cell| cell as u8).collect())
+            } else {
+                BinnedColumn::Wide(cells.map(|cell| cell as u16).collect())
             }
         };
         let weights: Vec<i64> = match spec.schema.find_weight() {
@@ -82,6 +86,17 @@ impl BinnedBlock {
             slopes: BTreeMap::new(),
             samples: BTreeMap::new(),
         }
+    }
+
+    /// Returns the same rows, of which only those that are `kept` count.
+    pub(super) fn mask(&self, kept: impl Iterator<Item = bool>) -> Self {
+        let mut masked = self.clone();
+        let mut weights = masked.weights.iter_mut();
+        for (label, is_kept) in masked.labels.labels.iter_mut().zip(kept) {
+            *label = select_unpredictable(is_kept, *label, NOT_COUNTED);
+            weights.next().into_iter().for_each(|weight| *weight *= i64::from(is_kept));
+        }
+        masked
     }
 
     pub(super) const fn rows(&self) -> usize {
@@ -119,8 +134,7 @@ impl BinnedBlock {
     ) {
         let (spec, outputs) = (plan.spec, plan.spec.outputs());
         let (mut reached, mut leaves) = (Vec::new(), BTreeMap::<usize, Vec<u16>>::new());
-        let (mut words, mut chosen) =
-            (BTreeMap::<(u32, usize), RowWords<W>>::new(), vec![(0, 0); self.rows()]);
+        let mut words = BTreeMap::<(u32, usize), RowWords<W>>::new();
         for step in &plan.steps {
             match step {
                 PlanStep::Reset(base) => self.scores.fill(*base),
@@ -143,7 +157,7 @@ impl BinnedBlock {
                     );
                     self.slopes.insert(*bundle, own);
                 }
-                PlanStep::Count { number, request, iteration, starts } => {
+                PlanStep::Count { number, request, iteration, places } => {
                     self.draw_sample(plan, *iteration);
                     let (bundle, output) = (spec.bundle_start(*iteration), request.tree % outputs);
                     words.retain(|(own, _), _| *own == bundle);
@@ -154,21 +168,46 @@ impl BinnedBlock {
                         .remove(&request.tree)
                         .unwrap_or_else(|| self.find_leaves(&plan.descents[&request.tree]));
                     let sample = self.samples.get(iteration).unwrap_or(is_entered);
-                    let mut len = 0;
-                    for (row, ((leaf, is_entered), is_sampled)) in
-                        (0..).zip(leaves.iter().zip(&*is_entered).zip(sample))
-                    {
-                        // Every row is written and some are kept, because a processor cannot predict which.
-                        let start = starts[usize::from(*leaf)];
-                        chosen[len] = (row, start);
-                        len += usize::from((start != NOT_OPEN) & is_entered & is_sampled);
-                    }
-                    let wanted = request.layout.as_ref().map_or(&[][..], |layout| &layout.columns);
-                    count_rows((&self.columns, wanted), &chosen[..len], words, &mut sums[*number]);
+                    let nodes = request.count_histograms(spec);
+                    let left_out = u32::try_from(nodes).unwrap_or(u32::MAX);
+                    let find_place = |((leaf, is_entered), is_sampled): ((&u16, &bool), &bool)| {
+                        let place = places[usize::from(*leaf)];
+                        select_unpredictable(is_entered & is_sampled, place, left_out)
+                    };
+                    let rows = leaves.iter().zip(&*is_entered).zip(sample);
+                    let places: Vec<u32> = rows.map(find_place).collect();
+                    self.count(
+                        request,
+                        &SortedRows::new(&places, nodes, words),
+                        &mut sums[*number],
+                    );
                 }
             }
         }
         self.slopes.retain(|bundle, _| plan.after.slopes.contains_key(bundle));
+    }
+
+    /// Adds some rows to the histograms of a request.
+    fn count<const W: usize>(
+        &self,
+        request: &NodeRequest,
+        rows: &SortedRows<W>,
+        sums: &mut [[i64; W]],
+    ) {
+        let Some(layout) = &request.layout else { return rows.count(|_| 0, (sums, 1)) };
+        let joined = request.joined.iter();
+        let joined: Vec<_> =
+            joined.map(|own| (own.find_cells(&self.columns, self.rows()), own.start)).collect();
+        let mut narrow: Vec<_> = joined.iter().map(|(cells, start)| (&cells[..], *start)).collect();
+        for own in &layout.columns {
+            match &self.columns[own.column] {
+                BinnedColumn::Narrow(cells) => narrow.push((cells, own.start)),
+                BinnedColumn::Wide(cells) => {
+                    rows.count(|row| own.start + usize::from(cells[row]), (sums, layout.cells));
+                }
+            }
+        }
+        rows.count_bytes(&narrow, (sums, layout.cells));
     }
 
     /// Returns the words of the rows: both slopes in one word or in two, and for sealed trees also the count.

@@ -14,7 +14,7 @@ use super::super::model::ROW_LOSS;
 use super::super::roles::{round_to_rows, weigh};
 use super::block::{BinnedBlock, list_all_cells};
 use super::descent::Descent;
-use super::histogram::add;
+use super::histogram::{SPARE_CELLS, add};
 use super::placed::{PlacedBlock, choose_held_out};
 use super::plan::{BlockProgress, NodeRequest, RoundPlan, list_values};
 use super::slopes::keys;
@@ -156,14 +156,22 @@ impl Booster {
         let blocks = rows.map(|block, data| {
             let binned = BinnedRows::new(spec, boost, data)?;
             let keys = if spec.pair_bits == 0 { Vec::new() } else { keys(&binned, data) };
-            let (out, seen): (Vec<usize>, Vec<usize>) =
-                (0..data.rows).partition(|row| held_out[block][*row]);
+            let (held_out, all) = (&held_out[block], 0..data.rows);
             let select = |rows: &[usize]| {
                 let all = (data, &binned, keys.as_slice());
                 (!rows.is_empty())
                     .then(|| BinnedBlock::new((spec, &layout.columns, boost.base), all, rows))
             };
-            Ok((select(&seen), select(&out), count_rows(spec, data)))
+            let [training, validation] = if spec.is_sealed() && spec.held_out_permille > 0 {
+                // Both sides work on all rows, or the time of an upload would show how many are validation rows.
+                let both = select(&all.collect::<Vec<_>>());
+                let kept = |side: bool| held_out.iter().map(move |own| *own == side);
+                [false, true].map(|side| both.as_ref().map(|both| both.mask(kept(side))))
+            } else {
+                let (out, seen): (Vec<usize>, Vec<usize>) = all.partition(|row| held_out[*row]);
+                [select(&seen), select(&out)]
+            };
+            Ok((training, validation, count_rows(spec, data)))
         })?;
         self.counted = blocks.iter().map(|(.., counted)| counted).sum();
         for (training, validation, _) in blocks {
@@ -201,22 +209,23 @@ impl Booster {
             return Ok(Vec::new());
         }
         let plan = RoundPlan::new((spec, boost), &all.columns, &self.progress, requests)?;
-        let spare = usize::from(spec.is_sealed());
-        let cells = || requests.iter().map(|own| (own.nodes.len() + spare) * own.count_cells());
+        let cells = || requests.iter().map(|own| own.count_histograms(spec) * own.count_cells());
         let parts = fold_on_cores(
             self.training.iter_mut(),
             count_workers(W * cells().sum::<usize>()),
-            || cells().map(|cells| vec![[0; W]; cells]).collect::<Vec<_>>(),
+            || cells().map(|cells| vec![[0; W]; cells + SPARE_CELLS]).collect::<Vec<_>>(),
             |sums, block| block.add_round(&plan, sums),
         );
         self.progress = plan.after;
         let merge = |mut all: Vec<Vec<[i64; W]>>, own: Vec<Vec<[i64; W]>>| {
             for (all, own) in all.iter_mut().zip(own) {
-                all.iter_mut().zip(own).for_each(|(all, own)| add(all, own));
+                all.iter_mut().zip(own).for_each(|(all, own)| *all = add(*all, own));
             }
             all
         };
-        Ok(parts.into_iter().reduce(merge).unwrap_or_default())
+        let mut sums = parts.into_iter().reduce(merge).unwrap_or_default();
+        sums.iter_mut().zip(cells()).for_each(|(sums, cells)| sums.truncate(cells));
+        Ok(sums)
     }
 
     /// Writes the histograms of the open nodes to `body`; of drawn trees, the sum of each leaf.
@@ -240,13 +249,13 @@ impl Booster {
                 && spec.first_round(iteration) == boost.round
             {
                 let request = shared_roots[tree % spec.outputs()].get_or_insert_with(|| {
-                    requests.push(NodeRequest { tree, nodes, layout: Some(all.clone()) });
+                    requests.push(NodeRequest::new(tree, nodes, Some(all.clone())));
                     requests.len() - 1
                 });
                 sources.push((*request, layout));
             } else {
                 sources.push((requests.len(), None));
-                requests.push(NodeRequest { tree, nodes, layout });
+                requests.push(NodeRequest::new(tree, nodes, layout));
             }
         }
         let mut sums = self.count::<W>((spec, boost), all, &requests)?;

@@ -1,17 +1,22 @@
 //! Implements the descent of a block of rows through a tree. Each split is one pass of vector instructions over a column, which
 //! takes less time than remembering the node of every row.
 
+use core::hint::select_unpredictable;
+
 use quorate_protocols::model::{BoostSplit, BoostTree};
 use quorate_protocols::workload::ColumnCells;
 
 /// The cell of each row among those of one column.
 pub(super) enum BinnedColumn {
-    /// Of a column with at most 255 cells.
     Narrow(Vec<u8>),
     Wide(Vec<u16>),
 }
 
 impl BinnedColumn {
+    pub(super) const fn is_narrow(cells: usize) -> bool {
+        cells < 256
+    }
+
     pub(super) fn get(&self, row: usize) -> u16 {
         match self {
             Self::Narrow(cells) => cells[row].into(),
@@ -113,7 +118,7 @@ fn move_with_simd<'a, S: pulp::Simd>(
     for (parent, split) in (0..u8::MAX).zip(splits) {
         let Some(split) = split.filter(|split| split.left < u16::from(u8::MAX)) else { continue };
         let step = |node: &mut u8, cell: u16| {
-            *node = if *node == parent { split.find_child(cell) as u8 } else { *node };
+            *node = select_unpredictable(*node == parent, split.find_child(cell) as u8, *node);
         };
         let cells = match &columns[split.column] {
             BinnedColumn::Narrow(cells) => cells,

@@ -6,6 +6,7 @@ mod covers;
 mod descent;
 mod foreign;
 mod histogram;
+mod joined;
 mod learner;
 mod placed;
 mod plan;
@@ -14,6 +15,8 @@ mod scoring;
 mod shapley;
 mod slopes;
 mod xgboost;
+
+use core::hint::select_unpredictable;
 
 use quorate_protocols::model::{Boost, BoostNode, BoostSplit, BoostTree, ModelState, SCORE_BITS};
 use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, ColumnPart, Missing, Workload};
@@ -64,16 +67,22 @@ fn rows_of<'a>(spec: &BoostSpec, places: &'a [u32]) -> core::slice::ChunksExact<
 }
 
 /// Returns where each value lies, row by row: the [place] of a number, beyond the last for a missing one.
+///
+/// # Security
+/// Here and in the bins, a missing number takes the same steps as any other, or the time would show how many a party has.
 fn places(spec: &BoostSpec, data: &Dataset) -> Result<Vec<u32>, LearnError> {
     let missing = missing_place(spec);
-    let place = |u: f64| if u.is_nan() { missing } else { place(spec, u) };
+    let place = |u: f64, is_marked: bool| {
+        // The maximum of NaN and -1 is -1.
+        select_unpredictable(u.is_nan() | is_marked, missing, place(spec, u.max(-1.0)))
+    };
     let (sources, numbers, levels) = list_sources(spec, data)?;
     let mut found = Vec::with_capacity(sources.len() * data.rows);
     for row in 0..data.rows {
         let (numeric, level) = (&data.numeric[row * numbers..], &data.levels[row * levels..]);
         found.extend(sources.iter().map(|source| match *source {
-            ValueSource::Marked(_, mark) if level[mark] == 0 => missing,
-            ValueSource::Number(at) | ValueSource::Marked(at, _) => place(numeric[at]),
+            ValueSource::Marked(at, mark) => place(numeric[at], level[mark] == 0),
+            ValueSource::Number(at) => place(numeric[at], false),
             ValueSource::Level(at) => level[at],
         }));
     }
@@ -146,11 +155,8 @@ impl BinnedRows {
                     None => value,
                     Some(bins) => {
                         let cuts = cuts.next().ok_or(LearnError::State)?;
-                        if value == missing {
-                            *bins
-                        } else {
-                            u32::try_from(cuts.partition_point(|cut| *cut <= value)).unwrap_or(0)
-                        }
+                        let bin = u32::try_from(cuts.partition_point(|cut| *cut <= value));
+                        select_unpredictable(value == missing, *bins, bin.unwrap_or(0))
                     }
                 };
                 values.push(u16::try_from(value).map_err(|_| LearnError::State)?);

@@ -31,22 +31,23 @@ impl<'a> PlacedBlock<'a> {
         Ok(Self { spec, data, places: places(spec, data)?, held_out })
     }
 
-    /// Visits each numeric value of each training row: its number among the numeric columns, its place, and the row's label and
-    /// what the row counts.
+    /// Visits each numeric value: its number among the numeric columns, its place, and the row's label and what the row counts.
+    /// A validation row counts 0, but takes the same time.
     pub(super) fn visit_numbers(&self, mut visit: impl FnMut(usize, u32, (u32, i64))) {
         let features = self.spec.features().enumerate();
         let numbers: Vec<usize> =
             features.filter(|(_, levels)| levels.is_none()).map(|own| own.0).collect();
         let rows = rows_of(self.spec, &self.places).zip(self.data.weighted_labels());
-        for ((row, label), _) in rows.zip(self.held_out).filter(|(_, held_out)| !**held_out) {
+        for ((row, (label, once)), is_held_out) in rows.zip(self.held_out) {
+            let label = (label, once * i64::from(!is_held_out));
             numbers.iter().enumerate().for_each(|(number, at)| visit(number, row[*at], label));
         }
     }
 
-    /// Returns the label and the weight of each training row.
+    /// Returns the label and the weight of each row, which is 0 for a validation row.
     pub(super) fn weigh_labels(&self) -> impl Iterator<Item = (u32, i64)> {
         let rows = self.data.weigh_labels(&self.spec.schema).zip(self.held_out);
-        rows.filter(|(_, held_out)| !**held_out).map(|(row, _)| row)
+        rows.map(|((label, weight), is_held_out)| (label, weight * i64::from(!is_held_out)))
     }
 
     /// Counts rows by cell of each number and sketched class; missing numbers are in none.

@@ -7,7 +7,7 @@ use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout, Split
 
 use super::super::LearnError;
 use super::descent::{Descent, cut_at};
-use super::histogram::NOT_OPEN;
+use super::joined::JoinedColumns;
 
 /// A request for the histograms of some nodes of one tree.
 pub(super) struct NodeRequest {
@@ -16,9 +16,21 @@ pub(super) struct NodeRequest {
     pub(super) nodes: Vec<u32>,
     /// `None` asks for one sum of each node.
     pub(super) layout: Option<HistogramLayout>,
+    /// Columns that are counted together, and that the layout leaves out.
+    pub(super) joined: Vec<JoinedColumns>,
 }
 
 impl NodeRequest {
+    pub(super) const fn new(tree: usize, nodes: Vec<u32>, layout: Option<HistogramLayout>) -> Self {
+        Self { tree, nodes, layout, joined: Vec::new() }
+    }
+
+    /// Returns the number of histograms. Sealed trees count the rows of other nodes in a spare one, so that the work does not
+    /// depend on their number.
+    pub(super) fn count_histograms(&self, spec: &BoostSpec) -> usize {
+        self.nodes.len() + usize::from(spec.is_sealed())
+    }
+
     /// Returns the cells of one node.
     pub(super) fn count_cells(&self) -> usize {
         self.layout.as_ref().map_or(1, |layout| layout.cells)
@@ -37,8 +49,8 @@ pub(super) enum PlanStep<'a> {
     Reach(usize, Vec<i64>),
     /// Gives a bundle the slopes at the provisional scores, which it uses from `level` on.
     Renew { bundle: u32, level: u32 },
-    /// Counts the request with this number, given the start of each node's histogram.
-    Count { number: usize, request: &'a NodeRequest, iteration: u32, starts: Vec<u32> },
+    /// Counts the request with this number, given each leaf's place among its nodes, or after them.
+    Count { number: usize, request: &'a NodeRequest, iteration: u32, places: Vec<u32> },
 }
 
 /// What all blocks of training rows have computed in earlier rounds.
@@ -121,23 +133,15 @@ impl<'a> RoundPlan<'a> {
             trained = complete;
         }
         for (number, request) in requests.iter().enumerate() {
-            let start = |place: usize| {
-                u32::try_from(place * request.count_cells()).map_err(|_| LearnError::State)
-            };
-            // Sealed trees count the other rows in a spare histogram, so that the work does not depend on their number.
-            let other = if spec.is_sealed() { start(request.nodes.len())? } else { NOT_OPEN };
-            let mut starts = vec![other; trees[request.tree].nodes.len()];
-            for (place, node) in request.nodes.iter().enumerate() {
-                *starts.get_mut(*node as usize).ok_or(LearnError::State)? = start(place)?;
+            let other = u32::try_from(request.nodes.len()).map_err(|_| LearnError::State)?;
+            let mut places = vec![other; trees[request.tree].nodes.len()];
+            for (place, node) in (0..).zip(&request.nodes) {
+                *places.get_mut(*node as usize).ok_or(LearnError::State)? = place;
             }
-            let starts =
-                cut(request.tree, boost.round).into_iter().map(|node| starts[node]).collect();
-            steps.push(PlanStep::Count {
-                number,
-                request,
-                iteration: iteration_of(request.tree),
-                starts,
-            });
+            let places =
+                cut(request.tree, boost.round).into_iter().map(|node| places[node]).collect();
+            let iteration = iteration_of(request.tree);
+            steps.push(PlanStep::Count { number, request, iteration, places });
         }
         let first = steps.iter().filter_map(|step| match step {
             PlanStep::Complete(tree, _) | PlanStep::Reach(tree, _) => Some(*tree),

@@ -1,5 +1,6 @@
 //! Implements a party's upload in a round of sealed trees.
 
+use core::hint::select_unpredictable;
 use std::collections::HashMap;
 
 use quorate_crypto::search::{SplitRule, count_node_words};
@@ -12,10 +13,13 @@ use super::super::super::LearnError;
 use super::super::super::blocks::BlockSource;
 use super::super::super::data::real_value;
 use super::super::super::held_out::{Bins, find_error_cell};
+use super::super::super::model::ROW_LOSS;
 use super::super::super::roles::{round_to_rows, weigh};
 use super::super::block::{BinnedBlock, ROW_BITS};
+use super::super::joined::JoinedColumns;
 use super::super::missing_place;
 use super::super::plan::NodeRequest;
+use super::super::slopes::chance;
 use super::{Booster, judge_row, to_len};
 use crate::cores::sum_on_cores;
 
@@ -129,7 +133,7 @@ impl Booster {
             block.visit_numbers(|number, place, (_, weight)| {
                 let Some(cuts) = boost.cuts.get(number) else { return };
                 let cell = cuts.partition_point(|cut| *cut <= place);
-                let cell = if place == missing { SKETCH_CELLS } else { cell };
+                let cell = select_unpredictable(place == missing, SKETCH_CELLS, cell);
                 words[number * (SKETCH_CELLS + 1) + cell] += weight;
             });
             for (label, weight) in block.weigh_labels().map(to_share(spec)) {
@@ -163,11 +167,11 @@ impl Booster {
         self.score_best(spec, boost.chosen(spec))?;
         self.validate(spec, boost.grown(spec).0)?;
         let factor = if spec.real.is_some() { ERROR_WEIGHT } else { 1.0 };
+        let outputs = spec.outputs();
         let change = sum_on_cores(self.validation.iter(), 1, |change, block| {
             for (row, (label, weight)) in block.weigh_labels().enumerate() {
-                let loss = |scores: &[i64]| {
-                    judge_row(spec, &scores[row * spec.outputs()..][..spec.outputs()], label).0
-                };
+                let loss =
+                    |scores: &[i64]| find_loss(spec, &scores[row * outputs..][..outputs], label);
                 change[0] += weigh(
                     to_fixed(factor * (loss(&block.scores) - loss(&block.best_scores))),
                     weight,
@@ -210,25 +214,42 @@ impl Booster {
         let (mut requests, mut roots, mut sources) = (Vec::new(), HashMap::new(), Vec::new());
         for own in open.chunk_by(|a, b| a.0 == b.0) {
             let (tree, nodes) = (own[0].0, own.iter().map(|(_, node)| *node).collect::<Vec<_>>());
-            let mut request = requests.len();
-            if nodes == [0] && spec.row_share >= 1.0 {
+            let (mut request, candidates) = (requests.len(), draw_candidates(spec, boost, tree));
+            let is_shared = nodes == [0] && spec.row_share >= 1.0;
+            if is_shared {
                 request = *roots.entry(tree % spec.outputs()).or_insert(request);
             }
             if request == requests.len() {
-                requests.push(NodeRequest { tree, nodes, layout: Some(layout.clone()) });
+                let mut layout = layout.clone();
+                let joined = (!is_shared).then(|| JoinedColumns::take(&mut layout, &candidates));
+                let joined = joined.unwrap_or_default();
+                requests.push(NodeRequest { tree, nodes, layout: Some(layout), joined });
             }
-            sources.push((tree, request, own.len()));
+            sources.push((candidates, request));
         }
-        let counted = self.count_with_rows((spec, boost), layout, &requests)?;
+        let mut counted = self.count_with_rows((spec, boost), layout, &requests)?;
         let (rule, width) = (spec.split_rule(), count_node_words(spec.count_candidates()));
-        for (tree, request, nodes) in sources {
-            let candidates = draw_candidates(spec, boost, tree);
-            for histogram in counted[request].chunks(layout.cells).take(nodes) {
+        for (candidates, number) in sources {
+            let request = &requests[number];
+            for histogram in
+                counted[number].chunks_mut(request.count_cells()).take(request.nodes.len())
+            {
+                request.joined.iter().for_each(|joined| joined.spread(histogram));
                 let words = body.split_off_mut(..width).ok_or(LearnError::State)?;
                 write_node((&rule, spec.pair_bits.into()), (layout, &candidates), histogram, words);
             }
         }
         Ok(())
+    }
+}
+
+/// Returns the loss of a row. Every row of the table takes this way twice for each bundle, so two classes have a short one.
+fn find_loss(spec: &BoostSpec, scores: &[i64], label: u32) -> f64 {
+    match scores {
+        [score] if spec.real.is_none() && spec.class_weights.is_empty() => {
+            (-libm::log(chance(score * (2 * i64::from(label) - 1)))).min(ROW_LOSS.clip)
+        }
+        _ => judge_row(spec, scores, label).0,
     }
 }
 

@@ -29,15 +29,23 @@ fn a_party_uploads_the_sums_of_its_rows_on_each_side() {
     let (plain, mut data) = credit(&credit_table(), 1500);
     data.numeric.iter_mut().step_by(11).for_each(|value| *value = f64::NAN);
     // Each tree waits for the one before it, so its slopes follow from complete trees.
-    let spec = seal(BoostSpec { learning_rate: 0.5, trees: 2, column_share: 0.7, ..plain }, 3);
+    let plain = BoostSpec { learning_rate: 0.5, trees: 2, column_share: 0.7, ..plain };
+    // With 300 bins, some columns take two bytes.
+    for (bins, held_out_permille) in [(32, 0), (32, 200), (300, 200)] {
+        check_uploads(&seal(BoostSpec { bins, held_out_permille, ..plain.clone() }, 3), &data);
+    }
+}
+
+fn check_uploads(spec: &BoostSpec, all: &Dataset) {
+    let data = split(spec, all).unwrap().0;
     let (rule, width, mut checked) =
         (spec.split_rule(), count_node_words(spec.count_candidates()), 0);
-    let states = all_states(&spec, &data);
+    let states = all_states(spec, all);
     for state in &states[3..states.len() - 1] {
         let boost = trees(state).unwrap();
-        let body = Booster::contribution(&mut None, &spec, state, &data).unwrap();
-        let rows = BinnedRows::new(&spec, boost, &data).unwrap();
-        for ((number, node), words) in boost.open_nodes(&spec).zip(body.chunks(width)) {
+        let body = Booster::contribution(&mut None, spec, state, all).unwrap();
+        let rows = BinnedRows::new(spec, boost, &data).unwrap();
+        for ((number, node), words) in boost.open_nodes(spec).zip(body.chunks(width)) {
             let inside = rows
                 .rows()
                 .zip(&data.labels)
@@ -64,7 +72,7 @@ fn a_party_uploads_the_sums_of_its_rows_on_each_side() {
             };
             let all = add(&|_| true);
             let mut expected = all[..2].to_vec();
-            for own in draw_candidates(&spec, boost, number) {
+            for own in draw_candidates(spec, boost, number) {
                 let split = BoostSplit {
                     column: own.column,
                     value: own.value,

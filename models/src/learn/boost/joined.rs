@@ -1,0 +1,102 @@
+//! Implements the counting of several columns as one. A sealed tree needs only the sums between its few candidates, so one byte
+//! can tell where a row lies in two or more columns.
+
+use quorate_protocols::sealed::Candidate;
+use quorate_protocols::workload::{ColumnCells, HistogramLayout};
+
+use super::descent::BinnedColumn;
+use super::histogram::add;
+
+/// Columns whose ranges of cells have at most 256 combinations.
+pub(super) struct JoinedColumns {
+    /// The position of the first combination in a histogram.
+    pub(super) start: usize,
+    /// Each column, with the first cell of each of its ranges.
+    parts: Vec<(ColumnCells, Vec<u8>)>,
+}
+
+impl JoinedColumns {
+    /// Takes the narrow columns out of `layout`, and adds the cells of their combinations to its end.
+    pub(super) fn take(layout: &mut HistogramLayout, candidates: &[Candidate]) -> Vec<Self> {
+        let mut firsts = vec![vec![0]; layout.columns.len()];
+        for candidate in candidates {
+            let (column, value) = (candidate.column as usize, candidate.value as usize);
+            // The last cell of a number holds the missing values.
+            let next =
+                if candidate.is_level { value + 1 } else { layout.columns[column].width - 1 };
+            firsts[column].extend([value, next].map(|cell| u8::try_from(cell).unwrap_or(0)));
+        }
+        let mut all = Vec::<Self>::new();
+        for column in layout.columns.extract_if(.., |own| BinnedColumn::is_narrow(own.width)) {
+            let mut firsts = core::mem::take(&mut firsts[column.column]);
+            firsts.retain(|cell| usize::from(*cell) < column.width);
+            firsts.sort_unstable();
+            firsts.dedup();
+            match all.last_mut().filter(|last| last.count_cells() * firsts.len() <= 256) {
+                Some(last) => last.parts.push((column, firsts)),
+                None => all.push(Self { start: 0, parts: vec![(column, firsts)] }),
+            }
+        }
+        for joined in &mut all {
+            joined.start = layout.cells;
+            layout.cells += joined.count_cells();
+        }
+        all
+    }
+
+    fn count_cells(&self) -> usize {
+        self.parts.iter().map(|(_, firsts)| firsts.len()).product()
+    }
+
+    /// Returns the combination of each of so many rows.
+    pub(super) fn find_cells(&self, columns: &[BinnedColumn], rows: usize) -> Vec<u8> {
+        let mut joined = vec![0; rows];
+        for (own, firsts) in &self.parts {
+            if let BinnedColumn::Narrow(cells) = &columns[own.column] {
+                append_digits(&mut joined, cells, &firsts[1..]);
+            }
+        }
+        joined
+    }
+
+    /// Adds the sums of the combinations to the first cell of each range, in each column.
+    pub(super) fn spread(&self, histogram: &mut [[i64; 3]]) {
+        let (cells, joined) = histogram.split_at_mut(self.start);
+        let (joined, mut step) = (&joined[..self.count_cells()], 1);
+        for (column, firsts) in self.parts.iter().rev() {
+            for (sums, first) in joined.chunks(step).zip(firsts.iter().cycle()) {
+                let cell = &mut cells[column.start + usize::from(*first)];
+                *cell = sums.iter().copied().fold(*cell, add);
+            }
+            step *= firsts.len();
+        }
+    }
+}
+
+/// Appends one digit to each of the `numbers`: how many of the `cuts` its cell reaches. The base is one more than there are cuts.
+#[pulp::with_simd(append_digits = pulp::Arch::new())]
+#[inline(always)]
+fn append_with_simd<'a, S: pulp::Simd>(
+    simd: S,
+    numbers: &'a mut [u8],
+    cells: &'a [u8],
+    cuts: &'a [u8],
+) {
+    // A cell that is clamped between a cut and the value below it exceeds that value by 1 or 0.
+    let offset = cuts.iter().fold(0u8, |sum, cut| sum.wrapping_add(cut - 1));
+    let bounds: Vec<_> =
+        cuts.iter().map(|cut| (simd.splat_u8s(cut - 1), simd.splat_u8s(*cut))).collect();
+    let ((numbers, last_numbers), (cells, last_cells)) =
+        (S::as_mut_simd_u8s(numbers), S::as_simd_u8s(cells));
+    for (number, cell) in numbers.iter_mut().zip(cells) {
+        let mut sum = simd.sub_u8s(*number, simd.splat_u8s(offset));
+        for (below, cut) in &bounds {
+            let clamped = simd.min_u8s(simd.max_u8s(*cell, *below), *cut);
+            sum = simd.add_u8s(sum, simd.add_u8s(*number, clamped));
+        }
+        *number = sum;
+    }
+    for (number, cell) in last_numbers.iter_mut().zip(last_cells) {
+        *number = cuts.iter().fold(*number, |sum, cut| sum + *number + u8::from(cell >= cut));
+    }
+}
