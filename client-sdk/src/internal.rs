@@ -1,11 +1,13 @@
 //! What the program and the Python package share. Only Quorate's own crates may use this module; it can change in any release.
 
+pub use quorate_models::internal::LabelCheck;
 pub use quorate_models::internal::RowBlocks;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::write_beside;
 
 pub use crate::party::own_checks::{
     blame_unread_column, check_answered, check_counted, check_scored, check_trained, decline_job,
-    describe_lost_rows, find_reversed_labels,
+    describe_lost_rows, find_reversed_labels, read_table,
 };
 pub use crate::party::worse_model::{SavedModel, WorseModel, save_model};
+pub use crate::table_memory::warnings::ALREADY_SUPPLIED;

@@ -11,7 +11,7 @@
 mod copies;
 mod erasure;
 mod history;
-mod warnings;
+pub(crate) mod warnings;
 
 use std::sync::Arc;
 

@@ -16,6 +16,7 @@ pub use crate::learn::scaling_check::find_scaling_fault;
 use crate::learn::table_read::TableRead;
 pub use crate::payments::reader::{read_fit_accounts, read_fit_payments};
 use crate::schema_file::SchemaDocument;
+use crate::schema_file::agreement::FEW_LEVELS;
 pub use crate::schema_file::keys::LabelCheck;
 use crate::scoring::MOST_LOST;
 use crate::table::Table;
@@ -56,8 +57,7 @@ pub fn find_aimed_schema(own: &SchemaDocument, workload: &Workload) -> Option<St
 /// Returns whether a column has lost so many values that its units or spellings are probably wrong.
 #[must_use]
 pub fn is_mostly_lost(schema: Option<&Schema>, loss: &UnusableValues) -> bool {
-    /// A category with more levels, such as merchants, may have most of its rows in rare ones.
-    const FEW_LEVELS: usize = 24;
+    // A category with many levels, such as merchants, may have most of its rows in rare ones.
     let levels = schema.and_then(|schema| schema.category(&loss.column));
     let has_long_tail = levels.is_some_and(|(_, levels)| levels.len() > FEW_LEVELS);
     loss.share() > if has_long_tail { 0.95 } else { MOST_LOST }

@@ -97,7 +97,7 @@ impl PartyConfig {
             let dir = dir.display();
             let why = format!(
                 "{dir} has joined no {what}; ask its operator for an invitation (`quorate invite`) and pass it to `quorate \
-                 join --store {dir}`"
+                 join --store {dir}`. A party that has lost its store needs `quorate invite NAME --replace` from each authority"
             );
             PartyError::Config(why)
         };

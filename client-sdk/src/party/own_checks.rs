@@ -20,7 +20,10 @@ use crate::table::{Reading, Table};
 use crate::trainer::{CsvTrainer, find_names};
 
 /// Reads a party's table with the job's names, texts and units. `columns` locate the header of a table with unreadable rows.
-pub(super) fn read_table<'a>(
+///
+/// # Errors
+/// When the table cannot be read, or does not fit the party's schema file.
+pub fn read_table<'a>(
     source: &DataSource,
     columns: impl IntoIterator<Item = &'a str>,
 ) -> Result<Table, LearnError> {

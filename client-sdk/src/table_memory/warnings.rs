@@ -9,6 +9,9 @@ use super::history::{DataSetHistory, HISTORY, Sketches, TableUse, Verdict};
 use super::{CHOICES, TableMemory};
 use crate::payments::civil::format_time;
 
+/// What the warning about rows of another data set contains.
+pub const ALREADY_SUPPLIED: &str = "rows were already supplied as data set";
+
 impl TableMemory {
     pub(super) async fn warn(
         &self,
@@ -69,7 +72,7 @@ impl TableMemory {
         }
         Ok(found.into_iter().max().map(|((shared, rows), other)| {
             format!(
-                "about {shared} of the {rows} rows were already supplied as data set {other:?}, but this job uses data set \
+                "about {shared} of the {rows} {ALREADY_SUPPLIED} {other:?}, but this job uses data set \
                  {:?}. The differencing guard does not compare data sets, so subtracting two results can reveal your rows. If \
                  the name is a mistake, use --data-set {other}",
                 self.data_set

@@ -16,7 +16,7 @@ use crate::table::{TimePart, folded, meaning, name_key, natural_order};
 const MOST_TRANSLATED: usize = 4;
 
 /// Levels up to which spellings are compared. Among more, every party has some of its own.
-const FEW_LEVELS: usize = 24;
+pub(crate) const FEW_LEVELS: usize = 24;
 
 /// Texts of a list that a message shows.
 const MOST_SHOWN: usize = 6;

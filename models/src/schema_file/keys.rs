@@ -192,22 +192,29 @@ impl LabelCheck {
         &self.target
     }
 
+    /// Returns the rows of the first class, those of the second, and those whose label is neither and not empty.
+    #[must_use]
+    pub fn split_rows(table: &Table, column: usize, classes: &[String; 2]) -> [Vec<usize>; 3] {
+        let (index, mut rows) = (LevelIndex::new(classes), <[Vec<usize>; 3]>::default());
+        for (row, cell) in (0..table.rows()).map(|row| (row, table.cell(row, column))) {
+            match index.find(cell) {
+                Some(label) => rows[usize::from(label == 1)].push(row),
+                None if cell.is_missing() => {}
+                None => rows[2].push(row),
+            }
+        }
+        rows
+    }
+
     /// Returns why the party stops, if it does. `table` has the job's names and texts.
     #[must_use]
     pub fn find_fault(&self, table: &Table) -> Option<String> {
         let Self { target, classes: [other, class] } = self;
-        let (column, index) = (table.position(target).ok()?, LevelIndex::new(&self.classes));
-        let (mut counts, mut unknown) = ([0usize; 2], Vec::new());
-        for (row, cell) in (0..table.rows()).map(|row| (row, table.cell(row, column))) {
-            match index.find(cell) {
-                Some(label) => counts[usize::from(label == 1)] += 1,
-                None if cell.is_missing() => {}
-                None => unknown.push(row),
-            }
-        }
-        let (all, positive) = (counts[0] + counts[1], counts[1]);
+        let column = table.position(target).ok()?;
+        let [others, cases, unknown] = Self::split_rows(table, column, &self.classes);
+        let (all, positive) = (others.len() + cases.len(), cases.len());
         // Such labels could be most of a class under a new name.
-        if unknown.len() > counts[0].min(positive) {
+        if unknown.len() > others.len().min(positive) {
             let what = format!(
                 "is neither {other:?} nor {class:?}, like {} labels in all, which is more than one of these classes has. Nothing was \
                  sent. Correct the labels, empty those that are not known yet, or map them by a `values` line in your schema file",

@@ -4,7 +4,7 @@
 //! creates the job. Where files contradict each other, [`agree`] says which line settles it in which file.
 //! That line stays with the party, whose data are read by it.
 
-mod agreement;
+pub(crate) mod agreement;
 mod describe;
 mod document;
 pub(crate) mod keys;

@@ -2,13 +2,18 @@
 
 use std::path::PathBuf;
 
+use anyhow::Context as _;
 use clap::Args;
-use quorate_client::learn::evaluate::drift::{Drift, compare, describe_unlisted};
+use quorate_client::learn::evaluate::drift::{Drift, DriftChange, compare, describe_unlisted};
 use quorate_client::learn::evaluate::versus::better_evaluated;
 use quorate_client::learn::model_document::ModelDocument;
-use quorate_service::commands::process::NeedsReview;
 use quorate_service::say;
-use serde_json::json;
+use serde_json::{Value, json};
+
+use super::export_faults::require_review;
+
+/// Ratio of two evaluations' rows that seasons do not explain.
+const OTHER_SIZE: f64 = 1.4;
 
 /// The verdict if no change is significant but some checks are not certain.
 pub(super) const NO_CHANGE_FOUND: &str =
@@ -22,7 +27,7 @@ pub(super) struct DriftArgs {
     before: PathBuf,
     /// Result of a later evaluation.
     after: PathBuf,
-    /// Exit with status 3 if a change is significant.
+    /// Exit with status 3 if a change is significant, or one evaluation has over 1.4 times the rows of the other.
     #[arg(long)]
     check: bool,
     /// Output as JSON.
@@ -36,19 +41,20 @@ pub(super) struct DriftArgs {
 /// When a file is no result of an evaluation, or the two count other columns.
 pub(super) fn run(args: &DriftArgs) -> anyhow::Result<()> {
     let (before, after) = (ModelDocument::read(&args.before)?, ModelDocument::read(&args.after)?);
-    let Drift { changes, doubts } = compare(&before, &after)?;
+    let Drift { mut changes, doubts } = compare(&before, &after)?;
+    if args.check && !before.workload.trains_on_tables() {
+        changes.extend(compare_sizes(&before, &after)?);
+    }
     let better =
         if before.workload.trains_on_tables() { None } else { better_evaluated(&before, &after)? };
     // Values that were unlisted before are compared like a level.
     let is_new = changes.is_empty() && describe_unlisted(&before).is_none();
     let possible_drift = describe_unlisted(&after).filter(|_| is_new);
-    let status = match args.check && !changes.is_empty() {
-        true => {
-            Err(NeedsReview("the rows have changed significantly; train or update the model")
-                .into())
-        }
-        false => Ok(()),
-    };
+    let faults = changes.iter().filter(|_| args.check).map(|change| {
+        let DriftChange { what, before, now, .. } = change;
+        format!("{} was {before} and is now {now}", what.escape_debug())
+    });
+    let status = require_review(&faults.collect::<Vec<_>>());
     if args.json {
         let mut told =
             json!({ "alarm": !changes.is_empty(), "changes": changes, "doubts": doubts });
@@ -76,4 +82,23 @@ pub(super) fn run(args: &DriftArgs) -> anyhow::Result<()> {
         (false, _) => say!("verdict: significant changes were found"),
     }
     status
+}
+
+fn compare_sizes(
+    before: &ModelDocument,
+    after: &ModelDocument,
+) -> anyhow::Result<Option<DriftChange>> {
+    let count = |side: &ModelDocument| {
+        let document = Value::Object(side.document(None)?);
+        document["evaluation"]["all"]["rows"].as_f64().context("an evaluation has no rows")
+    };
+    let (before, now) = (count(before)?, count(after)?);
+    Ok((before.max(now) > OTHER_SIZE * before.min(now)).then(|| DriftChange {
+        column: String::new(),
+        value: String::new(),
+        what: "the number of labelled rows".to_owned(),
+        psi: None,
+        before: before.to_string(),
+        now: now.to_string(),
+    }))
 }

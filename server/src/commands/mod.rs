@@ -11,6 +11,7 @@ mod doctor;
 mod dossier;
 mod dp;
 mod drift;
+mod export_faults;
 mod export_files;
 mod invite;
 mod job;

@@ -177,7 +177,10 @@ fn print_scaling(table: &Table, schema: &Path, json: bool) -> anyhow::Result<()>
 fn check(files: &[PathBuf], json: bool) -> anyhow::Result<()> {
     let mut schemas = Vec::new();
     for path in files {
-        let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        let is_shared =
+            files.iter().filter(|other| other.file_stem() == path.file_stem()).count() > 1;
+        let name = if is_shared { path } else { Path::new(path.file_name().unwrap_or_default()) };
+        let name = name.with_extension("").display().to_string();
         let file = SchemaDocument::read(path)?;
         ensure!(
             file.file.identifiers.is_empty(),

@@ -25,6 +25,11 @@ fn parse_limit(text: &str) -> Result<(Option<String>, f64), String> {
 }
 
 impl UnusableLimits {
+    /// Returns whether a column has a limit of its own.
+    pub(super) fn names(&self, column: &str) -> bool {
+        self.max_unusable_share.iter().any(|(name, _)| *name == Some(column.to_lowercase()))
+    }
+
     /// Fails if a column has more unusable values than its limit allows. Missing values count in the `complete` columns.
     pub(super) fn check(
         &self,

@@ -194,6 +194,7 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
         run_script(&format!("{start}\n{script}"), &folder).0.replace('\n', "")
     };
     let read = |name: &str| std::fs::read_to_string(folder.join("bank-0").join(name)).unwrap();
+    let last_line = || read("log").lines().last().unwrap_or_default().to_owned();
     // The older job is the later month's. The first month's job lacks a fourth bank, and is replaced.
     let flags = "--train s.toml --rounds 4 --title";
     sealed_models::create(&world, &format!("{flags} 2 --parties 3"));
@@ -202,11 +203,14 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
         "until grep -qs '3 of 4 parties' bank-0/log; do sleep 0.2; done
         quorate job cancel {job} >log; quorate job create {flags} 1 --parties 3 >log"
     );
+    // A bank without a model is checked too.
+    let first = read("1.csv");
+    write(0, 1, 600, |_, cells| cells[1] += "000");
     assert_eq!(run("month 0 1"), "3");
+    assert!(last_line().contains("column fee: more than half"), "{}", read("log"));
+    world.write("bank-0/1.csv", &first);
     for (month, analyst) in [(1, replace.as_str()), (2, "")] {
-        let all = format!(
-            "export ON_CHANGE=train; for bank in 0 1 2; do month $bank {month} & done\n{analyst}\nwait"
-        );
+        let all = format!("for bank in 0 1 2; do month $bank {month} & done\n{analyst}\nwait");
         assert_eq!(run(&all), "000", "{}", read("log"));
         let title = ModelFile::read(&folder.join("bank-0/live.json")).unwrap().title;
         assert_eq!(title, month.to_string());
@@ -214,7 +218,7 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     let live = read("live.json");
     let ends = |month: usize, status: &str, said: &str| {
         assert_eq!(run(&format!("month 0 {month}")), status, "{}", read("log"));
-        assert!(read("log").contains(said), "{}", read("log"));
+        assert!(last_line().contains(said), "{}", read("log"));
     };
     ends(1, "1", "later than 1");
     // A repetition that has no result must not pass for the job before it.
@@ -223,15 +227,23 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     let waits = "cd bank-0; rm log; quorate party --config party.toml --data 2.csv --job-title 2 >log 2>&1 &
         until grep -qs 'needs a new job' log; do kill -0 $! || exit 1; sleep 0.2; done; kill $!; wait";
     run(waits);
+    assert!(last_line().contains("It was waiting: \"2\" needs a new job"), "{}", read("log"));
     ends(2, "0", "");
+    sealed_models::create(&world, &format!("{flags} 3 --parties 3"));
     world.write("bank-0/3.csv", &read("2.csv"));
-    ends(3, "1", "the table of 2 again");
+    ends(3, "1", "600 rows were already supplied as data set \"2\"");
     write(0, 2, 599, |_, _| ());
     world.write("bank-0/3.csv", &read("2.csv"));
     assert_eq!(run("DATES=2026; month 0 3"), "1");
     assert!(read("log").contains("no date like 2026"));
-    sealed_models::create(&world, &format!("{flags} 3 --parties 3"));
-    ends(3, "1", "repeats rows of an earlier month");
+    ends(3, "1", "599 rows were already supplied as data set \"2\"");
+    let twice: String = first.lines().skip(1).take(60).map(|line| format!("{line}\n")).collect();
+    world.write("bank-0/3.csv", &format!("{first}{twice}"));
+    ends(3, "3", "60 of 660 rows repeat an earlier row, the first in line 602");
+    write(0, 3, 600, |row, cells| cells[2].truncate(row % 6));
+    ends(3, "3", "100 of 600 rows have no label");
+    world
+        .run("model evaluate bank-0/live.json bank-0/3.csv --check --max-unusable-share fraud=0.2");
     write(0, 3, 600, |_, cells| cells[2] = "0".into());
     ends(3, "1", "no row of the class \"1\"");
     write(0, 3, 600, |row, cells| cells[2] += ["x", ""][(row % 20).min(1)]);
@@ -241,9 +253,9 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     write(0, 3, 600, |row, cells| cells[1].truncate(3 * (row % 2)));
     ends(3, "1", "column fee: 300 of 600 values are missing");
     write(0, 3, 300, |_, _| ());
-    ends(3, "3", "bytes, but the table of 2 had");
+    ends(3, "3", "the number of labelled rows was 600 and is now 300");
     write(0, 3, 600, |_, cells| cells[1].truncate(2));
-    ends(3, "3", "the rows differ from those of 2");
+    ends(3, "3", "fee was 10th percentile");
     assert!(read("live.json") == live);
 
     write(0, 3, 600, |_, cells| cells[1].clear());
@@ -252,4 +264,14 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     assert_eq!(world.run(&format!("{predict} --max-unusable-share Fee=1")).lines().count(), 601);
     let same = "model evaluate bank-0/live.json bank-0/1.csv --against bank-0/live.json --check";
     assert_eq!(world.attempt(same).status.code(), Some(3));
+}
+
+#[test]
+fn schema_files_with_equal_names_are_named_with_their_folders() {
+    let folder = tempfile::tempdir().unwrap();
+    let script = "for bank in a b; do mkdir $bank
+        echo \"target = 'y'\nclasses = ['0', '$bank']\ncolumns = [{ name = 'x', kind.numeric = { min = 0, max = 8 } }]\" >$bank/schema.toml
+        done; ! quorate schema check a/schema.toml b/schema.toml";
+    let (_, said) = run_script(script, folder.path());
+    assert!(said.contains("/schema.toml: "), "{said}");
 }

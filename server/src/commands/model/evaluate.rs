@@ -15,13 +15,13 @@ use quorate_client::learn::plaintext_reference::alone;
 use quorate_client::learn::row_limit::with_max_rows;
 use quorate_client::result_file::write_result;
 use quorate_client::schema_file::SchemaDocument;
-use quorate_client::table::LevelIndex;
 use quorate_client::table::args::TableArgs;
 use quorate_protocols::workload::{ColumnKind, DEFAULT_CODE, Schema};
 use quorate_service::say;
 use serde_json::Value;
 
 use super::compare::check_new_is_better;
+use crate::commands::export_faults::{find_export_faults, require_review, split_rows};
 use crate::commands::unusable::UnusableLimits;
 
 /// Measure a model on your own labelled rows, or compare it with another. The command sends nothing.
@@ -34,8 +34,9 @@ pub(in crate::commands) struct EvaluateArgs {
     /// Model to compare with, such as the one in use.
     #[arg(long, value_name = "OLD.json", conflicts_with_all = ["by", "group"])]
     against: Option<PathBuf>,
-    /// Exit with status 3 unless the model is better than the old one, beyond chance.
-    #[arg(long, requires = "against")]
+    /// Exit with status 3 if rows repeat, the newest labels seem late, or over a tenth of the labels are empty and
+    /// --max-unusable-share does not name the target. With --against, the model must instead be better than the old one, beyond chance.
+    #[arg(long)]
     check: bool,
     /// Column to break the result down by, as in `quorate job create`. Can be repeated.
     #[arg(long, value_name = "COLUMN")]
@@ -95,6 +96,13 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
         bail!("{file} {fault}; {remedy}");
     }
     args.limits.check((schema, &complete), &losses)?;
+    let mut faults = Vec::new();
+    if args.check && args.against.is_none() {
+        faults = find_export_faults(&table, schema);
+        if 10 * missing > rows.rows && !args.limits.names(&schema.target) {
+            faults.push(format!("{missing} of {} rows have no label", rows.rows));
+        }
+    }
 
     let result = ModelFile {
         format: FORMAT,
@@ -123,20 +131,17 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     } else {
         result.lines()?.iter().for_each(|line| say!("{line}"));
     }
-    if args.check { check_new_is_better(&document) } else { Ok(()) }
+    match (args.check, &args.against) {
+        (true, Some(_)) => check_new_is_better(&document),
+        _ => require_review(&faults),
+    }
 }
 
 /// Returns why the labels of two classes cannot measure a model: a class is absent, or unknown labels may hide much of one.
 fn find_label_fault(table: &Table, schema: &Schema) -> Option<String> {
-    let target = table.position(&schema.target).ok().filter(|_| schema.classes.len() == 2)?;
-    let (classes, mut counts, mut unknown) = (LevelIndex::new(&schema.classes), [0; 2], Vec::new());
-    for row in (0..table.rows()).filter(|row| !table.cell(*row, target).is_missing()) {
-        match classes.find(table.cell(row, target)) {
-            Some(class) => counts[class as usize] += 1,
-            None => unknown.push(row),
-        }
-    }
-    let (fewest, class) = counts.into_iter().zip(&schema.classes).min()?;
+    let [others, cases, unknown] = split_rows(table, schema)?;
+    let target = table.position(&schema.target).ok()?;
+    let (fewest, class) = [others.len(), cases.len()].into_iter().zip(&schema.classes).min()?;
     if let Some(&first) = unknown.first().filter(|_| 10 * unknown.len() > fewest) {
         let (count, text, line) = (unknown.len(), table.text(first, target), table.line(first));
         return Some(format!(

@@ -16,6 +16,7 @@ use quorate_protocols::workload::Purpose;
 
 use super::consent::{OwnerConsent, OwnerDecision};
 use super::{Participation, lines, work};
+use crate::commands::job::outcome_text;
 use crate::commands::job_ids::short;
 
 /// Time between looks at the jobs while there is none to take part in.
@@ -50,20 +51,25 @@ pub(super) async fn run(party: &Party, args: &Participation) -> anyhow::Result<(
 /// Returns the newest job with this title. If that has failed or been cancelled, waits for another, because an older one has the
 /// result that it was to replace.
 pub(super) async fn wait_for_title(party: &Party, title: &str) -> anyhow::Result<Hex32> {
-    let mut jobs = party.jobs().await?;
-    let mut why = format!("there is no job with the title {title:?} yet");
+    let mut looks = 0;
     loop {
-        match jobs.iter().rfind(|job| job.title == title) {
-            Some(job) if job.outcome.as_ref().is_some_and(|end| *end != JobOutcome::Done) => {
-                why =
-                    format!("job {} has no result, so {title:?} needs a new job", short(&job.job));
+        // Ended jobs count too, because a job can begin and end between two looks.
+        let why = match party.jobs().await?.iter().rfind(|job| job.title == title) {
+            Some(JobStatus { job, outcome: Some(end), .. }) if *end != JobOutcome::Done => {
+                format!(
+                    "{title:?} needs a new job, after job {} ended as {}",
+                    short(job),
+                    outcome_text(end)
+                )
             }
             Some(job) if !job.registers() => return Ok(job.job),
-            _ => {}
-        }
-        party.report(&PartyEvent::Waiting { why: why.clone() });
-        tokio::time::sleep(LOOK_EVERY).await;
-        jobs = party.running_jobs().await?;
+            _ => {
+                format!("there is no job with the title {title:?} yet; its creator has to start it")
+            }
+        };
+        party.report(&PartyEvent::Waiting { why });
+        looks += 1;
+        tokio::time::sleep(if looks > LONG { LOOK_SELDOM } else { LOOK_EVERY }).await;
     }
 }
 

@@ -21,9 +21,27 @@ const SCREEN: usize = 25;
 /// The warnings of each running job, with the number of lines since.
 static WARNINGS: Mutex<BTreeMap<String, Vec<(String, usize)>>> = Mutex::new(BTreeMap::new());
 
+/// What the party waits for, if that was its last event.
+static WAIT: Mutex<Option<String>> = Mutex::new(None);
+
 tokio::task_local! {
     /// The job that a task works on, where a party has several at a time.
     pub(super) static JOB: Hex32;
+}
+
+/// Remembers what the party waits for.
+pub(super) fn record_wait(event: &PartyEvent) {
+    *WAIT.lock().unwrap_or_else(PoisonError::into_inner) = match event {
+        PartyEvent::Waiting { why } => Some(why.clone()),
+        _ => None,
+    };
+}
+
+/// Returns the error of a party that a signal has stopped. It repeats the wait, because a scheduler may show only the last line.
+pub(super) fn describe_stop() -> String {
+    let wait = WAIT.lock().unwrap_or_else(PoisonError::into_inner).take();
+    let wait = wait.map(|why| format!(". It was waiting: {why}")).unwrap_or_default();
+    format!("the party was stopped before its job ended; run the same command to continue{wait}")
 }
 
 /// A closed pipe ends the printing, not the party.

@@ -19,22 +19,24 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, anyhow, bail};
 use clap::{Args, Subcommand};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::RowBlocks;
 use quorate_client::internal::{
-    SavedModel, WorseModel, blame_unread_column, check_answered, check_counted, check_trained,
-    decline_job, describe_lost_rows, find_reversed_labels, save_model, write_beside,
+    ALREADY_SUPPLIED, SavedModel, WorseModel, blame_unread_column, check_answered, check_counted,
+    check_trained, decline_job, describe_lost_rows, find_reversed_labels, read_table, save_model,
+    write_beside,
 };
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{
-    DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyEvent,
-    PaymentsPart, VerticalFinished,
+    DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyError,
+    PartyEvent, PaymentsPart, VerticalFinished,
 };
 use quorate_client::ports::compute;
 use quorate_client::result_file::{replace_file, write_result};
 use quorate_client::schema_file::SchemaDocument;
+use quorate_client::scoring::OTHERWISE;
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{Table, TableOrigin, spreadsheet_text, to_numpy};
 use quorate_client::vertical::part;
@@ -55,7 +57,8 @@ use serde_json::{Value, json};
 use self::consent::UnderWay;
 use super::ExitStatus;
 use super::card::describe_trust;
-use crate::commands::job_ids::{id_in, one_job};
+use crate::commands::export_faults::{find_export_faults, require_review};
+use crate::commands::job_ids::{id_in, one_job, short};
 
 /// Arguments of `quorate party`.
 #[derive(Debug, Args)]
@@ -220,7 +223,9 @@ struct Participation {
     /// history that it sees. With `optional`, it only warns about missing proofs.
     #[arg(long, value_name = "MODE", default_value = "optional", value_parser = ["optional", "required"])]
     cosigned: String,
-    /// Dry run: the party reads the data as the job would and reports what does not fit, but does not take part.
+    /// Dry run: the party reads the data as the job would and reports what does not fit, but does not take part. With
+    /// --job-title, it fails if the rows are those of another data set, and exits with status 3 if a column is mostly unusable, or if,
+    /// by --schema, rows repeat or the newest labels seem late.
     #[arg(long, requires = "job")]
     check: bool,
     /// Rejection of jobs without noise, and of jobs with an epsilon above 10 at delta 1e-6 unless --max-epsilon allows more.
@@ -295,6 +300,19 @@ impl Participation {
         let Some(schema) = &self.schema else { return Ok(None) };
         find_reversed_labels(self.source()?, schema).await
     }
+
+    /// Returns the faults of the table for --job-title. The job reports a table that cannot be read.
+    async fn find_export_faults(&self) -> anyhow::Result<Vec<String>> {
+        let file = self.schema.as_ref().filter(|_| self.job_title.is_some());
+        let Some(file) = file else { return Ok(Vec::new()) };
+        let (own, source) = (SchemaDocument::read(file)?, self.source()?);
+        let find = move || {
+            let (schema, _) = own.file.to_schema().ok()?;
+            let table = read_table(&source, schema.column_names().map(String::as_str)).ok()?;
+            Some(find_export_faults(&table, &schema))
+        };
+        Ok(compute(find).await?.unwrap_or_default())
+    }
 }
 
 /// Takes part in one job until it ends, or prints the budget. A party stops cleanly on SIGTERM and
@@ -334,10 +352,7 @@ pub(super) async fn run(args: PartyArgs) -> anyhow::Result<()> {
         // Training may hold a thread for long; what counts is stored already, or told again by the aggregator.
         () = signals()? => match is_service {
             true => (ExitStatus::Success as i32, None),
-            false => {
-                let why = "the party was stopped before its job ended; run the same command to continue";
-                (ExitStatus::Failure as i32, Some(why.to_owned()))
-            }
+            false => (ExitStatus::Failure as i32, Some(lines::describe_stop())),
         },
     };
     end_logs();
@@ -370,6 +385,8 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
     if let Some(why) = reversed.as_ref().filter(|_| args.auto_join || args.check) {
         bail!("{why}");
     }
+    let faults = if args.check { args.find_export_faults().await? } else { Vec::new() };
+    faults.iter().for_each(|fault| eprintln!("warning: {fault}"));
     let how = args.store_args.options()?;
     let place = ServiceFlags {
         name: args.name.as_deref(),
@@ -382,8 +399,12 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
         health::serve(port).await?;
     }
     let print = if args.json { lines::print_json } else { lines::print_line };
+    let has_health = args.health_port.is_some();
     let mut config = config.on_event(move |event| {
-        health::record(event);
+        if has_health {
+            health::record(event);
+        }
+        lines::record_wait(event);
         print(event);
     });
     config.tenant = args.tenant.as_deref().map(Name::new).transpose()?;
@@ -415,22 +436,25 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
         (None, None) => return auto_join::run(&party, &args).await,
     };
     if args.check {
-        return check(&party, job, args.source()?).await;
+        let notes = check(&party, job, args.source()?).await?;
+        // With --job, released versions only warn.
+        return if args.job_title.is_some() { judge_notes(notes, faults) } else { Ok(()) };
     }
     consent::takes_one(&args.store, job)?;
     if let Some(why) = reversed {
         decline_job(&party, job).await;
         bail!(why);
     }
-    let data = party.bring(job.into(), args.source()?).await?;
-    match work(&party, job, data, &args).await? {
+    let data =
+        party.bring(job.into(), args.source()?).await.map_err(|error| explain_late(error, job))?;
+    match work(&party, job, data, &args).await.map_err(|error| explain_late(error, job))? {
         JobOutcome::Done => Ok(()),
-        outcome => Err(quorate_client::PartyError::Ended(outcome).into()),
+        outcome => Err(PartyError::Ended(outcome).into()),
     }
 }
 
 /// Shows what of the party's data does not fit a job. The other parties do not notice.
-async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<()> {
+async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<Vec<PartyEvent>> {
     let manifest = party.manifest(job.into()).await?;
     party.may_join(&manifest).await?;
     party.warn_of_exact_trees(&manifest);
@@ -452,7 +476,33 @@ async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<
             manifest.title
         );
     }
-    Ok(())
+    Ok(notes)
+}
+
+/// Turns the `notes` of a dry run and the `faults` of its table into an exit status.
+fn judge_notes(notes: Vec<PartyEvent>, mut faults: Vec<String>) -> anyhow::Result<()> {
+    for note in notes {
+        match note {
+            PartyEvent::DataNote { detail } if detail.contains(ALREADY_SUPPLIED) => {
+                bail!("{detail}. Otherwise, export only the new rows")
+            }
+            PartyEvent::DataNote { detail } if detail.ends_with(OTHERWISE) => faults.push(detail),
+            _ => {}
+        }
+    }
+    require_review(&faults)
+}
+
+/// Explains a job that was done before this party came.
+fn explain_late(error: anyhow::Error, job: Hex32) -> anyhow::Error {
+    match error.downcast_ref() {
+        Some(PartyError::Ended(JobOutcome::Done)) => anyhow!(
+            "the job is done without this party, which came too late and gets no model. Keep your model until the next job, or ask \
+             the job's creator for the file from `quorate job result {} --out FILE.json`",
+            short(&job)
+        ),
+        _ => error,
+    }
 }
 
 /// Takes part in a job until it ends or the owner leaves it.
