@@ -105,7 +105,10 @@ fn find_late_labels(table: &Table, schema: &Schema) -> Option<String> {
         let term =
             |own: f64, all: f64| if own > 0.0 { own * (own / all / pooled).ln() } else { 0.0 };
         let surprise = term(rate * earlier, earlier) + term(found, rows);
-        (3.0 * found < rate * rows && surprise >= ACCIDENT).then_some((surprise, cut, rate * rows))
+        // A weekend can be quiet, so a few days must have almost no case.
+        let factor = if days.len() - cut < 4 { 20.0 } else { 3.0 };
+        let is_late = factor * found < rate * rows && surprise >= ACCIDENT;
+        is_late.then_some((surprise, cut, rate * rows))
     };
     let found = (days.len() / 3..days.len()).filter_map(test);
     let (_, cut, expected) = found.max_by(|one, other| one.0.total_cmp(&other.0))?;
@@ -151,6 +154,7 @@ mod tests {
                      days suggest 20";
         assert_eq!(with(|day, row| day < 24 && row < 4), [fault]);
         assert!(with(|_, row| row < 4).is_empty());
+        assert!(with(|day, row| row < if day < 27 { 20 } else { 2 }).is_empty());
         assert!(with(|day, row| row < if day == 12 { 100 } else { 1 }).is_empty());
     }
 }
