@@ -8,6 +8,9 @@ use chrono::{DateTime, Utc};
 pub use throttle::ThrottledMessage;
 
 pub use crate::accountant::limit::{BUDGET_LIMIT, fix_limit, list_limits, open_accountant};
+pub use crate::store::standby::Standby;
+#[cfg(feature = "shared")]
+pub use crate::store::standby::{copy_authority, finish_authority_copy};
 
 /// Formats seconds since 1970 as `2026-06-01T09:30:00Z`.
 #[must_use]

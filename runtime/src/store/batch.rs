@@ -94,6 +94,12 @@ impl Batch {
         })
     }
 
+    /// Returns whether this batch is a recovery.
+    #[cfg(feature = "shared")]
+    pub(super) fn erases_all(&self) -> bool {
+        self.ops.iter().any(|op| matches!(op, Op::DelAll))
+    }
+
     /// Stores a machine's state as version `expected_version` + 1, provided the stored version is
     /// `expected_version` (0: the machine must be new).
     pub fn put_machine(self, kind: &str, id: &str, expected_version: u64, state: Vec<u8>) -> Self {

@@ -117,6 +117,21 @@ impl Store {
             }
             #[cfg(feature = "shared")]
             Ok(HeldConnection::Postgres(_)) => return,
+            #[cfg(feature = "shared")]
+            Ok(HeldConnection::Fenced(mut session)) => {
+                // Empty batches only ask for a proof of the term, so they share one.
+                for QueuedBatch { batch, told } in waiting {
+                    if batch.is_empty() {
+                        stored.push(told);
+                    } else {
+                        let _ = told.send(session.commit(self, &batch).await);
+                    }
+                }
+                if stored.is_empty() {
+                    return;
+                }
+                session.commit(self, &Batch::new()).await
+            }
             Err(error) => {
                 stored.extend(waiting.into_iter().map(|waiting| waiting.told));
                 Err(error)

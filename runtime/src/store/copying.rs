@@ -1,19 +1,20 @@
-//! An embedded store becomes a shared one: rows and vectors are copied, and the embedded one closes for good.
+//! An embedded store becomes a shared or a fenced one: rows and vectors are copied, and the embedded one closes for good.
 
 use std::collections::HashSet;
 use std::fs;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use rand_core::Rng as _;
+use sqlx::Connection as _;
 
 use super::blobs::PROBED;
-use super::db::{Conn, Db};
+use super::db::{Conn, Db, on};
 use super::shared::{SharedDatabase, bucket, is_outage};
+use super::standby::Standby;
 use super::{
-    Batch, Blobs, LongFile, MOVED, Places, Store, StoreError, blocking, open_private, prepare,
-    rollback_guard, sync_dir,
+    Batch, Blobs, LongFile, MOVED, Places, Store, StoreError, StoreOptions, TERM_FILE, blocking,
+    prepare, replace_file, rollback_guard,
 };
 use crate::clock::os_rng;
 use crate::leaf::leaf_hash;
@@ -59,13 +60,13 @@ impl Store {
         places: &Places,
         told: impl FnMut(u64, u64),
     ) -> Result<Copied, StoreError> {
-        self.copy_all(places, told).await.map_err(|error| explain_stall(error, places))
+        self.copy_shared(places, told).await.map_err(|error| explain_stall(error, places))
     }
 
-    async fn copy_all(
+    async fn copy_shared(
         self,
         places: &Places,
-        mut told: impl FnMut(u64, u64),
+        told: impl FnMut(u64, u64),
     ) -> Result<Copied, StoreError> {
         let lock = self.inner.lock.try_clone().map_err(StoreError::io(self.dir()))?;
         let (rows, blobs) = (
@@ -74,6 +75,16 @@ impl Store {
         );
         blobs.look(&places.vectors).await?;
         let to = Self::of(rows, blobs, self.dir().to_owned(), self.key().cloned(), lock);
+        self.copy_all(to, Some(places), told).await
+    }
+
+    /// Copies the rows, and the vectors if `to` has the bucket in `places`.
+    async fn copy_all(
+        self,
+        to: Self,
+        places: Option<&Places>,
+        mut told: impl FnMut(u64, u64),
+    ) -> Result<Copied, StoreError> {
         let folder_id = self.first_record(COPY_ID, "", generate_id()).await?;
         let (earlier, mut keys) = (to.get_record(COPY_ID, "").await?, self.keys().await?);
         // This move is not a restore, but an earlier restore of the folder must still be noticed.
@@ -93,10 +104,15 @@ impl Store {
         let id = [folder_id, generate_id()].concat();
         let begin = Batch::new().put_record(COPYING, "", Vec::new());
         to.commit(begin.put_record(COPY_ID, "", id.clone())).await?;
-        to.pair_for_copy(places).await?;
         let facts = self.last_fact().await?;
         let root = self.blobs().root().unwrap_or(Path::new("")).to_owned();
-        let files = blocking(move || files(&root)).await?;
+        let files = match places {
+            Some(places) => {
+                to.pair_for_copy(places).await?;
+                blocking(move || files(&root)).await?
+            }
+            None => Vec::new(),
+        };
         let all = (keys.0.len() + keys.1.len() + files.len()) as u64 + facts;
         let (mut copied, mut done) = (Copied::default(), 0);
         let mut tell = |count: usize| {
@@ -128,8 +144,9 @@ impl Store {
         while after < facts {
             let page = self.facts_since(after, 1000).await?;
             let Some(last) = page.last() else { break };
-            after = last.seq;
             to.put_facts(&page).await?;
+            self.copy_leaves(&to, after, last.seq).await?;
+            after = last.seq;
             copied.facts += page.len() as u64;
             tell(page.len());
         }
@@ -148,23 +165,32 @@ impl Store {
     pub async fn finish_copy(dir: &Path, places: &Places) -> Result<(), StoreError> {
         let path = dir.to_owned();
         let (dir, lock) = blocking(move || prepare(&path, false)).await?;
-        let mark = dir.join(MOVED);
-        let id = blocking(move || fs::read(&mark).map_err(StoreError::io(&mark))).await?;
         let rows = Db::Shared(SharedDatabase::open(&places.database).await?);
         let to = Self::of(rows, Blobs::in_bucket(bucket(places)?), dir, None, lock);
+        to.check_copied().await?;
+        to.pair_for_copy(places).await?;
+        to.complete_copy().await.map_err(|error| explain_stall(error, places))
+    }
+
+    /// Fails unless this store has all rows of its closed folder.
+    async fn check_copied(&self) -> Result<(), StoreError> {
+        let mark = self.dir().join(MOVED);
+        let id = blocking(move || fs::read(&mark).map_err(StoreError::io(&mark))).await?;
         // Earlier versions wrote no id on either side.
-        let is_same = to.get_record(COPY_ID, "").await?.unwrap_or_default() == id;
-        let is_complete = match to.get_record(COPYING, "").await? {
+        let is_same = self.get_record(COPY_ID, "").await?.unwrap_or_default() == id;
+        let is_complete = match self.get_record(COPYING, "").await? {
             Some(state) => state == DONE,
             None => !id.is_empty(),
         };
         if !is_same || !is_complete {
-            return Err(StoreError::Moved(to.dir().to_owned()));
+            return Err(StoreError::Moved(self.dir().to_owned()));
         }
-        to.pair_for_copy(places).await?;
-        let finished = to.commit(Batch::new().del_record(COPYING, "")).await;
-        finished.map_err(|error| explain_stall(error, places))?;
-        to.close().await;
+        Ok(())
+    }
+
+    async fn complete_copy(self) -> Result<(), StoreError> {
+        self.commit(Batch::new().del_record(COPYING, "")).await?;
+        self.close().await;
         Ok(())
     }
 
@@ -182,17 +208,9 @@ impl Store {
     /// Closes this store for good, and only then opens the one that took its place.
     async fn leave(self, to: Self, id: Vec<u8>) -> Result<(), StoreError> {
         let dir = self.dir().to_owned();
-        let close = move || {
-            // A mark without its id would match no database.
-            let (mark, staged) = (dir.join(MOVED), dir.join(MOVED).with_extension("new"));
-            let mut file = open_private(&staged)?;
-            let written = file.write_all(&id).and_then(|()| file.sync_all());
-            written.and_then(|()| fs::rename(&staged, &mark)).map_err(StoreError::io(&mark))?;
-            sync_dir(&dir)
-        };
-        blocking(close).await?;
-        to.commit(Batch::new().del_record(COPYING, "")).await?;
-        to.close().await;
+        // A mark without its id would match no database.
+        blocking(move || replace_file(&dir, MOVED, &id)).await?;
+        to.complete_copy().await?;
         self.close().await;
         Ok(())
     }
@@ -207,8 +225,9 @@ impl Store {
     }
 
     async fn copy_machines(&self, to: &Self, keys: &[(String, String)]) -> Result<(), StoreError> {
-        let Some(shared) = to.shared() else { return Ok(()) };
-        let mut tx = shared.rows.begin().await?;
+        let mut held = to.db().await?;
+        let Conn::Postgres(db) = held.conn() else { return Ok(()) };
+        let mut tx = db.begin().await?;
         for (kind, id) in keys {
             let Some((version, state)) = self.load_machine(kind, id).await? else { continue };
             let row = sqlx::query("INSERT INTO machines VALUES ($1, $2, $3, $4)").bind(kind);
@@ -223,8 +242,9 @@ impl Store {
     }
 
     async fn put_facts(&self, facts: &[super::AuditEntry]) -> Result<(), StoreError> {
-        let Some(shared) = self.shared() else { return Ok(()) };
-        let mut tx = shared.rows.begin().await?;
+        let mut held = self.db().await?;
+        let Conn::Postgres(db) = held.conn() else { return Ok(()) };
+        let mut tx = db.begin().await?;
         for super::AuditEntry { seq, fact: audit_event } in facts {
             let row = sqlx::query("INSERT INTO facts VALUES ($1, $2, $3, $4, $5, $6)");
             let row = row.bind(super::to_db(*seq)?).bind(super::to_db(audit_event.at_ms)?);
@@ -235,16 +255,34 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
+    /// Copies the log entries of the events after `after` and up to `last`, if both stores keep a log.
+    async fn copy_leaves(&self, to: &Self, after: u64, last: u64) -> Result<(), StoreError> {
+        if !self.has_log() || !to.has_log() {
+            return Ok(());
+        }
+        let (mut from, mut to) = (self.db().await?, to.db().await?);
+        let (Conn::Sqlite(from), Conn::Postgres(to)) = (from.conn(), to.conn()) else {
+            return Ok(());
+        };
+        let read = sqlx::query_as("SELECT seq, leaf FROM facts WHERE seq > $1 AND seq <= $2");
+        let read = read.bind(super::to_db(after)?).bind(super::to_db(last)?);
+        let rows: Vec<(i64, Option<Vec<u8>>)> = read.fetch_all(from).await?;
+        let (numbers, leaves): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
+        let write = sqlx::query(
+            "UPDATE facts SET leaf = copied.leaf FROM unnest($1, $2) AS copied (seq, leaf) WHERE facts.seq = copied.seq",
+        );
+        Ok(write.bind(numbers).bind(leaves).execute(to).await.map(drop)?)
+    }
+
     async fn is_empty(&self) -> Result<bool, StoreError> {
-        let Some(shared) = self.shared() else { return Ok(false) };
         let count = "SELECT (SELECT count(*) FROM machines) + (SELECT count(*) FROM records)";
-        let rows: i64 = sqlx::query_scalar(count).fetch_one(&shared.rows).await?;
+        let rows: i64 =
+            on!(self.db().await?.conn(), |db| sqlx::query_scalar(count).fetch_one(db).await?);
         Ok(rows == 0)
     }
 
     /// Removes an earlier attempt. `machines` are the kinds and ids of the state machines that the folder has now.
     async fn clear(&self, machines: &[(String, String)]) -> Result<(), StoreError> {
-        let Some(shared) = self.shared() else { return Ok(()) };
         // Chunks of the other jobs have the names that they get again.
         let kept: HashSet<&String> = machines.iter().map(|(_, id)| id).collect();
         for job in self.list_shared_jobs().await? {
@@ -252,7 +290,8 @@ impl Store {
                 self.blobs().delete_namespace(&job).await?;
             }
         }
-        sqlx::query("TRUNCATE machines, facts, records, leases").execute(&shared.rows).await?;
+        let sql = "TRUNCATE machines, facts, records, leases";
+        on!(self.db().await?.conn(), |db| sqlx::query(sql).execute(db).await.map(drop)?);
         Ok(())
     }
 
@@ -275,6 +314,36 @@ impl Store {
         }
         Ok(())
     }
+}
+
+/// As [`Store::copy_into`], for an authority's store and the database at `url`. Files are not copied.
+///
+/// # Errors
+/// [`StoreError::NotEmpty`], [`StoreError::Active`]; failures of either store.
+pub async fn copy_authority(
+    store: Store,
+    url: &str,
+    told: impl FnMut(u64, u64),
+) -> Result<Copied, StoreError> {
+    let dir = store.dir().to_owned();
+    let lock = store.inner.lock.try_clone().map_err(StoreError::io(&dir))?;
+    // An earlier attempt may have gone to another database.
+    drop(fs::remove_file(dir.join(TERM_FILE)));
+    let how = StoreOptions { key: store.key().cloned(), ..StoreOptions::default() };
+    let mut to = Standby::connect_in((dir, lock), &how, url).await?;
+    to.begin_stopped().await?;
+    store.copy_all(to.store().clone(), None, told).await
+}
+
+/// As [`Store::finish_copy`], for [`copy_authority`].
+///
+/// # Errors
+/// [`StoreError::OtherDatabase`], [`StoreError::Active`]; failures of either store.
+pub async fn finish_authority_copy(dir: &Path, url: &str) -> Result<(), StoreError> {
+    let mut to = Standby::connect(dir, &StoreOptions::default(), url).await?;
+    to.begin_stopped().await?;
+    to.store().check_copied().await?;
+    to.store().clone().complete_copy().await
 }
 
 /// Adds the place and the remedy to an error that a second attempt may not have.

@@ -18,6 +18,8 @@ pub(super) enum Db {
     Embedded(tokio::sync::Mutex<Option<SqliteConnection>>),
     #[cfg(feature = "shared")]
     Shared(super::shared::SharedDatabase),
+    #[cfg(feature = "shared")]
+    Fenced(Box<super::fenced::FencedDatabase>),
 }
 
 /// A connection, for as long as it is this caller's turn.
@@ -25,6 +27,8 @@ pub(super) enum HeldConnection<'a> {
     Sqlite(MappedMutexGuard<'a, SqliteConnection>),
     #[cfg(feature = "shared")]
     Postgres(PoolConnection<Postgres>),
+    #[cfg(feature = "shared")]
+    Fenced(MappedMutexGuard<'a, super::fenced::FencedSession>),
 }
 
 /// A connection to either database.
@@ -40,6 +44,8 @@ impl HeldConnection<'_> {
             Self::Sqlite(held) => Conn::Sqlite(held),
             #[cfg(feature = "shared")]
             Self::Postgres(held) => Conn::Postgres(held),
+            #[cfg(feature = "shared")]
+            Self::Fenced(held) => Conn::Postgres(&mut held.db),
         }
     }
 }
@@ -83,13 +89,30 @@ impl Store {
             }
             #[cfg(feature = "shared")]
             Db::Shared(shared) => Ok(HeldConnection::Postgres(shared.rows.acquire().await?)),
+            #[cfg(feature = "shared")]
+            Db::Fenced(db) => Ok(HeldConnection::Fenced(self.session(db).await?)),
         }
     }
 
     /// Whether other processes work on this store too.
     #[must_use]
     pub fn is_shared(&self) -> bool {
-        !matches!(self.inner.db, Db::Embedded(_))
+        !self.is_embedded() && !self.is_fenced()
+    }
+
+    pub(super) fn is_embedded(&self) -> bool {
+        matches!(self.inner.db, Db::Embedded(_))
+    }
+
+    /// Whether the rows are in PostgreSQL, where a standby can take them over. Even an empty commit then proves that none has.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_fenced(&self) -> bool {
+        match self.inner.db {
+            #[cfg(feature = "shared")]
+            Db::Fenced(_) => true,
+            _ => false,
+        }
     }
 }
 

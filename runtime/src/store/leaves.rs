@@ -52,12 +52,13 @@ impl Store {
         Ok(())
     }
 
-    /// Gives an entry to every audit event from now on. Does nothing in a shared store, whose events have gaps.
+    /// Gives an entry to every audit event from now on. A shared store keeps no log, because its events have gaps, and a fenced
+    /// store always keeps one.
     ///
     /// # Errors
     /// Failures of the database.
     pub async fn enable_log(&self) -> Result<(), StoreError> {
-        if self.is_shared() {
+        if !self.is_embedded() {
             return Ok(());
         }
         let column = (!self.has_log()).then_some("ALTER TABLE facts ADD COLUMN leaf BYTEA");

@@ -129,8 +129,8 @@ impl Store {
     /// Returns an identifier of the database file or table, which a copy does not inherit. It does not depend on the path.
     async fn locate(&self) -> Result<String, StoreError> {
         #[cfg(feature = "shared")]
-        if let Some(shared) = self.shared() {
-            return within(locate_table(&shared.rows)).await;
+        if let super::db::Conn::Postgres(db) = self.db().await?.conn() {
+            return within(locate_table(db)).await;
         }
         let path = self.dir().join(DATABASE);
         let file = fs::metadata(&path).map_err(StoreError::io(&path))?;
@@ -161,16 +161,16 @@ async fn skip_event_numbers(db: &mut sqlx::PgConnection) -> Result<(), StoreErro
 ///
 /// Every new cluster assigns the same OIDs, so only the last part distinguishes two restores into new clusters.
 #[cfg(feature = "shared")]
-async fn locate_table(rows: &sqlx::PgPool) -> Result<String, sqlx::Error> {
+async fn locate_table(db: &mut sqlx::PgConnection) -> Result<String, sqlx::Error> {
     let table = sqlx::query_scalar::<_, String>(
         "SELECT 'table ' || 'records'::regclass::oid || ',database ' || oid
          FROM pg_database WHERE datname = current_database()",
     );
-    let table = table.fetch_one(rows).await?;
+    let table = table.fetch_one(&mut *db).await?;
     let cluster = sqlx::query_scalar::<_, i64>("SELECT system_identifier FROM pg_control_system()");
     // These classes of SQLSTATE cover a missing privilege, a missing function and an unsupported feature.
     let is_denied = |code: &str| code.starts_with("42") || code.starts_with("0A");
-    match cluster.fetch_one(rows).await {
+    match cluster.fetch_one(db).await {
         Ok(cluster) => Ok(format!("{table},cluster {cluster}")),
         Err(sqlx::Error::Database(error)) if error.code().is_some_and(|code| is_denied(&code)) => {
             tracing::warn!(

@@ -10,13 +10,13 @@
 //! restore, because the operator reviews the credentials afterwards. Several aggregators therefore cause only one review.
 
 use std::fs;
-use std::io::{self, Write as _};
+use std::io;
 use std::path::Path;
 
 use rand_core::Rng as _;
 use sqlx::PgConnection;
 
-use super::{Batch, StoreError, location, open_private, sync_dir};
+use super::{Batch, StoreError, location, replace_file};
 use crate::clock::{now_ms, os_rng};
 
 /// The audit events whose commits get a mark. No round writes one of them.
@@ -77,12 +77,7 @@ impl DatabaseMark {
 
     /// Replaces the mark in an aggregator's folder, atomically and durably.
     pub(super) fn save(self, dir: &Path) -> Result<(), StoreError> {
-        let path = dir.join(MARK_FILE);
-        let staged = path.with_extension("new");
-        let mut file = open_private(&staged)?;
-        let written = file.write_all(self.to_text().as_bytes()).and_then(|()| file.sync_all());
-        written.and_then(|()| fs::rename(&staged, &path)).map_err(StoreError::io(&path))?;
-        sync_dir(dir)
+        replace_file(dir, MARK_FILE, self.to_text().as_bytes())
     }
 }
 

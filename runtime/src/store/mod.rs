@@ -1,5 +1,6 @@
 //! The durable store of every service: one SQLite file for small state, a folder of chunks for
-//! vectors. Several aggregators may share one in PostgreSQL and S3: see [`Places`].
+//! vectors. Several aggregators may share one in PostgreSQL and S3: see [`Places`]. An authority with standbys has its rows in
+//! PostgreSQL too, but only one process uses them at a time.
 //!
 //! A driver loads a machine's state, runs it, and commits the new state and the facts it established
 //! as one [`Batch`]; only then does it send. What has to arrive follows from the stored state, which
@@ -36,6 +37,8 @@ mod copying;
 #[cfg(feature = "shared")]
 mod database_tls;
 mod db;
+#[cfg(feature = "shared")]
+mod fenced;
 pub mod folder;
 mod inputs;
 mod leaves;
@@ -55,7 +58,11 @@ mod script;
 mod seal;
 #[cfg(feature = "shared")]
 mod shared;
+#[cfg_attr(not(feature = "shared"), path = "no_standby.rs")]
+pub(crate) mod standby;
 mod states;
+#[cfg(feature = "shared")]
+mod term_mark;
 #[cfg(feature = "shared")]
 mod timeline;
 
@@ -96,6 +103,8 @@ pub const DATABASE: &str = "store.sqlite";
 const BLOBS: &str = "blobs";
 /// File that says that the store's rows were moved into a shared one.
 const MOVED: &str = "moved";
+/// File of an authority whose rows are in PostgreSQL, with the last commit that it knows.
+const TERM_FILE: &str = "term";
 /// Memory for pages of the database, in KiB: the vectors of a round, which else are written before their commit and read
 /// again to be erased.
 const CACHE_SIZE: &str = "-8192";
@@ -175,6 +184,20 @@ pub enum StoreError {
     /// Another process runs on a copy of this store.
     #[error("another process runs on a copy of this store, as {} shows; stop one of the two processes", .0.display())]
     TwoCopies(PathBuf),
+    /// The process no longer holds the term of an authority's database.
+    #[error("this process has lost its term in the database, so another process may be active")]
+    Deposed,
+    /// A process holds the term of an authority's database.
+    #[error("an authority is active on this database; stop its standbys, and then the authority")]
+    Active,
+    /// The folder of an authority was used with another database.
+    #[error("{} was used with another database; correct --database, or choose a new --store", .0.display())]
+    OtherDatabase(PathBuf),
+    /// The program was built without PostgreSQL.
+    #[error(
+        "this program was built without PostgreSQL; run `quorate authority`, built with the feature `shared`"
+    )]
+    NoPostgres,
     /// The database of a shared store cannot be used.
     #[error(
         "the database at {0} cannot be used: {1}; check its address, user and password (--database)"
@@ -229,7 +252,7 @@ pub enum StoreError {
     #[error("{0:?} names no bucket: write s3://BUCKET or s3://BUCKET/FOLDER")]
     BadPlace(String),
     /// The rows of a store were copied into a shared one.
-    #[error("the jobs of {} have moved to a shared store; pass its --database and --vectors", .0.display())]
+    #[error("the jobs of {} have moved to a shared store; pass its --database, and an aggregator's --vectors", .0.display())]
     Moved(PathBuf),
     /// The folder of a shared store has rows of its own.
     #[error(
@@ -443,7 +466,7 @@ impl Store {
     /// [`StoreError::Busy`] when another program keeps the log from being emptied; failures of the
     /// database.
     pub async fn scrub(&self) -> Result<(), StoreError> {
-        if self.is_shared() {
+        if !self.is_embedded() {
             // What PostgreSQL keeps of erased rows is its operator's.
             return Ok(());
         }
@@ -475,7 +498,7 @@ impl Store {
     pub async fn compact(&self) -> Result<(), StoreError> {
         /// Most bytes of rows that are copied.
         const COPIED_BYTES: i64 = 64 << 20;
-        if self.is_shared() {
+        if !self.is_embedded() {
             return Ok(());
         }
         self.write_waiting().await;
@@ -501,6 +524,9 @@ impl Store {
     ///
     /// As [`Store::commit`].
     pub async fn probe(&self) -> Result<(), StoreError> {
+        if self.is_fenced() {
+            return self.commit(Batch::new()).await;
+        }
         // SQLite does not write a page whose content stays as it was.
         let mut value = [0; 16];
         os_rng().fill_bytes(&mut value);
@@ -527,6 +553,8 @@ impl Store {
             }
             #[cfg(feature = "shared")]
             db::Db::Shared(shared) => shared.close().await,
+            #[cfg(feature = "shared")]
+            db::Db::Fenced(db) => self.end_term(db).await,
         }
         // Clones can no longer write rows, so they must not keep the folder from its next user. Closing the file unlocks it, too.
         let _ = self.inner.lock.unlock();
@@ -567,7 +595,7 @@ fn prepare(dir: &Path, embedded: bool) -> Result<(PathBuf, File), StoreError> {
     }
     let moved = dir.join(MOVED).exists();
     if embedded {
-        if moved {
+        if moved || (dir.join(TERM_FILE).exists() && !dir.join(DATABASE).exists()) {
             return Err(StoreError::Moved(dir));
         }
         // SQLite gives its companion files the mode of the database, so the mode is set before it.
@@ -608,6 +636,19 @@ fn open_private(path: &Path) -> Result<File, StoreError> {
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     options.open(path).map_err(StoreError::io(path))
+}
+
+/// Replaces the file `name` in `dir`, atomically and durably.
+#[cfg(feature = "shared")]
+fn replace_file(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), StoreError> {
+    use std::io::Write as _;
+    let path = dir.join(name);
+    let staged = path.with_extension("new");
+    let mut file = open_private(&staged)?;
+    let written =
+        file.set_len(0).and_then(|()| file.write_all(bytes)).and_then(|()| file.sync_all());
+    written.and_then(|()| std::fs::rename(&staged, &path)).map_err(StoreError::io(&path))?;
+    sync_dir(dir)
 }
 
 fn sync_dir(dir: &Path) -> Result<(), StoreError> {

@@ -29,7 +29,7 @@ const COMMITS: &str = "commits";
 /// them, whenever the first died.
 const RUNS: &str = "runs";
 /// There until the owner of a store that was rolled back has new keys.
-const OLDER: &str = "rolled-back";
+pub(super) const OLDER: &str = "rolled-back";
 
 /// What the file holds: a count of commits, the mark of the running process, and both once more, so that a
 /// write that was cut short is seen.

@@ -19,7 +19,7 @@ use object_store::prefix::PrefixStore;
 use object_store::{BackoffConfig, RetryConfig};
 use quorate_crypto::merkle::hash_parts;
 use rand_core::Rng as _;
-use sqlx::migrate::{Migration, MigrationType, Migrator};
+use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
 use sqlx::{Connection as _, PgConnection, PgTransaction, Row as _, SqlSafeStr as _};
 
@@ -50,6 +50,9 @@ const MIN_CONNECTIONS: u32 = 5;
 const QUEUED: Duration = Duration::from_secs(2);
 /// How often a commit is tried that another one was in the way of.
 const TRIES: u32 = 5;
+/// Frees the locks of a process that died, whatever became of its machine.
+pub(super) const KEEP_ALIVE: &str = "SET tcp_keepalives_idle = 3; SET tcp_keepalives_interval = 1; \
+     SET tcp_keepalives_count = 3; SET idle_in_transaction_session_timeout = '60s'";
 /// Makes a session wait for the disk at each commit. Every value but `off` does that already, and is set again so that a
 /// reload of the server's settings cannot lower it.
 const COMMIT_SYNCHRONOUSLY: &str = "SELECT set_config('synchronous_commit', \
@@ -82,8 +85,17 @@ fn migrations() -> Migrator {
     Migrator::with_migrations(vec![store])
 }
 
-impl SharedDatabase {
-    pub(super) async fn open(url: &str) -> Result<Self, StoreError> {
+/// The parts of `--database`.
+pub(super) struct DatabaseAddress {
+    pub(super) options: PgConnectOptions,
+    /// Host and port, for messages.
+    pub(super) place: String,
+    limit: Option<u32>,
+    pub(super) is_synchronous: bool,
+}
+
+impl DatabaseAddress {
+    pub(super) fn parse(url: &str) -> Result<Self, StoreError> {
         check_single_host(url)?;
         let (url, limit) = split_connection_limit(url);
         let (url, is_synchronous) = split_replication_setting(&url);
@@ -97,6 +109,21 @@ impl SharedDatabase {
             is_synchronous.map_err(|why| StoreError::NoDatabase(place.clone(), why))?;
         let options = apply_tls_settings(options, &url)
             .map_err(|why| StoreError::NoDatabase(place.clone(), why))?;
+        Ok(Self { options, place, limit, is_synchronous })
+    }
+}
+
+/// Names the likely cause of an unknown migration.
+pub(super) fn explain_migration(error: StoreError, place: &str) -> StoreError {
+    let StoreError::Migration(MigrateError::VersionMissing(_)) = error else { return error };
+    let why = "it belongs to another role or to a newer version, and each authority needs a database of its own";
+    StoreError::NoDatabase(place.to_owned(), why.to_owned())
+}
+
+impl SharedDatabase {
+    pub(super) async fn open(url: &str) -> Result<Self, StoreError> {
+        let DatabaseAddress { options, place, limit, is_synchronous } =
+            DatabaseAddress::parse(url)?;
         let is_pooled = detect_pgbouncer(&options).await;
         let limit = limit.unwrap_or(if is_pooled { POOLED_CONNECTIONS } else { CONNECTIONS });
         check_sessions(&options, &place, limit).await?;
@@ -119,11 +146,8 @@ impl SharedDatabase {
                 .after_connect(move |db, _| {
                     let timeline = Arc::clone(&timeline);
                     Box::pin(async move {
-                        // What a process that died has held is free soon, whatever became of its machine.
-                        let settings = "SET tcp_keepalives_idle = 3; SET tcp_keepalives_interval = 1; \
-                             SET tcp_keepalives_count = 3; SET idle_in_transaction_session_timeout = '60s'; \
-                             SET statement_timeout = '60s'";
-                        warn_if_queued(limit, sqlx::raw_sql(settings).execute(&mut *db)).await?;
+                        warn_if_queued(limit, sqlx::raw_sql(KEEP_ALIVE).execute(&mut *db)).await?;
+                        sqlx::raw_sql("SET statement_timeout = '60s'").execute(&mut *db).await?;
                         sqlx::raw_sql(COMMIT_SYNCHRONOUSLY).execute(&mut *db).await?;
                         let present = sqlx::query("SELECT pg_advisory_lock_shared($1, $2)");
                         present.bind(PRESENCE_LOCK).bind(process).execute(&mut *db).await?;
@@ -146,11 +170,12 @@ impl SharedDatabase {
         let shared = Self { rows, turns, process, timeline };
         if is_pooled {
             shared.open_all_connections().await.map_err(|error| match error {
-                sqlx::Error::PoolTimedOut => StoreError::PoolerFull(place, limit),
+                sqlx::Error::PoolTimedOut => StoreError::PoolerFull(place.clone(), limit),
                 error => error.into(),
             })?;
         }
-        migrations().run(&shared.rows).await?;
+        let migrated = migrations().run(&shared.rows).await;
+        migrated.map_err(|error| explain_migration(error.into(), &place))?;
         Ok(shared)
     }
 
@@ -253,7 +278,7 @@ async fn detect_pgbouncer(options: &PgConnectOptions) -> bool {
 ///
 /// Prepared statements, timeouts and the lock of a migration belong to a session. A pooler of transactions hands one
 /// session to several connections, which then see the same server process, or different ones in turn.
-async fn check_sessions(
+pub(super) async fn check_sessions(
     options: &PgConnectOptions,
     place: &str,
     limit: u32,
@@ -416,7 +441,7 @@ pub struct Leases {
 impl Store {
     pub(super) fn shared(&self) -> Option<&SharedDatabase> {
         match &self.inner.db {
-            Db::Embedded(_) => None,
+            Db::Embedded(_) | Db::Fenced(_) => None,
             Db::Shared(shared) => Some(shared),
         }
     }

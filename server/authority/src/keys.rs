@@ -34,8 +34,8 @@ use quorate_service::routes;
 
 use super::companions::Decision;
 use super::computation_lock::ComputationLock;
-use super::{Authority, SharedAuthority, key_posts, partial};
-use crate::records::RELEASED_KEY;
+use super::{Authority, SharedAuthority, key_chunks, key_posts, partial};
+use crate::records::{KEY_CHUNK, RELEASED_KEY};
 
 pub(crate) async fn release(
     State(authority): State<SharedAuthority>,
@@ -135,11 +135,15 @@ async fn compute(authority: &Authority, job: Hash, work: ComputeKey) -> Result<M
         None => functional(authority, &job, &manifest, &work).await?,
     };
     let (label, key) = (work.label, bulk_ref(&blob));
+    if store.is_fenced() {
+        let saved = key_chunks::save(store, (&job, &label), &blob).await;
+        saved.map_err(|error| Problem::internal(&error))?;
+    }
     let record = record_key(&job, &label);
     let old = old_keys(authority, &job, &label).await?;
     let mut batch = Batch::new().put_record(RELEASED_KEY, &record, blob.to_record());
     for old in &old {
-        batch = batch.del_record(RELEASED_KEY, &record_key(&job, old));
+        batch = batch.and(erase_key(&record_key(&job, old)));
     }
     // The bytes stored now answer every later request: a share of the key is not needed any more.
     let last = work.round.saturating_add(1) >= manifest.workload.rounds();
@@ -244,7 +248,12 @@ pub(super) async fn stored(authority: &Authority, job: &Hash, label: &Label) -> 
     let record = record.ok_or_else(|| {
         Rejection::new(Code::UnknownRound, "no functional key is stored for this label")
     })?;
-    Blob::from_record(&record).map_err(|error| Problem::internal(&error))
+    let key = Blob::from_record(&record).map_err(|error| Problem::internal(&error))?;
+    if store.is_fenced() {
+        let restored = key_chunks::restore(store, (job, label), &key).await;
+        restored.map_err(|error| Problem::internal(&error))?;
+    }
+    Ok(key)
 }
 
 /// The keys this authority shares with the members, each with its submission's nonce.
@@ -307,14 +316,18 @@ async fn erase_old(store: &Store, clock: &RetentionClock, old_ms: u64) -> Result
         let last = store.last_step_ms(&job.to_string()).await?;
         if last.is_some_and(|last| last < old_ms) && clock.is_idle_since(&job.to_string(), old_ms) {
             store.blobs().delete_namespace(&namespace(&job, &label)).await?;
-            store.commit(Batch::new().del_record(RELEASED_KEY, &record)).await?;
+            store.commit(erase_key(&record)).await?;
             erased += 1;
         }
     }
     Ok(erased)
 }
 
-fn record_key(job: &Hash, label: &Label) -> String {
+fn erase_key(record: &str) -> Batch {
+    Batch::new().del_record(RELEASED_KEY, record).del_records(KEY_CHUNK, record)
+}
+
+pub(super) fn record_key(job: &Hash, label: &Label) -> String {
     format!("{job}/{label:?}")
 }
 

@@ -24,6 +24,7 @@ pub mod epochs;
 mod health;
 mod invitations;
 mod jobs;
+pub mod key_chunks;
 mod key_posts;
 mod keys;
 mod log_evidence;
@@ -39,6 +40,7 @@ mod review;
 mod revocations;
 mod search;
 mod services;
+mod standby;
 mod vertical;
 
 use std::collections::HashMap;
@@ -276,19 +278,22 @@ fn start(
     listener: TcpListener,
     shutdown: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, anyhow::Result<()>> {
-    Box::pin(open_and_serve(config, setup, listener, shutdown))
+    Box::pin(async {
+        let store = Store::open_with(&config.store, &setup.store).await?;
+        serve_store(config, setup, store, listener, shutdown).await
+    })
 }
 
-async fn open_and_serve(
+async fn serve_store(
     mut config: AuthorityConfig,
     mut setup: AccessSetup,
+    store: Store,
     listener: TcpListener,
     shutdown: BoxFuture<'static, ()>,
 ) -> anyhow::Result<()> {
     // No epsilon bounds exact sums. Where the operator sets one, it bounds each job as well.
     config.minima.require_noise |= config.max_epsilon.is_some();
     let readers = Arc::new(backup::BackupReaders::new(std::mem::take(&mut setup.backup_to))?);
-    let store = Store::open_with(&config.store, &setup.store).await?;
     pin_name(&store, &config.name, &config.tenant).await?;
     let retention = RetentionClock::open(&store, &config.name, setup.retain).await?;
     let keys = load_or_create_identity(&store, IDENTITY).await?;
@@ -361,8 +366,12 @@ async fn open_and_serve(
     let people: Weak<dyn PrincipalDirectory> = Arc::<Authority>::downgrade(&authority);
     guard.asks(people);
     let ready = Readiness::of_store(store.clone(), || async { None });
+    let mut routes = router(&authority, &guard, setup.is_log_public);
+    if store.is_fenced() {
+        routes = routes.layer(from_fn_with_state(store.clone(), standby::fence));
+    }
     let app = http::guarded_app(
-        (router(&authority, &guard, setup.is_log_public), health_routes(&guard)),
+        (routes, health_routes(&guard)),
         &limits,
         service_access.door.clone(),
         ready,
@@ -460,13 +469,17 @@ async fn wrap_route(
 /// One store holds the keys and promises of one authority: under a second name the same keys would
 /// count as two.
 async fn pin_name(store: &Store, name: &Name, tenant: &Name) -> anyhow::Result<()> {
+    check_name(store, name).await?;
     let batch = Batch::new().put_record(NAME, TENANT, tenant.as_str().into());
-    match store.get_record(NAME, "").await? {
-        Some(known) if known == name.as_str().as_bytes() => Ok(store.commit(batch).await?),
-        Some(known) => {
-            let known = String::from_utf8_lossy(&known);
-            anyhow::bail!("this store belongs to authority {known}: choose another --store")
+    Ok(store.commit(batch.put_record(NAME, "", name.as_str().into())).await?)
+}
+
+async fn check_name(store: &Store, name: &Name) -> anyhow::Result<()> {
+    let flag = if store.is_fenced() { "--database" } else { "--store" };
+    match recovery::name_of(store).await? {
+        Some(known) if known != *name => {
+            bail!("this store belongs to authority {known}: choose another {flag}")
         }
-        None => Ok(store.commit(batch.put_record(NAME, "", name.as_str().into())).await?),
+        _ => Ok(()),
     }
 }

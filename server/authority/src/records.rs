@@ -33,5 +33,7 @@ pub(crate) const COMPANIONS: &str = "companions";
 pub(crate) const FREEZE: &str = "freeze";
 /// Kind of the record that exists from a recovery until the operator has decided about the sums that the history lacks.
 pub(crate) const HISTORY_INCOMPLETE: &str = "history-incomplete";
+/// Kind of the records with the chunks of long functional keys in PostgreSQL, by job, label and hash.
+pub(crate) const KEY_CHUNK: &str = "released-key-chunk";
 /// Kind of the records with the newest opened run of a search, by job.
 pub(crate) const OPENED_SEARCH: &str = "opened-search";

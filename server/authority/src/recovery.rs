@@ -4,6 +4,8 @@
 //! Exchange keys, shares and jobs are in no backup: with the aggregator's disk they would open every
 //! ciphertext.
 
+use std::path::Path;
+
 use anyhow::{Context as _, bail};
 use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::Hash;
@@ -18,7 +20,7 @@ use quorate_runtime::accountant::Books;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::identity::StoredIdentity;
 use quorate_runtime::internal::{BUDGET_LIMIT, joining};
-use quorate_runtime::store::{AuditRecord, Batch, Store};
+use quorate_runtime::store::{AuditRecord, Batch, Store, folder};
 use quorate_service::access;
 use quorate_service::http::tls;
 use serde::{Deserialize, Serialize};
@@ -141,6 +143,14 @@ fn public(name: &Name, keys: &StoredIdentity) -> AuthorityKey {
 pub(crate) async fn name_of(store: &Store) -> anyhow::Result<Option<Name>> {
     let name = store.get_record(NAME, "").await?;
     Ok(name.map(|name| Name::new(&String::from_utf8_lossy(&name))).transpose()?)
+}
+
+/// Returns whether the embedded store in `dir` is an authority's, without opening it.
+///
+/// # Errors
+/// Failures of the store.
+pub async fn is_of_authority(dir: &Path) -> anyhow::Result<bool> {
+    Ok(!folder::records(dir, NAME).await?.is_empty())
 }
 
 async fn closed(store: &Store) -> anyhow::Result<Option<Books>> {

@@ -12,6 +12,7 @@ use crate::aggregator;
 /// Arguments of `quorate aggregator`.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+#[command(mut_arg("database", |database| database.requires("vectors")))]
 pub(super) struct AggregatorArgs {
     #[command(subcommand)]
     action: Option<AggregatorAction>,

@@ -4,10 +4,14 @@
 use std::path::PathBuf;
 
 #[cfg(feature = "shared")]
-use anyhow::bail;
+use anyhow::{bail, ensure};
 use clap::Args;
 #[cfg(feature = "shared")]
 use indicatif::{ProgressBar, ProgressStyle};
+#[cfg(feature = "shared")]
+use quorate_authority::key_chunks;
+#[cfg(feature = "shared")]
+use quorate_runtime::internal::{copy_authority, finish_authority_copy};
 use quorate_runtime::store::StoreOptions;
 #[cfg(feature = "shared")]
 use quorate_runtime::store::{Copied, Places, Store, StoreError};
@@ -24,13 +28,7 @@ pub(super) struct SharedArgs {
     /// PostgreSQL database for the state of all jobs, as postgres://USER@HOST/DATABASE. Any number of aggregators can
     /// share it, each with its own --store folder. Put the password in QUORATE_DATABASE or PGPASSWORD, because every
     /// local user can read command lines.
-    #[arg(
-        long,
-        value_name = "URL",
-        env = "QUORATE_DATABASE",
-        hide_env_values = true,
-        requires = "vectors"
-    )]
+    #[arg(long, value_name = "URL", env = "QUORATE_DATABASE", hide_env_values = true)]
     database: Option<SecretArgument>,
     /// S3 bucket for the vectors, as s3://BUCKET/FOLDER. AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and
     /// AWS_ENDPOINT_URL configure the connection.
@@ -51,6 +49,9 @@ impl SharedArgs {
 
     /// The same options with these places, where they are given.
     pub(super) fn with(&self, how: StoreOptions) -> anyhow::Result<StoreOptions> {
+        if self.of_authority().is_some() {
+            bail!("an aggregator's --database needs --vectors s3://BUCKET/FOLDER");
+        }
         let shared = self.places();
         if shared.is_some() && how.witness.is_some() {
             bail!(
@@ -77,6 +78,11 @@ impl SharedArgs {
     /// Returns whether the store is in PostgreSQL.
     pub(super) const fn is_given(&self) -> bool {
         self.database.is_some()
+    }
+
+    /// Returns the database if it comes without a bucket, as that of an authority does.
+    pub(super) fn of_authority(&self) -> Option<&str> {
+        self.database.as_deref().filter(|_| self.vectors.is_none())
     }
 }
 
@@ -107,12 +113,19 @@ pub(super) async fn copy(_: CopyArgs) -> anyhow::Result<()> {
 /// # Errors
 /// A store that is not there or in use, and places that cannot be written.
 pub(super) async fn copy(args: CopyArgs) -> anyhow::Result<()> {
-    let Some(places) = args.shared.places() else {
+    let Some(database) = args.shared.database.as_deref() else {
         bail!(
-            "specify the destination: --database postgres://USER@HOST/DATABASE --vectors s3://BUCKET/FOLDER"
+            "specify the destination: --database postgres://USER@HOST/DATABASE, and for an aggregator --vectors \
+             s3://BUCKET/FOLDER"
         );
     };
     super::store::is_there(&args.store)?;
+    let places = args.shared.places();
+    ensure!(
+        places.is_none() == quorate_authority::recovery::is_of_authority(&args.store).await?,
+        "an aggregator's store needs --vectors s3://BUCKET/FOLDER, and an authority's store takes neither --vectors nor \
+         QUORATE_VECTORS"
+    );
     let opened = Store::open_with(&args.store, &args.store_args.options()?).await;
     let bar = ProgressBar::new(0);
     let style = ProgressStyle::with_template("{wide_bar} {pos}/{len} files and rows, {eta} left")?;
@@ -121,13 +134,21 @@ pub(super) async fn copy(args: CopyArgs) -> anyhow::Result<()> {
         bar.set_length(all);
         bar.set_position(done);
     };
-    let copied = match opened {
-        Err(StoreError::Moved(_)) => {
-            Store::finish_copy(&args.store, &places).await?;
+    let copied = match (opened, &places) {
+        (Err(StoreError::Moved(_)), _) => {
+            match &places {
+                Some(places) => Store::finish_copy(&args.store, places).await?,
+                None => finish_authority_copy(&args.store, database).await?,
+            }
             eprintln!("note: an earlier run had copied all data; the copy is now complete");
             Ok(Copied::default())
         }
-        opened => opened?.copy_into(&places, show).await,
+        (opened, Some(places)) => opened?.copy_into(places, show).await,
+        (opened, None) => {
+            let store = opened?;
+            key_chunks::prepare_move(&store).await?;
+            copy_authority(store, database, show).await
+        }
     };
     bar.finish_and_clear();
     let Copied { machines, records, facts, files } = copied?;
@@ -140,6 +161,10 @@ pub(super) async fn copy(args: CopyArgs) -> anyhow::Result<()> {
         say!(
             "copied {machines} state machines, {records} records, {facts} audit events, {files} files"
         );
+        if places.is_none() {
+            say!("now start the authority and its standbys with the same --database");
+            return Ok(());
+        }
         eprintln!(
             "note: a shared store keeps no verifiable log, so the aggregator's log ends here"
         );

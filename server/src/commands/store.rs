@@ -6,6 +6,7 @@ use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
 use quorate_client::api::JobStatus;
+use quorate_runtime::internal::Standby;
 use quorate_runtime::store::{Batch, DATABASE, Store, StoreError, StoreOptions, folder};
 use quorate_service::commands::operator_args::Operator;
 use quorate_service::commands::store_args::{NewKeyArgs, StoreArgs};
@@ -42,12 +43,12 @@ pub(super) enum StoreCommand {
     /// A service pauses the erasure if its clock jumps ahead. A long downtime looks like such a jump. The command lists
     /// the jobs that the next start erases.
     ConfirmClock(ConfirmClockArgs),
-    /// Move the store of a stopped aggregator into an empty database and bucket. Its jobs continue there, and the folder
-    /// no longer opens.
+    /// Move the store of a stopped service into an empty database. An aggregator also needs a bucket. Its jobs continue
+    /// there, and the folder no longer opens alone.
     Copy(shared::CopyArgs),
     /// Seal the secrets of a stopped service or party under a new key.
     ///
-    /// Identities and running jobs do not change. Stop all aggregators of a shared store first.
+    /// Identities and running jobs do not change. Stop all processes of a shared store first, including standbys.
     Rekey(RekeyArgs),
 }
 
@@ -72,8 +73,16 @@ impl StoppedStoreArgs {
                 "there is no store in {dir}; correct --store, or add --database and --vectors for a shared store"
             );
         }
-        let options = self.shared.with(StoreOptions { older, ..self.current.options()? })?;
-        let store = match Store::open_with(&self.store, &options).await {
+        let mut options = StoreOptions { older, ..self.current.options()? };
+        // Only a recovery may open an authority's older store.
+        let opened = match self.shared.of_authority().filter(|_| !older) {
+            Some(url) => Standby::connect(&self.store, &options, url).await?.take_stopped().await,
+            None => {
+                options = self.shared.with(options)?;
+                Store::open_with(&self.store, &options).await
+            }
+        };
+        let store = match opened {
             Err(StoreError::Locked(_)) => {
                 bail!("the store in {dir} is in use; stop its service or party first")
             }
@@ -89,8 +98,8 @@ impl StoppedStoreArgs {
             opened => opened?,
         };
         // A mistyped address can name an empty database, which opens without an error.
-        if store.is_shared() && store.list_keys("identity", "").await?.is_empty() {
-            bail!("no aggregator has used this database; correct --database");
+        if self.shared.is_given() && store.list_keys("identity", "").await?.is_empty() {
+            bail!("no service has used this database; correct --database");
         }
         Ok(store)
     }

@@ -1,5 +1,7 @@
 //! What several processes on one store may rely on.
 
+mod fenced;
+
 use std::collections::BTreeSet;
 
 use quorate_tests::{Bucket, Postgres};

@@ -2,13 +2,16 @@
 
 mod recovery;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use clap::Args;
+use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
 use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind};
+use quorate_runtime::store::StoreOptions;
 use quorate_service::commands::client::address;
+use quorate_service::commands::operator_args::SecretArgument;
 use quorate_service::commands::serve::{
     Common, announced, listen, named, parse_name, started, with_files,
 };
@@ -68,6 +71,29 @@ struct AuthorityService {
     any_data_set: bool,
     #[command(flatten)]
     readers: BackupReaderArgs,
+    #[command(flatten)]
+    database: DatabaseArgs,
+}
+
+/// The database of an authority with standbys.
+#[derive(Debug, Args)]
+struct DatabaseArgs {
+    /// PostgreSQL database for the authority's state, as postgres://USER@HOST/DATABASE. Of the processes that use it, each
+    /// with its own --store folder, one is active and the others stand by. Put the password in PGPASSWORD.
+    // QUORATE_DATABASE names the aggregators' database.
+    #[arg(long, value_name = "URL")]
+    database: Option<SecretArgument>,
+}
+
+impl DatabaseArgs {
+    /// Returns the address of the database, if there is one.
+    fn url(&self, options: &StoreOptions) -> anyhow::Result<Option<&str>> {
+        ensure!(
+            self.database.is_none() || options.witness.is_none(),
+            "with --database, the folder of --store is the rollback guard; omit --rollback-guard"
+        );
+        Ok(self.database.as_deref())
+    }
 }
 
 /// Who can read an authority's backups.
@@ -142,6 +168,7 @@ async fn dispatch(args: AuthorityArgs) -> anyhow::Result<()> {
     // A variable may be set and say nothing.
     let readers = args.readers.backup_to.into_iter();
     setup.backup_to = readers.filter(|reader| !reader.trim().is_empty()).collect();
+    let database = args.database.url(&setup.store)?;
     let stop = args.common.stop()?;
     let otlp = args.common.otlp.clone();
     let config = AuthorityConfig {
@@ -158,7 +185,12 @@ async fn dispatch(args: AuthorityArgs) -> anyhow::Result<()> {
     let address = listener.local_addr()?;
     setup.public_url = setup.public_url.or(named(&args.listen, config.access, &listener)?);
     started(("authority", config.name.as_str()), &config.tenant, address, otlp.as_deref())?;
-    crate::serve(config, setup, listener, announced(address, stop)).await
+    match database {
+        Some(url) => {
+            crate::standby::run((config, setup), url, listener, stop.boxed().shared()).await
+        }
+        None => crate::serve(config, setup, listener, announced(address, stop)).await,
+    }
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use quorate_protocols::job::JobPackage;
 use quorate_protocols::json::Hex32;
 use quorate_protocols::wire::Name;
 use quorate_runtime::accountant::Books;
+use quorate_runtime::internal::Standby;
 use quorate_runtime::service::Service;
 use quorate_runtime::store::{DATABASE, Store, StoreError, StoreOptions};
 use quorate_runtime::transport::CallError;
@@ -17,6 +18,7 @@ use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
 use serde::Deserialize;
 
+use super::DatabaseArgs;
 use crate::encrypted;
 use crate::recovery::{
     AggregatorCharges, Renewed, find_uncharged, identify_backup, most_charged, open_accounts,
@@ -32,6 +34,8 @@ pub(super) struct Stopped {
     store: PathBuf,
     #[command(flatten)]
     store_args: StoreArgs,
+    #[command(flatten)]
+    database: DatabaseArgs,
 }
 
 #[derive(Debug, Subcommand)]
@@ -119,7 +123,16 @@ pub(super) enum Recovery {
 impl Stopped {
     async fn open(&self, older: bool) -> anyhow::Result<Store> {
         let options = StoreOptions { older, ..self.store_args.options()? };
-        match Store::open_with(&self.store, &options).await {
+        let url = self.database.url(&options)?;
+        let open = async {
+            match url {
+                Some(url) => {
+                    Standby::connect(&self.store, &options, url).await?.take_stopped().await
+                }
+                None => Store::open_with(&self.store, &options).await,
+            }
+        };
+        match open.await {
             Err(StoreError::Locked(dir)) => {
                 bail!("{} is in use: stop the authority first", dir.display())
             }
@@ -129,9 +142,9 @@ impl Stopped {
 
     /// The same of a store that is there.
     async fn known(&self, older: bool) -> anyhow::Result<Store> {
-        if !self.store.join(DATABASE).is_file() {
+        if self.database.database.is_none() && !self.store.join(DATABASE).is_file() {
             bail!(
-                "{} is not a store; recover the authority from a backup with --backup",
+                "{} is not a store; add its --database, or recover the authority from a backup with --backup",
                 self.store.display()
             );
         }

@@ -171,7 +171,7 @@ impl AccessGuard {
                 "start the service with --store-key FILE or --key-command; `openssl rand -hex 32` generates a key",
             ));
         }
-        if !self.store.has_witness() && !self.store.is_shared() {
+        if !self.store.has_witness() && !self.store.is_shared() && !self.store.is_fenced() {
             all.push(Finding::advice(
                 "NO_WITNESS",
                 "the service cannot detect a rollback to an older copy of its store",

@@ -1,6 +1,7 @@
 //! Several equal aggregators behind one address: they do what one does, and go on without one that dies, and
 //! after a database or a bucket that was away.
 
+mod standby;
 mod world;
 
 use std::collections::BTreeMap;
@@ -60,10 +61,11 @@ async fn three_aggregators_make_the_model_of_one() -> Result<()> {
     Ok(())
 }
 
-/// Each aggregator dies once, so one of the deaths hits the process that runs the searches.
-#[tokio::test(flavor = "multi_thread")]
-async fn sealed_trees_are_those_in_the_clear_although_aggregators_die() -> Result<()> {
-    let mut world = ReplicaWorld::start_with(PROGRAM, &["auth-1", "auth-2"], 2, "");
+/// Trains eight sealed trees, and compares them with those in the clear.
+async fn sealed_trees(
+    world: &mut ReplicaWorld,
+    meanwhile: impl AsyncFnMut(&mut ReplicaWorld, &[WatchedRound]) -> Result<()>,
+) -> Result<()> {
     let text = include_str!("../../../../data/ionosphere.csv");
     let (header, rows) = text.split_once('\n').context("a header")?;
     world.testbed.write("all.csv", text);
@@ -78,6 +80,24 @@ async fn sealed_trees_are_those_in_the_clear_although_aggregators_die() -> Resul
             world.testbed.write(&format!("{bank}.csv"), &[header, &own.join("\n")].join("\n"));
         files.insert(world.bank(bank, &file, job), file);
     }
+    let (followed, _) = world.follow(job, meanwhile).await?;
+    world.end(&files.keys().cloned().collect::<Vec<_>>());
+    let (manifest, mut tables) = (followed.manifest(), BTreeMap::new());
+    for (bank, file) in files {
+        let table = Table::read(&file)?;
+        let rows = Vec::from_iter(0..table.rows());
+        tables.insert(bank, Dataset::of_job(&table, &manifest.workload, &rows)?.0);
+    }
+    let expected = replay_sealed(&manifest.workload, &manifest.code, followed.state(), &tables)?;
+    assert_eq!(expected.sealed_trees().len(), 8);
+    assert_eq!(followed.state().hash(), expected.hash());
+    Ok(())
+}
+
+/// Each aggregator dies once, so one of the deaths hits the process that runs the searches.
+#[tokio::test(flavor = "multi_thread")]
+async fn sealed_trees_are_those_in_the_clear_although_aggregators_die() -> Result<()> {
+    let mut world = ReplicaWorld::start_with(PROGRAM, &["auth-1", "auth-2"], 2, "");
     // The first rounds only count, and the later ones search.
     let (mut killed, mut killed_at) = (0, 3);
     let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
@@ -90,17 +110,8 @@ async fn sealed_trees_are_those_in_the_clear_although_aggregators_die() -> Resul
         }
         Ok(())
     };
-    let (followed, _) = world.follow(job, meanwhile).await?;
-    world.end(&files.keys().cloned().collect::<Vec<_>>());
-    let (manifest, mut tables) = (followed.manifest(), BTreeMap::new());
-    for (bank, file) in files {
-        let table = Table::read(&file)?;
-        let rows = Vec::from_iter(0..table.rows());
-        tables.insert(bank, Dataset::of_job(&table, &manifest.workload, &rows)?.0);
-    }
-    let expected = replay_sealed(&manifest.workload, &manifest.code, followed.state(), &tables)?;
-    assert_eq!((killed, expected.sealed_trees().len()), (2, 8));
-    assert_eq!(followed.state().hash(), expected.hash());
+    sealed_trees(&mut world, meanwhile).await?;
+    assert_eq!(killed, 2);
     Ok(())
 }
 

@@ -32,8 +32,11 @@ impl ReplicaWorld {
     fn without_aggregators(program: &str, more: &'static str, names: &[&str]) -> Self {
         let mut testbed = Testbed::new(program);
         let authorities = names.iter().map(|name| testbed.authority(name).serve()).collect();
-        let (postgres, bucket) = (Postgres::start(), Bucket::start());
-        let (aggregators, url, place) = Default::default();
+        Self { more, ..Self::of(testbed, Postgres::start(), authorities) }
+    }
+
+    fn of(testbed: Testbed, postgres: Postgres, authorities: Vec<String>) -> Self {
+        let (bucket, (aggregators, url, more, place)) = (Bucket::start(), Default::default());
         Self { testbed, postgres, bucket, authorities, aggregators, url, more, place }
     }
 
@@ -59,7 +62,14 @@ impl ReplicaWorld {
 
     /// Starts one authority and one aggregator with a store of its own.
     pub(crate) fn embedded(program: &str) -> Self {
-        let mut world = Self::without_aggregators(program, "", &["authority"]);
+        let mut testbed = Testbed::new(program);
+        let authority = testbed.authority("authority").serve();
+        Self::around(testbed, Postgres::start(), vec![authority])
+    }
+
+    /// Starts one aggregator with a store of its own, for the running authorities at these URLs.
+    pub(crate) fn around(testbed: Testbed, postgres: Postgres, authorities: Vec<String>) -> Self {
+        let mut world = Self::of(testbed, postgres, authorities);
         world.start_aggregator(0);
         world.reach(world.aggregators[0].clone());
         world

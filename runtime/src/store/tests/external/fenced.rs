@@ -1,0 +1,111 @@
+//! Only the process of the open term can write an authority's database, and a database that has lost a commit does not open.
+
+use sqlx::{AssertSqlSafe, PgConnection};
+
+use super::*;
+use crate::store::standby::Standby;
+
+struct FencedFixture {
+    dir: tempfile::TempDir,
+    url: String,
+}
+
+impl FencedFixture {
+    fn new() -> Self {
+        Self { dir: tempfile::tempdir().unwrap(), url: Postgres::common() }
+    }
+
+    async fn connect(&self, folder: &str, older: bool) -> Result<Standby, StoreError> {
+        let (dir, how) =
+            (self.dir.path().join(folder), StoreOptions { older, ..Default::default() });
+        quorate_tests::testbed::wait_for_unlock(&dir);
+        Standby::connect(&dir, &how, &self.url).await
+    }
+
+    async fn open(&self, folder: &str) -> Result<Store, StoreError> {
+        self.connect(folder, false).await?.take_over().await
+    }
+
+    async fn run_sql(&self, sql: &str) {
+        let mut db = PgConnection::connect(&self.url).await.unwrap();
+        sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut db).await.unwrap();
+    }
+}
+
+async fn write(store: &Store, key: &str) -> Result<(), StoreError> {
+    store.commit(Batch::new().insert_new_record("r", key, Vec::new()).fact(fact(key))).await
+}
+
+#[tokio::test]
+async fn a_deposed_process_can_neither_write_nor_prove_its_term() {
+    let place = FencedFixture::new();
+    // The first fault leaves the session and its lock alive, so that only the row of the term stops the process.
+    let faults = [
+        "UPDATE terms SET is_open = FALSE",
+        "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
+         WHERE datname = current_database() AND pid <> pg_backend_pid()",
+    ];
+    for (fault, key) in faults.into_iter().zip(["a", "b"]) {
+        let old = place.open("old").await.unwrap();
+        write(&old, key).await.unwrap();
+        assert!(matches!(write(&old, key).await, Err(StoreError::Exists { .. })));
+        old.commit(Batch::new()).await.unwrap();
+        place.run_sql(fault).await;
+        assert!(write(&old, "late").await.is_err());
+        assert!(old.commit(Batch::new()).await.is_err());
+        assert!(matches!(old.get_record("r", key).await, Err(StoreError::Deposed)));
+        old.superseded().await;
+        old.close().await;
+    }
+    let new = place.open("new").await.unwrap();
+    assert_eq!(new.list_keys("r", "").await.unwrap(), ["a", "b"]);
+    assert_eq!(new.read_entries(0..9).await.unwrap().len(), 2);
+    let standby = place.connect("old", false).await.unwrap();
+    assert!(matches!(write(standby.store(), "early").await, Err(StoreError::Deposed)));
+}
+
+#[tokio::test]
+async fn a_lost_commit_stops_every_process_until_a_recovery() {
+    let place = FencedFixture::new();
+    let first = place.open("first").await.unwrap();
+    write(&first, "lost").await.unwrap();
+    first.close().await;
+    place.run_sql("DELETE FROM records; UPDATE terms SET commits = commits - 1").await;
+    // This process has never seen the commit, and its own commits must not hide the loss.
+    let second = place.open("second").await.unwrap();
+    write(&second, "a").await.unwrap();
+    assert!(matches!(place.open("first").await, Err(StoreError::RolledBack(..))));
+    assert!(write(&second, "b").await.is_err());
+    second.close().await;
+    assert!(matches!(place.open("second").await, Err(StoreError::RolledBack(..))));
+    let older = place.connect("second", true).await.unwrap().take_over().await.unwrap();
+    older.commit(Batch::new().del_all().renewed()).await.unwrap();
+    older.close().await;
+    write(&place.open("first").await.unwrap(), "a").await.unwrap();
+}
+
+#[tokio::test]
+async fn a_promoted_database_opens_only_if_it_replicates_synchronously() {
+    let mut place = FencedFixture::new();
+    place.open("a").await.unwrap().close().await;
+    place.run_sql("UPDATE terms SET timeline = '00000000'").await;
+    assert!(matches!(place.open("a").await, Err(StoreError::RolledBack(..))));
+    place.url += "&synchronous_replication=true";
+    place.open("a").await.unwrap();
+}
+
+#[tokio::test]
+async fn a_folder_and_a_database_belong_together() {
+    let mut fenced = FencedFixture::new();
+    fenced.open("a").await.unwrap().close().await;
+    let dir = fenced.dir.path().join("a");
+    quorate_tests::testbed::wait_for_unlock(&dir);
+    assert!(matches!(Store::open(&dir).await, Err(StoreError::Moved(_))));
+    fenced.url = Postgres::common();
+    assert!(matches!(fenced.open("a").await, Err(StoreError::OtherDatabase(_))));
+
+    let aggregators = place();
+    aggregators.open().await.close().await;
+    fenced.url.clone_from(&aggregators.how.shared.as_ref().unwrap().database);
+    assert!(fenced.open("b").await.err().unwrap().to_string().contains("another role"));
+}
