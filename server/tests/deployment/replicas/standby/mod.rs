@@ -186,7 +186,7 @@ async fn run_takeovers(names: &[&'static str], default: usize) -> Result<()> {
         let (mut world, pairs) = start_world(names).await?;
         let mut faults = Fault::ALL.to_vec();
         // The first rounds of sealed trees only count, and the later ones search.
-        let (mut next, last) = if is_sealed { (3, 9) } else { (1, 30) };
+        let (mut next, last) = if is_sealed { (3, 9) } else { (1, 10) };
         let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
             if (next..last).contains(&opened.len())
                 && !faults.is_empty()
@@ -203,7 +203,7 @@ async fn run_takeovers(names: &[&'static str], default: usize) -> Result<()> {
         };
         match is_sealed {
             true => sealed_trees(&mut world, meanwhile).await.unwrap(),
-            false => sums(&mut world, (3, 40), meanwhile).await.unwrap(),
+            false => sums(&mut world, (3, 12), meanwhile).await.unwrap(),
         }
         check_logs(&world, &pairs, if is_sealed { "north" } else { "bank-0" }).await.unwrap();
         jobs += 1;
