@@ -168,7 +168,7 @@ impl BinnedBlock {
                         .remove(&request.tree)
                         .unwrap_or_else(|| self.find_leaves(&plan.descents[&request.tree]));
                     let sample = self.samples.get(iteration).unwrap_or(is_entered);
-                    let nodes = request.count_histograms(spec);
+                    let (nodes, places) = (request.count_histograms(spec), places.as_slice());
                     let left_out = u32::try_from(nodes).unwrap_or(u32::MAX);
                     let find_place = |((leaf, is_entered), is_sampled): ((&u16, &bool), &bool)| {
                         let place = places[usize::from(*leaf)];

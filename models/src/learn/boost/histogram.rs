@@ -11,7 +11,8 @@ const LANES: usize = 4;
 
 /// Rows with their words, sorted by node. The cells of one node and four columns fit the first cache of a processor.
 pub(super) struct SortedRows<const W: usize> {
-    rows: Vec<(u32, [i64; W])>,
+    rows: Vec<u32>,
+    words: Vec<[i64; W]>,
     /// The rows of each node.
     nodes: Vec<Range<usize>>,
 }
@@ -33,8 +34,14 @@ impl<const W: usize> SortedRows<W> {
             order[*at as usize] = row as u32;
             *at += 1;
         });
-        let rows = order[..kept].iter().map(|row| (*row, words[*row as usize])).collect();
-        Self { rows, nodes: ranges }
+        order.truncate(kept);
+        let words = order.iter().map(|row| words[*row as usize]).collect();
+        Self { rows: order, words, nodes: ranges }
+    }
+
+    /// Returns the rows of each node, and their words.
+    fn list_nodes(&self) -> impl Iterator<Item = (&[u32], &[[i64; W]])> {
+        self.nodes.iter().map(|own| (&self.rows[own.clone()], &self.words[own.clone()]))
     }
 
     /// Adds the rows to the cells that `find_cell` gives them, in histograms of so many `cells`.
@@ -43,8 +50,8 @@ impl<const W: usize> SortedRows<W> {
         find_cell: impl Fn(usize) -> usize,
         (sums, cells): (&mut [[i64; W]], usize),
     ) {
-        for (rows, sums) in self.nodes.iter().zip(sums.chunks_mut(cells)) {
-            for (row, words) in &self.rows[rows.clone()] {
+        for ((rows, words), sums) in self.list_nodes().zip(sums.chunks_mut(cells)) {
+            for (row, words) in rows.iter().zip(words) {
                 let sum = &mut sums[find_cell(*row as usize)];
                 *sum = add(*sum, *words);
             }
@@ -78,10 +85,10 @@ impl<const W: usize> SortedRows<W> {
         // With equal lengths, one bounds check serves all columns.
         let len = group[0].0.len();
         let columns: [&[u8]; N] = core::array::from_fn(|at| &group[at].0[..len]);
-        for (node, rows) in self.nodes.iter().enumerate() {
+        for (node, (rows, words)) in self.list_nodes().enumerate() {
             let sums: [&[_]; N] =
                 core::array::from_fn(|at| &sums[node * cells + group[at].1..][..SPARE_CELLS]);
-            for &(row, words) in &self.rows[rows.clone()] {
+            for (&row, &words) in rows.iter().zip(words) {
                 // Without an iterator, because builds for tests would call one for every cell.
                 let mut at = 0;
                 while at < N {
