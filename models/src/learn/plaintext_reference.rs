@@ -51,7 +51,7 @@ pub fn replay(
 
 /// Retrains sealed trees in the clear over all `datasets`, and returns the final state.
 ///
-/// The bins and the initial score carry the authorities' noise, so they come from the job's `model`.
+/// The bins, the initial score and the choice of the best trees carry the authorities' noise, so they come from the job's `model`.
 ///
 /// # Errors
 /// [`LearnError::State`] unless workload and model are boosted trees, and otherwise as [`replay`].
@@ -71,11 +71,15 @@ pub fn replay_sealed(
     let mut kept = Learners::new();
     for round in first..workload.rounds() {
         let set = FrozenSet { round, attempt: 0, members: datasets.keys().cloned().collect() };
-        let next = state.advance(
-            workload,
-            round,
-            &summed(workload, code, &state, &set, datasets, &mut kept)?,
-        )?;
+        let mut sum = summed(workload, code, &state, &set, datasets, &mut kept)?;
+        if let (Workload::Boost(spec), Some(boost), Some(change)) =
+            (workload.whole(), state.boost(), sum.body.first_mut())
+            && spec.compares_loss_in(boost.round)
+        {
+            let best = model.boost().map_or(0, |model| model.chosen(spec).len());
+            *change = -spec.split_rule().l2 * i64::from(boost.grown(spec).0.len() <= best);
+        }
+        let next = state.advance(workload, round, &sum)?;
         if core::mem::replace(&mut state, next) == state {
             break;
         }

@@ -47,10 +47,35 @@ fn sum_pads(
     Ok(Zeroizing::new(read_words(pads.expose()).collect()))
 }
 
+/// Returns a function that adds an authority's noise for one `purpose` to a word. The noise follows from the label, because a repeated
+/// request must get the same bytes.
+fn prepare_noise(
+    (identity, set): (&Identity, &ComputeKey),
+    purpose: &'static str,
+    variance: f64,
+) -> Result<impl FnMut(&mut u64) + use<>, Rejection> {
+    let noise = Ratio::above(variance, 0).and_then(DiscreteGaussian::new);
+    let noise = noise.map_err(|error| Rejection::new(Code::BadManifest, error.to_string()))?;
+    let mut rng = ChaCha20Rng::from_seed(*identity.derive_seed(purpose, &set.label.0).expose());
+    Ok(move |word: &mut u64| *word = word.wrapping_add_signed(noise.sample(&mut rng)))
+}
+
+/// Adds an authority's noise to its `pad` of the first sealed word, if that is a change of the validation loss.
+fn blur_loss(
+    round: &SealedRound,
+    source: (&Identity, &ComputeKey),
+    pad: Option<&mut u64>,
+) -> Result<(), Rejection> {
+    if let Some((variance, pad)) = round.loss_variance.zip(pad) {
+        prepare_noise(source, "quorate/sealed-loss-noise/1", variance)?(pad);
+    }
+    Ok(())
+}
+
 /// Returns an authority's functional key for a released set of sealed trees.
 ///
 /// The searcher leaves out the sums of the nodes. It and the dealer each add noise to the pads of the open words, so neither can
-/// remove all of it. The noise follows from the label, because a repeated request must get the same bytes.
+/// remove all of it.
 ///
 /// # Errors
 /// [`Code::KeysRetired`] if the authority has other keys than the manifest.
@@ -64,12 +89,9 @@ pub fn make_key(
     let mut head = sum_pads((manifest, set), me, 0..if keeps_pads { HEAD } else { sealed.end })?;
     let mut open = sum_pads((manifest, set), me, sealed.end..sealed.end + round.open)?;
     if manifest.search_authorities().is_some_and(|both| both.iter().any(|own| own.name == *me.0)) {
-        let noise = Ratio::above(round.variance as f64, 0).and_then(DiscreteGaussian::new);
-        let noise = noise.map_err(|error| Rejection::new(Code::BadManifest, error.to_string()))?;
-        let mut rng = ChaCha20Rng::from_seed(
-            *me.1.derive_seed("quorate/sealed-noise/1", &set.label.0).expose(),
-        );
-        let mut add_noise = |pad: &mut u64| *pad = pad.wrapping_add_signed(noise.sample(&mut rng));
+        let source = (me.1, set);
+        blur_loss(&round, source, head.get_mut(HEAD))?;
+        let mut add_noise = prepare_noise(source, "quorate/sealed-noise/1", round.variance as f64)?;
         open.iter_mut().for_each(&mut add_noise);
         match head.get_mut(HEAD - 1) {
             Some(rows) if round.opens_rows => add_noise(rows),
@@ -183,12 +205,12 @@ impl SearcherRun {
         }
         let [searcher, dealer] =
             manifest.search_authorities().ok_or_else(|| malformed("the request"))?;
-        let (run, sealed) = (
-            begin.run(&nonce),
-            SealedRound::of(manifest, set.round, set.submitted_bytes())?.sealed,
-        );
+        let (run, round) =
+            (begin.run(&nonce), SealedRound::of(manifest, set.round, set.submitted_bytes())?);
         // The aggregator holds the sums plus these pads.
-        let mut shares = sum_pads((manifest, &set), (&searcher.name, identity), sealed)?;
+        let mut shares =
+            sum_pads((manifest, &set), (&searcher.name, identity), round.sealed.clone())?;
+        blur_loss(&round, (identity, &set), shares.first_mut())?;
         shares.iter_mut().for_each(|pad| *pad = pad.wrapping_neg());
         let seed = ServerPair::SearcherAndDealer.agree(identity, &dealer.exchange, &run)?;
         let channel = ServerPair::AggregatorAndSearcher.agree(identity, &begin.exchange, &run)?;

@@ -18,7 +18,7 @@ pub use round::{SealedRound, read_result};
 
 pub use crate::workload::boost::candidates::{Candidate, draw_candidates};
 pub use crate::workload::boost::noisy_bins::{SKETCH_CELLS, remove_noise};
-pub use crate::workload::boost::sealed::{SealingTerms, TABLE_CELLS};
+pub use crate::workload::boost::sealed::{LOSS_CLIP, SealingTerms, TABLE_CELLS};
 
 use crate::checks::{Check, holds};
 use crate::job::{AuthorityKey, Manifest};
@@ -41,7 +41,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
         },
         Guarantee {
             role: "authority",
-            learns: "which parties take part, when, and about how many nodes each round has. It sees no sum.",
+            learns: "which parties take part, when, and how many nodes each round has. It sees no sum.",
         },
         Guarantee { role: "party", learns: "what the aggregator learns." },
     ],

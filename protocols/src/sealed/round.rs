@@ -35,6 +35,8 @@ pub struct SealedRound {
     pub(super) decisions: usize,
     /// Variance of one authority's noise in an open word.
     pub(super) variance: u64,
+    /// The same for the first sealed word, if that is a change of the validation loss.
+    pub(super) loss_variance: Option<f64>,
     /// Whether the rows are opened. Fresh noise in every round would average out.
     pub(super) opens_rows: bool,
 }
@@ -71,6 +73,7 @@ impl SealedRound {
             open,
             decisions: size(spec.count_searched_nodes(whole)),
             variance: spec.noise_variance(whole, round == 0),
+            loss_variance: spec.find_loss_variance(whole - round, whole),
             opens_rows: round == 0,
         })
     }

@@ -70,6 +70,9 @@ impl SealingTerms {
 /// Cells of the validation table for each output: the other classes by score, then its own class. For a number, the rows by error.
 pub const TABLE_CELLS: usize = 64;
 
+/// The most that one row adds to a change of the validation loss.
+pub const LOSS_CLIP: f64 = 0.25;
+
 impl Workload {
     /// Returns whether this workload trains sealed trees.
     #[must_use]
@@ -307,6 +310,19 @@ impl BoostSpec {
         } else {
             4 * self.outputs() as u64
         }
+    }
+
+    /// Returns the variance of the noise that the searcher and the dealer each add to a round's change of the validation loss, in a
+    /// job that begins with round `first`.
+    ///
+    /// # Security
+    /// Common rows hardly move the loss, so exact changes would describe a lone validation row of a rare class. The variance grows with
+    /// the bundles, so that all comparisons together tell little more than the first ones, where a wrong stop would cost most.
+    pub(crate) fn find_loss_variance(&self, first: u32, round: u32) -> Option<f64> {
+        let trees = self.growing(round).start.saturating_sub(self.growing(first).start);
+        let clip = LOSS_CLIP * libm::exp2(f64::from(SLOPE_BITS) - f64::from(self.pair_bits));
+        let variance = clip.max(1.0).powi(2) * f64::from(trees / self.bundle_size() + 3);
+        self.compares_loss_in(round).then_some(variance)
     }
 
     pub(super) fn sealed_payload(&self, round: u32) -> PayloadKind {

@@ -1,4 +1,4 @@
-//! Kills each server of sealed trees before and after each kind of request of a search.
+//! Compares sealed trees with those in the clear, also if each server is killed before and after each kind of request of a search.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
@@ -10,6 +10,7 @@ use quorate_client::learn::data::Dataset;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::plaintext_reference::replay_sealed;
 use quorate_client::table::Table;
+use quorate_protocols::workload::Workload;
 use quorate_tests::testbed::{PATIENCE, Testbed};
 
 use crate::PROGRAM;
@@ -87,6 +88,56 @@ fn relay_answers((client, server, waiting, test): &Connection) -> io::Result<()>
     Ok(())
 }
 
+fn start_training(world: &mut Testbed, authorities: &[String; 2], flags: &str) {
+    let text = include_str!("../../../../data/ionosphere.csv");
+    let (header, rows) = text.split_once('\n').unwrap();
+    world.write("all.csv", text);
+    world.write(
+        "schema.toml",
+        &world.run("schema infer all.csv --target good --ignore id --ignore fold"),
+    );
+    let job =
+        world.run(&format!("job create --train schema.toml --parties 3 {flags}")).trim().to_owned();
+    for (place, bank) in BANKS.into_iter().enumerate() {
+        let own: Vec<&str> = rows.lines().skip(place).step_by(BANKS.len()).collect();
+        world.write(&format!("{bank}.csv"), &format!("{header}\n{}\n", own.join("\n")));
+        let services = format!("--authority {} --authority {}", authorities[0], authorities[1]);
+        world.start(bank, &format!("party --name {bank} {services} --store {bank} --job {job} --data {bank}.csv --model {bank}.json"));
+    }
+}
+
+/// Returns the model, which must be that of a training in the clear.
+fn finish_training(world: &mut Testbed) -> ModelFile {
+    BANKS.into_iter().for_each(|bank| world.ends(bank));
+    let model = ModelFile::read(&world.path("north.json")).unwrap();
+    let read = |bank: &str| {
+        let table = Table::read(&world.path(&format!("{bank}.csv"))).unwrap();
+        (
+            bank.to_owned(),
+            Dataset::of_job(&table, &model.workload, &Vec::from_iter(0..table.rows())).unwrap().0,
+        )
+    };
+    let expected =
+        replay_sealed(&model.workload, &model.code, &model.state, &BTreeMap::from(BANKS.map(read)))
+            .unwrap();
+    assert_eq!((model.workload.is_sealed(), model.hash()), (true, expected.hash()));
+    model
+}
+
+#[test]
+fn early_stopping_compares_losses_with_noise() {
+    let mut world = Testbed::new(PROGRAM);
+    let authorities = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
+    let urls = authorities.each_ref().map(String::as_str);
+    world.aggregator_url = Some(world.aggregator("agg", &urls).serve());
+    // These trees are too weak to lower an exact loss. Noise favours one of 24 later bundles, except once in a million runs.
+    let flags = "--rounds 100 --depth 1 --learning-rate 0.00001 --early-stopping 100";
+    start_training(&mut world, &authorities, flags);
+    let model = finish_training(&mut world);
+    let Workload::Boost(spec) = &model.workload else { unreachable!() };
+    assert!(model.state.boost().unwrap().chosen(spec).len() > 4);
+}
+
 #[test]
 fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
     let mut world = Testbed::new(PROGRAM);
@@ -96,21 +147,7 @@ fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_s
     let proxies = proxies.each_ref().map(String::as_str);
     let aggregator = world.aggregator("agg", &proxies).serve();
     world.aggregator_url = Some(aggregator.clone());
-    let text = include_str!("../../../../data/ionosphere.csv");
-    let (header, rows) = text.split_once('\n').unwrap();
-    world.write("all.csv", text);
-    world.write(
-        "schema.toml",
-        &world.run("schema infer all.csv --target good --ignore id --ignore fold"),
-    );
-    let flags = "--parties 3 --rounds 24 --monotone re02=1,re03=-1";
-    let job = world.run(&format!("job create --train schema.toml {flags}")).trim().to_owned();
-    for (place, bank) in BANKS.into_iter().enumerate() {
-        let own: Vec<&str> = rows.lines().skip(place).step_by(BANKS.len()).collect();
-        world.write(&format!("{bank}.csv"), &format!("{header}\n{}\n", own.join("\n")));
-        let services = format!("--authority {} --authority {}", authorities[0], authorities[1]);
-        world.start(bank, &format!("party --name {bank} {services} --store {bank} --job {job} --data {bank}.csv --model {bank}.json"));
-    }
+    start_training(&mut world, &authorities, "--rounds 24 --monotone re02=1,re03=-1");
 
     for (kind, is_answered) in KINDS.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
         for (place, server) in SERVERS.into_iter().enumerate() {
@@ -132,22 +169,9 @@ fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_s
         }
     }
     drop(sightings);
-    BANKS.into_iter().for_each(|bank| world.ends(bank));
-
-    let model = ModelFile::read(&world.path("north.json")).unwrap();
-    let read = |bank: &str| {
-        let table = Table::read(&world.path(&format!("{bank}.csv"))).unwrap();
-        (
-            bank.to_owned(),
-            Dataset::of_job(&table, &model.workload, &Vec::from_iter(0..table.rows())).unwrap().0,
-        )
-    };
-    let expected =
-        replay_sealed(&model.workload, &model.code, &model.state, &BTreeMap::from(BANKS.map(read)))
-            .unwrap();
-    assert_eq!((model.workload.is_sealed(), expected.sealed_trees().len()), (true, 24));
-    assert!(expected.sealed_trees().iter().all(|tree| tree.nodes.len() > 1));
-    assert_eq!(model.hash(), expected.hash());
+    let model = finish_training(&mut world);
+    assert_eq!(model.state.sealed_trees().len(), 24);
+    assert!(model.state.sealed_trees().iter().all(|tree| tree.nodes.len() > 1));
     let facts = crate::fetch(&authorities[0], "GET", "/v1/facts?after=0", "").unwrap();
     let facts: Vec<serde_json::Value> = serde_json::from_str(&facts).unwrap();
     let opened = facts.iter().filter(|fact| fact["predicate"] == "search.opened");

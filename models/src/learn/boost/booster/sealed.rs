@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use quorate_crypto::search::{SplitRule, count_node_words};
 use quorate_protocols::model::{Boost, BoostTree};
 use quorate_protocols::payload::SLOPE_BITS;
-use quorate_protocols::sealed::{Candidate, SKETCH_CELLS, draw_candidates};
+use quorate_protocols::sealed::{Candidate, LOSS_CLIP, SKETCH_CELLS, draw_candidates};
 use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout};
 
 use super::super::super::LearnError;
@@ -14,17 +14,14 @@ use super::super::super::blocks::BlockSource;
 use super::super::super::data::real_value;
 use super::super::super::held_out::{Bins, find_error_cell};
 use super::super::super::model::ROW_LOSS;
-use super::super::super::roles::{round_to_rows, weigh};
+use super::super::super::roles::{ONE_ROW, round_to_rows, weigh};
 use super::super::block::{BinnedBlock, ROW_BITS};
 use super::super::joined::JoinedColumns;
-use super::super::missing_place;
 use super::super::plan::NodeRequest;
 use super::super::slopes::chance;
+use super::super::{SCORE_UNIT, missing_place};
 use super::{Booster, judge_row, to_len};
 use crate::cores::sum_on_cores;
-
-/// The factor on the change of a squared error, which is far smaller than that of a log loss.
-const ERROR_WEIGHT: f64 = 16.0;
 
 /// G, H and the rows of each cell of all columns.
 type Histogram = Vec<[i64; 3]>;
@@ -162,20 +159,17 @@ impl Booster {
         Ok(())
     }
 
-    /// Returns by how much the complete trees raise the validation loss of the best trees. One row's change counts as 1 at most.
+    /// Returns by how much the complete trees raise the validation loss of the best trees. One row adds at most [`LOSS_CLIP`].
     fn compare_losses(&mut self, spec: &BoostSpec, boost: &Boost) -> Result<i64, LearnError> {
         self.score_best(spec, boost.chosen(spec))?;
         self.validate(spec, boost.grown(spec).0)?;
-        let factor = if spec.real.is_some() { ERROR_WEIGHT } else { 1.0 };
-        let outputs = spec.outputs();
+        let (factor, outputs) = (scale_loss(spec, boost) / ONE_ROW as f64, spec.outputs());
         let change = sum_on_cores(self.validation.iter(), 1, |change, block| {
             for (row, (label, weight)) in block.weigh_labels().enumerate() {
                 let loss =
                     |scores: &[i64]| find_loss(spec, &scores[row * outputs..][..outputs], label);
-                change[0] += weigh(
-                    to_fixed(factor * (loss(&block.scores) - loss(&block.best_scores))),
-                    weight,
-                );
+                let own = factor * weight as f64 * (loss(&block.scores) - loss(&block.best_scores));
+                change[0] += to_fixed(own.clamp(-LOSS_CLIP, LOSS_CLIP));
             }
         });
         Ok(change[0])
@@ -241,6 +235,19 @@ impl Booster {
         }
         Ok(())
     }
+}
+
+/// Returns the factor on weighted losses, because the clip and the noise suit a log loss with the weight 1.
+fn scale_loss(spec: &BoostSpec, boost: &Boost) -> f64 {
+    let weight = spec.schema.most_weight_of(0).min(spec.schema.most_weight_of(1));
+    if spec.real.is_none() {
+        return 1.0 / weight;
+    }
+    // The largest step of the first tree stands for the spread of a number. A score is half of the number.
+    let values = boost.trees.iter().take(1).flat_map(|tree| &tree.nodes);
+    let largest = values.map(|node| node.leaf.unsigned_abs()).max().unwrap_or(0).max(1);
+    let spread = 2.0 * largest as f64 * SCORE_UNIT / spec.learning_rate;
+    1.0 / (weight * spread * spread)
 }
 
 /// Returns the loss of a row. Every row of the table takes this way twice for each bundle, so two classes have a short one.

@@ -187,6 +187,8 @@ fn early_stopping_keeps_the_best_trees_and_opens_one_table() {
         assert!(
             kept > 0 && (grown < trees as usize) == is_stopped && state.is_well_formed(&workload)
         );
+        let tables = ["a", "b", "c"].map(String::from).into_iter().zip(thirds(&data)).collect();
+        assert_eq!(replay_sealed(&workload, &DEFAULT_CODE, &state, &tables).unwrap(), state);
         let held_out = split(&spec, &data).unwrap().1;
         let labels: Vec<usize> = held_out.labels.iter().map(|label| *label as usize).collect();
         let exact = Metrics::of_chances(&score_rows(&spec, &state, &held_out), &labels).auc;
@@ -194,6 +196,20 @@ fn early_stopping_keeps_the_best_trees_and_opens_one_table() {
         assert_eq!(told.rows, held_out.rows as u64);
         assert!(!is_stopped || (told.auc.unwrap() - exact).abs() < 0.04, "{told:?} for {exact}");
     }
+}
+
+#[test]
+fn a_number_changes_the_loss_by_more_than_the_noise() {
+    let (plain, data) = amounts(&credit_table(), 1500);
+    let spec = seal(BoostSpec { trees: 8, patience: 8, held_out_permille: 300, ..plain }, 3);
+    let unit = f64::from(1 << (20 - spec.pair_bits));
+    let (states, rows) = (all_states(&spec, &data), split(&spec, &data).unwrap().1.rows as f64);
+    let mut comparisons =
+        states.iter().filter(|own| spec.compares_loss_in(trees(own).unwrap().round));
+    let state = comparisons.nth(1).unwrap();
+    let change = Booster::contribution(&mut None, &spec, state, &data).unwrap()[0] as f64 / unit;
+    // The noise of this comparison has a deviation of 0.8.
+    assert!((-rows / 4.0..-4.0).contains(&change), "{change}");
 }
 
 #[test]
