@@ -19,7 +19,16 @@ const ACCIDENT: f64 = 7.0;
 
 /// Returns a sentence for each fault. `table` has the names and texts of `schema`.
 pub(super) fn find_export_faults(table: &Table, schema: &Schema) -> Vec<String> {
-    find_repeated_rows(table).into_iter().chain(find_late_labels(table, schema)).collect()
+    find_repeated_rows(table, schema).into_iter().chain(find_late_labels(table, schema)).collect()
+}
+
+/// Returns a sentence for each column of `schema` without any value.
+pub(super) fn find_empty_columns(table: &Table, schema: &Schema) -> Vec<String> {
+    let is_empty = |name: &&String| {
+        let column = table.source_position(name);
+        column.is_ok_and(|column| (0..table.rows()).all(|row| table.cell(row, column).is_missing()))
+    };
+    schema.column_names().filter(is_empty).map(|name| format!("column {name} is empty")).collect()
 }
 
 /// Fails with [`NeedsReview`] and all `faults` in one line, if there are any.
@@ -49,11 +58,16 @@ fn hash_cells(table: &Table, row: usize, columns: impl IntoIterator<Item = usize
     hasher.finish()
 }
 
-fn find_repeated_rows(table: &Table) -> Option<String> {
+fn find_repeated_rows(table: &Table, schema: &Schema) -> Option<String> {
     let (rows, columns, mut seen) = (table.rows(), 0..table.header().len(), HashSet::new());
     let (distinct, repeated): (Vec<usize>, Vec<usize>) =
         (0..rows).partition(|row| seen.insert(hash_cells(table, *row, columns.clone())));
-    if repeated.len() as f64 <= MOST_REPEATED * rows as f64 {
+    // A join with chargebacks can repeat only the cases, which are few among all rows.
+    let cases = split_rows(table, schema).map(|[_, cases, _]| cases).unwrap_or_default();
+    let repeated_cases = cases.iter().filter(|row| repeated.binary_search(row).is_ok()).count();
+    if repeated.len() as f64 <= MOST_REPEATED * rows as f64
+        && repeated_cases <= (cases.len() / 10).max(2)
+    {
         return None;
     }
     // Rows are often equal by chance, unless some column, such as an id or a time, tells nearly all of them apart.
@@ -137,6 +151,9 @@ mod tests {
         let with_id = |distinct| find("id,x,y", |at| format!("{0},{0},0", at % distinct));
         let fault = "100 of 2800 rows repeat an earlier row, the first in line 2702";
         assert_eq!((with_id(2700), with_id(2790)), (vec![fault.to_owned()], Vec::new()));
+        let case = |at: usize| format!("{0},{0},1", at % 80);
+        let joined = find("id,x,y", |at| if at < 100 { case(at) } else { format!("{at},{at},0") });
+        assert_eq!(joined, ["20 of 2800 rows repeat an earlier row, the first in line 82"]);
         assert!(find("amount,y", |at| format!("{},0", at % 997)).is_empty());
         assert!(find("a,b,y", |at| format!("{},{},0", at % 50, at % 49)).is_empty());
     }

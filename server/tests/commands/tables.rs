@@ -208,6 +208,9 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     write(0, 1, 600, |_, cells| cells[1] += "000");
     assert_eq!(run("month 0 1"), "3");
     assert!(last_line().contains("column fee: more than half"), "{}", read("log"));
+    write(0, 1, 600, |_, cells| cells[1].clear());
+    assert_eq!(run("month 0 1"), "3");
+    assert!(last_line().contains("column fee is empty"), "{}", read("log"));
     world.write("bank-0/1.csv", &first);
     for (month, analyst) in [(1, replace.as_str()), (2, "")] {
         let all = format!("for bank in 0 1 2; do month $bank {month} & done\n{analyst}\nwait");
@@ -240,16 +243,16 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     let twice: String = first.lines().skip(1).take(60).map(|line| format!("{line}\n")).collect();
     world.write("bank-0/3.csv", &format!("{first}{twice}"));
     ends(3, "3", "60 of 660 rows repeat an earlier row, the first in line 602");
-    write(0, 3, 600, |row, cells| cells[2].truncate(row % 6));
-    ends(3, "3", "100 of 600 rows have no label");
+    write(0, 3, 600, |row, cells| cells[2].truncate(row % 4));
+    ends(3, "3", "150 of 600 rows have no label");
     world
-        .run("model evaluate bank-0/live.json bank-0/3.csv --check --max-unusable-share fraud=0.2");
+        .run("model evaluate bank-0/live.json bank-0/3.csv --check --max-unusable-share fraud=0.3");
     write(0, 3, 600, |_, cells| cells[2] = "0".into());
     ends(3, "1", "no row of the class \"1\"");
     write(0, 3, 600, |row, cells| cells[2] += ["x", ""][(row % 20).min(1)]);
     ends(3, "1", "has 30 unknown labels such as \"0x\" in line 2");
     write(0, 3, 600, |row, cells| cells[2].truncate(row % 2));
-    ends(3, "1", "column fraud: 300 of 600 values are missing");
+    ends(3, "3", "300 of 600 rows have no label");
     write(0, 3, 600, |row, cells| cells[1].truncate(3 * (row % 2)));
     ends(3, "1", "column fee: 300 of 600 values are missing");
     write(0, 3, 300, |_, _| ());

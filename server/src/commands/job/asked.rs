@@ -41,8 +41,9 @@ fn note(before: &[Name], parties: u32) -> Option<String> {
         None => "Each party that is left out is asked before a sum is decrypted",
     };
     Some(format!(
-        "the last job over tables had {known} parties ({}), and this one is for {parties}. {asked}, because the others \
-         could subtract one result from the other. Only its owner can agree (quorate party --seen-alone, or quorate party agree)",
+        "the last job over tables had {known} parties ({}), and this one is for {parties}. {asked}, if the data set \
+         is the same, because the others could subtract one result from the other. Only its owner can agree \
+         (quorate party --seen-alone, or quorate party agree)",
         listed(before)
     ))
 }

@@ -88,7 +88,10 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     losses.push(UnusableValues { column, rows: rows.rows, missing, ..UnusableValues::default() });
     let complete =
         schema.columns.iter().filter(|own| matches!(own.kind, ColumnKind::Numeric { .. }));
-    let complete: Vec<&str> = complete.map(|own| &*own.name).chain([&*schema.target]).collect();
+    // Without a limit of their own, --check leaves empty labels to a person.
+    let judges_labels = args.check && args.against.is_none() && !args.limits.names(&schema.target);
+    let target = (!judges_labels).then_some(&*schema.target);
+    let complete: Vec<&str> = complete.map(|own| &*own.name).chain(target).collect();
     let file = args.rows.display();
     let remedy = "correct the export, or map its labels with --schema";
     ensure!(rows.count() > 0, "{file} has no row with a label of the model; {remedy}");
@@ -99,7 +102,7 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     let mut faults = Vec::new();
     if args.check && args.against.is_none() {
         faults = find_export_faults(&table, schema);
-        if 10 * missing > rows.rows && !args.limits.names(&schema.target) {
+        if judges_labels && 10 * missing > rows.rows {
             faults.push(format!("{missing} of {} rows have no label", rows.rows));
         }
     }

@@ -57,7 +57,7 @@ use serde_json::{Value, json};
 use self::consent::UnderWay;
 use super::ExitStatus;
 use super::card::describe_trust;
-use crate::commands::export_faults::{find_export_faults, require_review};
+use crate::commands::export_faults::{find_empty_columns, find_export_faults, require_review};
 use crate::commands::job_ids::{id_in, one_job, short};
 
 /// Arguments of `quorate party`.
@@ -225,7 +225,7 @@ struct Participation {
     cosigned: String,
     /// Dry run: the party reads the data as the job would and reports what does not fit, but does not take part. With
     /// --job-title, it fails if the rows are those of another data set, and exits with status 3 if a column is mostly unusable, or if,
-    /// by --schema, rows repeat or the newest labels seem late.
+    /// by --schema, rows repeat, the newest labels seem late, or a column is empty before the first --model.
     #[arg(long, requires = "job")]
     check: bool,
     /// Rejection of jobs without noise, and of jobs with an epsilon above 10 at delta 1e-6 unless --max-epsilon allows more.
@@ -306,10 +306,13 @@ impl Participation {
         let file = self.schema.as_ref().filter(|_| self.job_title.is_some());
         let Some(file) = file else { return Ok(Vec::new()) };
         let (own, source) = (SchemaDocument::read(file)?, self.source()?);
+        // A model shows whether a column was always empty.
+        let has_model = self.model.as_ref().is_some_and(|file| file.exists());
         let find = move || {
             let (schema, _) = own.file.to_schema().ok()?;
             let table = read_table(&source, schema.column_names().map(String::as_str)).ok()?;
-            Some(find_export_faults(&table, &schema))
+            let empty = if has_model { Vec::new() } else { find_empty_columns(&table, &schema) };
+            Some([find_export_faults(&table, &schema), empty].concat())
         };
         Ok(compute(find).await?.unwrap_or_default())
     }
