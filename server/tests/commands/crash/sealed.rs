@@ -170,8 +170,9 @@ fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_s
     }
     drop(sightings);
     let model = finish_training(&mut world);
-    assert_eq!(model.state.sealed_trees().len(), 24);
-    assert!(model.state.sealed_trees().iter().all(|tree| tree.nodes.len() > 1));
+    let trees = &model.state.boost().unwrap().trees;
+    assert_eq!(trees.len(), 24);
+    assert!(trees.iter().all(|tree| tree.nodes.len() > 1));
     let facts = crate::fetch(&authorities[0], "GET", "/v1/facts?after=0", "").unwrap();
     let facts: Vec<serde_json::Value> = serde_json::from_str(&facts).unwrap();
     let opened = facts.iter().filter(|fact| fact["predicate"] == "search.opened");
