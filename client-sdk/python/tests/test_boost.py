@@ -109,7 +109,7 @@ def test_a_number_is_predicted_and_held_out_rows_end_the_training(sealed, tmp_pa
     spec = quorate.Boost(
         schema,
         parties=3,
-        trees=30,
+        trees=100,
         depth=3,
         number=("bill_amt1", -(2.0**19), 2.0**19),
         held_out=0.2,
