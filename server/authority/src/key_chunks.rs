@@ -1,4 +1,4 @@
-//! Copies the chunks of stored functional keys into the database, where a [standby](crate::standby) finds them. The files of
+//! Copies the chunks of stored functional keys into the database, where a standby finds them. The files of
 //! such an authority are only a cache.
 
 use quorate_crypto::merkle::Hash;

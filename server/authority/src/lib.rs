@@ -24,6 +24,7 @@ pub mod epochs;
 mod health;
 mod invitations;
 mod jobs;
+#[doc(hidden)]
 pub mod key_chunks;
 mod key_posts;
 mod keys;
