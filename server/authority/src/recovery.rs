@@ -149,6 +149,7 @@ pub(crate) async fn name_of(store: &Store) -> anyhow::Result<Option<Name>> {
 ///
 /// # Errors
 /// Failures of the store.
+#[doc(hidden)]
 pub async fn is_of_authority(dir: &Path) -> anyhow::Result<bool> {
     Ok(!folder::records(dir, NAME).await?.is_empty())
 }
