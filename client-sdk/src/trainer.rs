@@ -22,7 +22,7 @@ use crate::learn::data::{Dataset, UnusableValues};
 use crate::learn::learner::{Learner, Model, RoundInput, contribute};
 use crate::numbers::VectorDigest;
 pub use crate::scoring::{MOST_LOST, OTHERWISE};
-use crate::table::{self, LevelIndex, OwnColumns, ReadOptions, Reading, Table, TableOrigin};
+use crate::table::{self, OwnColumns, ReadOptions, Reading, Table, TableOrigin};
 use crate::table_memory::{ExaminedTable, TableMemory};
 use crate::values::{EncodedVector, Unfit};
 
@@ -430,7 +430,7 @@ impl CsvTrainer {
             self.notes = [table.notes(), &units, &doubts, &fitted.notes, &zones].concat();
             self.notes.extend(copied);
             self.losses = fitted.losses;
-            let why = self.judge_losses(unknown_classes(&table, workload));
+            let why = self.judge_losses(describe_unknown_classes(schema, fitted.unknown_classes));
             // One row more could tip the balance, and noise would not hide that all others count for it.
             let is_lost = why.is_some() && !has_noise;
             let mut examined = self.examine(&table, job, is_lost)?;
@@ -545,21 +545,15 @@ fn doubts(table: &Table, workload: &Workload) -> Vec<String> {
     schema.columns.iter().chain(&target).filter_map(|column| table.doubt(column)).collect()
 }
 
-/// The share of the rows whose target is no class of the job, and what to tell their owner.
-fn unknown_classes(table: &Table, workload: &Workload) -> Option<(f64, String)> {
-    let schema = workload
-        .schema()
-        .filter(|schema| schema.has_target() && workload.real_target().is_none())?;
-    let (target, classes) =
-        (table.position(&schema.target).ok()?, LevelIndex::new(&schema.classes));
-    let is_unknown = |row: &usize| {
-        let cell = table.cell(*row, target);
-        !cell.is_missing() && classes.find(cell).is_none()
-    };
-    let (rows, unknown) = (table.rows(), (0..table.rows()).filter(is_unknown).count());
+/// Returns the share of the rows whose target is no class of the job, and what to tell their owner.
+fn describe_unknown_classes(
+    schema: &Schema,
+    (unknown, rows): (usize, usize),
+) -> Option<(f64, String)> {
     let (column, classes) = (&schema.target, schema.classes.join(", "));
     let what = format!("{unknown} of {rows} values do not match any of the classes {classes}");
-    Some((unknown as f64 / rows.max(1) as f64, format!("column {column}: {what}. {OTHERWISE}")))
+    (unknown > 0)
+        .then(|| (unknown as f64 / rows as f64, format!("column {column}: {what}. {OTHERWISE}")))
 }
 
 /// What becomes of rows of which a column loses more than their owner wants.

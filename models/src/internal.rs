@@ -13,6 +13,7 @@ use crate::learn::data::{Dataset, UnusableValues};
 pub use crate::learn::fit::FittedBlocks;
 pub use crate::learn::learner::contribute_blocks;
 pub use crate::learn::scaling_check::find_scaling_fault;
+pub use crate::learn::shards::{answer_request, check_sharded};
 use crate::learn::table_read::TableRead;
 pub use crate::payments::reader::{read_fit_accounts, read_fit_payments};
 use crate::schema_file::SchemaDocument;
@@ -23,6 +24,7 @@ use crate::table::Table;
 #[cfg(feature = "arrow")]
 pub use crate::table::batches::wrap_batches;
 pub use crate::table::folder::list_table_files;
+pub use crate::table::shards::{AnswerVisitor, ShardRunner, wrap_shards};
 pub use crate::table::sketch::{
     LARGE_CHANGE, RowSelection, TableChange, TableSketch, depends_on_order,
 };

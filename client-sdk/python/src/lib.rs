@@ -9,6 +9,7 @@ mod party;
 mod rounds;
 mod scoring;
 mod service;
+mod shards;
 mod specs;
 mod waiting;
 
@@ -31,6 +32,8 @@ mod _core {
     use super::scoring::{amounts, export, features, inputs, read_covers, reasons, save, scores};
     #[pymodule_export]
     use super::service::PyService;
+    #[pymodule_export]
+    use super::shards::{answer_request, check_sharded, decrypt_file, encrypt_file};
     #[pymodule_export]
     use super::specs::{
         audit, choose_edition, choose_proof, comparison, continuation, declare_weight, drift,

@@ -1,6 +1,7 @@
 //! A party.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use pyo3::exceptions::PySystemExit;
@@ -16,6 +17,7 @@ use quorate_client::schema_file::SchemaDocument;
 use quorate_client::store::StoreOptions;
 use quorate_client::table::TableOrigin;
 use quorate_client::vertical::part;
+use quorate_models::internal::wrap_shards;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
@@ -25,6 +27,7 @@ use serde_json::{Value, json};
 use crate::errors::{misused, of_any, of_party};
 use crate::frames::Frame;
 use crate::rounds::PyRounds;
+use crate::shards::PyShards;
 use crate::waiting::WaitCanceller;
 
 /// How a party connects.
@@ -187,8 +190,8 @@ impl PyParty {
         Ok(PyRounds::new(rounds, self.waits.clone()))
     }
 
-    /// Takes part in a job over tables until it ends, and returns what it left here, as JSON.
-    #[pyo3(signature = (job, frame, schema=None, lose=None, score=None, reasons=false))]
+    /// Takes part in a job over tables until it ends, and returns what it left here, as JSON. With `shards`, the frame is their sample.
+    #[pyo3(signature = (job, frame, schema=None, lose=None, score=None, reasons=false, shards=None))]
     #[allow(clippy::too_many_arguments, reason = "the keyword arguments of a Python method")]
     fn take_part(
         &self,
@@ -199,9 +202,13 @@ impl PyParty {
         lose: Option<f64>,
         score: Option<usize>,
         reasons: bool,
+        shards: Option<Py<PyAny>>,
     ) -> PyResult<String> {
         let job = Self::job(py, job)?;
-        let mut source = DataSource::from(TableOrigin::from(frame));
+        let mut source = DataSource::from(match shards {
+            Some(run) => wrap_shards(frame.into(), Arc::new(PyShards(run))),
+            None => TableOrigin::from(frame),
+        });
         source.most_lost = lose.unwrap_or(source.most_lost);
         source.score = score.unwrap_or(source.score);
         let done = self.waits.wait(py, async {
@@ -250,9 +257,10 @@ async fn take_part(
             is_done(&finished.outcome)?;
             check_counted(party, job.into(), lost).await?;
             let model = party.model_document(job.into(), &finished).await?;
-            let covers =
-                rows.map(|rows| OwnCovers::count_blocks(&model, &rows)).transpose()?.flatten();
-            json!({ "model": model.document(None)?, "covers": covers })
+            let document = model.document(None)?;
+            let count = move || rows.map(|rows| OwnCovers::count_blocks(&model, &rows));
+            let covers = tokio::task::spawn_blocking(count).await?.transpose()?.flatten();
+            json!({ "model": document, "covers": covers })
         }
         PartyData::Columns(spec, table) if spec.trees().is_some() => {
             let finished = party.run_vertical_trees(job.into(), table.clone()).await?;

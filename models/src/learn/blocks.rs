@@ -3,8 +3,11 @@
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
+use quorate_protocols::model::ModelState;
+
 use super::LearnError;
 use super::data::Dataset;
+use super::shards::{RowTask, ShardedRows};
 use crate::cores::{on_all_cores, sum_on_cores};
 use crate::scratch::{Piece, Scratch};
 
@@ -32,12 +35,20 @@ pub struct RowBlocks {
     pub(super) kept: Option<Vec<Vec<usize>>>,
     pub(super) joined: OnceLock<Dataset>,
     pub(super) sample: OnceLock<Dataset>,
+    /// All rows, if the blocks hold only a sample of them.
+    pub(super) sharded: Option<ShardedRows>,
+    /// The first date of the validation rows, if the blocks are a shard, whose own dates must not decide.
+    pub(super) newest: Option<f64>,
 }
 
 impl RowBlocks {
     /// Returns the number of rows.
     #[must_use]
     pub fn rows(&self) -> usize {
+        self.sharded.as_ref().map_or_else(|| self.count_held(), |all| all.rows)
+    }
+
+    fn count_held(&self) -> usize {
         self.sizes.iter().sum()
     }
 
@@ -47,15 +58,22 @@ impl RowBlocks {
         self.counted
     }
 
-    /// Keeps only these ascending rows, of which `counted` count.
-    pub(super) fn retain(&mut self, mut rows: &[usize], counted: usize) {
-        let (mut start, mut kept) = (0, Vec::new());
-        for size in &mut self.sizes {
-            let own;
-            (own, rows) = rows.split_at(rows.partition_point(|row| *row < start + *size));
-            kept.push(own.iter().map(|row| row - start).collect());
-            (start, *size) = (start + *size, own.len());
+    /// Returns the words of the round that starts from `state`: those of the shards, or else what `sum` finds in the blocks.
+    pub(super) fn sum_round(
+        &self,
+        state: &ModelState,
+        sum: impl FnOnce(BlockSource<'_>) -> Result<Vec<i64>, LearnError>,
+    ) -> Result<Vec<i64>, LearnError> {
+        match &self.sharded {
+            Some(all) => all.sum(RowTask::Round(state.clone())),
+            None => sum(BlockSource::Stored(self)),
         }
+    }
+
+    /// Keeps only these ascending rows, of which `counted` count.
+    pub(super) fn retain(&mut self, rows: &[usize], counted: usize) {
+        let kept = deal_rows(rows, &self.sizes);
+        self.sizes = kept.iter().map(Vec::len).collect();
         (self.kept, self.counted) = (Some(kept), counted);
     }
 
@@ -92,7 +110,8 @@ impl RowBlocks {
 
     /// Returns every `step`th row.
     pub(crate) fn gather(&self, step: usize) -> Result<Dataset, LearnError> {
-        let (mut all, rows, mut start) = (Dataset::empty(), self.rows().div_ceil(step), 0usize);
+        let (mut all, rows, mut start) =
+            (Dataset::empty(), self.count_held().div_ceil(step), 0usize);
         all.numeric.reserve_exact(rows * self.numbers.len());
         all.levels.reserve_exact(rows * self.levels.len());
         for (block, size) in self.sizes.iter().enumerate() {
@@ -119,7 +138,7 @@ impl RowBlocks {
     pub fn sample(&self) -> Result<&Dataset, LearnError> {
         match self.joined.get() {
             Some(all) => Ok(all),
-            None => self.remember(&self.sample, self.rows().div_ceil(SAMPLE_ROWS).max(1)),
+            None => self.remember(&self.sample, self.count_held().div_ceil(SAMPLE_ROWS).max(1)),
         }
     }
 
@@ -151,6 +170,14 @@ impl<'a> BlockSource<'a> {
                 (0..data.rows).step_by(size).map(|start| size.min(data.rows - start)).collect()
             }
             Self::Stored(rows) => rows.sizes.clone(),
+        }
+    }
+
+    /// Returns the first date of the validation rows, if other rows than these have decided it.
+    pub(super) const fn find_newest(self) -> Option<f64> {
+        match self {
+            Self::Whole(_) => None,
+            Self::Stored(rows) => rows.newest,
         }
     }
 
@@ -203,4 +230,21 @@ impl Dataset {
         self.levels.extend(other.levels);
         self.labels.extend(other.labels);
     }
+}
+
+/// Splits the words of a round into the row count, which is the last of them, and the rest.
+pub(super) fn split_count(mut words: Vec<i64>) -> (u64, Vec<i64>) {
+    (words.pop().unwrap_or(0).cast_unsigned(), words)
+}
+
+/// Returns the places of some ascending rows within consecutive parts of these sizes.
+pub(super) fn deal_rows(mut rows: &[usize], sizes: &[usize]) -> Vec<Vec<usize>> {
+    let mut start = 0;
+    let deal = |size: &usize| {
+        let (first, own);
+        (first, start) = (start, start + size);
+        (own, rows) = rows.split_at(rows.partition_point(|row| *row < start));
+        own.iter().map(|row| row - first).collect()
+    };
+    sizes.iter().map(deal).collect()
 }

@@ -304,6 +304,32 @@ impl<'a> ColumnReader<'a> {
         read
     }
 
+    /// Returns the u of consecutive rows with these labels, and NaN for a missing one, if their cells need no parsing. Only rows
+    /// that count add to the loss.
+    pub(super) fn read_plain(&mut self, first: usize, labels: &[u32]) -> Option<Vec<f64>> {
+        let (ColumnReading::Number { range, .. }, Fills::Unreadable) = (&self.kind, self.fills)
+        else {
+            return None;
+        };
+        let (values, unit) = self.table.find_plain(self.position, first..first + labels.len())?;
+        let scale = |value: &f64| (value * unit - range.offset) / range.scale;
+        let mut scaled: Vec<f64> = values.iter().map(scale).collect();
+        let is_clipped = |(u, label): (&f64, &u32)| (u.abs() > 1.0) & (*label != NOT_COUNTED);
+        for row @ (u, label) in scaled.iter().zip(labels) {
+            self.loss.rows += usize::from(*label != NOT_COUNTED);
+            self.loss.clipped += usize::from(is_clipped(row));
+            self.loss.missing += usize::from(u.is_nan() & (*label != NOT_COUNTED));
+        }
+        if self.loss.clipped > 0 && self.loss.example.is_none() {
+            let describe = |row: usize| {
+                (self.table.line(first + row), canonical(&(values[row] * unit).to_string()))
+            };
+            self.loss.example = scaled.iter().zip(labels).position(is_clipped).map(describe);
+        }
+        scaled.iter_mut().for_each(|u| *u = u.clamp(-1.0, 1.0));
+        Some(scaled)
+    }
+
     /// What a cell gives that can be read.
     fn readable(&mut self, row: usize) -> Option<CellReading> {
         self.loss.rows += 1;
@@ -634,10 +660,7 @@ impl Dataset {
 
     /// The label of each row and what the row adds to a count: 1, or 0 if it does not count.
     pub(super) fn weighted_labels(&self) -> impl Iterator<Item = (u32, i64)> + '_ {
-        self.labels.iter().map(|label| match *label {
-            NOT_COUNTED => (0, 0),
-            label => (label, 1),
-        })
+        weigh_once(&self.labels)
     }
 
     /// The rows, some thousand at a time: what a model says of a row may take much more room than the row.
@@ -685,6 +708,14 @@ impl Dataset {
         let labels = rows.iter().map(|row| self.labels[*row]).collect();
         Self { rows: rows.len(), numeric: numeric.concat(), levels: level.concat(), labels }
     }
+}
+
+/// As [`Dataset::weighted_labels`].
+pub(super) fn weigh_once(labels: &[u32]) -> impl Iterator<Item = (u32, i64)> + '_ {
+    labels.iter().map(|label| match *label {
+        NOT_COUNTED => (0, 0),
+        label => (label, 1),
+    })
 }
 
 /// The label of a target that is u.

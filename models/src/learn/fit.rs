@@ -18,13 +18,15 @@ use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::policy::Unit;
 use quorate_protocols::wire::encode;
-use quorate_protocols::workload::{Column, Workload, WorkloadKind};
+use quorate_protocols::workload::{Column, Schema, Workload, WorkloadKind};
 
 use super::LearnError;
-use super::blocks::{BlockSource, RowBlocks};
+use super::blocks::{BlockSource, RowBlocks, deal_rows};
 use super::data::{ColumnReader, Dataset, UnusableValues};
 use super::positive::doubt_labels;
-use super::table_read::TableRead;
+use super::roles::{find_date_column, find_newest, list_dates};
+use super::shards::{RowChoice, ShardTask, ShardedRows, check_sharded};
+use super::table_read::{ReadSummary, TableRead};
 use super::units::doubt_reaches;
 use crate::internal::UNREAD_COLUMN;
 use crate::table::Table;
@@ -64,6 +66,8 @@ pub struct FittedBlocks {
     pub rows: RowBlocks,
     pub losses: Vec<UnusableValues>,
     pub notes: Vec<String>,
+    /// The rows whose target is neither missing nor a class, and all rows.
+    pub unknown_classes: (usize, usize),
     /// Why the weights or the dates do not fit the job, with the remedy.
     pub role_fault: Option<String>,
 }
@@ -85,46 +89,110 @@ impl FittedBlocks {
         workload: &Workload,
         (party, takes_all): (&str, bool),
     ) -> Result<Self, LearnError> {
-        let read = TableRead::new(table, workload)?;
-        let role_fault = read.find_role_fault(workload);
-        let TableRead { mut rows, roles, reaches, losses, first_fault, unread, .. } = read;
-        let (all, counted, most) = (rows.rows(), rows.count(), workload.max_table_rows());
-        let mut notes = Vec::new();
-        if all == 0 {
-            notes.push("the table has no rows, so it contributes nothing to this job".to_owned());
+        let schema = workload.schema().ok_or(LearnError::State)?;
+        let mut read = TableRead::new(table, workload)?;
+        let mut shard_sizes = Vec::new();
+        if let Some(shards) = table.shards() {
+            check_sharded(workload)?;
+            read.summary = ReadSummary::default();
+            shards.run(ShardTask::Summarise(workload.clone()), |own: ReadSummary| {
+                shard_sizes.push(own.rows);
+                read.summary.add(own);
+            })?;
+            let choice = RowChoice { workload: workload.clone(), kept: None, newest: None };
+            read.rows.sharded =
+                Some(ShardedRows { shards: shards.clone(), choice, rows: read.summary.rows });
+            read.rows.counted = read.summary.counted;
         }
-        notes.extend(unread.iter().map(|fault| format!("{UNREAD_COLUMN}{fault}")));
-        // Several features can come from one column.
-        notes.dedup();
-        if let Some(first) = first_fault {
-            notes.push(left_out(all - counted, all, &first));
-        }
-        notes.extend(
-            workload.schema().map(|own| doubt_reaches(own, reaches, counted)).unwrap_or_default(),
-        );
-        let judged =
-            workload.schema().filter(|_| WorkloadKind::from(workload) != WorkloadKind::Stats);
-        notes.extend(judged.and_then(|schema| doubt_labels(schema, &roles.labels)));
-        let is_beyond = counted as u64 > most;
+        let (all, counted, most) =
+            (read.summary.rows, read.summary.counted, workload.max_table_rows());
+        let mut notes = list_notes(&read.summary, workload, schema);
         if takes_all {
-            notes.extend(is_beyond.then(|| {
+            notes.extend((counted as u64 > most).then(|| {
                 format!(
                     "the table has {counted} usable rows, but the job expects at most {most} (max_rows), so each sum is capped \
                      at the maximum for {most} rows. Ask for a job with a larger max_rows"
                 )
             }));
-            return Ok(Self { rows, losses, notes, role_fault });
-        }
-        // The same work whether rows count or not.
-        if all as u64 > most {
-            let keys = keys((&rows, &roles), &[&encode(workload), party.as_bytes()])?;
-            let chosen = lowest(&keys, drawn_rows(most));
-            let taken = chosen.iter().filter(|row| roles.is_counted(**row)).count();
-            rows.retain(&chosen, taken);
+        } else if all as u64 > most {
+            // The same work whether rows count or not.
+            draw_rows(&mut read, (workload, party), &shard_sizes)?;
+            let taken = read.rows.count();
             notes.extend((taken < counted).then(|| too_many(taken, counted)));
         }
-        Ok(Self { rows, losses, notes, role_fault })
+        let date_fault = settle_dates(&mut read, workload)?;
+        let TableRead { rows, summary, .. } = read;
+        let (losses, unknown_classes) =
+            (summary.list_losses(schema), (summary.unknown_classes, all));
+        let weight_fault = summary
+            .bad_weight
+            .map(|fault| format!("rows with a bad weight do not count. The first: {fault}"));
+        Ok(Self { rows, losses, notes, unknown_classes, role_fault: weight_fault.or(date_fault) })
     }
+}
+
+/// Returns what the owner of a table should know before the job draws from its rows.
+fn list_notes(summary: &ReadSummary, workload: &Workload, schema: &Schema) -> Vec<String> {
+    let (all, counted, mut notes) = (summary.rows, summary.counted, Vec::new());
+    if all == 0 {
+        notes.push("the table has no rows, so it contributes nothing to this job".to_owned());
+    }
+    notes.extend(summary.unread.iter().map(|fault| format!("{UNREAD_COLUMN}{fault}")));
+    // Several features can come from one column.
+    notes.dedup();
+    notes.extend(summary.first_fault.as_ref().map(|first| left_out(all - counted, all, first)));
+    notes.extend(doubt_reaches(schema, summary.reaches.clone(), counted));
+    if WorkloadKind::from(workload) != WorkloadKind::Stats {
+        notes.extend(doubt_labels(schema, summary.classes));
+    }
+    notes
+}
+
+/// Keeps only the rows that are drawn of a table above the limit. Its shards, if it has any, have these sizes.
+fn draw_rows(
+    read: &mut TableRead,
+    (workload, party): (&Workload, &str),
+    shard_sizes: &[usize],
+) -> Result<(), LearnError> {
+    // The settings can be long, and are hashed once.
+    let seed = hash_parts("quorate/chosen-rows/seed/1", &[&encode(workload), party.as_bytes()]).0;
+    let choose = |hashed| {
+        let keys = separate_equal_rows(hashed, &seed);
+        let chosen = lowest(&keys, drawn_rows(workload.max_table_rows()));
+        (chosen.iter().filter(|row| keys[**row] != u64::MAX).count(), chosen)
+    };
+    let Some(sharded) = &mut read.rows.sharded else {
+        let (_, chosen) = choose(hash_rows(read, &seed)?);
+        read.retain(&chosen);
+        return Ok(());
+    };
+    let mut all = HashedRows::default();
+    sharded.shards.run(ShardTask::Hash(workload.clone(), seed), |own: HashedRows| {
+        all.0.extend(own.0);
+        all.1.extend(own.1);
+    })?;
+    let (counted, chosen) = choose(all);
+    (sharded.rows, sharded.choice.kept) = (chosen.len(), Some(deal_rows(&chosen, shard_sizes)));
+    read.rows.counted = counted;
+    Ok(())
+}
+
+/// Tells the shards where their validation rows begin, if dates choose them. Returns why there are none, with the remedy.
+fn settle_dates(read: &mut TableRead, workload: &Workload) -> Result<Option<String>, LearnError> {
+    let Workload::Boost(spec) = workload.whole() else { return Ok(None) };
+    let Some(date) = find_date_column(&spec.schema) else { return Ok(None) };
+    let dates = match &read.rows.sharded {
+        Some(sharded) => sharded.list_dates()?,
+        None => list_dates(&read.roles, &spec.schema),
+    };
+    let first = find_newest(dates, spec.held_out_permille);
+    read.rows.sharded.iter_mut().for_each(|sharded| sharded.choice.newest = Some(first));
+    Ok(first.is_infinite().then(|| {
+        format!(
+            "this party has no validation rows, because column {date} has too few different dates; correct the column, or ask \
+             for a job without validation_date"
+        )
+    }))
 }
 
 /// How many rows are drawn of a table that has more than `most`: a power of two, at most three quarters of it.
@@ -175,17 +243,22 @@ pub(crate) fn key(parts: &[&[u8]]) -> u64 {
     hash.0.first_chunk::<8>().map_or(0, |bytes| u64::from_le_bytes(*bytes)).min(u64::MAX - 1)
 }
 
-/// By what rows are drawn: the hash of a row's content, of equal rows each another one. Those that do not count come last.
-fn keys((blocks, rows): (&RowBlocks, &Dataset), seed: &[&[u8]]) -> Result<Vec<u64>, LearnError> {
-    // The settings can be long, and are hashed once.
-    let seed = hash_parts("quorate/chosen-rows/seed/1", seed).0;
+/// The hash of each row's content, and whether the row counts.
+type HashedRows = (Vec<u64>, Vec<bool>);
+
+pub(super) fn hash_rows(read: &TableRead, seed: &[u8; 32]) -> Result<HashedRows, LearnError> {
     let hash = |_, data: &Dataset| {
         let mut content = Vec::new();
-        let keys = (0..data.rows).map(|row| key(&[&seed, data.encode_row(row, &mut content)]));
+        let keys = (0..data.rows).map(|row| key(&[seed, data.encode_row(row, &mut content)]));
         Ok(keys.collect::<Vec<u64>>())
     };
-    let mut keys = BlockSource::Stored(blocks).map(hash)?.concat();
-    let mut order: Vec<usize> = (0..rows.rows).collect();
+    let is_counted = (0..read.roles.rows).map(|row| read.roles.is_counted(row));
+    Ok((BlockSource::Stored(&read.rows).map(hash)?.concat(), is_counted.collect()))
+}
+
+/// Returns the keys by which rows are drawn: each of equal rows gets another one, and those that do not count come last.
+fn separate_equal_rows((mut keys, is_counted): HashedRows, seed: &[u8; 32]) -> Vec<u64> {
+    let mut order: Vec<usize> = (0..keys.len()).collect();
     order.sort_unstable_by_key(|row| (keys[*row], *row));
     let (mut before, mut alike) = (None, 0u64);
     for row in order {
@@ -193,15 +266,11 @@ fn keys((blocks, rows): (&RowBlocks, &Dataset), seed: &[&[u8]]) -> Result<Vec<u6
         alike = if before == Some(own) { alike + 1 } else { 0 };
         before = Some(own);
         if alike > 0 {
-            keys[row] = key(&[&seed, &own.to_le_bytes(), &alike.to_le_bytes()]);
+            keys[row] = key(&[seed, &own.to_le_bytes(), &alike.to_le_bytes()]);
         }
     }
-    for (row, key) in keys.iter_mut().enumerate() {
-        if !rows.is_counted(row) {
-            *key = u64::MAX;
-        }
-    }
-    Ok(keys)
+    keys.iter_mut().zip(is_counted).filter(|row| !row.1).for_each(|(key, _)| *key = u64::MAX);
+    keys
 }
 
 /// The rows in which all of these columns can be read.

@@ -133,17 +133,10 @@ fn is_case(class: &str, other: &str) -> bool {
     has(&CASE_WORDS) && !has(&NEGATIONS)
 }
 
-/// Returns what to ask the owner of rows with these labels, if most of them are of the class to find: in nearly all tables
+/// Returns what to ask the owner of so many rows of each class, if most of them are of the class to find: in nearly all tables
 /// that class is the rarer one. So too if many rows have none of it.
-pub(crate) fn doubt_labels(schema: &Schema, labels: &[u32]) -> Option<String> {
+pub(crate) fn doubt_labels(schema: &Schema, [others, cases]: [u64; 2]) -> Option<String> {
     let [other, class] = schema.classes.as_slice() else { return None };
-    let mut rows = [0u64; 2];
-    for label in labels {
-        if let Some(rows) = rows.get_mut(*label as usize) {
-            *rows += 1;
-        }
-    }
-    let [others, cases] = rows;
     if cases == 0 && others >= 1000 {
         let target = &schema.target;
         return Some(format!(

@@ -116,24 +116,10 @@ impl Dataset {
         self.with_columns(&numbers, &[])
     }
 
-    /// Returns for each row whether it is among the newest `permille`, or `None` if the schema has no date column.
-    ///
-    /// Rows with the same date are on the same side. Rows without a date are used for training.
-    ///
-    /// # Security
-    /// No row is chosen if ties allow only far fewer or more, or a column with one odd value would cut off that row.
-    pub(super) fn choose_newest(&self, schema: &Schema, permille: u16) -> Option<Vec<bool>> {
+    /// Returns for each row whether its validation date is `first` or later. Rows without a date are used for training.
+    pub(super) fn choose_from(&self, schema: &Schema, first: f64) -> Option<Vec<bool>> {
         let dates = self.list_values(schema, |role| *role == ColumnRole::ValidationDate)?;
-        let dates: Vec<f64> = dates.collect();
-        let counted = (0..self.rows).filter(|row| self.is_counted(*row)).map(|row| dates[row]);
-        let mut sorted: Vec<f64> = counted.filter(|date| !date.is_nan()).collect();
-        sorted.sort_unstable_by(|a, b| b.total_cmp(a));
-        let (all, wanted) = (self.count(), self.count() * usize::from(permille) / 1000);
-        let ends = (wanted / 2).max(1)..sorted.len().min(all - all / 4);
-        let ends = ends.filter(|end| sorted[*end] < sorted[end - 1]);
-        let end = ends.min_by_key(|end| end.abs_diff(wanted));
-        let first = end.map_or(f64::INFINITY, |end| sorted[end - 1]);
-        Some(dates.iter().map(|date| *date >= first).collect())
+        Some(dates.map(|date| date >= first).collect())
     }
 
     /// Stops counting the rows whose weight is not within its bounds, and describes the first. `rows` are their rows in `table`.
@@ -172,6 +158,32 @@ impl Dataset {
             }
         }
     }
+}
+
+/// Returns the validation date of each row that counts. `roles` has only the [columns with a role](keep_role_columns).
+pub(super) fn list_dates(roles: &Dataset, schema: &Schema) -> Vec<f64> {
+    let dates =
+        roles.list_values(&keep_role_columns(schema), |role| *role == ColumnRole::ValidationDate);
+    let rows = dates.into_iter().flatten().enumerate();
+    rows.filter(|(row, _)| roles.is_counted(*row)).map(|(_, date)| date).collect()
+}
+
+/// Returns the first date of the newest `permille` of these rows. Rows with the same date are on the same side.
+///
+/// # Security
+/// The date is infinite if ties allow only far fewer or more rows, or a column with one odd value would cut off that row.
+pub(super) fn find_newest(mut dates: Vec<f64>, permille: u16) -> f64 {
+    let (all, wanted) = (dates.len(), dates.len() * usize::from(permille) / 1000);
+    dates.retain(|date| !date.is_nan());
+    dates.sort_unstable_by(|a, b| b.total_cmp(a));
+    let ends = (wanted / 2).max(1)..dates.len().min(all - all / 4);
+    let ends = ends.filter(|end| dates[*end] < dates[end - 1]);
+    ends.min_by_key(|end| end.abs_diff(wanted)).map_or(f64::INFINITY, |end| dates[end - 1])
+}
+
+/// Returns the column whose dates choose the validation rows.
+pub(super) fn find_date_column(schema: &Schema) -> Option<&str> {
+    schema.roles().find(|(_, role)| **role == ColumnRole::ValidationDate).map(|(name, _)| name)
 }
 
 /// Returns the schema with only the columns that have a role.

@@ -1,6 +1,9 @@
 //! Reads all rows of a table for a job, one column at a time, so that a large table is never in memory as a whole.
 
+use core::hint::select_unpredictable;
+
 use quorate_protocols::workload::{Column, ColumnKind, ColumnRole, Schema, Workload};
+use serde::{Deserialize, Serialize};
 
 use super::LearnError;
 use super::blocks::{RowBlocks, count_block_rows};
@@ -25,16 +28,67 @@ pub(crate) struct TableRead {
     pub(crate) rows: RowBlocks,
     /// The same rows with only the [columns that have a role](keep_role_columns).
     pub(super) roles: Dataset,
+    pub(super) summary: ReadSummary,
+}
+
+/// What the owner of some rows should know of them. It adds up over shards.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct ReadSummary {
+    pub(super) rows: usize,
+    /// Rows that have a label, and those of them that also have a weight.
+    labelled: usize,
+    pub(super) counted: usize,
+    /// Rows that count with the labels 0 and 1.
+    pub(super) classes: [u64; 2],
+    /// Rows whose target is neither missing nor a class.
+    pub(super) unknown_classes: usize,
     /// The largest magnitude in each numeric column.
     pub(super) reaches: Vec<f64>,
     /// What the job has no place for in the rows that count, column by column.
-    pub(super) losses: Vec<UnusableValues>,
+    pub(super) losses: Vec<ColumnLoss>,
     /// Why the first row does not count, if any does not.
-    pub(super) first_fault: Option<LearnError>,
+    pub(super) first_fault: Option<String>,
     /// Columns of which nothing tells how they are written: all their values count as missing.
-    pub(super) unread: Vec<LearnError>,
+    pub(super) unread: Vec<String>,
     /// The first weight that is not within its bounds. Such rows do not count.
-    pub(super) bad_weight: Option<LearnError>,
+    pub(super) bad_weight: Option<String>,
+}
+
+/// The values of a column that are clipped, unknown and missing, and the first of them.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct ColumnLoss([usize; 3], Option<(u64, String)>);
+
+impl ReadSummary {
+    pub(super) fn add(&mut self, other: Self) {
+        self.rows += other.rows;
+        self.labelled += other.labelled;
+        self.counted += other.counted;
+        self.classes = [0, 1].map(|class| self.classes[class] + other.classes[class]);
+        self.unknown_classes += other.unknown_classes;
+        self.reaches.resize(other.reaches.len(), 0.0);
+        self.reaches.iter_mut().zip(other.reaches).for_each(|(all, own)| *all = all.max(own));
+        self.losses.resize_with(other.losses.len(), ColumnLoss::default);
+        for (all, own) in self.losses.iter_mut().zip(other.losses) {
+            *all =
+                ColumnLoss([0, 1, 2].map(|kind| all.0[kind] + own.0[kind]), all.1.take().or(own.1));
+        }
+        self.first_fault = self.first_fault.take().or(other.first_fault);
+        self.bad_weight = self.bad_weight.take().or(other.bad_weight);
+        if self.unread.is_empty() {
+            self.unread = other.unread;
+        }
+    }
+
+    /// Returns the columns that lose values.
+    pub(super) fn list_losses(&self, schema: &Schema) -> Vec<UnusableValues> {
+        let names = schema.columns.iter().map(|column| &column.name).chain([&schema.target]);
+        let describe = |(column, ColumnLoss(lost, example)): (&String, &ColumnLoss)| {
+            let ([clipped, unknown, missing], column, example) =
+                (*lost, column.clone(), example.clone());
+            UnusableValues { column, rows: self.labelled, clipped, unknown, missing, example }
+        };
+        names.zip(&self.losses).filter(|(_, loss)| loss.0 != [0; 3]).map(describe).collect()
+    }
 }
 
 /// One column of a [`TableRead`].
@@ -55,6 +109,19 @@ impl TableRead {
     /// # Errors
     /// [`LearnError::Data`] when a column is absent or damaged, [`LearnError::State`] when the job takes no table.
     pub(crate) fn new(table: &Table, workload: &Workload) -> Result<Self, LearnError> {
+        Self::read(table, workload, Scratch::on_disk)
+    }
+
+    /// As [`TableRead::new`], for rows that are needed only for a moment.
+    pub(super) fn in_memory(table: &Table, workload: &Workload) -> Result<Self, LearnError> {
+        Self::read(table, workload, Scratch::default)
+    }
+
+    fn read(
+        table: &Table,
+        workload: &Workload,
+        if_large: fn() -> Scratch,
+    ) -> Result<Self, LearnError> {
         let schema = workload.schema().ok_or(LearnError::State)?;
         let target = schema.has_target().then(|| table.position(&schema.target)).transpose()?;
         for column in schema.columns.iter().filter(|column| workload.requires(column)) {
@@ -70,10 +137,11 @@ impl TableRead {
         };
         let columns: Vec<&Column> = schema.columns.iter().chain(&real).collect();
         let needed = columns.iter().copied().filter(|column| is_needed(column));
-        let (labels, first_fault) = read_labels(table, schema, (target, real.as_ref()), needed);
+        let (labels, unknown_classes, first_fault) =
+            read_labels(table, schema, (target, real.as_ref()), needed);
 
         let is_large = table.rows().saturating_mul(columns.len()) > LARGE_TABLE_CELLS;
-        let scratch = if is_large { Scratch::on_disk() } else { Scratch::default() };
+        let scratch = if is_large { if_large() } else { Scratch::default() };
         let size = count_block_rows(schema.parts().count());
         let read = |column: &&Column| {
             let position = table.locate(&column.name).ok().filter(|_| column.role().is_none());
@@ -84,22 +152,38 @@ impl TableRead {
         let mut columns =
             map_on_cores(columns.iter(), if is_large { COLUMNS_AT_A_TIME } else { 1 }, read);
         table.check_decoding()?;
-        let losses = columns.iter_mut().filter_map(|own| own.loss.take()).collect();
-        let unread = columns.iter_mut().filter_map(|own| own.unread.take()).collect();
+        let shorten =
+            |own: UnusableValues| ColumnLoss([own.clipped, own.unknown, own.missing], own.example);
+        let mut summary = ReadSummary {
+            rows: labels.len(),
+            labelled: labels.iter().filter(|label| **label != NOT_COUNTED).count(),
+            unknown_classes,
+            losses: columns
+                .iter_mut()
+                .map(|own| own.loss.take().map(shorten).unwrap_or_default())
+                .collect(),
+            first_fault: first_fault.map(|fault| fault.to_string()),
+            unread: columns
+                .iter()
+                .filter_map(|own| Some(own.unread.as_ref()?.to_string()))
+                .collect(),
+            ..ReadSummary::default()
+        };
 
-        let (mut rows, mut reaches, mut values) = (RowBlocks::default(), Vec::new(), Vec::new());
+        let (mut rows, mut values) = (RowBlocks::default(), Vec::new());
         for (own, column) in columns.into_iter().zip(&schema.columns) {
             let (number, level) = nothing(&column.kind);
             rows.numbers.extend(number.map(|_| own.numbers));
             rows.levels.extend(level.map(|_| own.levels));
-            reaches.extend(number.map(|_| own.reach));
+            summary.reaches.extend(number.map(|_| own.reach));
             values.extend(number.and(column.role()).map(|_| own.role_values));
         }
         let numeric = (0..labels.len()).flat_map(|row| values.iter().map(move |own| own[row]));
         let mut roles =
             Dataset { rows: labels.len(), numeric: numeric.collect(), levels: Vec::new(), labels };
         let of_roles = keep_role_columns(schema);
-        let bad_weight = roles.reject_bad_weights((table, 0..), &of_roles);
+        summary.bad_weight =
+            roles.reject_bad_weights((table, 0..), &of_roles).map(|fault| fault.to_string());
         roles.skip_weightless_rows(&of_roles);
         for labels in roles.labels.chunks(size) {
             rows.labels
@@ -107,40 +191,35 @@ impl TableRead {
             rows.sizes.push(labels.len());
         }
         (rows.scratch, rows.counted) = (scratch, roles.count());
-        Ok(Self { rows, roles, reaches, losses, first_fault, unread, bad_weight })
+        summary.counted = rows.counted;
+        summary.classes =
+            [0, 1].map(|class| roles.labels.iter().filter(|label| **label == class).count() as u64);
+        Ok(Self { rows, roles, summary })
     }
 
-    /// Returns why the weights or the dates do not fit the job, with the remedy.
-    pub(super) fn find_role_fault(&self, workload: &Workload) -> Option<String> {
-        if let Some(fault) = &self.bad_weight {
-            return Some(format!("rows with a bad weight do not count. The first: {fault}"));
-        }
-        let Workload::Boost(spec) = workload.whole() else { return None };
-        let schema = keep_role_columns(&spec.schema);
-        let (date, _) = schema.roles().find(|(_, role)| **role == ColumnRole::ValidationDate)?;
-        let newest = self.roles.choose_newest(&schema, spec.held_out_permille)?;
-        (!newest.contains(&true)).then(|| {
-            format!(
-                "this party has no validation rows, because column {date} has too few different dates; correct the column, or ask \
-                 for a job without validation_date"
-            )
-        })
+    /// Keeps only these ascending rows.
+    pub(super) fn retain(&mut self, rows: &[usize]) {
+        self.roles = self.roles.select(rows);
+        self.rows.retain(rows, self.roles.count());
     }
 }
 
-/// Returns the label of each row, and why the first row without one does not count. A row needs a value in each `needed` column.
+/// Returns the label of each row, the number of unknown classes, and why the first row without a label does not count. A row needs a
+/// value in each `needed` column.
 fn read_labels<'a>(
     table: &Table,
     schema: &Schema,
     (target, real): (Option<usize>, Option<&Column>),
     needed: impl Iterator<Item = &'a Column>,
-) -> (Vec<u32>, Option<LearnError>) {
+) -> (Vec<u32>, usize, Option<LearnError>) {
     let (mut labels, mut faults) = (vec![0; table.rows()], Vec::new());
-    let mut unnamed = None;
+    let (mut unnamed, mut unknown) = (None, 0);
     if let (Some(target), None) = (target, real) {
         let classes = LevelIndex::new(&schema.classes);
         for (row, label) in labels.iter_mut().enumerate() {
-            *label = classes.find(table.cell(row, target)).unwrap_or(NOT_COUNTED);
+            let cell = table.cell(row, target);
+            *label = classes.find(cell).unwrap_or(NOT_COUNTED);
+            unknown += usize::from(*label == NOT_COUNTED && !cell.is_missing());
         }
         let row = labels.iter().position(|label| *label == NOT_COUNTED);
         unnamed = row.map(|row| no_class(table, target, schema, row));
@@ -166,7 +245,11 @@ fn read_labels<'a>(
         }
         faults.extend(first.map(|row| (first, reader.fault(row))));
     }
-    (labels, faults.into_iter().min_by_key(|(row, _)| *row).map(|(_, fault)| fault).or(unnamed))
+    (
+        labels,
+        unknown,
+        faults.into_iter().min_by_key(|(row, _)| *row).map(|(_, fault)| fault).or(unnamed),
+    )
 }
 
 /// Reads a column into blocks of `size` rows.
@@ -191,6 +274,23 @@ fn read_column(
         }
     };
     for (first, labels) in (0..).step_by(size).zip(labels.chunks(size)) {
+        if let (Some(values), Some(missing)) =
+            (reader.as_mut().and_then(|own| own.read_plain(first, labels)), gap.0)
+        {
+            let fill = |u: &f64| select_unpredictable(u.is_nan(), missing, *u).to_le_bytes();
+            let mark = |u: &f64| u32::from(!u.is_nan()).to_le_bytes();
+            read.reach = values
+                .iter()
+                .fold(read.reach, |reach, u| if u.abs() > reach { u.abs() } else { reach });
+            read.numbers
+                .push(scratch.store(Vec::from_iter(values.iter().map(fill)).into_flattened()));
+            read.levels.extend(
+                gap.1.map(|_| {
+                    scratch.store(Vec::from_iter(values.iter().map(mark)).into_flattened())
+                }),
+            );
+            continue;
+        }
         let mut numbers = Vec::with_capacity(gap.0.map_or(0, |_| labels.len()));
         let mut levels = Vec::with_capacity(gap.1.map_or(0, |_| labels.len()));
         for (row, label) in (first..).zip(labels) {

@@ -1,5 +1,7 @@
 //! Converts the values of an Arrow array to cells. A number becomes a text only if a float cannot hold its digits.
 
+use std::borrow::Cow;
+
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{
     Date32Type, Date64Type, Decimal32Type, Decimal64Type, Decimal128Type, Decimal256Type,
@@ -39,6 +41,15 @@ pub(super) fn is_supported(field: &Field) -> bool {
         DataType::Interval(_) | DataType::RunEndEncoded(..) | DataType::Dictionary(..) => false,
         kind => !kind.is_nested(),
     }
+}
+
+/// Returns the values of an array of 64-bit floats, with NaN for a null.
+pub(super) fn find_doubles(array: &dyn Array) -> Option<Cow<'_, [f64]>> {
+    let array = array.as_primitive_opt::<Float64Type>()?;
+    Some(match array.null_count() {
+        0 => Cow::Borrowed(array.values()),
+        _ => array.iter().map(|value| value.unwrap_or(f64::NAN)).collect(),
+    })
 }
 
 /// Visits one cell for each row. Those of an array that is not [supported](is_supported) are empty.

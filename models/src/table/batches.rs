@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use arrow_array::RecordBatch;
 use arrow_schema::{DataType, Field, Fields};
 
-use super::arrow_cells::{is_supported, visit_cells};
+use super::arrow_cells::{find_doubles, is_supported, visit_cells};
 use super::builder::check_names;
 use super::column::{CellStore, MAX_CELL};
 use super::folder::{PartLabel, match_names};
@@ -248,6 +248,10 @@ impl Parts {
                 allowance.spend((rows as u64).saturating_mul(positions.len().max(1) as u64))?;
                 for (array, at) in batch.columns().iter().zip(&stores) {
                     let store = &mut all.stores[*at];
+                    if let Some(values) = find_doubles(array) {
+                        store.push_numbers(&values);
+                        continue;
+                    }
                     visit_cells(array, &mut |cell| match cell {
                         Cell::Number(value) => store.push_number(value),
                         Cell::Empty => store.push(""),

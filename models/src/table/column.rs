@@ -1,6 +1,7 @@
 //! One column of a table: numbers in eight bytes each, or texts one after the other.
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
@@ -158,6 +159,13 @@ impl CellStore {
             && matches!(&self.cells, StoredCells::Numbers(numbers) if numbers.others.is_empty())
     }
 
+    /// Returns the numbers of some rows, NaN for an empty cell, if the column [is plain](Self::is_plain) and one piece holds them.
+    pub(super) fn find_plain(&self, rows: Range<usize>) -> Option<&[f64]> {
+        let StoredCells::Numbers(numbers) = &self.cells else { return None };
+        let piece = numbers.pieces.get(rows.start / PIECE).filter(|_| self.is_plain())?;
+        piece.get(rows.start % PIECE..)?.get(..rows.len())
+    }
+
     pub(super) const fn decimals(&self) -> Option<usize> {
         self.decimals
     }
@@ -221,6 +229,27 @@ impl CellStore {
             StoredCells::Numbers(numbers) if value.is_finite() => numbers.number(value),
             _ if value.is_nan() => self.push(""),
             _ => self.push(&self.printed(value)),
+        }
+    }
+
+    /// As [`Self::push_number`] for each value.
+    #[cfg(feature = "arrow")]
+    pub(super) fn push_numbers(&mut self, mut values: &[f64]) {
+        let has_infinity = values.iter().fold(false, |found, value| found | value.is_infinite());
+        let (StoredCells::Numbers(numbers), false) = (&mut self.cells, has_infinity) else {
+            return values.iter().for_each(|value| self.push_number(*value));
+        };
+        let find_fraction = || values.iter().position(|value| value.fract().abs() > 0.0);
+        self.decimals = self.decimals.or_else(|| Some(numbers.rows + find_fraction()?));
+        // Adding the negative zero changes no number.
+        let zero = if self.by_cell.is_some() { 0.0 } else { -0.0 };
+        while let Some((first, rest)) = values.split_first() {
+            numbers.number(first + zero);
+            let Some(piece) = numbers.pieces.last_mut() else { return };
+            let fitting;
+            (fitting, values) = rest.split_at(rest.len().min(PIECE - piece.len()));
+            piece.extend(fitting.iter().map(|value| value + zero));
+            numbers.rows += fitting.len();
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! A job names its columns, but a table keeps all of them: a party's sketch must see a change in any column.
 
-use std::ops::Deref;
+use std::ops::{Deref, Range};
 use std::sync::{Arc, OnceLock};
 
 use super::column::CellStore;
@@ -86,6 +86,12 @@ impl Table {
     pub fn check_decoding(&self) -> Result<(), LearnError> {
         let describe = |fault| Err(LearnError::Data(format!("{}: {fault}", self.name)));
         self.decoding_fault.get().map_or(Ok(()), describe)
+    }
+
+    /// Returns the numbers in some rows of a column and their unit, if no cell needs parsing. An empty cell is NaN.
+    pub(crate) fn find_plain(&self, position: usize, rows: Range<usize>) -> Option<(&[f64], f64)> {
+        let column = self.columns.get(position)?;
+        Some((column.store.find_plain(rows)?, column.unit))
     }
 
     /// Returns a table of just one column that is not decoded yet, so that its cells are freed after use. Returns `None` if the

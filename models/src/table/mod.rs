@@ -35,6 +35,7 @@ mod parts_tests;
 mod percent;
 mod records;
 mod rows;
+pub(crate) mod shards;
 pub(crate) mod sketch;
 #[cfg(test)]
 mod tests;
@@ -264,6 +265,8 @@ pub struct Table {
     options: ReadOptions,
     /// Why a column in use could not be decoded on demand.
     decoding_fault: Arc<OnceLock<String>>,
+    /// Where all rows are, if those here are only a sample.
+    shards: Option<shards::Shards>,
 }
 
 #[derive(Clone)]
@@ -465,7 +468,7 @@ impl Table {
         };
         let columns = stores.into_iter().zip(&header).map(column).collect();
         let (lines, notes, decoding_fault) = Default::default();
-        Self { name, header, columns, lines, rows, notes, options, decoding_fault }
+        Self { name, header, columns, lines, rows, notes, options, decoding_fault, shards: None }
     }
 
     /// Refuses a table without rows, and leaves out a row of totals.

@@ -54,6 +54,7 @@ impl Table {
     /// # Errors
     /// [`LearnError::Data`] when a rule is about no column, or a name would then stand twice.
     pub fn adapt(&mut self, own: &OwnColumns) -> Result<(), LearnError> {
+        self.shards.iter_mut().for_each(|shards| shards.adapt(own));
         let places =
             own.rename.keys().map(|name| self.position(name)).collect::<Result<Vec<_>, _>>()?;
         for (place, name) in places.into_iter().zip(own.rename.values()) {

@@ -8,20 +8,18 @@
 //! A change is large only if it shows in every column with many values. An export date, new row numbers or recomputed balances
 //! change some columns in all rows, but a job can read just the others.
 
-use std::collections::BTreeMap;
-use std::hash::Hasher as _;
+mod draft;
 
-use chrono::{Datelike as _, Timelike as _};
+use std::collections::BTreeMap;
+
 use quorate_protocols::workload::{Column, ColumnRole, Workload};
 use serde::{Deserialize, Serialize};
-use siphasher::sip::SipHasher13;
 
-use super::cell_type::{is_missing, parse_truth};
 use super::words::find_truth;
-use super::{Cell, CellValue, LevelIndex, Table, TimePart, meaning, name_key};
-use crate::cores::on_all_cores;
+use super::{meaning, name_key};
 use crate::learn::held_out::is_marked_seed;
 use crate::schema_file::PartySchema;
+pub(crate) use draft::SketchRequest;
 
 /// Rows that a large change adds or removes.
 pub const LARGE_CHANGE: u32 = 300;
@@ -31,10 +29,6 @@ const CELLS: usize = 2048;
 const MANY_VALUES: f64 = 0.5;
 /// The same for about 20 values. With fewer, the rows of a large change can cancel out by chance.
 const SOME_VALUES: f64 = 0.2;
-/// Rows of a column that one core hashes at a time.
-const HASHED_ROWS: usize = 1 << 15;
-/// The bits of a hash that [`Cells`] read.
-const CELL_BITS: u64 = 0xff_ffff;
 
 /// The rows of a table that a job counts: those with one of its classes, those with a numeric target, or all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -199,6 +193,12 @@ impl Cells {
         Self { sums }
     }
 
+    fn add(&mut self, other: &Self) {
+        for (sum, own) in self.sums.iter_mut().zip(&other.sums) {
+            *sum = (sum.0.wrapping_add(own.0), sum.1.wrapping_add(own.1));
+        }
+    }
+
     /// Returns a lower bound on the number of values that only one of the two has.
     fn count_differences(&self, other: &Self) -> f64 {
         let count = |(one, other): (&(u32, u8), &(u32, u8))| match one.0.abs_diff(other.0) {
@@ -235,189 +235,7 @@ impl Cells {
     }
 }
 
-/// A sketch while the columns are added to it.
-struct Draft {
-    /// For each row an odd hash of its label, or 0 if the row is left out. Empty if rows need no label.
-    labels: Vec<u64>,
-    is_counted: Vec<bool>,
-    columns: BTreeMap<String, ColumnSketch>,
-}
-
-impl Draft {
-    fn new(table: &Table, hasher: SipHasher13, selection: &RowSelection) -> Option<Self> {
-        let columns = BTreeMap::new();
-        if !selection.has_target() {
-            return Some(Self { labels: Vec::new(), is_counted: vec![true; table.rows], columns });
-        }
-        let target = table.position(&selection.target).ok()?;
-        let (classes, numbers) = (LevelIndex::new(&selection.classes), table.numbers(target).ok());
-        let counts = |row: usize| match selection.classes.is_empty() {
-            true => {
-                matches!(numbers.map(|own| own.get(row).or_truth()), Some(CellValue::Number(_)))
-            }
-            false => classes.find(table.cell(row, target)).is_some(),
-        };
-        let weights = selection
-            .weight
-            .as_ref()
-            .and_then(|name| table.numbers(table.source_position(name).ok()?).ok());
-        let has_weight = |row: usize| {
-            weights
-                .is_none_or(|own| matches!(own.get(row), CellValue::Number(weight) if weight > 0.0))
-        };
-        let is_counted: Vec<bool> =
-            (0..table.rows).map(|row| counts(row) && has_weight(row)).collect();
-        let has_label = |row: usize| is_counted[row] || !table.cell(row, target).is_missing();
-        // A creator that chose a sparse target could watch the few rows that have it.
-        let is_sparse = 4 * (0..table.rows).filter(|row| has_label(*row)).count() < table.rows;
-        let mut labels = vec![0; table.rows];
-        add_hashes(table, target, hasher, &mut labels);
-        for (row, label) in labels.iter_mut().enumerate() {
-            *label = if is_sparse || has_label(row) { *label | 1 } else { 0 };
-        }
-        Some(Self { labels, is_counted, columns })
-    }
-
-    /// Returns the hash of each row's label, or 0 for a row that is left out.
-    fn list_labels(&self) -> impl Iterator<Item = u64> {
-        self.labels.iter().copied().chain(core::iter::repeat(1))
-    }
-
-    fn count(&self, hashes: &[u64]) -> Cells {
-        Cells::of(hashes.iter().zip(&self.is_counted).filter(|row| *row.1).map(|row| *row.0))
-    }
-
-    fn add_column(&mut self, name: &str, hashes: &[u64]) {
-        let pairs =
-            hashes.iter().zip(self.list_labels()).map(|(hash, label)| hash.wrapping_mul(label));
-        let mark = pairs.fold(0, u64::wrapping_add);
-        self.columns.insert(name.to_owned(), ColumnSketch { mark, cells: self.count(hashes) });
-    }
-}
-
-/// Adds to `sums` the hash of each value of a column as jobs parse it, so that the file's format does not matter and reading flags do.
-///
-/// Spellings of a missing value or a boolean agree in the [`CELL_BITS`]. Another spelling is thus a change, because a job's levels may
-/// tell it apart, but never a large one.
-fn add_hashes(table: &Table, column: usize, hasher: SipHasher13, sums: &mut [u64]) {
-    if let Some(apart) = table.decode_apart(column) {
-        return add_hashes(&apart, 0, hasher, sums);
-    }
-    let numbers = table.numbers(column).ok();
-    let dates = table.has_dates(column).then(|| table.dates(column).ok()).flatten();
-    let hash_meaning = |text: &str| match parse_truth(text) {
-        Some(truth) => {
-            Some(hasher.hash(&[[3].as_slice(), &f64::from(truth).to_le_bytes()].concat()))
-        }
-        None => is_missing(text).then(|| hasher.finish()),
-    };
-    let hash = |row: usize| {
-        let mut hasher = hasher;
-        let mut write = |kind: u8, bytes: &[u8]| {
-            hasher.write_u8(kind);
-            hasher.write(bytes);
-        };
-        let stamp = dates.and_then(|dates| dates.get(row).ok().flatten());
-        match (stamp, numbers.map(|numbers| numbers.get(row)), table.cell(row, column)) {
-            (Some(stamp), ..) => {
-                write(1, &stamp.date.num_days_from_ce().to_le_bytes());
-                if let Some(time) = stamp.time {
-                    write(2, &time.num_seconds_from_midnight().to_le_bytes());
-                }
-            }
-            (_, Some(CellValue::Number(value)), _) | (.., Cell::Number(value)) => {
-                let mut bytes = [3; 9];
-                bytes[1..].copy_from_slice(&(value + 0.0).to_le_bytes());
-                return hasher.hash(&bytes);
-            }
-            (.., Cell::Text(text)) if !text.trim().is_empty() => {
-                write(4, text.trim().as_bytes());
-                if let Some(meaning) = hash_meaning(text.trim()) {
-                    return hasher.finish() & !CELL_BITS | meaning & CELL_BITS;
-                }
-            }
-            _ => {}
-        }
-        hasher.finish()
-    };
-    on_all_cores(sums.chunks_mut(HASHED_ROWS).enumerate(), |(part, sums)| {
-        let rows = (part * HASHED_ROWS..).zip(sums);
-        rows.for_each(|(row, sum)| *sum = sum.wrapping_add(hash(row)));
-    });
-}
-
-/// Returns the positions of the columns that a job can read under each name: all its spellings, and the hours and weekdays that
-/// differ from those of the timestamp.
-fn group_columns(table: &Table) -> BTreeMap<String, Vec<usize>> {
-    let mut groups = BTreeMap::<String, Vec<usize>>::new();
-    for (column, name) in table.header.iter().enumerate() {
-        let key = name_key(name);
-        let part = TimePart::split(&key)
-            .and_then(|(source, part)| Some((table.position(source).ok()?, part)));
-        let Some((source, part)) = part else {
-            groups.entry(key).or_default().push(column);
-            continue;
-        };
-        let derived = table.derive_column(source, part);
-        let is_same = |own: super::TableColumn| {
-            (0..table.rows).all(|row| own.store.get(row) == table.cell(row, column))
-        };
-        if !derived.is_some_and(is_same) {
-            groups.entry(name_key(&table.header[source])).or_default().push(column);
-        }
-    }
-    groups
-}
-
 impl TableSketch {
-    /// Returns the sketch for each selection whose target the table has.
-    #[must_use]
-    pub fn of_table(
-        table: &Table,
-        key: &[u8; 16],
-        selections: &[RowSelection],
-    ) -> Vec<(RowSelection, Self)> {
-        let keyed = SipHasher13::new_with_key(key);
-        let draft = |own: &RowSelection| Some((own.clone(), Draft::new(table, keyed, own)?));
-        let mut drafts: Vec<(RowSelection, Draft)> = selections.iter().filter_map(draft).collect();
-        let add = |sums: &mut [u64], hashes: &[u64]| {
-            sums.iter_mut().zip(hashes).for_each(|(sum, hash)| *sum = sum.wrapping_add(*hash));
-        };
-        let [mut all, mut whole, mut coarse] = [(); 3].map(|()| vec![0; table.rows]);
-        let (mut varying, mut few) = (0u64, 0u64);
-        for (name, columns) in group_columns(table) {
-            let named = SipHasher13::new_with_keys(keyed.hash(name.as_bytes()), keyed.hash(&[]));
-            let mut hashes = vec![0; table.rows];
-            columns.iter().for_each(|column| add_hashes(table, *column, named, &mut hashes));
-            drafts.iter_mut().for_each(|(_, draft)| draft.add_column(&name, &hashes));
-            add(&mut all, &hashes);
-            if hashes.iter().any(|hash| *hash != hashes[0]) {
-                add(&mut whole, &hashes);
-                varying ^= named.finish();
-                if Cells::of(hashes.iter().copied()).visibility() < MANY_VALUES {
-                    add(&mut coarse, &hashes);
-                    few ^= named.finish();
-                }
-            }
-        }
-        // A sum of sums would not show which values stand in one row.
-        let sums = all.iter_mut().chain(&mut whole).chain(&mut coarse);
-        sums.for_each(|sum| *sum = keyed.hash(&sum.to_le_bytes()));
-        let finish = |(selection, draft): (RowSelection, Draft)| {
-            let (mut mark, mut order) = (0u64, keyed);
-            for (hash, _) in all.iter().zip(draft.list_labels()).filter(|(_, label)| *label != 0) {
-                mark = mark.wrapping_add(*hash);
-                order.write(&hash.to_le_bytes());
-            }
-            let rows = draft.is_counted.iter().filter(|is_counted| **is_counted).count() as u64;
-            let whole = JointSketch { names: varying, cells: draft.count(&whole) };
-            let coarse = JointSketch { names: few, cells: draft.count(&coarse) };
-            let (table_rows, order, columns) = (table.rows as u64, order.finish(), draft.columns);
-            (selection, Self { rows, table_rows, mark, order, columns, whole, coarse })
-        };
-        drafts.into_iter().map(finish).collect()
-    }
-
     /// Returns the number of rows that count.
     #[must_use]
     pub const fn rows(&self) -> u64 {

@@ -1,13 +1,13 @@
 //! Implements the time zones that a schema file declares for times that are written without one.
 
 use chrono::{FixedOffset, NaiveDateTime, Offset as _, TimeZone as _};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::{ReadOptions, Stamp, Table, name_key};
 
 /// The zone in which a column's local times are written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(try_from = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
 pub(crate) enum TimeZone {
     Offset(FixedOffset),
     Named(chrono_tz::Tz),
@@ -20,6 +20,15 @@ impl TryFrom<String> for TimeZone {
         name.parse().map(Self::Offset).or_else(|_| name.parse().map(Self::Named)).map_err(|_| {
             format!("{name:?} is not a time zone; write a name such as \"Europe/Berlin\" or \"UTC\", or an offset such as \"+05:30\"")
         })
+    }
+}
+
+impl From<TimeZone> for String {
+    fn from(zone: TimeZone) -> Self {
+        match zone {
+            TimeZone::Offset(offset) => offset.to_string(),
+            TimeZone::Named(zone) => zone.name().to_owned(),
+        }
     }
 }
 

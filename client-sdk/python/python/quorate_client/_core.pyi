@@ -1,4 +1,4 @@
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from os import PathLike
 from pathlib import Path
 from typing import Any, final
@@ -16,14 +16,18 @@ __all__ = [
     "Unreachable",
     "WorseModel",
     "amounts",
+    "answer_request",
     "audit",
     "check_rows",
+    "check_sharded",
     "choose_edition",
     "choose_proof",
     "comparison",
     "continuation",
     "declare_weight",
+    "decrypt_file",
     "drift",
+    "encrypt_file",
     "evaluation",
     "export",
     "exposed_rows",
@@ -89,6 +93,7 @@ class Party:
         lose: float | None = None,
         score: int | None = None,
         reasons: bool = False,
+        shards: Callable[[bytes], Iterable[bytes]] | None = None,
     ) -> str: ...
     def interrupt(self) -> None: ...
     def close(self) -> None: ...
@@ -163,3 +168,9 @@ def declare_weight(file: str, frame: Frame, name: str) -> str: ...
 def threshold(model: str, choice: str) -> tuple[float, str]: ...
 def training(schema: str, model: str, parties: int) -> str: ...
 def stop_threads() -> None: ...
+def check_sharded(workload: str) -> None: ...
+def answer_request(
+    request: bytes, number: int, memo: bytes | None, load: Callable[[], Frame]
+) -> tuple[bytes, bytes | None]: ...
+def encrypt_file(key: bytes, name: bytes, content: bytes) -> bytes: ...
+def decrypt_file(key: bytes, name: bytes, file: bytes) -> bytes: ...

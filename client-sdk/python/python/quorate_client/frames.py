@@ -11,12 +11,22 @@ import numpy as np
 from . import _core
 
 
+def is_spark(data: Any) -> bool:
+    """Returns whether this is a frame of Spark or Spark Connect."""
+    return hasattr(type(data), "mapInArrow")
+
+
 def to_frame(data: Any) -> _core.Frame:
     """Converts a frame or a dictionary of columns to a table."""
     if isinstance(data, _core.Frame):
         return data
     if type(data).__name__ == "LazyFrame":
         raise TypeError("expected a table, but got a LazyFrame; call `.collect()` first")
+    if is_spark(data):
+        raise TypeError(
+            "only `job.fit`, `job.stats` and `job.evaluate` take a frame of Spark; pass `frame.toArrow()`, "
+            "or a sample such as `frame.sample(0.01).toArrow()`"
+        )
     if hasattr(data, "reset_index"):
         # The index of a pandas frame would come along as a column. Arrow shares memory that the caller may change.
         data = data.reset_index(drop=True).copy()

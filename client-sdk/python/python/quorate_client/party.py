@@ -13,7 +13,7 @@ import warnings
 import weakref
 from collections import defaultdict
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import cached_property
 from os import PathLike
 from pathlib import Path
@@ -23,12 +23,13 @@ import numpy as np
 
 from . import _core
 from .arrays import describe_array, describe_layout, flatten, label_order, to_array, unsort
-from .frames import to_frame
+from .frames import is_spark, to_frame
 from .jobs import WORKLOADS
 from .results import Evaluation, Mean, Model, Opened, Part, Scores, Statistics, Tuned
 from .schema import Schema, _schema_file
 
 Listener = Callable[[dict[str, Any]], None]
+_Folder = str | PathLike[str]
 #: Seconds without a word: before a wait is told, and between two lines about what a call does.
 QUIET = 4.0
 #: The method of `Job` for each workload. Variants of a training that have no table of their own use `fit`.
@@ -463,22 +464,47 @@ class Job:
         return vector
 
     def _take_part(
-        self, data: Any, schema: Any, lose: float | None, score: int | None, reasons: bool = False
+        self,
+        data: Any,
+        schema: Any,
+        lose: float | None,
+        score: int | None,
+        reasons: bool = False,
+        work: _Folder | None = None,
     ) -> Any:
-        with _schema_file(schema) as own:
-            left = self._core.take_part(self.id, to_frame(data), own, lose, score, reasons)
-            return json.loads(left)
+        """Returns what the job has left here, and under `rows` the table or its sample."""
+        with ExitStack() as stack:
+            own = stack.enter_context(_schema_file(schema))
+            if is_spark(data):
+                _core.check_sharded(self._core.workload(self.id))
+                from ._spark import pin_frame
 
-    def stats(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Statistics:
+                rows, shards = stack.enter_context(pin_frame(data, work))
+            else:
+                rows, shards = to_frame(data), None
+            left = self._core.take_part(self.id, rows, own, lose, score, reasons, shards)
+            return json.loads(left) | {"rows": rows}
+
+    def stats(
+        self,
+        data: Any,
+        *,
+        schema: Any = None,
+        lose: float | None = None,
+        work: _Folder | None = None,
+    ) -> Statistics:
         """Takes part in a statistics job with a frame, and returns the statistics over all parties.
 
         A repeated call returns the stored result. `schema` is this party's own `Schema` or its file. It maps the
         data to the job's columns. `lose` is the maximum fraction of a column that may be outside the job's range or
         categories. If a column exceeds it, the party contributes no rows, which the others cannot see. In a job with
         noise, it only warns you. Every method that takes a frame raises `Refused` if none of its rows counts.
+
+        Here and in `fit` and `evaluate`, the frame may be one of Spark. `work` is then a path or URI that the driver
+        and all executors can write.
         """
         self._check("stats")
-        left = self._take_part(data, schema, lose, None)
+        left = self._take_part(data, schema, lose, None, work=work)
         return Statistics.of(left["model"]["statistics"])
 
     def tune(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Tuned:
@@ -487,10 +513,17 @@ class Job:
         left = self._take_part(data, schema, lose, None)
         return Tuned.of(left["model"])
 
-    def evaluate(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Evaluation:
+    def evaluate(
+        self,
+        data: Any,
+        *,
+        schema: Any = None,
+        lose: float | None = None,
+        work: _Folder | None = None,
+    ) -> Evaluation:
         """Scores a frame with the job's model, and returns the model's quality over all parties' rows."""
         self._check("evaluate")
-        return Evaluation(self._take_part(data, schema, lose, None)["model"])
+        return Evaluation(self._take_part(data, schema, lose, None, work=work)["model"])
 
     def compare(
         self, data: Any, *, schema: Any = None, lose: float | None = None
@@ -514,18 +547,24 @@ class Job:
         found: dict[str, Any] = self._take_part(data, schema, lose, None)["model"]["audit"]
         return found
 
-    def fit(self, data: Any, *, schema: Any = None, lose: float | None = None) -> Model:
+    def fit(
+        self,
+        data: Any,
+        *,
+        schema: Any = None,
+        lose: float | None = None,
+        work: _Folder | None = None,
+    ) -> Model:
         """Trains a built-in model on a frame with the other parties, until the job ends.
 
         A repeated call returns the stored model. To train on other rows, create a new job.
         """
         self._check("fit")
-        rows = to_frame(data)
-        left = self._take_part(rows, schema, lose, None)
+        left = self._take_part(data, schema, lose, None, work=work)
         model = Model(left["model"], left["covers"])
         # The file may be gone when the model is saved.
         own = schema if isinstance(schema, Schema) else Schema.read(schema) if schema else None
-        model._remember_rows(rows, self._core.name, own)
+        model._remember_rows(left["rows"], self._core.name, own)
         return model
 
     def vertical(

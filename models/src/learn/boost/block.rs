@@ -7,8 +7,9 @@ use std::sync::Arc;
 use quorate_protocols::model::Boost;
 use quorate_protocols::payload::pair;
 use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout};
+use serde::{Deserialize, Serialize};
 
-use super::super::data::{Dataset, NOT_COUNTED};
+use super::super::data::{Dataset, NOT_COUNTED, weigh_once};
 use super::super::roles::{ONE_ROW, weigh};
 use super::BinnedRows;
 use super::descent::{BinnedColumn, Descent};
@@ -20,11 +21,10 @@ use super::slopes::{RowSlopes, compute_slopes, is_seen};
 pub(super) const ROW_BITS: u32 = 21;
 
 /// Training rows or validation rows, with what they need not compute again in every round.
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct BinnedBlock {
     columns: Arc<[BinnedColumn]>,
-    /// The rows without their values.
-    labels: Dataset,
+    labels: Vec<u32>,
     /// The weight of each row, or nothing if the schema has no weights.
     weights: Vec<i64>,
     /// Of each row a number by which its slopes are rounded; empty where each is rounded to the nearest one.
@@ -74,11 +74,7 @@ impl BinnedBlock {
         };
         Self {
             columns: columns.iter().map(gather).collect(),
-            labels: Dataset {
-                rows: rows.len(),
-                labels: select(&data.labels, rows),
-                ..Dataset::empty()
-            },
+            labels: select(&data.labels, rows),
             weights: select(&weights, rows),
             keys: select(keys, rows),
             scores: vec![base; rows.len() * spec.outputs()],
@@ -92,7 +88,7 @@ impl BinnedBlock {
     pub(super) fn mask(&self, kept: impl Iterator<Item = bool>) -> Self {
         let mut masked = self.clone();
         let mut weights = masked.weights.iter_mut();
-        for (label, is_kept) in masked.labels.labels.iter_mut().zip(kept) {
+        for (label, is_kept) in masked.labels.iter_mut().zip(kept) {
             *label = select_unpredictable(is_kept, *label, NOT_COUNTED);
             weights.next().into_iter().for_each(|weight| *weight *= i64::from(is_kept));
         }
@@ -100,12 +96,12 @@ impl BinnedBlock {
     }
 
     pub(super) const fn rows(&self) -> usize {
-        self.labels.rows
+        self.labels.len()
     }
 
     /// Returns the label of each row, and its weight in units of [`ONE_ROW`].
     pub(super) fn weigh_labels(&self) -> impl Iterator<Item = (u32, i64)> {
-        let rows = self.labels.weighted_labels().enumerate();
+        let rows = weigh_once(&self.labels).enumerate();
         rows.map(|(row, (label, once))| {
             (label, self.weights.get(row).map_or(once * ONE_ROW, |own| *own))
         })
@@ -216,7 +212,7 @@ impl BinnedBlock {
     /// same way as the others, so that time does not show it.
     fn list_words<const W: usize>(&self, spec: &BoostSpec, slopes: &[RowSlopes]) -> RowWords<W> {
         let is_sealed = spec.is_sealed();
-        let rows = slopes.iter().zip(self.weigh_labels()).zip(self.labels.weighted_labels());
+        let rows = slopes.iter().zip(self.weigh_labels()).zip(weigh_once(&self.labels));
         let words = rows.map(|(([g, h], (_, weight)), (_, once))| {
             let (g, h) = (weigh((*g).into(), weight), weigh((*h).into(), weight));
             let all = match W {
@@ -248,7 +244,7 @@ impl BinnedBlock {
             }));
             is_seen(spec, iteration, &values, label)
         };
-        let sample = self.labels.weighted_labels().enumerate().map(is_sampled).collect();
+        let sample = weigh_once(&self.labels).enumerate().map(is_sampled).collect();
         self.samples.retain(|own, _| own + spec.trees_at_a_time() > iteration);
         self.samples.insert(iteration, sample);
     }

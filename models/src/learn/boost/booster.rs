@@ -5,9 +5,10 @@ mod sealed;
 use quorate_protocols::model::{Boost, BoostTree, ModelState};
 use quorate_protocols::payload::{LOSS_BITS, SLOPE_BITS};
 use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout, Splits};
+use serde::{Deserialize, Serialize};
 
 use super::super::LearnError;
-use super::super::blocks::BlockSource;
+use super::super::blocks::{BlockSource, RowBlocks, split_count};
 use super::super::data::{Dataset, real_value};
 use super::super::held_out::Bins;
 use super::super::model::ROW_LOSS;
@@ -25,7 +26,7 @@ use crate::cores::{count_workers, fold_on_cores, on_all_cores, sum_on_cores};
 pub(super) const SLOPE_UNIT: f64 = 1.0 / (1u64 << SLOPE_BITS) as f64;
 
 /// A party in the middle of a training: what it need not compute again in every round.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub struct Booster {
     /// The last round that the party has computed.
     round: u32,
@@ -35,8 +36,7 @@ pub struct Booster {
     counted: u64,
     /// Of each row of each block whether no tree sees it, until the bins are known.
     held_out: Vec<Vec<bool>>,
-    /// The cells of all columns, once the rows are in their bins.
-    layout: Option<HistogramLayout>,
+    is_binned: bool,
     training: Vec<BinnedBlock>,
     validation: Vec<BinnedBlock>,
     progress: BlockProgress,
@@ -57,16 +57,43 @@ impl Booster {
         state: &ModelState,
         data: &Dataset,
     ) -> Result<Vec<i64>, LearnError> {
-        Ok(Self::contribute(kept, spec, state, BlockSource::Whole(data))?.1)
+        let words = Self::sum(kept, spec, state, BlockSource::Whole(data))?;
+        Ok(Self::finish(spec, state, words)?.1)
     }
 
-    /// Returns the row count and the body of a round.
-    pub(super) fn contribute(
+    /// Returns blocks without values, if the round that starts from `state` needs only what this booster keeps.
+    pub(in super::super) fn stand_in_for_rows(&self, state: &ModelState) -> Option<RowBlocks> {
+        let is_enough = self.is_binned && self.round <= state.boost()?.round;
+        is_enough.then(|| RowBlocks { sizes: self.sizes.clone(), ..RowBlocks::default() })
+    }
+
+    /// Returns the row count and the body of a round, given the words of [`Booster::sum`].
+    pub(super) fn finish(
+        spec: &BoostSpec,
+        state: &ModelState,
+        words: Vec<i64>,
+    ) -> Result<(u64, Vec<i64>), LearnError> {
+        let (boost, (counted, mut body)) = (trees(state)?, split_count(words));
+        let weights = match spec.step(boost.round).0 {
+            _ if spec.is_sealed() => return Ok((counted, sealed::finish(spec, boost, body)?)),
+            BoostStep::Sketch => spec.target_cells(),
+            BoostStep::Level(_) | BoostStep::Last if spec.validates_in(boost.round) => {
+                spec.held_out_cells()
+            }
+            _ => 0,
+        };
+        let first = body.len().checked_sub(to_len(weights)?).ok_or(LearnError::State)?;
+        round_to_rows(&mut body[first..]);
+        Ok((counted, body))
+    }
+
+    /// Returns the words of a round before any rounding, and the row count. They add up over the shards of a table.
+    pub(in super::super) fn sum(
         kept: &mut Option<Self>,
         spec: &BoostSpec,
         state: &ModelState,
         rows: BlockSource<'_>,
-    ) -> Result<(u64, Vec<i64>), LearnError> {
+    ) -> Result<Vec<i64>, LearnError> {
         let (boost, sizes) = (trees(state)?, rows.list_sizes());
         let step = spec.step(boost.round).0;
         let known = kept.take().filter(|known| {
@@ -77,7 +104,7 @@ impl Booster {
             None => Self { sizes, held_out: choose_held_out(spec, rows)?, ..Self::default() },
         };
         own.round = boost.round;
-        let body = match step {
+        let mut words = match step {
             _ if spec.is_sealed() => own.sealed(spec, boost, rows),
             BoostStep::Sketch => own.sketch(spec, rows),
             BoostStep::Cells => {
@@ -87,7 +114,8 @@ impl Booster {
             }
             BoostStep::Level(_) | BoostStep::Last => own.sums(spec, boost, rows),
         }?;
-        Ok((kept.insert(own).counted, body))
+        words.push(kept.insert(own).counted.cast_signed());
+        Ok(words)
     }
 
     /// Returns the sum of what the blocks add to `len` words before their bins are known.
@@ -97,24 +125,23 @@ impl Booster {
         len: usize,
         add: impl Fn(&PlacedBlock<'_>, &mut [i64]) + Sync,
     ) -> Result<Vec<i64>, LearnError> {
-        let mut words = rows.sum(len + 1, |block, data, words| {
+        let words = rows.sum(len + 1, |block, data, words| {
             add(&PlacedBlock::new(spec, data, &self.held_out[block])?, &mut words[..len]);
             words[len] += count_rows(spec, data).cast_signed();
             Ok(())
         })?;
-        self.counted = words.pop().unwrap_or(0).cast_unsigned();
+        let (counted, words) = split_count(words);
+        self.counted = counted;
         Ok(words)
     }
 
     fn sketch(&mut self, spec: &BoostSpec, rows: BlockSource<'_>) -> Result<Vec<i64>, LearnError> {
         let len = to_len(spec.sketch_cells())?;
         let of_target = len - to_len(spec.target_cells())?;
-        let mut cells = self.sum_placed((spec, rows), len, |block, words| {
+        self.sum_placed((spec, rows), len, |block, words| {
             let (cells, targets) = words.split_at_mut(of_target);
             block.add_sketch(cells, targets);
-        })?;
-        round_to_rows(&mut cells[of_target..]);
-        Ok(cells)
+        })
     }
 
     /// Returns the histograms of a round after the sketches, and the counts of the validation rows.
@@ -128,14 +155,14 @@ impl Booster {
         let spec = &*spec.with_precision_for(&boost.cuts);
         let all = self.bin_rows(spec, boost, rows)?;
         // The exact size: growing would copy the longest vector of the party.
-        let mut body = vec![0; words + 1 + to_len(spec.held_out_cells())?];
+        let mut body = vec![0; words + 2 + to_len(spec.held_out_cells())?];
         body.truncate(words);
         match spec.pair_words() {
             1 => self.write_histograms::<1>((spec, boost), &all, body.as_chunks_mut().0)?,
             _ => self.write_histograms::<2>((spec, boost), &all, body.as_chunks_mut().0)?,
         }
         if spec.validates_in(boost.round) {
-            self.validate(spec, boost.grown(spec).0)?;
+            self.validate((spec, boost), boost.grown(spec).0)?;
             body.extend(self.told(spec)?);
         }
         Ok(body)
@@ -148,10 +175,10 @@ impl Booster {
         boost: &Boost,
         rows: BlockSource<'_>,
     ) -> Result<HistogramLayout, LearnError> {
-        if let Some(layout) = &self.layout {
-            return Ok(layout.clone());
-        }
         let layout = list_all_cells(spec, boost);
+        if core::mem::replace(&mut self.is_binned, true) {
+            return Ok(layout);
+        }
         let held_out = core::mem::take(&mut self.held_out);
         let blocks = rows.map(|block, data| {
             let binned = BinnedRows::new(spec, boost, data)?;
@@ -178,13 +205,17 @@ impl Booster {
             self.training.extend(training);
             self.validation.extend(validation);
         }
-        Ok(self.layout.insert(layout).clone())
+        Ok(layout)
     }
 
     /// Brings the scores of the validation rows to these trees, which must continue the trees before.
-    fn validate(&mut self, spec: &BoostSpec, trees: &[BoostTree]) -> Result<(), LearnError> {
-        let new = trees.get(self.validated..).zip(self.layout.as_ref());
-        let (new, layout) = new.ok_or(LearnError::State)?;
+    fn validate(
+        &mut self,
+        (spec, boost): (&BoostSpec, &Boost),
+        trees: &[BoostTree],
+    ) -> Result<(), LearnError> {
+        let new = trees.get(self.validated..).ok_or(LearnError::State)?;
+        let layout = list_all_cells(spec, boost);
         let new: Vec<_> = new
             .iter()
             .map(|tree| (Descent::new(tree, &layout.columns), list_values(tree)))
@@ -278,7 +309,7 @@ impl Booster {
     /// The losses of held-out rows, and the rows by class and score.
     fn told(&self, spec: &BoostSpec) -> Result<Vec<i64>, LearnError> {
         let len = 1 + to_len(spec.held_out_cells())?;
-        let mut words = sum_on_cores(self.validation.iter(), len, |words, block| {
+        Ok(sum_on_cores(self.validation.iter(), len, |words, block| {
             let (losses, cells) = words.split_at_mut(1);
             for (scores, (label, weight)) in
                 block.scores.chunks_exact(spec.outputs()).zip(block.weigh_labels())
@@ -292,9 +323,7 @@ impl Booster {
                 let fixed = (loss * f64::from(1u32 << LOSS_BITS)).round_ties_even() as i64;
                 losses[0] += weigh(fixed, weight);
             }
-        });
-        round_to_rows(&mut words[1..]);
-        Ok(words)
+        }))
     }
 }
 

@@ -20,6 +20,7 @@ use super::super::data::Dataset;
 use super::super::export::{ExportFormat, ExportedModel};
 use super::super::model_file::ModelFile;
 use super::super::reasons::Reasons;
+use super::super::shards::RowTask;
 use super::block::{BinnedBlock, list_all_cells};
 use super::descent::Descent;
 use super::learner::explain;
@@ -44,6 +45,29 @@ fn find_sealed(model: &ModelFile) -> Option<(&BoostSpec, &Boost)> {
     }
 }
 
+/// Returns the rows in each node of each tree, and 0 for an inner node.
+pub(in super::super) fn count_leaf_rows(
+    spec: &BoostSpec,
+    boost: &Boost,
+    rows: BlockSource<'_>,
+) -> Result<Vec<i64>, LearnError> {
+    let trees = boost.chosen(spec);
+    let columns = &list_all_cells(spec, boost).columns;
+    rows.sum(trees.iter().map(|tree| tree.nodes.len()).sum(), |_, data, mut counts| {
+        let data = data.counted();
+        let (binned, all) =
+            (BinnedRows::new(spec, boost, &data)?, (0..data.rows).collect::<Vec<_>>());
+        let block = BinnedBlock::new((spec, columns, 0), (&data, &binned, &[]), &all);
+        for tree in trees {
+            let own = counts.split_off_mut(..tree.nodes.len()).ok_or(LearnError::State)?;
+            for leaf in block.find_leaves(&Descent::new(tree, columns)) {
+                *own.get_mut(usize::from(leaf)).ok_or(LearnError::State)? += 1;
+            }
+        }
+        Ok(())
+    })
+}
+
 impl OwnCovers {
     /// The warning for an export that contains the covers.
     pub const EXPORT_NOTE: &str =
@@ -65,24 +89,15 @@ impl OwnCovers {
 
     fn count_source(model: &ModelFile, rows: BlockSource<'_>) -> Result<Option<Self>, LearnError> {
         let Some((spec, boost)) = find_sealed(model) else { return Ok(None) };
-        let trees = boost.chosen(spec);
-        let sizes = || trees.iter().map(|tree| tree.nodes.len());
-        let columns = &list_all_cells(spec, boost).columns;
-        let counts = rows.sum(sizes().sum(), |_, data, mut counts| {
-            let data = data.counted();
-            let (binned, all) =
-                (BinnedRows::new(spec, boost, &data)?, (0..data.rows).collect::<Vec<_>>());
-            let block = BinnedBlock::new((spec, columns, 0), (&data, &binned, &[]), &all);
-            for tree in trees {
-                let own = counts.split_off_mut(..tree.nodes.len()).ok_or(LearnError::State)?;
-                for leaf in block.find_leaves(&Descent::new(tree, columns)) {
-                    *own.get_mut(usize::from(leaf)).ok_or(LearnError::State)? += 1;
-                }
+        let counts = match rows {
+            BlockSource::Stored(RowBlocks { sharded: Some(all), .. }) => {
+                all.sum(RowTask::Leaves(model.state.clone()))?
             }
-            Ok(())
-        })?;
+            _ => count_leaf_rows(spec, boost, rows)?,
+        };
         let mut counts = counts.into_iter().map(|rows| u32::try_from(rows).unwrap_or(u32::MAX));
-        let leaf_rows = sizes().map(|nodes| counts.by_ref().take(nodes).collect()).collect();
+        let of_tree = |tree: &BoostTree| counts.by_ref().take(tree.nodes.len()).collect();
+        let leaf_rows = boost.chosen(spec).iter().map(of_tree).collect();
         Ok(Some(Self { model_hash: model.hash().into(), leaf_rows }))
     }
 

@@ -5,10 +5,12 @@ use core::hint::select_unpredictable;
 
 use quorate_protocols::model::{BoostSplit, BoostTree};
 use quorate_protocols::workload::ColumnCells;
+use serde::{Deserialize, Serialize};
 
 /// The cell of each row among those of one column.
+#[derive(Serialize, Deserialize)]
 pub(super) enum BinnedColumn {
-    Narrow(Vec<u8>),
+    Narrow(#[serde(with = "serde_bytes")] Vec<u8>),
     Wide(Vec<u16>),
 }
 

@@ -73,13 +73,22 @@ impl BoostLearner {
     fn contribute(
         &mut self,
         turn: &RoundInput<'_>,
-        rows: BlockSource<'_>,
+        sum: impl FnOnce(&mut Self) -> Result<Vec<i64>, LearnError>,
     ) -> Result<(u64, Vec<i64>), LearnError> {
         // The state stays after the validation table. Another round on it would open that table with fresh noise.
         if self.spec.is_sealed() && turn.round > trees(turn.model.state)?.round {
             return Err(LearnError::Round(turn.round));
         }
-        Booster::contribute(&mut self.kept, &self.spec, turn.model.state, rows)
+        let words = sum(self)?;
+        Booster::finish(&self.spec, turn.model.state, words)
+    }
+
+    fn sum(
+        &mut self,
+        turn: &RoundInput<'_>,
+        rows: BlockSource<'_>,
+    ) -> Result<Vec<i64>, LearnError> {
+        Booster::sum(&mut self.kept, &self.spec, turn.model.state, rows)
     }
 }
 
@@ -91,7 +100,7 @@ impl NewLearner for BoostSpec {
 
 impl Learner for BoostLearner {
     fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
-        self.contribute(turn, BlockSource::Whole(turn.data))
+        self.contribute(turn, |own| own.sum(turn, BlockSource::Whole(turn.data)))
     }
 
     fn add_blocks(
@@ -99,7 +108,7 @@ impl Learner for BoostLearner {
         turn: &RoundInput<'_>,
         rows: &RowBlocks,
     ) -> Result<(u64, Vec<i64>), LearnError> {
-        self.contribute(turn, BlockSource::Stored(rows))
+        self.contribute(turn, |own| rows.sum_round(turn.model.state, |rows| own.sum(turn, rows)))
     }
 
     fn scores(&self, model: Model<'_>, data: &Dataset) -> Result<Vec<Vec<f64>>, LearnError> {

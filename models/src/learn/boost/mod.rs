@@ -24,10 +24,12 @@ use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, ColumnPart, Mi
 pub use booster::Booster;
 #[doc(hidden)]
 pub use covers::OwnCovers;
+pub(super) use covers::count_leaf_rows;
 pub use foreign::XgboostFile;
 pub(super) use learner::USUAL;
 #[doc(hidden)]
 pub use learner::with_real_target;
+pub(super) use placed::numbers_equal_rows;
 pub use placed::split;
 pub use shapley::contributions;
 pub use xgboost::{feature_names, features, to_xgboost, xgboost_names};

@@ -3,13 +3,13 @@
 use std::collections::HashMap;
 
 use quorate_protocols::model::Boost;
-use quorate_protocols::workload::{BoostSpec, Buckets, ColumnRole};
+use quorate_protocols::workload::{BoostSpec, Buckets};
 
 use super::super::LearnError;
 use super::super::blocks::BlockSource;
 use super::super::data::{Dataset, real_value};
 use super::super::held_out::{choose_by_values, is_marked_seed};
-use super::super::roles::keep_role_columns;
+use super::super::roles::{find_date_column, find_newest, keep_role_columns, list_dates};
 use super::slopes::draw;
 use super::{list_sources, missing_place, places, rows_of};
 
@@ -97,20 +97,30 @@ pub(super) fn choose_held_out(
     let (schema, permille, sizes) = (&spec.schema, spec.held_out_permille, rows.list_sizes());
     let all = if permille == 0 {
         vec![false; sizes.iter().sum()]
-    } else if schema.roles().any(|(_, role)| *role == ColumnRole::ValidationDate) {
+    } else if find_date_column(schema).is_some() {
         let mut roles = Dataset::empty();
         rows.map(|_, data| Ok(data.keep_roles(schema)))?
             .into_iter()
             .for_each(|own| roles.append(own));
-        roles.choose_newest(&keep_role_columns(schema), permille).ok_or(LearnError::State)?
-    } else if spec.is_sealed() || is_marked_seed(spec.seed) {
+        let first =
+            rows.find_newest().unwrap_or_else(|| find_newest(list_dates(&roles, schema), permille));
+        roles.choose_from(&keep_role_columns(schema), first).ok_or(LearnError::State)?
+    } else if numbers_equal_rows(spec) {
+        draw_equal_rows_apart(spec, rows)?
+    } else {
         return rows
             .map(|_, data| Ok(choose_by_values(&data.keep_inputs(schema), spec.seed, permille)));
-    } else {
-        draw_equal_rows_apart(spec, rows)?
     };
     let mut all = all.into_iter();
     Ok(sizes.into_iter().map(|size| all.by_ref().take(size).collect()).collect())
+}
+
+/// Returns whether a job chooses its validation rows by [`draw_equal_rows_apart`].
+pub(in super::super) fn numbers_equal_rows(spec: &BoostSpec) -> bool {
+    spec.held_out_permille > 0
+        && find_date_column(&spec.schema).is_none()
+        && !spec.is_sealed()
+        && !is_marked_seed(spec.seed)
 }
 
 /// The choice of exact trees without `format = 2`, which draw each of a party's equal rows by itself.

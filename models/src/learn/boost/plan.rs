@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_protocols::model::{Boost, BoostTree};
 use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout, Splits};
+use serde::{Deserialize, Serialize};
 
 use super::super::LearnError;
 use super::descent::{Descent, cut_at};
@@ -54,7 +55,7 @@ pub(super) enum PlanStep<'a> {
 }
 
 /// What all blocks of training rows have computed in earlier rounds.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(super) struct BlockProgress {
     /// Number of trees in the scores.
     trained: usize,

@@ -4,7 +4,7 @@ use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::payload::SLOPE_BITS;
 use quorate_protocols::workload::BoostSpec;
 
-use super::super::data::{Dataset, real_value};
+use super::super::data::{Dataset, real_value, weigh_once};
 use super::{BinnedRows, SCORE_UNIT, probabilities};
 
 /// The gradient and the second derivative of one row.
@@ -16,7 +16,7 @@ pub(super) type RowSlopes = [i32; 2];
 pub(super) fn compute_slopes(
     spec: &BoostSpec,
     (iteration, level): (u32, u32),
-    data: &Dataset,
+    labels: &[u32],
     (scores, keys): (&[i64], &[u64]),
 ) -> Vec<Vec<RowSlopes>> {
     let rule = Rounding::new(spec, u64::from(level) << 32 | u64::from(iteration));
@@ -28,7 +28,7 @@ pub(super) fn compute_slopes(
         [chance - truth, factor * chance * (1.0 - chance)].map(|slope| weight * slope)
     };
     let key = |row: usize| keys.get(row).copied().unwrap_or(0);
-    let rows = data.weighted_labels().map(|(label, _)| label).enumerate();
+    let rows = weigh_once(labels).map(|(label, _)| label).enumerate();
     if spec.real.is_some() {
         let of_row = |((row, label), score): (_, &i64)| {
             let slope = *score as f64 * SCORE_UNIT - real_value(label) / 2.0;
@@ -37,9 +37,9 @@ pub(super) fn compute_slopes(
         return vec![rows.zip(scores).map(of_row).collect()];
     }
     if spec.outputs() == 1 {
-        let mut slopes = vec![[0; 2]; scores.len().min(data.labels.len())];
+        let mut slopes = vec![[0; 2]; scores.len().min(labels.len())];
         let weights = [0, 1].map(|class| weights.get(class).copied().unwrap_or(1.0));
-        fill_binary_slopes(&rule, weights, &data.labels, (scores, keys), &mut slopes);
+        fill_binary_slopes(&rule, weights, labels, (scores, keys), &mut slopes);
         return vec![slopes];
     }
     let mut slopes = vec![Vec::new(); spec.outputs()];

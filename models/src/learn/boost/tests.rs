@@ -521,7 +521,7 @@ fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<
                 }
             }
         }
-        let all = slopes::compute_slopes(spec, (bundle, age), data, (&scores, &keys));
+        let all = slopes::compute_slopes(spec, (bundle, age), &data.labels, (&scores, &keys));
         let layout = HistogramLayout::new(spec, &boost.cuts, iteration);
         let mut cells = vec![[0i64; 2]; layout.cells];
         for ((row, own), label) in binned.rows().zip(&all[number % outputs]).zip(&data.labels) {

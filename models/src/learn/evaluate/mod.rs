@@ -18,10 +18,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::LearnError;
+use super::blocks::{BlockSource, RowBlocks, split_count};
 use super::data::{Dataset, real_value};
 use super::held_out::{Bins, CalibrationBin, Evaluation};
 use super::learner::{Learner, Model, NewLearner, RoundInput, learner};
 use super::model_file::{ModelFile, hash_scored_model};
+use super::roles::round_to_rows;
 use super::words::{figure, printable, with_other};
 use drift::{DriftChange, PeriodRows};
 pub use groups::{GroupStanding, ImpactInterval, ImpactVerdict};
@@ -38,6 +40,17 @@ impl NewLearner for EvaluateSpec {
 impl Learner for EvaluateLearner {
     fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError> {
         Ok((turn.data.count_weighted(&self.0.schema), counts(&self.0, turn.data)?))
+    }
+
+    fn add_blocks(
+        &mut self,
+        turn: &RoundInput<'_>,
+        rows: &RowBlocks,
+    ) -> Result<(u64, Vec<i64>), LearnError> {
+        let (rows, mut cells) =
+            split_count(rows.sum_round(turn.model.state, |rows| sum_blocks(&self.0, rows))?);
+        round_to_rows(&mut cells);
+        Ok((rows, cells))
     }
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
@@ -272,10 +285,21 @@ fn level_names(spec: &EvaluateSpec, name: &str) -> Vec<String> {
 /// # Errors
 /// [`LearnError::State`] when `data` is of another schema.
 pub fn counts(spec: &EvaluateSpec, data: &Dataset) -> Result<Vec<i64>, LearnError> {
-    let mut cells = vec![0i64; usize::try_from(spec.cells()).map_err(|_| LearnError::State)?];
-    data.batches().try_for_each(|rows| count(spec, &rows, &mut cells))?;
-    super::roles::round_to_rows(&mut cells);
+    let mut cells = split_count(sum_blocks(spec, BlockSource::Whole(data))?).1;
+    round_to_rows(&mut cells);
     Ok(cells)
+}
+
+/// Returns the weights in the cells, and the row count.
+pub(super) fn sum_blocks(
+    spec: &EvaluateSpec,
+    rows: BlockSource<'_>,
+) -> Result<Vec<i64>, LearnError> {
+    let len = usize::try_from(spec.cells()).map_err(|_| LearnError::State)?;
+    rows.sum(len + 1, |_, data, words| {
+        words[len] += data.count_weighted(&spec.schema).cast_signed();
+        data.batches().try_for_each(|rows| count(spec, &rows, &mut words[..len]))
+    })
 }
 
 /// Counts some rows.

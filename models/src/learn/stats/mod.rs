@@ -45,10 +45,11 @@ impl Learner for StatsLearner {
 
     fn add_blocks(
         &mut self,
-        _: &RoundInput<'_>,
+        turn: &RoundInput<'_>,
         rows: &RowBlocks,
     ) -> Result<(u64, Vec<i64>), LearnError> {
-        Ok((rows.count() as u64, sum_blocks(&self.0, BlockSource::Stored(rows))?))
+        let words = rows.sum_round(turn.model.state, |rows| sum_blocks(&self.0, rows))?;
+        Ok((rows.count() as u64, carry_products(&self.0, words)?))
     }
 
     fn describe(&self, file: &ModelFile, _: Option<&OpenedSum>) -> Result<Value, LearnError> {
@@ -139,16 +140,16 @@ fn group(spec: &StatsSpec, names: &[String]) -> Vec<Option<usize>> {
 /// # Errors
 /// [`LearnError::State`] when `data` is of another schema.
 pub fn sums(spec: &StatsSpec, data: &Dataset) -> Result<Vec<i64>, LearnError> {
-    sum_blocks(spec, BlockSource::Whole(data))
+    carry_products(spec, sum_blocks(spec, BlockSource::Whole(data))?)
 }
 
-fn sum_blocks(spec: &StatsSpec, rows: BlockSource<'_>) -> Result<Vec<i64>, LearnError> {
+/// Returns the body, and behind it the low bits of the products, so that the result does not depend on the blocks.
+pub(super) fn sum_blocks(spec: &StatsSpec, rows: BlockSource<'_>) -> Result<Vec<i64>, LearnError> {
     let size = |words: u64| usize::try_from(words).map_err(|_| LearnError::State);
     let products = size(spec.schema.numeric_columns())?..size(spec.sums())?;
     let (len, dropped) =
         (products.end + size(spec.cells())?, count_dropped_product_bits(spec.max_rows));
-    // The low bits of the products are added up behind the body, so that the result does not depend on the blocks.
-    let mut body = rows.sum(len + products.len(), |_, data, words| {
+    rows.sum(len + products.len(), |_, data, words| {
         let (body, low) = words.split_at_mut(len);
         let mut own = sum_block(spec, data)?;
         for (product, low) in own[products.clone()].iter_mut().zip(low) {
@@ -157,8 +158,15 @@ fn sum_blocks(spec: &StatsSpec, rows: BlockSource<'_>) -> Result<Vec<i64>, Learn
         }
         body.iter_mut().zip(own).for_each(|(sum, own)| *sum += own);
         Ok(())
-    })?;
-    let low = body.split_off(len);
+    })
+}
+
+/// Returns the body, given the words of [`sum_blocks`].
+fn carry_products(spec: &StatsSpec, mut body: Vec<i64>) -> Result<Vec<i64>, LearnError> {
+    let size = |words: u64| usize::try_from(words).map_err(|_| LearnError::State);
+    let products = size(spec.schema.numeric_columns())?..size(spec.sums())?;
+    let (low, dropped) =
+        (body.split_off(body.len() - products.len()), count_dropped_product_bits(spec.max_rows));
     body[products].iter_mut().zip(low).for_each(|(product, low)| *product += low >> dropped);
     Ok(body)
 }

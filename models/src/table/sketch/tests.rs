@@ -1,8 +1,11 @@
+use std::hash::Hasher as _;
 use std::ops::Range;
+
+use siphasher::sip::SipHasher13;
 
 use super::TableChange::{Columns, Large, Small};
 use super::*;
-use crate::table::{DateOrder, ReadOptions};
+use crate::table::{DateOrder, ReadOptions, Table};
 
 const HEADER: &str = "id,booked,amount,age,channel,fraud";
 

@@ -3,8 +3,8 @@
 use core::hint::select_unpredictable;
 use std::collections::HashMap;
 
-use quorate_crypto::search::{SplitRule, count_node_words};
-use quorate_protocols::model::{Boost, BoostTree};
+use quorate_crypto::search::count_node_words;
+use quorate_protocols::model::Boost;
 use quorate_protocols::payload::SLOPE_BITS;
 use quorate_protocols::sealed::{Candidate, LOSS_CLIP, SKETCH_CELLS, draw_candidates};
 use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout};
@@ -35,35 +35,65 @@ const fn shorten(sum: i64, bits: u32) -> i64 {
     (sum + (1 << bits >> 1)) >> bits
 }
 
-/// Writes G and H of a node, and the left side of each candidate. The candidates of a column are in ascending order.
+/// Returns the body of a round, given the words of [`Booster::sealed`].
+pub(super) fn finish(
+    spec: &BoostSpec,
+    boost: &Boost,
+    mut body: Vec<i64>,
+) -> Result<Vec<i64>, LearnError> {
+    let sums = to_len(spec.count_histogram_words(boost.round))?;
+    let rest = body.split_off(body.len().min(sums + to_len(spec.count_open(boost.round))?));
+    let (nodes, open) = body.split_at_mut_checked(sums).ok_or(LearnError::State)?;
+    if let BoostStep::Sketch | BoostStep::Cells = spec.step(boost.round).0 {
+        let totals =
+            open.get_mut(boost.cuts.len() * (SKETCH_CELLS + 1)..).ok_or(LearnError::State)?;
+        round_to_rows(totals);
+        if let (Some(_), [_, total], [sum]) = (spec.real, totals, rest.as_slice()) {
+            *total = shorten(*sum, SLOPE_BITS);
+        }
+        return Ok(body);
+    }
+    round_to_rows(open);
+    let (rule, dropped) = (spec.split_rule(), spec.pair_bits.into());
+    for (node, rows) in nodes.chunks_mut(count_node_words(spec.count_candidates())).zip(rest) {
+        let (totals, sides) = node.split_at_mut(2);
+        totals.iter_mut().for_each(|sum| *sum = shorten(*sum, dropped));
+        for [g, h, left] in sides.as_chunks_mut().0 {
+            [*g, *h, *left] =
+                [shorten(*g, dropped), shorten(*h, dropped), rule.pack_rows(*left, rows - *left)];
+        }
+    }
+    Ok(body)
+}
+
+/// Writes G and H of a node, and the left side of each candidate. Returns the node's rows. The candidates of a column are in
+/// ascending order.
 fn write_node(
-    (rule, dropped): (&SplitRule, u32),
     (layout, candidates): (&HistogramLayout, &[Candidate]),
     histogram: &[[i64; 3]],
     words: &mut [i64],
-) {
+) -> i64 {
     let cells =
         |column: usize| &histogram[layout.columns[column].start..][..layout.columns[column].width];
     let sum =
         |from, cells: &[[i64; 3]]| cells.iter().fold(from, |sum, cell| combine(sum, *cell, 1));
     let all = sum([0; 3], cells(0));
     let (totals, words) = words.split_at_mut(2);
-    totals.copy_from_slice(&[all[0], all[1]].map(|sum| shorten(sum, dropped)));
+    totals.copy_from_slice(&all[..2]);
     let mut words = words.as_chunks_mut::<3>().0.iter_mut();
     for own in candidates.chunk_by(|a, b| a.column == b.column) {
         let (cells, mut below, mut first) = (cells(own[0].column as usize), [0; 3], 0);
         for (candidate, words) in own.iter().zip(&mut words) {
             let value = candidate.value as usize;
-            let [g, h, rows] = if candidate.is_level {
+            *words = if candidate.is_level {
                 combine(all, cells[value], -1)
             } else {
                 below = sum(below, &cells[core::mem::replace(&mut first, value)..value]);
                 combine(below, cells[cells.len() - 1], candidate.missing_left.into())
             };
-            *words =
-                [shorten(g, dropped), shorten(h, dropped), rule.pack_rows(rows, all[2] - rows)];
         }
     }
+    all[2]
 }
 
 /// Returns a function that turns the weight of a row into a share of the largest weight of its class.
@@ -77,7 +107,7 @@ fn to_share(spec: &BoostSpec) -> impl Fn((u32, i64)) -> (u32, i64) {
 }
 
 impl Booster {
-    /// Returns the body of a round of sealed trees.
+    /// Returns the body of a round before any rounding, and behind it the rows of each node or the sum of the targets.
     pub(super) fn sealed(
         &mut self,
         spec: &BoostSpec,
@@ -88,18 +118,20 @@ impl Booster {
         let mut body = vec![0; sums + to_len(spec.count_open(boost.round))?];
         let (mut nodes, open) = body.split_at_mut(sums);
         if let BoostStep::Sketch | BoostStep::Cells = spec.step(boost.round).0 {
-            open.copy_from_slice(&self.count_cells((spec, rows), boost, open.len())?);
-            return Ok(body);
+            return Ok(
+                [nodes, self.count_cells((spec, rows), boost, open.len())?.as_mut_slice()].concat()
+            );
         }
+        let mut node_rows = Vec::new();
         let layout = self.bin_rows(&spec.with_precision_for(&boost.cuts), boost, rows)?;
         if spec.compares_loss_in(boost.round) {
             let comparison = nodes.split_off_mut(..count_node_words(spec.count_candidates()));
-            comparison.ok_or(LearnError::State)?[0] =
-                shorten(self.compare_losses(spec, boost)?, spec.pair_bits.into());
+            comparison.ok_or(LearnError::State)?[0] = self.compare_losses(spec, boost)?;
+            node_rows.push(0);
         }
-        self.write_nodes((spec, boost), &layout, nodes)?;
+        node_rows.extend(self.write_nodes((spec, boost), &layout, nodes)?);
         if boost.counts_table(spec) {
-            self.score_best(spec, boost.chosen(spec))?;
+            self.score_best(spec, boost)?;
             let table = sum_on_cores(self.validation.iter(), open.len(), |open, block| {
                 let rows = block.weigh_labels().map(to_share(spec));
                 for (scores, (label, weight)) in
@@ -112,8 +144,8 @@ impl Booster {
                 }
             });
             open.copy_from_slice(&table);
-            round_to_rows(open);
         }
+        body.extend(node_rows);
         Ok(body)
     }
 
@@ -126,7 +158,7 @@ impl Booster {
     ) -> Result<Vec<i64>, LearnError> {
         let (of_cells, missing) = (boost.cuts.len() * (SKETCH_CELLS + 1), missing_place(spec));
         // The last word is the sum of the targets.
-        let mut words = self.sum_placed((spec, rows), len + 1, |block, words| {
+        self.sum_placed((spec, rows), len + 1, |block, words| {
             block.visit_numbers(|number, place, (_, weight)| {
                 let Some(cuts) = boost.cuts.get(number) else { return };
                 let cell = cuts.partition_point(|cut| *cut <= place);
@@ -138,19 +170,14 @@ impl Booster {
                 words[of_cells..len].get_mut(class).into_iter().for_each(|rows| *rows += weight);
                 words[len] += weigh(to_fixed(real_value(label)), weight);
             }
-        })?;
-        let sum = words.pop().unwrap_or(0);
-        round_to_rows(&mut words[of_cells..]);
-        if let (Some(_), [_, total]) = (spec.real, &mut words[of_cells..]) {
-            *total = shorten(sum, SLOPE_BITS);
-        }
-        Ok(words)
+        })
     }
 
     /// Remembers the scores that the best trees give the validation rows.
-    fn score_best(&mut self, spec: &BoostSpec, best: &[BoostTree]) -> Result<(), LearnError> {
+    fn score_best(&mut self, spec: &BoostSpec, boost: &Boost) -> Result<(), LearnError> {
+        let best = boost.chosen(spec);
         if self.best != Some(best.len()) {
-            self.validate(spec, best)?;
+            self.validate((spec, boost), best)?;
             self.validation
                 .iter_mut()
                 .for_each(|block| block.best_scores.clone_from(&block.scores));
@@ -161,8 +188,8 @@ impl Booster {
 
     /// Returns by how much the complete trees raise the validation loss of the best trees. One row adds at most [`LOSS_CLIP`].
     fn compare_losses(&mut self, spec: &BoostSpec, boost: &Boost) -> Result<i64, LearnError> {
-        self.score_best(spec, boost.chosen(spec))?;
-        self.validate(spec, boost.grown(spec).0)?;
+        self.score_best(spec, boost)?;
+        self.validate((spec, boost), boost.grown(spec).0)?;
         let (factor, outputs) = (scale_loss(spec, boost) / ONE_ROW as f64, spec.outputs());
         let change = sum_on_cores(self.validation.iter(), 1, |change, block| {
             for (row, (label, weight)) in block.weigh_labels().enumerate() {
@@ -193,7 +220,7 @@ impl Booster {
         Ok(sums.into_iter().map(|cells| cells.into_iter().map(unpack).collect()).collect())
     }
 
-    /// Writes the words of the open nodes. The roots of a bundle share their histogram.
+    /// Writes the words of the open nodes, and returns their rows. The roots of a bundle share their histogram.
     ///
     /// # Security
     /// Each tree counts every row. Counting only the smaller of two siblings would be faster, but the time of the upload would then
@@ -203,7 +230,7 @@ impl Booster {
         (spec, boost): (&BoostSpec, &Boost),
         layout: &HistogramLayout,
         mut body: &mut [i64],
-    ) -> Result<(), LearnError> {
+    ) -> Result<Vec<i64>, LearnError> {
         let open: Vec<(usize, u32)> = boost.open_nodes(spec).collect();
         let (mut requests, mut roots, mut sources) = (Vec::new(), HashMap::new(), Vec::new());
         for own in open.chunk_by(|a, b| a.0 == b.0) {
@@ -222,7 +249,7 @@ impl Booster {
             sources.push((candidates, request));
         }
         let mut counted = self.count_with_rows((spec, boost), layout, &requests)?;
-        let (rule, width) = (spec.split_rule(), count_node_words(spec.count_candidates()));
+        let (mut rows, width) = (Vec::new(), count_node_words(spec.count_candidates()));
         for (candidates, number) in sources {
             let request = &requests[number];
             for histogram in
@@ -230,10 +257,10 @@ impl Booster {
             {
                 request.joined.iter().for_each(|joined| joined.spread(histogram));
                 let words = body.split_off_mut(..width).ok_or(LearnError::State)?;
-                write_node((&rule, spec.pair_bits.into()), (layout, &candidates), histogram, words);
+                rows.push(write_node((layout, &candidates), histogram, words));
             }
         }
-        Ok(())
+        Ok(rows)
     }
 }
 

@@ -38,7 +38,8 @@ fn stored_blocks_and_reversed_rows_give_the_same_sums() {
         let mut kept = [None, None];
         for state in states.iter().take(spec.rounds() as usize) {
             let [one, other] = &mut kept;
-            let found = Booster::contribute(one, &spec, state, BlockSource::Stored(&stored));
+            let found = Booster::sum(one, &spec, state, BlockSource::Stored(&stored));
+            let found = Booster::finish(&spec, state, found.unwrap());
             let expected = Booster::contribution(other, &spec, state, &reversed).unwrap();
             assert!(found.unwrap() == (data.rows as u64, expected));
         }

@@ -10,9 +10,9 @@ use rand_core::{Rng as _, SeedableRng as _};
 use super::sealed::seal;
 use super::*;
 use crate::learn::evaluate::counts;
+use crate::learn::fit::FittedBlocks;
 use crate::learn::held_out::mark_seed;
 use crate::learn::roles::find_aimed_role;
-use crate::learn::table_read::TableRead;
 use crate::learn::threshold::AlertChoice;
 
 /// Returns small trees on the column `x`, with the weight column `w` if it has a bound.
@@ -37,7 +37,8 @@ fn read(spec: &BoostSpec, rows: &str) -> Dataset {
 }
 
 fn find_role_fault(table: &Table, workload: &Workload) -> Option<String> {
-    TableRead::new(table, workload).unwrap().find_role_fault(workload)
+    let job = crate::sample_jobs::exact(workload.clone());
+    FittedBlocks::of_job(table, &job, "p").unwrap().role_fault
 }
 
 fn score(spec: &BoostSpec, state: &ModelState, values: impl Iterator<Item = f64>) -> Vec<f64> {
